@@ -5,6 +5,7 @@ import type { JoinOptions } from './group/join-options.js'
 import { Observer } from './group/observer.js'
 import { openChecked } from './group/open-group.js'
 import { address6Of, addressOf, type CheckedOptions, checkOptions } from './group/options.js'
+import { Standing } from './log/standing.js'
 import { FaultyNetwork, parseFaults } from './node/faulty-network.js'
 import { openFileLog } from './node/file-log.js'
 import { familyOfHost } from './node/interfaces.js'
@@ -27,12 +28,13 @@ export async function join(group: string, options: JoinOptions = {}): Promise<Gr
   const clock = new NodeClock()
   const random = new NodeRandom()
   const signals = checkSignals(options.leaveOn)
-  const log = checked.log && (await openFileLog({ ...checked.log, group }))
+  const visited = new Standing()
+  const log = checked.log && (await openFileLog({ ...checked.log, group, visit: records => visited.takeAll(records) }))
   const network = await openNetwork(checked, random).catch(async error => {
     await log?.close()
     throw error
   })
-  return openChecked(checked, { network, clock, random, log }, group => leaveOn(signals, group))
+  return openChecked(checked, { network, clock, random, log }, group => leaveOn(signals, group), visited)
 }
 
 export type ObserverOptions = Pick<JoinOptions, 'interface' | 'address' | 'port' | 'ttl' | 'peers'>
@@ -66,7 +68,8 @@ export type { GroupEvents } from './group/listeners.js'
 export { Observer } from './group/observer.js'
 export { openGroup } from './group/open-group.js'
 export { pack, unpack } from './group/packing.js'
-export { type ChangeOrigin, Replica, type ReplicaOptions } from './group/replica.js'
+export { Replica } from './group/replica.js'
+export type { ChangeOrigin, ReplicaOptions } from './group/replica-options.js'
 export type { Reply, Request } from './group/request.js'
 export type { SendOptions, TellOptions } from './group/send-options.js'
 export type { Sent } from './group/send-queue.js'

@@ -46,6 +46,12 @@ export class EventOutput {
     this.#add(eventLine(event, ++this.#n, this.#time(), fields))
   }
 
+  /** An event that replaces the state of the program by that after message `index`. */
+  replacement(event: 'restore' | 'reset', index: number, fields?: object): void {
+    this.event(event, fields)
+    this.indexes.replace(this.#n, index)
+  }
+
   message(message: Message): void {
     const { type, view } = message
     if (view !== this.#sendersView) {

@@ -10,6 +10,14 @@ const RUNS_MAX = 100_000
 /** Maps the numbers of events to the indexes of messages. Usually both rise by one, so a run of messages needs one entry. */
 export class IndexMap {
   #runs: Run[] = []
+  /** Number of the last event that has replaced the state of the program. */
+  replacedN = 0
+
+  /** Event `n` replaces the state of the program by that after message `index`. */
+  replace(n: number, index: number): void {
+    this.replacedN = n
+    this.#runs = [{ n, index, count: 1 }]
+  }
 
   /** Event `n` has the message with that index. */
   add(n: number, index: number): void {

@@ -6,12 +6,17 @@ import type { CheckpointCommand } from './pipe-codec.js'
 export async function writeCheckpoint(
   group: Pick<Group, 'checkpoint'>,
   output: EventOutput,
-  { after = output.messageN, data, id }: CheckpointCommand,
+  { after = Number.POSITIVE_INFINITY, data, id }: CheckpointCommand,
 ): Promise<void> {
   const { indexes } = output
   await answer(output, id, async () => {
+    if (after < indexes.replacedN)
+      throw new Error(
+        `event ${indexes.replacedN} has replaced the state after event ${after}: write a later checkpoint`,
+      )
+    const n = Math.min(after, output.messageN)
     const { index } = await group.checkpoint({ data, index: indexes.upTo(after) })
-    indexes.forget(after)
+    indexes.forget(n)
     output.event('checkpointed', { index, id })
   })
 }

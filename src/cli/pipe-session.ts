@@ -100,6 +100,7 @@ export class PipeSession {
       this.#leader = leader
       if (this.#hasView) this.#asides.add(() => this.#writeLeader(leader))
     })
+    group.on('reset', () => output.replacement('reset', 0))
     group.on('lost', (sent: Sent, error: TuttiError) => this.#asides.add(() => this.#lost(sent, error)))
     group.on('error', ({ code, message }: TuttiError) =>
       this.#asides.add(() => output.event('error', { code, message })),

@@ -35,7 +35,7 @@ export class PipeState implements GroupState {
   async restore(chunks: AsyncIterable<Buffer>, { from, index }: StateOrigin): Promise<void> {
     const parts: Buffer[] = []
     for await (const chunk of chunks) parts.push(chunk)
-    this.#output.event('restore', { data: dataField(Buffer.concat(parts)), index, from: from?.name })
+    this.#output.replacement('restore', index, { data: dataField(Buffer.concat(parts)), index, from: from?.name })
     this.hasRestored = true
   }
 

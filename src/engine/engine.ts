@@ -229,7 +229,7 @@ export class Engine {
 
   /** Whether the members of the group keep logs. */
   get isLogged(): boolean {
-    return this.#current?.view.logged ?? this.#config.rules.logged
+    return this.#views.isLogged ?? this.#config.rules.logged
   }
 
   get view(): AgreedView {

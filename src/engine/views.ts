@@ -23,6 +23,7 @@ export interface PastLife {
   readonly pending: PendingMessage | null
   /** A message was refused, and the application waits for 'drain'. */
   readonly isAwaited: boolean
+  readonly isLogged: boolean
 }
 
 /** The current view of a member, and the state that passes from one view to the next. */
@@ -40,6 +41,8 @@ export class Views {
   #isFirst: boolean
   /** A message was refused while this member had no view. */
   isAwaited: boolean
+  /** Whether the group of the last view keeps logs; undefined: there was no view. */
+  isLogged: boolean | undefined
 
   constructor(
     incarnation: string,
@@ -54,6 +57,7 @@ export class Views {
     this.#direct = direct
     this.#pending = before?.pending ?? null
     this.isAwaited = before?.isAwaited ?? false
+    this.isLogged = before?.isLogged
     this.#isFirst = before === undefined
   }
 
@@ -67,6 +71,7 @@ export class Views {
     const environment = { ...this.#environment, control }
     const streams = new ViewStreams(view, this.#incarnation, index ?? before!.index, environment, nowMs)
     this.current = streams
+    this.isLogged = view.logged
     counters.views++
     this.#exchangeState(streams, before === null)
     const change = changeOf(last, streams.published, this.#isFirst)
@@ -131,8 +136,8 @@ export class Views {
   }
 
   /** The state for the next incarnation of this excluded member. */
-  get legacy(): Pick<PastLife, 'lineage' | 'pending' | 'isAwaited'> {
+  get legacy(): Pick<PastLife, 'lineage' | 'pending' | 'isAwaited' | 'isLogged'> {
     const { view, out } = this.current!
-    return { lineage: view.lineage, pending: this.#pending, isAwaited: out.flow.isAwaited }
+    return { lineage: view.lineage, pending: this.#pending, isAwaited: out.flow.isAwaited, isLogged: view.logged }
   }
 }

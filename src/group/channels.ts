@@ -2,13 +2,14 @@ import { TuttiError } from '../errors.js'
 import { countDrop } from '../view/counters.js'
 import { channelTag, classOfChannel } from '../wire/channel-tags.js'
 import { Channel } from './channel.js'
-import { Confirmations } from './confirmations.js'
+import { Confirmations, type ConfirmationsHost } from './confirmations.js'
 import type { Driver } from './driver.js'
 import type { Group } from './group.js'
 import { checkName } from './options.js'
 import { Replicas } from './replicas.js'
 import { Requests } from './requests.js'
 import { Sender, type SenderHost } from './sender.js'
+import type { Waiting } from './waiting.js'
 
 /** Channels of tutti itself have names that begin like this. */
 const RESERVED = 'tutti:'
@@ -19,8 +20,7 @@ export class Channels {
   readonly sender: Sender
   readonly replicas: Replicas
   readonly requests: Requests
-  /** Undefined without a log. */
-  readonly #confirmations: Confirmations | undefined
+  readonly confirmations: Confirmations
   readonly #group: Group
   readonly #open: Map<number, Channel>
   readonly #host: ChannelsHost
@@ -35,12 +35,21 @@ export class Channels {
     this.#senderHost = {
       ...host,
       ask: (...request) => this.requests.ask(...request),
-      confirm: async () => this.#confirmations?.confirm(),
+      confirm: () => this.confirmations.confirm(),
     }
     this.sender = new Sender(this.#senderHost, 0)
-    this.replicas = new Replicas(this.#reserved('replicas'), journal, error => group.outlet.failed(error))
+    this.replicas = new Replicas(this.#reserved('replicas'), {
+      ...host,
+      journal,
+      failed: error => group.outlet.failed(error),
+    })
     this.requests = new Requests(this.#reserved('requests'), tag => (tag === 0 ? group : open.get(tag)))
-    if (journal !== undefined) this.#confirmations = new Confirmations(this.#reserved('durable'), journal)
+    this.confirmations = new Confirmations(this.#reserved('durable'), { ...host, journal })
+  }
+
+  /** The call that waits for a channel of tutti itself, or null. */
+  get pending(): Waiting | null {
+    return this.confirmations.pending ?? this.replicas.pending
   }
 
   /** The channel with that name. @throws TuttiError if the name is invalid */
@@ -54,7 +63,7 @@ export class Channels {
   abandon(): void {
     this.requests.abandon()
     this.replicas.abandon()
-    this.#confirmations?.abandon()
+    this.confirmations.abandon()
   }
 
   /** A channel of tutti itself. The application does not learn of messages that it loses. */
@@ -88,7 +97,7 @@ export class Channels {
   }
 }
 
-export interface ChannelsHost extends Omit<SenderHost, 'ask' | 'confirm'> {
+export interface ChannelsHost extends Omit<SenderHost, 'ask' | 'confirm'>, Omit<ConfirmationsHost, 'journal'> {
   readonly driver: Driver
 }
 

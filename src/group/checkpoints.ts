@@ -8,6 +8,7 @@ import {
   stateChunks,
   withHeader,
 } from '../log/checkpoint-state.js'
+import { lastIndexIn } from '../log/standing.js'
 import { fromHex } from '../wire/bytes.js'
 import type { tutti } from '../wire/generated/control.js'
 import { encodeView } from '../wire/view-codec.js'
@@ -22,72 +23,102 @@ export interface Checkpoint {
   readonly index: number
 }
 
+export interface CheckpointHost {
+  /** Index of the last message that the application's state can contain now. */
+  position(): number
+  /** Whether that state may contain messages that the group has lost, or is being replaced. */
+  isUnsettled(): boolean
+  replicas(): Replicas
+}
+
 /** Writes the application's state, and the replicated states, to the log. */
 export class Checkpoints {
   /** Incarnations of the joiners to which this member sends its log. Meanwhile no part of it may go. */
   readonly receivers = new Set<string>()
   readonly #journal: Journal
   readonly #state: GroupState | undefined
-  readonly #position: () => number
-  readonly #replicas: () => Replicas
+  readonly #host: CheckpointHost
   /** By name: index of the last change of each replicated state in the records up to number `#examined`. */
   readonly #changes = new Map<string, number>()
   #examined = 0
-  /** Settles when the last checkpoint is written. */
-  #last: Promise<unknown> = Promise.resolve()
+  #idle: Promise<unknown> = Promise.resolve()
 
-  /** @param position  index of the last message that the application's state can contain now */
-  constructor(journal: Journal, state: GroupState | undefined, position: () => number, replicas: () => Replicas) {
+  constructor(journal: Journal, state: GroupState | undefined, host: CheckpointHost) {
     this.#journal = journal
     this.#state = state
-    this.#position = position
-    this.#replicas = replicas
+    this.#host = host
   }
 
-  /** @param given  Default: the result of `state.snapshot` */
+  /** Resolves when the checkpoints so far are written, or have failed. */
+  get idle(): Promise<unknown> {
+    return this.#idle
+  }
+
+  /** Resolves with the index of the newest checkpoint on disk. @param given  Default: the result of `state.snapshot` */
   async save(given?: Checkpoint): Promise<{ readonly index: number }> {
-    const { standing } = this.#journal
+    const { port, standing, isIncomplete } = this.#journal
     const isStateless = given === undefined && this.#state === undefined
     // A checkpoint without the application's state would take its messages away.
     if (isStateless && standing.hasMessages) throw needsState()
-    const index = given?.index ?? (isStateless ? standing.index : this.#position())
-    const data = given?.data ?? this.#state?.snapshot()
-    const saved = this.#last.then(async () => this.#write(index, await data))
-    this.#last = saved.catch(() => {})
-    await saved
-    return { index }
+    if (isIncomplete || this.#host.isUnsettled())
+      return this.#inTurn(async () => ({ index: (await lastState(port, standing))?.states.index ?? 0 }))
+    if (given !== undefined) checkIndex(given.index, standing.index)
+    const index = given?.index ?? (isStateless ? standing.index : this.#host.position())
+    const data = Promise.resolve(given?.data ?? this.#state?.snapshot())
+    // The promise may reject while an earlier checkpoint is written.
+    data.catch(() => {})
+    return this.#inTurn(async () => ({ index: await this.#write(index, await data) }))
   }
 
-  /** Writes the states of another member, which replace all records of this log up to number `after`. */
-  async receive(states: SavedStates, after: number, chunks: readonly Uint8Array[]): Promise<void> {
-    const { port, standing } = this.#journal
-    const saved = this.#last.then(() => port.save(after, withHeader(this.#headerOf(states, after), chunks)))
-    this.#last = saved.catch(() => {})
-    await saved
-    standing.from = states.index
+  /** Writes the states of another member, which replace all records of this log. */
+  receive(states: SavedStates, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    const { port, standing, last } = this.#journal
+    return this.#inTurn(async () => {
+      await port.save(last, withHeader(this.#headerOf(states, last), chunks))
+      standing.saved = lastIndexIn(states)
+      standing.from = states.index - states.lag
+    })
   }
 
-  /** @param data  undefined: the application has no state */
-  async #write(index: number, data: Snapshot | undefined): Promise<void> {
+  #inTurn<T>(act: () => Promise<T>): Promise<T> {
+    const done = this.#idle.then(act)
+    this.#idle = done.catch(() => {})
+    return done
+  }
+
+  /** Returns the index of the newest checkpoint. @param data  undefined: the application has no state */
+  async #write(index: number, data: Snapshot | undefined): Promise<number> {
     const { port, standing } = this.#journal
     if (standing.last === undefined) throw new TuttiError('ERR_TUTTI_LOG', 'the log has no view yet')
     const before = await lastState(port, standing)
     const stateless = data === undefined
     if (stateless && before?.states.stateless === false) throw needsState()
-    const upTo = this.#journal.recordOf(index)
+    if (before !== undefined && before.states.index > index) return before.states.index
+    const upTo = Math.max(this.#journal.recordOf(index), before?.number ?? 0)
+    // The new file would replace one that a joiner is reading.
+    if (upTo === before?.number && this.receivers.size > 0) return before.states.index
+    await this.#examine()
     const replicas = await this.#replicaSnapshots(before)
-    const header = this.#headerOf({ index, replicas, stateless }, upTo)
-    await port.save(upTo, withHeader(header, stateChunks(replicas, partsOf(data ?? []))))
+    const from = before === undefined ? 0 : before.states.index - before.states.lag
+    const states = { index, replicas, stateless, lag: this.#hasAllChanges(replicas) ? 0 : index - from }
+    standing.saved = Math.max(standing.saved, lastIndexIn(states))
+    await port.save(upTo, withHeader(this.#headerOf(states, upTo), stateChunks(replicas, partsOf(data ?? []))))
     // The log since the checkpoint before stays, because other members may lack these messages.
-    if (before === undefined || this.receivers.size > 0 || !(await this.hasChanges(before))) return
-    standing.from = before.states.index
-    port.release(before.number)
+    if (before?.states.lag === 0 && this.receivers.size === 0) {
+      standing.from = from
+      port.release(before.number)
+    }
+    return index
   }
 
   /** The replicated states that this member has, and those of the checkpoint before that it has not opened since then. */
   async #replicaSnapshots(before: LoadedState | undefined): Promise<ReplicaSnapshot[]> {
     const { port, standing } = this.#journal
-    const snapshots = this.#replicas().snapshots()
+    // A state that has just come from another member can be ahead of this log.
+    const snapshots = this.#host
+      .replicas()
+      .snapshots()
+      .filter(({ index }) => index <= standing.index)
     for (const { name } of before?.states.replicas ?? []) {
       if (snapshots.some(replica => replica.name === name)) continue
       snapshots.push(savedReplica(await lastState(port, standing), name)!)
@@ -95,19 +126,25 @@ export class Checkpoints {
     return snapshots.map(replica => ({ ...replica, chunks: partsOf(replica.chunks) }))
   }
 
-  /** Whether a checkpoint has all changes of replicated states that came before it. A state that this member has not opened may lack some. */
-  async hasChanges({ number, states }: LoadedState): Promise<boolean> {
-    const changes = await this.#replicas().lastChanges({ from: this.#examined + 1, upTo: number })
+  /** Looks for changes of replicated states in the new records. */
+  async #examine(): Promise<void> {
+    const { last } = this.#journal
+    await this.#journal.whenWritten(last)
+    const changes = await this.#host.replicas().lastChanges({ from: this.#examined + 1, upTo: last })
     for (const [name, index] of changes) this.#changes.set(name, index)
-    this.#examined = number
-    const saved = new Map(states.replicas.map(({ name, index }) => [name, index]))
+    this.#examined = last
+  }
+
+  /** A state that this member has not opened may lack changes that the log has. */
+  #hasAllChanges(replicas: readonly ReplicaSnapshot[]): boolean {
+    const saved = new Map(replicas.map(({ name, index }) => [name, index]))
     return [...this.#changes].every(([name, index]) => index <= (saved.get(name) ?? 0))
   }
 
   /** The knowledge of this member, as far as the log may lose it with its records up to number `upTo`. */
   #headerOf(states: SavedStates, upTo: number): tutti.CheckpointHeader.$Properties {
     const { views, promised, vote, lives } = this.#journal.standing
-    const last = views.findLast(({ number }) => number <= upTo)
+    const last = views.findLast(({ number, index }) => number <= upTo && index <= states.index - states.lag)
     return {
       ...states,
       view: last && { view: encodeView(last.view), index: last.index },
@@ -115,6 +152,12 @@ export class Checkpoints {
       lives: [...lives].map(fromHex),
     }
   }
+}
+
+function checkIndex(index: number, last: number): void {
+  if (Number.isInteger(index) && index >= 0 && index <= last) return
+  const wanted = `that of a message that this member has received, from 0 to ${last}`
+  throw new TuttiError('ERR_TUTTI_OPTION', `the index of a checkpoint must be ${wanted}, not ${index}`)
 }
 
 const needsState = () =>

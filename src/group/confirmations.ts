@@ -5,13 +5,24 @@ import type { Channel } from './channel.js'
 import type { Journal } from './journal.js'
 import { MessageFormat, number, text } from './message-format.js'
 import { pack } from './packing.js'
+import type { Waiting } from './waiting.js'
 
 /** Messages between a sender and the voters. `index`: of the last message that the log must have, or has, on disk. */
 type Message = ['need' | 'has', tag: string, index: number]
 
 const FORMAT = new MessageFormat<Message>({ need: [text, number], has: [text, number] })
 
-interface Waiting {
+export interface ConfirmationsHost {
+  /** Undefined: this member keeps no log, and so has no vote. */
+  readonly journal: Journal | undefined
+  /** Index of the last message that this member has delivered. Its log may be behind. */
+  index(): number
+  isInView(): boolean
+  /** The first confirmation that waits is another one now. */
+  waits(): void
+}
+
+interface Unconfirmed {
   readonly index: number
   readonly resolve: () => void
   readonly reject: (error: TuttiError) => void
@@ -23,16 +34,16 @@ interface Waiting {
  */
 export class Confirmations {
   readonly #channel: Channel
-  readonly #journal: Journal
-  #waiting: Waiting[] = []
-  /** By rank: the last message that the voter has on disk. */
+  readonly #host: ConfirmationsHost
+  #waiting: Unconfirmed[] = []
+  /** By rank: the last message that the voter has on disk; -1: it may not have the view there. */
   #stored: number[] = []
   #view: View | null = null
   #isAsking = false
 
-  constructor(channel: Channel, journal: Journal) {
+  constructor(channel: Channel, host: ConfirmationsHost) {
     this.#channel = channel
-    this.#journal = journal
+    this.#host = host
     channel.on('view', view => this.#installed(view))
     channel.on('told', ({ from, data }) => {
       const message = FORMAT.read(data)
@@ -47,12 +58,24 @@ export class Confirmations {
   /** Resolves when everything that this member has delivered so far is durable. */
   confirm(): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.#waiting.push({ index: this.#journal.standing.index, resolve, reject })
+      this.#waiting.push({ index: this.#host.index(), resolve, reject })
+      if (!this.#host.isInView()) return this.abandon()
+      if (this.#waiting.length === 1) this.#host.waits()
       // All sends of one turn are confirmed together.
       if (this.#isAsking) return
       this.#isAsking = true
       queueMicrotask(() => this.#ask())
     })
+  }
+
+  /** The durable send that waits now, or null. */
+  get pending(): Waiting | null {
+    const [first] = this.#waiting
+    if (first === undefined || this.#view === null) return null
+    const late = this.#view.members.filter(({ voter }, rank) => voter && this.#stored[rank] < first.index)
+    const members = late.map(({ name }) => name)
+    const remedy = `a durable message is not on disk at ${members.join(', ')}: check the disks there`
+    return { call: 'send', reason: 'sync', members, remedy }
   }
 
   /** This member has left its view, so nobody answers any longer. */
@@ -68,7 +91,7 @@ export class Confirmations {
 
   #installed(view: View): void {
     this.#view = view
-    this.#stored = view.members.map(() => 0)
+    this.#stored = view.members.map(() => -1)
     this.#ask()
   }
 
@@ -86,7 +109,8 @@ export class Confirmations {
   }
 
   #store(index: number, act: () => void): void {
-    this.#journal.whenDelivered(index, () => this.#journal.sync(act))
+    const { journal } = this.#host
+    journal?.whenDelivered(index, () => journal.sync(act))
   }
 
   #tell(to: string, message: Message): void {
@@ -100,7 +124,9 @@ export class Confirmations {
     const rank = members.findIndex(member => member.incarnation === incarnation)
     this.#stored[rank] = Math.max(this.#stored[rank], index)
     const voters = [...members.keys()].filter(rank => members[rank].voter)
-    const isDurable = ({ index }: Waiting) => isQuorum(voters, rank => this.#stored[rank] >= index)
-    while (this.#waiting.length > 0 && isDurable(this.#waiting[0])) this.#waiting.shift()!.resolve()
+    const isDurable = ({ index }: Unconfirmed) => isQuorum(voters, rank => this.#stored[rank] >= index)
+    const open = this.#waiting.findIndex(waiting => !isDurable(waiting))
+    for (const { resolve } of this.#waiting.splice(0, open < 0 ? this.#waiting.length : open)) resolve()
+    if (open > 0) this.#host.waits()
   }
 }

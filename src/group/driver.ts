@@ -153,11 +153,12 @@ export class Driver {
     return surveys.report(this.#ports.clock.now())
   }
 
-  /** Closes the ports. Resolves when all datagrams have been sent. */
-  async close(): Promise<void> {
+  /** Closes the ports. Resolves when all datagrams have been sent. @param logIdle  resolves when no checkpoint is under way */
+  async close(logIdle?: Promise<void>): Promise<void> {
     this.#isClosed = true
     this.#ports.clock.disarm()
     await this.#ports.network.close()
+    await logIdle
     await this.#ports.log?.close()
   }
 

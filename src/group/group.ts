@@ -18,7 +18,8 @@ import { Notices } from './notices.js'
 import { type CheckedOptions, engineConfigOf } from './options.js'
 import { Partings } from './partings.js'
 import { Reception } from './reception.js'
-import type { Replica, ReplicaOptions } from './replica.js'
+import type { Replica } from './replica.js'
+import type { ReplicaOptions } from './replica-options.js'
 import { aborted } from './send-queue.js'
 import type { Sender } from './sender.js'
 import { Sends } from './sends.js'
@@ -77,7 +78,7 @@ export class Group extends Messenger {
     )
     this.#notices = new Notices(this, options, this.outlet)
     this.#incarnation = this.#engine.self.incarnation
-    const host = { driver: this.#driver, engine: () => this.#engine }
+    const host = { driver: this.#driver, engine: () => this.#engine, view: () => this.#view }
     this.#sends = new Sends(
       {
         ...host,
@@ -92,7 +93,8 @@ export class Group extends Messenger {
       ...host,
       sends: this.#sends,
       events: this.events,
-      replicas: () => this.#channels.replicas,
+      channels: () => this.#channels,
+      reset: () => this.#notices.reset(),
       isDrainAwaited: () => this.#sends.isOfferRefused && this.listenerCount('drain') > 0,
       stateRestored: () => this.#begin(),
       stateFailed: (error, isOurs) => this.#stateFailed(error, isOurs),
@@ -102,13 +104,16 @@ export class Group extends Messenger {
       options,
       sends: this.#sends,
       check: signal => this.#check(signal),
-      view: () => this.#view,
+      index: () => this.#reception.index,
+      isInView: () => !this.#ending.isClosed && this.#engine.standing.hasView,
+      waits: () => this.#waits.restart(),
     })
-    this.#partings = new Partings({ ...host, clock: ports.clock, view: () => this.#view })
+    this.#partings = new Partings({ ...host, clock: ports.clock })
     this.#waits = new WaitWatch({
       after: (ms, fire) => this.#driver.after(ms, fire),
       pending: () =>
-        pendingCall(this.#driver.hindrance, this.#engine, this.#phase, this.#view, this.#reception.transfer, options),
+        pendingCall(this.#driver.hindrance, this.#engine, this.#phase, this.#view, this.#reception.transfer, options) ??
+        this.#channels.pending,
       report: waiting => this.#notices.waiting(waiting),
     })
     this.#waits.begin()
@@ -133,9 +138,8 @@ export class Group extends Messenger {
    * former one has noticed that its quorum is gone. Undefined: there is no leader, as far as this member knows.
    */
   get leader(): Member | undefined {
-    return this.#ending.isLeaving || this.#ending.isClosed
-      ? undefined
-      : this.#engine.standing.leader(this.#ports.clock.now())
+    const { isLeaving, isClosed } = this.#ending
+    return isLeaving || isClosed ? undefined : this.#engine.standing.leader(this.#ports.clock.now())
   }
 
   /** Aborts when this life of the member ends: the group excludes it, its lineage ends, or it begins to leave. The next life has another signal. */
@@ -173,10 +177,11 @@ export class Group extends Messenger {
 
   /**
    * Writes the application's state to the log, where it replaces all earlier messages. Resolves when it is on disk, with the index of its last message.
+   * A member that is behind the group, or behind its newest checkpoint, keeps that one, and resolves with its index.
    * @param state  Default: the state after the last message that the application has received
    */
   checkpoint(state?: Checkpoint): Promise<{ readonly index: number }> {
-    return this.#reception.checkpoint(state)
+    return this.#ending.isClosed ? Promise.reject(this.#ending.error) : this.#reception.checkpoint(state)
   }
 
   /**
@@ -314,7 +319,7 @@ export class Group extends Messenger {
 
   /** @param isOurs  the application could not give its state; otherwise this member has not received the group's */
   #stateFailed(error: TuttiError, isOurs: boolean): void {
-    if (isOurs || this.#isReady) this.#notices.failed(error)
+    if (isOurs || this.#isReady) this.#notices.alert(error)
     if (!isOurs) this.#ready.reject(error)
     if (!isOurs) this.leave().catch(() => {})
   }
@@ -330,13 +335,13 @@ export class Group extends Messenger {
     // The 'lost' events come one turn later, and before 'left'.
     const reported = () => new Promise<void>(resolve => this.#ports.clock.defer(resolve))
     this.#driver
-      .close()
+      .close(this.#reception.close())
       .then(reported, reported)
       .then(() => {
         if (!this.#isReady) this.#ready.reject(error ?? this.#ending.error)
         this.#sends.end()
         this.#reception.end()
-        if (isUnexpected && error !== undefined) this.#notices.failed(error)
+        if (isUnexpected && error !== undefined) this.#notices.alert(error)
         this.outlet.safely(() => this.emit('left'))
         this.#ending.settle()
       })

@@ -8,17 +8,17 @@ export const CLASS = classOfChannel(TAG)!
 
 /** From a joiner. */
 export type Request =
-  /** It needs the log after the last view and message of its own. Its own log begins after message `from`. */
-  | ['after', lineage: string, view: number, index: number, from: number]
+  /** It needs the log after the last view and message of its own. Its newest checkpoint ends with message `saved`. */
+  | ['after', lineage: string, view: number, index: number, saved: number]
   /** It has dropped messages that came while it received the log: those after index `after`, up to `upTo`. */
   | ['more', after: number, upTo: number]
 
 /** A message between a joiner and the member that sends it the log. */
 export type Message =
   | Request
-  /** The messages of the joiner up to `index` are those of the group. */
-  | ['begin', index: number]
-  /** The sender has no record of the next messages any more, but the state after message `index`, in parts. */
+  /** The messages of the joiner up to index `common` are those of the group. Its log keeps those up to `kept`. */
+  | ['begin', common: number, kept: number]
+  /** The sender has no record of the next messages any more, but the state after message `index`. Its parts follow, and an 'end' of their own. */
   | ['state', states: SavedStates]
   | ['part', part: Uint8Array]
   | ['records', records: readonly [type: number, body: Uint8Array][]]
@@ -27,8 +27,15 @@ export type Message =
 export const FORMAT = new MessageFormat<Message>({
   after: [text, number, number, number],
   more: [number, number],
-  begin: [number],
-  state: [objectOf({ index: number, stateless: flag, replicas: listOf(objectOf({ name: text, index: number })) })],
+  begin: [number, number],
+  state: [
+    objectOf({
+      index: number,
+      lag: number,
+      stateless: flag,
+      replicas: listOf(objectOf({ name: text, index: number })),
+    }),
+  ],
   part: [bytes],
   records: [listOf(tupleOf(number, bytes))],
   end: [],

@@ -1,16 +1,15 @@
 import { type DeliveredEvent, Delivery, type StateEvent } from '../delivery.js'
 import type { TuttiError } from '../errors.js'
-import type { SavedStates } from '../log/checkpoint-state.js'
-import { foreignView, RECORD_TYPES } from '../log/record.js'
-import type { LogEntry } from '../ports.js'
 import type { Member, ViewEvent } from '../types.js'
-import type { Checkpoints } from './checkpoints.js'
+import { Checkpoints } from './checkpoints.js'
 import type { EventQueue } from './event-queue.js'
 import { CLASS, FORMAT, type Message, TAG } from './history-messages.js'
 import type { Journal } from './journal.js'
 import { LogGiver } from './log-giver.js'
+import { type Arrival, LogTaker } from './log-taker.js'
 import { pack } from './packing.js'
 import { Replay } from './replay.js'
+import type { Replicas } from './replicas.js'
 import type { GroupState } from './state-transfer.js'
 import type { Transfer } from './transfer.js'
 
@@ -20,6 +19,13 @@ export interface HistoryHost {
   send(to: string, data: Uint8Array, messageClass: number): Promise<unknown>
   member(incarnation: string): Member
   consume(delivery: Delivery): void
+  replicas(): Replicas
+  /** Index of the last message that this member has delivered. */
+  index(): number
+  /** See `Confirmations.confirm`. */
+  confirm(): Promise<void>
+  /** See ReplayHost. */
+  reset(): boolean
   /** A message has a wrong format. */
   dropped(): void
   /** This member has the log of the group on disk. */
@@ -32,17 +38,13 @@ export interface HistoryHost {
  * a restarted member receives only what it has missed. docs/recovery.md has the details.
  */
 export class History implements Transfer {
-  receivedBytes = 0
+  readonly checkpoints: Checkpoints
   readonly #journal: Journal
   readonly #host: HistoryHost
   readonly #replay: Replay
   readonly #giver: LogGiver
-  readonly #checkpoints: Checkpoints
-  /** A checkpoint of another member that arrives. */
-  #state: { readonly states: SavedStates; readonly after: number; readonly parts: Uint8Array[] } | null = null
-  /** The messages that follow the state, while it is being written; null: no state is. */
-  #waiting: { readonly messages: [Message, bytes: number][]; readonly unread: Delivery[] } | null = null
-  #provider: Member | null = null
+  /** Null: this member receives no log. */
+  #taker: LogTaker | null = null
   /** Number of transfers that have begun or were abandoned. */
   #transfers = 0
   /** The application receives events as they come. Otherwise it reads the log. */
@@ -52,23 +54,35 @@ export class History implements Transfer {
   #view: ViewEvent | null = null
   #isFounder = false
 
-  constructor(journal: Journal, checkpoints: Checkpoints, state: GroupState | undefined, host: HistoryHost) {
+  constructor(journal: Journal, state: GroupState | undefined, host: HistoryHost) {
     this.#journal = journal
-    this.#checkpoints = checkpoints
     this.#host = host
-    this.#replay = new Replay(journal, state, host)
-    const send = (to: string, message: Message) => this.#send(to, message)
-    this.#giver = new LogGiver(journal, checkpoints, send, error => host.failed(error as TuttiError, true))
+    const warn = (error: unknown) => host.failed(error as TuttiError, true)
+    this.#replay = new Replay(journal, state, { ...host, warn, failed: error => this.#fail(error) })
+    this.checkpoints = new Checkpoints(journal, state, {
+      position: () => this.#position(),
+      isUnsettled: () => this.#replay.isUnsettled,
+      replicas: host.replicas,
+    })
+    this.#giver = new LogGiver(journal, this.checkpoints, {
+      send: (to, message) => this.#send(to, message),
+      confirm: () => succeeds(host.confirm()),
+      failed: warn,
+    })
   }
 
   get provider(): Member | undefined {
-    return this.#provider ?? undefined
+    return this.#taker?.provider
+  }
+
+  get receivedBytes(): number {
+    return this.#taker?.receivedBytes ?? 0
   }
 
   /** Index of the last message that the application's state can contain now. */
-  position(): number {
+  #position(): number {
     const { events } = this.#host
-    const { index } = this.#journal.standing
+    const index = this.#host.index()
     // Messages of channels have indexes too, and do not reach the application this way.
     if (this.#isLive)
       events.mark(() => {
@@ -78,19 +92,25 @@ export class History implements Transfer {
   }
 
   exchange({ view, provider, receivers, isFirst }: StateEvent): void {
-    const boundary = this.#journal.standing.views.find(logged => logged.view.tag === view.tag)?.number ?? 0
+    const boundary = this.#journal.standing.views.findLast(logged => logged.view.tag === view.tag)?.number ?? 0
     this.#giver.installed(receivers, boundary)
     if (provider === null) return this.#complete()
     // The others can agree on a view before they learn that this member has the log.
-    if (!isFirst && (this.#provider === null || this.#provider.incarnation === provider)) return
-    this.#forget()
-    this.#provider = this.#host.member(provider)
-    this.#isLive = false
+    if (!isFirst && (this.provider?.incarnation ?? provider) === provider) return
     // Otherwise the application could receive new events before the older ones that this member lacks.
-    this.#replay.stop()
-    const { standing } = this.#journal
-    const last = standing.last?.view
-    this.#send(provider, ['after', last?.lineage ?? '', last?.id ?? 0, standing.index, standing.from])
+    this.abandon()
+    this.#taker = new LogTaker(this.#host.member(provider), {
+      journal: this.#journal,
+      checkpoints: this.checkpoints,
+      request: request => void this.#send(provider, request),
+      consume: this.#host.consume,
+      cut: index => this.#replay.cut(index),
+      completed: () => {
+        this.#complete()
+        this.#host.events.flush()
+      },
+      failed: error => this.#fail(error),
+    })
   }
 
   hold(batch: DeliveredEvent[]): boolean {
@@ -114,16 +134,15 @@ export class History implements Transfer {
   received(delivery: Delivery): boolean {
     if (delivery.channel !== TAG) return false
     const { incarnation } = delivery.from
-    const messages = delivery.messages()
-    if (this.#waiting !== null && incarnation === this.#provider?.incarnation) this.#waiting.unread.push(delivery)
-    else this.#host.consume(delivery)
-    for (const { data } of messages) {
+    const arrivals: Arrival[] = []
+    for (const { data } of delivery.messages()) {
       const message = FORMAT.read(data)
       if (message === null) this.#host.dropped()
       else if (message[0] === 'after' || message[0] === 'more') this.#giver.requested(incarnation, message)
-      else if (incarnation === this.#provider?.incarnation && incarnation === this.#journal.provider)
-        this.#arrived(message, data.length)
+      else arrivals.push([message, data.length])
     }
+    if (this.#taker?.provider.incarnation === incarnation) this.#taker.add(arrivals, delivery)
+    else this.#host.consume(delivery)
     return true
   }
 
@@ -132,77 +151,42 @@ export class History implements Transfer {
   }
 
   abandon(): void {
-    this.#provider = null
+    this.#transfers++
     this.#isLive = false
     this.#replay.stop()
-    this.#forget()
+    this.#stopTaking()
   }
 
-  /** The rest of the log comes from another member. */
-  #forget(): void {
-    this.#transfers++
-    for (const delivery of this.#waiting?.unread ?? []) this.#host.consume(delivery)
-    this.#waiting = null
-    this.#state = null
+  /** This member closes. Resolves when no checkpoint is under way. */
+  close(): Promise<unknown> {
+    this.#taker?.stop()
+    return this.checkpoints.idle
   }
 
   end(done: () => void): void {
     done()
   }
 
+  #stopTaking(): void {
+    this.#taker?.stop()
+    this.#taker = null
+  }
+
+  /** Later events would follow a gap, so the application receives none. */
+  #fail(error: unknown): void {
+    this.#isLive = false
+    this.#taker?.stop()
+    this.#host.failed(error as TuttiError, false)
+    this.#host.events.close()
+  }
+
   #send(to: string, message: Message): Promise<boolean> {
-    return this.#host.send(to, pack(message), CLASS).then(
-      () => true,
-      () => false,
-    )
-  }
-
-  #arrived(message: Message, bytes: number): void {
-    if (this.#waiting !== null) return void this.#waiting.messages.push([message, bytes])
-    if (this.#state !== null && message[0] !== 'part') return this.#save([message, bytes])
-    this.receivedBytes += bytes
-    const journal = this.#journal
-    if (message[0] === 'begin') {
-      if (message[1] < journal.standing.index || journal.last === 0) journal.cut(message[1])
-      this.#replay.cut(message[1])
-    } else if (message[0] === 'state') this.#state = { states: message[1], after: journal.last, parts: [] }
-    else if (message[0] === 'part') {
-      this.#state!.parts.push(message[1])
-      journal.receive([], bytes)
-    } else if (message[0] === 'records') {
-      const entryOf = ([type, body]: readonly [number, Uint8Array]): LogEntry => ({
-        type,
-        body: [type === RECORD_TYPES.view ? foreignView(body) : body],
-      })
-      journal.receive(message[1].map(entryOf), bytes)
-    } else if (message[0] === 'end') this.#ended()
-  }
-
-  /** Writes the state. After a crash, a log with the records that follow and without the state would be useless. @param next  the message after the state */
-  #save(next: [Message, bytes: number]): void {
-    const { states, after, parts } = this.#state!
-    const waiting = { messages: [next], unread: [] as Delivery[] }
-    this.#waiting = waiting
-    this.#state = null
-    const saved = () => {
-      if (waiting !== this.#waiting) return
-      this.#waiting = null
-      for (const each of waiting.messages) this.#arrived(...each)
-      for (const delivery of waiting.unread) this.#host.consume(delivery)
-    }
-    this.#checkpoints.receive(states, after, parts).then(saved, error => this.#host.failed(error, false))
-  }
-
-  /** Everything that this member has requested is here. */
-  #ended(): void {
-    const missing = this.#journal.takeMissing()
-    if (missing > 0) void this.#send(this.#provider!.incarnation, ['more', this.#journal.standing.index, missing])
-    else this.#complete()
+    return succeeds(this.#host.send(to, pack(message), CLASS))
   }
 
   /** This member has the log of the group. */
   #complete(): void {
-    this.#provider = null
+    this.#stopTaking()
     const journal = this.#journal
     journal.release()
     const transfers = this.#transfers
@@ -219,3 +203,9 @@ export class History implements Transfer {
     })
   }
 }
+
+const succeeds = (promise: Promise<unknown>): Promise<boolean> =>
+  promise.then(
+    () => true,
+    () => false,
+  )

@@ -15,10 +15,13 @@ import { LogMemory } from './log-memory.js'
 const HELD_BYTES_MAX = 16 << 20
 /** Distance of the records that `recordOf` returns. */
 const MARK_RECORDS = 64
+/** Beyond this number, the distance of the older ones doubles. */
+const MARKS_MAX = 4_096
 
 interface Awaited {
   readonly number: number
   readonly act: () => void
+  readonly fail?: (error: TuttiError) => void
 }
 
 export interface JournalHost {
@@ -49,7 +52,8 @@ export class Journal {
   readonly #heldBytesMax: number
   #provider: string | null = null
   /** Some records, with the index of their last message. */
-  readonly #marks: { readonly number: number; readonly index: number }[]
+  #marks: { readonly number: number; readonly index: number }[]
+  #failure: TuttiError | undefined
   readonly #memory = new LogMemory()
 
   /** @param heldBytesMax  size of the messages that are kept in memory while the log of another member arrives */
@@ -75,7 +79,11 @@ export class Journal {
         host.full(isFull)
         if (!isFull) for (const act of acts) act()
       },
-      failed: error => host.failed(error),
+      failed: error => {
+        this.#failure = error
+        for (const { fail } of this.#unwritten) fail?.(error)
+        host.failed(error)
+      },
     })
   }
 
@@ -91,6 +99,11 @@ export class Journal {
   /** Incarnation of the member that sends its log to this one, or that has sent it. History learns of a new one a little later. */
   get provider(): string | null {
     return this.#provider
+  }
+
+  /** The log of another member has not arrived completely. */
+  get isIncomplete(): boolean {
+    return this.#held !== null
   }
 
   /** Number of the last record. */
@@ -111,35 +124,42 @@ export class Journal {
       } else if (event.type === 'state') {
         const { view, index, provider, isFirst } = event
         // The others can agree on a view before they learn that this member has the log.
-        if (provider !== null && (isFirst || (this.#held !== null && provider !== this.#provider))) {
-          this.#provider = provider
-          // The log of the new provider has everything before this view.
-          records.length = 0
-          this.#held?.end(0)
-          this.#held = new HeldRecords(this.#heldBytesMax)
-          this.#releaseDropped()
+        if (isFirst || (this.#held !== null && provider !== null && provider !== this.#provider)) {
+          this.#add(records.splice(0), false)
+          this.#beginWith(provider)
         }
         const entry = encodeRecord('view', { view: encodeView(view), index, incarnation: fromHex(incarnation) })
         records.push({ entry, index, bytes: 0 })
       }
     }
-    for (const { promised, vote } of pledges) {
-      const next = vote?.value
-      const life = fromHex(incarnation)
-      const body = { promised, ballot: vote?.ballot, next: next ? encodeView(next) : undefined, incarnation: life }
-      records.push({ entry: encodeRecord('vote', body), index: 0, bytes: 0 })
-    }
-    if (records.length === 0) return
-    if (this.#held !== null) {
-      if (this.#held.add(records)) this.#releaseDropped()
-    }
     // Without its last view, a member would wait after a crash for others that have left since then.
-    else
+    this.#add(
+      records,
+      events.some(({ type }) => type === 'state'),
+    )
+    // Votes do not wait for the log of another member, which may never arrive.
+    this.append(
+      pledges.map(pledge => voteRecord(pledge, incarnation)),
+      true,
+    )
+    for (const { act } of pledges) this.whenSynced(act)
+  }
+
+  #add(records: readonly HeldRecord[], sync: boolean): void {
+    if (this.#held === null)
       this.append(
         records.map(({ entry }) => entry),
-        pledges.length > 0 || events.some(({ type }) => type === 'state'),
+        sync,
       )
-    for (const { act } of pledges) this.whenSynced(act)
+    else if (this.#held.add(records)) this.#releaseDropped()
+  }
+
+  /** The records that wait for an earlier provider are void. @param provider  has everything before the next view; null: this member has */
+  #beginWith(provider: string | null): void {
+    this.#provider = provider
+    this.#held?.end(0)
+    this.#held = provider === null ? null : new HeldRecords(this.#heldBytesMax)
+    this.#releaseDropped()
   }
 
   append(entries: readonly LogEntry[], sync: boolean): void {
@@ -150,13 +170,20 @@ export class Journal {
     for (const [i, { type, body }] of entries.entries()) this.standing.take({ number: first + i, type, body: body[0] })
     if (last - (this.#marks.at(-1)?.number ?? 0) >= MARK_RECORDS)
       this.#marks.push({ number: last, index: this.standing.index })
-    while (this.#undelivered.length > 0 && this.#undelivered[0].number <= this.standing.index) {
-      this.#undelivered.shift()!.act()
-    }
+    if (this.#marks.length > MARKS_MAX) this.#marks = this.#marks.filter((_, i) => i % 2 === 0 || i > MARKS_MAX / 2)
+    this.#settleDelivered()
   }
 
-  /** Appends records from the log of another member. This member's own views come between them. @param bytes  size of the message that has brought them */
-  receive(entries: readonly LogEntry[], bytes: number): void {
+  #settleDelivered(): void {
+    while (this.#undelivered.length > 0 && this.#has(this.#undelivered[0].number)) this.#undelivered.shift()!.act()
+  }
+
+  #has(index: number): boolean {
+    return this.#held === null && index <= this.standing.index
+  }
+
+  /** Appends records from the log of another member. This member's own views come between them. */
+  receive(entries: readonly LogEntry[]): void {
     const held = this.#held
     const viewsBefore = ({ type, body }: LogEntry) =>
       (type === RECORD_TYPES.messages && held?.takeViews(messagesHead({ body: body[0] }).index)) || []
@@ -164,10 +191,14 @@ export class Journal {
       entries.flatMap(entry => [...viewsBefore(entry), entry]),
       false,
     )
-    held?.arrived(bytes)
   }
 
-  /** The group does not have the messages of this log with an index above `index`. If a checkpoint has replaced earlier ones, nothing of the log is left. */
+  /** A part of the log of another member has arrived, so the others may send more. */
+  arrived(bytes: number): void {
+    this.#held?.arrived(bytes)
+  }
+
+  /** The messages of this log with an index above `index` do not count any longer. */
   cut(index: number): void {
     this.append([encodeRecord('cut', { index })], false)
     this.#marks.push({ number: this.last, index: this.standing.index })
@@ -186,6 +217,7 @@ export class Journal {
     const held = this.#held?.end(this.standing.index) ?? []
     this.#held = null
     this.append(held, true)
+    this.#settleDelivered()
   }
 
   /** A record before which there is no message with an index above `index`. */
@@ -193,9 +225,9 @@ export class Journal {
     return this.#marks.findLast(mark => mark.index <= index)?.number ?? 0
   }
 
-  /** Calls `act` when the message with that index has been appended. */
+  /** Calls `act` when all messages of the group up to that index have been appended. */
   whenDelivered(index: number, act: () => void): void {
-    if (index <= this.standing.index) return act()
+    if (this.#has(index)) return act()
     this.#undelivered.push({ number: index, act })
     this.#undelivered.sort((a, b) => a.number - b.number)
   }
@@ -206,10 +238,11 @@ export class Journal {
     this.#unsynced.push({ number: this.last, act })
   }
 
-  /** Resolves when the operating system has every record up to that number. */
+  /** Resolves when the operating system has every record up to that number. Rejects if the log fails. */
   whenWritten(number: number): Promise<void> {
     if (this.#written >= number) return Promise.resolve()
-    return new Promise(resolve => this.#unwritten.push({ number, act: resolve }))
+    if (this.#failure !== undefined) return Promise.reject(this.#failure)
+    return new Promise((act, fail) => this.#unwritten.push({ number, act, fail }))
   }
 
   /** Calls `act` when the log has room for more messages than these. */
@@ -256,4 +289,9 @@ export class Journal {
     while (awaited.length > 0 && awaited[0].number <= upTo) awaited.shift()!.act()
     this.#host.progressed()
   }
+}
+
+function voteRecord({ promised, vote }: Pledge, incarnation: string): LogEntry {
+  const next = vote?.value ? encodeView(vote.value) : undefined
+  return encodeRecord('vote', { promised, ballot: vote?.ballot, next, incarnation: fromHex(incarnation) })
 }

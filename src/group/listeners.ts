@@ -25,6 +25,8 @@ export interface GroupEvents {
   excluded: [incarnation: string, reason: ExclusionReason]
   /** With a log: the messages in it have been received, and the first view follows. */
   recovered: [recovered: RecoveredEvent]
+  /** With a log: the group has lost messages that the application has received. The application empties its state, and all messages follow again. */
+  reset: []
   /** The lineage has merged with another one. `won`: this member's lineage continues. */
   merged: [lineage: string, won: boolean]
   /**

@@ -11,12 +11,19 @@ import type { Journal } from './journal.js'
 /** Size of the records that one message carries, as soon as it has that many. */
 const PART_BYTES = 65_536
 
+export interface GiverHost {
+  /** Resolves to false if the joiner has left. */
+  send(to: string, message: Message): Promise<boolean>
+  /** Resolves to true when a quorum has the current view on disk, and the messages before it; to false if this member has left the view. */
+  confirm(): Promise<boolean>
+  failed(error: unknown): void
+}
+
 /** Sends this member's log to joiners. */
 export class LogGiver {
   readonly #journal: Journal
   readonly #checkpoints: Checkpoints
-  readonly #send: (to: string, message: Message) => Promise<boolean>
-  readonly #failed: (error: unknown) => void
+  readonly #host: GiverHost
   /** By incarnation: number of the record of the first view of each joiner. */
   readonly #joiners = new Map<string, number>()
   /** Requests of joiners whose first view has not been installed here. */
@@ -24,17 +31,10 @@ export class LogGiver {
   /** Number of requests that are not answered completely. */
   #giving = 0
 
-  /** @param send  resolves to false if the joiner has left */
-  constructor(
-    journal: Journal,
-    checkpoints: Checkpoints,
-    send: (to: string, message: Message) => Promise<boolean>,
-    failed: (error: unknown) => void,
-  ) {
+  constructor(journal: Journal, checkpoints: Checkpoints, host: GiverHost) {
     this.#journal = journal
     this.#checkpoints = checkpoints
-    this.#send = send
-    this.#failed = failed
+    this.#host = host
   }
 
   get isGiving(): boolean {
@@ -66,35 +66,33 @@ export class LogGiver {
     const given = request[0] === 'after' ? this.#give(by, boundary, request) : this.#giveMore(by, request)
     this.#checkpoints.receivers.add(by)
     this.#giving++
-    given.catch(this.#failed).finally(() => this.#giving--)
+    given.catch(this.#host.failed).finally(() => this.#giving--)
   }
 
   /** Sends the records between the last message of the joiner and its first view. */
   async #give(
     to: string,
     boundary: number,
-    [, lineage, id, index, from]: Extract<Request, ['after', ...unknown[]]>,
+    [, lineage, id, index, saved]: Extract<Request, ['after', ...unknown[]]>,
   ): Promise<void> {
     const { standing } = this.#journal
-    const { views } = standing
-    let at = views.findIndex(({ view }) => view.lineage === lineage && view.id === id)
+    const views = standing.validViews
+    const at = views.findIndex(({ view }) => view.lineage === lineage && view.id === id)
     // The joiner may have messages at the end of its last view that the group has not.
-    const end = at < 0 ? 0 : (views[at + 1]?.index ?? standing.index)
-    let begin = Math.min(index, end)
-    await this.#send(to, ['begin', begin])
-    // The joiner has only such messages, so it needs the whole log.
-    if (begin < from) [begin, at] = [0, -1]
-    if (begin < standing.from) begin = await this.#giveState(to, begin)
+    const common = at < 0 ? 0 : Math.min(index, views[at + 1]?.index ?? standing.index)
+    // Its log is void if its checkpoint has such messages, or if the next ones are gone here.
+    const kept = common < saved || common < standing.from ? 0 : common
+    // Until a quorum has the new view, a restart of the group may depend on the messages that the joiner removes.
+    if (kept < index && !(await this.#host.confirm())) return
+    await this.#host.send(to, ['begin', common, kept])
+    const begin = kept < standing.from ? await this.#giveState(to) : kept
     await this.#journal.whenWritten(boundary)
-    const first = views.findLast(({ index }) => index <= begin)
-    // A view that the joiner has would replace its vote on the next one.
-    const isNew = ({ number }: { readonly number: number }) =>
-      at < 0 || views.findIndex(view => view.number === number) > at
-    const isMissing = (record: LogRecord) => (typeOf(record) === 'view' ? isNew(record) : this.#hasAfter(record, begin))
-    // A checkpoint may have replaced the record of this view.
-    const isReplaced = first !== undefined && first.number < boundary && isNew(first)
-    if (isReplaced) await this.#send(to, ['records', [viewRecord(first)]])
-    await this.#giveRecords(to, (first?.number ?? 0) + 1, boundary - 1, isMissing)
+    const first = views.findLastIndex(({ index, number }) => index <= begin && number < boundary)
+    // A checkpoint may have replaced the records of these views.
+    for (const view of views.slice(kept > 0 ? at + 1 : Math.max(first, 0), first + 1))
+      await this.#host.send(to, ['records', [viewRecord(view)]])
+    const isMissing = (record: LogRecord) => typeOf(record) === 'view' || this.#hasAfter(record, begin)
+    await this.#giveRecords(to, (views[first]?.number ?? boundary) + 1, boundary - 1, isMissing)
   }
 
   /** Sends messages that were sent since the first view of the joiner. */
@@ -126,25 +124,26 @@ export class LogGiver {
         records.push([record.type, record.body])
         bytes += record.body.length
         if (bytes < PART_BYTES) continue
-        if (!(await this.#send(to, ['records', records]))) return
+        if (!(await this.#host.send(to, ['records', records]))) return
         records = []
         bytes = 0
       }
       if (group.at(-1)!.number >= upTo) break
     }
-    if (records.length > 0) await this.#send(to, ['records', records])
-    await this.#send(to, ['end'])
+    if (records.length > 0) await this.#host.send(to, ['records', records])
+    await this.#host.send(to, ['end'])
   }
 
-  /** Sends the last checkpoint. Returns the index after which messages must follow it, or `begin` if there is no checkpoint. */
-  async #giveState(to: string, begin: number): Promise<number> {
+  /** Sends the last checkpoint. Returns the index after which messages must follow it. */
+  async #giveState(to: string): Promise<number> {
     const { port, standing } = this.#journal
-    const state = await lastState(port, standing)
-    if (state === undefined) return begin
-    const { states, chunks } = state
-    await this.#send(to, ['state', states])
-    for await (const chunk of chunks) await this.#send(to, ['part', chunk])
-    return (await this.#checkpoints.hasChanges(state)) ? states.index : standing.from
+    // A checkpoint that is under way may replace the file of the last one.
+    await this.#checkpoints.idle
+    const { states, chunks } = (await lastState(port, standing))!
+    await this.#host.send(to, ['state', states])
+    for await (const chunk of chunks) if (!(await this.#host.send(to, ['part', chunk]))) break
+    await this.#host.send(to, ['end'])
+    return states.index - states.lag
   }
 }
 

@@ -81,7 +81,7 @@ export class Notices {
   #conflict({ address, port }: Endpoint): void {
     const remedy = 'stop the members of one, run `tutti log DIR --adopt` for their logs, and start them again'
     const problem = `another group named ${this.#group.name}, with a member at ${address}:${port}, has a log of its own`
-    this.failed(new TuttiError('ERR_TUTTI_LINEAGE', `${problem}, and neither can join the other: ${remedy}`))
+    this.alert(new TuttiError('ERR_TUTTI_LINEAGE', `${problem}, and neither can join the other: ${remedy}`))
   }
 
   /** A call does not finish. If nobody listens, the process prints a warning. */
@@ -97,6 +97,22 @@ export class Notices {
     const isHeard = call === 'send' && group.listenerCount('blocked') > 0
     if (isHeard || logger || listener || group.listenerCount('waiting') > 0 || waitingChannel.hasSubscribers) return
     emitWarning(`group ${group.name}: ${text}`, { type: 'TuttiWarning', code: 'TUTTI_WAITING' })
+  }
+
+  /** Returns whether a listener has emptied the application's state. */
+  reset(): boolean {
+    let isReset = false
+    this.#listeners.safely(() => {
+      isReset = this.#group.emit('reset')
+    })
+    return isReset
+  }
+
+  /** A failure that the application must not miss. If nobody listens, the process prints a warning. */
+  alert(error: TuttiError): void {
+    const isHeard = this.#options.logger !== undefined || this.#group.listenerCount('error') > 0
+    if (isHeard) this.failed(error)
+    else emitWarning(`group ${this.#group.name}: ${error.message}`, { type: 'TuttiWarning', code: error.code })
   }
 
   /** A failure that does not end the membership. */

@@ -1,4 +1,5 @@
 import { readStanding } from '../log/read-standing.js'
+import type { Standing } from '../log/standing.js'
 import type { Ports } from '../ports.js'
 import { deferred } from './deferred.js'
 import { Group } from './group.js'
@@ -15,24 +16,28 @@ export async function openGroup(name: string, options: JoinOptions, ports: Ports
   try {
     checked = checkOptions(name, options)
   } catch (error) {
-    await ports.network.close()
+    await close(ports)
     throw error
   }
   return openChecked(checked, ports)
 }
 
-/** The same with checked options. @param created  called with the group before it joins */
+/** The same with checked options. @param created  called with the group before it joins  @param visited  see `readStanding` */
 export async function openChecked(
   options: CheckedOptions,
   ports: Ports,
   created: (group: Group) => void = () => {},
+  visited?: Standing,
 ): Promise<Group> {
   const { signal } = options
-  if (signal?.aborted) {
-    await ports.network.close()
-    throw aborted(signal)
+  let standing: Standing | undefined
+  try {
+    standing = ports.log && (await readStanding(ports.log, visited))
+    if (signal?.aborted) throw aborted(signal)
+  } catch (error) {
+    await close(ports)
+    throw error
   }
-  const standing = ports.log && (await readStanding(ports.log))
   const ready = deferred<Group>()
   const group = new Group(options, ports, ready, standing)
   created(group)
@@ -45,4 +50,9 @@ export async function openChecked(
   } finally {
     detach()
   }
+}
+
+async function close({ network, log }: Ports): Promise<void> {
+  await network.close()
+  await log?.close()
 }

@@ -3,13 +3,13 @@ import type { Engine } from '../engine/engine.js'
 import { TuttiError } from '../errors.js'
 import { countDrop } from '../view/counters.js'
 import type { Channel } from './channel.js'
-import { type Checkpoint, Checkpoints } from './checkpoints.js'
+import type { Channels } from './channels.js'
+import type { Checkpoint } from './checkpoints.js'
 import type { Driver } from './driver.js'
 import type { EventQueue } from './event-queue.js'
 import { History } from './history.js'
 import type { CheckedOptions } from './options.js'
 import { ReadAhead } from './read-ahead.js'
-import type { Replicas } from './replicas.js'
 import type { Sends } from './sends.js'
 import { StateTransfer } from './state-transfer.js'
 import type { Transfer } from './transfer.js'
@@ -20,7 +20,9 @@ export interface ReceptionHost {
   /** This member's engine; another one after it was excluded. */
   engine(): Engine
   readonly sends: Sends
-  replicas(): Replicas
+  channels(): Channels
+  /** See ReplayHost. */
+  reset(): boolean
   /** The sequence of the group itself. */
   readonly events: EventQueue
   /** An offer was refused, and code of the application waits for 'drain'. */
@@ -36,8 +38,10 @@ export class Reception {
   readonly channels = new Map<number, Channel>()
   readonly readAhead: ReadAhead
   readonly transfer: Transfer
+  /** Index of the last message in total order that this member has delivered. */
+  index = 0
   readonly #events: EventQueue
-  readonly #checkpoints: Checkpoints | undefined
+  readonly #history: History | undefined
   /** Whether the application receives the messages to the group. */
   readonly #receives: boolean
 
@@ -69,13 +73,18 @@ export class Reception {
       this.transfer = new StateTransfer(state, heldBytesMax, exchange)
       return
     }
-    this.#checkpoints = new Checkpoints(journal, state, () => history.position(), host.replicas)
-    const history = new History(journal, this.#checkpoints, state, exchange)
-    this.transfer = history
+    this.transfer = this.#history = new History(journal, state, {
+      ...exchange,
+      replicas: () => host.channels().replicas,
+      confirm: () => host.channels().confirmations.confirm(),
+      index: () => this.index,
+      reset: host.reset,
+    })
   }
 
   /** Adds events. The caller does not use the array again. */
   push(batch: (DeliveredEvent | StateEvent)[]): void {
+    this.index = lastIndexOf(batch) ?? this.index
     if (this.#isForGroup(batch)) return this.#toGroup(batch)
     let own: DeliveredEvent[] = []
     for (const event of batch) {
@@ -94,8 +103,13 @@ export class Reception {
 
   /** See Group. */
   async checkpoint(state?: Checkpoint): Promise<{ readonly index: number }> {
-    if (this.#checkpoints === undefined) throw new TuttiError('ERR_TUTTI_OPTION', 'this member keeps no log')
-    return this.#checkpoints.save(state)
+    if (this.#history === undefined) throw new TuttiError('ERR_TUTTI_OPTION', 'this member keeps no log')
+    return this.#history.checkpoints.save(state)
+  }
+
+  /** This member closes. Resolves when its log can be closed. */
+  async close(): Promise<void> {
+    await this.#history?.close()
   }
 
   flush(): void {
@@ -135,4 +149,13 @@ export class Reception {
     this.readAhead.add([delivery], channel.events)
     channel.events.push([delivery])
   }
+}
+
+function lastIndexOf(batch: readonly (DeliveredEvent | StateEvent)[]): number | undefined {
+  for (let i = batch.length - 1; i >= 0; i--) {
+    const event = batch[i]
+    if (event.type === 'state') return event.index
+    if (event instanceof Delivery && event.index !== undefined) return event.index + event.count - 1
+  }
+  return undefined
 }

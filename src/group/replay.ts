@@ -1,10 +1,11 @@
 import { type DeliveredEvent, Delivery } from '../delivery.js'
-import { applicationChunks, lastState } from '../log/checkpoint-state.js'
+import { TuttiError } from '../errors.js'
+import { applicationChunks, type LoadedState, lastState } from '../log/checkpoint-state.js'
 import { MESSAGES_HEAD_BYTES, messagesHead } from '../log/messages-record.js'
 import { typeOf } from '../log/record.js'
 import type { LogRecord } from '../ports.js'
 import { Slab } from '../slab.js'
-import type { Member, RecoveredEvent } from '../types.js'
+import type { RecoveredEvent, View } from '../types.js'
 import { publish } from '../view/published.js'
 import type { AgreedView } from '../wire/view-codec.js'
 import type { EventQueue } from './event-queue.js'
@@ -17,15 +18,20 @@ const LAG_MAX = 1_000
 export interface ReplayHost {
   readonly events: EventQueue
   consume(delivery: Delivery): void
-  member(incarnation: string): Member
+  /** Emits 'reset'. Returns whether the application listens for it. */
+  reset(): boolean
+  /** The application cannot receive the history of the group. */
+  failed(error: unknown): void
+  /** Reports an error that does not end the membership. */
+  warn(error: TuttiError): void
 }
 
-/** The application reads the log from `position` on. */
+/** One pass of the application through the log. It begins when the application has processed all earlier events. */
 interface Reading {
-  /** Index of the last message that it has given to the application. */
+  /** Index of the last message that the application does not need. */
   position: number
-  /** Number of messages that the application has received and the group has not. */
-  readonly orphans: number
+  /** Number of its last record; infinite while the application has not caught up. */
+  last: number
   isStopped: boolean
 }
 
@@ -41,9 +47,15 @@ export class Replay {
   #position = 0
   /** Index of the last message that the application reads from the log, or has read there. */
   #readTo = 0
+  /** The group does not have the application's messages above this index. The next reading removes them. */
+  #cutTo = Number.POSITIVE_INFINITY
+  /** Number of such messages since the last `recovered`. */
   #orphans = 0
   /** The reading that has not caught up; null: none. An earlier one may still give the application what is left of it. */
   #reading: Reading | null = null
+  #isRewinding = false
+  #hasFailed = false
+  readonly #published = new WeakMap<AgreedView, View>()
 
   constructor(journal: Journal, state: GroupState | undefined, host: ReplayHost) {
     this.#journal = journal
@@ -66,50 +78,55 @@ export class Replay {
 
   /** Messages with a higher index are not those of the group. */
   cut(index: number): void {
-    if (index >= this.#position) return
-    this.#orphans = this.#position - index
-    this.#position = 0
+    this.#cutTo = Math.min(this.#cutTo, index)
+  }
+
+  /** The application's state may contain messages that the group has lost, or is being replaced. */
+  get isUnsettled(): boolean {
+    return this.#isRewinding || this.#host.events.position > this.#cutTo
   }
 
   /** @param goLive  called when the application has almost caught up. From then on events go into the queue. Returns those that come first */
   begin(goLive: () => DeliveredEvent[]): void {
-    if (this.#reading !== null) return
-    const reading = { position: this.#position, orphans: this.#orphans, isStopped: false }
-    this.#reading = reading
-    this.#orphans = 0
-    const batches = this.#read(reading, goLive)
+    if (this.#reading !== null || this.#hasFailed) return
+    this.#reading = { position: 0, last: Number.POSITIVE_INFINITY, isStopped: false }
+    const batches = this.#read(this.#reading, goLive)
     this.#host.events.source(async () => {
-      const { done, value } = await batches.next()
-      return done ? null : value
+      try {
+        return (await batches.next()).value ?? null
+      } catch (error) {
+        this.#hasFailed = true
+        this.#host.failed(error)
+        return null
+      }
     })
   }
 
   /** Ends a reading that has not caught up. The next one continues there. */
   stop(): void {
-    if (this.#reading === null) return
-    this.#reading.isStopped = true
-    this.#position = this.#reading.position
+    if (this.#reading !== null) this.#reading.isStopped = true
     this.#reading = null
   }
 
   async *#read(reading: Reading, goLive: () => DeliveredEvent[]): AsyncGenerator<DeliveredEvent[], undefined> {
     const { port, standing } = this.#journal
     if (reading.isStopped) return
-    let next = await this.#restore(reading)
-    let last = Number.POSITIVE_INFINITY
-    let replayed = 0
+    reading.position = await this.#rewind()
     // The record of this view may be gone.
-    let view: AgreedView | undefined = standing.views.findLast(({ number }) => number <= next)?.view
+    const begin = standing.views.findLast(({ index }) => index <= reading.position)
+    let view = begin?.view
+    let next = begin?.number ?? 1
+    let replayed = 0
     let first: DeliveredEvent[] = []
-    while (next <= last) {
+    while (next <= reading.last) {
       if (reading.isStopped) return
-      if (last === Number.POSITIVE_INFINITY && this.#journal.last - next < LAG_MAX) {
-        last = this.#journal.last
-        this.#readTo = this.#position = standing.index
+      if (reading === this.#reading && this.#journal.last - next < LAG_MAX) {
+        reading.last = this.#journal.last
+        this.#readTo = standing.index
         this.#reading = null
         first = goLive()
       }
-      const upTo = Math.min(last, this.#journal.last)
+      const upTo = Math.min(reading.last, this.#journal.last)
       if (upTo >= next) await this.#journal.whenWritten(upTo)
       for await (const records of port.read(next)) {
         if (reading.isStopped) return
@@ -129,24 +146,53 @@ export class Replay {
         if (next > upTo) break
       }
     }
-    const { orphans } = reading
+    const orphans = this.#orphans
+    this.#orphans = 0
     const recovered: RecoveredEvent = { type: 'recovered', replayed, orphans, cutBytes: port.cutBytes }
     yield [recovered, ...first]
   }
 
-  /** Gives the last checkpoint to the application, if that has nothing. Returns the number of the first record after it. */
-  async #restore(reading: Reading): Promise<number> {
+  /** Brings the application to a state that the messages of the log can follow. Returns the index of that state. */
+  async #rewind(): Promise<number> {
     const { port, standing } = this.#journal
-    const views = standing.views
-    const isMissed = reading.position === 0 || reading.position < standing.from
-    const checkpoint = isMissed ? await lastState(port, standing) : undefined
-    if (checkpoint === undefined) return views.findLast(({ index }) => index <= reading.position)?.number ?? 1
-    const { number: upTo, states } = checkpoint
-    reading.position = states.index
-    this.#host.events.position = states.index
-    if (!states.stateless)
-      await this.#state?.restore(applicationChunks(checkpoint), { from: undefined, index: states.index })
-    return views.findLast(({ number }) => number <= upTo)?.number ?? upTo + 1
+    const { events } = this.#host
+    const orphans = Math.max(0, this.#position - this.#cutTo)
+    this.#orphans += orphans
+    this.#cutTo = Number.POSITIVE_INFINITY
+    events.position = this.#position
+    if (orphans === 0 && this.#position > 0 && this.#position >= standing.from) return this.#position
+    // No checkpoint may be written while the state is replaced.
+    this.#isRewinding = true
+    const checkpoint = await lastState(port, standing)
+    if (checkpoint?.states.stateless === false && this.#state !== undefined)
+      await this.#restore(checkpoint, this.#state)
+    else if (orphans > 0) this.#reset(orphans)
+    this.#isRewinding = false
+    events.position = Math.max(this.#position, checkpoint?.states.index ?? 0)
+    return events.position
+  }
+
+  async #restore(checkpoint: LoadedState, state: GroupState): Promise<void> {
+    const { index } = checkpoint.states
+    try {
+      await state.restore(applicationChunks(checkpoint), { from: undefined, index })
+    } catch (cause) {
+      if (cause instanceof TuttiError) throw cause
+      const why = cause instanceof Error ? cause.message : String(cause)
+      throw new TuttiError('ERR_TUTTI_STATE', `state.restore failed: ${why}`, { cause })
+    }
+    this.#position = index
+  }
+
+  #reset(orphans: number): void {
+    this.#position = 0
+    if (this.#host.reset()) return
+    const problem = `the application has received up to ${orphans} messages that the group has lost`
+    const remedy = "start the process again, or add a listener for 'reset' that empties its state"
+    const error = new TuttiError('ERR_TUTTI_STATE', `${problem}: ${remedy}`)
+    // Checkpoints would pass a wrong state on to other members.
+    if (this.#state !== undefined) throw error
+    this.#host.warn(error)
   }
 
   /** The messages of a record that the application has not received, or null. */
@@ -154,14 +200,16 @@ export class Replay {
     const { rank, safe, channel, count, index } = messagesHead(record)
     const end = index + count - 1
     if (view === undefined || channel !== 0 || end <= reading.position) return null
-    if (this.#journal.standing.isCut(record.number, end)) return null
+    if (this.#journal.standing.isCut(record.number, end, reading.last)) return null
     const { body } = record
-    const from = publish(view).members[rank]
+    if (!this.#published.has(view)) this.#published.set(view, publish(view))
+    const from = this.#published.get(view)!.members[rank]
     const slab = new Slab(body, null)
     const delivery = new Delivery('messages', from, view, 'total', safe, index, rank, 0, slab, false, 1, 0, true)
     delivery.add(0, MESSAGES_HEAD_BYTES, body.length, count)
     if (index <= reading.position) delivery.keepLast(end - reading.position)
     reading.position = end
+    this.#position = Math.max(this.#position, end)
     return delivery
   }
 }

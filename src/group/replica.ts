@@ -4,30 +4,8 @@ import type { ReplicaSnapshot } from '../log/checkpoint-state.js'
 import type { Member } from '../types.js'
 import { type Deferred, deferred } from './deferred.js'
 import { pack, unpack } from './packing.js'
-import type { LoggedChange, ReplicaLink } from './replica-link.js'
-
-/** The message that carried a change. */
-export interface ChangeOrigin {
-  readonly from: Member
-  /** See `message.index` and `message.token`. */
-  readonly index: number
-  readonly token: bigint
-}
-
-/** A state with a copy at each member, which only messages in total order change. */
-export interface ReplicaOptions<State, Change> {
-  /** Returns the state before the first change. */
-  initial(): State
-  /**
-   * Applies a change, at every member in the same order. It changes `state` in place and returns undefined, or it returns the new state. The result must depend
-   * on the arguments alone: not on a clock or on random numbers.
-   */
-  apply(state: State, change: Change, origin: ChangeOrigin): State | undefined
-  /** Returns the state as bytes, in parts, for a member that has none. They must not change with later changes. Default: MessagePack. */
-  snapshot?: ((state: State) => Iterable<Uint8Array>) | undefined
-  /** The reverse of `snapshot`. */
-  restore?: ((parts: readonly Uint8Array[]) => State) | undefined
-}
+import type { LoggedChange, ReplicaLink, ReplicaLog } from './replica-link.js'
+import { type ChangeOrigin, type ReplicaOptions, restoreWhole, snapshotWhole } from './replica-options.js'
 
 interface ReplicaEvents<State, Change> {
   /** A change has been applied. */
@@ -74,6 +52,10 @@ export class Replica<State, Request> extends EventEmitter<ReplicaEvents<State, R
   #waiting: { readonly member: Member; readonly search: number }[] = []
   /** Index of the last change that was applied. */
   #index = 0
+  /** Number of cuts in the log when this member last had the state of the group. */
+  #cuts = 0
+  /** @internal This member has no log, and waits until a member with one opens the state. */
+  awaitsLog = false
 
   /** @internal */
   constructor(name: string, options: ReplicaOptions<State, Request>, link: ReplicaLink) {
@@ -163,7 +145,7 @@ export class Replica<State, Request> extends EventEmitter<ReplicaEvents<State, R
     this.#answers.clear()
     this.#later.clear()
     this.#provider = null
-    this.#isOutdated = false
+    this.#isOutdated = this.awaitsLog = false
     this.#parts = []
     this.#held = []
     this.#link.search(++this.#search)
@@ -179,6 +161,7 @@ export class Replica<State, Request> extends EventEmitter<ReplicaEvents<State, R
 
   /** @internal The answer to the search of another member; null: that member comes first. */
   get place(): number | null {
+    if (this.#link.lacksLog()) return null
     return this.#hasState ? 0 : this.#place
   }
 
@@ -193,6 +176,7 @@ export class Replica<State, Request> extends EventEmitter<ReplicaEvents<State, R
   overtake(member: Member): void {
     if (this.#place === null || this.#hasState) return
     this.#later.add(member.incarnation)
+    this.#isOutdated ||= this.#link.lacksLog() && !this.#link.lacksLog(member)
     this.#pass(member)
   }
 
@@ -265,6 +249,8 @@ export class Replica<State, Request> extends EventEmitter<ReplicaEvents<State, R
     const [first] = this.#asked.toSorted((a, b) => placeOf(a) - placeOf(b))
     if (first === undefined || answers.get(first.incarnation) === null) {
       if (this.#isOutdated) return this.search()
+      this.awaitsLog = this.#link.lacksLog()
+      if (this.awaitsLog) return this.#link.waits()
       const failed = (error: unknown) => this.#fail('initial failed, or the log cannot be read', error)
       return void this.#recall(this.#search, this.#place).catch(failed)
     }
@@ -276,29 +262,40 @@ export class Replica<State, Request> extends EventEmitter<ReplicaEvents<State, R
   async #recall(search: number, upTo: number): Promise<void> {
     if (this.#recalled === search) return
     this.#recalled = search
-    const changes = this.#link.logged(upTo)
+    const log = await this.#link.log(upTo)
+    if (search !== this.#search) return
     // In another lineage the indexes begin again, unless there is a log.
-    if (this.#state === undefined || changes === null) this.#index = 0
-    this.#state ??= (await this.#load()) ?? this.#options.initial()
-    if (changes !== null) for await (const change of changes) if (search === this.#search) this.#apply(change)
+    if (log === null) return this.#begin(this.#state ?? this.#options.initial(), 0)
+    // After a cut, the state may have changes that the group has lost.
+    if (this.#state === undefined || this.#cuts !== this.#link.cuts()) {
+      const { state, index } = await this.#load(log)
+      if (search === this.#search) this.#begin(state, index, this.#wasReady)
+      return
+    }
+    for await (const change of log.changes) if (search === this.#search) this.#apply(change)
     if (search === this.#search) this.#begin(this.state, this.#index)
   }
 
-  /** Reads the state from the last checkpoint. */
-  async #load(): Promise<State | undefined> {
-    const saved = await this.#link.saved()
-    if (saved === undefined) return undefined
+  /** Computes the state from the last checkpoint and the changes since then. */
+  async #load({ saved, changes }: ReplicaLog): Promise<{ state: State; index: number }> {
     const { restore = restoreWhole<State> } = this.#options
     const parts: Uint8Array[] = []
-    for await (const part of saved.chunks) parts.push(part)
-    this.#index = saved.index
-    return restore(parts)
+    for await (const part of saved?.chunks ?? []) parts.push(part)
+    let state = saved === undefined ? this.#options.initial() : restore(parts)
+    let index = saved?.index ?? 0
+    for await (const { bytes, origin } of changes) {
+      if (origin.index <= index) continue
+      index = origin.index
+      state = this.#next(state, unpack(bytes), origin)
+    }
+    return { state, index }
   }
 
   /** This member has the state now. */
   #begin(state: State, index: number, isReplaced = false): void {
     this.#state = state
     this.#index = index
+    this.#cuts = this.#link.cuts()
     this.#hasState = this.#wasReady = true
     this.#provider = null
     this.#parts = []
@@ -327,14 +324,16 @@ export class Replica<State, Request> extends EventEmitter<ReplicaEvents<State, R
     if (origin.index <= this.#index) return
     this.#index = origin.index
     const change = unpack<Request>(bytes)
-    // An error must not keep the changes that follow from this member.
-    this.#safely(() => {
-      const next = this.#options.apply(this.state, change, origin)
-      if (next !== undefined) this.#state = next
-    })
+    this.#state = this.#next(this.state, change, origin)
     this.#safely(() => this.emit('change', change, origin))
   }
-}
 
-const snapshotWhole = (state: unknown): Uint8Array[] => [pack(state)]
-const restoreWhole = <State>(parts: readonly Uint8Array[]): State => unpack(Buffer.concat(parts))
+  /** The state after a change. An error must not keep the changes that follow from this member. */
+  #next(state: State, change: Request, origin: ChangeOrigin): State {
+    let next: State | undefined
+    this.#safely(() => {
+      next = this.#options.apply(state, change, origin)
+    })
+    return next === undefined ? state : next
+  }
+}

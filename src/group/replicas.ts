@@ -1,4 +1,5 @@
 import type { Message } from '../delivery.js'
+import type { Engine } from '../engine/engine.js'
 import { TuttiError } from '../errors.js'
 import { channelMessages } from '../log/channel-messages.js'
 import { lastState, type ReplicaSnapshot, savedReplica } from '../log/checkpoint-state.js'
@@ -9,8 +10,10 @@ import type { Journal } from './journal.js'
 import { bytes, MessageFormat, number, orNull, text } from './message-format.js'
 import { checkName } from './options.js'
 import { pack } from './packing.js'
-import { Replica, type ReplicaOptions } from './replica.js'
-import type { LoggedChange, ReplicaLink } from './replica-link.js'
+import { Replica } from './replica.js'
+import type { LoggedChange, ReplicaLink, ReplicaLog } from './replica-link.js'
+import type { ReplicaOptions } from './replica-options.js'
+import type { Waiting } from './waiting.js'
 
 /** In total order, to all members. A change has its bytes as the third field, a search its number. */
 type ToAll = ['search', name: string, search: number] | ['change', name: string, change: Uint8Array]
@@ -35,20 +38,26 @@ const TO_ONE = new MessageFormat<ToOne>({
 /** Longest part of a state in one message. */
 const PART_BYTES = 65_536
 
+export interface ReplicasHost {
+  readonly journal: Journal | undefined
+  engine(): Engine
+  /** A call may have to wait. */
+  waits(): void
+  /** Reports an error of the application. */
+  failed(error: unknown): void
+}
+
 /** The replicated states of one member. Each member has this object, so that it can answer searches for states that it has not opened. */
 export class Replicas {
   readonly #channel: Channel
   readonly #open = new Map<string, Replica<unknown, unknown>>()
   #members: readonly Member[] = []
+  readonly #host: ReplicasHost
 
-  readonly #journal: Journal | undefined
-  readonly #failed: (error: unknown) => void
-
-  /** @param channel  of these states alone  @param failed  reports an error of the application */
-  constructor(channel: Channel, journal: Journal | undefined, failed: (error: unknown) => void) {
+  /** @param channel  of these states alone */
+  constructor(channel: Channel, host: ReplicasHost) {
     this.#channel = channel
-    this.#journal = journal
-    this.#failed = failed
+    this.#host = host
     channel.on('view', (view, change) => this.#installed(view, change))
     channel.on('message', message => this.#toAll(message))
     channel.on('told', message => this.#toOne(message))
@@ -70,6 +79,14 @@ export class Replicas {
     return replica
   }
 
+  /** The state that waits for a member with a log, or null. */
+  get pending(): Waiting | null {
+    const replica = [...this.#open.values()].find(({ awaitsLog }) => awaitsLog)
+    if (replica === undefined) return null
+    const remedy = `no member with a log has opened the replicated state ${replica.name}: open it there, or pass the option \`log\` here`
+    return { call: 'join', reason: 'state', members: [], remedy }
+  }
+
   /** The states that this member has. */
   snapshots(): ReplicaSnapshot[] {
     return [...this.#open.values()].flatMap(replica => replica.snapshot ?? [])
@@ -78,7 +95,7 @@ export class Replicas {
   /** By name: index of the last change of each state in some records of the log. */
   async lastChanges(range: { readonly from: number; readonly upTo: number }): Promise<ReadonlyMap<string, number>> {
     const last = new Map<string, number>()
-    for await (const { name, origin } of this.#changes(this.#journal!, range)) last.set(name, origin.index)
+    for await (const { name, origin } of this.#changes(this.#host.journal!, range)) last.set(name, origin.index)
     return last
   }
 
@@ -93,26 +110,39 @@ export class Replicas {
   }
 
   #linkOf(name: string): ReplicaLink {
-    const durable = this.#journal !== undefined
+    const { journal, engine, waits, failed } = this.#host
     const send = (message: ToAll, safe: boolean) =>
-      this.#channel.send(pack(message), { order: 'total', safe, durable: durable && safe })
+      this.#channel.send(pack(message), { order: 'total', safe, durable: safe && engine().isLogged })
     return {
-      search: search => void send(['search', name, search], false).catch(error => this.#open.get(name)?.fail(error)),
+      search: search =>
+        void send(['search', name, search], false).catch(error => isLost(error) || this.#open.get(name)?.fail(error)),
       fetch: (from, search) => void this.#tell(from, ['fetch', name, search]),
       refuse: (to, search) => void this.#tell(to, ['closed', name, search]),
       give: (to, search, snapshot, index) => void this.#give(to, name, search, snapshot, index),
       change: (change, safe) => send(['change', name, change], safe),
-      saved: async () =>
-        savedReplica(this.#journal && (await lastState(this.#journal.port, this.#journal.standing)), name),
-      logged: upTo => (this.#journal === undefined ? null : this.#logged(name, upTo, this.#journal)),
+      log: async upTo => (journal === undefined ? null : this.#logOf(name, upTo, journal)),
+      cuts: () => journal?.standing.cuts.length ?? 0,
+      lacksLog: member => engine().isLogged && (member === undefined ? journal === undefined : !this.#hasLog(member)),
       closed: () => void this.#open.delete(name),
-      failed: this.#failed,
+      waits,
+      failed,
     }
+  }
+
+  #hasLog({ incarnation }: Member): boolean {
+    const engine = this.#host.engine()
+    return engine.standing.hasView && engine.view.members.some(peer => peer.hasLog && peer.incarnation === incarnation)
+  }
+
+  async #logOf(name: string, upTo: number, journal: Journal): Promise<ReplicaLog> {
+    await new Promise<void>(resolve => journal.whenDelivered(upTo, resolve))
+    await journal.whenWritten(journal.last)
+    const saved = savedReplica(await lastState(journal.port, journal.standing), name)
+    return { saved, changes: this.#logged(name, upTo, journal) }
   }
 
   /** The changes of a state in this member's log, up to that index. */
   async *#logged(name: string, upTo: number, journal: Journal): AsyncGenerator<LoggedChange> {
-    await journal.whenWritten(journal.last)
     for await (const change of this.#changes(journal)) {
       if (change.origin.index > upTo) return
       if (change.name === name) yield change
@@ -146,7 +176,7 @@ export class Replicas {
       }
       await this.#tell(to, ['part', name, search, null, index])
     } catch (error) {
-      this.#failed(error)
+      this.#host.failed(error)
       await this.#tell(to, ['failed', name, search, error instanceof Error ? error.message : String(error)])
     }
   }
@@ -200,3 +230,6 @@ export class Replicas {
     } else replica?.received(from, message[2], message[3], message[4])
   }
 }
+
+/** The life of the member has ended with this message. The next one searches again. */
+const isLost = ({ code }: TuttiError): boolean => code === 'ERR_TUTTI_EXCLUDED' || code === 'ERR_TUTTI_FATE_UNKNOWN'

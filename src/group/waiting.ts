@@ -7,7 +7,7 @@ import type { StateTransfer } from './state-transfer.js'
 export interface Waiting {
   readonly call: 'join' | 'send' | 'leave'
   /** docs/errors.md lists the reasons. */
-  readonly reason: Hindrance['reason'] | 'members' | 'state'
+  readonly reason: Hindrance['reason'] | 'members' | 'state' | 'sync'
   /** Names of the members for which the group waits, as far as this member knows. */
   readonly members: readonly string[]
   /** A remedy, in one sentence. */
@@ -43,6 +43,12 @@ export class WaitWatch {
     if (this.#isRunning) return
     this.#isRunning = true
     this.#host.after(LOOK_MS, () => this.#look())
+  }
+
+  /** A call has finished, and the next one may have to wait. */
+  restart(): void {
+    this.#waitedMs = 0
+    this.begin()
   }
 
   #look(): void {
@@ -90,7 +96,10 @@ export function pendingCall(
     const remedy = `${names} cannot keep more messages while it receives the state of the group: wait, or raise limits.heldBytesMax there`
     return { call, ...hindrance, remedy }
   }
-  return hindrance && { call, ...hindrance, remedy: remedyFor(hindrance.reason, hindrance.members, port, expect) }
+  if (hindrance === null) return null
+  const remedy = remedyFor(hindrance.reason, hindrance.members, port, expect)
+  const mayBeDisk = hindrance.reason === 'window' && engine.isLogged
+  return { call, ...hindrance, remedy: mayBeDisk ? `${remedy}; or the disk of the log there is full or slow` : remedy }
 }
 
 /** Whether the member does not have the state of the group yet. */
@@ -102,7 +111,7 @@ const PORTS = 16
 
 /** The remedy for a reason. @param port  of the group  @param expect  the number of members for which `join` waits */
 function remedyFor(
-  reason: Exclude<Waiting['reason'], 'state'>,
+  reason: Exclude<Waiting['reason'], 'state' | 'sync'>,
   members: readonly string[],
   port: number,
   expect: number,

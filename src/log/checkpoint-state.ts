@@ -1,6 +1,6 @@
 import type { LogPort } from '../ports.js'
 import { tutti } from '../wire/generated/control.js'
-import type { Standing } from './standing.js'
+import { lastIndexIn, type Standing } from './standing.js'
 
 /** Ends a replicated state in a checkpoint. */
 const END = new Uint8Array(0)
@@ -10,6 +10,7 @@ export interface SavedStates {
   readonly index: number
   readonly replicas: { readonly name: string; readonly index: number }[]
   readonly stateless: boolean
+  readonly lag: number
 }
 
 /** A checkpoint that is read. Its chunks can be read once. */
@@ -36,19 +37,19 @@ async function loadState(port: LogPort, number: number): Promise<LoadedState> {
   const first = await parts.next()
   const header = tutti.CheckpointHeader.decode(first.done ? new Uint8Array(0) : first.value)
   async function* chunks(): AsyncGenerator<Buffer> {
-    for (let part = await parts.next(); !part.done; part = await parts.next()) yield Buffer.from(part.value)
+    for (let part = await parts.next(); !part.done; part = await parts.next())
+      yield Buffer.from(part.value.buffer, part.value.byteOffset, part.value.length)
   }
-  const { index, stateless } = header
+  const { index, stateless, lag } = header
   const replicas = header.replicas.map(({ name, index }) => ({ name: name ?? '', index: index ?? 0 }))
-  return { number, header, states: { index, replicas, stateless }, chunks: chunks() }
+  return { number, header, states: { index, replicas, stateless, lag }, chunks: chunks() }
 }
 
 /** The last checkpoint whose messages the group has, or undefined. */
 export async function lastState(port: LogPort, standing: Standing): Promise<LoadedState | undefined> {
   for (const number of port.checkpoints.toReversed()) {
     const state = await loadState(port, number)
-    const { index, replicas } = state.states
-    if (!standing.isCut(number, Math.max(index, ...replicas.map(({ index }) => index)))) return state
+    if (!standing.isCut(number, lastIndexIn(state.states))) return state
   }
   return undefined
 }

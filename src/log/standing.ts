@@ -25,12 +25,12 @@ export class Standing {
   /** From the oldest to the newest. */
   readonly views: LoggedView[] = []
   readonly cuts: Cut[] = []
-  /** The incarnations of this member in these views. It answers for all of them. */
+  /** The incarnations of this member in its last view, and later ones that have voted. It answers for all of them. */
   readonly lives = new Set<string>()
-  /** Index of the last message. */
-  index = 0
   /** The log has every message with a higher index. Older ones may be gone, and then a checkpoint replaces them. */
   from = 0
+  /** Index of the last message that is part of the newest checkpoint. If the group does not have that message, the whole log is void. */
+  saved = 0
   /** Some messages belong to the group itself, not to a channel. */
   hasMessages = false
   /** The highest ballot of a restart that this member has promised. */
@@ -38,20 +38,39 @@ export class Standing {
   /** Its vote for the newest view; null: none. */
   vote: { readonly ballot: number; readonly value: AgreedView } | null = null
 
-  /** Whether the group does not have the message `index` of that record. */
-  isCut(number: number, index: number): boolean {
-    return this.cuts.some(cut => cut.number > number && cut.index < index)
+  #index = 0
+  /** Number of the record of the last view that this member has installed itself. */
+  #installedAt = 0
+
+  /** Index of the last message. */
+  get index(): number {
+    return Math.max(this.#index, this.from)
+  }
+
+  /** The views since the log was last void. The log has no gap between them. */
+  get validViews(): LoggedView[] {
+    const voidUpTo = this.cuts.findLast(({ index }) => index === 0)?.number ?? 0
+    return this.views.filter(({ number }) => number >= voidUpTo)
+  }
+
+  /** Whether the group does not have the message `index` of that record. @param upTo  later cuts than this record do not count */
+  isCut(number: number, index: number, upTo = Number.POSITIVE_INFINITY): boolean {
+    return this.cuts.some(cut => cut.number > number && cut.number <= upTo && cut.index < index)
   }
 
   get last(): LoggedView | undefined {
     return this.views.at(-1)
   }
 
+  takeAll(records: readonly LogRecord[]): void {
+    for (const record of records) this.take(record)
+  }
+
   /** The next record of the log. */
   take(record: LogRecord): void {
     if (typeOf(record) === 'messages') {
       const { index, count, channel } = messagesHead(record)
-      this.index = index + count - 1
+      this.#index = index + count - 1
       this.hasMessages ||= channel === 0
       return
     }
@@ -59,10 +78,9 @@ export class Standing {
     if (decoded?.type === 'view') this.#installed(decoded.body, decoded.number)
     else if (decoded?.type === 'vote') this.voted(decoded.body)
     else if (decoded?.type === 'cut') {
-      this.index = Math.min(this.index, decoded.body.index ?? 0)
-      // Every checkpoint, and every message that is left, belongs to those that the group does not have.
-      if (this.index < this.from) this.index = this.from = 0
-      this.cuts.push({ number: decoded.number, index: this.index })
+      this.#index = decoded.body.index ?? 0
+      if (this.#index === 0) this.from = this.saved = 0
+      this.cuts.push({ number: decoded.number, index: this.#index })
     }
   }
 
@@ -77,14 +95,21 @@ export class Standing {
   }
 
   /** The part of the log before a checkpoint may be gone. @param upTo  the last record that the checkpoint covers */
-  begin({ index, view, vote, lives }: tutti.CheckpointHeader.$Properties, upTo: number): void {
-    for (const life of lives ?? []) this.lives.add(toHex(life))
-    this.from = index ?? 0
-    this.index = Math.max(this.index, this.from)
-    if (vote != null) this.voted(vote)
-    // The messages after the checkpoint belong to this view until the next one.
-    const first = view == null || this.views.some(({ number }) => number <= upTo) ? undefined : loggedView(view, upTo)
+  begin(header: tutti.CheckpointHeader.$Properties, upTo: number): void {
+    const { index, lag, view, vote, lives } = header
+    this.from = (index ?? 0) - (lag ?? 0)
+    this.saved = lastIndexIn(header)
+    const isNewer = this.#installedAt <= upTo
+    if (isNewer) for (const life of lives ?? []) this.lives.add(toHex(life))
+    this.voted({ ...vote, next: isNewer || this.#isOfLastLineage(vote?.next) ? vote?.next : null })
+    // The first messages of the log belong to this view.
+    const isKnown = this.views.some(({ number, index }) => number <= upTo && index <= this.from)
+    const first = view == null || isKnown ? undefined : loggedView(view, 0)
     if (first !== undefined) this.views.unshift(first)
+  }
+
+  #isOfLastLineage(view: tutti.View.$Properties | null | undefined): boolean {
+    return decodeView(view)?.lineage === this.last?.view.lineage
   }
 
   #installed(record: tutti.ViewRecord.$Properties, number: number): void {
@@ -94,10 +119,19 @@ export class Standing {
     this.views.push(installed)
     // Only views of one lineage can be compared. An old vote would otherwise hide those in a lineage that the group has founded anew.
     if (this.vote?.value.lineage !== installed.view.lineage) this.vote = null
-    if (incarnation?.length === 8) this.lives.add(toHex(incarnation))
-    this.index = installed.index
+    this.#index = installed.index
+    // The view comes from the log of another member.
+    if (incarnation?.length !== 8) return
+    this.#installedAt = number
+    const { members } = installed.view
+    for (const life of this.lives) if (!members.some(member => member.incarnation === life)) this.lives.delete(life)
+    this.lives.add(toHex(incarnation))
   }
 }
+
+/** Index of the last message that is part of any state in a checkpoint. */
+export const lastIndexIn = ({ index, replicas }: tutti.CheckpointHeader.$Properties): number =>
+  Math.max(index ?? 0, ...(replicas ?? []).map(replica => replica.index ?? 0))
 
 function loggedView({ view, index }: tutti.ViewRecord.$Properties, number: number): LoggedView | undefined {
   const agreed = decodeView(view)

@@ -95,7 +95,7 @@ export class Beacons {
     // quorum gives way to the one that had it.
     const theirForks = beacon.forks ?? 0
     const isOlder = theirForks === forks ? theirs < ours : theirForks < forks
-    const hasPrecedence = isOlder || (isForeign && beacon.hasHistory === true)
+    const hasPrecedence = isOlder || ((isForeign || isBlank(watch)) && beacon.hasHistory === true)
     if (watch.hasQuorum && !(hasPrecedence && watch.isCoordinator(nowMs))) return 'ignore'
     this.#wanted = { lineage: theirs, hasPrecedence, isForeign, untilMs: nowMs + WANTED_MS }
     return 'join'
@@ -125,6 +125,10 @@ export class Beacons {
     return BEACON_MS * (0.75 + this.#random() / 2 ** 33)
   }
 }
+
+/** The members have no log and no state. They may have started before those with the logs, and give way to them. */
+export const isBlank = ({ view, streams }: ViewWatch): boolean =>
+  streams.index === 0 && view.members.every(({ state }) => state === 'none')
 
 /** The members' logs have messages. */
 const historyOf = ({ view, streams }: ViewWatch): boolean => view.logged && streams.index > 0

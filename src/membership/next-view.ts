@@ -32,7 +32,9 @@ export function nextView(
   const remaining = isLogLeaving(view, others, received) ? [last, ...staying] : staying
   const joining = admissible(view, remaining, joiners)
   const entering = [...remaining, ...joining.map(({ peer }) => peer)]
-  const assigned = assignState(entering.length === 0 ? [last] : entering, received)
+  // Members without a log cannot continue a group with logs: the view would have no voter.
+  const isViable = entering.some(({ hasLog }) => hasLog || !view.logged)
+  const assigned = assignState(isViable ? entering : [last], received)
   const mayVote = ({ state, hasLog }: Peer) => state !== 'awaited' && (hasLog || !view.logged)
   const members = [...assigned.filter(mayVote), ...assigned.filter(peer => !mayVote(peer))]
   const votes = 2 * members.filter(({ voter }) => voter).length || members.length

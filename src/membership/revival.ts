@@ -5,6 +5,7 @@ import type { Endpoint } from '../types.js'
 import { fromHex, toHex } from '../wire/bytes.js'
 import type { ControlBody } from '../wire/control-codec.js'
 import { tutti } from '../wire/generated/control.js'
+import { MEMBERS_MAX } from '../wire/limits.js'
 import { type AgreedView, compareViews, compareVotes, decodeView, encodeView, type Peer } from '../wire/view-codec.js'
 import { votersOf } from './voters.js'
 
@@ -15,13 +16,16 @@ const FRESH_MS = 1_500
 const GATHER_MS = 1_000
 /** How long a ballot may take. */
 const BALLOT_MS = 1_500
+/** Rounds of others may be ahead of this member's log by this number, and by one more each ROUND_MS. So forged ballots cannot use them up. */
+const ROUNDS_AHEAD = 1_000
+const ROUND_MS = 10
 
 /** The knowledge of a member that its message log has. */
 export interface Memory {
   readonly last: { readonly view: AgreedView } | undefined
   /** Index of the last message. */
   readonly index: number
-  /** Incarnations of the member in the views of the log. */
+  /** Incarnations of the member since its last view. */
   readonly lives: ReadonlySet<string>
   /** The highest ballot of a restart that the member has promised. */
   readonly promised: Ballot
@@ -66,6 +70,8 @@ export class Revival {
   readonly #options: RevivalOptions
   /** By incarnation. */
   readonly #heard = new Map<string, Heard>()
+  /** The highest plausible round at the time 0. */
+  readonly #roundBase: number
   #gatheredAtMs = Number.POSITIVE_INFINITY
   #ballot: Ballot = 0
   #ballotUntilMs = 0
@@ -85,6 +91,7 @@ export class Revival {
     this.deadlineMs = nowMs
     this.#promised = options.memory.promised
     this.#vote = options.memory.vote
+    this.#roundBase = roundOf(highestBallot(this.#self)) + ROUNDS_AHEAD - nowMs / ROUND_MS
   }
 
   /** Names of the members of the last view that are missing. */
@@ -103,12 +110,15 @@ export class Revival {
     const sender = returnedOf(message)
     if (sender === undefined || sender.incarnation === this.#options.self.incarnation) return
     if (sender.view.lineage !== this.#self.view.lineage) return
-    this.#heard.set(sender.incarnation, { ...sender, atMs: nowMs })
     const ballot = message.ballot ?? 0
-    if (!Number.isSafeInteger(ballot)) return
+    const proposed = decodeView(message.proposed)
+    const isPlausible = (each: Ballot) => Number.isInteger(each) && roundOf(each) <= this.#roundBase + nowMs / ROUND_MS
+    if (![ballot, highestBallot(sender), proposed?.era ?? 0].every(isPlausible)) return
+    if (this.#heard.size >= MEMBERS_MAX && !this.#heard.has(sender.incarnation)) return
+    this.#heard.set(sender.incarnation, { ...sender, atMs: nowMs })
     const { Step } = tutti.Revive
     if (message.step === Step.PREPARE) this.#prepare(ballot, sender, from)
-    else if (message.step === Step.ACCEPT) this.#accept(ballot, sender, decodeView(message.proposed), from)
+    else if (message.step === Step.ACCEPT) this.#accept(ballot, sender, proposed, from)
     else if (ballot !== this.#ballot) return
     else if (message.step === Step.PROMISE) this.#promises.set(sender.incarnation, sender)
     else if (message.step === Step.ACCEPTED) this.#votes.add(sender.incarnation)
@@ -160,8 +170,9 @@ export class Revival {
   #begin(present: readonly Returned[], nowMs: number): void {
     const { view, lives } = this.#self
     const rank = view.members.findIndex(({ incarnation }) => lives.includes(incarnation))
-    const ballots = present.flatMap(({ promised, view, vote }) => [promised, view.era, vote?.value.era ?? 0])
-    const round = 1 + Math.max(...ballots.map(roundOf))
+    // The view comes from the log of another member, whose transfer was interrupted.
+    if (rank < 0) return
+    const round = 1 + roundOf(Math.max(...present.map(highestBallot)))
     const ballot = ballotOf(round, rank)
     this.#granted = null
     this.#ballot = ballot
@@ -266,6 +277,8 @@ function returnedOf(message: tutti.Revive.$Properties): Returned | undefined {
     vote,
   }
 }
+
+const highestBallot = ({ promised, view, vote }: Returned): Ballot => Math.max(promised, view.era, vote?.value.era ?? 0)
 
 const has = (present: readonly Returned[], incarnation: string): boolean =>
   present.some(({ lives }) => lives.includes(incarnation))

@@ -29,6 +29,8 @@ export class SimDisk {
   bytesMax = Number.POSITIVE_INFINITY
   /** Writes or syncs fail with EIO. */
   failing: 'write' | 'sync' | undefined
+  /** Writes or syncs that begin now never end. The end of the process clears this. */
+  stalling: 'write' | 'sync' | undefined
   readonly #options: SimDiskOptions
   #files: Files = new Map()
   /** The directory at its last sync, and after each change since then. */
@@ -61,6 +63,7 @@ export class SimDisk {
   /** The process that uses the disk ends. Everything that was written stays, and perhaps a part of a write that is under way. */
   crash(): void {
     this.#mount?.stop(this.#options.random)
+    this.stalling = undefined
     this.#mount = undefined
   }
 
@@ -182,6 +185,7 @@ class Mount implements Disk {
   }
 
   async #write(write: Write): Promise<void> {
+    if (this.#disk.stalling === 'write') return never()
     this.#writes.add(write)
     try {
       await this.#call(() => {
@@ -201,6 +205,7 @@ class Mount implements Disk {
 
   /** Only the changes before the begin of a sync are on disk after it. */
   #sync(subject: Pick<SimFile, 'changes' | 'sync'>): Promise<void> {
+    if (this.#disk.stalling === 'sync') return never()
     const { changes } = subject
     const { syncMs = [0.5, 10] } = this.#options
     return this.#call(() => {
@@ -228,4 +233,5 @@ class Mount implements Disk {
   }
 }
 
+const never = () => new Promise<never>(() => {})
 const failure = (code: string): Error => Object.assign(new Error(`${code}: simulated`), { code })

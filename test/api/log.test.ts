@@ -366,12 +366,11 @@ describe('an application with a state', () => {
   })
 
   test('does not get a checkpoint with messages that the group has lost', async () => {
-    // With this seed, the power cut leaves no part of the lost message.
-    sim = new Simulation({ seed: 1, packetBytes: 512, receiveBufferBytes: 65_536 })
     const members = [await open('a', 'never'), await open('b', 'never'), await open('c', 'never')]
     const [a] = members
     await sim.until(a.group.send('one', { durable: true }))
     await sim.run(1_000)
+    for (const name of ['b', 'c']) sim.disk(name, 'log').stalling = 'write'
     await sim.until(a.group.send('lost'))
     await sim.runUntil(() => members.every(({ texts }) => texts.length === 2))
     sim.partition(['a'])
@@ -449,7 +448,7 @@ describe('a member with a failing disk', () => {
   })
 })
 
-describe('a newcomer that founds a group while the members with its history are down', () => {
+describe('a newcomer that founds a group while the members with its history are down (R16)', () => {
   const errorsOf = ({ group }: Opened) => {
     const errors: unknown[] = []
     group.on('error', error => errors.push(error))

@@ -46,7 +46,7 @@ describe('a joiner receives the state of the application', () => {
     expect(b.lines).toEqual(a.lines)
   })
 
-  test('as it is before the view that admits it', async () => {
+  test('as it is before the view that admits it (R19)', async () => {
     const a = await open('a')
     const log: string[] = []
     a.group.on('view', ({ members }) => log.push(`view of ${members.length}`))

@@ -16,10 +16,10 @@ test('a cut leaves the messages before it', () => {
   expect(standing.isCut(9, 100)).toBe(false)
 })
 
-test('a cut before the oldest checkpoint leaves nothing, because the messages before that are gone', () => {
+test('a cut at index 0 leaves nothing, not even the checkpoint', () => {
   const standing = new Standing()
   standing.begin({ index: 100 }, 9)
-  standing.take(cut(10, 99))
-  expect([standing.index, standing.from]).toEqual([0, 0])
+  standing.take(cut(10, 0))
+  expect([standing.index, standing.from, standing.saved]).toEqual([0, 0, 0])
   expect(standing.isCut(9, 1)).toBe(true)
 })

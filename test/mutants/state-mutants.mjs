@@ -15,7 +15,7 @@ export const stateMutants = [
     tests: ['test/engine/state-holders.test.ts'],
   },
   {
-    name: 'states: takes the snapshot after the view',
+    name: 'states: takes the snapshot after the view (R19)',
     file: 'src/engine/views.ts',
     find: "outbox.deliveries.push({ type: 'view', view: streams.published, change })",
     replace: "outbox.deliveries.splice(-1, 0, { type: 'view', view: streams.published, change })",

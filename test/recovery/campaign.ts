@@ -1,233 +1,204 @@
-import type { Group } from 'tutti'
-import { ReplicatedMap } from 'tutti/map'
 import { Simulation } from 'tutti/sim'
 import { SeededRandom } from '../../src/sim/random.js'
+import { checkRecovery } from './checkers.js'
+import { Host, type Program } from './host.js'
 
 const NAMES = ['a', 'b', 'c', 'd', 'e']
-const STEPS = 14
-const SETTLE_MS = 30_000
-
-/** A message that the application has received: its index and its text. */
-type Line = readonly [index: number, text: string]
-
-interface Host {
-  readonly name: string
-  group: Group | null
-  /** The messages of the present process. They are its state. */
-  lines: Line[]
-  map: ReplicatedMap<number> | null
-  /** Number of the process, so that a late `join` of a killed one does not count. */
-  life: number
-  isRunning: boolean
-  /** It leaves in order, and its process has not ended. */
-  isLeaving: boolean
-  /** The errors of the present process. */
-  errors: string[]
-}
+const SIZES = [2, 2, 3, 3, 3, 3, 4, 5]
+const STEPS = [3, 5, 8, 14]
+/** A member that was excluded several times waits for up to 30 s. */
+const SETTLE_MS = 35_000
 
 /**
- * Members with logs send durable messages while they are killed, lose their power and their network, leave, and restart. Their disks fail, or have no room. In some
- * seeds they also write checkpoints, or change a replicated map. In the end all of them restart. Returns the promises that were broken.
+ * Members with logs send messages while they are killed, lose their power and their network, leave, and restart. Their disks fail, stall, or have no room. In some
+ * seeds they also write checkpoints, or change a replicated map. Returns the promises that were broken.
  */
 export async function playRestarts(seed: number): Promise<string[]> {
-  const random = new SeededRandom(seed)
-  // Transfers of the log take long at every other seed. Joiners have to request messages again that came meanwhile.
-  const isSlow = seed % 2 === 0
-  const sim = new Simulation({ seed, packetBytes: 512, ...(isSlow ? { bytesPerMs: 100 } : {}) })
-  const hosts = NAMES.slice(0, 2 + random.below(4)).map(
-    (name): Host => ({
-      name,
-      group: null,
-      lines: [],
-      life: 0,
-      map: null,
-      isRunning: false,
-      isLeaving: false,
-      errors: [],
-    }),
-  )
-  const sync = random.pick(['always', 'interval', 'never'] as const)
-  const hasState = random.chance(0.5)
-  const hasMap = random.chance(0.3)
-  // Without messages of the group itself, a checkpoint needs no state of the application.
-  const hasMessages = !hasMap || hasState || random.chance(0.5)
-  const confirmed = new Map<string, string>()
-  const written = new Set<string>()
-  const gaps: string[] = []
-  let sent = 0
+  const faults = await new Campaign(seed).play().catch(error => [String(error.stack)])
+  return faults.map(fault => `seed ${seed}: ${fault}`)
+}
 
-  const diskOf = ({ name }: Host) => sim.disk(name, 'log')
-  const breakDisk = (host: Host): void => {
-    const disk = diskOf(host)
-    const used = [...disk.files.values()].reduce((sum, { length }) => sum + length, 0)
-    if (random.chance(0.5)) disk.bytesMax = used + random.below(10_000)
-    else disk.failing = random.pick(['write', 'sync'])
+class Campaign {
+  readonly #random: SeededRandom
+  readonly #sim: Simulation
+  readonly #program: Program
+  readonly #hosts: Host[]
+  /** A member without a log, which runs in some seeds and is never killed. */
+  readonly #guest: Host
+  /** Transfers of the log take long. Joiners have to request messages again that came meanwhile. */
+  readonly #isSlow: boolean
+  readonly #hasMessages: boolean
+  readonly #sent = new Map<string, string>()
+  readonly #confirmed = new Map<string, number | undefined>()
+  readonly #written: string[] = []
+  #count = 0
+
+  constructor(seed: number) {
+    const random = new SeededRandom(seed)
+    const isSlow = seed % 2 === 0
+    const sim = new Simulation({ seed, packetBytes: 512, ...(isSlow ? { bytesPerMs: 100 } : {}) })
+    const log = { dir: 'log', sync: random.pick(['always', 'interval', 'never'] as const) }
+    const [hasState, hasMap] = [random.chance(0.5), random.chance(0.3)]
+    const options = { packetBytes: 512, log, limits: isSlow ? { heldBytesMax: 0 } : {}, waiting: () => {} }
+    this.#random = random
+    this.#sim = sim
+    this.#isSlow = isSlow
+    this.#program = { options, hasState, hasMap, mapDelayMs: () => random.pick([0, 0, 1_000]) }
+    this.#hosts = NAMES.slice(0, random.pick(SIZES)).map(name => new Host(name, sim, this.#program))
+    this.#guest = new Host('guest', sim, { ...this.#program, hasState: false, options: { ...options, log: undefined } })
+    // Without messages of the group itself, a checkpoint needs no state of the application.
+    this.#hasMessages = !hasMap || hasState || random.chance(0.5)
   }
-  const repairDisks = (): void => {
-    for (const disk of hosts.map(diskOf)) {
+
+  async play(): Promise<string[]> {
+    await this.#gather()
+    if (this.#random.chance(0.2)) {
+      this.#guest.start()
+      await this.#sim.runUntil(() => this.#guest.process?.group !== undefined)
+    }
+    const stopIntruder = this.#random.chance(0.05) && !this.#isSlow ? this.#sim.intrude() : undefined
+    for (let steps = this.#random.pick(STEPS); steps > 0; steps--) {
+      await this.#work()
+      await this.#wait()
+      await this.#disturb()
+    }
+    stopIntruder?.()
+    this.#sim.heal()
+    this.#repairDisks()
+    // The restart of all members would hide a wrong state in the memory of a survivor.
+    const faults = this.#random.chance(0.5) ? await this.#judge() : []
+    if (faults.length > 0) return faults
+    this.#kill(this.#hosts)
+    await this.#sim.run(this.#random.below(50))
+    return this.#judge()
+  }
+
+  get #anyHost(): Host {
+    return this.#random.pick(this.#hosts)
+  }
+
+  async #work(): Promise<void> {
+    const random = this.#random
+    const { hasState, hasMap } = this.#program
+    const isAnyJoining = this.#hosts.some(({ process }) => process !== null && !process.group?.self.voter)
+    // Only a long log has parts that a checkpoint replaces.
+    for (let i = random.chance(this.#isSlow && isAnyJoining ? 0.5 : hasState ? 0.15 : 0) ? 80 : 0; i > 0; i--) {
+      this.#send(this.#anyHost)
+      await this.#sim.run(1)
+    }
+    for (let i = random.below(8); i > 0; i--) this.#send(this.#anyHost)
+    for (let i = !hasMap ? 0 : random.chance(0.2) ? 100 : random.below(4); i > 0; i--) this.#write(this.#anyHost)
+    this.#send(this.#guest)
+    this.#write(this.#guest)
+    for (const host of this.#hosts) if (random.chance(0.2)) this.#checkpoint(host)
+    if (random.chance(0.1)) this.#anyHost.leave()
+    if (random.chance(0.1)) this.#breakDisk(this.#anyHost)
+    else if (random.chance(0.2)) this.#repairDisks()
+  }
+
+  /** Waits for a random time, or until the moment after the next confirmation or view. */
+  async #wait(): Promise<void> {
+    const random = this.#random
+    if (random.chance(0.7)) return this.#sim.run(random.between(0, random.pick([2, 10, 40, 400, 2_000])))
+    const { process } = this.#anyHost
+    const progress = random.pick([() => this.#confirmed.size + this.#written.length, () => process?.group?.view.id])
+    const before = progress()
+    await this.#sim.runUntil(() => progress() !== before, 1_000).catch(() => {})
+  }
+
+  async #disturb(): Promise<void> {
+    const random = this.#random
+    const some = this.#hosts.filter(() => random.chance(0.5))
+    const chance = random.below(20)
+    if (chance < 4) this.#kill([this.#anyHost])
+    else if (chance < 6) this.#anyHost.start()
+    else if (chance < 8) this.#kill(this.#hosts)
+    else if (chance < 13) for (const host of this.#hosts) host.start()
+    else if (chance < 15) this.#sim.partition(some.map(({ name }) => name))
+    else if (chance < 16) this.#sim.impair({ loss: 0.1 })
+    else if (chance < 19) this.#sim.heal()
+    else await this.#orphan(this.#anyHost)
+  }
+
+  /** The survivor delivers messages that the others lose with their power. They restart without it. */
+  async #orphan(survivor: Host): Promise<void> {
+    const others = this.#hosts.filter(host => host !== survivor)
+    for (const { process, disk } of others) if (process !== null) disk.stalling = 'write'
+    this.#send(survivor)
+    this.#write(survivor)
+    await this.#sim.run(30)
+    if (this.#random.chance(0.5)) this.#checkpoint(survivor)
+    const connect = this.#sim.partition([survivor.name])
+    for (const host of others) host.kill(true)
+    for (const host of others) host.start()
+    await this.#sim.run(1_800)
+    connect()
+  }
+
+  #send({ name, process }: Host): void {
+    if (process?.group === undefined || !this.#hasMessages) return
+    const text = `${name} ${++this.#count}`
+    const durable = this.#random.chance(0.8)
+    this.#sent.set(text, name)
+    process.group.send(text, { durable }).then(
+      () => durable && this.#confirmed.set(text, process.lines.findLast(line => line.text === text)?.index),
+      () => {},
+    )
+  }
+
+  #write({ name, process }: Host): void {
+    const key = `${name} ${++this.#count}`
+    process?.map?.set(key, this.#count).then(
+      () => this.#written.push(key),
+      () => {},
+    )
+  }
+
+  #checkpoint(host: Host): void {
+    if (this.#program.hasState || !this.#hasMessages) host.checkpoint()
+  }
+
+  #kill(hosts: readonly Host[]): void {
+    for (const host of hosts) host.kill(this.#random.chance(0.7))
+  }
+
+  #breakDisk({ disk }: Host): void {
+    const used = [...disk.files.values()].reduce((sum, { length }) => sum + length, 0)
+    if (this.#random.chance(0.5)) disk.bytesMax = used + this.#random.below(10_000)
+    else disk.failing = this.#random.pick(['write', 'sync'])
+  }
+
+  #repairDisks(): void {
+    for (const { disk } of this.#hosts) {
       disk.bytesMax = Number.POSITIVE_INFINITY
       disk.failing = undefined
     }
   }
-  const start = (host: Host): void => {
-    const life = ++host.life
-    const isOver = () => host.life !== life
-    host.lines = []
-    host.errors = []
-    host.isRunning = true
-    const failed = (error: Error) => {
-      if (!isOver()) host.errors.push(String(error))
+
+  /** Keeps all hosts running, until they have been voters of one view for half a second. */
+  async #gather(): Promise<void> {
+    const hosts = this.#hosts
+    const isReady = ({ process }: Host) =>
+      process?.group?.hasQuorum &&
+      process.group.view.members.filter(({ voter }) => voter).length === hosts.length &&
+      (process.map !== undefined || !this.#program.hasMap)
+    const endMs = this.#sim.nowMs + SETTLE_MS
+    for (let calmMs = 0; calmMs < 500; calmMs = hosts.every(isReady) ? calmMs + 50 : 0) {
+      if (this.#sim.nowMs > endMs) throw new Error(`the members are not in one view after ${SETTLE_MS} ms`)
+      for (const host of hosts) host.start()
+      await this.#sim.run(50)
     }
-    const ended = () => {
-      if (!isOver()) end(host)
-    }
-    const state = {
-      snapshot: () => JSON.stringify(host.lines),
-      async restore(chunks: AsyncIterable<Buffer>) {
-        const parts: Buffer[] = []
-        for await (const chunk of chunks) parts.push(chunk)
-        if (!isOver()) host.lines = JSON.parse(String(Buffer.concat(parts)))
-      },
-    }
-    const limits = isSlow ? { heldBytesMax: 0 } : {}
-    const options = { name: host.name, packetBytes: 512, log: { dir: 'log', sync }, limits }
-    sim
-      .join('orders', hasState ? { ...options, state } : options)
-      .then(group => {
-        if (isOver()) return undefined
-        host.group = group
-        group.on('message', message => {
-          if (isOver()) return
-          const last = host.lines.at(-1)?.[0] ?? 0
-          // A member that had messages which the group has lost receives all of them again. The changes of the map have indexes too.
-          if (message.index === 1) host.lines = []
-          else if (!hasMap && message.index !== last + 1)
-            gaps.push(`${host.name} received ${message.index} after ${last}`)
-          host.lines.push([message.index!, message.text()])
-        })
-        group.on('error', failed)
-        group.on('left', ended)
-        return hasMap ? ReplicatedMap.open<number>(group, 'stock') : undefined
-      })
-      .then(map => {
-        if (!isOver()) host.map = map ?? null
-      })
-      .catch(error => {
-        failed(error)
-        // A disk without room, or one that fails, ends the member.
-        if (error.code === 'ERR_TUTTI_LOG') ended()
-      })
-  }
-  const end = (host: Host): void => {
-    host.isRunning = host.isLeaving = false
-    host.life++
-    host.group = host.map = null
-  }
-  const kill = (host: Host): void => {
-    if (!host.isRunning) return
-    end(host)
-    sim.crash(host.name, { losesPower: random.chance(0.5) })
-  }
-  const leave = (host: Host): void => {
-    const { group, life } = host
-    if (group === null || host.isLeaving) return
-    host.isLeaving = true
-    const left = () => {
-      if (host.life === life) end(host)
-    }
-    group.leave().then(left, left)
-  }
-  const send = ({ group, name }: Host): void => {
-    if (group === null || !hasMessages) return
-    const text = `${name} ${++sent}`
-    group.send(text, { durable: true }).then(
-      () => confirmed.set(text, name),
-      () => {},
-    )
-  }
-  const write = ({ map, name }: Host): void => {
-    const key = `${name} ${++sent}`
-    map?.set(key, sent).then(
-      () => written.add(key),
-      () => {},
-    )
   }
 
-  for (const host of hosts) start(host)
-  await sim.run(2_000)
-  for (let step = 0; step < STEPS; step++) {
-    for (let i = random.below(8); i > 0; i--) send(random.pick(hosts))
-    const isAnyJoining = hosts.some(({ isRunning, group }) => isRunning && group === null)
-    // Only a long log has parts that a checkpoint replaces.
-    for (let i = (hasState && random.chance(0.3)) || (isSlow && isAnyJoining) ? 150 : 0; i > 0; i--) {
-      send(random.pick(hosts))
-      await sim.run(1)
-    }
-    for (let i = !hasMap ? 0 : random.chance(0.2) ? 100 : random.below(4); i > 0; i--) write(random.pick(hosts))
-    if ((hasState || hasMap) && random.chance(0.3))
-      void random
-        .pick(hosts)
-        .group?.checkpoint()
-        .catch(() => {})
-    if (random.chance(0.15)) leave(random.pick(hosts))
-    if (random.chance(0.1)) breakDisk(random.pick(hosts))
-    else if (random.chance(0.2)) repairDisks()
-    await sim.run(random.pick([1, 5, 20, 200, 1_000]))
-    const chance = random.below(10)
-    if (chance < 4) {
-      const host = random.pick(hosts)
-      if (host.isRunning) kill(host)
-      else start(host)
-    } else if (chance < 6) for (const host of hosts) kill(host)
-    else if (chance < 8) for (const host of hosts) if (!host.isRunning) start(host)
-    if (chance === 8) sim.partition(hosts.filter(() => random.chance(0.5)).map(({ name }) => name))
-    if (chance === 9) sim.heal()
+  async #judge(): Promise<string[]> {
+    await this.#gather()
+    const violations = checkRecovery({
+      members: this.#hosts.map(({ holding }) => holding),
+      sent: this.#sent,
+      confirmed: this.#confirmed,
+      written: this.#written,
+      hasGaps: this.#program.hasMap,
+    })
+    return [...[...this.#hosts, this.#guest].flatMap(({ errors }) => errors), ...violations]
   }
-  sim.heal()
-  repairDisks()
-  for (const host of hosts) kill(host)
-  await sim.run(random.below(50))
-  for (const host of hosts) start(host)
-  const isSettled = () =>
-    hosts.every(({ group, map }) => group?.view.members.length === hosts.length && (map !== null || !hasMap))
-  try {
-    await sim.runUntil(isSettled, SETTLE_MS)
-  } catch {
-    const errors = hosts.flatMap(({ errors }) => errors).join('; ')
-    return [`seed ${seed}: not in one view after ${SETTLE_MS} ms; ${errors}`]
-  }
-  await sim.run(1_000)
-  const faults = [
-    ...gaps,
-    ...faultsOf(hosts, [...confirmed.keys()], hasMap),
-    ...(hasMap ? mapFaultsOf(hosts, [...written]) : []),
-  ]
-  return faults.map(fault => `seed ${seed}: ${fault}`)
-}
-
-function mapFaultsOf(hosts: readonly Host[], written: readonly string[]): string[] {
-  const textOf = ({ map }: Host) => JSON.stringify([...map!])
-  const faults = hosts.filter(host => textOf(host) !== textOf(hosts[0])).map(({ name }) => `${name} has another map`)
-  const lost = written.filter(key => !hosts[0].map!.has(key))
-  return lost.length === 0
-    ? faults
-    : [...faults, `the map lacks ${lost.length} of ${written.length} entries: ${lost[0]}`]
-}
-
-/** @param hasGaps  the changes of the map have indexes too */
-function faultsOf(hosts: readonly Host[], confirmed: readonly string[], hasGaps: boolean): string[] {
-  const faults: string[] = []
-  const [first] = hosts
-  for (const { name, lines } of hosts) {
-    const isNext = (index: number, before: number) => (hasGaps ? index > before : index === before + 1)
-    if (!lines.every(([index], i) => isNext(index, lines[i - 1]?.[0] ?? 0)))
-      faults.push(`${name} misses or repeats an index`)
-    if (JSON.stringify(lines) !== JSON.stringify(first.lines)) faults.push(`${name} and ${first.name} differ`)
-    const texts = new Set(lines.map(([, text]) => text))
-    if (texts.size !== lines.length) faults.push(`${name} has a message twice`)
-    const lost = confirmed.filter(text => !texts.has(text))
-    if (lost.length > 0)
-      faults.push(`${name} lacks ${lost.length} of ${confirmed.length} confirmed messages: ${lost[0]}`)
-  }
-  return faults
 }

@@ -1,0 +1,73 @@
+/** A message that an application has received. */
+export interface Line {
+  readonly index: number
+  readonly from: string
+  readonly text: string
+}
+
+/** The state of one application. */
+export interface Holding {
+  readonly name: string
+  readonly lines: readonly Line[]
+  /** The entries of its replicated map, in their order. */
+  readonly entries: readonly (readonly [key: string, value: number])[]
+}
+
+/** The members of one view after all messages have arrived, and the promises that senders have had so far. */
+export interface Outcome {
+  readonly members: readonly Holding[]
+  /** By text: the name of the sender. */
+  readonly sent: ReadonlyMap<string, string>
+  /** By text of each confirmed message: its index at the time of the confirmation, if the sender had received it. */
+  readonly confirmed: ReadonlyMap<string, number | undefined>
+  /** Keys of confirmed changes of the map. */
+  readonly written: readonly string[]
+  /** The changes of a map have indexes too. */
+  readonly hasGaps: boolean
+}
+
+/** Each checker returns the first violation at one member, or undefined. */
+const CHECKERS: Record<string, (member: Holding, outcome: Outcome) => string | undefined> = {
+  durability({ lines, entries }, { confirmed, written }) {
+    const kept = new Set([...lines.map(({ text }) => text), ...entries.map(([key]) => key)])
+    const lost = [...confirmed.keys(), ...written].find(text => !kept.has(text))
+    return lost && `lacks "${lost}"`
+  },
+
+  replay({ lines }, { sent, confirmed, hasGaps }) {
+    const seen = new Set<string>()
+    let last = 0
+    for (const { index, from, text } of lines) {
+      if (index <= last || (index > last + 1 && !hasGaps)) return `has the index ${index} after ${last}`
+      if (seen.has(text)) return `has "${text}" twice`
+      if (sent.get(text) !== from) return `has "${text}" from ${from}, which has not sent it`
+      if ((confirmed.get(text) ?? index) !== index) return `has "${text}" under another index than before`
+      seen.add(text)
+      last = index
+    }
+    return undefined
+  },
+
+  'no orphans'({ lines }, { members }) {
+    const histories = members.map(member => new Set(member.lines.map(({ text }) => text)))
+    const orphan = lines.find(({ text }) => !histories.every(history => history.has(text)))
+    return orphan && `has "${orphan.text}", which others lack`
+  },
+
+  'equal index, equal state'(member, { members }) {
+    const indexOf = ({ lines }: Holding) => lines.at(-1)?.index
+    const stateOf = ({ lines, entries }: Holding) => JSON.stringify([lines, entries])
+    const first = members.find(other => indexOf(other) === indexOf(member))!
+    return stateOf(first) === stateOf(member) ? undefined : `has another state than ${first.name}`
+  },
+}
+
+/** The violations of the promises of recovery, as sentences that begin with the name of the checker. */
+export function checkRecovery(outcome: Outcome): string[] {
+  return Object.entries(CHECKERS).flatMap(([checker, check]) =>
+    outcome.members.flatMap(member => {
+      const violation = check(member, outcome)
+      return violation === undefined ? [] : `${checker}: ${member.name} ${violation}`
+    }),
+  )
+}

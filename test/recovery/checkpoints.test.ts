@@ -1,0 +1,96 @@
+import { expect, test } from 'vitest'
+import { World } from './world.js'
+
+test('a joiner receives the changes of a map that was not open when the checkpoint was written', async () => {
+  const world = new World()
+  let a = await world.start('a')
+  for (let i = 0; i < 2; i++) {
+    await world.fill(a)
+    await world.until(a.group.checkpoint())
+  }
+  const map = await world.openMap(a)
+  await world.until(map.set('apples', 3))
+  map.close()
+  await world.fill(a)
+  await world.until(a.group.checkpoint())
+  world.crash('a')
+  a = await world.start('a')
+  const b = await world.start('b')
+  await world.until(a.group.leave())
+  const c = await world.start('c')
+  expect([...(await world.openMap(c))]).toEqual([['apples', 3]])
+  expect([b.texts.length, c.texts.length]).toEqual([450, 450])
+})
+
+test('a checkpoint of a member that is behind does not replace the one that it receives', async () => {
+  const world = new World()
+  const [a, b, c] = await world.startThree()
+  await world.confirm(a, 'one')
+  const connect = world.partition(['c'])
+  for (let i = 0; i < 2; i++) {
+    await world.fill(a)
+    for (const { group } of [a, b]) await world.until(group.checkpoint())
+  }
+  connect()
+  await world.runUntil(() => !c.group.self.voter)
+  for (let i = 0; i < 20; i++)
+    await world.until(c.group.checkpoint({ data: '["one"]', index: 1 }).then(() => world.sleep(5)))
+  await world.run(1_000)
+  world.crash('c')
+  expect((await world.restart('c'))[0].texts).toEqual(a.texts)
+})
+
+test('a joiner writes a checkpoint to its disk while the rest arrives', async () => {
+  const world = new World({ bytesPerMs: 1_000 })
+  const a = await world.start('a')
+  await world.confirm(a, 'x'.repeat(1_000_000))
+  for (let i = 0; i < 2; i++) await world.until(a.group.checkpoint())
+  await world.run(1_500)
+  const joining = world.start('b')
+  await world.runUntil(() => a.group.view.members.length === 2)
+  await world.run(500)
+  const [, part] = [...world.disk('b', 'log').files].find(([name]) => name.endsWith('.state.tmp')) ?? []
+  expect(part?.length).toBeGreaterThan(200_000)
+  const b = await joining
+  await world.runUntil(() => b.texts[0] === a.texts[0])
+})
+
+test('a member ends with a clear error if `restore` throws', async () => {
+  const world = new World()
+  const a = await world.start('a')
+  await world.confirm(a, 'one')
+  await world.until(a.group.checkpoint())
+  world.crash('a')
+  const restore = () => Promise.reject(new Error('out of paper'))
+  const { group, errors } = await world.start('a', { state: { snapshot: () => '', restore } })
+  await world.until(new Promise<void>(resolve => group.on('left', resolve)))
+  expect(errors).toMatchObject([{ code: 'ERR_TUTTI_STATE', message: 'state.restore failed: out of paper' }])
+})
+
+test('a damaged checkpoint is refused, and the log is not left locked', async () => {
+  const world = new World()
+  const a = await world.start('a')
+  await world.confirm(a, 'one')
+  await world.until(a.group.checkpoint())
+  await world.until(a.group.leave())
+  for (const [name, file] of world.disk('a', 'log').files) if (name.endsWith('.state')) file.truncate(100)
+  for (let i = 0; i < 2; i++) await expect(world.start('a')).rejects.toMatchObject({ code: 'ERR_TUTTI_LOG_CORRUPT' })
+})
+
+test.each([-1, 1.5, 2, Number.NaN])('a checkpoint with the index %d is refused after one message', async index => {
+  const world = new World()
+  const a = await world.start('a')
+  await world.confirm(a, 'one')
+  await expect(world.until(a.group.checkpoint({ data: '', index }))).rejects.toMatchObject({ code: 'ERR_TUTTI_OPTION' })
+})
+
+test('a checkpoint that is under way when the member leaves is written', async () => {
+  const world = new World()
+  const a = await world.start('a')
+  await world.confirm(a, 'one')
+  const saved = a.group.checkpoint()
+  await world.until(a.group.leave())
+  expect([...world.disk('a', 'log').files.keys()].filter(name => name.endsWith('.state'))).toHaveLength(1)
+  expect(await saved).toEqual({ index: 1 })
+  await expect(world.until(a.group.checkpoint())).rejects.toMatchObject({ code: 'ERR_TUTTI_LEFT' })
+})

@@ -1,0 +1,113 @@
+import { once } from 'node:events'
+import type { Waiting } from 'tutti'
+import { ReplicatedMap } from 'tutti/map'
+import { describe, expect, test } from 'vitest'
+import { World } from './world.js'
+
+test('a durable send reports the disks for which it waits', async () => {
+  const world = new World()
+  const [a] = await world.startThree()
+  world.stall('sync', 'b', 'c')
+  void a.group.send('one', { durable: true })
+  const [waiting] = await world.until(once(a.group, 'waiting'), 3_000)
+  expect(waiting).toMatchObject({ call: 'send', reason: 'sync', members: ['b', 'c'] })
+})
+
+test('durable sends that follow each other without a pause report nothing', async () => {
+  const world = new World()
+  const [a] = await world.startThree()
+  world.impair({ delayMs: [20, 20] })
+  const reports: Waiting[] = []
+  a.group.on('waiting', waiting => reports.push(waiting))
+  for (const endMs = world.nowMs + 3_000; world.nowMs < endMs; await world.run(20))
+    void a.group.send('x', { durable: true })
+  expect(reports).toEqual([])
+})
+
+test('a member that still receives the log confirms its message only when a quorum has it on disk', async () => {
+  const world = new World({ bytesPerMs: 100 })
+  const [a, , c] = await world.startThree()
+  const connect = world.partition(['c'])
+  await world.fill(a, 400)
+  connect()
+  await world.runUntil(() => !c.group.self.voter)
+  await world.run(100)
+  expect(c.group.self.voter).toBe(false)
+  // So a does not learn that the message is safe, and does not log it.
+  world.cut('b', 'a')
+  let isConfirmed = false
+  void c.group.send('early', { durable: true }).then(() => (isConfirmed = true))
+  await world.run(400)
+  expect([a.texts.includes('early'), isConfirmed]).toEqual([false, false])
+  world.heal()
+  await world.runUntil(() => isConfirmed)
+})
+
+describe('a member without a log in a group with logs', () => {
+  const GUEST = { log: undefined, state: undefined }
+
+  test('waits for the disks of the voters with a durable send', async () => {
+    const world = new World()
+    await world.startThree()
+    const guest = await world.start('guest', GUEST)
+    const map = (await Promise.all([world.openMap(await world.start('d')), world.openMap(guest)]))[1]
+    await world.confirm(guest, 'one')
+    world.stall('sync', 'a', 'b', 'c')
+    expect(await world.isPending(guest.group.send('two', { durable: true }))).toBe(true)
+    expect(await world.isPending(map.set('apples', 1))).toBe(true)
+  })
+
+  test('causes one change of the view', async () => {
+    const world = new World()
+    await world.start('a')
+    const { group } = await world.start('guest', GUEST)
+    await world.run(1_000)
+    expect(group.view.id).toBe(2)
+  })
+
+  test('waits for the last member with a log to return', async () => {
+    const world = new World()
+    const a = await world.start('a')
+    const guest = await world.start('guest', GUEST)
+    await world.confirm(guest, 'one')
+    await world.until(a.group.leave())
+    const again = await world.start('a')
+    await world.confirm(guest, 'two')
+    expect(again.texts).toEqual(['one', 'two'])
+  })
+
+  test('gives way if it has started before the members with the history', async () => {
+    const world = new World()
+    await world.confirm(await world.start('a'), 'one')
+    world.cutPower('a')
+    const guest = await world.start('guest', GUEST)
+    const again = await world.start('a')
+    await world.runUntil(() => guest.group.view.members.length === 2)
+    await world.confirm(guest, 'two')
+    expect(again.texts).toEqual(['one', 'two'])
+  })
+
+  test('sends messages for the log also while it is excluded', async () => {
+    const world = new World()
+    const [a] = await world.startThree()
+    const guest = await world.start('guest', GUEST)
+    world.pause('guest', 2_000)
+    await world.until(once(guest.group, 'excluded'))
+    await world.until(guest.group.send('one'))
+    await world.confirm(a, 'two')
+    expect((await world.restart('d'))[0].texts).toEqual(['one', 'two'])
+  })
+
+  test('does not begin a map anew that the logs have', async () => {
+    const world = new World()
+    await world.until((await world.openMap(await world.start('a'))).set('apples', 3))
+    world.cutPower('a')
+    const a = await world.start('a')
+    const guest = await world.start('guest', GUEST)
+    const opening = ReplicatedMap.open(guest.group, 'stock')
+    const [{ remedy }] = await world.until(once(guest.group, 'waiting'), 3_000)
+    expect(remedy).toMatch(/no member with a log has opened .* map stock/)
+    expect((await world.openMap(a)).get('apples')).toBe(3)
+    expect((await world.until(opening)).get('apples')).toBe(3)
+  })
+})

@@ -1,0 +1,101 @@
+import { once } from 'node:events'
+import { beforeEach, expect, test } from 'vitest'
+import { type Application, World } from './world.js'
+
+let world: World
+let a: Application
+beforeEach(async () => {
+  world = new World()
+  a = (await world.startThree())[0]
+  await world.confirm(a, 'one')
+})
+
+/** a delivers the messages of `send`. The others lose them with their power, and continue without a. */
+async function orphan(send: () => Promise<unknown>): Promise<Application> {
+  await world.run(100)
+  world.stall('write', 'b', 'c')
+  send().catch(() => {})
+  await world.run(100)
+  world.partition(['a'])
+  world.cutPower('b', 'c')
+  const [b] = await world.restart('b', 'c')
+  await world.confirm(b, 'two')
+  expect(b.texts).toEqual(['one', 'two'])
+  return b
+}
+
+async function rejoin(): Promise<number> {
+  world.heal()
+  const [{ orphans }] = await world.until(once(a.group, 'recovered'))
+  await world.run(1_000)
+  return orphans
+}
+
+test('an application with orphans receives `reset`, and then the history of the group', async () => {
+  await orphan(() => a.group.send('lost'))
+  expect(a.texts).toEqual(['one', 'lost'])
+  expect(await rejoin()).toBe(1)
+  expect(a.texts).toEqual(['one', 'two'])
+})
+
+test('a checkpoint replaces a state with orphans, without `reset`', async () => {
+  await world.until(a.group.checkpoint())
+  a.group.removeAllListeners('reset')
+  await orphan(() => a.group.send('lost'))
+  await rejoin()
+  expect([a.texts, a.errors]).toEqual([['one', 'two'], []])
+})
+
+test('a member whose state with orphans cannot be replaced ends with the remedy', async () => {
+  a.group.removeAllListeners('reset')
+  await orphan(() => a.group.send('lost'))
+  world.heal()
+  await world.until(new Promise<void>(resolve => a.group.on('left', resolve)))
+  expect(a.errors).toMatchObject([
+    { code: 'ERR_TUTTI_STATE', message: expect.stringContaining("listener for 'reset'") },
+  ])
+  expect(a.texts).toEqual(['one', 'lost'])
+  expect((await world.restart('a'))[0].texts).toEqual(['one', 'two'])
+})
+
+test('no checkpoint keeps orphans, whenever the application writes it', async () => {
+  await orphan(() => a.group.send('lost'))
+  world.heal()
+  await world.runUntil(() => !a.group.self.voter)
+  for (let i = 0; i < 100; i++) {
+    void a.group.checkpoint()
+    await world.run(1)
+  }
+  await world.run(2_000)
+  expect(a.texts).toEqual(['one', 'two'])
+  world.crash('a')
+  expect((await world.restart('a'))[0].texts).toEqual(['one', 'two'])
+})
+
+test('a member whose checkpoint has orphans receives the whole log again (R18)', async () => {
+  await world.until(a.group.checkpoint())
+  await orphan(() => a.group.send('lost'))
+  await world.until(a.group.checkpoint())
+  await rejoin()
+  expect(a.texts).toEqual(['one', 'two'])
+  for (const joiner of ['d', 'e', 'f']) expect((await world.restart(joiner))[0].texts).toEqual(['one', 'two'])
+})
+
+test('a restarted member does not replay its orphans (R10, R12)', async () => {
+  await orphan(() => a.group.send('lost'))
+  world.crash('a')
+  world.heal()
+  expect((await world.restart('a'))[0].texts).toEqual(['one', 'two'])
+})
+
+test('a map loses its orphans, also if no other member has opened it', async () => {
+  const map = await world.openMap(a)
+  await world.until(map.set('kept', 1))
+  const b = await orphan(() => map.set('lost', 2))
+  expect([...map.keys()]).toEqual(['kept', 'lost'])
+  const replaced = once(map, 'replaced')
+  expect(await rejoin()).toBe(0)
+  expect([...map.keys()]).toEqual(['kept'])
+  await world.until(replaced)
+  expect([...(await world.openMap(b)).keys()]).toEqual(['kept'])
+})
