@@ -1,4 +1,5 @@
 import type { LogEntry } from '../ports.js'
+import { Pace } from './pace.js'
 
 export interface HeldRecord {
   readonly entry: LogEntry
@@ -8,14 +9,6 @@ export interface HeldRecord {
   readonly bytes: number
 }
 
-interface Unread {
-  readonly bytes: number
-  readonly consume: () => void
-}
-
-/** The others may send half as much as arrives from their log. Otherwise the joiner would never catch up. */
-const LIVE_SHARE = 0.5
-
 /**
  * The records of a joiner since its first view, while the log of another member arrives. Beyond a limit their messages are dropped, and the
  * joiner requests them from the log too. So it needs little memory, and the group continues.
@@ -23,18 +16,15 @@ const LIVE_SHARE = 0.5
 export class HeldRecords {
   /** Index of the last message that was dropped and not requested; 0: none. */
   missing = 0
+  readonly pace: Pace
   readonly #bytesMax: number
   #records: HeldRecord[] = []
   #bytes = 0
-  /** Size of the messages that the others may send before more of the log arrives. */
-  #allowedBytes: number
-  /** Messages beyond that, which keep the senders' windows closed. */
-  #unread: Unread[] = []
 
   /** @param bytesMax  size of the messages that are kept in memory */
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax
-    this.#allowedBytes = bytesMax
+    this.pace = new Pace(bytesMax)
   }
 
   /** Returns whether all messages were dropped. */
@@ -50,22 +40,6 @@ export class HeldRecords {
     return true
   }
 
-  /** Calls `consume` when the others may send as much again. */
-  consume(bytes: number, consume: () => void): void {
-    this.#unread.push({ bytes, consume })
-    this.arrived(0)
-  }
-
-  /** A part of the log has arrived. */
-  arrived(bytes: number): void {
-    this.#allowedBytes += LIVE_SHARE * bytes
-    while (this.#unread.length > 0 && this.#unread[0].bytes <= this.#allowedBytes) {
-      const { bytes, consume } = this.#unread.shift()!
-      this.#allowedBytes -= bytes
-      consume()
-    }
-  }
-
   /** Removes and returns the views that come before the message `index`. */
   takeViews(index: number): LogEntry[] {
     const end = this.#records.findIndex(record => record.bytes > 0 || record.index >= index)
@@ -74,7 +48,7 @@ export class HeldRecords {
 
   /** Ends this. Returns the records that are left, without messages up to `index`. */
   end(index: number): LogEntry[] {
-    for (const { consume } of this.#unread.splice(0)) consume()
+    this.pace.end()
     return this.#records.filter(record => record.bytes === 0 || record.index > index).map(({ entry }) => entry)
   }
 }

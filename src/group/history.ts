@@ -19,6 +19,7 @@ export interface HistoryHost {
   send(to: string, data: Uint8Array, messageClass: number): Promise<unknown>
   member(incarnation: string): Member
   consume(delivery: Delivery): void
+  after(ms: number, fire: () => void): void
   replicas(): Replicas
   /** Index of the last message that this member has delivered. */
   index(): number
@@ -119,8 +120,7 @@ export class History implements Transfer {
       return false
     }
     for (const event of batch.splice(0)) {
-      // The application reads the messages from the log.
-      if (event instanceof Delivery && event.type === 'messages') this.#host.consume(event)
+      if (event instanceof Delivery && event.type === 'messages') this.#replay.postpone(event)
       else if (event.type === 'view') {
         this.#view = event
         this.#isFounder ||= event.change.isFounder
@@ -190,6 +190,7 @@ export class History implements Transfer {
     const journal = this.#journal
     journal.release()
     const transfers = this.#transfers
+    // Also at each later view: without it, a member would wait after a crash for others that have left since then.
     journal.sync(() => {
       if (transfers === this.#transfers) this.#host.restored()
     })

@@ -125,18 +125,14 @@ export class Journal {
         const { view, index, provider, isFirst } = event
         // The others can agree on a view before they learn that this member has the log.
         if (isFirst || (this.#held !== null && provider !== null && provider !== this.#provider)) {
-          this.#add(records.splice(0), false)
+          this.#add(records.splice(0))
           this.#beginWith(provider)
         }
         const entry = encodeRecord('view', { view: encodeView(view), index, incarnation: fromHex(incarnation) })
         records.push({ entry, index, bytes: 0 })
       }
     }
-    // Without its last view, a member would wait after a crash for others that have left since then.
-    this.#add(
-      records,
-      events.some(({ type }) => type === 'state'),
-    )
+    this.#add(records)
     // Votes do not wait for the log of another member, which may never arrive.
     this.append(
       pledges.map(pledge => voteRecord(pledge, incarnation)),
@@ -145,11 +141,11 @@ export class Journal {
     for (const { act } of pledges) this.whenSynced(act)
   }
 
-  #add(records: readonly HeldRecord[], sync: boolean): void {
+  #add(records: readonly HeldRecord[]): void {
     if (this.#held === null)
       this.append(
         records.map(({ entry }) => entry),
-        sync,
+        false,
       )
     else if (this.#held.add(records)) this.#releaseDropped()
   }
@@ -195,7 +191,7 @@ export class Journal {
 
   /** A part of the log of another member has arrived, so the others may send more. */
   arrived(bytes: number): void {
-    this.#held?.arrived(bytes)
+    this.#held?.pace.advance(bytes)
   }
 
   /** The messages of this log with an index above `index` do not count any longer. */
@@ -248,7 +244,7 @@ export class Journal {
   /** Calls `act` when the log has room for more messages than these. */
   whenKept({ index, bytes }: Delivery, act: () => void): void {
     if (this.#held === null || index === undefined) this.whenReady(act)
-    else this.#held.consume(bytes, () => this.whenReady(act))
+    else this.#held.pace.consume(bytes, () => this.whenReady(act))
   }
 
   /** Calls `act` when the operating system has every record so far, and the disk has room for more. */

@@ -78,6 +78,7 @@ export class Reception {
       replicas: () => host.channels().replicas,
       confirm: () => host.channels().confirmations.confirm(),
       index: () => this.index,
+      after: (ms, fire) => driver.after(ms, fire),
       reset: host.reset,
     })
   }

@@ -10,14 +10,18 @@ import { publish } from '../view/published.js'
 import type { AgreedView } from '../wire/view-codec.js'
 import type { EventQueue } from './event-queue.js'
 import type { Journal } from './journal.js'
+import { Pace } from './pace.js'
 import type { GroupState } from './state-transfer.js'
 
 /** The application receives events as they come once it is behind by this number of records only. */
 const LAG_MAX = 1_000
+/** How long senders wait for an application that reads nothing more from the log. It may be waiting for a send of its own. */
+const IDLE_MS = 250
 
 export interface ReplayHost {
   readonly events: EventQueue
   consume(delivery: Delivery): void
+  after(ms: number, fire: () => void): void
   /** Emits 'reset'. Returns whether the application listens for it. */
   reset(): boolean
   /** The application cannot receive the history of the group. */
@@ -53,6 +57,9 @@ export class Replay {
   #orphans = 0
   /** The reading that has not caught up; null: none. An earlier one may still give the application what is left of it. */
   #reading: Reading | null = null
+  /** Null: the application is not catching up now. */
+  #pace: Pace | null = null
+  #readBytes = 0
   #isRewinding = false
   #hasFailed = false
   readonly #published = new WeakMap<AgreedView, View>()
@@ -74,6 +81,13 @@ export class Replay {
         this.#host.consume(event)
       }
     }
+  }
+
+  /** The application will read these new messages from the log. */
+  postpone(delivery: Delivery): void {
+    const consume = () => this.#host.consume(delivery)
+    if (this.#pace === null) consume()
+    else this.#pace.consume(delivery.bytes, consume)
   }
 
   /** Messages with a higher index are not those of the group. */
@@ -124,12 +138,14 @@ export class Replay {
         reading.last = this.#journal.last
         this.#readTo = standing.index
         this.#reading = null
+        this.#endPace()
         first = goLive()
       }
       const upTo = Math.min(reading.last, this.#journal.last)
       if (upTo >= next) await this.#journal.whenWritten(upTo)
       for await (const records of port.read(next)) {
         if (reading.isStopped) return
+        if (reading === this.#reading) this.#advance(records)
         const batch: DeliveredEvent[] = []
         for (const record of records) {
           if (record.number > upTo) break
@@ -150,6 +166,24 @@ export class Replay {
     this.#orphans = 0
     const recovered: RecoveredEvent = { type: 'recovered', replayed, orphans, cutBytes: port.cutBytes }
     yield [recovered, ...first]
+  }
+
+  #advance(records: readonly LogRecord[]): void {
+    const bytes = records.reduce((sum, { body }) => sum + body.length, 0)
+    this.#readBytes += bytes
+    if (this.#pace === null) this.#endPaceIfIdle()
+    this.#pace ??= new Pace(0)
+    this.#pace.advance(bytes)
+  }
+
+  #endPaceIfIdle(): void {
+    const before = this.#readBytes
+    this.#host.after(IDLE_MS, () => (this.#readBytes === before ? this.#endPace() : this.#endPaceIfIdle()))
+  }
+
+  #endPace(): void {
+    this.#pace?.end()
+    this.#pace = null
   }
 
   /** Brings the application to a state that the messages of the log can follow. Returns the index of that state. */

@@ -10,6 +10,8 @@ import { createFile, type LogIdentity } from './segment-files.js'
  * synced ends it.
  */
 const CHUNK = 0
+/** Blocks are written together up to this size, because each write waits for a turn of the event loop. */
+const WRITE_BYTES = 1_048_576
 
 /** Writes a checkpoint under a temporary name, so that it never exists in part under its own. */
 export async function saveCheckpoint(
@@ -24,14 +26,10 @@ export async function saveCheckpoint(
   try {
     file = await createFile(disk, temporary, 'checkpoint', upTo, identity)
     let at = FILE_HEADER_BYTES
-    const write = async ({ pieces, bytes }: EncodedBlock) => {
-      await file!.write(pieces, at)
-      at += bytes
+    for await (const bytes of joined(blocksOf(chunks, identity.salt))) {
+      await file.write([bytes], at)
+      at += bytes.length
     }
-    let next = 1
-    for await (const chunk of chunks)
-      await write(encodeBlock([{ type: CHUNK, body: [chunk] }], next++, 0, identity.salt))
-    await write(encodeBlock([], next, next - 1, identity.salt))
     await file.sync()
     await file.close()
     file = undefined
@@ -42,6 +40,30 @@ export async function saveCheckpoint(
     await disk.remove(temporary).catch(() => {}) // the next start removes it
     throw logError(disk, name, error)
   }
+}
+
+async function* blocksOf(chunks: AsyncIterable<Uint8Array>, salt: number): AsyncGenerator<EncodedBlock> {
+  let next = 1
+  for await (const chunk of chunks) yield encodeBlock([{ type: CHUNK, body: [chunk] }], next++, 0, salt)
+  yield encodeBlock([], next, next - 1, salt)
+}
+
+/** The bytes of the blocks, in parts of WRITE_BYTES. Each part is valid until the next one. */
+async function* joined(blocks: AsyncIterable<EncodedBlock>): AsyncGenerator<Uint8Array> {
+  const part = Buffer.allocUnsafeSlow(WRITE_BYTES)
+  let used = 0
+  for await (const { pieces } of blocks) {
+    for (const piece of pieces) {
+      for (let at = 0; at < piece.length; ) {
+        const bytes = piece.subarray(at, at + WRITE_BYTES - used)
+        part.set(bytes, used)
+        at += bytes.length
+        used = (used + bytes.length) % WRITE_BYTES
+        if (used === 0) yield part
+      }
+    }
+  }
+  if (used > 0) yield part.subarray(0, used)
 }
 
 export async function* loadCheckpoint(disk: Disk, salt: number, upTo: number): AsyncGenerator<Uint8Array> {

@@ -58,3 +58,21 @@ describe('a joiner that receives a long log while the others send', () => {
     expect(b.lines).toEqual(a.lines.slice(0, b.lines.length))
   })
 })
+
+test('an application that reads the log catches up with a faster sender, and holds no window closed before it reads', async () => {
+  sim = new Simulation({ seed: 7, packetBytes: 512, receiveBufferBytes: 65_536 })
+  const a = await open('a')
+  const b = await sim.join('orders', { packetBytes: 512, name: 'b', log: { dir: 'log' } })
+  void (async () => {
+    for (;;) await a.group.send('x'.repeat(400))
+  })()
+  await sim.runUntil(() => a.lines.length === 1_100)
+  void (async () => {
+    for await (const event of b) {
+      if (event.type === 'view') return void b.leave()
+      await sim.sleep(2)
+    }
+  })()
+  await sim.runUntil(() => a.group.view.members.length === 1 || a.lines.length === 4_000)
+  expect(a.lines.length).toBeLessThan(4_000)
+})

@@ -20,11 +20,11 @@ test('beyond the limit all messages are dropped, and the views stay', () => {
 test('the others may send half as much as arrives', () => {
   const held = new HeldRecords(100)
   const consumed: number[] = []
-  for (const bytes of [100, 50, 20]) held.consume(bytes, () => consumed.push(bytes))
+  for (const bytes of [100, 50, 20]) held.pace.consume(bytes, () => consumed.push(bytes))
   expect(consumed).toEqual([100])
-  held.arrived(80)
+  held.pace.advance(80)
   expect(consumed).toEqual([100])
-  held.arrived(20)
+  held.pace.advance(20)
   expect(consumed).toEqual([100, 50])
   held.end(0)
   expect(consumed).toEqual([100, 50, 20])

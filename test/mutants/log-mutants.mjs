@@ -9,6 +9,13 @@ const mutant = (name, file, find, replace, ...tests) => ({
 
 export const logMutants = [
   mutant(
+    'lets the senders outrun an application that reads the log',
+    'group/replay.ts',
+    'if (this.#pace === null) consume()',
+    'if (delivery) consume()',
+    'api/long-transfers',
+  ),
+  mutant(
     'answers a ballot before the promise is on disk (R4)',
     'group/journal.ts',
     'for (const { act } of pledges) this.whenSynced(act)',
@@ -27,7 +34,7 @@ export const logMutants = [
     'group/confirmations.ts',
     'isQuorum(voters, rank => this.#stored[rank] >= index)',
     'voters.some(rank => this.#stored[rank] >= index)',
-    'api/log',
+    'recovery/rules',
   ),
   mutant(
     'continues a group from any log (R11)',
@@ -164,9 +171,9 @@ export const logMutants = [
   ),
   mutant(
     'does not sync its views (R8)',
-    'group/journal.ts',
-    "events.some(({ type }) => type === 'state')",
-    'false',
+    'group/history.ts',
+    'if (provider === null) return this.#complete()',
+    'if (provider === null) return isFirst ? this.#complete() : undefined',
     'recovery/rules',
   ),
   mutant(

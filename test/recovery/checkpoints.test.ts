@@ -41,16 +41,16 @@ test('a checkpoint of a member that is behind does not replace the one that it r
 })
 
 test('a joiner writes a checkpoint to its disk while the rest arrives', async () => {
-  const world = new World({ bytesPerMs: 1_000 })
+  const world = new World({ bytesPerMs: 3_000 })
   const a = await world.start('a')
-  await world.confirm(a, 'x'.repeat(1_000_000))
+  await world.confirm(a, 'x'.repeat(2_200_000))
   for (let i = 0; i < 2; i++) await world.until(a.group.checkpoint())
   await world.run(1_500)
   const joining = world.start('b')
   await world.runUntil(() => a.group.view.members.length === 2)
-  await world.run(500)
+  await world.run(600)
   const [, part] = [...world.disk('b', 'log').files].find(([name]) => name.endsWith('.state.tmp')) ?? []
-  expect(part?.length).toBeGreaterThan(200_000)
+  expect(part?.length).toBeGreaterThan(1_000_000)
   const b = await joining
   await world.runUntil(() => b.texts[0] === a.texts[0])
 })

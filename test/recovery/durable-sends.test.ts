@@ -1,4 +1,5 @@
 import { once } from 'node:events'
+import { PassThrough } from 'node:stream'
 import type { Waiting } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 import { describe, expect, test } from 'vitest'
@@ -25,19 +26,19 @@ test('durable sends that follow each other without a pause report nothing', asyn
 })
 
 test('a member that still receives the log confirms its message only when a quorum has it on disk', async () => {
-  const world = new World({ bytesPerMs: 100 })
+  const world = new World()
   const [a, , c] = await world.startThree()
-  const connect = world.partition(['c'])
-  await world.fill(a, 400)
-  connect()
-  await world.runUntil(() => !c.group.self.voter)
-  await world.run(100)
-  expect(c.group.self.voter).toBe(false)
+  // The transfer waits for this checkpoint, which never ends.
+  void c.group.checkpoint({ data: new PassThrough(), index: 0 })
+  world.pause('c', 2_000)
+  await world.until(once(c.group, 'excluded'))
+  await world.run(1_000)
+  expect(a.group.view.members.map(({ voter }) => voter)).toEqual([true, true, false])
   // So a does not learn that the message is safe, and does not log it.
   world.cut('b', 'a')
   let isConfirmed = false
   void c.group.send('early', { durable: true }).then(() => (isConfirmed = true))
-  await world.run(400)
+  await world.run(100)
   expect([a.texts.includes('early'), isConfirmed]).toEqual([false, false])
   world.heal()
   await world.runUntil(() => isConfirmed)

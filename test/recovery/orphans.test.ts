@@ -4,6 +4,7 @@ import { type Application, World } from './world.js'
 
 let world: World
 let a: Application
+let others: Application[]
 beforeEach(async () => {
   world = new World()
   a = (await world.startThree())[0]
@@ -18,7 +19,8 @@ async function orphan(send: () => Promise<unknown>): Promise<Application> {
   await world.run(100)
   world.partition(['a'])
   world.cutPower('b', 'c')
-  const [b] = await world.restart('b', 'c')
+  others = await world.restart('b', 'c')
+  const [b] = others
   await world.confirm(b, 'two')
   expect(b.texts).toEqual(['one', 'two'])
   return b
@@ -62,8 +64,8 @@ test('no checkpoint keeps orphans, whenever the application writes it', async ()
   await orphan(() => a.group.send('lost'))
   world.heal()
   await world.runUntil(() => !a.group.self.voter)
-  for (let i = 0; i < 100; i++) {
-    void a.group.checkpoint()
+  for (let i = 0; i < 100 && a.texts.includes('lost'); i++) {
+    a.group.checkpoint().catch(() => {})
     await world.run(1)
   }
   await world.run(2_000)
@@ -75,10 +77,13 @@ test('no checkpoint keeps orphans, whenever the application writes it', async ()
 test('a member whose checkpoint has orphans receives the whole log again (R18)', async () => {
   await world.until(a.group.checkpoint())
   await orphan(() => a.group.send('lost'))
+  // This one replaces the first, and the log before it is released.
   await world.until(a.group.checkpoint())
   await rejoin()
   expect(a.texts).toEqual(['one', 'two'])
-  for (const joiner of ['d', 'e', 'f']) expect((await world.restart(joiner))[0].texts).toEqual(['one', 'two'])
+  // Only a can give the log to the next joiner.
+  for (const { group } of others) await world.until(group.leave())
+  expect((await world.restart('d'))[0].texts).toEqual(['one', 'two'])
 })
 
 test('a restarted member does not replay its orphans (R10, R12)', async () => {

@@ -27,13 +27,18 @@ test('a voter confirms a message of its log, not one of its window (R3)', async 
   await world.runUntil(() => isConfirmed)
 })
 
-test('a member keeps its last view on disk, so it does not wait for members that have left (R8)', async () => {
-  const [, b, c] = await world.startThree()
-  await world.until(Promise.all([b.group.leave(), c.group.leave()]))
-  await world.run(100)
-  world.cutPower('a')
-  expect((await world.start('a')).group.view.members).toHaveLength(1)
-})
+test.each([1, 2, 3, 4])(
+  'a member syncs its view, so it does not wait for members that have left (R8; seed %i)',
+  async seed => {
+    world = new World({ seed })
+    const a = await world.start('a')
+    await world.start('b')
+    await world.until(a.group.leave())
+    await world.run(100)
+    world.cutPower('b')
+    expect((await world.start('b')).group.view.members).toHaveLength(1)
+  },
+)
 
 test('a joiner votes only when the log is on its disk (R13)', async () => {
   const a = await world.start('a')
