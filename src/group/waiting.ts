@@ -119,6 +119,8 @@ function remedyFor(
       return `${names} ${members.length > 1 ? 'have' : 'has'} not agreed to the next view yet: if this lasts, check the network there`
     case 'name':
       return `the group has a member named ${names} that does not answer: wait until the group excludes it, or pass another \`name\``
+    case 'refused':
+      return 'the group refuses this member: stop the other process with its `name`, or use the option `log` as the group does'
     case 'answers':
       return `the group is there, but its answers do not arrive: open the UDP ports ${port} to ${port + PORTS - 1} in the firewall of this host`
     case 'multicast':

@@ -1,6 +1,6 @@
 import type { Endpoint } from '../types.js'
 import type { ControlBody } from '../wire/control-codec.js'
-import { type AgreedView, encodeDecision, type ViewDecision } from '../wire/view-codec.js'
+import { type AgreedView, encodeDecision, type Peer, type ViewDecision } from '../wire/view-codec.js'
 
 /** Number of closed views whose decisions a member keeps. A member that paused for longer than these learns only that it is excluded. */
 const DECISIONS_MAX = 32
@@ -48,6 +48,8 @@ export class DecisionLog {
   readonly #entered = new Map<string, number>()
   /** `join` resolves with a vote only. So before this process has had one, its application has received nothing. */
   hasVoted = false
+  /** The members of the last view that this process was in. */
+  lastMembers: readonly Peer[] = []
 
   /** The view `closed`, in which this member had `rank`, ends with `decision`. */
   add(closed: AgreedView, rank: number, decision: ViewDecision): void {
@@ -65,6 +67,7 @@ export class DecisionLog {
   /** This member has installed a view, in which it has that rank. */
   entered({ lineage, id, members }: AgreedView, rank: number): void {
     this.hasVoted ||= members[rank].voter
+    this.lastMembers = members
     this.#entered.delete(lineage)
     this.#entered.set(lineage, id)
     if (this.#entered.size > DECISIONS_MAX) this.#entered.delete(this.#entered.keys().next().value!)

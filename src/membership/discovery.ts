@@ -1,6 +1,7 @@
 import type { Endpoint } from '../types.js'
 import { toHex } from '../wire/bytes.js'
 import type { ControlBody } from '../wire/control-codec.js'
+import { isSame } from '../wire/endpoints.js'
 import type { tutti } from '../wire/generated/control.js'
 import { VERSION } from '../wire/header.js'
 import type { AgreedView } from '../wire/view-codec.js'
@@ -55,7 +56,12 @@ export class Discovery {
   readonly #deferMs: number
   #intervalMs = JOIN_MS_MIN
   #foundAtMs: number
-  readonly #signs: Signs = { group: false, answerAtMs: Number.NEGATIVE_INFINITY, wait: null }
+  readonly #signs: Signs = {
+    group: false,
+    answerAtMs: Number.NEGATIVE_INFINITY,
+    refusedAtMs: Number.NEGATIVE_INFINITY,
+    wait: null,
+  }
   /** Before this time the member accepts an invitation only if it has received multicast of a group. */
   readonly #deafUntilMs: number
 
@@ -118,15 +124,25 @@ export class Discovery {
 
   /** The group cannot admit this member yet. */
   waits(wait: tutti.Wait.$Properties, nowMs: number): void {
-    if (!this.isFor(wait)) return
+    if (!this.#isFor(wait)) return
     const { reason, members } = wait
     this.#signs.answerAtMs = nowMs
     this.#signs.wait = { reason: reason ?? '', members: members ?? [], atMs: nowMs }
     this.#defer(nowMs)
   }
 
+  /**
+   * A group refuses a joiner. Returns whether this member ends. Any process can send a refusal, so a member that has been in a view ends
+   * only if a member of that view has sent it.
+   */
+  refused(refuse: tutti.Refuse.$Properties, from: Endpoint, nowMs: number): boolean {
+    if (!this.#isFor(refuse)) return false
+    this.#signs.refusedAtMs = nowMs
+    return this.#lineage === null || this.#options.decisions.lastMembers.some(({ endpoint }) => isSame(endpoint, from))
+  }
+
   /** Whether an answer to a request to join is for this incarnation. */
-  isFor({ incarnation }: { readonly incarnation?: Uint8Array | null }): boolean {
+  #isFor({ incarnation }: { readonly incarnation?: Uint8Array | null }): boolean {
     return toHex(incarnation ?? new Uint8Array()) === this.#options.self.incarnation
   }
 
@@ -154,6 +170,8 @@ export class Discovery {
 
   /** A process of this group's name uses another version of the protocol: this member would found a second group. */
   otherVersionReceived(version: number, { address, port }: Endpoint): void {
+    // Any process can send such a packet, so it ends only a `join`.
+    if (this.#lineage !== null) return
     const advice = 'run the same release of tutti at all members, or join a group of another name'
     this.conflict = `${address}:${port} uses version ${version} of the protocol, this release ${VERSION}; ${advice}`
   }

@@ -2,13 +2,22 @@
  * Why a request to join is not fulfilled yet:
  * - 'no-quorum': the group has lost its quorum, and waits for `members`.
  * - 'name': a member of the same name seems to be alive.
+ * - 'refused': a process that was not in the last view of this member has refused it.
  * - 'answers': packets of the group arrive, but no answer to the request does.
  * - 'multicast': the group excluded this member because it received no multicast, and it still receives none.
  * - 'packet-size': small answers arrive, and the full-size invitation does not.
  * - 'excluded': the group excluded this member more than once, so it waits longer each time.
  * - 'search': no packet of a group has arrived.
  */
-export type ObstacleReason = 'no-quorum' | 'name' | 'answers' | 'multicast' | 'packet-size' | 'excluded' | 'search'
+export type ObstacleReason =
+  | 'no-quorum'
+  | 'name'
+  | 'refused'
+  | 'answers'
+  | 'multicast'
+  | 'packet-size'
+  | 'excluded'
+  | 'search'
 
 export interface Obstacle {
   readonly reason: ObstacleReason
@@ -22,6 +31,8 @@ export interface Signs {
   group: boolean
   /** When the last answer to this member's own request arrived. */
   answerAtMs: number
+  /** When the last refusal arrived. */
+  refusedAtMs: number
   /** The last answer that was no invitation. */
   wait: { readonly reason: string; readonly members: readonly string[]; readonly atMs: number } | null
 }
@@ -33,9 +44,10 @@ const ANSWER_MS = 2_000
 
 /** @param fromMs  when the member begins to request  @param deafUntilMs  until when it waits for multicast */
 export function obstacleOf(signs: Signs, fromMs: number, deafUntilMs: number, nowMs: number): Obstacle {
-  const { group, answerAtMs, wait } = signs
+  const { group, answerAtMs, refusedAtMs, wait } = signs
   if (nowMs < deafUntilMs && !group) return { reason: 'multicast', members: [] }
   if (nowMs < fromMs) return { reason: 'excluded', members: [] }
+  if (nowMs - refusedAtMs < ANSWER_MS) return { reason: 'refused', members: [] }
   if (wait !== null && nowMs - wait.atMs < ANSWER_MS) {
     const { reason, members } = wait
     if (reason === 'no-quorum' || reason === 'name') return { reason, members }
