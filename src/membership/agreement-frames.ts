@@ -7,14 +7,20 @@ import type { ViewAgreement } from './view-agreement.js'
 
 /** The highest round that a frame can have. The rounds above it remain for this member's own ballots. */
 const ROUND_MAX = 2 ** 36
-/** No working member is so many rounds ahead of another. After such a frame no higher ballot would be left. */
-const ROUNDS_AHEAD_MAX = 2 ** 20
+/**
+ * The highest round of a frame begins at ROUNDS_AT_ONCE, and rises by one in each ROUND_MS of the view: working members are slower. It must not
+ * depend on earlier frames. A hostile member could then use up all rounds, or take one member so far ahead that the others drop its ballots.
+ */
+const ROUNDS_AT_ONCE = 2 ** 20
+const ROUND_MS = 10
 
 /** Checks the control frames of view agreement in a view of `size` members, and passes them to the agreement. */
 export class AgreementFrames {
   readonly #agreement: ViewAgreement
   readonly #self: number
   readonly #size: number
+  readonly #installedAtMs: number
+  #roundMax = ROUNDS_AT_ONCE
   readonly #areShared: (suspects: readonly number[], proposer: number, nowMs: number) => boolean
 
   /** @param areShared  whether this member agrees with a proposer's suspicions */
@@ -22,11 +28,13 @@ export class AgreementFrames {
     agreement: ViewAgreement,
     self: number,
     size: number,
+    installedAtMs: number,
     areShared: (suspects: readonly number[], proposer: number, nowMs: number) => boolean,
   ) {
     this.#agreement = agreement
     this.#self = self
     this.#size = size
+    this.#installedAtMs = installedAtMs
     this.#areShared = areShared
   }
 
@@ -34,6 +42,7 @@ export class AgreementFrames {
   receive(rank: number, body: tutti.Control, nowMs: number): boolean {
     const { prepare, promise, fill, filled, accept, accepted, outbid } = body
     const agreement = this.#agreement
+    this.#roundMax = Math.min(ROUND_MAX, ROUNDS_AT_ONCE + (nowMs - this.#installedAtMs) / ROUND_MS)
     if (prepare) return this.#prepare(rank, prepare, nowMs)
     if (promise) return this.#promise(rank, promise)
     if (fill) {
@@ -75,11 +84,6 @@ export class AgreementFrames {
   /** Whether `ballot` is possible, and has the rank of its proposer if that is known. */
   #isBallot(ballot: number | null | undefined, proposer?: number): ballot is number {
     if (!Number.isSafeInteger(ballot) || ballot! <= 0) return false
-    const round = roundOf(ballot!)
-    return (
-      round <= ROUND_MAX &&
-      round <= this.#agreement.round + ROUNDS_AHEAD_MAX &&
-      (proposer === undefined || proposerOf(ballot!) === proposer)
-    )
+    return roundOf(ballot!) <= this.#roundMax && (proposer === undefined || proposerOf(ballot!) === proposer)
   }
 }
