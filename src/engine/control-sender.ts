@@ -2,18 +2,24 @@ import type { Endpoint } from '../types.js'
 import type { Outbox } from '../view/outbox.js'
 import { fromHex } from '../wire/bytes.js'
 import { type ControlBody, ControlReader, encodeControl } from '../wire/control-codec.js'
+import { keyOf } from '../wire/endpoints.js'
 import type { tutti } from '../wire/generated/control.js'
 import { CONTROL, groupTagOf, HEADER_BYTES, judge, kindOf, NO_RANK, OK, viewTagOf } from '../wire/header.js'
 import { CONTROL_BYTES_MAX } from '../wire/limits.js'
 
 /** A probe is short, and so is every answer to one. */
 const PROBE_BYTES_MAX = 64
+/** The source of beacons receives at most this many times their bytes, because its address may be forged. */
+const BEACON_RETURN_MAX = 10
+const BEACON_SOURCES_MAX = 64
 
 /** Puts control frames into the outbox, each in as many packets as it needs. */
 export class ControlSender {
   readonly #groupTag: number
   readonly #packetBytes: number
   readonly #outbox: Outbox
+  /** By source of beacons: how many bytes of requests to join it may still receive. */
+  readonly #allowances = new Map<string, number>()
 
   constructor(groupTag: number, packetBytes: number, outbox: Outbox) {
     this.#groupTag = groupTag
@@ -23,7 +29,23 @@ export class ControlSender {
 
   /** @param viewTag  tag of the view or stream that the frame belongs to, or 0  @param rank  this member's rank in that view */
   send(to: Endpoint | null, viewTag: number, rank: number, body: ControlBody): void {
-    for (const packet of this.#packets(viewTag, rank, body)) this.#outbox.sendFrame(to, packet)
+    const packets = this.#packets(viewTag, rank, body)
+    if (body.join && to !== null && !this.#spend(to, packets)) return
+    for (const packet of packets) this.#outbox.sendFrame(to, packet)
+  }
+
+  /** A request to join may answer this beacon. A long request has to wait for several beacons. */
+  beaconReceived(from: Endpoint, bytes: number): void {
+    const source = keyOf(from)
+    this.#allowances.set(source, (this.#allowances.get(source) ?? 0) + BEACON_RETURN_MAX * bytes)
+    if (this.#allowances.size > BEACON_SOURCES_MAX) this.#allowances.delete(this.#allowances.keys().next().value!)
+  }
+
+  /** Subtracts the packets from the allowance of `to`. Returns false if it is too small. */
+  #spend(to: Endpoint, packets: readonly Uint8Array[]): boolean {
+    const rest = packets.reduce((bytes, { length }) => bytes - length, this.#allowances.get(keyOf(to)) ?? 0)
+    if (rest >= 0) this.#allowances.set(keyOf(to), rest)
+    return rest >= 0
   }
 
   /** Sends a frame to an endpoint that may be closed. */

@@ -6,3 +6,6 @@ export function isSame(a: Endpoint, b: Endpoint): boolean {
 }
 
 const hostOf = (address: string): string => address.split('%', 1)[0]
+
+/** An endpoint as the key of a map. */
+export const keyOf = ({ address, port }: Endpoint): string => `${address} ${port}`
