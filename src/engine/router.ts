@@ -86,7 +86,7 @@ export class Router {
   #control(bytes: Uint8Array, at: number, from: Endpoint): void {
     const { counters, incarnation } = this.#options
     const { views, direct, membership, sender, surveys } = this.#to
-    const body = this.#controls.read(bytes, at, from)
+    const body = this.#controls.read(bytes, at, from, views.current?.view.members.length)
     if (body === null) return countDrop(counters, 'malformed')
     if (body === undefined) return
     const tag = viewTagOf(bytes, at)

@@ -1,10 +1,13 @@
 import { MEMBERS_MAX } from '../wire/limits.js'
+import { Shares } from '../wire/shares.js'
 import type { Peer } from '../wire/view-codec.js'
 
 /** How long an answer counts. The joiner may have given up since then; otherwise it repeats its request. */
 const FRESH_MS = 1_000
 /** How long the next view waits for the answer of an invited joiner. */
 const JOINER_ANSWER_MS = 100
+/** Open invitations of one endpoint: more than a joiner requests in FRESH_MS. */
+const ENDPOINT_INVITATIONS_MAX = 16
 
 export interface Joiner {
   readonly peer: Peer
@@ -25,9 +28,11 @@ interface Invited extends Joiner {
  */
 export class Invitations {
   readonly #open = new Map<number, Invited>()
+  readonly #shares = new Shares(this.#open, ENDPOINT_INVITATIONS_MAX)
   readonly #accepted = new Map<string, Invited>()
 
   invite(nonce: number, joiner: Joiner, nowMs: number): void {
+    this.#shares.claim(joiner.peer.endpoint, nonce)
     if (this.#open.size >= MEMBERS_MAX) this.#open.delete(this.#open.keys().next().value!)
     this.#open.set(nonce, { ...joiner, sinceMs: nowMs })
   }

@@ -4,7 +4,8 @@ import type { Endpoint } from '../types.js'
 import { hash32 } from './checksum.js'
 import { tutti } from './generated/control.js'
 import { BODY_CHECKED, CONTROL, HEADER_BYTES, lengthOf, seal, seqOf, stableOf, writeHeader } from './header.js'
-import { CONTROL_BYTES_MAX, CONTROL_FRAGMENTS_MAX, NACK_RANGES_MAX } from './limits.js'
+import { CONTROL_BYTES_MAX, CONTROL_FRAGMENTS_MAX, MEMBERS_MAX, NACK_RANGES_MAX } from './limits.js'
+import { Shares } from './shares.js'
 
 /** The body of a control message, one protobuf `Control`. It is sent in as many packets as it needs. */
 export type Control = tutti.Control
@@ -51,6 +52,8 @@ interface Partial {
  */
 const PARTIALS_MAX = 64
 const PARTIAL_BYTES_MAX = 8_388_608
+/** So many messages of the greatest length leave room for one of another endpoint. */
+const ENDPOINT_PARTIALS_MAX = 4
 const PART_OVERHEAD_BYTES = 16
 /** The fields of a long message have at least this size on average, apart from a few. A message of empty ones would cost much memory. */
 const FIELD_BYTES = 4
@@ -59,26 +62,35 @@ const FIELDS_MAX_MIN = 64
 const DEPTH_MAX = 4
 const LENGTH_DELIMITED = 2
 
+/**
+ * The most fragments of a message for a view of that size: twice as many as the next view can need. That view has at most twice the
+ * members, or 64 more, and each of them fits into the smallest fragment.
+ */
+const fragmentsMax = (members: number): number => Math.min(CONTROL_FRAGMENTS_MAX, 128 + 4 * members)
+
 /** Puts the fragments of control messages together. Its memory is bounded: it drops the oldest unfinished message. */
 export class ControlReader {
   readonly #partials = new LRUCache<string, Partial>({ max: PARTIALS_MAX, maxSize: PARTIAL_BYTES_MAX })
+  readonly #shares = new Shares<string>(this.#partials, ENDPOINT_PARTIALS_MAX)
 
   /**
    * Reads the control packet at `at`, which `judge` has accepted. Returns the message if it is complete, undefined
    * while fragments are missing, and null if it is malformed.
+   * @param members  size of this member's view, if it has one
    */
-  read(b: Uint8Array, at: number, from: Endpoint): Control | undefined | null {
+  read(b: Uint8Array, at: number, from: Endpoint, members = MEMBERS_MAX): Control | undefined | null {
     const fragment = stableOf(b, at)
     const index = fragment >>> 16
     const count = fragment & 0xffff
     // A copy, because the decoded message refers to these bytes, and the memory of the datagram is reused.
     const body = b.slice(at + HEADER_BYTES, at + lengthOf(b, at))
     if (count === 1 && index === 0) return decode(body)
-    if (index >= count || count > CONTROL_FRAGMENTS_MAX || lengthOf(b, at) > CONTROL_BYTES_MAX) return null
+    if (index >= count || count > fragmentsMax(members) || lengthOf(b, at) > CONTROL_BYTES_MAX) return null
     const key = `${from.address} ${from.port} ${seqOf(b, at)} ${count}`
     const partial = this.#partials.get(key) ?? { parts: new Array(count).fill(undefined), missing: count, bytes: 0 }
     const { parts, missing } = partial
     if (parts[index] !== undefined) return undefined
+    if (missing === count) this.#shares.claim(from, key)
     parts[index] = body
     if (missing === 1) {
       this.#partials.delete(key)
