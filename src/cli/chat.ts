@@ -77,8 +77,10 @@ class Chat {
       if (message.from.incarnation === group.self.incarnation && this.#isTerminal) return
       this.#print(`${this.#coloured(message.from)} ${printable(message.text())}`)
     })
-    group.on('blocked', (_reason, waiting) => this.#print(style('dim', `waiting for ${waiting.join(', ')}`)))
-    group.on('error', error => this.#print(style('red', error.message)))
+    group.on('blocked', (_reason, waiting) =>
+      this.#print(style('dim', `waiting for ${printable(waiting.join(', ')) || 'the group'}`)),
+    )
+    group.on('error', error => this.#print(style('red', printable(error.message))))
     const { signal } = this.#stop
     signal.addEventListener('abort', () => this.#lines.close())
     this.#lines.once('SIGINT', () => this.#stop.abort(WANTED))

@@ -20,6 +20,8 @@ export function report(error: unknown): number {
   const code = (error as NodeJS.ErrnoException).code
   // The reader closed standard output, as `| head` does, so it needs no message.
   if (code === 'EPIPE') return FAILED
-  process.stderr.write(`tutti: ${printable(error.message)}${code === undefined ? '' : ` (${code})`}\n`)
+  process.stderr.write(
+    `tutti: ${printable(error.message)}${code === undefined ? '' : ` (${printable(String(code))})`}\n`,
+  )
   return error instanceof TuttiError && USAGE_CODES.includes(error.code) ? WRONG_USAGE : FAILED
 }

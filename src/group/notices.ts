@@ -96,7 +96,9 @@ export class Notices {
     waitingChannel.publish({ group, waiting })
     const isHeard = call === 'send' && group.listenerCount('blocked') > 0
     if (isHeard || logger || listener || group.listenerCount('waiting') > 0 || waitingChannel.hasSubscribers) return
-    emitWarning(`group ${group.name}: ${text}`, { type: 'TuttiWarning', code: 'TUTTI_WAITING' })
+    // The names in the text are from the network, and must not control the terminal.
+    const warning = `group ${group.name}: ${text}`.replace(/\p{Cc}/gu, '')
+    emitWarning(warning, { type: 'TuttiWarning', code: 'TUTTI_WAITING' })
   }
 
   /** A failure that does not end the membership. */
