@@ -15,6 +15,8 @@ export interface Hindrance {
 
 /** How often the leader is determined again. */
 const LOOK_MS = 50
+/** A working member sends several status messages in this time. */
+const QUIET_MS = 1_000
 
 /** The place of a member in its group, as the application sees it: quorum, leader, and the members for which it waits. */
 export class Standing {
@@ -52,6 +54,18 @@ export class Standing {
     const { current } = this.#views
     if (reason !== 'window' || current === null) return this.#membership.watch?.waiting(nowMs) ?? []
     return current.out.waitingFor.map(rank => current.view.members[rank].name)
+  }
+
+  /** Names of the members whose answers to this member's packets, or to a ballot, are outstanding. */
+  unanswered(nowMs: number): readonly string[] {
+    const { current } = this.#views
+    if (current === null) return []
+    const { view, rank, contacts, out } = current
+    // The others wait for a quiet member too, so they are not the cause.
+    const quiet = view.members.filter((_, each) => each !== rank && nowMs - contacts.receivedAtMs[each] >= QUIET_MS)
+    if (quiet.length > 0) return quiet.map(({ name }) => name)
+    if (out.isWedged) return this.waitingFor('view-change', nowMs)
+    return out.isDrained ? [] : out.received.lowest.map(each => view.members[each].name)
   }
 
   /** Whether this member and a quorum of its view receive each other. */

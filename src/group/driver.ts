@@ -75,6 +75,11 @@ export class Driver {
     return this.#journal?.isFull ? { reason: 'log', members: [self.name] } : hindrance
   }
 
+  /** See Standing. */
+  get unanswered(): readonly string[] {
+    return this.#engine.standing.unanswered(this.#ports.clock.now())
+  }
+
   start(): void {
     this.#ports.network.start({
       datagram: (bytes, from, _multicast, slab) => this.#receive(bytes, from, slab),

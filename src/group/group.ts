@@ -22,7 +22,7 @@ import type { Replica, ReplicaOptions } from './replica.js'
 import { aborted } from './send-queue.js'
 import type { Sender } from './sender.js'
 import { Sends } from './sends.js'
-import { type Phase, pendingCall, WaitWatch } from './waiting.js'
+import { awaitedCall, type Phase, pendingCall, WaitWatch } from './waiting.js'
 
 /**
  * One member of one group, created by `join`.
@@ -82,7 +82,10 @@ export class Group extends Messenger {
       {
         ...host,
         isOpen: () => !this.#ending.isClosed,
-        held: () => this.#reception.readAhead.begin(),
+        held: () => {
+          this.#reception.readAhead.begin()
+          this.#waits.begin()
+        },
         drained: () => this.outlet.safely(() => this.emit('drain')),
         failed: error => this.#notices.failed(error),
       },
@@ -109,6 +112,7 @@ export class Group extends Messenger {
       after: (ms, fire) => this.#driver.after(ms, fire),
       pending: () =>
         pendingCall(this.#driver.hindrance, this.#engine, this.#phase, this.#view, this.#reception.transfer, options),
+      awaited: () => awaitedCall(this.#phase, this.#sends.unsafe, this.#driver.unanswered),
       report: waiting => this.#notices.waiting(waiting),
     })
     this.#waits.begin()

@@ -112,6 +112,11 @@ export class Sends {
     return this.#unconfirmed.get(TO_GROUP)?.isWaiting ?? false
   }
 
+  /** A send that waits until its message is safe. It stays the same one until then. */
+  get unsafe(): Sent | undefined {
+    return this.#unconfirmed.get(TO_GROUP)?.firstWaiting
+  }
+
   /** Changes whenever a message that waits for its window gets on. */
   get progress(): number {
     const engine = this.#host.engine()

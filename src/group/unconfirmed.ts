@@ -151,6 +151,12 @@ export class Unconfirmed {
     return this.#safe.size > 0
   }
 
+  /** The first safe send of the order in which sends have waited for the longest time. */
+  get firstWaiting(): Sent | undefined {
+    const [queue] = this.#safe.values()
+    return queue?.entries[queue.head].sent
+  }
+
   get #remembers(): boolean {
     return this.#plain.length > 0 || this.#safe.size > 0 || this.#delivered.size > 0
   }

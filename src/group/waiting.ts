@@ -1,13 +1,14 @@
 import type { Engine, Hindrance } from '../engine/engine.js'
 import type { View } from '../types.js'
 import type { CheckedOptions } from './options.js'
+import type { Sent } from './send-queue.js'
 import type { StateTransfer } from './state-transfer.js'
 
 /** A call that has not finished after two seconds. */
 export interface Waiting {
   readonly call: 'join' | 'send' | 'leave'
   /** docs/errors.md lists the reasons. */
-  readonly reason: Hindrance['reason'] | 'members' | 'state'
+  readonly reason: Hindrance['reason'] | 'members' | 'state' | 'unanswered'
   /** Names of the members for which the group waits, as far as this member knows. */
   readonly members: readonly string[]
   /** A remedy, in one sentence. */
@@ -18,11 +19,20 @@ export interface Waiting {
 const REPORT_AFTER_MS = 2_000
 const LOOK_MS = 500
 
+/** A call that only needs answers of other members. */
+interface Awaited {
+  readonly waiting: Waiting
+  /** Distinguishes one send from the next. */
+  readonly sent?: Sent
+}
+
 /** The parts of a group that the watch uses. */
 export interface WaitHost {
   after(ms: number, fire: () => void): void
   /** The call that waits now; null: none does. */
   pending(): Waiting | null
+  /** The call that needs answers, if `pending` finds none. */
+  awaited(): Awaited | null
   report(waiting: Waiting): void
 }
 
@@ -30,6 +40,7 @@ export interface WaitHost {
 export class WaitWatch {
   readonly #host: WaitHost
   #call: Waiting['call'] | null = null
+  #sent: Sent | undefined
   #waitedMs = 0
   #isRunning = false
   #reported = ''
@@ -47,15 +58,19 @@ export class WaitWatch {
 
   #look(): void {
     this.#isRunning = false
-    const waiting = this.#host.pending()
-    if (waiting?.call !== this.#call) {
+    const pending = this.#host.pending()
+    const awaited = pending === null ? this.#host.awaited() : null
+    const waiting = pending ?? awaited?.waiting ?? null
+    if (waiting?.call !== this.#call || (awaited !== null && awaited.sent !== this.#sent)) {
+      this.#sent = awaited?.sent
       this.#call = waiting?.call ?? null
       this.#waitedMs = 0
       this.#reported = ''
     }
     if (waiting === null) return
     this.#waitedMs += LOOK_MS
-    if (this.#waitedMs >= REPORT_AFTER_MS && waiting.remedy !== this.#reported) {
+    const hasCause = pending !== null || waiting.members.length > 0
+    if (hasCause && this.#waitedMs >= REPORT_AFTER_MS && waiting.remedy !== this.#reported) {
       this.#reported = waiting.remedy
       // The progress of a transfer would otherwise be reported at each look.
       if (waiting.reason === 'state') this.#waitedMs = 0
@@ -93,6 +108,14 @@ export function pendingCall(
   return hindrance && { call, ...hindrance, remedy: remedyFor(hindrance.reason, hindrance.members, port, expect) }
 }
 
+/** The call that needs answers of `members`, or null. @param unsafe  a safe send that is not settled */
+export function awaitedCall(phase: Phase, unsafe: Sent | undefined, members: readonly string[]): Awaited | null {
+  if (phase === 'closed' || (phase === 'joined' && unsafe === undefined)) return null
+  const call = phase === 'joined' ? 'send' : phase === 'joining' ? 'join' : 'leave'
+  const remedy = `no answer of ${members.join(', ')} has arrived: check the process and the network there, or lower \`failureTimeoutMs\``
+  return { waiting: { call, reason: 'unanswered', members, remedy }, sent: call === 'send' ? unsafe : undefined }
+}
+
 /** Whether the member does not have the state of the group yet. */
 const isReceiving = (name: string, { view }: Engine): boolean =>
   view.members.some(member => member.name === name && member.state === 'awaited')
@@ -102,7 +125,7 @@ const PORTS = 16
 
 /** The remedy for a reason. @param port  of the group  @param expect  the number of members for which `join` waits */
 function remedyFor(
-  reason: Exclude<Waiting['reason'], 'state'>,
+  reason: Exclude<Waiting['reason'], 'state' | 'unanswered'>,
   members: readonly string[],
   port: number,
   expect: number,

@@ -1,6 +1,7 @@
 /**
  * Why a request to join is not fulfilled yet:
  * - 'no-quorum': the group has lost its quorum, and waits for `members`.
+ * - 'view-change': the next view waits for `members`.
  * - 'name': a member of the same name seems to be alive.
  * - 'refused': a process that was not in the last view of this member has refused it.
  * - 'answers': packets of the group arrive, but no answer to the request does.
@@ -11,6 +12,7 @@
  */
 export type ObstacleReason =
   | 'no-quorum'
+  | 'view-change'
   | 'name'
   | 'refused'
   | 'answers'
@@ -50,7 +52,7 @@ export function obstacleOf(signs: Signs, fromMs: number, deafUntilMs: number, no
   if (nowMs - refusedAtMs < ANSWER_MS) return { reason: 'refused', members: [] }
   if (wait !== null && nowMs - wait.atMs < ANSWER_MS) {
     const { reason, members } = wait
-    if (reason === 'no-quorum' || reason === 'name') return { reason, members }
+    if (reason === 'no-quorum' || reason === 'view-change' || reason === 'name') return { reason, members }
     if (reason === INVITED) return { reason: 'packet-size', members: [] }
   }
   return { reason: group && nowMs - answerAtMs >= ANSWER_MS ? 'answers' : 'search', members: [] }
