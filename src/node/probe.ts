@@ -10,6 +10,7 @@ import {
   chooseInterface,
   defaultRouteInterface,
   type Family,
+  familyOfHost,
   type InterfaceAddress,
   interfaceAddresses,
   isSameAddress,
@@ -19,7 +20,7 @@ import { openUdpNetwork } from './udp-network.js'
 import { checkUdpOptions, optionError } from './udp-options.js'
 
 export interface ProbeOptions {
-  /** Names or addresses of interfaces. Default: all IPv4 addresses of this host. */
+  /** Names or addresses of interfaces. Default: all addresses of this host, in the family that `join` uses. */
   readonly interfaces?: readonly string[]
   /** The multicast address to test, the same on every host. Default 239.255.84.84, or ff15::5454 for IPv6. */
   readonly address?: string
@@ -67,6 +68,11 @@ const SEND_EVERY_MS = 100
 const MARK = Buffer.alloc(14, 'tutti probe 2 ')
 const ANSWER = Buffer.alloc(14, 'tutti answer 2')
 const ID_BYTES = 8
+/** A multicast begins with the mark, the id of its probe, and the packet size of that probe in two bytes. */
+const SIZE_AT = MARK.length + ID_BYTES
+const HEAD_BYTES = SIZE_AT + 2
+/** An answer is at most this many times as long as the multicast, like the invitation that answers a request to join. */
+const ANSWER_FACTOR_MAX = 8
 const BUFFER_BYTES_LOW = 1 << 20
 
 /**
@@ -96,7 +102,7 @@ function checkProbeOptions(options: ProbeOptions): void {
 }
 
 function addressesOf({ interfaces, address }: ProbeOptions): InterfaceAddress[] {
-  const family: Family = address?.includes(':') ? 6 : 4
+  const family: Family = address === undefined ? familyOfHost() : address.includes(':') ? 6 : 4
   const all = interfaceAddresses().filter(each => each.family === family)
   if (!interfaces) return all
   return interfaces.map(wanted => {
@@ -160,6 +166,7 @@ async function exchange(sender: NetworkPort, listener: NetworkPort, listenMs: nu
   const packet = Buffer.alloc(sender.packetBytes)
   MARK.copy(packet)
   id.copy(packet, MARK.length)
+  packet.writeUInt16BE(packet.length, SIZE_AT)
   const train = Buffer.concat([packet, packet])
   const heard = new Map<string, Endpoint>()
   const answered = new Map<string, Endpoint>()
@@ -168,14 +175,16 @@ async function exchange(sender: NetworkPort, listener: NetworkPort, listenMs: nu
   listener.start({
     datagram: (bytes, from) => {
       const received = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
-      if (!received.subarray(0, MARK.length).equals(MARK)) return
+      if (received.length < HEAD_BYTES || !received.subarray(0, MARK.length).equals(MARK)) return
       if (received.subarray(MARK.length, MARK.length + ID_BYTES).equals(id)) {
         multicast = true
         trainsJoined ||= received.length > packet.length
         return
       }
       heard.set(`${from.address} ${from.port}`, from)
-      const answer = Buffer.alloc(sender.packetBytes)
+      // The two hosts would use the smaller one of their packet sizes.
+      const theirs = Math.max(HEAD_BYTES, received.readUInt16BE(SIZE_AT))
+      const answer = Buffer.alloc(Math.min(sender.packetBytes, theirs, ANSWER_FACTOR_MAX * received.length))
       ANSWER.copy(answer)
       received.copy(answer, MARK.length, MARK.length, MARK.length + ID_BYTES)
       sender.unicast(from, answer, 0, answer.length)
@@ -197,6 +206,8 @@ async function exchange(sender: NetworkPort, listener: NetworkPort, listenMs: nu
   })
   for (let waited = 0; waited < listenMs; waited += SEND_EVERY_MS) {
     sender.multicast(train, 0, train.length, packet.length)
+    // Like a request to join, this packet passes a path that loses full-size ones.
+    sender.multicast(packet, 0, Math.ceil(packet.length / ANSWER_FACTOR_MAX))
     await sleep(Math.min(SEND_EVERY_MS, listenMs - waited))
   }
   return {

@@ -5,6 +5,7 @@ import { links } from './links.js'
 import { names } from './names.js'
 import { partitions } from './partitions.js'
 import { peers } from './peers.js'
+import { probes } from './probes.js'
 import { processes } from './processes.js'
 import { restarts } from './restarts.js'
 import type { Scenario } from './scenario.js'
@@ -15,6 +16,7 @@ export const scenarios: readonly Scenario[] = [
   ...links,
   ...firewalls,
   ...peers,
+  ...probes,
   ...partitions,
   ...restarts,
   ...slowHosts,

@@ -16,7 +16,7 @@ export const PATIENCE_SECONDS = 30
 export const WITHOUT_KOFFI = ['env', 'NODE_OPTIONS=--no-addons']
 
 const PROGRAMS = fileURLToPath(new URL('programs/', import.meta.url))
-const MAIN = fileURLToPath(new URL('../../dist/src/cli/main.js', import.meta.url))
+export const MAIN = fileURLToPath(new URL('../../dist/src/cli/main.js', import.meta.url))
 const SEND_AGAIN_MS = 1_000
 const REASON_CHARS_MAX = 200
 let tokens = 0
