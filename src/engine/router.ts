@@ -4,6 +4,7 @@ import type { Endpoint } from '../types.js'
 import { type Counters, countDrop } from '../view/counters.js'
 import { ControlReader } from '../wire/control-codec.js'
 import { DATA, kindOf, lengthOf, NO_RANK, rankOf, viewTagOf } from '../wire/header.js'
+import { CONTROL_BYTES_MAX } from '../wire/limits.js'
 import type { Train } from '../wire/train.js'
 import { Arrivals } from './arrivals.js'
 import type { ControlSender } from './control-sender.js'
@@ -84,8 +85,10 @@ export class Router {
   }
 
   #control(bytes: Uint8Array, at: number, from: Endpoint): void {
-    const { counters, incarnation } = this.#options
+    const { counters, incarnation, packetBytes } = this.#options
     const { views, direct, membership, sender, surveys } = this.#to
+    // Invitations and their answers are the longest ones, and fit the packets of both sides.
+    if (lengthOf(bytes, at) > Math.max(packetBytes, CONTROL_BYTES_MAX)) return countDrop(counters, 'malformed')
     const body = this.#controls.read(bytes, at, from, views.current?.view.members.length)
     if (body === null) return countDrop(counters, 'malformed')
     if (body === undefined) return

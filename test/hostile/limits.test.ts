@@ -56,3 +56,11 @@ test('a member keeps no fragment of a control message that is too long for its v
   story.run(1)
   expect(a.engine.counters.droppedFrom['203.0.113.9 40000']).toBe(fragments.length)
 })
+
+test('a member does not decode a control packet that is longer than its own packets can be', () => {
+  const story = new Story()
+  const [a] = story.group('a')
+  a.arrive(control('test', { survey: { padding: new Uint8Array(50_000) } }, { partBytes: 60_000 })[0], OUTSIDER)
+  story.run(1)
+  expect(a.engine.counters.dropped).toEqual({ malformed: 1 })
+})
