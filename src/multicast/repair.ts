@@ -8,6 +8,10 @@ export const SENDER_ROUNDS = 2
  * the receiver repeats it.
  */
 const REPAIRS_MAX = 2048
+/** How often a member may request each packet of a stream at once. After that it may request one window a second. */
+const REPAIRS_PER_PACKET = 4
+/** A smaller window counts as one of this many packets. */
+const BUDGET_PACKETS_MIN = 512
 
 /**
  * One origin's packets that this member can resend: the numbers after `released` up to `last` for which `has` is true.
@@ -31,6 +35,13 @@ export interface RepairTiming {
  */
 export type RepairEmit = (rank: number, seq: number, to: number | null, round: number) => void
 
+/** The repairs that one member may still request of one stream, and the time and the last packet of the stream at its last request. */
+interface Budget {
+  repairs: number
+  readonly atMs: number
+  readonly last: number
+}
+
 interface PendingRepair {
   readonly rank: number
   readonly seq: number
@@ -49,6 +60,7 @@ interface PendingRepair {
  *   unless another member was faster.
  * - A repair is remembered for a round trip. Requests that were sent before it arrived are ignored. A request of a
  *   higher round means that the repair was lost.
+ * - Each requester has a budget, because a NACK of 50 bytes can request megabytes.
  */
 export class Repair {
   /** When the caller must call `due`. */
@@ -56,6 +68,8 @@ export class Repair {
   readonly #self: number
   readonly #timing: RepairTiming
   readonly #pending = new Map<number, PendingRepair>()
+  /** By origin and requester. */
+  readonly #budgets = new Map<number, Budget>()
   // The cache's own time to live would read a clock. This class compares `atMs` with the time that it is given.
   #lingering: LRUCache<number, PendingRepair> | null = null
 
@@ -84,15 +98,29 @@ export class Repair {
     // come from the wire and can be anything.
     const base = plus(source.released, 1)
     const end = distance(source.last, source.released)
+    const budget = this.#budgetOf(rank, source, requester, nowMs)
     let from = 0
     for (let i = 0; i + 1 < ranges.length; i += 2) {
       const first = distance(ranges[i], base)
       const after = Math.min(first + ranges[i + 1], end)
-      for (from = Math.max(from, first); from < after; from++) {
+      for (from = Math.max(from, first); from < after && budget.repairs >= 1; from++) {
         const seq = plus(base, from)
+        const before = this.#pending.size
         if (source.has(seq)) this.#request(rank, seq, requester, to, round, atMs, nowMs)
+        budget.repairs -= this.#pending.size - before
       }
     }
+  }
+
+  /** Adds the repairs that new packets and the time since the last request allow. */
+  #budgetOf(rank: number, { last, released }: RepairSource, requester: number, nowMs: number): Budget {
+    const key = rank * 2 ** 16 + requester
+    const before = this.#budgets.get(key) ?? { repairs: Number.POSITIVE_INFINITY, atMs: nowMs, last }
+    const packets = Math.max(BUDGET_PACKETS_MIN, distance(last, released))
+    const added = REPAIRS_PER_PACKET * (distance(last, before.last) >>> 0) + (packets * (nowMs - before.atMs)) / 1_000
+    const budget = { repairs: Math.min(REPAIRS_PER_PACKET * packets, before.repairs + added), atMs: nowMs, last }
+    this.#budgets.set(key, budget)
+    return budget
   }
 
   #request(
