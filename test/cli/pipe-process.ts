@@ -202,8 +202,13 @@ export class PipeProcess {
     return this.of('stats').at(-1)
   }
 
-  async leave(): Promise<number | null> {
-    this.command({ op: 'leave' })
+  /** @param signal  replaces the command, except in the trace */
+  async leave(signal?: NodeJS.Signals): Promise<number | null> {
+    if (signal === undefined) this.command({ op: 'leave' })
+    else {
+      this.trace.push({ process: this.id, op: 'leave' })
+      this.kill(signal)
+    }
     return this.ended
   }
 

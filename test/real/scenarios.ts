@@ -149,7 +149,7 @@ export const scenarios: readonly Scenario[] = [
       const names = troupe.seniority
       for (const [i, name] of [...names, ...names.toReversed()].entries()) {
         if (i % 2 === 0) troupe.crash(name)
-        else await troupe.dismiss(name)
+        else await troupe.dismiss(name, 'SIGTERM')
         await troupe.start(name).first('view')
       }
     },

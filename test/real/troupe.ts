@@ -101,11 +101,11 @@ export class Troupe {
     }
   }
 
-  /** Makes a member leave in order. */
-  async dismiss(name: string): Promise<void> {
+  /** Makes a member leave in order: by a command, or by a signal. */
+  async dismiss(name: string, signal?: NodeJS.Signals): Promise<void> {
     const member = this.member(name)
     this.#running.delete(name)
-    const code = await member.leave()
+    const code = await member.leave(signal)
     if (code !== 0) throw new Error(`${member.id} could not leave: ${member.stderr}`)
   }
 
