@@ -106,7 +106,7 @@ describe('tutti pipe with real processes', { timeout: 120_000 }, () => {
     for (const member of [fast, slow]) expect(await member.leave()).toBe(0)
   })
 
-  it.each(['SIGTERM', 'SIGINT'] as const)(
+  it.each(['SIGTERM', 'SIGINT', 'SIGHUP'] as const)(
     'leaves in order on %s, also if the signal comes many times',
     async signal => {
       const group = ownGroup()

@@ -50,7 +50,7 @@ export const addresses: Scenario[] = [
     },
   },
   {
-    name: 'hosts with only IPv6 addresses form one group, or name the remedy',
+    name: 'hosts with only IPv6 addresses form one group',
     seconds: 8,
     inFull: false,
     async play(lab) {
@@ -62,8 +62,7 @@ export const addresses: Scenario[] = [
           'ip -6 route add default via fd77::fe',
         )
       }
-      const [x, y] = lab.members(hosts)
-      await Promise.any([lab.inOneView([x, y]), x.reports(/IPv6/)])
+      await lab.inOneView(lab.members(hosts))
     },
   },
   {

@@ -33,6 +33,24 @@ export const peers: Scenario[] = [
     },
   },
   {
+    name: 'a seed that lists only itself joins the member that lists it, also after a restart',
+    seconds: 4,
+    inFull: true,
+    async play(lab) {
+      const [a, b] = lab.lan(2).hosts
+      const args = ['--peers', '10.77.0.1:7475']
+      const other = lab.member(b, 'other', args)
+      await other.sees(1)
+      for (let start = 0; start < 2; start++) {
+        const seed = lab.member(a, 'seed', args)
+        await lab.inOneView([other, seed])
+        await seed.reaches(other)
+        seed.kill('SIGKILL')
+        await seed.ended
+      }
+    },
+  },
+  {
     name: 'containers that restart in turn may get new addresses',
     seconds: 8,
     inFull: true,

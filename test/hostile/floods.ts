@@ -2,6 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { HEADER } from '../wire/reference.js'
 import { type Attack, invented, RANKS } from './attack.js'
 import type { Attacker } from './attacker.js'
+import { joined } from './forge.js'
 
 /** Longest control message that members put together: the fragments that a message may have, without their headers. */
 const MESSAGE_BYTES = 1_280 * 1_200
@@ -42,6 +43,17 @@ export const floods: readonly Attack[] = [
     },
   },
   {
+    name: 'nested protobuf groups, and small packets ahead of a gap in datagrams of the greatest length',
+    async run(attacker, endMs) {
+      const groups = new Uint8Array(DATAGRAM_BYTES - HEADER).fill(0x7b)
+      const [nested] = attacker.write(groups, { partBytes: DATAGRAM_BYTES })
+      const padding = new Uint8Array(DATAGRAM_BYTES)
+      await attacker.repeat(100, endMs, i => {
+        attacker.send([nested, joined(attacker.data(i % RANKS.length, '', 60 + i), padding)])
+      })
+    },
+  },
+  {
     name: 'unfinished control messages',
     async run(attacker, endMs) {
       await attacker.repeat(40, endMs, i => attacker.send(attacker.write(new Uint8Array(200_000).fill(i)).slice(1)))
@@ -72,6 +84,7 @@ function requests(attacker: Attacker): ((i: number) => void)[] {
     i => attacker.control({ join: { member } }, {}, to(i)),
     i => attacker.control({ probe: { nonce: i } }),
     i => attacker.control({ survey: { nonce: i, padding: new Uint8Array(1_100) } }),
+    i => attacker.control({ revive: { step: 1, ballot: 65_536, incarnation: invented(i) } }),
     () => attacker.control({ hail: { lineage, canDecide: true, view: 1 } }),
     i => attacker.control({ prepare: { ballot: 65_536 } }, { tag: attacker.tag ^ 1, rank: 0 }, to(i)),
   ]

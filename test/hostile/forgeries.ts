@@ -1,4 +1,5 @@
 import { randomInt } from 'node:crypto'
+import { VERSION } from '../../src/wire/header.js'
 import { resealed } from '../wire/reference.js'
 import { type Attack, invented, RANKS } from './attack.js'
 import type { Attacker } from './attacker.js'
@@ -26,12 +27,13 @@ export const forgeries: readonly Attack[] = [
     },
   },
   {
-    name: 'an invitation into a group that does not exist',
+    name: 'an invitation into a group that does not exist, and then a refusal',
     async run(attacker, endMs) {
       const lineage = Buffer.from('0000000000000001', 'hex')
       attacker.onControl = ({ body: { join }, from }) => {
-        const padding = new Uint8Array(1_340)
-        if (join) attacker.control({ invite: { nonce: 7, lineage, padding } }, { partBytes: 1_400 }, from)
+        if (!join) return
+        attacker.control({ invite: { nonce: 7, lineage, padding: new Uint8Array(1_340) } }, { partBytes: 1_400 }, from)
+        attacker.control({ refuse: { incarnation: join.member!.incarnation, code: 'ERR_TUTTI_NAME' } }, {}, from)
       }
       await attacker.repeat(4, endMs, () => attacker.control({ hail: { lineage, canDecide: true, view: 1 } }))
     },
@@ -94,6 +96,27 @@ export const forgeries: readonly Attack[] = [
     name: 'forged accusations, farewells and answers to probes',
     async run(attacker, endMs) {
       await attacker.repeat(200, endMs, i => accuse(attacker, i % RANKS.length))
+    },
+  },
+  {
+    name: 'forged announcements, and a decision for a view of thousands',
+    async run(attacker, endMs) {
+      const members = Array.from({ length: 4_090 }, (_, i) => ({
+        name: `f${i}`,
+        incarnation: invented(i),
+        address: '127.0.0.1',
+        port: 9,
+        packetBytes: 1_400,
+        voter: true,
+      }))
+      const rules = { version: VERSION, packetBytes: 1_400, messageBytesMax: 1 << 30, failureTimeoutMs: 600 }
+      const next = { lineage: invented(0), id: 9, tag: 12_345, members, ...rules }
+      await attacker.repeat(2, endMs, () => {
+        const { tag } = attacker
+        const cut = RANKS.map(rank => (attacker.next(rank) - 1) >>> 0)
+        for (const rank of RANKS) attacker.control({ announce: { last: (cut[rank] + 60) >>> 0 } }, { tag, rank })
+        attacker.control({ decide: { value: { next, cut } } }, { tag, rank: 0 })
+      })
     },
   },
   {
