@@ -9,7 +9,7 @@ import { checkName } from './options.js'
 import { Replicas } from './replicas.js'
 import { Requests } from './requests.js'
 import { Sender, type SenderHost } from './sender.js'
-import type { Waiting } from './waiting.js'
+import type { Pending } from './waiting.js'
 
 /** Channels of tutti itself have names that begin like this. */
 const RESERVED = 'tutti:'
@@ -48,7 +48,7 @@ export class Channels {
   }
 
   /** The call that waits for a channel of tutti itself, or null. */
-  get pending(): Waiting | null {
+  get pending(): Pending | null {
     return this.confirmations.pending ?? this.replicas.pending
   }
 

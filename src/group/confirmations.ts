@@ -5,7 +5,7 @@ import type { Channel } from './channel.js'
 import type { Journal } from './journal.js'
 import { MessageFormat, number, text } from './message-format.js'
 import { pack } from './packing.js'
-import type { Waiting } from './waiting.js'
+import type { Pending } from './waiting.js'
 
 /** Messages between a sender and the voters. `index`: of the last message that the log must have, or has, on disk. */
 type Message = ['need' | 'has', tag: string, index: number]
@@ -18,7 +18,7 @@ export interface ConfirmationsHost {
   /** Index of the last message that this member has delivered. Its log may be behind. */
   index(): number
   isInView(): boolean
-  /** The first confirmation that waits is another one now. */
+  /** A call may have to wait. */
   waits(): void
 }
 
@@ -60,7 +60,7 @@ export class Confirmations {
     return new Promise((resolve, reject) => {
       this.#waiting.push({ index: this.#host.index(), resolve, reject })
       if (!this.#host.isInView()) return this.abandon()
-      if (this.#waiting.length === 1) this.#host.waits()
+      this.#host.waits()
       // All sends of one turn are confirmed together.
       if (this.#isAsking) return
       this.#isAsking = true
@@ -69,13 +69,13 @@ export class Confirmations {
   }
 
   /** The durable send that waits now, or null. */
-  get pending(): Waiting | null {
+  get pending(): Pending | null {
     const [first] = this.#waiting
     if (first === undefined || this.#view === null) return null
     const late = this.#view.members.filter(({ voter }, rank) => voter && this.#stored[rank] < first.index)
     const members = late.map(({ name }) => name)
     const remedy = `a durable message is not on disk at ${members.join(', ')}: check the disks there`
-    return { call: 'send', reason: 'sync', members, remedy }
+    return { call: 'send', reason: 'sync', members, remedy, subject: first }
   }
 
   /** This member has left its view, so nobody answers any longer. */
@@ -127,6 +127,5 @@ export class Confirmations {
     const isDurable = ({ index }: Unconfirmed) => isQuorum(voters, rank => this.#stored[rank] >= index)
     const open = this.#waiting.findIndex(waiting => !isDurable(waiting))
     for (const { resolve } of this.#waiting.splice(0, open < 0 ? this.#waiting.length : open)) resolve()
-    if (open > 0) this.#host.waits()
   }
 }

@@ -17,13 +17,14 @@ import { Messenger } from './messenger.js'
 import { Notices } from './notices.js'
 import { type CheckedOptions, engineConfigOf } from './options.js'
 import { Partings } from './partings.js'
+import { type Phase, pendingCall } from './pending-call.js'
 import { Reception } from './reception.js'
 import type { Replica } from './replica.js'
 import type { ReplicaOptions } from './replica-options.js'
 import { aborted } from './send-queue.js'
 import type { Sender } from './sender.js'
 import { Sends } from './sends.js'
-import { type Phase, pendingCall, WaitWatch } from './waiting.js'
+import { WaitWatch } from './waiting.js'
 
 /**
  * One member of one group, created by `join`.
@@ -83,15 +84,18 @@ export class Group extends Messenger {
       {
         ...host,
         isOpen: () => !this.#ending.isClosed,
-        held: () => this.#reception.readAhead.begin(),
+        held: () => {
+          this.#reception.readAhead.begin()
+          this.#waits.begin()
+        },
         drained: () => this.outlet.safely(() => this.emit('drain')),
         failed: error => this.#notices.failed(error),
       },
       options.waitingSendsMax,
     )
+    const parts = { ...host, options, sends: this.#sends }
     this.#reception = new Reception(options, {
-      ...host,
-      sends: this.#sends,
+      ...parts,
       events: this.events,
       channels: () => this.#channels,
       reset: () => this.#notices.reset(),
@@ -100,20 +104,17 @@ export class Group extends Messenger {
       stateFailed: (error, isOurs) => this.#stateFailed(error, isOurs),
     })
     this.#channels = new Channels(this, this.#reception.channels, {
-      ...host,
-      options,
-      sends: this.#sends,
+      ...parts,
       check: signal => this.#check(signal),
       index: () => this.#reception.index,
       isInView: () => !this.#ending.isClosed && this.#engine.standing.hasView,
-      waits: () => this.#waits.restart(),
+      waits: () => this.#waits.begin(),
     })
     this.#partings = new Partings({ ...host, clock: ports.clock })
     this.#waits = new WaitWatch({
       after: (ms, fire) => this.#driver.after(ms, fire),
       pending: () =>
-        pendingCall(this.#driver.hindrance, this.#engine, this.#phase, this.#view, this.#reception.transfer, options) ??
-        this.#channels.pending,
+        pendingCall(this.#phase, { ...parts, channels: this.#channels, transfer: this.#reception.transfer }),
       report: waiting => this.#notices.waiting(waiting),
     })
     this.#waits.begin()

@@ -55,7 +55,12 @@ export class SendQueue {
 
   /** A send waits for the window, perhaps with the rest of its message. */
   get isWaiting(): boolean {
-    return this.length > 0 || this.#partial.some(owner => owner !== null)
+    return this.first !== undefined
+  }
+
+  /** The first send that waits for the window. */
+  get first(): Waiting | undefined {
+    return this.#partial.find(owner => owner !== null) ?? this.#waiting[this.#head]
   }
 
   /** Sends `data` after the sends before it. A safe message is settled when it is safe, any other one when it is accepted. */

@@ -112,6 +112,17 @@ export class Sends {
     return this.#unconfirmed.get(TO_GROUP)?.isWaiting ?? false
   }
 
+  /** A send that waits until its message is safe. It stays the same one until then. */
+  get unsafe(): Sent | undefined {
+    return this.#unconfirmed.get(TO_GROUP)?.firstWaiting
+  }
+
+  /** The send of the application that waits for the window to the member with that incarnation. */
+  heldFor(incarnation: string): Waiting | undefined {
+    const first = this.#queues.get(incarnation)?.first
+    return first === undefined || this.#isUnreported(first.class) ? undefined : first
+  }
+
   /** Changes whenever a message that waits for its window gets on. */
   get progress(): number {
     const engine = this.#host.engine()

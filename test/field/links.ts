@@ -1,3 +1,5 @@
+import { fileURLToPath } from 'node:url'
+import { expect } from 'vitest'
 import type { Lan } from './lan.js'
 import type { Scenario } from './scenario.js'
 
@@ -23,6 +25,23 @@ const smallMtus = [1450, 1420, 1280].map(
 /** MTUs, checksums, and switches that do not pass every packet. */
 export const links: Scenario[] = [
   ...smallMtus,
+  {
+    name: 'a forged ICMP report of a small MTU does not end trains',
+    needs: ['python3'],
+    seconds: 3,
+    inFull: true,
+    async play(lab) {
+      const { hosts } = lab.lan(2)
+      const [x, y] = [lab.member(hosts[0], 'x'), lab.member(hosts[1], 'y')]
+      await lab.inOneView([x, y])
+      const { path } = await x.stats()
+      const addresses = hosts.map(host => /inet ([\d.]+)/.exec(host.sh('ip -4 address show eth0'))![1])
+      hosts[1].sh(`python3 ${fileURLToPath(new URL('programs/icmp.py', import.meta.url))} ${addresses.join(' ')}`)
+      x.command({ op: 'tell', to: 'y', data: LARGE.repeat(20) })
+      await y.first('told')
+      expect((await x.stats()).path).toBe(path)
+    },
+  },
   {
     name: 'packetBytes above the MTU does not keep a member out',
     seconds: 3,

@@ -31,18 +31,26 @@ export const joiners: readonly Attack[] = [
 
 /** Resolves when the group has admitted the attacker, which stays a member until it closes its sockets. */
 async function beMute(attacker: Attacker): Promise<void> {
-  const incarnation = invented(1)
+  let life = 1
+  let incarnation = invented(life)
+  let viewId = 0
   let view: { readonly tag: number; readonly rank: number } | null = null
   attacker.onControl = ({ body: { invite, decide, probe }, from, tag }) => {
     if (invite) attacker.echo(invite, from)
     const next = decide?.value?.next
     const rank = next?.members?.findIndex(member => Buffer.compare(member.incarnation!, incarnation) === 0) ?? -1
-    if (rank >= 0) view = { tag: next!.tag!, rank }
+    if (next?.id && next.id > viewId) {
+      viewId = next.id
+      // On a busy machine the group may exclude the attacker, which then joins again.
+      if (rank < 0 && view !== null) incarnation = invented(++life)
+      view = rank < 0 ? null : { tag: next.tag!, rank }
+    }
     if (probe) attacker.control({ alive: { nonce: probe.nonce, incarnation, view: view?.tag } }, { tag }, from)
   }
   for (; view === null; await delay(100)) attacker.join('mute', incarnation)
   const beating = setInterval(() => {
     if (attacker.isClosed) clearInterval(beating)
-    else attacker.control({ suspect: { accused: [] } }, view!)
+    else if (view === null) attacker.join('mute', incarnation)
+    else attacker.control({ suspect: { accused: [] } }, view)
   }, 100)
 }

@@ -192,6 +192,12 @@ class Campaign {
 
   async #judge(): Promise<string[]> {
     await this.#gather()
+    // On a slow network, messages may still be under way. A violation stays.
+    if (this.#check().length > 0 && this.#isSlow) await this.#sim.run(5_000)
+    return this.#check()
+  }
+
+  #check(): string[] {
     const violations = checkRecovery({
       members: this.#hosts.map(({ holding }) => holding),
       sent: this.#sent,

@@ -1,0 +1,119 @@
+import type { Engine, Hindrance } from '../engine/engine.js'
+import type { View } from '../types.js'
+import type { Channels } from './channels.js'
+import type { Driver } from './driver.js'
+import type { CheckedOptions } from './options.js'
+import type { Sends } from './sends.js'
+import type { Transfer } from './transfer.js'
+import type { Pending, Waiting } from './waiting.js'
+
+export type Phase = 'joining' | 'joined' | 'leaving' | 'closed'
+
+/** The parts of a group in which a call can wait. */
+export interface Parts {
+  readonly options: CheckedOptions
+  readonly driver: Driver
+  readonly sends: Sends
+  readonly channels: Channels
+  readonly transfer: Transfer
+  engine(): Engine
+  /** The last view, or null. */
+  view(): View | null
+}
+
+/** The call of the application that waits now, or null. An excluded member joins again. */
+export function pendingCall(phase: Phase, parts: Parts): Pending | null {
+  if (phase === 'closed') return null
+  const { channels, engine } = parts
+  const call = phase === 'leaving' ? 'leave' : phase === 'joined' && engine().standing.hasView ? 'send' : 'join'
+  return hindered(call, phase, parts) ?? channels.pending ?? heldTell(parts) ?? unanswered(call, parts)
+}
+
+/** This member lacks a view or the state, or can send nothing. */
+function hindered(
+  call: Waiting['call'],
+  phase: Phase,
+  { driver, engine, view, transfer, options }: Parts,
+): Pending | null {
+  const { port, expect } = options
+  const obstacle = driver.hindrance
+  const lacksMembers = phase === 'joining' && (view()?.members.length ?? 0) < expect
+  const { provider, receivedBytes } = transfer
+  if (obstacle === null && provider !== undefined && phase !== 'leaving') {
+    const remedy = `${provider.name} sends the state of the group, ${Math.round(receivedBytes / 1e6)} MB so far`
+    return { call: 'join', reason: 'state', members: [provider.name], remedy }
+  }
+  const hindrance = obstacle ?? (lacksMembers ? { reason: 'members' as const, members: [] } : null)
+  if (hindrance?.reason === 'window' && hindrance.members.every(name => isReceiving(name, engine()))) {
+    const names = hindrance.members.join(', ')
+    const remedy = `${names} cannot keep more messages while it receives the state of the group: wait, or raise limits.heldBytesMax there`
+    return { call, ...hindrance, remedy }
+  }
+  if (hindrance === null) return null
+  const remedy = remedyFor(hindrance.reason, hindrance.members, port, expect)
+  const mayBeDisk = hindrance.reason === 'window' && engine().isLogged
+  return { call, ...hindrance, remedy: mayBeDisk ? `${remedy}; or the disk of the log there is full or slow` : remedy }
+}
+
+/** A message to one member waits for its window. */
+function heldTell({ sends, view }: Parts): Pending | null {
+  for (const { name, incarnation } of view()?.members ?? []) {
+    const subject = sends.heldFor(incarnation)
+    if (subject === undefined) continue
+    const remedy = `${name} has not read the messages to it: add a listener for 'told' there`
+    return { call: 'send', reason: 'window', members: [name], remedy, subject }
+  }
+  return null
+}
+
+/** The call only needs answers of other members. */
+function unanswered(call: Waiting['call'], { sends, driver }: Parts): Pending | null {
+  const subject = call === 'send' ? sends.unsafe : undefined
+  if (call === 'send' && subject === undefined) return null
+  const members = driver.unanswered
+  const remedy = `no answer of ${members.join(', ')} has arrived: check the process and the network there, or lower \`failureTimeoutMs\``
+  return { call, reason: 'unanswered', members, remedy, subject }
+}
+
+/** Whether the member does not have the state of the group yet. */
+const isReceiving = (name: string, { view }: Engine): boolean =>
+  view.members.some(member => member.name === name && member.state === 'awaited')
+
+/** The number of ports from which the members of one host take theirs; see src/node/udp-network.ts. */
+const PORTS = 16
+
+/** The remedy for a reason. @param port  of the group  @param expect  the number of members for which `join` waits */
+function remedyFor(
+  reason: Hindrance['reason'] | 'members',
+  members: readonly string[],
+  port: number,
+  expect: number,
+): string {
+  const names = members.join(', ') || 'the missing members'
+  switch (reason) {
+    case 'no-quorum':
+      return `the group has lost its quorum without ${names}: start them again, or call reform() at a member that is still running`
+    case 'window':
+      return `${names} ${members.length > 1 ? 'have' : 'has'} not read the messages of the group: add a listener there, or join there with receive: false`
+    case 'log':
+      return `the disk with the message log of ${names} is full: free space there`
+    case 'view-change':
+      return `${names} ${members.length > 1 ? 'have' : 'has'} not agreed to the next view yet: if this lasts, check the network there`
+    case 'name':
+      return `the group has a member named ${names} that does not answer: wait until the group excludes it, or pass another \`name\``
+    case 'refused':
+      return 'the group refuses this member: stop the other process with its `name`, or use the option `log` as the group does'
+    case 'answers':
+      return `the group is there, but its answers do not arrive: open the UDP ports ${port} to ${port + PORTS - 1} in the firewall of this host`
+    case 'multicast':
+      return `multicast packets of the group do not arrive: check the firewall and the switch with \`tutti probe\`, or use \`peers\``
+    case 'packet-size':
+      return 'packets of full size do not arrive from the group: lower `packetBytes`, or repair the MTU of the path'
+    case 'excluded':
+      return 'the group has excluded this member more than once, so it waits for up to 30 s: check its network and its processor load'
+    case 'members':
+      return `the group has fewer than ${expect} members: start the others, or lower \`expect\``
+    case 'search':
+      return 'no coordinator of the group has answered yet: check the network with `tutti probe`'
+  }
+}
