@@ -4,6 +4,9 @@ import type { Line } from './line-splitter.js'
 import { parseCommand } from './pipe-codec.js'
 import { HELD_BYTES_MAX, HELD_COMMANDS_MAX, type PipeSession } from './pipe-session.js'
 
+const TOO_EARLY =
+  'this process is no member yet: send `reform` to one that is, or stop it and run `tutti log DIR --reform`'
+
 /** Holds the input that arrives before this member has its session. */
 export class EarlyInput {
   #lines: Line[] = []
@@ -11,12 +14,13 @@ export class EarlyInput {
   /** Whether one of the lines is a `leave` command. */
   isLeaving = false
 
-  add(lines: readonly Line[]): void {
+  add(lines: readonly Line[], output: EventOutput): void {
     for (const line of lines) {
-      this.#lines.push(line)
-      if (!('text' in line)) continue
-      this.#chars += line.text.length
-      this.isLeaving ||= parseCommand(line.text).op === 'leave'
+      const op = 'text' in line ? parseCommand(line.text).op : undefined
+      if (op === 'reform') output.event('error', { code: 'ERR_TUTTI_COMMAND', message: TOO_EARLY })
+      else this.#lines.push(line)
+      if ('text' in line) this.#chars += line.text.length
+      this.isLeaving ||= op === 'leave'
     }
   }
 

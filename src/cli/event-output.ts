@@ -42,6 +42,11 @@ export class EventOutput {
     this.readerGone.catch(() => {})
   }
 
+  /** Number of the last event. */
+  get n(): number {
+    return this.#n
+  }
+
   event(event: string, fields: object = {}): void {
     this.#add(eventLine(event, ++this.#n, this.#time(), fields))
   }

@@ -58,7 +58,7 @@ Exit codes: 0 the log is intact or was saved, 1 it is damaged, 2 wrong usage.`,
       endWithReader()
       if (flags.salvage !== undefined) {
         const salvaged = await salvageLog(dir, flags.salvage)
-        print(flags.json ? [JSON.stringify(salvaged)] : [salvageText(salvaged, flags.salvage)])
+        print(flags.json ? [JSON.stringify(salvaged)] : wrapped(salvageText(salvaged, flags.salvage)))
         return
       }
       if (flags.adopt) {
@@ -80,21 +80,23 @@ Exit codes: 0 the log is intact or was saved, 1 it is damaged, 2 wrong usage.`,
 }
 
 /** Undefined if the log is intact. A torn tail is normal: the next start of the member removes it. */
-function verdictOf({ fault, checkpoints }: LogSummary, dir: string): string | undefined {
-  if (fault?.isTorn === false) {
-    return `${fault.file} is damaged at offset ${fault.offset}: \`tutti log ${dir} --salvage OUT\` saves the records that are readable.`
-  }
-  const damaged = checkpoints.filter(({ isIntact }) => !isIntact).map(({ upTo }) => upTo)
-  return damaged.length === 0 ? undefined : `The checkpoints up to record ${damaged.join(', ')} are damaged.`
+function verdictOf({ fault, checkpoints, isSalvaged }: LogSummary, dir: string): string | undefined {
+  const remedy = (option: string) =>
+    `If another member has a whole log, start this one with an empty directory. Otherwise run \`tutti log ${dir} ${option}\`.`
+  if (fault?.isTorn === false) return `${fault.file} is damaged at offset ${fault.offset}. ${remedy('--salvage OUT')}`
+  const damaged = checkpoints.find(({ isIntact }) => !isIntact)
+  if (damaged !== undefined) return `The checkpoint up to record ${damaged.upTo} is damaged. ${remedy('--salvage OUT')}`
+  return isSalvaged ? `The log was salvaged, and may lack messages. ${remedy('--reform')}` : undefined
 }
 
-function listing({ group, last, segments, checkpoints, views, fault }: LogSummary): string[] {
+function listing({ group, last, index, segments, checkpoints, views, fault }: LogSummary): string[] {
   const style = styler(process.stdout)
   const bytes = segments.reduce((sum, segment) => sum + segment.bytes, 0)
   const lines = [
     style('bold', printable(group ?? 'unknown group')),
-    `records ${segments[0]?.first ?? 0} to ${last} in ${segments.length} files, ${megabytes(bytes)}`,
+    `records ${segments[0]?.first ?? 0} to ${last} in ${counted(segments.length, 'file')}, ${megabytes(bytes)}`,
     ...checkpoints.map(each => `checkpoint up to record ${each.upTo}, ${megabytes(each.bytes)}`),
+    `index of the last message: ${thousands(index)}`,
   ]
   if (fault?.isTorn) lines.push(`${fault.bytes} bytes at the end are incomplete, and the next start removes them`)
   for (const view of views) lines.push('', ...viewText(view))
@@ -112,18 +114,20 @@ function viewText({ record, lineage, id, senders }: ViewSummary): string[] {
 }
 
 function salvageText({ saved, lost, checkpoints }: Salvaged, out: string): string {
-  const gaps = lost === 0 ? '' : ` ${lost} records before the last of them are lost.`
-  return `Saved ${saved} records and ${checkpoints.length} checkpoints in ${out}.${gaps}`
+  const gaps = lost === 0 ? '' : `, without ${counted(lost, 'lost record')}`
+  const next = `If no member has a whole log, \`tutti log ${out} --reform\` founds the group anew from this one.`
+  return `Saved ${counted(saved, 'record')} and ${counted(checkpoints.length, 'checkpoint')} in ${out}${gaps}. ${next}`
 }
 
-function reformText({ group, name, index, without }: Reformed): string {
+function reformText({ group, name, index, without, isSalvaged }: Reformed): string {
   const others =
     without.length === 0
       ? ''
-      : ` Start it before ${without.map(printable).join(', ')}: they then take over its history.`
+      : ` Start it before ${without.map(printable).join(', ')}: they then take over its history${isSalvaged ? ', if their directories are empty' : ''}.`
   return `The next start of ${printable(name)} founds the group ${printable(group)} anew, with the messages up to index ${thousands(index)}.${others}`
 }
 
+const counted = (count: number, noun: string): string => `${thousands(count)} ${noun}${count === 1 ? '' : 's'}`
 const megabytes = (bytes: number): string => `${(bytes / 1e6).toFixed(1)} MB`
 
 function print(lines: readonly string[]): void {

@@ -113,7 +113,7 @@ export class PipeMember {
   #read(lines: Line[]): void {
     const session = this.#session
     if (session === null) {
-      this.#early.add(lines)
+      this.#early.add(lines, this.#output)
       if (this.#early.isLeaving) this.#leave()
       if (this.#early.isFull) this.#input.pause()
       return

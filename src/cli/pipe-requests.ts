@@ -6,17 +6,17 @@ import type { CheckpointCommand } from './pipe-codec.js'
 export async function writeCheckpoint(
   group: Pick<Group, 'checkpoint'>,
   output: EventOutput,
-  { after = Number.POSITIVE_INFINITY, data, id }: CheckpointCommand,
+  { after = output.n, data, id }: CheckpointCommand,
 ): Promise<void> {
   const { indexes } = output
   await answer(output, id, async () => {
+    if (after > output.n) throw new Error(`a checkpoint cannot follow event ${after}: the last one is ${output.n}`)
     if (after < indexes.replacedN)
       throw new Error(
         `event ${indexes.replacedN} has replaced the state after event ${after}: write a later checkpoint`,
       )
-    const n = Math.min(after, output.messageN)
     const { index } = await group.checkpoint({ data, index: indexes.upTo(after) })
-    indexes.forget(n)
+    indexes.forget(after)
     output.event('checkpointed', { index, id })
   })
 }

@@ -1,5 +1,6 @@
 import { TuttiError } from '../errors.js'
 import { deferred } from './deferred.js'
+import { aborted } from './send-queue.js'
 
 /** The end of a member's part in the group. */
 export class Ending {
@@ -27,6 +28,12 @@ export class Ending {
     return new TuttiError('ERR_TUTTI_LEFT', `this member has left ${this.#group}, or is leaving`, {
       cause: this.#cause,
     })
+  }
+
+  /** Throws if the member accepts no messages, or if the signal is aborted. */
+  check(signal: AbortSignal | undefined): void {
+    if (this.isLeaving) throw this.error
+    if (signal?.aborted) throw aborted(signal)
   }
 
   close(cause: TuttiError | undefined): void {

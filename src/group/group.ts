@@ -21,7 +21,6 @@ import { type Phase, pendingCall } from './pending-call.js'
 import { Reception } from './reception.js'
 import type { Replica } from './replica.js'
 import type { ReplicaOptions } from './replica-options.js'
-import { aborted } from './send-queue.js'
 import type { Sender } from './sender.js'
 import { Sends } from './sends.js'
 import { WaitWatch } from './waiting.js'
@@ -105,7 +104,7 @@ export class Group extends Messenger {
     })
     this.#channels = new Channels(this, this.#reception.channels, {
       ...parts,
-      check: signal => this.#check(signal),
+      check: signal => this.#ending.check(signal),
       index: () => this.#reception.index,
       isInView: () => !this.#ending.isClosed && this.#engine.standing.hasView,
       waits: () => this.#waits.begin(),
@@ -246,11 +245,6 @@ export class Group extends Messenger {
 
   protected after(ms: number, fire: () => void): void {
     this.#driver.after(ms, fire)
-  }
-
-  #check(signal: AbortSignal | undefined): void {
-    if (this.#ending.isLeaving || this.#ending.isClosed) throw this.#ending.error
-    if (signal?.aborted) throw aborted(signal)
   }
 
   #deliver(batch: (DeliveredEvent | StateEvent)[], hasView: boolean): void {

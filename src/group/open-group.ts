@@ -1,3 +1,4 @@
+import { TuttiError } from '../errors.js'
 import { readStanding } from '../log/read-standing.js'
 import type { Standing } from '../log/standing.js'
 import type { Ports } from '../ports.js'
@@ -33,6 +34,7 @@ export async function openChecked(
   let standing: Standing | undefined
   try {
     standing = ports.log && (await readStanding(ports.log, visited))
+    if (standing?.isSalvaged) throw salvaged(options.log?.dir)
     if (signal?.aborted) throw aborted(signal)
   } catch (error) {
     await close(ports)
@@ -51,6 +53,13 @@ export async function openChecked(
     detach()
   }
 }
+
+const salvaged = (dir = 'DIR') =>
+  new TuttiError(
+    'ERR_TUTTI_LOG_CORRUPT',
+    `The log in ${dir} was salvaged, so it may lack messages and votes. If another member has a whole log, start with an empty directory. ` +
+      `Otherwise \`tutti log ${dir} --reform\` founds the group anew from this one.`,
+  )
 
 async function close({ network, log }: Ports): Promise<void> {
   await network.close()

@@ -50,6 +50,12 @@ function hindered(
     return { call, ...hindrance, remedy }
   }
   if (hindrance === null) return null
+  if (hindrance.reason === 'no-quorum' && phase === 'joining' && options.log !== undefined) {
+    // This member answers for its earlier incarnation.
+    const members = hindrance.members.filter(name => name !== engine().self.name)
+    const last = `if none is, stop this one and run \`tutti log ${options.log.dir} --reform\``
+    return { call, reason: 'no-quorum', members, remedy: `${remedyFor('no-quorum', members, port, expect)}; ${last}` }
+  }
   const remedy = remedyFor(hindrance.reason, hindrance.members, port, expect)
   const mayBeDisk = hindrance.reason === 'window' && engine().isLogged
   return { call, ...hindrance, remedy: mayBeDisk ? `${remedy}; or the disk of the log there is full or slow` : remedy }

@@ -1,7 +1,7 @@
 import { type DeliveredEvent, Delivery } from '../delivery.js'
 import { TuttiError } from '../errors.js'
 import { applicationChunks, type LoadedState, lastState } from '../log/checkpoint-state.js'
-import { MESSAGES_HEAD_BYTES, messagesHead } from '../log/messages-record.js'
+import { MESSAGES_HEAD_BYTES, messagesHead, senderIn } from '../log/messages-record.js'
 import { typeOf } from '../log/record.js'
 import type { LogRecord } from '../ports.js'
 import { Slab } from '../slab.js'
@@ -237,7 +237,7 @@ export class Replay {
     if (this.#journal.standing.isCut(record.number, end, reading.last)) return null
     const { body } = record
     if (!this.#published.has(view)) this.#published.set(view, publish(view))
-    const from = this.#published.get(view)!.members[rank]
+    const from = senderIn(this.#published.get(view)!, rank)
     const slab = new Slab(body, null)
     const delivery = new Delivery('messages', from, view, 'total', safe, index, rank, 0, slab, false, 1, 0, true)
     delivery.add(0, MESSAGES_HEAD_BYTES, body.length, count)

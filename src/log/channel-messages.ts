@@ -1,7 +1,7 @@
 import type { LogPort } from '../ports.js'
 import type { Member } from '../types.js'
 import { readU32 } from '../wire/header.js'
-import { MESSAGES_HEAD_BYTES, messagesHead } from './messages-record.js'
+import { MESSAGES_HEAD_BYTES, messagesHead, senderIn } from './messages-record.js'
 import { typeOf } from './record.js'
 import type { Standing } from './standing.js'
 
@@ -37,7 +37,7 @@ export async function* channelMessages(
         at += 4 + length
         if (i <= position) continue
         position = i
-        yield { from: view.members[rank], index: i, token: BigInt(view.tokenBase + i), data }
+        yield { from: senderIn(view, rank), index: i, token: BigInt(view.tokenBase + i), data }
       }
     }
   }

@@ -1,7 +1,7 @@
 import { TuttiError } from '../errors.js'
 import { type EncodedBlock, encodeBlock } from './block.js'
 import { blocksIn } from './block-reader.js'
-import { type Disk, logError, naming } from './disk.js'
+import { type Disk, damageRemedy, logError, naming } from './disk.js'
 import { FILE_HEADER_BYTES, fileName } from './segment.js'
 import { createFile, type LogIdentity } from './segment-files.js'
 
@@ -76,5 +76,8 @@ export async function* loadCheckpoint(disk: Disk, salt: number, upTo: number): A
     for (const { body } of records) yield body
     next += records.length
   }
-  throw new TuttiError('ERR_TUTTI_LOG_CORRUPT', `The checkpoint ${disk.path}/${name} is damaged or missing.`)
+  throw new TuttiError(
+    'ERR_TUTTI_LOG_CORRUPT',
+    `The checkpoint ${disk.path}/${name} is damaged or missing. ${damageRemedy(disk.path)}`,
+  )
 }

@@ -2,7 +2,7 @@ import { invariant, TuttiError } from '../errors.js'
 import type { LogEntry, LogHandler, LogPort, LogRecord } from '../ports.js'
 import { blocksIn } from './block-reader.js'
 import { loadCheckpoint, saveCheckpoint } from './checkpoint.js'
-import { type Disk, type DiskFile, naming, type Timer } from './disk.js'
+import { type Disk, type DiskFile, damageRemedy, naming, type Timer } from './disk.js'
 import { LogWriter, type WriterSettings } from './log-writer.js'
 import { type Fault, type LogScan, type Segment, scanLog } from './recovery.js'
 import { FILE_HEADER_BYTES, fileName } from './segment.js'
@@ -45,7 +45,7 @@ export function corrupt(disk: Disk, { file, offset }: Fault): TuttiError {
   return new TuttiError(
     'ERR_TUTTI_LOG_CORRUPT',
     `${disk.path}/${file} is damaged or incomplete at offset ${offset}, although later records show that these were on disk. ` +
-      `Save the good records with \`tutti log ${disk.path} --salvage OUT\`, or delete the directory: the other members then supply the state.`,
+      damageRemedy(disk.path),
   )
 }
 

@@ -43,6 +43,10 @@ const FULL_CODES = ['ENOSPC', 'EDQUOT']
 export const isFullError = (error: unknown): boolean =>
   FULL_CODES.includes((error as { code?: string } | null)?.code ?? '')
 
+/** The remedy for a damaged log in the directory `path`. */
+export const damageRemedy = (path: string): string =>
+  `Start the member with an empty directory: the others then supply the state. If none of them has it, \`tutti log ${path} --salvage OUT\` saves the readable records.`
+
 /** Wraps an error of the system in one that names the file. */
 export function logError({ path }: Pick<Disk, 'path'>, name: string, cause: unknown): TuttiError {
   if (cause instanceof TuttiError) return cause

@@ -1,4 +1,5 @@
 import type { LogEntry, LogRecord } from '../ports.js'
+import type { Member, View } from '../types.js'
 import { readU16, readU32, writeU16, writeU32 } from '../wire/header.js'
 import { RECORD_TYPES } from './record.js'
 
@@ -28,6 +29,9 @@ export function messagesRecord({ rank, safe, channel, count, index }: MessagesHe
   new DataView(head.buffer).setFloat64(12, index)
   return { type: RECORD_TYPES.messages, body: [head, messages] }
 }
+
+/** The sender of such a record. In a salvaged log the record of its view may be lost, and `view` an earlier one. */
+export const senderIn = ({ members }: View, rank: number): Member => members[rank] ?? members[0]
 
 /** Reads the head of such a record. */
 export function messagesHead({ body }: Pick<LogRecord, 'body'>): MessagesHead {

@@ -17,6 +17,8 @@ export interface Reformed {
   readonly index: number
   /** Names of the other members of the last view. */
   readonly without: readonly string[]
+  /** The log may have gaps. Other members can join only with empty logs. */
+  readonly isSalvaged: boolean
 }
 
 export interface ReformOptions {
@@ -37,7 +39,7 @@ export async function reform(disk: Disk, timer: Timer, { random, timeOfDayMs }: 
   const writer = toolWriter(log)
   try {
     const standing = await readStanding(log)
-    const { last, index } = standing
+    const { last, index, isSalvaged } = standing
     const self = memberOf(standing)
     if (last === undefined || self === undefined) {
       throw new TuttiError('ERR_TUTTI_OPTION', `The member of the log in ${disk.path} has been in no view.`)
@@ -50,9 +52,12 @@ export async function reform(disk: Disk, timer: Timer, { random, timeOfDayMs }: 
       provider: null,
       state: self.state === 'none' ? 'none' : 'held',
     }
+    const lineage = randomId(random)
     const view = {
       ...last.view,
-      lineage: randomId(random),
+      lineage,
+      // Members with whole logs must not mistake one with gaps for their own history.
+      origin: isSalvaged ? lineage : last.view.origin,
       id: 1,
       tag: random() || 1,
       forks: 0,
@@ -63,7 +68,7 @@ export async function reform(disk: Disk, timer: Timer, { random, timeOfDayMs }: 
     }
     await writer.write([encodeRecord('view', { view: encodeView(view), index, incarnation: fromHex(incarnation) })])
     const without = last.view.members.map(({ name }) => name).filter(name => name !== self.name)
-    return { group: header!.group, name: self.name, index, without }
+    return { group: header!.group, name: self.name, index, without, isSalvaged }
   } finally {
     await writer.finish()
   }

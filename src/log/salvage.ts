@@ -22,7 +22,7 @@ const LOST_MAX = 10_000
 
 /**
  * Copies the readable records and checkpoints of a damaged log to an empty directory. Records keep their numbers, because checkpoints refer to them: an
- * empty record of the type `lost` takes the place of each one that cannot be read.
+ * empty record of the type `lost` takes the place of each one that cannot be read. One more ends the log, because later records may be missing too.
  */
 export async function salvage(from: Disk, to: Disk, timer: Timer): Promise<Salvaged> {
   if ((await to.list()).length > 0) {
@@ -55,20 +55,23 @@ export async function salvage(from: Disk, to: Disk, timer: Timer): Promise<Salva
   await (await createFile(to, fileName('segment', next), 'segment', next, identity)).close()
   const log = await openLog(to, timer, { group, salt, sync: 'never' })
   const { write, finish } = toolWriter(log)
+  const writeLost = async (count: number) => {
+    for (let left = count; left > 0; left -= LOST_MAX)
+      await write(Array(Math.min(left, LOST_MAX)).fill({ type: RECORD_TYPES.lost, body: [] }))
+  }
   let lost = 0
   let saved = 0
   for (const { name, bytes } of segments) {
     for (const block of validBlocks(await from.read(name, 0, bytes), FILE_HEADER_BYTES, salt)) {
       if (block.first < next || block.records.length === 0) continue
-      for (let missing = block.first - next; missing > 0; missing -= LOST_MAX) {
-        await write(Array(Math.min(missing, LOST_MAX)).fill({ type: RECORD_TYPES.lost, body: [] }))
-      }
+      await writeLost(block.first - next)
       await write(block.records.map(({ type, body }) => ({ type, body: [body] })))
       lost += block.first - next
       saved += block.records.length
       next = block.first + block.records.length
     }
   }
+  await writeLost(1 + Math.max(0, (checkpoints.at(-1) ?? 0) - next))
   await finish()
   return { group, saved, lost, checkpoints }
 }

@@ -33,6 +33,8 @@ export class Standing {
   saved = 0
   /** Some messages belong to the group itself, not to a channel. */
   hasMessages = false
+  /** The log may lack messages and votes, so it does not count in its group. It can only begin a new history. */
+  isSalvaged = false
   /** The highest ballot of a restart that this member has promised. */
   promised = 0
   /** Its vote for the newest view; null: none. */
@@ -68,6 +70,7 @@ export class Standing {
 
   /** The next record of the log. */
   take(record: LogRecord): void {
+    this.isSalvaged = typeOf(record) === 'lost'
     if (typeOf(record) === 'messages') {
       const { index, count, channel } = messagesHead(record)
       this.#index = index + count - 1

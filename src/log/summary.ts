@@ -5,6 +5,7 @@ import type { Disk } from './disk.js'
 import { messagesHead } from './messages-record.js'
 import { decodeRecord, type RecordType, typeOf } from './record.js'
 import { type Fault, numbered, scanLog } from './recovery.js'
+import { Standing } from './standing.js'
 
 /** The messages of one sender in one view. */
 export interface SenderSummary {
@@ -27,6 +28,10 @@ export interface LogSummary {
   /** Undefined if no file has a readable header. */
   readonly group: string | undefined
   readonly last: number
+  /** Index of the last message, also if a checkpoint has replaced it. */
+  readonly index: number
+  /** The log may have gaps, and a member can use it only after `reformLog`. */
+  readonly isSalvaged: boolean
   readonly segments: readonly { readonly file: string; readonly first: number; readonly bytes: number }[]
   readonly checkpoints: readonly { readonly upTo: number; readonly bytes: number; readonly isIntact: boolean }[]
   /** Number of records by type. */
@@ -39,7 +44,9 @@ export interface LogSummary {
 export async function summarize(disk: Disk): Promise<LogSummary> {
   const records: Partial<Record<RecordType | 'unknown', number>> = {}
   const views: ViewSummary[] = []
+  const standing = new Standing()
   const scan = await scanLog(disk, block => {
+    standing.takeAll(block.records)
     for (const record of block.records) {
       const type = typeOf(record) ?? 'unknown'
       records[type] = (records[type] ?? 0) + 1
@@ -58,7 +65,8 @@ export async function summarize(disk: Disk): Promise<LogSummary> {
   const { header, last, fault } = scan
   // A rank without a name and without messages is a hole.
   const named = views.map(view => ({ ...view, senders: view.senders.filter(Boolean) }))
-  return { group: header?.group, last, segments, checkpoints, records, views: named, fault }
+  const { index, isSalvaged } = standing
+  return { group: header?.group, last, index, isSalvaged, segments, checkpoints, records, views: named, fault }
 }
 
 function viewIn(record: LogRecord): ViewSummary {

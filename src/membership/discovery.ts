@@ -59,6 +59,7 @@ export class Discovery {
   readonly #signs: Signs = {
     group: false,
     answerAtMs: Number.NEGATIVE_INFINITY,
+    invitedAtMs: Number.NEGATIVE_INFINITY,
     refusedAtMs: Number.NEGATIVE_INFINITY,
     wait: null,
   }
@@ -110,7 +111,7 @@ export class Discovery {
 
   /** A lineage invites this member, which accepts unless it expects a view of another one. */
   invited({ nonce, lineage, padding }: tutti.Invite.$Properties, from: Endpoint, nowMs: number): void {
-    this.#signs.answerAtMs = nowMs
+    this.#signs.answerAtMs = this.#signs.invitedAtMs = nowMs
     if (!this.#signs.group && nowMs < this.#deafUntilMs) return
     const into = toHex(lineage ?? new Uint8Array())
     // Two groups that do not receive each other may both invite this member. One would then wait for a member that never comes.

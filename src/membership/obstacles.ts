@@ -33,6 +33,8 @@ export interface Signs {
   group: boolean
   /** When the last answer to this member's own request arrived. */
   answerAtMs: number
+  /** When the last invitation arrived. */
+  invitedAtMs: number
   /** When the last refusal arrived. */
   refusedAtMs: number
   /** The last answer that was no invitation. */
@@ -46,14 +48,15 @@ const ANSWER_MS = 2_000
 
 /** @param fromMs  when the member begins to request  @param deafUntilMs  until when it waits for multicast */
 export function obstacleOf(signs: Signs, fromMs: number, deafUntilMs: number, nowMs: number): Obstacle {
-  const { group, answerAtMs, refusedAtMs, wait } = signs
+  const { group, answerAtMs, invitedAtMs, refusedAtMs, wait } = signs
   if (nowMs < deafUntilMs && !group) return { reason: 'multicast', members: [] }
   if (nowMs < fromMs) return { reason: 'excluded', members: [] }
   if (nowMs - refusedAtMs < ANSWER_MS) return { reason: 'refused', members: [] }
   if (wait !== null && nowMs - wait.atMs < ANSWER_MS) {
     const { reason, members } = wait
     if (reason === 'no-quorum' || reason === 'view-change' || reason === 'name') return { reason, members }
-    if (reason === INVITED) return { reason: 'packet-size', members: [] }
+    if (reason === INVITED)
+      return { reason: nowMs - invitedAtMs < ANSWER_MS ? 'view-change' : 'packet-size', members: [] }
   }
   return { reason: group && nowMs - answerAtMs >= ANSWER_MS ? 'answers' : 'search', members: [] }
 }

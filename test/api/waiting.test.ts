@@ -2,6 +2,7 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import pino from 'pino'
 import type { Waiting } from 'tutti'
 import { beforeEach, describe, expect, test } from 'vitest'
+import { INVITED, obstacleOf } from '../../src/membership/obstacles.js'
 import { membersOf, newWorld } from './world.js'
 
 let sim: ReturnType<typeof newWorld>
@@ -73,4 +74,11 @@ test('tell names the member that does not read', async () => {
   for (let i = 0; i < 10; i++) void a.tell('b', new Uint8Array(50_000))
   await sim.run(2_600)
   expect(seen).toMatchObject([{ call: 'send', reason: 'window', members: ['b'] }])
+})
+
+test('a joiner blames the packet size only if the invitation has not arrived', () => {
+  const wait = { reason: INVITED, members: [], atMs: 5_000 }
+  const reasonOf = (invitedAtMs: number) =>
+    obstacleOf({ group: true, answerAtMs: 5_000, refusedAtMs: 0, invitedAtMs, wait }, 0, 0, 5_010).reason
+  expect([reasonOf(0), reasonOf(5_000)]).toEqual(['packet-size', 'view-change'])
 })

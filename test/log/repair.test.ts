@@ -1,4 +1,4 @@
-import { mkdtemp, readdir, rm } from 'node:fs/promises'
+import { mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
@@ -49,6 +49,48 @@ describe.runIf(process.env.FULL === '1')('tutti log (FULL=1)', () => {
       ['one', 'two'],
       ['one', 'two'],
     ])
+  })
+
+  it('a salvaged log joins no group with whole logs, and continues after --reform', async () => {
+    const [a, b, c] = ['a', 'b', 'c'].map(name => start(name, '--expect', '3'))
+    for (const [i, text] of ['first', 'second', 'third'].entries()) {
+      b.send(text, text, { durable: true })
+      await b.until(() => b.of('sent').length > i)
+    }
+    await b.leave()
+    expect((await runTutti(['log', dirOf('b')])).stdout).toContain('index of the last message: 3\n')
+    await rename(dirOf('b'), dirOf('damaged'))
+    const file = join(dirOf('damaged'), '0000000000000001.log')
+    const bytes = await readFile(file)
+    bytes[bytes.indexOf('second')] ^= 1
+    await writeFile(file, bytes)
+    await runTutti(['log', dirOf('damaged'), '--salvage', dirOf('b')])
+
+    const refusal = expect.stringContaining('--reform')
+    expect(await runTutti(['log', dirOf('b'), '--verify'])).toMatchObject({ code: 1, stdout: refusal })
+    const refused = start('b')
+    await refused.ended
+    expect(refused.of('error')).toMatchObject([{ code: 'ERR_TUTTI_LOG_CORRUPT', message: refusal }])
+    await runTutti(['log', dirOf('b'), '--reform'])
+    const apart = start('b')
+    expect(await apart.first('error')).toMatchObject({ code: 'ERR_TUTTI_LINEAGE' })
+    await kill(a, c)
+    const joiner = start('d')
+    await joiner.first('view')
+    expect(textsOf(joiner)).toEqual(['first', 'third'])
+  })
+
+  it('a pipe that waits for its quorum answers `reform` with the way that works', async () => {
+    const members = ['a', 'b', 'c'].map(name => start(name, '--expect', '3'))
+    const isWhole = ({ members }: { members: { voter: boolean }[] }) => members.every(({ voter }) => voter)
+    await Promise.all(members.map(member => member.until(() => member.of('view').some(isWhole))))
+    members[0].command({ op: 'checkpoint', after: 999, data: '' })
+    expect(await members[0].first('error')).toMatchObject({ code: 'ERR_TUTTI_COMMAND' })
+    await kill(...members)
+    const again = start('a')
+    again.command({ op: 'reform' })
+    expect((await again.first('error')).message).toContain('tutti log DIR --reform')
+    expect((await again.first('waiting')).remedy).toContain(`tutti log ${dirOf('a')} --reform`)
   })
 
   it('--adopt lets a member with another history join', async () => {
