@@ -173,7 +173,10 @@ test('a joiner that cannot use the state fails with the error of the application
   broken.restore = async () => {
     throw new Error('no memory')
   }
-  await expect(open('b', {}, broken)).rejects.toMatchObject({ code: 'ERR_TUTTI_STATE', message: /no memory/ })
+  await expect(open('b', {}, broken)).rejects.toMatchObject({
+    code: 'ERR_TUTTI_STATE',
+    message: expect.stringMatching(/no memory/),
+  })
 })
 
 test('a member whose snapshot fails emits an error, and the joiner fails with its text', async () => {
@@ -183,7 +186,10 @@ test('a member whose snapshot fails emits an error, and the joiner fails with it
   a.snapshot = () => {
     throw new Error('out of paper')
   }
-  await expect(open('b')).rejects.toMatchObject({ code: 'ERR_TUTTI_STATE', message: /a could not .* out of paper/ })
+  await expect(open('b')).rejects.toMatchObject({
+    code: 'ERR_TUTTI_STATE',
+    message: expect.stringMatching(/a could not .* out of paper/),
+  })
   expect(errors).toEqual(['state.snapshot failed: out of paper'])
 })
 

@@ -31,7 +31,10 @@ describe.runIf(process.env.FULL === '1')('tutti log (FULL=1)', () => {
     const members = ['a', 'b', 'c'].map(name => start(name, '--expect', '3'))
     members[0].send('one', '1', { durable: true })
     await members[0].until(() => members[0].of('sent').length === 1)
-    expect(await runTutti(['log', dirOf('a'), '--reform'])).toMatchObject({ code: 1, stderr: /ERR_TUTTI_LOG_LOCKED/ })
+    expect(await runTutti(['log', dirOf('a'), '--reform'])).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/ERR_TUTTI_LOG_LOCKED/),
+    })
     await kill(...members)
     for (const name of ['b', 'c']) await rm(dirOf(name), { recursive: true })
 
