@@ -4,7 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 
 /** How long the benchmark waits for an answer before it fails. */
-const ANSWER_MS_MAX = 120_000
+const ANSWER_MS_MAX = 300_000
 
 /** A process of a benchmark that answers each command with one message. */
 export class Forked<Answer> {

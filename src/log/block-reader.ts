@@ -2,8 +2,8 @@ import { BLOCK_HEADER_BYTES, type Block, blockBytes, readBlock } from './block.j
 import { type Disk, naming } from './disk.js'
 import { FILE_HEADER_BYTES } from './segment.js'
 
-/** How much of a file is read at once. A longer block is read whole. */
-const CHUNK_BYTES = 1_048_576
+/** How much of a file is read at once: several blocks, because each read takes three turns of the event loop. A longer block is read whole. */
+const CHUNK_BYTES = 4_194_304
 
 /**
  * Reads the blocks of a file in sequence, and ends before the first one that is damaged or incomplete.
