@@ -312,7 +312,7 @@ export class Group extends Messenger {
     this.#deliver([{ type: 'excluded', incarnation, reason }], false)
   }
 
-  /** @param isOurs  the application could not give its state; otherwise this member has not received the group's */
+  /** @param isOurs  this member can continue; otherwise it lacks the state or the log of the group */
   #stateFailed(error: TuttiError, isOurs: boolean): void {
     if (isOurs || this.#isReady) this.#notices.alert(error)
     if (!isOurs) this.#ready.reject(error)

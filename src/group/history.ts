@@ -58,8 +58,9 @@ export class History implements Transfer {
   constructor(journal: Journal, state: GroupState | undefined, host: HistoryHost) {
     this.#journal = journal
     this.#host = host
-    const warn = (error: unknown) => host.failed(error as TuttiError, true)
-    this.#replay = new Replay(journal, state, { ...host, warn, failed: error => this.#fail(error) })
+    const warn = (error: TuttiError) => host.failed(error, true)
+    const failed = (error: unknown) => this.#fail(error)
+    this.#replay = new Replay(journal, state, { ...host, warn, failed })
     this.checkpoints = new Checkpoints(journal, state, {
       position: () => this.#position(),
       isUnsettled: () => this.#replay.isUnsettled,
@@ -68,7 +69,7 @@ export class History implements Transfer {
     this.#giver = new LogGiver(journal, this.checkpoints, {
       send: (to, message) => this.#send(to, message),
       confirm: () => succeeds(host.confirm()),
-      failed: warn,
+      failed,
     })
   }
 
@@ -172,7 +173,7 @@ export class History implements Transfer {
     this.#taker = null
   }
 
-  /** Later events would follow a gap, so the application receives none. */
+  /** This member cannot use its log, and leaves. Later events could follow a gap, so the application receives none. */
   #fail(error: unknown): void {
     this.#isLive = false
     this.#taker?.stop()

@@ -94,3 +94,14 @@ test('a checkpoint that is under way when the member leaves is written', async (
   expect(await saved).toEqual({ index: 1 })
   await expect(world.until(a.group.checkpoint())).rejects.toMatchObject({ code: 'ERR_TUTTI_LEFT' })
 })
+
+test('a member that cannot read its checkpoint for a joiner ends, and another one sends it', async () => {
+  const world = new World()
+  const members = await world.startThree()
+  const [a] = members
+  await world.confirm(a, 'one')
+  for (const { group } of [...members, ...members]) await world.until(group.checkpoint())
+  for (const [name, file] of world.disk('a', 'log').files) if (name.endsWith('.state')) file.truncate(file.length - 1)
+  expect((await world.restart('d'))[0].texts).toEqual(['one'])
+  expect(a.errors).toMatchObject([{ code: 'ERR_TUTTI_LOG_CORRUPT' }])
+})
