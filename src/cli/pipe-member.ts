@@ -46,6 +46,7 @@ export class PipeMember {
     const meet = (message: unknown) => this.#meet((message as { group: Group }).group, state)
     // With `expect`, the first view can come long before `join` resolves, and the session begins with that view.
     subscribe('tutti:view', meet)
+    subscribe('tutti:excluded', this.#excluded)
     // A second signal changes nothing: the member still leaves in order.
     process.on('SIGTERM', this.#stop)
     process.on('SIGINT', this.#stop)
@@ -60,6 +61,7 @@ export class PipeMember {
       await Promise.race([this.#live(group, { ...options, state }), this.#failed, this.#output.readerGone])
     } finally {
       unsubscribe('tutti:view', meet)
+      unsubscribe('tutti:excluded', this.#excluded)
       clearTimeout(this.#sendTimer)
       clearTimeout(this.#leaveTimer)
       this.#input.destroy()
@@ -108,6 +110,14 @@ export class PipeMember {
     this.#early.handTo(this.#session)
     if (this.#isLeaving) this.#session.leave()
     this.#readOn()
+  }
+
+  /** A group has no event for an exclusion before `join` resolves. But `ready` has named the old incarnation. */
+  readonly #excluded = async (message: unknown): Promise<void> => {
+    const { incarnation, reason } = message as { incarnation: string; reason: string }
+    // `join` may have resolved in this turn.
+    await nextTurn()
+    if (this.#session?.hasBegun === false) this.#output.event('excluded', { incarnation, reason })
   }
 
   #read(lines: Line[]): void {

@@ -87,6 +87,22 @@ describe('tutti pipe with real processes', { timeout: 120_000 }, () => {
     expect(await member.leave()).toBe(0)
   })
 
+  it.runIf(process.env.FULL === '1')('names its new incarnation if it is excluded before its first view', async () => {
+    const group = ownGroup()
+    const [a] = ['a', 'b'].map(name => new PipeProcess(name, [...group, '--expect', '2']))
+    const sees = (size: number) => a.until(() => a.of('view').at(-1)?.members.length === size)
+    await sees(2)
+    const c = new PipeProcess('c', [...group, '--expect', '4'])
+    await Promise.all([c.first('ready'), sees(3)])
+    c.kill('SIGSTOP')
+    await sees(2)
+    c.kill('SIGCONT')
+    await sees(3)
+    new PipeProcess('d', group)
+    const { incarnation } = (await c.first('view')).members.find(({ name }: Line) => name === 'c')
+    expect(c.of('excluded')).toMatchObject([{ incarnation }])
+  })
+
   it('makes the senders wait for a slow reader, and loses nothing', async () => {
     const group = ownGroup()
     const [fast, slow] = ['fast', 'slow'].map(name => new PipeProcess(name, [...group, '--expect', '2']))
