@@ -20,6 +20,8 @@ export class ControlSender {
   readonly #outbox: Outbox
   /** By source of beacons: how many bytes of requests to join it may still receive. */
   readonly #allowances = new Map<string, number>()
+  /** Length of the last beacon. It counts only if a request answers it, because others may be answered by a beacon. */
+  #beaconBytes = 0
 
   constructor(groupTag: number, packetBytes: number, outbox: Outbox) {
     this.#groupTag = groupTag
@@ -34,17 +36,17 @@ export class ControlSender {
     for (const packet of packets) this.#outbox.sendFrame(to, packet)
   }
 
-  /** A request to join may answer this beacon. A long request has to wait for several beacons. */
-  beaconReceived(from: Endpoint, bytes: number): void {
-    const source = keyOf(from)
-    this.#allowances.set(source, (this.#allowances.get(source) ?? 0) + BEACON_RETURN_MAX * bytes)
-    if (this.#allowances.size > BEACON_SOURCES_MAX) this.#allowances.delete(this.#allowances.keys().next().value!)
+  /** A request to join may answer this beacon, or a status in its place. A long request has to wait for several of them. */
+  beaconReceived(bytes: number): void {
+    this.#beaconBytes = bytes
   }
 
-  /** Subtracts the packets from the allowance of `to`. Returns false if it is too small. */
+  /** Adds the last beacon to the allowance of `to`, and subtracts the packets. Returns false if it is too small. */
   #spend(to: Endpoint, packets: readonly Uint8Array[]): boolean {
-    const rest = packets.reduce((bytes, { length }) => bytes - length, this.#allowances.get(keyOf(to)) ?? 0)
-    if (rest >= 0) this.#allowances.set(keyOf(to), rest)
+    const allowance = (this.#allowances.get(keyOf(to)) ?? 0) + BEACON_RETURN_MAX * this.#beaconBytes
+    const rest = packets.reduce((bytes, { length }) => bytes - length, allowance)
+    this.#allowances.set(keyOf(to), rest >= 0 ? rest : allowance)
+    if (this.#allowances.size > BEACON_SOURCES_MAX) this.#allowances.delete(this.#allowances.keys().next().value!)
     return rest >= 0
   }
 

@@ -97,7 +97,7 @@ export class Engine {
         exclusions: this.#exclusions,
         tokens: this.#tokens,
         memory: config.memory,
-        isTranslated: config.isTranslated ?? false,
+        hasPeers: config.hasPeers ?? false,
         counters,
         random,
       },

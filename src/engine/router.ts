@@ -102,7 +102,7 @@ export class Router {
     if (body.survey) return surveys.answer(body.survey, lengthOf(bytes, at), from, nowMs)
     if (body.surveyed) return surveys.received(body.surveyed, from)
     if (body.probe) return sender.answer(body.probe, tag, incarnation, from, current?.view.tag)
-    if (body.hail) sender.beaconReceived(from, lengthOf(bytes, at))
+    if (body.hail || body.beat) sender.beaconReceived(lengthOf(bytes, at))
     if (isOurs) {
       const isRank = rank < current.view.members.length && rank !== current.rank
       if (!isRank && !body.alive) return countDrop(counters, 'rank')

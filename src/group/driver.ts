@@ -81,6 +81,12 @@ export class Driver {
   }
 
   start(): void {
+    const last = this.#journal?.standing.last?.view
+    if (last !== undefined) {
+      // A restarted member has lost its view, whose members may be no peers of it.
+      this.#ports.network.reach(last.members.map(({ endpoint }) => endpoint))
+      this.#ports.network.reach([])
+    }
     this.#ports.network.start({
       datagram: (bytes, from, _multicast, slab) => this.#receive(bytes, from, slab),
       failed: error => this.#sink.failed(error),

@@ -45,7 +45,7 @@ export interface JoinOptions {
   /** Time to live of multicast packets, 0 to 255. Default 1: this network only. */
   ttl?: number | undefined
   /** Endpoints of the members, as 'host:port' or objects, for networks without multicast. A name stands for all its addresses, and is
-   * looked up again while the member is alone. */
+   * looked up again while the member is alone. One running member among them is enough. */
   peers?: readonly (string | Endpoint)[] | undefined
   /** Default order of this member's messages. Default 'fifo'. */
   order?: Order | undefined

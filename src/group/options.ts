@@ -129,7 +129,7 @@ export function engineConfigOf(
     hasLog: log !== undefined,
     memory,
     // Multicast does not pass an address translator.
-    isTranslated: options.peers !== undefined,
+    hasPeers: options.peers !== undefined,
     timeOfDayMs: () => clock.timeOfDay(),
     random: () => random.next(),
   }

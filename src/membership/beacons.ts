@@ -1,7 +1,11 @@
+import type { Endpoint } from '../types.js'
 import { fromHex, toHex } from '../wire/bytes.js'
 import type { ControlBody } from '../wire/control-codec.js'
+import { isSame } from '../wire/endpoints.js'
 import type { tutti } from '../wire/generated/control.js'
 import { originOf } from '../wire/view-codec.js'
+import type { MembershipEffects, MembershipOptions } from './effects.js'
+import { Strangers } from './strangers.js'
 import type { ViewWatch } from './view-watch.js'
 
 const BEACON_MS = 500
@@ -28,11 +32,17 @@ interface Wanted {
 /**
  * Beacons let lineages of one group find each other. The coordinator of each lineage multicasts them; the receiver decides which lineage
  * ends (C7).
+ *
+ * With peers, a process may list one member only, and no member may list it. So each member refers such strangers to the coordinator, whose
+ * next beacon goes to them too.
  */
 export class Beacons {
   deadlineMs = Number.POSITIVE_INFINITY
   #lastMs = 0
   readonly #random: () => number
+  readonly #send: MembershipEffects['send']
+  /** Null: multicast reaches all. */
+  readonly #strangers: Strangers | null
   /** The lineage that this member has requested to join, and until when that counts. */
   #wanted: Wanted | null = null
   /** First and last beacon of a later view of this member's lineage, received without a quorum. */
@@ -41,7 +51,9 @@ export class Beacons {
 
   #conflictAtMs = Number.NEGATIVE_INFINITY
 
-  constructor(random: () => number) {
+  constructor(send: MembershipEffects['send'], { random, hasPeers }: MembershipOptions) {
+    this.#send = send
+    this.#strangers = hasPeers ? new Strangers() : null
     this.#random = random
   }
 
@@ -51,19 +63,43 @@ export class Beacons {
     this.deadlineMs = Math.min(this.deadlineMs, nowMs + this.#intervalMs)
   }
 
-  /** The beacon to multicast now, or null. */
-  due(watch: ViewWatch, nowMs: number): ControlBody | null {
-    if (nowMs < this.deadlineMs) return null
+  /** Sends the beacon or the referrals, if they are due. */
+  due(watch: ViewWatch, nowMs: number): void {
+    if (nowMs < this.deadlineMs) return
     this.#lastMs = nowMs
     this.deadlineMs = nowMs + this.#intervalMs
-    if (!watch.isCoordinator(nowMs)) return null
-    const { lineage, id: view, forks } = watch.view
-    const canDecide = watch.hasProvenQuorum && !watch.isGivingWay(nowMs)
-    const hasHistory = historyOf(watch)
-    return { hail: { lineage: fromHex(lineage), canDecide, view, forks, origin: originOf(watch.view), hasHistory } }
+    const { endpoints } = watch.streams.contacts
+    const strangers = this.#strangers?.take().filter(from => !endpoints.some(member => isSame(member, from))) ?? []
+    const coordinator = watch.coordinator(nowMs)
+    if (coordinator === watch.rank) {
+      const beacon = beaconOf(watch, nowMs)
+      for (const to of [null, ...strangers]) this.#send(to, 0, 0, beacon)
+    } else if (coordinator !== undefined) {
+      for (const refer of strangers) this.#send(endpoints[coordinator], watch.view.tag, watch.rank, { refer })
+    }
   }
 
-  /** A joiner of another protocol version, which cannot be answered, must notice this group before it founds its own. */
+  /** A member of another view has sent its status, or a beacon that no request answers. */
+  statusReceived(from: Endpoint): void {
+    this.#strangers?.add(from)
+  }
+
+  /** A request to join has reached another member than the coordinator. */
+  joinerReceived(from: Endpoint, nowMs: number): void {
+    if (this.#strangers === null) return
+    this.#strangers.add(from)
+    this.hasten(nowMs)
+  }
+
+  /** Another member refers a stranger to this one. Returns false if the frame is malformed. */
+  referred({ address, port }: tutti.Refer.$Properties, watch: ViewWatch, nowMs: number): boolean {
+    if (!address || !port || port > 0xffff) return false
+    // Two members that disagree about the coordinator must not pass a referral back and forth.
+    if (watch.isCoordinator(nowMs)) this.joinerReceived({ address, port }, nowMs)
+    return true
+  }
+
+  /** A joiner that gets no answer, as one of another protocol version, must notice this group before it founds its own. */
   hasten(nowMs: number): void {
     this.deadlineMs = Math.min(this.deadlineMs, Math.max(nowMs, this.#lastMs + HASTENED_MS))
   }
@@ -124,6 +160,13 @@ export class Beacons {
   get #intervalMs(): number {
     return BEACON_MS * (0.75 + this.#random() / 2 ** 33)
   }
+}
+
+function beaconOf(watch: ViewWatch, nowMs: number): ControlBody {
+  const { lineage, id: view, forks } = watch.view
+  const canDecide = watch.hasProvenQuorum && !watch.isGivingWay(nowMs)
+  const hasHistory = historyOf(watch)
+  return { hail: { lineage: fromHex(lineage), canDecide, view, forks, origin: originOf(watch.view), hasHistory } }
 }
 
 /** The members have no log and no state. They may have started before those with the logs, and give way to them. */

@@ -56,6 +56,8 @@ export class Discovery {
   readonly #deferMs: number
   #intervalMs = JOIN_MS_MIN
   #foundAtMs: number
+  /** When a request last answered the status of a member. */
+  #answeredAtMs = Number.NEGATIVE_INFINITY
   readonly #signs: Signs = {
     group: false,
     answerAtMs: Number.NEGATIVE_INFINITY,
@@ -97,6 +99,8 @@ export class Discovery {
     const send = (to: Endpoint | null, body: ControlBody) => this.#send(to, body)
     const pledge: MembershipEffects['pledge'] = (...args) => effects.pledge(...args)
     this.#revival = new Revival({ self, memory, random, send, pledge }, nowMs)
+    // Otherwise this member could restart the lineage that it has just ended, before the other one admits it.
+    if (past === 'given up') this.#revival.groupReceived(nowMs)
   }
 
   get deadlineMs(): number {
@@ -167,6 +171,13 @@ export class Discovery {
     if (this.#origin !== undefined && this.#origin !== theirs) return
     this.#found(nowMs)
     if (nowMs >= this.#fromMs) this.#request(from)
+  }
+
+  /** A member of a group has sent its status. It may be the only one that has this process among its peers. */
+  statusReceived(from: Endpoint, nowMs: number): void {
+    if (!this.#options.hasPeers || nowMs < Math.max(this.#fromMs, this.#answeredAtMs + JOIN_MS_MAX)) return
+    this.#answeredAtMs = nowMs
+    this.#request(from)
   }
 
   /** A process of this group's name uses another version of the protocol: this member would found a second group. */

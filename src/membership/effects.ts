@@ -72,8 +72,8 @@ export interface MembershipOptions {
   readonly decisions: DecisionLog
   readonly exclusions: Exclusions
   readonly tokens: Tokens
-  /** Members may be behind an address translator. */
-  readonly isTranslated: boolean
+  /** A multicast reaches only the peers and the view. Members may be behind an address translator. */
+  readonly hasPeers: boolean
   /** The knowledge that this member's log has; undefined: there is no log. */
   readonly memory: Memory | undefined
   readonly counters: MembershipCounters

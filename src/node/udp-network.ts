@@ -223,7 +223,7 @@ export class UdpNetwork implements NetworkPort {
     this.#endpoints = endpoints
     const targets = new Map<string, Endpoint>()
     for (const each of [...this.#peers, ...endpoints]) {
-      if (this.#isOwn(each)) continue
+      if (this.#isOwn(each) || familyOf(each.address) !== this.at.family) continue
       const key = `${hostOf(each.address)} ${each.port}`
       if (!targets.has(key)) targets.set(key, each)
     }

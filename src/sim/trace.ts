@@ -73,6 +73,8 @@ type MemberEvent =
       readonly token?: number
       /** Absent if the message is not safe. */
       readonly safe?: boolean | 'close'
+      /** The message comes from a log, outside any view. The checkers skip it. */
+      readonly replay?: boolean
       readonly data: Payload
     }
   | { readonly event: 'told'; readonly from: string; readonly incarnation: string; readonly data: Payload }

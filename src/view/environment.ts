@@ -27,8 +27,8 @@ export interface EngineConfig {
   readonly hasLog: boolean
   /** The knowledge that the log has. */
   readonly memory?: Memory | undefined
-  /** Members may be behind an address translator. Default: false. */
-  readonly isTranslated?: boolean
+  /** See MembershipOptions. Default: false. */
+  readonly hasPeers?: boolean
   /** The time of day in milliseconds, for fencing tokens. */
   readonly timeOfDayMs: () => number
   /** Returns 32 random bits as an unsigned integer. */

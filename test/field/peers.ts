@@ -1,4 +1,5 @@
-import { WITHOUT_KOFFI } from './member.js'
+import { join } from 'node:path'
+import { type Member, WITHOUT_KOFFI } from './member.js'
 import type { Scenario } from './scenario.js'
 
 /** Networks without multicast: the members list each other in `--peers`. */
@@ -48,6 +49,53 @@ export const peers: Scenario[] = [
         seed.kill('SIGKILL')
         await seed.ended
       }
+    },
+  },
+  {
+    name: 'incomplete lists: members that have begun alone merge, although only one of each pair lists the other',
+    seconds: 6,
+    inFull: true,
+    async play(lab) {
+      const lan = lab.lan(4)
+      lan.cut(lan.hosts[0])
+      const members = lab.members(lan.hosts, ['--peers', '10.77.0.1:7475'])
+      for (const member of members) await member.sees(1)
+      lan.heal(lan.hosts[0])
+      await lab.inOneView(members)
+    },
+  },
+  {
+    name: 'incomplete lists: a joiner lists only the junior member',
+    seconds: 4,
+    inFull: true,
+    async play(lab) {
+      const members: Member[] = []
+      for (const [i, host] of lab.lan(3).hosts.entries()) {
+        members.push(lab.member(host, `m${i}`, ['--peers', `10.77.0.${Math.max(i, 1)}:7475`]))
+        await lab.inOneView(members)
+      }
+    },
+  },
+  {
+    name: 'incomplete lists: members with logs restart without their seed',
+    seconds: 6,
+    inFull: true,
+    async play(lab) {
+      const { hosts } = lab.lan(3)
+      const start = (i: number) =>
+        lab.member(hosts[i], `m${i}`, ['--peers', '10.77.0.1:7475', '--log', join(lab.folder, `log-${i}`)])
+      const before = [0, 1, 2].map(start)
+      await lab.inOneView(before)
+      for (const member of before) await member.seesVoters()
+      before[0].send('kept', 'kept', { order: 'total', safe: true, durable: true })
+      await before[0].eventually('has a confirmation', ({ unanswered }) => unanswered === 0)
+      // No member may have the time for a view without the others.
+      for (const member of before) member.kill('SIGSTOP')
+      for (const member of before) member.kill('SIGKILL')
+      for (const member of before) await member.ended
+      const after = [1, 2].map(start)
+      await lab.inOneView(after)
+      for (const member of after) await member.delivers('kept')
     },
   },
   {

@@ -168,4 +168,32 @@ export const groupMutants = [
     replace: '< 0',
     tests: ['test/hostile/limits.test.ts'],
   },
+  {
+    name: 'peers: sends no beacon to a stranger',
+    file: 'src/membership/beacons.ts',
+    find: '[null, ...strangers]',
+    replace: '[null]',
+    tests: ['test/scenarios/peers.test.ts'],
+  },
+  {
+    name: 'peers: refers no stranger to the coordinator',
+    file: 'src/membership/beacons.ts',
+    find: 'const refer of strangers',
+    replace: 'const refer of strangers.slice(0, 0)',
+    tests: ['test/scenarios/peers.test.ts'],
+  },
+  {
+    name: 'peers: requests to join only at its own peers',
+    file: 'src/membership/discovery.ts',
+    find: '!this.#options.hasPeers || nowMs',
+    replace: 'this.#options.hasPeers || nowMs',
+    tests: ['test/scenarios/peers.test.ts'],
+  },
+  {
+    name: 'restarts the lineage that it has given up',
+    file: 'src/membership/discovery.ts',
+    find: "if (past === 'given up') this.#revival.groupReceived(nowMs)",
+    replace: '',
+    tests: ['test/recovery/rules.test.ts'],
+  },
 ]

@@ -75,3 +75,17 @@ test('a joiner gives up its log only when a quorum has the new view on disk', as
   expect(await world.isPending(joining)).toBe(true)
   expect([...world.disk('c', 'log').files.keys()].filter(name => name.includes('.state'))).toEqual([])
 })
+
+test('a member does not restart the lineage that it has ended for another one', async () => {
+  const a = await world.start('a')
+  await world.confirm(a, 'one')
+  const connect = world.partition(['a'])
+  const b = await world.start('b')
+  const sizes: number[] = []
+  b.group.on('view', ({ members }) => sizes.push(members.length))
+  // The admission takes longer than a restart of b alone.
+  world.impair({ delayMs: [100, 100] })
+  connect()
+  await world.runUntil(() => b.texts.includes('one'))
+  expect(sizes.filter(size => size === 1)).toHaveLength(1)
+})

@@ -567,6 +567,8 @@ describe('an almost valid control packet', () => {
     ['willing: from a process that was not invited', null, { willing: { nonce: 1 } }],
     ['hail: without a lineage', null, { hail: { canDecide: true } }],
     ['hail: of half a lineage', null, { hail: { lineage: new Uint8Array(4), canDecide: true } }],
+    ['refer: without an address', 'malformed', { refer: { port: 1 } }],
+    ['refer: with a port out of range', 'malformed', { refer: { address: '192.0.2.9', port: 65_536 } }],
     ['wish: without a content', null, { wish: {} }],
     ['prepare: without a ballot', 'malformed', { prepare: {} }],
     ['prepare: with another’s ballot', 'malformed', { prepare: { ballot: ballot + 2 } }],

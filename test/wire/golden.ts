@@ -235,6 +235,7 @@ function controls(): GoldenControl[] {
     ),
     control('the answer to an invitation', { willing: { nonce: 4_294_967_295 } }, outsider),
     control('the beacon of a lineage', { hail: { lineage: base64('ffeeddccbbaa9988'), canDecide: true } }, outsider),
+    control('a process outside the view has reached a member', { refer: { address: '192.0.2.9', port: 7475 } }),
     control('two members are suspected', { suspect: { accused: [0, 3] } }),
     control('no member is suspected any more', { suspect: {} }),
     control(

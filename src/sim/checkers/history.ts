@@ -128,6 +128,7 @@ class Reader {
         this.#view(reading, line)
         break
       case 'message': {
+        if (line.replay) break
         const { from: name, incarnation, view, order, index, safe = false } = line
         const key = this.#keys.of(line.data)
         const delivery = { key, name, incarnation, view, order, index, safe, line: this.#line, stay, send: undefined }
