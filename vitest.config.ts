@@ -29,6 +29,8 @@ export default defineConfig({
     // A test replaces an import of src/node.
     server: { deps: { external: [/\/dist\/(src(?!\/node)|bench)\//] } },
     maxWorkers: 2,
+    // Simulations allocate much and keep little.
+    execArgv: ['--max-semi-space-size=64'],
     // Modules are loaded, and compiled, once a worker and not once a file: that is more than half of all time.
     isolate: false,
     testTimeout: 120_000,
