@@ -20,6 +20,8 @@ const WANTED_MS = 1_000
 const PASSED_MS = 2_500
 /** Interval of the reports about a group with another history. */
 const CONFLICT_MS = 10_000
+/** A lineage that has not given way after this many of its beacons may receive no multicast. It gets beacons by unicast. */
+const IGNORED_MAX = 5
 
 interface Wanted {
   readonly lineage: string
@@ -41,8 +43,10 @@ export class Beacons {
   #lastMs = 0
   readonly #random: () => number
   readonly #send: MembershipEffects['send']
-  /** Null: multicast reaches all. */
-  readonly #strangers: Strangers | null
+  readonly #hasPeers: boolean
+  readonly #strangers = new Strangers()
+  /** Number of beacons that this member has ignored as the coordinator of its view. */
+  #ignored = 0
   /** The lineage that this member has requested to join, and until when that counts. */
   #wanted: Wanted | null = null
   /** First and last beacon of a later view of this member's lineage, received without a quorum. */
@@ -53,12 +57,13 @@ export class Beacons {
 
   constructor(send: MembershipEffects['send'], { random, hasPeers }: MembershipOptions) {
     this.#send = send
-    this.#strangers = hasPeers ? new Strangers() : null
+    this.#hasPeers = hasPeers
     this.#random = random
   }
 
   installed(nowMs: number): void {
     this.#wanted = null
+    this.#ignored = 0
     this.#passedAtMs = Number.NEGATIVE_INFINITY
     this.deadlineMs = Math.min(this.deadlineMs, nowMs + this.#intervalMs)
   }
@@ -69,7 +74,7 @@ export class Beacons {
     this.#lastMs = nowMs
     this.deadlineMs = nowMs + this.#intervalMs
     const { endpoints } = watch.streams.contacts
-    const strangers = this.#strangers?.take().filter(from => !endpoints.some(member => isSame(member, from))) ?? []
+    const strangers = this.#strangers.take().filter(from => !endpoints.some(member => isSame(member, from)))
     const coordinator = watch.coordinator(nowMs)
     if (coordinator === watch.rank) {
       const beacon = beaconOf(watch, nowMs)
@@ -79,14 +84,19 @@ export class Beacons {
     }
   }
 
-  /** A member of another view has sent its status, or a beacon that no request answers. */
+  /** A member of another view has sent its status. */
   statusReceived(from: Endpoint): void {
-    this.#strangers?.add(from)
+    if (this.#hasPeers) this.#strangers.add(from)
+  }
+
+  /** No request to join answers a beacon. */
+  ignored(from: Endpoint, watch: ViewWatch, nowMs: number): void {
+    if (this.#hasPeers || (watch.isCoordinator(nowMs) && ++this.#ignored > IGNORED_MAX)) this.#strangers.add(from)
   }
 
   /** A request to join has reached another member than the coordinator. */
   joinerReceived(from: Endpoint, nowMs: number): void {
-    if (this.#strangers === null) return
+    if (!this.#hasPeers) return
     this.#strangers.add(from)
     this.hasten(nowMs)
   }

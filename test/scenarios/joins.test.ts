@@ -32,3 +32,13 @@ test('the coordinator alone answers a member that still uses a closed view, and 
   expect(answers.length).toBeLessThanOrEqual(ms / 40)
   for (const { from } of answers) expect(from).toBe('a')
 })
+
+test.each(['a', 'b'])('two founders meet although %s receives no multicast', deaf => {
+  const story = new Story()
+  const connect = story.split('a')
+  const [a] = story.start('a', 'b')
+  story.run(1_000)
+  story.losing(({ to, isMulticast }) => isMulticast && to === deaf)
+  connect()
+  expect(story.comesTrue(() => a.view.includes('b') || story.member('b').view.includes('a'), 10_000)).toBe(true)
+})
