@@ -1,5 +1,6 @@
 import { Batch, type DeliveredEvent, Delivery, type GroupEvent, type Message, type MessageReader } from '../delivery.js'
 import { TuttiError } from '../errors.js'
+import { keptBefore } from './early-events.js'
 import { iterate } from './event-iterator.js'
 
 /** The events that are delivered in sequence. */
@@ -81,10 +82,9 @@ export class EventQueue {
       this.#head = 0
     }
     for (const event of batch) {
-      // While `join` waits for its first view, earlier views without messages do not matter to the application.
-      if (!this.#hasBegun && event.type === 'view') this.#isFounder ||= event.change.isFounder
-      if (!this.#hasBegun && event.type === 'view' && !this.#held.some(held => held instanceof Delivery)) {
-        this.#held = this.#held.filter(({ type }) => type !== 'view')
+      if (!this.#hasBegun && event.type === 'view') {
+        this.#isFounder ||= event.change.isFounder
+        this.#held = keptBefore(event, this.#held, delivery => this.#outlet.consume(delivery))
       }
       if (!this.#hasBegun && event.type === 'excluded') this.#drop()
       else this.#held.push(event)

@@ -83,16 +83,18 @@ export class Discovery {
     this.#lineage = lineage
     this.#effects = effects
     this.#deafUntilMs = wasExcluded && isDeaf ? fromMs + DEAF_MS_MAX : 0
-    this.#deferMs = past === 'given up' ? GIVEN_UP_MS : DEFER_MS
+    this.#deferMs = past === 'new' ? DEFER_MS : GIVEN_UP_MS
     this.#fromMs = fromMs
     this.#deadlineMs = fromMs
     // An excluded member founds no group (C7): its lineage continues. A lineage that was given up is over.
-    const { self, memory, random } = options
+    const { self, memory, random, decisions } = options
+    // A joiner whose `join` has not resolved has nothing of its group, which may have ended since.
+    const isNew = !decisions.hasVoted && !decisions.lastMembers.some(({ hasLog }) => hasLog) && !isDeaf
     const hasHistory = memory?.last !== undefined
     const foundAfterMs = {
       new: hasHistory ? Number.POSITIVE_INFINITY : LISTEN_MS,
       'given up': GIVEN_UP_MS,
-      excluded: Number.POSITIVE_INFINITY,
+      excluded: isNew && !hasHistory ? GIVEN_UP_MS : Number.POSITIVE_INFINITY,
     }
     this.#foundAtMs = fromMs + foundAfterMs[past]
     if (!hasHistory) return

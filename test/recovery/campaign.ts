@@ -180,6 +180,7 @@ class Campaign {
     const hosts = this.#hosts
     const isReady = ({ process }: Host) =>
       process?.group?.hasQuorum &&
+      !process.isLeaving &&
       process.group.view.members.filter(({ voter }) => voter).length === hosts.length &&
       (process.map !== undefined || !this.#program.hasMap)
     const endMs = this.#sim.nowMs + SETTLE_MS

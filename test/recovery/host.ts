@@ -18,6 +18,7 @@ interface Process {
   group?: Group
   map?: ReplicatedMap<number>
   lines: Line[]
+  isLeaving?: boolean
 }
 
 /** A simulated host, which runs one process of the application at a time. */
@@ -58,7 +59,9 @@ export class Host {
   }
 
   leave(): void {
-    this.process?.group?.leave().catch(() => {})
+    if (this.process?.group === undefined) return
+    this.process.isLeaving = true
+    this.process.group.leave().catch(() => {})
   }
 
   checkpoint(): void {

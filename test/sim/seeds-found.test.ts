@@ -1,0 +1,10 @@
+import { expect, test } from 'vitest'
+import { runCampaign } from '../../src/sim/campaign.js'
+
+test.runIf(process.env.FULL === '1').each([
+  ['a joiner founds a group if its own has excluded it and has ended', 2_002_434],
+  ['a joiner that enters its group twice receives nothing from before the gap', 2_002_811],
+])('%s (seed %i, FULL=1)', async (_, seed) => {
+  const { failed } = await runCampaign(seed, 1)
+  expect(failed.flatMap(({ violations }) => violations)).toEqual([])
+})
