@@ -64,6 +64,7 @@ export interface NetworkPort {
   /**
    * Sets the endpoints of the view's members; none after the member has lost its view. For networks without multicast, where `multicast`
    * sends to each of them, and for ports that look for the group on other interfaces as long as the member is alone.
+   * After an empty list, `multicast` still sends to the endpoints of the last view.
    */
   reach(endpoints: readonly Endpoint[]): void
   /** Sends what the port has copied, then closes the sockets. */

@@ -1,7 +1,6 @@
 import type { Endpoint } from '../types.js'
 import { fromHex, toHex } from '../wire/bytes.js'
 import type { ControlBody } from '../wire/control-codec.js'
-import { isSame } from '../wire/endpoints.js'
 import type { tutti } from '../wire/generated/control.js'
 import { originOf } from '../wire/view-codec.js'
 import type { MembershipEffects, MembershipOptions } from './effects.js'
@@ -73,14 +72,14 @@ export class Beacons {
     if (nowMs < this.deadlineMs) return
     this.#lastMs = nowMs
     this.deadlineMs = nowMs + this.#intervalMs
-    const { endpoints } = watch.streams.contacts
-    const strangers = this.#strangers.take().filter(from => !endpoints.some(member => isSame(member, from)))
+    const { contacts } = watch.streams
+    const strangers = this.#strangers.take().filter(from => !contacts.isMember(from))
     const coordinator = watch.coordinator(nowMs)
     if (coordinator === watch.rank) {
       const beacon = beaconOf(watch, nowMs)
       for (const to of [null, ...strangers]) this.#send(to, 0, 0, beacon)
     } else if (coordinator !== undefined) {
-      for (const refer of strangers) this.#send(endpoints[coordinator], watch.view.tag, watch.rank, { refer })
+      for (const refer of strangers) this.#send(contacts.endpoints[coordinator], watch.view.tag, watch.rank, { refer })
     }
   }
 

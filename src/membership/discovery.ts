@@ -14,7 +14,7 @@ import { Revival } from './revival.js'
 const LISTEN_MS = 300
 /** How long a sign of an established group, or of a joiner with precedence, delays founding. */
 const DEFER_MS = 1_000
-/** After this time without a sign of the lineage that it wants to join, a member that has given up its own one founds another. */
+/** After this time without a sign of the lineage that it wants to join, a member that has given up its own one founds another. So may an excluded joiner. */
 const GIVEN_UP_MS = 10_000
 /** A timer that is this late shows that the process has paused. */
 const LISTEN_PAUSE_MS = 100
@@ -86,15 +86,15 @@ export class Discovery {
     this.#deferMs = past === 'new' ? DEFER_MS : GIVEN_UP_MS
     this.#fromMs = fromMs
     this.#deadlineMs = fromMs
-    // An excluded member founds no group (C7): its lineage continues. A lineage that was given up is over.
     const { self, memory, random, decisions } = options
     // A joiner whose `join` has not resolved has nothing of its group, which may have ended since.
-    const isNew = !decisions.hasVoted && !decisions.lastMembers.some(({ hasLog }) => hasLog) && !isDeaf
+    const mayStartOver = !decisions.hasVoted && !decisions.lastMembers.some(({ hasLog }) => hasLog) && !isDeaf
     const hasHistory = memory?.last !== undefined
+    // Any other excluded member founds no group (C7): its lineage continues. A lineage that was given up is over.
     const foundAfterMs = {
       new: hasHistory ? Number.POSITIVE_INFINITY : LISTEN_MS,
       'given up': GIVEN_UP_MS,
-      excluded: isNew && !hasHistory ? GIVEN_UP_MS : Number.POSITIVE_INFINITY,
+      excluded: mayStartOver && !hasHistory ? GIVEN_UP_MS : Number.POSITIVE_INFINITY,
     }
     this.#foundAtMs = fromMs + foundAfterMs[past]
     if (!hasHistory) return

@@ -11,7 +11,7 @@ import type { Tokens } from './tokens.js'
 
 /** The streams of a view, as far as the change to the next view needs them. */
 export interface ClosableStreams {
-  readonly contacts: SignsOfLife & { readonly endpoints: readonly Endpoint[] }
+  readonly contacts: SignsOfLife & { readonly endpoints: readonly Endpoint[]; isMember(from: Endpoint): boolean }
   /** Index of the last total-order message that was delivered. */
   readonly index: number
   /** Packets are missing that no member can resend. */
@@ -66,7 +66,7 @@ export interface MembershipOptions {
   readonly messageBytesMax: number
   /** The rules of a group that this member founds. */
   readonly rules: GroupRules
-  /** The lineage of the incarnation before this one, or null. A member that knows a lineage founds no other one (C7). */
+  /** The lineage of the incarnation before this one, or null. A member that has had a vote in it founds no other one (C7). */
   readonly lineage: string | null
   /** These outlive an incarnation. */
   readonly decisions: DecisionLog
