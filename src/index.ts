@@ -67,9 +67,7 @@ export type { JoinOptions, Limits, LogOptions } from './group/join-options.js'
 export type { GroupEvents } from './group/listeners.js'
 export { Observer } from './group/observer.js'
 export { openGroup } from './group/open-group.js'
-export { pack, unpack } from './group/packing.js'
 export { Replica } from './group/replica.js'
-export type { ChangeOrigin, ReplicaOptions } from './group/replica-options.js'
 export type { Reply, Request } from './group/request.js'
 export type { SendOptions, TellOptions } from './group/send-options.js'
 export type { Sent } from './group/send-queue.js'
@@ -77,6 +75,8 @@ export type { GroupState, Snapshot, StateOrigin } from './group/state-transfer.j
 export type { Waiting } from './group/waiting.js'
 export { type InterfaceReport, type ProbeReport, probe } from './node/probe.js'
 export type { ClockPort, NetworkHandler, NetworkPort, Ports, RandomPort } from './ports.js'
+export { pack, unpack } from './services/msgpack.js'
+export type { ChangeOrigin, ReplicaOptions } from './services/replica-options.js'
 export { Slab, SlabPool } from './slab.js'
 export type {
   Endpoint,

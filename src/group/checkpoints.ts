@@ -1,19 +1,11 @@
 import { TuttiError } from '../errors.js'
-import {
-  type LoadedState,
-  lastState,
-  type ReplicaSnapshot,
-  type SavedStates,
-  savedReplica,
-  stateChunks,
-  withHeader,
-} from '../log/checkpoint-state.js'
+import { lastState, type SavedStates, stateChunks, withHeader } from '../log/checkpoint-state.js'
 import { lastIndexIn } from '../log/standing.js'
+import type { SnapshotSource } from '../services/snapshot-source.js'
 import { fromHex } from '../wire/bytes.js'
 import type { tutti } from '../wire/generated/control.js'
 import { encodeView } from '../wire/view-codec.js'
 import type { Journal } from './journal.js'
-import type { Replicas } from './replicas.js'
 import { type GroupState, partsOf, type Snapshot } from './state-transfer.js'
 
 /** A state of the application that is not that after the last message it has received. */
@@ -28,7 +20,7 @@ export interface CheckpointHost {
   position(): number
   /** Whether that state may contain messages that the group has lost, or is being replaced. */
   isUnsettled(): boolean
-  replicas(): Replicas
+  replicas(): SnapshotSource
 }
 
 /** Writes the application's state, and the replicated states, to the log. */
@@ -38,9 +30,6 @@ export class Checkpoints {
   readonly #journal: Journal
   readonly #state: GroupState | undefined
   readonly #host: CheckpointHost
-  /** By name: index of the last change of each replicated state in the records up to number `#examined`. */
-  readonly #changes = new Map<string, number>()
-  #examined = 0
   #idle: Promise<unknown> = Promise.resolve()
 
   constructor(journal: Journal, state: GroupState | undefined, host: CheckpointHost) {
@@ -97,10 +86,10 @@ export class Checkpoints {
     const upTo = Math.max(this.#journal.recordOf(index), before?.number ?? 0)
     // The new file would replace one that a joiner is reading.
     if (upTo === before?.number && this.receivers.size > 0) return before.states.index
-    await this.#examine()
-    const replicas = await this.#replicaSnapshots(before)
+    const { snapshots, pinning } = await this.#host.replicas().collect()
+    const replicas = snapshots.map(replica => ({ ...replica, chunks: partsOf(replica.chunks) }))
     const from = before === undefined ? 0 : before.states.index - before.states.lag
-    const states = { index, replicas, stateless, lag: this.#hasAllChanges(replicas) ? 0 : index - from }
+    const states = { index, replicas, stateless, lag: pinning.length === 0 ? 0 : index - from }
     standing.saved = Math.max(standing.saved, lastIndexIn(states))
     await port.save(upTo, withHeader(this.#headerOf(states, upTo), stateChunks(replicas, partsOf(data ?? []))))
     // The log since the checkpoint before stays, because other members may lack these messages.
@@ -109,36 +98,6 @@ export class Checkpoints {
       port.release(before.number)
     }
     return index
-  }
-
-  /** The replicated states that this member has, and those of the checkpoint before that it has not opened since then. */
-  async #replicaSnapshots(before: LoadedState | undefined): Promise<ReplicaSnapshot[]> {
-    const { port, standing } = this.#journal
-    // A state that has just come from another member can be ahead of this log.
-    const snapshots = this.#host
-      .replicas()
-      .snapshots()
-      .filter(({ index }) => index <= standing.index)
-    for (const { name } of before?.states.replicas ?? []) {
-      if (snapshots.some(replica => replica.name === name)) continue
-      snapshots.push(savedReplica(await lastState(port, standing), name)!)
-    }
-    return snapshots.map(replica => ({ ...replica, chunks: partsOf(replica.chunks) }))
-  }
-
-  /** Looks for changes of replicated states in the new records. */
-  async #examine(): Promise<void> {
-    const { last } = this.#journal
-    await this.#journal.whenWritten(last)
-    const changes = await this.#host.replicas().lastChanges({ from: this.#examined + 1, upTo: last })
-    for (const [name, index] of changes) this.#changes.set(name, index)
-    this.#examined = last
-  }
-
-  /** A state that this member has not opened may lack changes that the log has. */
-  #hasAllChanges(replicas: readonly ReplicaSnapshot[]): boolean {
-    const saved = new Map(replicas.map(({ name, index }) => [name, index]))
-    return [...this.#changes].every(([name, index]) => index <= (saved.get(name) ?? 0))
   }
 
   /** The knowledge of this member, as far as the log may lose it with its records up to number `upTo`. */

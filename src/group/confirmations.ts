@@ -1,10 +1,10 @@
 import { TuttiError } from '../errors.js'
 import { isQuorum } from '../paxos/quorum.js'
+import { MessageFormat, number, text } from '../services/formats.js'
+import { pack } from '../services/msgpack.js'
 import type { View } from '../types.js'
 import type { Channel } from './channel.js'
 import type { Journal } from './journal.js'
-import { MessageFormat, number, text } from './message-format.js'
-import { pack } from './packing.js'
 import type { Pending } from './waiting.js'
 
 /** Messages between a sender and the voters. `index`: of the last message that the log must have, or has, on disk. */

@@ -1,6 +1,6 @@
 import type { SavedStates } from '../log/checkpoint-state.js'
+import { bytes, flag, listOf, MessageFormat, number, objectOf, text, tupleOf } from '../services/formats.js'
 import { channelTag, classOfChannel } from '../wire/channel-tags.js'
-import { bytes, flag, listOf, MessageFormat, number, objectOf, text, tupleOf } from './message-format.js'
 
 /** Messages of the transfer have this tag. */
 export const TAG = channelTag('tutti:history')

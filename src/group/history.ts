@@ -1,5 +1,7 @@
 import { type DeliveredEvent, Delivery, type StateEvent } from '../delivery.js'
 import type { TuttiError } from '../errors.js'
+import { pack } from '../services/msgpack.js'
+import type { SnapshotSource } from '../services/snapshot-source.js'
 import type { Member, ViewEvent } from '../types.js'
 import { Checkpoints } from './checkpoints.js'
 import type { EventQueue } from './event-queue.js'
@@ -7,9 +9,7 @@ import { CLASS, FORMAT, type Message, TAG } from './history-messages.js'
 import type { Journal } from './journal.js'
 import { LogGiver } from './log-giver.js'
 import { type Arrival, LogTaker } from './log-taker.js'
-import { pack } from './packing.js'
 import { Replay } from './replay.js'
-import type { Replicas } from './replicas.js'
 import type { GroupState } from './state-transfer.js'
 import type { Transfer } from './transfer.js'
 
@@ -20,7 +20,7 @@ export interface HistoryHost {
   member(incarnation: string): Member
   consume(delivery: Delivery): void
   after(ms: number, fire: () => void): void
-  replicas(): Replicas
+  replicas(): SnapshotSource
   /** Index of the last message that this member has delivered. */
   index(): number
   /** See `Confirmations.confirm`. */

@@ -1,9 +1,9 @@
+import { deferred } from '../async.js'
 import type { Delivery } from '../delivery.js'
 import { foreignView, RECORD_TYPES } from '../log/record.js'
 import type { LogEntry } from '../ports.js'
 import type { Member } from '../types.js'
 import type { Checkpoints } from './checkpoints.js'
-import { deferred } from './deferred.js'
 import type { Message, Request } from './history-messages.js'
 import type { Journal } from './journal.js'
 

@@ -1,8 +1,8 @@
+import { type Deferred, deferred } from '../async.js'
 import type { Engine } from '../engine/engine.js'
 import type { TuttiError } from '../errors.js'
 import type { ClockPort } from '../ports.js'
 import type { View } from '../types.js'
-import { type Deferred, deferred } from './deferred.js'
 import type { Driver } from './driver.js'
 
 export interface PartingsHost {

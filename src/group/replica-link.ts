@@ -1,6 +1,6 @@
 import type { ReplicaSnapshot } from '../log/checkpoint-state.js'
+import type { ChangeOrigin } from '../services/replica-options.js'
 import type { Member } from '../types.js'
-import type { ChangeOrigin } from './replica-options.js'
 
 /** How a replica reaches the others of its name. `search` is a number that all messages of one search have. */
 export interface ReplicaLink {

@@ -1,17 +1,25 @@
 import { EventEmitter } from 'node:events'
+import { type Deferred, deferred } from '../async.js'
 import { TuttiError } from '../errors.js'
 import type { ReplicaSnapshot } from '../log/checkpoint-state.js'
+import { pack, unpack } from '../services/msgpack.js'
+import {
+  type ChangeOptions,
+  type ChangeOrigin,
+  type ReplicaOptions,
+  restoreWhole,
+  snapshotWhole,
+} from '../services/replica-options.js'
 import type { Member } from '../types.js'
-import { type Deferred, deferred } from './deferred.js'
-import { pack, unpack } from './packing.js'
 import type { LoggedChange, ReplicaLink, ReplicaLog } from './replica-link.js'
-import { type ChangeOrigin, type ReplicaOptions, restoreWhole, snapshotWhole } from './replica-options.js'
 
 interface ReplicaEvents<State, Change> {
   /** A change has been applied. */
   change: [change: Change, origin: ChangeOrigin]
   /** This member has received the state of the others again, because its own one did not count any longer. */
   replaced: [state: State]
+  /** This member has lost a copy with changes that the group's state lacks. */
+  discarded: [state: State]
 }
 
 /**
@@ -75,7 +83,7 @@ export class Replica<State, Request> extends EventEmitter<ReplicaEvents<State, R
    * Changes the state at every member. Resolves when this member has applied the change and every member has received it.
    * With `safe: false` the change arrives sooner, and the promise resolves when it is on its way. If the group excludes this member then, the change may be lost.
    */
-  async send(change: Request, { safe = true }: { readonly safe?: boolean } = {}): Promise<void> {
+  async send(change: Request, { safe = true }: ChangeOptions = {}): Promise<void> {
     await this.#ready.promise
     try {
       await this.#link.change(pack(change), safe)

@@ -2,17 +2,18 @@ import type { Message } from '../delivery.js'
 import type { Engine } from '../engine/engine.js'
 import { TuttiError } from '../errors.js'
 import { channelMessages } from '../log/channel-messages.js'
-import { lastState, type ReplicaSnapshot, savedReplica } from '../log/checkpoint-state.js'
+import { lastState, savedReplica } from '../log/checkpoint-state.js'
+import { bytes, MessageFormat, number, orNull, text } from '../services/formats.js'
+import { pack } from '../services/msgpack.js'
+import type { ReplicaOptions } from '../services/replica-options.js'
+import type { CollectedStates } from '../services/snapshot-source.js'
 import type { Member, View, ViewChange } from '../types.js'
 import { channelTag } from '../wire/channel-tags.js'
 import type { Channel } from './channel.js'
 import type { Journal } from './journal.js'
-import { bytes, MessageFormat, number, orNull, text } from './message-format.js'
 import { checkName } from './options.js'
-import { pack } from './packing.js'
 import { Replica } from './replica.js'
 import type { LoggedChange, ReplicaLink, ReplicaLog } from './replica-link.js'
-import type { ReplicaOptions } from './replica-options.js'
 import type { Waiting } from './waiting.js'
 
 /** In total order, to all members. A change has its bytes as the third field, a search its number. */
@@ -53,6 +54,9 @@ export class Replicas {
   readonly #open = new Map<string, Replica<unknown, unknown>>()
   #members: readonly Member[] = []
   readonly #host: ReplicasHost
+  /** By name: index of the last change of each replicated state in the records up to number `#examined`. */
+  readonly #lastChanges = new Map<string, number>()
+  #examined = 0
 
   /** @param channel  of these states alone */
   constructor(channel: Channel, host: ReplicasHost) {
@@ -87,16 +91,26 @@ export class Replicas {
     return { call: 'join', reason: 'state', members: [], remedy }
   }
 
-  /** The states that this member has. */
-  snapshots(): ReplicaSnapshot[] {
-    return [...this.#open.values()].flatMap(replica => replica.snapshot ?? [])
-  }
-
-  /** By name: index of the last change of each state in some records of the log. */
-  async lastChanges(range: { readonly from: number; readonly upTo: number }): Promise<ReadonlyMap<string, number>> {
-    const last = new Map<string, number>()
-    for await (const { name, origin } of this.#changes(this.#host.journal!, range)) last.set(name, origin.index)
-    return last
+  async collect(): Promise<CollectedStates> {
+    const journal = this.#host.journal!
+    const { port, standing, last } = journal
+    await journal.whenWritten(last)
+    for await (const { name, origin } of this.#changes(journal, { from: this.#examined + 1, upTo: last }))
+      this.#lastChanges.set(name, origin.index)
+    this.#examined = last
+    // A state that has just come from another member can be ahead of this log.
+    const snapshots = [...this.#open.values()]
+      .flatMap(replica => replica.snapshot ?? [])
+      .filter(({ index }) => index <= standing.index)
+    for (const { name } of (await lastState(port, standing))?.states.replicas ?? []) {
+      if (!snapshots.some(replica => replica.name === name))
+        snapshots.push(savedReplica(await lastState(port, standing), name)!)
+    }
+    const saved = new Map(snapshots.map(({ name, index }) => [name, index]))
+    const pinning = [...this.#lastChanges]
+      .filter(([name, index]) => index > (saved.get(name) ?? 0))
+      .map(([name]) => name)
+    return { snapshots, pinning }
   }
 
   /** This life of the member has ended. */
@@ -156,7 +170,8 @@ export class Replicas {
   ): AsyncGenerator<LoggedChange & { readonly name: string }> {
     for await (const message of channelMessages(port, standing, channelTag(this.#channel.name), range)) {
       const content = TO_ALL.read(message.data)
-      if (content?.[0] === 'change') yield { name: content[1], bytes: content[2], origin: message }
+      if (content?.[0] === 'change')
+        yield { name: content[1], bytes: content[2], origin: { ...message, version: message.index } }
     }
   }
 
@@ -205,7 +220,7 @@ export class Replicas {
     const [kind, name, content] = request
     const replica = this.#open.get(name)
     const [index, token] = [message.index!, message.token!]
-    if (kind === 'change') replica?.changed({ bytes: content, origin: { from, index, token } })
+    if (kind === 'change') replica?.changed({ bytes: content, origin: { from, index, token, version: index } })
     else if (from.incarnation !== this.#channel.self.incarnation) {
       void this.#tell(from, ['answer', name, content, replica?.place ?? null])
       replica?.overtake(from)

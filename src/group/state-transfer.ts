@@ -1,8 +1,8 @@
+import { type Deferred, deferred } from '../async.js'
 import { type DeliveredEvent, Delivery, type StateEvent } from '../delivery.js'
 import { TuttiError } from '../errors.js'
 import type { Member } from '../types.js'
 import { channelTag, classOfChannel } from '../wire/channel-tags.js'
-import { type Deferred, deferred } from './deferred.js'
 import type { EventQueue } from './event-queue.js'
 import type { Transfer } from './transfer.js'
 

@@ -1,6 +1,6 @@
 import type { Group } from '../group/group.js'
 import type { Replica } from '../group/replica.js'
-import type { ChangeOrigin } from '../group/replica-options.js'
+import type { ChangeOrigin } from '../services/replica-options.js'
 import type { Simulation } from './simulation.js'
 import type { ScheduledReplica } from './state-plan.js'
 import { hashOf } from './tally.js'

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { pack } from 'tutti'
 import { expect, test } from 'vitest'
-import { bytes, listOf, MessageFormat, number, orNull, text, tupleOf } from '../../src/group/message-format.js'
+import { bytes, listOf, MessageFormat, number, orNull, text, tupleOf } from '../../src/services/formats.js'
 
 type Message = ['part', name: string, part: Uint8Array | null] | ['records', records: readonly [number, Uint8Array][]]
 

@@ -1,4 +1,4 @@
-import { unpack } from './packing.js'
+import { unpack } from './msgpack.js'
 
 type Check = (value: unknown) => boolean
 
