@@ -1,3 +1,6 @@
+import { setMaxListeners } from 'node:events'
+import { TuttiError } from './errors.js'
+
 export interface Deferred<T> {
   readonly promise: Promise<T>
   readonly resolve: (value: T) => void
@@ -13,4 +16,19 @@ export function deferred<T>(): Deferred<T> {
     reject = no
   })
   return { promise, resolve, reject }
+}
+
+/** Calls `abort` when the signal is aborted. @returns a function that removes the listener */
+export function onAbort(signal: AbortSignal | undefined, abort: () => void): () => void {
+  if (signal === undefined) return NOTHING
+  signal.addEventListener('abort', abort, { once: true })
+  // Any number of sends can share one signal, and Node should not warn of a leak.
+  setMaxListeners(0, signal)
+  return () => signal.removeEventListener('abort', abort)
+}
+
+const NOTHING = (): void => {}
+
+export function aborted(signal: AbortSignal): TuttiError {
+  return new TuttiError('ERR_TUTTI_ABORTED', 'cancelled by its AbortSignal', { cause: signal.reason })
 }

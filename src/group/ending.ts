@@ -1,6 +1,5 @@
-import { deferred } from '../async.js'
+import { aborted, deferred } from '../async.js'
 import { TuttiError } from '../errors.js'
-import { aborted } from './send-queue.js'
 
 /** The end of a member's part in the group. */
 export class Ending {

@@ -1,4 +1,4 @@
-import { deferred } from '../async.js'
+import { aborted, deferred, onAbort } from '../async.js'
 import { TuttiError } from '../errors.js'
 import { readStanding } from '../log/read-standing.js'
 import type { Standing } from '../log/standing.js'
@@ -6,7 +6,6 @@ import type { Ports } from '../ports.js'
 import { Group } from './group.js'
 import type { JoinOptions } from './join-options.js'
 import { type CheckedOptions, checkOptions } from './options.js'
-import { aborted, onAbort } from './send-queue.js'
 
 /**
  * Joins a group with the given ports, which the group closes when the member has left. Resolves when the member votes and the group has

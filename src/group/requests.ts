@@ -1,4 +1,4 @@
-import { type Deferred, deferred } from '../async.js'
+import { aborted, type Deferred, deferred, onAbort } from '../async.js'
 import type { Message } from '../delivery.js'
 import { TuttiError } from '../errors.js'
 import type { Member } from '../types.js'
@@ -8,7 +8,6 @@ import type { GroupEmitter } from './emitter.js'
 import { checkSendOptions } from './options.js'
 import { Reply, Request } from './request.js'
 import { addressee, bytesOf, type TellOptions } from './send-options.js'
-import { aborted, onAbort } from './send-queue.js'
 
 /** The kind of a message: a request, or the end of one. The text of an error follows FAILED. */
 const REQUEST = 0

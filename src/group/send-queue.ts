@@ -1,4 +1,4 @@
-import { setMaxListeners } from 'node:events'
+import { aborted, onAbort } from '../async.js'
 import type { Progress } from '../engine/engine.js'
 import { TuttiError } from '../errors.js'
 import { isSafeClass } from './send-options.js'
@@ -171,17 +171,4 @@ const overflow = (max: number) =>
     `${max} sends wait already (limits.waitingSendsMax): wait for \`send\`, or use \`offer\``,
   )
 
-/** Calls `abort` when the signal is aborted. @returns a function that removes the listener */
-export function onAbort(signal: AbortSignal | undefined, abort: () => void): () => void {
-  if (signal === undefined) return NOTHING
-  signal.addEventListener('abort', abort, { once: true })
-  // Any number of sends can share one signal, and Node should not warn of a leak.
-  setMaxListeners(0, signal)
-  return () => signal.removeEventListener('abort', abort)
-}
-
 const NOTHING = (): void => {}
-
-export function aborted(signal: AbortSignal): TuttiError {
-  return new TuttiError('ERR_TUTTI_ABORTED', 'cancelled by its AbortSignal', { cause: signal.reason })
-}
