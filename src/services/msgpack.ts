@@ -35,3 +35,6 @@ export const pack = (value: unknown): Uint8Array => encoder.encode(value)
 
 /** The value that `pack` has encoded. @throws Error if the bytes are malformed */
 export const unpack = <T>(bytes: Uint8Array): T => decoder.decode(bytes) as T
+
+/** Encodes a change of a replicated state. */
+export const packChange = (change: unknown, _: { readonly forOldMembers: boolean }): Uint8Array => pack(change)

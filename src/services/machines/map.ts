@@ -1,0 +1,40 @@
+import type { ChangeOrigin, ReplicaOptions } from '../replica-options.js'
+
+/** The name of a map's state is this prefix and the name of the map. */
+export const MAP_PREFIX = 'map '
+
+/** Never changed in place, so that a snapshot can share it with the map. */
+export interface MapEntry<V = unknown> {
+  readonly value: V
+  /** The version of the state that wrote the entry. */
+  readonly index: number
+}
+
+export type MapEntries<V = unknown> = Map<string, MapEntry<V>>
+
+/** `ifIndex`: only if the entry has that `index`; 0: only if there is no entry. `id` identifies the call at its member. */
+export type MapChange<V = unknown> =
+  | { readonly set: string; readonly value: V; readonly ifIndex?: number; readonly id?: number }
+  | { readonly delete: string }
+  | { readonly clear: true }
+
+export const MAP_MACHINE: ReplicaOptions<MapEntries, MapChange> = { initial: () => new Map(), apply }
+
+function apply(entries: MapEntries, change: MapChange, { version }: ChangeOrigin): undefined {
+  if (!isChange(change)) throw new TypeError('this is not a change of a replicated map')
+  if ('clear' in change) entries.clear()
+  else if ('delete' in change) entries.delete(change.delete)
+  else if (change.ifIndex === undefined || (entries.get(change.set)?.index ?? 0) === change.ifIndex)
+    entries.set(change.set, { value: change.value, index: version })
+}
+
+const SET_FIELDS = new Set(['set', 'value', 'ifIndex', 'id'])
+
+/** An application may have given a state of its own the name of a map. */
+function isChange(change: unknown): boolean {
+  if (typeof change !== 'object' || change === null) return false
+  const fields = Object.keys(change)
+  if ('clear' in change || 'delete' in change) return fields.length === 1
+  // Earlier releases accepted `undefined` as a key, and omitted the field.
+  return change.constructor === Object && fields.every(field => SET_FIELDS.has(field))
+}

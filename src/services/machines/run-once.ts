@@ -1,0 +1,23 @@
+import type { ReplicaOptions } from '../replica-options.js'
+
+export const RUN_ONCE_STATE = 'tutti/run-once'
+
+/** Number of keys that the members remember. */
+const KEYS_MAX = 10_000
+
+/** `id` distinguishes the calls with one key. */
+export interface RunClaim {
+  readonly key: string
+  readonly id: string
+}
+
+/** By key: the id of the first claim. */
+export type RunWinners = Map<string, string>
+
+export const RUN_ONCE_MACHINE: ReplicaOptions<RunWinners, RunClaim> = { initial: () => new Map(), apply }
+
+function apply(winners: RunWinners, { key, id }: RunClaim): undefined {
+  if (winners.has(key)) return
+  winners.set(key, id)
+  if (winners.size > KEYS_MAX) winners.delete(winners.keys().next().value!)
+}
