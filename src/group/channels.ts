@@ -68,7 +68,7 @@ export class Channels {
 
   /** A channel of tutti itself. The application does not learn of messages that it loses. */
   #reserved(name: string): Channel {
-    this.#senderHost.sends.unreported.add(classOfChannel(channelTag(RESERVED + name))!)
+    this.#senderHost.sends.unreported.add(classOfChannel(channelTag(RESERVED + name)))
     return this.#find(RESERVED + name)
   }
 
@@ -81,12 +81,10 @@ export class Channels {
   }
 
   #create(name: string, tag: number): Channel {
-    const channelClass = classOfChannel(tag)
-    if (channelClass === undefined) throw wrong('this process has used too many names of channels')
     const channel = new Channel(name, this.#group, {
       consume: delivery => this.#group.consume(delivery),
       after: (ms, fire) => this.#host.driver.after(ms, fire),
-      sender: new Sender(this.#senderHost, channelClass),
+      sender: new Sender(this.#senderHost, classOfChannel(tag)),
       closed: channel => {
         if (this.#open.get(tag) === channel) this.#open.delete(tag)
       },

@@ -69,7 +69,7 @@ export class Sender {
     const isLogged = this.#host.engine().isLogged
     if (options?.durable && !isLogged)
       throw new TuttiError('ERR_TUTTI_OPTION', 'the group keeps no logs: found it with the option `log`')
-    return this.#channelClass | (isLogged ? LOGGED_CLASS : messageClass)
+    return this.#channelClass + (isLogged ? LOGGED_CLASS : messageClass)
   }
 
   #check(data: Uint8Array | string, signal: AbortSignal | undefined): Uint8Array {

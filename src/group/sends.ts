@@ -2,6 +2,7 @@ import type { DeliveredEvent, StateEvent } from '../delivery.js'
 import { type Engine, type EngineEvent, PENDING, type Progress, REFUSED } from '../engine/engine.js'
 import { TuttiError } from '../errors.js'
 import type { View } from '../types.js'
+import { orderOfClass } from '../wire/order.js'
 import type { Driver } from './driver.js'
 import { isSafeClass, tooLarge } from './send-options.js'
 import { SendQueue, type Sent, type Waiting } from './send-queue.js'
@@ -228,7 +229,7 @@ export class Sends {
   }
 
   #isUnreported(messageClass: number): boolean {
-    return this.unreported.has(messageClass & ~0xff)
+    return this.unreported.has(messageClass - orderOfClass(messageClass))
   }
 
   #unconfirmedOf(to: string): Unconfirmed {

@@ -17,7 +17,7 @@ export const ORDER_RUNS = 0xff
 
 /**
  * The message class: the order and the safety of a message as one number. Bits 0 to 7 are the order. Bits 8 to 15 are
- * the flags that the message's packet has in its header. The bits above are the number of a channel (channel-tags.ts).
+ * the flags that the message's packet has in its header. The bits above are the tag of a channel (channel-tags.ts).
  */
 export const SAFE_CLASS = 0x200
 export const CHANNEL_CLASS = 0x800
