@@ -85,7 +85,7 @@ export class Checkpoints {
     if (before !== undefined && before.states.index > index) return before.states.index
     const upTo = Math.max(this.#journal.recordOf(index), before?.number ?? 0)
     // The new file would replace one that a joiner is reading.
-    if (upTo === before?.number && this.receivers.size > 0) return before.states.index
+    if (upTo === before?.number && (this.receivers.size > 0 || this.#journal.isRetained)) return before.states.index
     const { snapshots, pinning } = await this.#host.replicas().collect()
     const replicas = snapshots.map(replica => ({ ...replica, chunks: partsOf(replica.chunks) }))
     const from = before === undefined ? 0 : before.states.index - before.states.lag
@@ -93,7 +93,7 @@ export class Checkpoints {
     standing.saved = Math.max(standing.saved, lastIndexIn(states))
     await port.save(upTo, withHeader(this.#headerOf(states, upTo), stateChunks(replicas, partsOf(data ?? []))))
     // The log since the checkpoint before stays, because other members may lack these messages.
-    if (before?.states.lag === 0 && this.receivers.size === 0) {
+    if (before?.states.lag === 0 && this.receivers.size === 0 && !this.#journal.isRetained) {
       standing.from = from
       port.release(before.number)
     }

@@ -9,8 +9,8 @@ import { CLASS, FORMAT, type Message, TAG } from './history-messages.js'
 import type { Journal } from './journal.js'
 import { LogGiver } from './log-giver.js'
 import { type Arrival, LogTaker } from './log-taker.js'
+import type { CheckedOptions } from './options.js'
 import { Replay } from './replay.js'
-import type { GroupState } from './state-transfer.js'
 import type { Transfer } from './transfer.js'
 
 export interface HistoryHost {
@@ -55,7 +55,7 @@ export class History implements Transfer {
   #view: ViewEvent | null = null
   #isFounder = false
 
-  constructor(journal: Journal, state: GroupState | undefined, host: HistoryHost) {
+  constructor(journal: Journal, { state }: CheckedOptions, host: HistoryHost) {
     this.#journal = journal
     this.#host = host
     const warn = (error: TuttiError) => host.failed(error, true)

@@ -54,6 +54,7 @@ export class Journal {
   /** Some records, with the index of their last message. */
   #marks: { readonly number: number; readonly index: number }[]
   #failure: TuttiError | undefined
+  #readers = 0
   readonly #memory = new LogMemory()
 
   /** @param heldBytesMax  size of the messages that are kept in memory while the log of another member arrives */
@@ -109,6 +110,21 @@ export class Journal {
   /** Number of the last record. */
   get last(): number {
     return this.#port.last
+  }
+
+  /** A reader needs the files of the log as they are. */
+  get isRetained(): boolean {
+    return this.#readers > 0
+  }
+
+  /** No record or checkpoint is deleted or replaced until the result is called. */
+  retain(): () => void {
+    let isHeld = true
+    this.#readers++
+    return () => {
+      if (isHeld) this.#readers--
+      isHeld = false
+    }
   }
 
   /**

@@ -2,6 +2,7 @@ import { type DeliveredEvent, Delivery, type StateEvent } from '../delivery.js'
 import type { Engine } from '../engine/engine.js'
 import { TuttiError } from '../errors.js'
 import { countDrop } from '../view/counters.js'
+import { TAG_BYTES } from '../wire/channel-tags.js'
 import type { Channel } from './channel.js'
 import type { Channels } from './channels.js'
 import type { Checkpoint } from './checkpoints.js'
@@ -45,7 +46,8 @@ export class Reception {
   /** Whether the application receives the messages to the group. */
   readonly #receives: boolean
 
-  constructor({ state, heldBytesMax, windowBytesMax, receive }: CheckedOptions, host: ReceptionHost) {
+  constructor(options: CheckedOptions, host: ReceptionHost) {
+    const { state, heldBytesMax, windowBytesMax, receive } = options
     const { driver, engine, events, sends } = host
     const readAhead = new ReadAhead({ ...host, sequences: () => this.#sequences }, windowBytesMax)
     this.readAhead = readAhead
@@ -54,6 +56,8 @@ export class Reception {
     const exchange = {
       events,
       send: (to: string, data: Uint8Array, messageClass: number) => sends.transfer(to, data, messageClass),
+      payloadBytesMax: () => engine().messageBytesMax - TAG_BYTES,
+      nextTurn: () => new Promise<void>(resolve => driver.after(0, resolve)),
       member: (incarnation: string) => engine().view.members.find(member => member.incarnation === incarnation)!,
       setAside: (delivery: Delivery) => readAhead.setAside(delivery),
       consume: (delivery: Delivery) => readAhead.consume(delivery),
@@ -73,7 +77,7 @@ export class Reception {
       this.transfer = new StateTransfer(state, heldBytesMax, exchange)
       return
     }
-    this.transfer = this.#history = new History(journal, state, {
+    this.transfer = this.#history = new History(journal, options, {
       ...exchange,
       replicas: () => host.channels().replicas,
       confirm: () => host.channels().confirmations.confirm(),
