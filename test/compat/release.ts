@@ -1,0 +1,57 @@
+import { execFileSync, spawnSync } from 'node:child_process'
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { join } from 'node:path'
+import { fileURLToPath, pathToFileURL } from 'node:url'
+
+/** Builds an earlier release from the git history, for tests that run it beside the current code. */
+
+/** The oldest release whose members share a group with current ones. */
+export const RELEASE = 'ebd9a3f'
+export const ROOT = fileURLToPath(new URL('../..', import.meta.url))
+/** Below node_modules, a release finds the installed dependencies, and the test runner loads it untransformed. */
+const CACHE = join(ROOT, 'node_modules/.cache/tutti-releases')
+
+/** False in a shallow clone or a source archive, where the tests that need the release are skipped. */
+export const hasRelease = (commit = RELEASE): boolean =>
+  spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: ROOT }).status === 0
+
+/** The directory of the built release. The first call takes several seconds. */
+export function buildRelease(commit = RELEASE): string {
+  const dir = join(CACHE, commit)
+  if (existsSync(dir)) return dir
+  if (!hasRelease(commit)) throw new Error(`the git history lacks the release ${commit}: run git fetch --unshallow`)
+  mkdirSync(CACHE, { recursive: true })
+  const draft = mkdtempSync(`${dir}-`)
+  try {
+    build(commit, draft)
+    renameSync(draft, dir)
+  } catch (error) {
+    // Another worker may have finished the same build first.
+    if (!existsSync(dir)) throw error
+  } finally {
+    rmSync(draft, { recursive: true, force: true })
+  }
+  return dir
+}
+
+/** An entry point of the release: `await importRelease<typeof import('tutti/map')>('tutti/map')`. */
+export const importRelease = <Module>(entry: string, commit = RELEASE): Promise<Module> =>
+  import(pathToFileURL(requireIn(buildRelease(commit)).resolve(entry)).href)
+
+function build(commit: string, dir: string): void {
+  const run = (command: string, ...args: string[]) => execFileSync(command, args, { cwd: dir, encoding: 'utf8' })
+  run('git', '-C', ROOT, 'archive', '--output', join(dir, 'source.tar'), commit)
+  run('tar', '-xf', 'source.tar')
+  if (!sharesDependencies(dir)) run('npm', 'ci', '--ignore-scripts', '--include=dev', '--no-audit', '--no-fund')
+  run(process.execPath, 'scripts/proto.mjs')
+  run(process.execPath, requireIn(dir).resolve('typescript/bin/tsc'), '-p', 'tsconfig.build.json', '--noCheck')
+  run(process.execPath, 'scripts/complete-dist.mjs')
+}
+
+function sharesDependencies(dir: string): boolean {
+  const [released, current] = [dir, ROOT].map(each => JSON.parse(readFileSync(join(each, 'package.json'), 'utf8')))
+  return Object.entries(released.dependencies).every(([name, version]) => current.dependencies[name] === version)
+}
+
+const requireIn = (dir: string) => createRequire(join(dir, 'package.json'))
