@@ -1,30 +1,36 @@
 import { randomInt } from 'node:crypto'
 import { readFile, writeFile } from 'node:fs/promises'
-import { Command, InvalidArgumentError } from 'commander'
+import { Command, InvalidArgumentError, Option } from 'commander'
 import { type Order, TuttiError } from 'tutti'
 import {
-  type Campaign,
   checkers,
   checkTrace,
   FAULT_KINDS,
   type FaultKind,
-  FIGURES,
+  loadRelease,
+  messageWorkload,
   ORDERS,
   parseTrace,
-  type Run,
   replayOf,
-  runCampaign,
+  runWorkload,
   type ScheduleOptions,
-  type TraceLine,
-  traceText,
+  stateWorkload,
+  type Verdict,
+  type Verdicts,
   type Violation,
+  type Workload,
 } from 'tutti/sim'
 import { columns } from './columns.js'
 import { endWithReader, FAILED } from './exit.js'
 import { positiveNumber, wholeNumber } from './member-options.js'
 import { LiveBlock, styler } from './terminal.js'
 
+const WORKLOADS = ['messages', 'state'] as const
+
 interface SimFlags {
+  readonly workload: (typeof WORKLOADS)[number]
+  readonly release?: string
+  readonly upgrade: boolean
   readonly members?: number
   readonly seconds?: number
   readonly messages?: number
@@ -42,6 +48,7 @@ const VIOLATIONS_SHOWN = 10
 export function simCommand(): Command {
   return new Command('sim')
     .description('run groups on a simulated network with faults, and check every guarantee')
+    .addOption(new Option('--workload <name>', 'what the members do').choices(WORKLOADS).default('messages'))
     .option('--members <n>', 'members of a group, at least 2 (default: 2 to 12, drawn from the seed)', atLeast(2))
     .option('--seconds <s>', 'simulated seconds, at least 10 (default: 60)', positiveNumber)
     .option('--messages <n>', 'messages sent (default: 200)', wholeNumber)
@@ -55,9 +62,11 @@ export function simCommand(): Command {
       `orders of the messages, from ${ORDERS.join(', ')}; some messages are also safe`,
       ordersOf,
     )
+    .option('--release <dir>', 'workload state: start with this older build of tutti, and upgrade member by member')
+    .option('--no-upgrade', 'with --release: all members keep the older build')
     .option('--seed <n>', 'seed of the first run (default: random; it is printed)', wholeNumber)
     .option('--seeds <n>', 'number of runs, with consecutive seeds from --seed on', atLeast(1), 1)
-    .option('--trace <file>', 'write the commands and events of all members in the last run to a file, as JSON lines')
+    .option('--trace <file>', 'write the commands and events of all members in the last run to a file')
     .option('--check <file>', 'only check a trace, written by --trace or recorded from the members of a `tutti pipe`')
     .option('--json', 'print one JSON object')
     .addHelpText(
@@ -66,6 +75,7 @@ export function simCommand(): Command {
 Examples:
   tutti sim --seeds 100                        a hundred runs
   tutti sim --seed 7 --faults loss,partition   one run with these two faults
+  tutti sim --workload state --seeds 100       maps, locks, leaders and runOnce
   tutti sim --check trace.jsonl                check a recorded trace
 
 docs/simulator.md describes the guarantees and the format of a trace.
@@ -83,26 +93,54 @@ async function simulate(flags: SimFlags): Promise<boolean> {
   const { seed = randomInt(2 ** 32), seeds, json } = flags
   const progress = process.stdout.isTTY && !json ? new LiveBlock(process.stdout) : undefined
   let done = 0
-  let last: Run | undefined
+  let last: Verdict | undefined
+  const workload = await refused(() => workloadOf(flags))
   const campaign = await refused(() =>
-    runCampaign(seed, seeds, optionsOf(flags), run => {
+    runWorkload(workload, seed, seeds, run => {
       last = run
       progress?.draw([`${++done} of ${seeds} seeds`])
     }),
   )
   progress?.draw([])
-  print(json ? [JSON.stringify(resultOf(campaign, seed, flags))] : summary(campaign, seed, flags))
-  if (flags.trace !== undefined && last !== undefined) await writeTrace(flags.trace, last.trace)
+  print(json ? [JSON.stringify(resultOf(campaign, seed, flags))] : summary(campaign, workload, seed, flags))
+  if (flags.trace !== undefined && last !== undefined) await writeFile(flags.trace, `${last.lines().join('\n')}\n`)
   return campaign.failed.length === 0
 }
 
+async function workloadOf(flags: SimFlags): Promise<Workload> {
+  const { workload, release, upgrade } = flags
+  if (release !== undefined && workload !== 'state') throw new Error('--release needs --workload state')
+  if (release === undefined && !upgrade) throw new Error('--no-upgrade needs --release')
+  if (workload === 'messages') return messageWorkload(optionsOf(flags))
+  for (const [name, value] of Object.entries(optionsOf(flags)))
+    if (value !== undefined) throw new Error(`--${name} needs --workload messages`)
+  return stateWorkload({ release: release === undefined ? undefined : await loadRelease(release), upgrade })
+}
+
+/** The command that repeats one run. */
+function commandOf(seed: number, flags: SimFlags): string {
+  const words = [replayOf(seed, optionsOf(flags))]
+  if (flags.workload !== 'messages') words.push('--workload', flags.workload)
+  if (flags.release !== undefined) words.push('--release', JSON.stringify(flags.release))
+  if (!flags.upgrade) words.push('--no-upgrade')
+  return words.join(' ')
+}
+
 async function judge(file: string, flags: SimFlags): Promise<boolean> {
+  if (flags.workload !== 'messages') throw new TuttiError('ERR_TUTTI_OPTION', '--check needs --workload messages')
   const trace = await refused(async () => parseTrace(await readFile(file, 'utf8')))
   const violations = checkTrace(trace)
   const processes = new Set(trace.map(line => line.process)).size
   const held = violations.length === 0
   if (flags.json) print([JSON.stringify({ held, lines: trace.length, processes, violations })])
-  else print([`${trace.length} lines of ${processes} processes`, ...verdict(violations)])
+  else
+    print([
+      `${trace.length} lines of ${processes} processes`,
+      ...verdict(
+        checkers.map(checker => checker.name),
+        violations,
+      ),
+    ])
   return held
 }
 
@@ -124,37 +162,37 @@ async function refused<T>(act: () => Promise<T>): Promise<T> {
   }
 }
 
-const writeTrace = (file: string, trace: readonly TraceLine[]): Promise<void> =>
-  writeFile(file, trace.map(line => `${traceText(line)}\n`).join(''))
-
-function resultOf(campaign: Campaign, seed: number, flags: SimFlags): object {
+function resultOf(campaign: Verdicts, seed: number, flags: SimFlags): object {
   const failed = campaign.failed.map(run => ({
     seed: run.seed,
     violations: run.violations,
-    replay: replayOf(run.seed, optionsOf(flags)),
+    replay: commandOf(run.seed, flags),
   }))
   return { held: failed.length === 0, seed, hashes: campaign.hashes, figures: campaign.figures, failed }
 }
 
-function summary(campaign: Campaign, seed: number, flags: SimFlags): string[] {
-  const { runs, failed, figures } = campaign
+function summary(campaign: Verdicts, { guarantees }: Workload, seed: number, flags: SimFlags): string[] {
+  const { failed, figures } = campaign
+  const runs = flags.seeds
   const style = styler(process.stdout)
   const seeds = runs === 1 ? `seed ${seed}` : `seeds ${seed} to ${seed + runs - 1}`
-  const lines = [style('bold', seeds), '', ...columns(FIGURES.map(name => [name, figures[name]])), '']
+  const lines = [style('bold', seeds), '', ...columns(Object.entries(figures)), '']
   for (const run of failed) {
-    lines.push(style('red', `seed ${run.seed}: broken`), ...verdict(run.violations).map(line => `  ${line}`))
-    lines.push(`  replay: ${replayOf(run.seed, optionsOf(flags))}`, '')
+    lines.push(
+      style('red', `seed ${run.seed}: broken`),
+      ...verdict(guarantees, run.violations).map(line => `  ${line}`),
+    )
+    lines.push(`  replay: ${commandOf(run.seed, flags)}`, '')
   }
-  if (failed.length === 0)
-    lines.push(style('green', `held in all: ${checkers.map(checker => checker.name).join(', ')}`))
+  if (failed.length === 0) lines.push(style('green', `held in all: ${guarantees.join(', ')}`))
   else lines.push(style('red', `broken in ${failed.length} of ${runs}`))
   return lines
 }
 
 /** One line for each guarantee, and the violations of it. */
-function verdict(violations: readonly Violation[]): string[] {
+function verdict(guarantees: readonly string[], violations: readonly Violation[]): string[] {
   const style = styler(process.stdout)
-  const names = new Set([...checkers.map(checker => checker.name), ...violations.map(violation => violation.checker)])
+  const names = new Set([...guarantees, ...violations.map(violation => violation.checker)])
   return [...names].flatMap(name => {
     const broken = violations.filter(violation => violation.checker === name)
     if (broken.length === 0) return [`${name}: ${style('green', 'held')}`]

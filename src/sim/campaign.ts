@@ -1,6 +1,9 @@
+import { checkers } from './checkers/index.js'
 import { FIGURES, type Figures } from './figures.js'
 import { type Run, runSchedule } from './run.js'
 import { type ScheduleOptions, scheduleOf } from './schedule.js'
+import { traceText } from './trace.js'
+import { seedsFrom, type Workload } from './workload.js'
 
 /** The results of many seeds. */
 export interface Campaign {
@@ -20,13 +23,10 @@ export async function runCampaign(
   options: ScheduleOptions = {},
   report: (run: Run) => void = () => {},
 ): Promise<Campaign> {
-  // Larger numbers have no exact successor: the loop would run no seed, and the campaign would pass.
-  if (!Number.isSafeInteger(first) || first < 0 || !Number.isSafeInteger(first + (count - 1)))
-    throw new RangeError(`seeds are integers from 0 to 2^53 - 1, not ${first} and ${count - 1} more`)
   const failed: Omit<Run, 'trace'>[] = []
   const hashes: string[] = []
   const figures = Object.fromEntries(FIGURES.map(name => [name, 0])) as Figures
-  for (let seed = first; seed < first + count; seed++) {
+  for (const seed of seedsFrom(first, count)) {
     const run = await runSchedule(scheduleOf(seed, options))
     for (const name of FIGURES) figures[name] += run.figures[name]
     hashes.push(run.hash)
@@ -35,6 +35,18 @@ export async function runCampaign(
     report(run)
   }
   return { runs: count, hashes, failed, figures }
+}
+
+/** Members send messages of all kinds. The lines of a run are a trace that `parseTrace` reads. */
+export function messageWorkload(options: ScheduleOptions = {}): Workload {
+  return {
+    guarantees: checkers.map(checker => checker.name),
+    async run(seed) {
+      const { hash, violations, figures, trace } = await runSchedule(scheduleOf(seed, options))
+      const ordered = Object.fromEntries(FIGURES.map(name => [name, figures[name]]))
+      return { seed, hash, violations, figures: ordered, lines: () => trace.map(line => traceText(line)) }
+    },
+  }
 }
 
 /** The command that plays one run again. */

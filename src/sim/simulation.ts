@@ -1,6 +1,7 @@
 import type { Group } from '../group/group.js'
 import type { JoinOptions } from '../group/join-options.js'
 import { openGroup } from '../group/open-group.js'
+import type { Ports } from '../ports.js'
 import { AgreementTap, type Voters } from './agreement-tap.js'
 import { checkTrace, type Violation } from './checkers/index.js'
 import { Conditions, type CutOptions, type Impairment, type Scope } from './conditions.js'
@@ -108,6 +109,23 @@ export class Simulation {
    * groups, and may join again after it has left or crashed. Time passes until the member has joined, at most 60 s.
    */
   async join(group: string, options: JoinOptions & { name: string }): Promise<Group> {
+    const { ports, recorder } = this.#spawn(group, options)
+    const log = options.log && (await this.until(this.#disks.open(options.name, group, options.log)))
+    const attach = (opened: Group): Group => {
+      this.#recorders.set(opened, recorder)
+      return recorder.attach(opened)
+    }
+    return this.until(openGroup(group, options, { ...ports, log }).then(attach))
+  }
+
+  /** @internal Like `join`, for a member of any release. It lets no time pass, and does not record the member's calls and events. */
+  async start(group: string, options: JoinOptions & { name: string }, open: typeof openGroup): Promise<Group> {
+    const { ports } = this.#spawn(group, options)
+    const log = options.log && (await this.#disks.open(options.name, group, options.log))
+    return open(group, options, { ...ports, log })
+  }
+
+  #spawn(group: string, options: JoinOptions & { name: string }): { ports: Ports; recorder: Recorder } {
     const { name } = options
     const random = this.#random.fork()
     const path = random.chance(0.75) ? 'trains' : 'datagrams'
@@ -120,13 +138,7 @@ export class Simulation {
     const life = { name, process, port, recorder, tap: new AgreementTap(group, this.#voters) }
     this.#lives.push(life)
     this.#lifeOf.set(port, life)
-    const log = options.log && (await this.until(this.#disks.open(name, group, options.log)))
-    const opening = openGroup(group, options, { network: port, clock: process.clock, random, log })
-    const attach = (opened: Group): Group => {
-      this.#recorders.set(opened, recorder)
-      return recorder.attach(opened)
-    }
-    return this.until(opening.then(attach))
+    return { ports: { network: port, clock: process.clock, random }, recorder }
   }
 
   /** Lets simulated time pass. */

@@ -1,0 +1,280 @@
+import type { TuttiError } from '../../errors.js'
+import type { Group } from '../../group/group.js'
+import type { JoinOptions } from '../../group/join-options.js'
+import type { Lease } from '../../recipes/lock.js'
+import type { ReplicatedMap } from '../../recipes/map.js'
+import type { View } from '../../types.js'
+import { type Release, THIS_RELEASE } from '../release.js'
+import type { CrashOptions, Simulation } from '../simulation.js'
+import type { Entry, Observation, Operation, StateName } from './history.js'
+import type { HostPlan, Plan } from './plan.js'
+
+/** What the applications of one run share. */
+export interface Stage {
+  readonly sim: Simulation
+  readonly plan: Plan
+  readonly entries: Entry[]
+  /** Number of calls so far. */
+  calls: number
+}
+
+/** A value of the map, or an element of the list. */
+interface Value {
+  readonly writes: readonly number[]
+  readonly filler: string
+}
+
+const LIST = { initial: (): Value[] => [], apply: (list: Value[], value: Value): undefined => void list.push(value) }
+const openList = (group: Group) => group.replicate('list', LIST)
+const writesOf = (values: Iterable<Value>): number[] => [...values].flatMap(value => value.writes)
+
+/** One process. It uses shared state through the public API, and records all that it sees. */
+export class Application {
+  readonly host: HostPlan
+  readonly #id: string
+  readonly #stage: Stage
+  readonly #release: Release
+  readonly #opening = new Set<StateName>()
+  #group: Group | undefined
+  #map: ReplicatedMap<Value> | undefined
+  #list: Awaited<ReturnType<typeof openList>> | undefined
+  #pending = 0
+  #resumeMs = 0
+  #isLeaving = false
+  isStopped = false
+  isLeader = false
+  /** The group has reported that a pending call waits for a state. */
+  awaitsState = false
+
+  constructor(id: string, host: HostPlan, stage: Stage, release: Release) {
+    this.#id = id
+    this.host = host
+    this.#stage = stage
+    this.#release = release
+    this.#note({ type: 'start', role: host.isWitness ? 'witness' : this.isOld ? 'old release' : 'member' })
+    this.#call('join', {}, async () => this.#joined(await stage.sim.start('app', this.#options(), release.openGroup)))
+  }
+
+  get isOld(): boolean {
+    return this.#release !== THIS_RELEASE
+  }
+
+  /** Whether the process can make a call now. */
+  get isActive(): boolean {
+    return this.#group !== undefined && !this.isStopped && !this.#isLeaving && this.#stage.sim.nowMs >= this.#resumeMs
+  }
+
+  /** Whether all hosts vote in this member's view, and no call is pending. */
+  get isSettled(): boolean {
+    if (!this.isActive || this.#pending > 0 || !this.#group!.hasQuorum) return false
+    return this.#group!.view.members.filter(member => member.voter).length === this.#stage.plan.hosts
+  }
+
+  has(state: StateName): boolean {
+    return (state === 'map' ? this.#map : this.#list) !== undefined
+  }
+
+  open(state: StateName): void {
+    if (this.has(state) || this.#opening.has(state)) return
+    this.#opening.add(state)
+    this.#call('open', { state }, () =>
+      (state === 'map' ? this.#openMap() : this.#openList()).finally(() => this.#opening.delete(state)),
+    )
+  }
+
+  close(state: StateName): void {
+    if (!this.has(state)) return
+    this.#note({ type: 'close', state })
+    if (state === 'map') {
+      this.#map!.close()
+      this.#map = undefined
+    } else {
+      this.#list!.close()
+      this.#list = undefined
+    }
+  }
+
+  set(): void {
+    const map = this.#map
+    if (map) this.#call('set', { state: 'map' }, call => map.set(`key-${call}`, this.#value(call)))
+  }
+
+  add(key: string): void {
+    const map = this.#map
+    if (map) this.#call('add', { state: 'map', key }, call => map.add(key, this.#value(call)))
+  }
+
+  update(): void {
+    const map = this.#map
+    if (!map) return
+    this.#call('update', { state: 'map' }, call => map.update('hot', old => this.#value(...(old?.writes ?? []), call)))
+  }
+
+  append(safe: boolean): void {
+    const list = this.#list
+    if (list)
+      this.#call(safe ? 'append' : 'append-unsafe', { state: 'list' }, call => list.send(this.#value(call), { safe }))
+  }
+
+  runOnce(key: string): void {
+    this.#call('runOnce', { key }, () => this.#release.runOnce(this.#group!, key))
+  }
+
+  lock(holdMs: number): void {
+    const work = (lease: Lease) => this.#hold('lock', lease, this.#sleep(holdMs))
+    this.#call('lock', {}, () => this.#release.lock(this.#group!, 'lock', work))
+  }
+
+  acceptLoss(state: StateName): void {
+    const group = this.#group as Group & { acceptLoss?(name: string): Promise<void> }
+    this.#call('acceptLoss', { state }, async () => group.acceptLoss?.(state === 'map' ? 'map stock' : 'list'))
+  }
+
+  pause(ms: number): void {
+    if (!this.isActive) return
+    this.#note({ type: 'pause', ms })
+    this.#resumeMs = this.#stage.sim.nowMs + ms
+    this.#stage.sim.pause(this.host.name, ms)
+  }
+
+  leave(): void {
+    if (!this.isActive) return
+    this.#isLeaving = true
+    this.#call('leave', {}, () => this.#group!.leave())
+  }
+
+  stop(how: string, options: CrashOptions = {}): void {
+    if (this.isStopped) return
+    this.#note({ type: 'stop', how })
+    this.#kill(options)
+  }
+
+  /** Records the final copies, and ends the process. */
+  end(): void {
+    if (this.isStopped) return
+    if (this.#map) this.#copy('map', 'final', this.#map.values())
+    if (this.#list) this.#copy('list', 'final', this.#list.state)
+    this.#note({ type: 'end' })
+    this.#kill({})
+  }
+
+  #kill(options: CrashOptions): void {
+    this.isStopped = true
+    this.#stage.sim.crash(this.host.name, options)
+  }
+
+  #options(): JoinOptions & { name: string } {
+    const { options, quorumMin, checkpointBytes } = this.#stage.plan
+    return {
+      ...options,
+      ...(quorumMin > 1 && { quorumMin }),
+      ...(this.host.isWitness && { witness: true }),
+      ...(options.log && !this.isOld && { log: { ...options.log, ...(checkpointBytes && { checkpointBytes }) } }),
+      name: this.host.name,
+      waiting: ({ reason, remedy }) => {
+        this.awaitsState = reason === 'state'
+        this.#note({ type: 'waiting', reason, remedy })
+      },
+    }
+  }
+
+  #joined(group: Group): void {
+    this.#group = group
+    group.on('view', view => this.#view(view))
+    group.on('message', () => {})
+    group.on('reset', () => this.#note({ type: 'note', text: 'reset' }))
+    group.on('excluded', (_, reason) => this.#note({ type: 'note', text: `is excluded: ${reason}` }))
+    group.on('quorum', has => this.#note({ type: 'note', text: has ? 'has a quorum' : 'has no quorum' }))
+    group.on('error', error => this.#failed(error))
+    group.on('left', () => void this.#stage.sim.sleep(1).then(() => this.stop('has left')))
+    for (const state of this.host.opens) this.open(state)
+    if (!this.host.isCandidate) return
+    const lead = async (lease: Lease) => {
+      this.isLeader = true
+      await this.#hold('leader', lease)
+      this.isLeader = false
+    }
+    this.#release.leader(group, 'leader', lead).catch(error => this.#failed(error))
+  }
+
+  #view({ lineage, id, members }: View): void {
+    const names = (votes: boolean) => members.filter(({ voter }) => voter === votes).map(({ name }) => name)
+    this.#note({ type: 'view', lineage, id, voters: names(true), others: names(false) })
+  }
+
+  async #openMap(): Promise<void> {
+    const map = await this.#release.ReplicatedMap.open<Value>(this.#group!, 'stock')
+    this.#map = map
+    this.#copy('map', 'opened', map.values())
+    map.on('change', (_, value) => this.#note({ type: 'apply', state: 'map', write: value!.writes.at(-1)! }))
+    map.on('replaced', () => this.#copy('map', 'replaced', map.values()))
+    ;(map as NodeJS.EventEmitter).on('discarded', lost =>
+      this.#note({ type: 'discarded', state: 'map', writes: writesOf(lost.values()) }),
+    )
+  }
+
+  async #openList(): Promise<void> {
+    const list = await openList(this.#group!)
+    this.#list = list
+    this.#copy('list', 'opened', list.state)
+    list.on('change', value => this.#note({ type: 'apply', state: 'list', write: value.writes[0] }))
+    list.on('replaced', state => this.#copy('list', 'replaced', state))
+    list.on('discarded', lost => this.#note({ type: 'discarded', state: 'list', writes: writesOf(lost) }))
+  }
+
+  /** Holds a lease until it aborts, or until the work is done. */
+  #hold(name: string, { token, signal }: Lease, work?: Promise<void>): Promise<void> {
+    return new Promise(resolve => {
+      if (signal.aborted) return resolve()
+      this.#note({ type: 'grant', name, token })
+      let isHeld = true
+      const release = () => {
+        if (isHeld) this.#note({ type: 'release', name, token })
+        isHeld = false
+        if (!this.isStopped) resolve()
+      }
+      signal.addEventListener('abort', release, { once: true })
+      void work?.then(release)
+    })
+  }
+
+  /** A timer of the process, which does not fire during a pause. */
+  async #sleep(ms: number): Promise<void> {
+    const { sim } = this.#stage
+    await sim.sleep(ms)
+    while (sim.nowMs < this.#resumeMs) await sim.sleep(this.#resumeMs - sim.nowMs + 1)
+  }
+
+  #call(op: Operation, subject: { state?: StateName; key?: string }, act: (call: number) => Promise<unknown>): void {
+    const call = ++this.#stage.calls
+    const settled = (outcome: Observation) => {
+      if (--this.#pending === 0) this.awaitsState = false
+      this.#note(outcome)
+    }
+    this.#pending++
+    this.#note({ type: 'call', call, op, ...subject })
+    act(call).then(
+      result => settled({ type: 'return', call, ...(typeof result === 'boolean' && { won: result }) }),
+      ({ code, name, message }: TuttiError) => {
+        settled({ type: 'reject', call, code: code ?? name, message })
+        if (op === 'join') this.stop('could not join')
+      },
+    )
+  }
+
+  #value(...writes: number[]): Value {
+    return { writes, filler: '.'.repeat(this.#stage.plan.fillerBytes) }
+  }
+
+  #copy(state: StateName, why: Entry<'copy'>['why'], values: Iterable<Value>): void {
+    this.#note({ type: 'copy', state, why, writes: writesOf(values) })
+  }
+
+  #failed({ code, message }: TuttiError): void {
+    this.#note({ type: 'error', message: `${code}: ${message}` })
+  }
+
+  #note(observation: Observation): void {
+    if (!this.isStopped) this.#stage.entries.push({ ...observation, atMs: this.#stage.sim.nowMs, process: this.#id })
+  }
+}

@@ -1,0 +1,18 @@
+import type { History } from '../history.js'
+
+/** The cases that the guarantees exclude. */
+export const EXCEPTIONS = [
+  'write lost with its last holder',
+  'write lost in a merge',
+  'write lost by acceptLoss',
+  'second winner in another lineage',
+  'second winner after a loss',
+  'lease in another lineage',
+  'lease of a paused process',
+] as const
+export type Exception = (typeof EXCEPTIONS)[number]
+
+/** A violation, or a case that would be one without an exception. */
+export type Finding = { readonly process: string; readonly what: string } | Exception
+
+export type StateChecker = (history: History) => Iterable<Finding>

@@ -1,0 +1,49 @@
+import { type History, isWrite, STATES } from '../history.js'
+import type { Finding } from './checker.js'
+import { withHoldings } from './holdings.js'
+
+/** No copy has a write twice, and no final copy has one whose caller was told that it had no effect. */
+export function* atMostOnce(history: History): Generator<Finding> {
+  for (const state of STATES) {
+    for (const [entry, holdings] of withHoldings(history, state)) {
+      const { process } = entry
+      if (entry.type === 'apply' && holdings.get(process)?.includes(entry.write))
+        yield { process, what: `applied ${history.nameOf(entry.write)} twice` }
+      if (entry.type !== 'copy') continue
+      const twice = entry.writes.find((write, i) => entry.writes.indexOf(write) !== i)
+      if (twice !== undefined) yield { process, what: `has ${history.nameOf(twice)} twice` }
+    }
+    for (const { process, writes } of history.finalCopies(state).slice(0, 1)) {
+      for (const write of writes) {
+        const call = history.calls.get(write)
+        const outcome = call?.outcome
+        if (call?.state !== state || !isWrite(call)) yield { process, what: `has ${write}, which nobody wrote` }
+        else if (outcome?.type === 'reject' ? outcome.code === 'ERR_TUTTI_EXCLUDED' : outcome?.won === false)
+          yield { process, what: `has ${history.nameOf(write)}, which was reported as not applied` }
+      }
+    }
+  }
+}
+
+/** When a write is confirmed, the caller's copy has it. */
+export function* readYourWrites(history: History): Generator<Finding> {
+  for (const state of STATES) {
+    for (const [entry, holdings] of withHoldings(history, state)) {
+      if (entry.type !== 'return' || !history.isConfirmed(entry.call)) continue
+      const call = history.calls.get(entry.call)!
+      if (call.state === state && holdings.get(call.process)?.includes(call.call) === false)
+        yield { process: call.process, what: `lacks its own ${history.nameOf(call.call)} when the call returns` }
+    }
+  }
+}
+
+/** In the end all copies have the same writes in the same order. */
+export function* equalCopies(history: History): Generator<Finding> {
+  if (history.all('unsettled').length > 0) return
+  for (const state of STATES) {
+    const [first, ...others] = history.finalCopies(state)
+    for (const { process, writes } of others)
+      if (writes.join() !== first.writes.join())
+        yield { process, what: `ends with another ${state} than ${first.process}` }
+  }
+}

@@ -1,0 +1,88 @@
+import { type Call, type Entry, type History, STATES, type StateName } from '../history.js'
+import type { Exception, Finding } from './checker.js'
+import { withHoldings } from './holdings.js'
+
+/** A witness does not show its copy. It counts as a holder once the map has been in use in its view for this long. */
+const WITNESS_MS = 200
+
+/**
+ * A confirmed write survives while a member that applied it keeps the state open, or the logs have it. A member may lose it in a merge of two groups that both
+ * made changes, or by an operator's decision, and then gets its copy in the event `discarded`.
+ */
+export function* noLostWrite(history: History): Generator<Finding> {
+  for (const state of STATES) {
+    const excused = new Map<number, Exception>()
+    yield* lossesOfHolders(history, state, excused)
+    const [final] = history.finalCopies(state)
+    for (const write of history.calls.values()) {
+      if (write.state !== state || !history.isConfirmed(write.call)) continue
+      if (final === undefined || final.writes.includes(write.call)) continue
+      const lacks = (why: string) => ({ process: final.process, what: `lacks ${history.nameOf(write.call)}, ${why}` })
+      const witness = witnessOf(history, write)
+      if (history.scope.hasLogs) yield lacks('which was confirmed in a group with logs')
+      else if (witness === undefined) yield excused.get(write.call) ?? 'write lost with its last holder'
+      else yield excuseOf(history, write, witness, final.atMs) ?? lacks(`which the witness ${witness} had`)
+    }
+  }
+}
+
+function* lossesOfHolders(history: History, state: StateName, excused: Map<number, Exception>): Generator<Finding> {
+  for (const [entry, holdings] of withHoldings(history, state)) {
+    if (entry.type !== 'copy') continue
+    const { process, atMs } = entry
+    const before = holdings.get(process) ?? []
+    const discarded = history.all('discarded', process).filter(event => event.state === state && event.atMs === atMs)
+    for (const write of before.filter(write => history.isConfirmed(write) && !entry.writes.includes(write))) {
+      const excuse = excuseOf(history, history.calls.get(write)!, process, atMs, before)
+      const isTold = discarded.some(({ writes }) => writes.includes(write))
+      if (excuse !== undefined && isTold) excused.set(write, excuse)
+      else {
+        const why = isTold ? 'although no other group had made changes' : 'without the event discarded'
+        yield { process, what: `lost the confirmed ${history.nameOf(write)} at ${Math.round(atMs)} ms, ${why}` }
+        break
+      }
+    }
+  }
+}
+
+/** Why `holder` may have lost a write by `atMs`. @param known  the writes in the lost copy */
+function excuseOf(
+  history: History,
+  write: Call,
+  holder: string,
+  atMs: number,
+  known: readonly number[] = [],
+): Exception | undefined {
+  const isRival = (change: Entry<'apply'>): boolean => {
+    const lineage = history.lineageAt(change)
+    if (change.state !== write.state || change.atMs > atMs || known.includes(change.write)) return false
+    if (lineage === history.lineageAt(write.outcome!)) return false
+    // A change that was requested after the holder had arrived is not that of another group.
+    const calledMs = history.calls.get(change.write)!.atMs
+    return history.all('view', holder).findLast(view => view.atMs < calledMs)?.lineage !== lineage
+  }
+  if (history.all('apply').some(isRival)) return 'write lost in a merge'
+  return isLossAccepted(history, write, atMs) ? 'write lost by acceptLoss' : undefined
+}
+
+/** Whether an operator gave up the state between a write and `atMs`. */
+export function isLossAccepted(history: History, write: Call, atMs: number): boolean {
+  return [...history.calls.values()].some(
+    call =>
+      call.op === 'acceptLoss' &&
+      call.state === write.state &&
+      call.atMs <= atMs &&
+      (call.outcome?.atMs ?? Infinity) >= write.atMs,
+  )
+}
+
+/** A witness that held a write, and ran until the end. */
+function witnessOf(history: History, { state, outcome }: Call): string | undefined {
+  const process = history.all('start').findLast(({ role }) => role === 'witness')?.process
+  if (state !== 'map' || process === undefined || history.stopMs(process) < Infinity) return undefined
+  const view = history.viewAt(outcome!)
+  const isSame = (other?: Entry<'view'>) => other?.lineage === view?.lineage && other?.id === view?.id
+  const hadTime = (earlier: Entry<'apply'>) =>
+    earlier.state === state && earlier.atMs <= outcome!.atMs - WITNESS_MS && isSame(history.viewAt(earlier))
+  return history.all('view', process).some(isSame) && history.all('apply').some(hadTime) ? process : undefined
+}

@@ -1,0 +1,58 @@
+import type { Violation } from './checkers/index.js'
+
+/** The result of one seed. */
+export interface Verdict {
+  readonly seed: number
+  readonly hash: string
+  readonly violations: readonly Violation[]
+  /** How often each situation occurred. */
+  readonly figures: Readonly<Record<string, number>>
+  /** Returns the run as lines of text. */
+  lines(): string[]
+}
+
+/** An application, the faults that it suffers, and the checkers that judge it. */
+export interface Workload {
+  /** Names of the checkers. */
+  readonly guarantees: readonly string[]
+  run(seed: number): Promise<Verdict>
+}
+
+/** The results of many seeds. */
+export interface Verdicts {
+  readonly hashes: readonly string[]
+  readonly failed: readonly Pick<Verdict, 'seed' | 'violations'>[]
+  /** Summed over all runs. */
+  readonly figures: Readonly<Record<string, number>>
+}
+
+/** Runs the seeds `first`, `first` + 1, ...; `report` is called after each. */
+export async function runWorkload(
+  workload: Workload,
+  first: number,
+  count: number,
+  report: (verdict: Verdict) => void = () => {},
+): Promise<Verdicts> {
+  const hashes: string[] = []
+  const failed: Verdicts['failed'][number][] = []
+  const figures: Record<string, number> = {}
+  for (const seed of seedsFrom(first, count)) {
+    const verdict = await workload.run(seed)
+    for (const [name, value] of Object.entries(verdict.figures)) figures[name] = (figures[name] ?? 0) + value
+    hashes.push(verdict.hash)
+    if (verdict.violations.length > 0) failed.push({ seed, violations: verdict.violations })
+    report(verdict)
+  }
+  return { hashes, failed, figures }
+}
+
+export function* seedsFrom(first: number, count: number): Generator<number> {
+  // Larger numbers have no exact successor: the loop would run no seed, and the campaign would pass.
+  if (!Number.isSafeInteger(first) || first < 0 || !Number.isSafeInteger(first + (count - 1)))
+    throw new RangeError(`seeds are integers from 0 to 2^53 - 1, not ${first} and ${count - 1} more`)
+  for (let seed = first; seed < first + count; seed++) yield seed
+}
+
+/** One line of a trace for people. */
+export const traceLine = (atMs: number, who: string, what: string): string =>
+  `${atMs.toFixed(1).padStart(9)}  ${who.padEnd(5)} ${what}`
