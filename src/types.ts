@@ -1,5 +1,7 @@
 /** Values that cross layers: members, views, events and counters. */
 
+import type { AgreedView } from './wire/view-codec.js'
+
 export type { Order } from './wire/order.js'
 
 /** Address and port of a member's unicast socket. */
@@ -47,6 +49,10 @@ export interface ViewEvent {
   readonly type: 'view'
   readonly view: View
   readonly change: ViewChange
+  /** @internal The view as its members have agreed on it. Not enumerable. */
+  readonly agreed: AgreedView
+  /** @internal Incarnations of the previous view that left gracefully or are known to be dead. Not enumerable. */
+  readonly gone: readonly string[]
 }
 
 /**

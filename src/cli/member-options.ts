@@ -12,11 +12,15 @@ export interface NetworkFlags {
 /** The command-line options for joining a group. */
 export interface MemberFlags extends NetworkFlags {
   readonly name?: string
+  readonly quorumMin?: number
 }
 
 export function addMemberOptions(command: Command): Command {
   const name = "this member's name, unique in the group (default: host name and a random number)"
-  return addNetworkOptions(command.option('--name <name>', name))
+  const quorumMin = "fewest voters that may have a leader, grant locks and confirm writes (default: the group's value)"
+  return addNetworkOptions(
+    command.option('--name <name>', name).option('--quorum-min <voters>', quorumMin, wholeNumber),
+  )
 }
 
 export function addNetworkOptions(command: Command): Command {
@@ -29,7 +33,7 @@ export function addNetworkOptions(command: Command): Command {
 
 /** Converts the options for `join`, which checks their values. */
 export function joinOptionsOf(flags: MemberFlags): JoinOptions {
-  return { name: flags.name, ...networkOptionsOf(flags) }
+  return { name: flags.name, quorumMin: flags.quorumMin, ...networkOptionsOf(flags) }
 }
 
 /** Converts the options for `openObserver`. */

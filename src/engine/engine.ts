@@ -13,6 +13,7 @@ import { Outbox, type Progress } from '../view/outbox.js'
 import { REFUSED, TAKEN } from '../view/send-stream.js'
 import type { ViewStreams } from '../view/view-streams.js'
 import type { ControlBody } from '../wire/control-codec.js'
+import { FEATURES } from '../wire/features.js'
 import { NO_RANK } from '../wire/header.js'
 import type { AgreedView, Peer } from '../wire/view-codec.js'
 import { BlockWatch, reasonOf } from './block-watch.js'
@@ -50,6 +51,7 @@ export class Engine {
   readonly #views: Views
   readonly #direct: DirectStreams
   readonly #router: Router
+  readonly #sender: ControlSender
   readonly #blocks = new BlockWatch()
   readonly #departure = new Departure()
   #isClosed = false
@@ -74,6 +76,7 @@ export class Engine {
       state,
       provider: null,
       hasLog: config.hasLog,
+      role: config.profile?.role,
     }
     this.counters = before?.counters ?? newCounters()
     this.#decisions = before?.decisions ?? new DecisionLog()
@@ -83,6 +86,7 @@ export class Engine {
     const environment = environmentOf(config, counters, outbox)
     const { groupTag } = environment
     const sender = new ControlSender(groupTag, packetBytes, outbox)
+    this.#sender = sender
     const control = (to: Endpoint, tag: number, body: ControlBody) => sender.send(to, tag, NO_RANK, body)
     this.#direct = new DirectStreams({ ...environment, self, control })
     this.#views = new Views(incarnation, environment, sender, this.#direct, before)
@@ -92,6 +96,10 @@ export class Engine {
         checkBodies,
         messageBytesMax,
         rules,
+        profile: config.profile ?? { features: FEATURES },
+        expect: config.expect ?? 1,
+        mayVote: config.mayVote ?? (() => true),
+        hasChanges: config.hasChanges ?? (() => false),
         lineage: before?.lineage ?? null,
         decisions: this.#decisions,
         exclusions: this.#exclusions,
@@ -104,7 +112,7 @@ export class Engine {
       {
         send: (to, viewTag, rank, body) => sender.send(to, viewTag, viewTag === 0 ? NO_RANK : rank, body),
         probe: (to, viewTag, body) => sender.probe(to, viewTag, body),
-        install: (view, index) => this.#install(view, index),
+        install: (view, index, gone) => this.#install(view, index, gone),
         merged: (lineage, won) => {
           counters.merges++
           outbox.deliveries.push({ type: 'merged', lineage, won })
@@ -277,8 +285,18 @@ export class Engine {
     this.#membership.watch?.stateReceived(nowMs)
   }
 
-  #install(view: AgreedView, index: number | null): ViewStreams {
-    const streams = this.#views.install(view, index, this.#nowMs)
+  /** The answers of `mayVote` may have changed. */
+  reviewVotes(nowMs: number): void {
+    this.#membership.watch?.reviewVotes(nowMs)
+  }
+
+  /** Probes an endpoint outside the view. If its port is closed, the network reports that. */
+  probe(endpoint: Endpoint): void {
+    this.#sender.probe(endpoint, 0, { probe: {} })
+  }
+
+  #install(view: AgreedView, index: number | null, gone: readonly string[]): ViewStreams {
+    const streams = this.#views.install(view, index, gone, this.#nowMs)
     if (view.members[streams.rank].state === 'held') this.self.state = 'held'
     this.#tokens.entered(view.tokenBase, streams)
     return streams

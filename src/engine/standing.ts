@@ -70,7 +70,7 @@ export class Standing {
 
   /** Whether this member and a quorum of its view receive each other. */
   hasQuorum(nowMs: number): boolean {
-    return this.#receivesQuorum(nowMs) && nowMs < this.#membership.watch!.leadership.leaseEndMs
+    return this.#receivesQuorum(nowMs) && nowMs < this.#membership.watch!.leadership.leaseEndMs(nowMs)
   }
 
   /** Whether this member receives a quorum of its view. A process that has just stood still cannot know that. */
@@ -102,7 +102,7 @@ export class Standing {
     this.#view = view
     const leader = this.leader(nowMs)
     const hasQuorum = this.hasQuorum(nowMs)
-    this.deadlineMs = hasQuorum ? this.#membership.watch!.leadership.leaseEndMs : Number.POSITIVE_INFINITY
+    this.deadlineMs = hasQuorum ? this.#membership.watch!.leadership.leaseEndMs(nowMs) : Number.POSITIVE_INFINITY
     this.#lookAtMs = Math.min(nowMs + LOOK_MS, this.deadlineMs)
     const events: EngineEvent[] = []
     if (hasQuorum !== this.#hadQuorum) events.push({ type: 'quorum', hasQuorum })

@@ -4,7 +4,7 @@ import type { Tokens } from '../membership/tokens.js'
 import type { Endpoint, ExclusionReason } from '../types.js'
 import type { Counters } from '../view/counters.js'
 import type { Environment } from '../view/environment.js'
-import { changeOf } from '../view/published.js'
+import { changeOf, viewEvent } from '../view/published.js'
 import { type PendingMessage, TAKEN } from '../view/send-stream.js'
 import { ViewStreams } from '../view/view-streams.js'
 import type { ControlBody } from '../wire/control-codec.js'
@@ -62,7 +62,7 @@ export class Views {
   }
 
   /** @param index  of the last total-order message before the view; null: this member has closed the view before it */
-  install(view: AgreedView, index: number | null, nowMs: number): ViewStreams {
+  install(view: AgreedView, index: number | null, gone: readonly string[], nowMs: number): ViewStreams {
     const { counters, outbox } = this.#environment
     const before = this.current
     const last = before ?? this.#last
@@ -76,7 +76,7 @@ export class Views {
     this.#exchangeState(streams, before === null)
     const change = changeOf(last, streams.published, this.#isFirst)
     this.#isFirst = false
-    outbox.deliveries.push({ type: 'view', view: streams.published, change })
+    outbox.deliveries.push(viewEvent(streams.published, change, view, gone))
     outbox.hasView = true
     outbox.events.push({ type: 'reach', endpoints: view.members.map(member => member.endpoint) })
     this.#direct.install(view, streams.published)

@@ -5,11 +5,14 @@ import type { Standing } from '../log/standing.js'
 import type { Ports } from '../ports.js'
 import type { Slab } from '../slab.js'
 import type { Endpoint, MemberReport, Stats } from '../types.js'
+import { isSame } from '../wire/endpoints.js'
 import { lengthOf } from '../wire/header.js'
 import { Journal } from './journal.js'
 
 /** A shorter suspension of the host does not matter: every timeout is longer. */
 const SUSPENDED_MS = 50
+/** How long a refusal counts as the answer to a probe. */
+const PROBE_MS = 2_000
 
 /** Receives deliveries and events: the group, or a test. */
 export interface DriverSink {
@@ -41,6 +44,7 @@ export class Driver {
   /** How far the time of day was from the clock at the last turn. */
   #offsetMs = Number.POSITIVE_INFINITY
   #alarms: { readonly atMs: number; readonly fire: () => void }[] = []
+  readonly #probes = new Set<{ readonly endpoint: Endpoint; readonly refused: () => void }>()
   readonly #turn = () => {
     this.#isAwake = false
     this.#endTurn()
@@ -129,8 +133,28 @@ export class Driver {
     this.#wake()
   }
 
-  /** @throws TuttiError if a quorum is alive */
+  /** The answers of `EngineConfig.mayVote` may have changed. */
+  reviewVotes(): void {
+    this.#engine.reviewVotes(this.#ports.clock.now())
+    this.#wake()
+  }
+
+  /** Sends one probe to an endpoint outside the view, and calls `refused` if its host reports that no process listens there. */
+  probe(endpoint: Endpoint, refused: () => void): void {
+    const probe = { endpoint, refused }
+    this.#probes.add(probe)
+    this.#engine.probe(endpoint)
+    this.after(PROBE_MS, () => this.#probes.delete(probe))
+  }
+
+  /** @throws TuttiError if a quorum is alive, or this member never votes */
   reform(): void {
+    if (this.#engine.self.role === 'non-voter') {
+      throw new TuttiError(
+        'ERR_TUTTI_OPTION',
+        'a member with voter: false cannot re-form the group: call reform() at a voter',
+      )
+    }
     if (!this.#engine.isStranded) {
       throw new TuttiError('ERR_TUTTI_QUORUM', 'a quorum of the view is alive, so the group continues by itself')
     }
@@ -183,6 +207,11 @@ export class Driver {
   #refused(endpoint: Endpoint): void {
     if (this.#isClosed) return
     this.#engine.refused(endpoint, this.#ports.clock.now())
+    for (const probe of [...this.#probes]) {
+      if (!isSame(probe.endpoint, endpoint)) continue
+      this.#probes.delete(probe)
+      probe.refused()
+    }
     this.#wake()
   }
 

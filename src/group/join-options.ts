@@ -24,6 +24,8 @@ export interface LogOptions {
    * system does it ('never'). docs/recovery.md has the consequences.
    */
   sync?: 'always' | 'interval' | 'never' | undefined
+  /** How many bytes the log grows between automatic checkpoints. Infinity: there are none. */
+  checkpointBytes?: number | undefined
 }
 
 /** How a member joins. Every option has a default. */
@@ -53,6 +55,15 @@ export interface JoinOptions {
   safe?: boolean | undefined
   /** `join` resolves, and messages are sent, once the group has this many members. Default 1. */
   expect?: number | undefined
+  /**
+   * A view with fewer voters has no leader, grants no lock and confirms no write to a replicated state. Set it to a majority of all servers
+   * and witnesses. The highest value among the current members applies. Default: the group's value, which is 1 at first.
+   */
+  quorumMin?: number | undefined
+  /** true: this member votes and keeps the shared states, but never founds a fresh group and never leads. Default false. */
+  witness?: boolean | undefined
+  /** false: this member never votes, never founds a group, and does not count for `expect`. For tools that come and go. Default true. */
+  voter?: boolean | undefined
   /**
    * Shortest silence after which the others suspect a member, in milliseconds: 400 to 60,000, default 600. Raise it if event loops stand still
    * for longer. The founder's value applies to the whole group.

@@ -4,12 +4,22 @@ import { TuttiError } from '../errors.js'
 import type { Ports } from '../ports.js'
 import type { Endpoint, Order } from '../types.js'
 import { hash32 } from '../wire/checksum.js'
-import { FAILURE_TIMEOUT_MS_MIN, NAME_BYTES_MAX, PACKET_BYTES_MIN, TRAIN_BYTES_MAX } from '../wire/limits.js'
+import { FEATURES } from '../wire/features.js'
+import {
+  FAILURE_TIMEOUT_MS_MIN,
+  MEMBERS_MAX,
+  NAME_BYTES_MAX,
+  PACKET_BYTES_MIN,
+  TRAIN_BYTES_MAX,
+} from '../wire/limits.js'
 import { ORDERS } from '../wire/order.js'
+import type { Role } from '../wire/profile.js'
 import type { GroupRules } from '../wire/view-codec.js'
 import type { JoinOptions, LogOptions } from './join-options.js'
 import type { GroupState } from './state-transfer.js'
 import type { Waiting } from './waiting.js'
+
+type CheckedLogOptions = LogOptions & Required<Pick<LogOptions, 'sync'>>
 
 /** Complete and valid options. */
 export interface CheckedOptions {
@@ -23,6 +33,9 @@ export interface CheckedOptions {
   readonly safe: boolean
   readonly peers: readonly Endpoint[] | undefined
   readonly expect: number
+  readonly quorumMin: number | undefined
+  readonly witness: boolean
+  readonly voter: boolean
   readonly receive: boolean
   readonly rules: GroupRules
   readonly packetBytes: number
@@ -35,7 +48,7 @@ export interface CheckedOptions {
   readonly waitingSendsMax: number
   readonly heldBytesMax: number
   readonly state: GroupState | undefined
-  readonly log: Required<LogOptions> | undefined
+  readonly log: CheckedLogOptions | undefined
   readonly waiting: ((waiting: Waiting) => void) | undefined
   readonly logger: Logger | undefined
   readonly signal: AbortSignal | undefined
@@ -45,7 +58,18 @@ const DEFAULT_PORT = 7475
 const MIB = 1_048_576
 const KNOWN = new Set([
   ...['name', 'interface', 'address', 'port', 'ttl', 'peers', 'order', 'safe', 'expect', 'partition', 'packetBytes'],
-  ...['failureTimeoutMs', 'slowMember', 'receive', 'log', 'state', 'waiting', 'leaveOn'],
+  ...[
+    'failureTimeoutMs',
+    'slowMember',
+    'receive',
+    'log',
+    'state',
+    'waiting',
+    'leaveOn',
+    'quorumMin',
+    'witness',
+    'voter',
+  ],
   ...['payloadChecksum', 'trains', 'faults', 'seed', 'limits', 'logger', 'signal'],
 ])
 const KNOWN_LIMITS = new Set(['messageBytesMax', 'windowBytesMax', 'waitingSendsMax', 'heldBytesMax'])
@@ -82,6 +106,7 @@ export function checkOptions(
     order: checkOrder('order', order),
     safe: checkFlag('safe', options.safe ?? false),
     expect: whole('expect', options.expect ?? 1, 1, 4_096),
+    ...votingOf(options),
     receive: checkFlag('receive', options.receive ?? true),
     rules: {
       failureTimeoutMs: whole('failureTimeoutMs', options.failureTimeoutMs ?? 600, FAILURE_TIMEOUT_MS_MIN, 60_000),
@@ -125,6 +150,8 @@ export function engineConfigOf(
     messageBytesMax,
     windowBytesMax,
     rules: { ...options.rules, logged: log !== undefined },
+    profile: { features: FEATURES, role: roleOf(options), quorumMin: options.quorumMin },
+    expect: options.expect,
     hasState: options.state !== undefined || log !== undefined,
     hasLog: log !== undefined,
     memory,
@@ -148,6 +175,26 @@ export function checkSendOptions(options: { readonly signal?: unknown }, isTell 
 export function checkOrder(what: string, value: unknown): Order {
   if (ORDERS.includes(value as Order)) return value as Order
   throw wrong(`${what} is 'fifo', 'causal' or 'total', not ${show(value)}`)
+}
+
+function votingOf({
+  quorumMin,
+  witness = false,
+  voter = true,
+  log,
+}: JoinOptions): Pick<CheckedOptions, 'quorumMin' | 'witness' | 'voter'> {
+  checkFlag('witness', witness)
+  checkFlag('voter', voter)
+  if (quorumMin !== undefined) whole('quorumMin', quorumMin, 1, MEMBERS_MAX)
+  if (!voter && witness) throw wrong('a witness votes, so voter: false is not possible')
+  if (!voter && log !== undefined) throw wrong('a member with voter: false cannot keep a log')
+  // A non-voter may share its options with the servers, but has no say in the rules of the group.
+  return { quorumMin: voter ? quorumMin : undefined, witness, voter }
+}
+
+function roleOf({ witness, voter }: CheckedOptions): Role | undefined {
+  if (witness) return 'witness'
+  return voter ? undefined : 'non-voter'
 }
 
 function slowMsOf(slowMember: unknown): number {
@@ -208,16 +255,18 @@ function endpointOf(peer: unknown): Endpoint {
 
 const SYNC_LEVELS = ['always', 'interval', 'never'] as const
 
-function logOf({ log, receive, partition }: JoinOptions): Required<LogOptions> | undefined {
+function logOf({ log, receive, partition }: JoinOptions): CheckedLogOptions | undefined {
   if (log === undefined) return undefined
-  checkKeys('log', log, new Set(['dir', 'sync']))
-  const { dir, sync = 'interval' } = log
+  checkKeys('log', log, new Set(['dir', 'sync', 'checkpointBytes']))
+  const { dir, sync = 'interval', checkpointBytes } = log
   if (typeof dir !== 'string' || dir === '') throw wrong(`log.dir must be the path of a directory, not ${show(dir)}`)
   if (!SYNC_LEVELS.includes(sync)) throw wrong(`log.sync is 'always', 'interval' or 'never', not ${show(sync)}`)
   if (receive === false) throw wrong('a member with receive: false cannot keep a log')
   if (partition === 'continue')
     throw wrong("a group with logs has one history, so partition: 'continue' is not possible")
-  return { dir, sync }
+  if (checkpointBytes !== undefined && checkpointBytes !== Number.POSITIVE_INFINITY)
+    whole('log.checkpointBytes', checkpointBytes, 1, Number.MAX_SAFE_INTEGER)
+  return { dir, sync, checkpointBytes }
 }
 
 function stateOf({ state, receive }: JoinOptions): GroupState | undefined {

@@ -1,5 +1,6 @@
 import type { Engine, Hindrance } from '../engine/engine.js'
 import type { View } from '../types.js'
+import { headcount, lacksVoters } from '../wire/view-codec.js'
 import type { Channels } from './channels.js'
 import type { Driver } from './driver.js'
 import type { CheckedOptions } from './options.js'
@@ -26,18 +27,27 @@ export function pendingCall(phase: Phase, parts: Parts): Pending | null {
   if (phase === 'closed') return null
   const { channels, engine } = parts
   const call = phase === 'leaving' ? 'leave' : phase === 'joined' && engine().standing.hasView ? 'send' : 'join'
-  return hindered(call, phase, parts) ?? channels.pending ?? heldTell(parts) ?? unanswered(call, parts)
+  return (
+    hindered(call, phase, parts) ??
+    tooFewVoters(call, parts) ??
+    channels.pending ??
+    heldTell(parts) ??
+    unanswered(call, parts)
+  )
+}
+
+/** Writes, locks and leaders wait while the view is smaller than `quorumMin`. */
+function tooFewVoters(call: Waiting['call'], { engine }: Parts): Pending | null {
+  if (call !== 'send' || !lacksVoters(engine().view)) return null
+  const remedy = `the group has fewer than ${engine().view.quorumMin} voters (\`quorumMin\`), so it has no leader, and locks and writes wait: start or reconnect the others`
+  return { call, reason: 'voters', members: [], remedy }
 }
 
 /** This member lacks a view or the state, or can send nothing. */
-function hindered(
-  call: Waiting['call'],
-  phase: Phase,
-  { driver, engine, view, transfer, options }: Parts,
-): Pending | null {
+function hindered(call: Waiting['call'], phase: Phase, { driver, engine, transfer, options }: Parts): Pending | null {
   const { port, expect } = options
   const obstacle = driver.hindrance
-  const lacksMembers = phase === 'joining' && (view()?.members.length ?? 0) < expect
+  const lacksMembers = phase === 'joining' && (!engine().standing.hasView || headcount(engine().view) < expect)
   const { provider, receivedBytes } = transfer
   if (obstacle === null && provider !== undefined && phase !== 'leaving') {
     const remedy = `${provider.name} sends the state of the group, ${Math.round(receivedBytes / 1e6)} MB so far`
@@ -50,6 +60,11 @@ function hindered(
     return { call, ...hindrance, remedy }
   }
   if (hindrance === null) return null
+  if (hindrance.reason === 'search' && (options.witness || !options.voter)) {
+    const who = options.witness ? 'a witness' : 'a member without a vote'
+    const remedy = `no group has answered, and ${who} does not found one: start another member, or check the network with \`tutti probe\``
+    return { call, ...hindrance, remedy }
+  }
   if (hindrance.reason === 'no-quorum' && phase === 'joining' && options.log !== undefined) {
     // This member answers for its earlier incarnation.
     const members = hindrance.members.filter(name => name !== engine().self.name)

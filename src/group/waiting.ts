@@ -4,7 +4,7 @@ import type { Hindrance } from '../engine/engine.js'
 export interface Waiting {
   readonly call: 'join' | 'send' | 'leave'
   /** docs/errors.md lists the reasons. */
-  readonly reason: Hindrance['reason'] | 'members' | 'state' | 'sync' | 'unanswered'
+  readonly reason: Hindrance['reason'] | 'members' | 'voters' | 'state' | 'sync' | 'unanswered'
   /** Names of the members for which the group waits, as far as this member knows. */
   readonly members: readonly string[]
   /** A remedy, in one sentence. */

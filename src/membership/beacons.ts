@@ -1,11 +1,16 @@
 import type { Endpoint } from '../types.js'
 import { fromHex, toHex } from '../wire/bytes.js'
 import type { ControlBody } from '../wire/control-codec.js'
-import type { tutti } from '../wire/generated/control.js'
+import { hasFeature, SHARED_STATE } from '../wire/features.js'
+import { tutti } from '../wire/generated/control.js'
 import { originOf } from '../wire/view-codec.js'
 import type { MembershipEffects, MembershipOptions } from './effects.js'
+import { type Claim, PROVISIONAL_FORKS, precedes } from './precedence.js'
+import type { Merge } from './requested-changes.js'
 import { Strangers } from './strangers.js'
+import { marksOf } from './successors.js'
 import type { ViewWatch } from './view-watch.js'
+import { votersOf } from './voters.js'
 
 const BEACON_MS = 500
 /** Shortest interval of beacons. It is less than the time for which a joiner looks for a group before it founds one. */
@@ -21,10 +26,12 @@ const PASSED_MS = 2_500
 const CONFLICT_MS = 10_000
 /** A lineage that has not given way after this many of its beacons may receive no multicast. It gets beacons by unicast. */
 const IGNORED_MAX = 5
+/** A beacon with the marks of this many members fits into the smallest packet. */
+const MARKED_MEMBERS_MAX = 48
 
 interface Wanted {
   readonly lineage: string
-  readonly hasPrecedence: boolean
+  readonly beacon: tutti.Hail.$Properties
   /** Both keep logs, which have nothing in common. */
   readonly isForeign: boolean
   readonly untilMs: number
@@ -40,7 +47,7 @@ interface Wanted {
 export class Beacons {
   deadlineMs = Number.POSITIVE_INFINITY
   #lastMs = 0
-  readonly #random: () => number
+  readonly #options: MembershipOptions
   readonly #send: MembershipEffects['send']
   readonly #hasPeers: boolean
   readonly #strangers = new Strangers()
@@ -54,10 +61,10 @@ export class Beacons {
 
   #conflictAtMs = Number.NEGATIVE_INFINITY
 
-  constructor(send: MembershipEffects['send'], { random, hasPeers }: MembershipOptions) {
+  constructor(send: MembershipEffects['send'], options: MembershipOptions) {
     this.#send = send
-    this.#hasPeers = hasPeers
-    this.#random = random
+    this.#hasPeers = options.hasPeers
+    this.#options = options
   }
 
   installed(nowMs: number): void {
@@ -76,7 +83,7 @@ export class Beacons {
     const strangers = this.#strangers.take().filter(from => !contacts.isMember(from))
     const coordinator = watch.coordinator(nowMs)
     if (coordinator === watch.rank) {
-      const beacon = beaconOf(watch, nowMs)
+      const beacon = this.#beaconOf(watch, nowMs)
       for (const to of [null, ...strangers]) this.#send(to, 0, 0, beacon)
     } else if (coordinator !== undefined) {
       for (const refer of strangers) this.#send(contacts.endpoints[coordinator], watch.view.tag, watch.rank, { refer })
@@ -124,7 +131,7 @@ export class Beacons {
   ): 'ignore' | 'join' | 'excluded' | 'conflict' {
     if (beacon.lineage?.length !== 8 || !beacon.canDecide) return 'ignore'
     const theirs = toHex(beacon.lineage)
-    const { lineage: ours, origin, id, forks, logged } = watch.view
+    const { lineage: ours, origin, id, logged } = watch.view
     const isForeign = logged && toHex(beacon.origin?.length === 8 ? beacon.origin : beacon.lineage) !== origin
     if (isForeign && historyOf(watch)) {
       if (!beacon.hasHistory || nowMs < this.#conflictAtMs + CONFLICT_MS) return 'ignore'
@@ -136,27 +143,72 @@ export class Beacons {
       // incarnation. 2. The quorum of the view is gone.
       return (beacon.view ?? 0) > id && this.#isPassed(watch.hasQuorum, nowMs) ? 'excluded' : 'ignore'
     }
-    // Both sides must decide alike, whatever happens in between. So they compare numbers that never change. A side that continued without a
-    // quorum gives way to the one that had it.
-    const theirForks = beacon.forks ?? 0
-    const isOlder = theirForks === forks ? theirs < ours : theirForks < forks
-    const hasPrecedence = isOlder || ((isForeign || isBlank(watch)) && beacon.hasHistory === true)
-    if (watch.hasQuorum && !(hasPrecedence && watch.isCoordinator(nowMs))) return 'ignore'
-    this.#wanted = { lineage: theirs, hasPrecedence, isForeign, untilMs: nowMs + WANTED_MS }
+    const wanted = { lineage: theirs, beacon, isForeign, untilMs: nowMs + WANTED_MS }
+    const isWanted = watch.hasQuorum
+      ? watch.isCoordinator(nowMs) && this.#yields(wanted, watch)
+      : mayMove(beacon, watch)
+    if (!isWanted) return 'ignore'
+    this.#wanted = wanted
     return 'join'
   }
 
   /**
-   * Another lineage invites this member. Returns 'end' to end this lineage for it by a decision, 'end if empty' to do so only if it has no messages,
-   * 'go' to leave alone because there is no quorum to decide, or 'stay'. The current state counts, not that at the time of the request.
+   * Another lineage invites this member. Returns the plan to end this lineage for it by a decision, 'go' to leave alone because there is no
+   * quorum to decide, or 'stay'. The current state counts, not that at the time of the request.
+   *
+   * Substance changes while beacons travel, so each side may think that it loses. The side that is invited first decides for both: a lineage
+   * does not end for one that it has invited, and invites nobody once it is about to end (admission.ts).
    */
-  invited(into: string, watch: ViewWatch, nowMs: number): 'stay' | 'end' | 'end if empty' | 'go' {
-    if (this.#wanted?.lineage !== into || nowMs >= this.#wanted.untilMs) return 'stay'
-    const { hasPrecedence, isForeign } = this.#wanted
+  invited(into: string, watch: ViewWatch, nowMs: number): Merge | 'stay' | 'go' {
+    const wanted = this.#wanted
+    if (wanted?.lineage !== into || nowMs >= wanted.untilMs) return 'stay'
+    const { beacon, isForeign } = wanted
     if (isForeign && historyOf(watch)) return 'stay'
-    if (!watch.hasQuorum) return 'go'
-    if (!hasPrecedence) return 'stay'
-    return isForeign ? 'end if empty' : 'end'
+    if (!watch.hasQuorum) return mayMove(beacon, watch) ? 'go' : 'stay'
+    if (!this.#yields(wanted, watch)) return 'stay'
+    return { into, isDue: isEmpty => (isEmpty || !isForeign) && this.#yields(wanted, watch) }
+  }
+
+  /** Whether this member's lineage, which has a quorum, gives way to the other one. */
+  #yields({ lineage, beacon, isForeign }: Wanted, watch: ViewWatch): boolean {
+    if ((isForeign || isBlank(watch)) && beacon.hasHistory) return true
+    if (losesQuorumMin(beacon, watch)) return false
+    return precedes({ lineage, forks: beacon.forks ?? 0, substance: beacon.substance }, this.#claimOf(watch))
+  }
+
+  #claimOf(watch: ViewWatch): Claim {
+    const { view } = watch
+    const forks = isProvisional(watch) ? PROVISIONAL_FORKS : view.forks
+    const substance = { history: this.#history(watch), voters: votersOf(view).length, logged: view.logged }
+    return { lineage: view.lineage, forks, substance: hasFeature(view, SHARED_STATE) ? substance : undefined }
+  }
+
+  #history({ streams }: ViewWatch): tutti.Substance.History {
+    const { History } = tutti.Substance
+    const { hasChanges, counters } = this.#options
+    if (hasChanges()) return History.CHANGES
+    // The index counts only messages in total order.
+    return streams.index + counters.messagesIn + counters.messagesOut > 0 ? History.MESSAGES : History.EMPTY
+  }
+
+  #beaconOf(watch: ViewWatch, nowMs: number): ControlBody {
+    const { view } = watch
+    const { lineage, forks, substance } = this.#claimOf(watch)
+    const canDecide = watch.hasProvenQuorum && !watch.isGivingWay(nowMs)
+    const hasHistory = historyOf(watch)
+    const marks = isProvisional(watch) ? view.members.slice(0, MARKED_MEMBERS_MAX).flatMap(marksOf) : []
+    return {
+      hail: {
+        lineage: fromHex(lineage),
+        canDecide,
+        view: view.id,
+        forks,
+        origin: originOf(view),
+        hasHistory,
+        substance,
+        marks,
+      },
+    }
   }
 
   /** A beacon of a later view of this member's lineage arrived. Returns whether this member must be excluded from it. */
@@ -167,15 +219,24 @@ export class Beacons {
   }
 
   get #intervalMs(): number {
-    return BEACON_MS * (0.75 + this.#random() / 2 ** 33)
+    return BEACON_MS * (0.75 + this.#options.random() / 2 ** 33)
   }
 }
 
-function beaconOf(watch: ViewWatch, nowMs: number): ControlBody {
-  const { lineage, id: view, forks } = watch.view
-  const canDecide = watch.hasProvenQuorum && !watch.isGivingWay(nowMs)
-  const hasHistory = historyOf(watch)
-  return { hail: { lineage: fromHex(lineage), canDecide, view, forks, origin: originOf(watch.view), hasHistory } }
+/** The lineage has never had the members that its founder expects, so no application has relied on it. */
+const isProvisional = (watch: ViewWatch): boolean => watch.view.expect > 0 && !historyOf(watch)
+
+/** The other lineage has members of an older release, which would switch off the `quorumMin` on which this one relies. */
+const losesQuorumMin = ({ substance }: tutti.Hail.$Properties, watch: ViewWatch): boolean =>
+  !substance && watch.view.quorumMin > 1 && !isProvisional(watch)
+
+/**
+ * Whether a member without a quorum may move to the lineage of that beacon. It must not establish a provisional one while a missing voter may
+ * continue: 1. A partition separates {a, b}, and a continues. 2. c starts, and waits for a second member. 3. b joins c. 4. Both sides lead.
+ */
+function mayMove(beacon: tutti.Hail.$Properties, watch: ViewWatch): boolean {
+  if (losesQuorumMin(beacon, watch)) return false
+  return beacon.forks !== PROVISIONAL_FORKS || isProvisional(watch) || watch.areMissingGone(beacon.marks ?? [])
 }
 
 /** The members have no log and no state. They may have started before those with the logs, and give way to them. */

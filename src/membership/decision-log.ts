@@ -48,6 +48,8 @@ export class DecisionLog {
   readonly #entered = new Map<string, number>()
   /** `join` resolves with a vote only. So before this process has had one, its application has received nothing. */
   hasVoted = false
+  /** This process has voted in a lineage that was not provisional. */
+  wasEstablished = false
   /** The members of the last view that this process was in. */
   lastMembers: readonly Peer[] = []
 
@@ -65,8 +67,9 @@ export class DecisionLog {
   }
 
   /** This member has installed a view, in which it has that rank. */
-  entered({ lineage, id, members }: AgreedView, rank: number): void {
+  entered({ lineage, id, members, expect }: AgreedView, rank: number): void {
     this.hasVoted ||= members[rank].voter
+    this.wasEstablished ||= members[rank].voter && expect === 0
     this.lastMembers = members
     this.#entered.delete(lineage)
     this.#entered.set(lineage, id)

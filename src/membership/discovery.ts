@@ -86,7 +86,7 @@ export class Discovery {
     this.#deferMs = past === 'new' ? DEFER_MS : GIVEN_UP_MS
     this.#fromMs = fromMs
     this.#deadlineMs = fromMs
-    const { self, memory, random, decisions } = options
+    const { self, memory, random, decisions, profile } = options
     // A joiner whose `join` has not resolved has nothing of its group, which may have ended since.
     const mayStartOver = !decisions.hasVoted && !decisions.lastMembers.some(({ hasLog }) => hasLog) && !isDeaf
     const hasHistory = memory?.last !== undefined
@@ -96,11 +96,11 @@ export class Discovery {
       'given up': GIVEN_UP_MS,
       excluded: mayStartOver && !hasHistory ? GIVEN_UP_MS : Number.POSITIVE_INFINITY,
     }
-    this.#foundAtMs = fromMs + foundAfterMs[past]
+    this.#foundAtMs = profile.role === undefined ? fromMs + foundAfterMs[past] : Number.POSITIVE_INFINITY
     if (!hasHistory) return
     const send = (to: Endpoint | null, body: ControlBody) => this.#send(to, body)
     const pledge: MembershipEffects['pledge'] = (...args) => effects.pledge(...args)
-    this.#revival = new Revival({ self, memory, random, send, pledge }, nowMs)
+    this.#revival = new Revival({ self, profile, memory, random, send, pledge }, nowMs)
     // Otherwise this member could restart the lineage that it has just ended, before the other one admits it.
     if (past === 'given up') this.#revival.groupReceived(nowMs)
   }

@@ -2,6 +2,7 @@ import type { Vote } from '../paxos/acceptor.js'
 import type { Ballot } from '../paxos/ballot.js'
 import type { Endpoint, Stats } from '../types.js'
 import type { ControlBody } from '../wire/control-codec.js'
+import type { Profile } from '../wire/profile.js'
 import type { AgreedView, GroupRules, Peer } from '../wire/view-codec.js'
 import type { DecisionLog } from './decision-log.js'
 import type { Exclusions } from './exclusions.js'
@@ -39,8 +40,9 @@ export interface MembershipEffects {
   /**
    * Installs a view.
    * @param index  index of the last total-order message before it; null: this member has closed the view before it
+   * @param gone  incarnations of the view before it that left gracefully or are known to be dead
    */
-  install(view: AgreedView, index: number | null): ClosableStreams
+  install(view: AgreedView, index: number | null, gone: readonly string[]): ClosableStreams
   /**
    * Stores a vote on the next view, and calls `act` when it is on disk; without a log, at once.
    * @param promised  the ballot of a restart that this member promises (revival.ts); 0: none
@@ -62,6 +64,13 @@ export type MembershipCounters = Pick<Stats, 'fills' | 'ballotsOutbid' | 'values
 
 export interface MembershipOptions {
   readonly self: Peer
+  readonly profile: Profile
+  /** The number of members for which `join` waits. */
+  readonly expect: number
+  /** Asked at the coordinator, for views with SHARED_STATE. While it is false, that member gets no vote, unless no voter would be left. */
+  readonly mayVote: (incarnation: string) => boolean
+  /** Whether a replicated state of the group has been changed. */
+  readonly hasChanges: () => boolean
   readonly checkBodies: boolean
   readonly messageBytesMax: number
   /** The rules of a group that this member founds. */
@@ -76,7 +85,7 @@ export interface MembershipOptions {
   readonly hasPeers: boolean
   /** The knowledge that this member's log has; undefined: there is no log. */
   readonly memory: Memory | undefined
-  readonly counters: MembershipCounters
+  readonly counters: MembershipCounters & Pick<Stats, 'messagesIn' | 'messagesOut'>
   /** Returns 32 random bits as an unsigned integer. */
   readonly random: () => number
 }

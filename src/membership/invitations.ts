@@ -1,4 +1,5 @@
 import { MEMBERS_MAX } from '../wire/limits.js'
+import type { Profile } from '../wire/profile.js'
 import { Shares } from '../wire/shares.js'
 import type { Peer } from '../wire/view-codec.js'
 
@@ -11,6 +12,9 @@ const ENDPOINT_INVITATIONS_MAX = 16
 
 export interface Joiner {
   readonly peer: Peer
+  readonly profile: Profile
+  /** The number of members for which its application still waits. */
+  readonly expect: number
   readonly checkBodies: boolean
   /** The lineage that the joiner was in before, or null. */
   readonly lineage: string | null

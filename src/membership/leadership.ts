@@ -1,4 +1,6 @@
 import { isQuorum } from '../paxos/quorum.js'
+import type { AgreedView } from '../wire/view-codec.js'
+import { NEVER } from './failure-detector.js'
 
 /** How long a lease lasts after the last sign that a quorum follows its holder. A status message and its echo take up to 0.65 s. */
 const LEASE_MS = 1_000
@@ -8,6 +10,11 @@ const CLOCK_MARGIN = 0.1
 /** How long the members of a new view wait for the lease of a former one that may still be alive. */
 const HANDOVER_MS = LEASE_MS * (1 + CLOCK_MARGIN)
 
+/** For how long after a voter's last echo a view change counts as another one. Members send no echoes while the view changes. */
+const BRIDGE_MS = 500
+/** How long a voter is in a lineage before it counts for `quorumMin`. By then every lease has ended that it supported in another one. */
+const PROBATION_MS = (LEASE_MS + BRIDGE_MS) * (1 + CLOCK_MARGIN)
+
 /** The knowledge of member `self` of a view. */
 export interface Following {
   readonly self: number
@@ -15,6 +22,14 @@ export interface Following {
   readonly voters: readonly number[]
   /** By rank: the member has received a packet of this one that was sent at this time or later. */
   reachedAtMs(rank: number): number
+  /** By rank: when this member sent the last status message that the other one has echoed in this view, or NEVER. */
+  readonly echoedAtMs: ArrayLike<number>
+}
+
+/** Since when another member has shared the views of this one, and its last echo in an earlier view. */
+interface Tenure {
+  readonly sinceMs: number
+  readonly echoedAtMs: number
 }
 
 /** When the leases of members end that are not in the view. */
@@ -23,10 +38,20 @@ export interface FormerLeases {
   readonly leadersMs: number
   /** Of all members. */
   readonly allMs: number
+  /** Of the members of the view before, by incarnation. */
+  readonly tenures: ReadonlyMap<string, Tenure>
 }
 
-/** A joiner trusts the other members on their leader, and does not know which members have left. */
-export const unknownLeases = (nowMs: number): FormerLeases => ({ leadersMs: nowMs, allMs: nowMs + HANDOVER_MS })
+/** Rank of the most senior voter that is not a witness, or -1. */
+const leaderOf = ({ members }: AgreedView): number =>
+  members.findIndex(({ voter, role }) => voter && role !== 'witness')
+
+/** A joiner does not know which members have left. It trusts the others on their leader, unless it follows witnesses and may lead at once. */
+export const unknownLeases = (view: AgreedView, nowMs: number): FormerLeases => ({
+  leadersMs: leaderOf(view) === 0 ? nowMs : nowMs + HANDOVER_MS,
+  allMs: nowMs + HANDOVER_MS,
+  tenures: new Map(),
+})
 
 /**
  * Each member holds a lease while a quorum follows it (Gray and Cheriton, "Leases", 1989):
@@ -34,14 +59,25 @@ export const unknownLeases = (nowMs: number): FormerLeases => ({ leadersMs: nowM
  *    sends no more echoes in its view.
  * 2. A new view needs promises of a quorum, so at least one of them also had to extend the lease. HANDOVER_MS after the new view, no former member
  *    holds a lease.
+ * 3. With `quorumMin`, that many voters must have echoed, each after its probation. Two majorities share a server, so two lineages never hold
+ *    leases at one time.
  *
- * The leader is the most senior voter. It leads while it holds its lease, and after the lease of the former leader has ended.
+ * The leader is the most senior voter that is not a witness. It leads while it holds its lease, and after the lease of the former leader has ended.
  */
 export class Leadership {
   readonly #following: Following
+  readonly #view: AgreedView
+  readonly #leader: number
+  /** By rank. */
+  readonly #tenures: readonly Tenure[]
   readonly former: FormerLeases
 
-  constructor(following: Following, former: FormerLeases) {
+  constructor(view: AgreedView, following: Following, former: FormerLeases, nowMs: number) {
+    this.#view = view
+    this.#leader = leaderOf(view)
+    this.#tenures = view.members.map(
+      ({ incarnation }) => former.tenures.get(incarnation) ?? { sinceMs: nowMs, echoedAtMs: NEVER },
+    )
     this.#following = following
     this.former = former
   }
@@ -50,23 +86,45 @@ export class Leadership {
   at(nowMs: number, hasQuorum: boolean): number | undefined {
     const { self, voters } = this.#following
     if (!hasQuorum || nowMs < this.former.leadersMs) return undefined
-    return voters[0] === self && nowMs >= this.leaseEndMs ? undefined : voters[0]
+    if (this.#leader < 0 || voters.length < this.#view.quorumMin) return undefined
+    return this.#leader === self && nowMs >= this.leaseEndMs(nowMs) ? undefined : this.#leader
   }
 
   /** When the lease of this member ends if no further echo arrives. */
-  get leaseEndMs(): number {
+  leaseEndMs(nowMs: number): number {
     const { self, voters, reachedAtMs } = this.#following
     const reached = voters.map(rank => (rank === self ? Number.POSITIVE_INFINITY : reachedAtMs(rank)))
     const isFollowedFrom = (atMs: number) => isQuorum([...voters.keys()], i => reached[i] >= atMs)
-    return Math.max(...reached.filter(isFollowedFrom)) + LEASE_MS
+    return Math.min(Math.max(...reached.filter(isFollowedFrom)), this.#supportedAtMs(nowMs)) + LEASE_MS
+  }
+
+  /** The last time at which `quorumMin` voters supported this member. */
+  #supportedAtMs(nowMs: number): number {
+    const { quorumMin } = this.#view
+    if (quorumMin === 1) return Number.POSITIVE_INFINITY
+    const { self, voters, reachedAtMs } = this.#following
+    const times = voters
+      .filter(rank => nowMs >= this.#tenures[rank].sinceMs + PROBATION_MS)
+      .map(rank => (rank === self ? nowMs : Math.min(reachedAtMs(rank), this.#echoedAtMs(rank) + BRIDGE_MS)))
+    return times.sort((a, b) => b - a)[quorumMin - 1] ?? Number.NEGATIVE_INFINITY
+  }
+
+  #echoedAtMs(rank: number): number {
+    return Math.max(this.#following.echoedAtMs[rank], this.#tenures[rank].echoedAtMs)
   }
 
   /** The leases that may outlast this view. @param remaining  ranks of the members that neither stay nor are gone for certain */
-  next(remaining: readonly number[], nowMs: number): FormerLeases {
+  next(view: AgreedView, remaining: readonly number[], nowMs: number): FormerLeases {
     const { leadersMs, allMs } = this.former
     const untilMs = nowMs + HANDOVER_MS
+    const { members } = this.#view
+    // A witness leads while members of an older release are present. So a leader can stay and lose its office.
+    const stayingAs = view.members.findIndex(({ incarnation }) => incarnation === members[this.#leader]?.incarnation)
+    const isDeposed = stayingAs >= 0 && stayingAs !== leaderOf(view)
+    const tenureOf = (rank: number): Tenure => ({ ...this.#tenures[rank], echoedAtMs: this.#echoedAtMs(rank) })
     return {
-      leadersMs: remaining.includes(this.#following.voters[0]) ? untilMs : leadersMs,
+      tenures: new Map(members.map(({ incarnation }, rank) => [incarnation, tenureOf(rank)])),
+      leadersMs: remaining.includes(this.#leader) || isDeposed ? untilMs : leadersMs,
       allMs: remaining.length > 0 ? untilMs : allMs,
     }
   }

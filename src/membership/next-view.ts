@@ -1,12 +1,25 @@
 import { randomId } from '../wire/bytes.js'
+import { hasFeature, missingFeature, SHARED_STATE } from '../wire/features.js'
 import { MEMBERS_MAX } from '../wire/limits.js'
 import type { AgreedView, Peer, ViewDecision } from '../wire/view-codec.js'
 import type { MembershipOptions } from './effects.js'
 import type { Joiner } from './invitations.js'
+import { nextFeatures, nextTerms, type Profiles, soleTerms } from './negotiation.js'
 import { assignState } from './state-holders.js'
 
 /** A view admits at most as many joiners as members stay, or this number. Invented joiners can so only slow a group down. */
 const JOINERS_MAX_MIN = 64
+
+/** What the proposer of a view knows. */
+export interface Knowledge extends Pick<MembershipOptions, 'mayVote'> {
+  /** Incarnations of the members that have received the state. */
+  readonly received: ReadonlySet<string>
+  readonly profiles: Profiles
+  /** Index of the last message that it has delivered in total order. */
+  readonly index: number
+  /** The token with which a lineage would begin now. */
+  readonly token: number
+}
 
 /**
  * The view after `view`, and the lineages that its joiners have given up for it.
@@ -16,8 +29,7 @@ const JOINERS_MAX_MIN = 64
  * always its most senior members. A member without the group's state, or without a log in a group that keeps one, does not vote, and so stands behind those that do.
  *
  * @param staying  the members of `view` that neither leave nor are excluded, by seniority
- * @param last  the most senior member of `view`. It stays although it wants to leave, if the next view would be empty, or if no other member has the group's log yet
- * @param received  incarnations of the members that have received the state
+ * @param last  the most senior member of `view`. It stays although it wants to leave, if the next view would have no voter, or if no other member has the group's log yet
  * @param tag  random, not 0
  */
 export function nextView(
@@ -25,27 +37,41 @@ export function nextView(
   staying: readonly Peer[],
   last: Peer,
   joiners: readonly Joiner[],
-  received: ReadonlySet<string>,
+  knowledge: Knowledge,
   tag: number,
 ): Pick<ViewDecision, 'next' | 'merged'> {
+  const { received, profiles } = knowledge
   const others = [...staying, ...joiners.map(({ peer }) => peer)]
   const remaining = isLogLeaving(view, others, received) ? [last, ...staying] : staying
   const joining = admissible(view, remaining, joiners)
-  const entering = [...remaining, ...joining.map(({ peer }) => peer)]
-  // Members without a log cannot continue a group with logs: the view would have no voter.
-  const isViable = entering.some(({ hasLog }) => hasLog || !view.logged)
-  const assigned = assignState(isViable ? entering : [last], received)
-  const mayVote = ({ state, hasLog }: Peer) => state !== 'awaited' && (hasLog || !view.logged)
-  const members = [...assigned.filter(mayVote), ...assigned.filter(peer => !mayVote(peer))]
-  const votes = 2 * members.filter(({ voter }) => voter).length || members.length
+  const withRole = (peer: Peer): Peer => ({ ...peer, role: profiles.get(peer.incarnation)?.role })
+  const entering = assignState([...remaining.map(withRole), ...joining.map(({ peer }) => peer)], received)
+  const isGated = hasFeature({ features: nextFeatures(view, profiles, joining) }, SHARED_STATE)
+  const members = assignVotes(view, entering, isGated ? knowledge.mayVote : () => true) ?? [withRole(last)]
+  const terms = nextTerms(view, members, profiles, joining)
   const checkBodies = view.checkBodies || joining.some(joiner => joiner.checkBodies)
-  const voting = members.map((peer, i) => ({ ...peer, voter: i < votes && mayVote(peer) }))
   const merged = new Set(joining.map(({ lineage }) => lineage).filter(lineage => lineage !== null))
   merged.delete(view.lineage)
   const packetBytes = Math.min(...members.map(peer => peer.packetBytes))
-  const tokenBase = Math.max(view.tokenBase, ...joining.map(({ token }) => token))
-  const next = { ...view, id: view.id + 1, tag, members: voting, checkBodies, tokenBase, packetBytes, replaced: [] }
+  const seen = Math.max(0, ...joining.map(({ token }) => token))
+  // With `quorumMin`, lineages can take turns, and a restarted member that moves the majority remembers no token. So tokens follow the clock.
+  const floor = terms.quorumMin > 1 ? Math.max(seen, knowledge.token) - knowledge.index : seen
+  const tokenBase = Math.max(view.tokenBase, floor)
+  const next = { ...view, ...terms, id: view.id + 1, tag, checkBodies, tokenBase, packetBytes, replaced: [] }
   return { next, merged: [...merged] }
+}
+
+/** The members with their votes, voters first; null if none of them can vote. */
+function assignVotes({ logged }: AgreedView, members: readonly Peer[], mayVote: Knowledge['mayVote']): Peer[] | null {
+  const able = members.filter(
+    ({ state, hasLog, role }) => state !== 'awaited' && (hasLog || !logged) && role !== 'non-voter',
+  )
+  if (able.length === 0) return null
+  const ready = able.filter(({ voter, incarnation }) => voter || mayVote(incarnation))
+  const eligible = new Set(ready.length > 0 ? ready : able)
+  const votes = 2 * able.filter(({ voter }) => voter).length || members.length
+  const ranked = [...eligible, ...members.filter(peer => !eligible.has(peer))]
+  return ranked.map((peer, i) => ({ ...peer, voter: i < votes && eligible.has(peer) }))
 }
 
 /**
@@ -67,6 +93,7 @@ function admissible(view: AgreedView, staying: readonly Peer[], joiners: readonl
   const isNew = ({ incarnation }: Peer) => view.members.every(member => member.incarnation !== incarnation)
   // Of two joiners with one name the first enters; the other one repeats its request, and is refused then.
   return joiners
+    .filter(({ profile }) => missingFeature(view, profile) === null)
     .filter(({ peer }) => isNew(peer) && !names.has(peer.name) && names.add(peer.name))
     .slice(0, Math.min(MEMBERS_MAX - staying.length, Math.max(JOINERS_MAX_MIN, staying.length)))
 }
@@ -76,12 +103,15 @@ export function firstView(options: MembershipOptions): AgreedView {
   const { random } = options
   const founder = alone(options)
   const lineage = randomId(random)
+  const terms = soleTerms(founder, options.profile, options.memory?.last?.view)
+  const expect = Math.max(options.expect, terms.quorumMin)
   return {
     lineage,
     origin: options.memory?.last?.view.origin ?? lineage,
     id: 1,
     tag: random() || 1,
-    members: [founder],
+    ...terms,
+    expect: expect > 1 && !options.decisions.wasEstablished ? expect : 0,
     primary: true,
     forks: 0,
     ...options.rules,
@@ -109,6 +139,7 @@ export function moved(view: AgreedView, options: MembershipOptions): AgreedView 
 /** The view after `view` if this member continues alone, in a new lineage. @param forks  1 if others may continue too */
 export function aloneAfter(view: AgreedView, forks: 0 | 1, options: MembershipOptions): AgreedView {
   const { lineage, tag, members, packetBytes } = firstView(options)
+  const terms = soleTerms(members[0], options.profile, view)
   const primary = view.primary && forks === 0
-  return { ...view, lineage, id: view.id + 1, tag, members, packetBytes, forks: view.forks + forks, primary }
+  return { ...view, ...terms, lineage, id: view.id + 1, tag, packetBytes, forks: view.forks + forks, primary }
 }

@@ -1,6 +1,10 @@
+import { hasFeature, SHARED_STATE } from '../wire/features.js'
+import type { Profile } from '../wire/profile.js'
 import { FIRST_SEQ, plus } from '../wire/seqno.js'
-import type { AgreedView, ViewDecision } from '../wire/view-codec.js'
+import type { AgreedView, Peer, ViewDecision } from '../wire/view-codec.js'
+import type { MembershipOptions } from './effects.js'
 import type { Joiner } from './invitations.js'
+import { nextFeatures } from './negotiation.js'
 import { isLogLeaving, nextView } from './next-view.js'
 
 /** How long the coordinator waits for more requests before it changes the view, so that members that start together enter together. */
@@ -19,28 +23,36 @@ export interface Joiners {
   take(nowMs: number): readonly Joiner[]
 }
 
+export type ChangeOptions = Pick<MembershipOptions, 'random' | 'mayVote' | 'tokens'>
+
+/** The plan to end a lineage in favour of another one. */
+export interface Merge {
+  readonly into: string
+  /** Asked again when the members have stopped sending. @param isEmpty  no message was sent in this lineage */
+  isDue(isEmpty: boolean): boolean
+}
+
 /** The requests to join, to leave, to vote, and to end the lineage, from which the coordinator of a view makes the next one. */
 export class RequestedChanges {
   readonly #view: AgreedView
   readonly #joiners: Joiners
-  readonly #random: () => number
+  readonly #options: ChangeOptions
+  readonly #profiles = new Map<string, Profile>()
   /** Ranks of the members that want to leave. */
   readonly #leaving = new Set<number>()
   /** Incarnations of the members that have the group's state now. */
   readonly #received = new Set<string>()
   /** The lineage that replaces this one, and until when that is planned. */
-  #into: string | null = null
+  #merge: Merge | null = null
   #intoUntilMs = 0
-  /** This lineage ends only if no message was sent in it. */
-  #mustBeEmpty = false
   #atMs = Number.POSITIVE_INFINITY
   /** Until when a change waits for invited joiners. */
   #collectUntilMs = 0
 
-  constructor(view: AgreedView, joiners: Joiners, random: () => number) {
+  constructor(view: AgreedView, joiners: Joiners, options: ChangeOptions) {
     this.#view = view
     this.#joiners = joiners
-    this.#random = random
+    this.#options = options
   }
 
   /** When the next change is due. */
@@ -66,30 +78,50 @@ export class RequestedChanges {
   /** The member has the group's state, and wants to vote. */
   vote(rank: number, nowMs: number): void {
     this.#received.add(this.#view.members[rank].incarnation)
-    this.#request(nowMs + PROMOTE_MS)
+    if (this.#isPromotable(this.#view.members[rank])) this.#request(nowMs + PROMOTE_MS)
   }
 
-  /** Another lineage is to replace this one. @param mustBeEmpty  only if no message was sent in this one */
-  giveWay(into: string, mustBeEmpty: boolean, nowMs: number): void {
-    this.#into = into
-    this.#mustBeEmpty = mustBeEmpty
+  /** The answers of `mayVote` may have changed. */
+  reviewVotes(nowMs: number): void {
+    if (this.#view.members.some(member => this.#isPromotable(member))) this.#request(nowMs + COLLECT_MS)
+  }
+
+  /** Whether the next view would give the member a vote, or record that it holds the state. */
+  #isPromotable({ incarnation, state }: Peer): boolean {
+    if (!this.#received.has(incarnation)) return false
+    return state === 'awaited' || !hasFeature(this.#view, SHARED_STATE) || this.#options.mayVote(incarnation)
+  }
+
+  /** A member has sent its profile. Once all have a feature that the view lacks, the next view switches it on. */
+  announced(rank: number, profile: Profile, nowMs: number): void {
+    const view = this.#view
+    this.#profiles.set(view.members[rank].incarnation, profile)
+    if (this.#profiles.size < view.members.length) return
+    if (nextFeatures(view, this.#profiles, []) !== view.features) this.#request(nowMs + COLLECT_MS)
+  }
+
+  /** Another lineage is to replace this one. */
+  giveWay(merge: Merge, nowMs: number): void {
+    this.#merge = merge
     this.#intoUntilMs = nowMs + INTO_MS
     this.#request(nowMs)
   }
 
   isGivingWay(nowMs: number): boolean {
-    return this.#into !== null && nowMs < this.#intoUntilMs
+    return this.#merge !== null && nowMs < this.#intoUntilMs
   }
 
   /** The decision to propose if the members in `promised` continue, and packets up to `cut` count. @param index  of the last message before this view */
   plan(promised: readonly number[], cut: readonly number[], index: number, nowMs: number): ViewDecision {
     const { members } = this.#view
     const isEmpty = index === 0 && cut.every(last => last === plus(FIRST_SEQ, -1))
-    if (this.#mustBeEmpty && !isEmpty) this.#into = null
-    if (this.isGivingWay(nowMs)) return { next: null, cut, into: this.#into, merged: [], gone: [] }
+    if (!this.#merge?.isDue(isEmpty)) this.#merge = null
+    if (this.isGivingWay(nowMs)) return { next: null, cut, into: this.#merge!.into, merged: [], gone: [] }
     const staying = promised.filter(rank => !this.#leaving.has(rank)).map(rank => members[rank])
     const joiners = this.#joiners.take(nowMs)
-    const next = nextView(this.#view, staying, members[promised[0]], joiners, this.#received, this.#random() || 1)
+    const { random, mayVote, tokens } = this.#options
+    const knowledge = { received: this.#received, profiles: this.#profiles, mayVote, index, token: tokens.base }
+    const next = nextView(this.#view, staying, members[promised[0]], joiners, knowledge, random() || 1)
     return { ...next, cut, into: null, gone: [...this.#leaving] }
   }
 

@@ -6,7 +6,9 @@ import { fromHex, toHex } from '../wire/bytes.js'
 import type { ControlBody } from '../wire/control-codec.js'
 import { tutti } from '../wire/generated/control.js'
 import { MEMBERS_MAX } from '../wire/limits.js'
+import type { Profile } from '../wire/profile.js'
 import { type AgreedView, compareViews, compareVotes, decodeView, encodeView, type Peer } from '../wire/view-codec.js'
+import { soleTerms } from './negotiation.js'
 import { votersOf } from './voters.js'
 
 const ANNOUNCE_MS = 100
@@ -48,6 +50,7 @@ interface Heard extends Returned {
 
 export interface RevivalOptions {
   readonly self: Peer
+  readonly profile: Profile
   readonly memory: Memory
   readonly random: () => number
   readonly send: (to: Endpoint | null, body: ControlBody) => void
@@ -208,14 +211,14 @@ export class Revival {
   }
 
   #founding(promised: readonly Returned[]): AgreedView {
-    const { self, random } = this.#options
+    const { self, profile, random } = this.#options
     const { view } = this.#self
     const ids = promised.flatMap(({ view, vote }) => [view.id, vote?.value.id ?? 0])
     const { packetBytes } = self
     const founder: Peer = { ...self, voter: true, state: 'held', provider: null }
     const replaced = concerned(promised).map(each => ({ ...each, replaced: [] }))
     const [id, tag] = [Math.max(...ids) + 1, random() || 1]
-    return { ...view, id, tag, members: [founder], packetBytes, era: this.#ballot, replaced }
+    return { ...view, id, tag, ...soleTerms(founder, profile, view), packetBytes, era: this.#ballot, replaced }
   }
 
   #prepare(ballot: Ballot, { incarnation }: Returned, from: Endpoint): void {

@@ -3,6 +3,7 @@ import { type Ballot, ballotOf, proposerOf, roundOf } from '../paxos/ballot.js'
 import { Proposer } from '../paxos/proposer.js'
 import { isQuorum } from '../paxos/quorum.js'
 import type { ControlBody } from '../wire/control-codec.js'
+import type { tutti } from '../wire/generated/control.js'
 import { distance, later } from '../wire/seqno.js'
 import { type AgreedView, encodeDecision, type ViewDecision } from '../wire/view-codec.js'
 import type { ClosableStreams, MembershipCounters } from './effects.js'
@@ -19,6 +20,8 @@ const STAGGER_MS = 250
 
 /** The parts of its parent that view agreement uses. Ranks are those of the closing view. */
 export interface AgreementEffects {
+  /** Accompanies each promise. */
+  readonly profile: tutti.Profile.$Properties
   /** Sends to one member, or to all (null). */
   send(to: number | null, body: ControlBody): void
   /** The decision to propose if the members in `staying` continue, and packets up to `cut` count. */
@@ -244,7 +247,10 @@ export class ViewAgreement {
     const proposer = proposerOf(ballot)
     if (proposer === this.#self) return this.promise(proposer, ballot, received, accepted)
     const acceptedValue = accepted === null ? undefined : encodeDecision(accepted.value)
-    this.#effects.send(proposer, { promise: { ballot, received, acceptedBallot: accepted?.ballot, acceptedValue } })
+    const { profile } = this.#effects
+    this.#effects.send(proposer, {
+      promise: { ballot, received, acceptedBallot: accepted?.ballot, acceptedValue, profile },
+    })
   }
 
   #fetch(ballot: Ballot, cut: readonly number[]): void {

@@ -4,6 +4,7 @@ import type { Endpoint } from '../types.js'
 import { hash32 } from '../wire/checksum.js'
 import { Assembly } from '../wire/fragments.js'
 import { trainSlabs } from '../wire/packer.js'
+import type { Profile } from '../wire/profile.js'
 import type { GroupRules } from '../wire/view-codec.js'
 import type { Counters } from './counters.js'
 import type { Outbox } from './outbox.js'
@@ -22,6 +23,14 @@ export interface EngineConfig {
   readonly messageBytesMax: number
   readonly windowBytesMax: number
   readonly rules: GroupRules
+  /** Default: an ordinary member of this release. */
+  readonly profile?: Profile
+  /** The number of members for which `join` waits. Default: 1. */
+  readonly expect?: number
+  /** See MembershipOptions. Default: every member may. */
+  readonly mayVote?: (incarnation: string) => boolean
+  /** Whether a replicated state of the group has been changed. Such a lineage wins a merge with one that has only messages. */
+  readonly hasChanges?: () => boolean
   /** The application has a state, or this member a log, that joiners receive. */
   readonly hasState: boolean
   readonly hasLog: boolean

@@ -1,5 +1,5 @@
 import { INSPECT, type Inspect, print } from '../inspect.js'
-import type { Member, View, ViewChange } from '../types.js'
+import type { Member, View, ViewChange, ViewEvent } from '../types.js'
 import type { AgreedView } from '../wire/view-codec.js'
 
 /** A view as the application receives it. */
@@ -38,4 +38,10 @@ export function changeOf(
     ),
     isFounder: isFirst && view.id === 1,
   }
+}
+
+/** The event for a view. Applications that print or compare it do not see its internal fields. */
+export function viewEvent(view: View, change: ViewChange, agreed: AgreedView, gone: readonly string[]): ViewEvent {
+  const event: ViewEvent = { type: 'view', view, change, agreed, gone }
+  return Object.defineProperties(event, { agreed: { enumerable: false }, gone: { enumerable: false } })
 }

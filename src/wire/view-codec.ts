@@ -10,6 +10,7 @@ import {
   PACKET_BYTES_MIN,
   TRAIN_BYTES_MAX,
 } from './limits.js'
+import { decodeRole, encodeRole, type Role } from './profile.js'
 import { serial } from './seqno.js'
 
 /** A member, with the data that others need to send to it. */
@@ -23,6 +24,8 @@ export interface Peer extends Member {
   readonly provider: string | null
   /** The member keeps a message log. */
   readonly hasLog: boolean
+  /** Known in views with the feature SHARED_STATE. */
+  readonly role?: Role | undefined
 }
 
 /** The rules that the founder sets for all views of its group. */
@@ -61,7 +64,21 @@ export interface AgreedView extends View, GroupRules {
   readonly replaced: readonly AgreedView[]
   /** Size of a full packet: the largest that every member can send. */
   readonly packetBytes: number
+  /** The features that all members have (features.ts). */
+  readonly features: number
+  /** A view with fewer voters grants no lease and confirms no write. */
+  readonly quorumMin: number
+  /** The lineage is provisional until it has this many members; 0: it is established. */
+  readonly expect: number
 }
+
+/** The number of members that count for `expect`. */
+export const headcount = ({ members }: Pick<AgreedView, 'members'>): number =>
+  members.filter(({ role }) => role !== 'non-voter').length
+
+/** Whether the view has fewer voters than `quorumMin`. */
+export const lacksVoters = ({ members, quorumMin }: AgreedView): boolean =>
+  quorumMin > 1 && members.filter(({ voter }) => voter).length < quorumMin
 
 /** The decision of the voters of a closing view. */
 export interface ViewDecision {
@@ -93,6 +110,7 @@ export function identityOf(peer: Peer): tutti.Identity.$Properties {
     state: STATES.indexOf(peer.state),
     provider: peer.provider === null ? undefined : fromHex(peer.provider),
     hasLog: peer.hasLog,
+    role: encodeRole(peer.role),
   }
 }
 
@@ -111,6 +129,7 @@ export function peerOf(identity: tutti.Identity.$Properties | null | undefined):
     state: STATES[state ?? 0] ?? 'none',
     provider: provider?.length === 8 ? toHex(provider) : null,
     hasLog: identity?.hasLog ?? false,
+    role: decodeRole(identity?.role),
   }
 }
 
@@ -136,6 +155,9 @@ export function encodeView(view: AgreedView): tutti.View.$Properties {
     logged: view.logged,
     era: view.era,
     replaced: view.replaced.map(encodeView),
+    features: view.features || undefined,
+    quorumMin: view.quorumMin > 1 ? view.quorumMin : undefined,
+    expect: view.expect || undefined,
   }
 }
 
@@ -175,6 +197,9 @@ export function decodeView(view: tutti.View.$Properties | null | undefined, dept
     messageBytesMax,
     tokenBase,
     packetBytes,
+    features: view?.features ?? 0,
+    quorumMin: view?.quorumMin || 1,
+    expect: view?.expect ?? 0,
   }
 }
 

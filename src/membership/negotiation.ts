@@ -1,0 +1,52 @@
+import { hasFeature, SHARED_STATE } from '../wire/features.js'
+import type { Profile } from '../wire/profile.js'
+import { type AgreedView, headcount, type Peer } from '../wire/view-codec.js'
+import type { Joiner } from './invitations.js'
+
+/** By incarnation: what the members of a view have announced in it. */
+export type Profiles = ReadonlyMap<string, Profile>
+
+/** The parts of a view that follow from the profiles of its members. */
+export type Terms = Pick<AgreedView, 'members' | 'features' | 'quorumMin' | 'expect'>
+
+/**
+ * The features of the view after `view`. Members that leave count too: 1. The last old member leaves. 2. b receives the decision from the
+ * proposer. 3. c receives it from the leaver, which has dropped the fields that it does not know. 4. b and c disagree about one view.
+ * So a feature begins one view later.
+ */
+export function nextFeatures(view: AgreedView, profiles: Profiles, joining: readonly Joiner[]): number {
+  const closing = view.members.map(({ incarnation }) => profiles.get(incarnation)?.features ?? view.features)
+  return [...closing, ...joining.map(({ profile }) => profile.features)].reduce((a, b) => a & b) >>> 0
+}
+
+/** The terms of the view after `view`, which has `members`. Without a feature, its fields have the values that an older release would pass on. */
+export function nextTerms(
+  view: AgreedView,
+  members: readonly Peer[],
+  profiles: Profiles,
+  joining: readonly Joiner[],
+): Terms {
+  const features = nextFeatures(view, profiles, joining)
+  if (!hasFeature({ features }, SHARED_STATE))
+    return { members: members.map(peer => ({ ...peer, role: undefined })), features, quorumMin: 1, expect: 0 }
+  const announced = [
+    ...members.map(({ incarnation }) => profiles.get(incarnation)),
+    ...joining.map(({ profile }) => profile),
+  ]
+  const quorumMin = Math.max(...announced.map(profile => profile?.quorumMin ?? 0)) || view.quorumMin
+  // The lineage is established as soon as the application of one member can change a state in it.
+  const expects = joining.filter(({ profile }) => profile.role === undefined).map(({ expect }) => expect)
+  const expect = Math.max(quorumMin, Math.min(view.expect, ...expects))
+  const isProvisional = view.expect > 0 && headcount({ members }) < expect
+  return { members, features, quorumMin, expect: isProvisional ? expect : 0 }
+}
+
+/** The terms of a view with one member. @param before  the view that it continues, if any */
+export function soleTerms(member: Peer, { features, role, quorumMin }: Profile, before?: AgreedView): Terms {
+  return {
+    members: [{ ...member, role }],
+    features,
+    quorumMin: quorumMin ?? before?.quorumMin ?? 1,
+    expect: before?.expect ?? 0,
+  }
+}

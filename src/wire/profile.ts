@@ -1,0 +1,33 @@
+import type { tutti } from './generated/control.js'
+import { MEMBERS_MAX } from './limits.js'
+
+/** A witness votes, but neither founds a group nor leads. A non-voter does none of the three. Ordinary members have no role. */
+export type Role = 'witness' | 'non-voter'
+
+/** By number on the wire. */
+const ROLES = [undefined, 'witness', 'non-voter'] as const
+
+export const encodeRole = (role: Role | undefined): number | undefined => ROLES.indexOf(role) || undefined
+export const decodeRole = (role: number | null | undefined): Role | undefined => ROLES[role ?? 0]
+
+/** What a member announces about itself. It repeats this in each promise, because older releases drop it from the views that they pass on. */
+export interface Profile {
+  readonly features: number
+  readonly role?: Role | undefined
+  /** Undefined: the member accepts the group's value. */
+  readonly quorumMin?: number | undefined
+}
+
+export function encodeProfile({ features, role, quorumMin }: Profile): tutti.Profile.$Properties {
+  return { features, role: encodeRole(role), quorumMin }
+}
+
+/** A release that sends no profile has no features. */
+export function decodeProfile(profile: tutti.Profile.$Properties | null | undefined): Profile {
+  const { features, role, quorumMin } = profile ?? {}
+  return {
+    features: features ?? 0,
+    role: decodeRole(role),
+    quorumMin: Math.min(quorumMin ?? 0, MEMBERS_MAX) || undefined,
+  }
+}
