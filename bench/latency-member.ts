@@ -1,5 +1,5 @@
 import { type Group, join } from 'tutti'
-import type { LatencyCommand, LatencyReply, RunSettings } from './settings.js'
+import { type LatencyCommand, type LatencyReply, programOf, type RunSettings } from './settings.js'
 
 const PROBE_BYTES = 100
 /** First byte of a timed message. That of all others is 0. */
@@ -23,12 +23,12 @@ async function main(settings: RunSettings & { readonly rank: number }): Promise<
   const load = new Load(group, new Uint8Array(settings.bytes))
   const probe = new Probe(group, ms => reply({ kind: 'latencies', ms }))
   let messages = 0
-  group.on('batch', batch =>
-    batch.forEach((bytes, offset) => {
-      if (bytes[offset] !== PROBE) messages++
-      else if (probe.isUnderWay) probe.delivered()
-    }),
-  )
+  const read = (bytes: Uint8Array, offset: number) => {
+    if (bytes[offset] !== PROBE) messages++
+    else if (probe.isUnderWay) probe.delivered()
+  }
+  if (programOf(settings) === 'batch') group.on('batch', batch => batch.forEach(read))
+  else group.on('message', ({ data }) => read(data, 0))
   group.on('drain', () => {
     probe.resume()
     load.resume()

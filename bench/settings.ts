@@ -10,8 +10,19 @@ import type { LogOptions, Order, Stats } from 'tutti'
  */
 export type Program = 'batch' | 'message' | 'iterator' | 'awaited'
 
+/** @deprecated Use `Program`. */
+export type Api = 'batch' | 'message'
+
+/** @deprecated The default program is always `batch`. */
+export const HEADLINE_API: Api = 'batch'
+
+export interface ApiOption {
+  /** @deprecated The listener that receives the messages, by default `batch`. `runW0` compares all programs. */
+  readonly api?: Api
+}
+
 /** Message class and program of a run. */
-export interface Way {
+export interface Way extends ApiOption {
   readonly order: Order
   readonly safe: boolean
   /** Default `batch`. */
@@ -19,6 +30,8 @@ export interface Way {
   /** Undefined: the members keep no message logs. The log of each member is in a directory inside `dir`. */
   readonly log?: LogOptions
 }
+
+export const programOf = ({ program, api }: Way): Program => program ?? api ?? 'batch'
 
 export interface Shape {
   readonly members: number

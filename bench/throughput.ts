@@ -4,7 +4,7 @@ import { runCeiling } from './ceiling/ceiling.js'
 import { type Figures, mediansOf } from './figures.js'
 import { Forked } from './forked.js'
 import { freeGroup } from './ports.js'
-import type { RunSettings, Sample, Shape, Way } from './settings.js'
+import type { Api, RunSettings, Sample, Shape, Way } from './settings.js'
 
 export interface Periods {
   /** Duration of the measurement, after the warm-up. Default 5. */
@@ -25,6 +25,8 @@ export interface ThroughputOptions extends Periods {
 /** Throughput of one message class at one message size. */
 export interface WorkloadResult extends Shape, Way {
   readonly workload: 'W1' | 'W2' | 'one to one'
+  /** @deprecated The listener that received the messages. */
+  readonly api: Api
   /** Medians of all runs. */
   readonly tutti: Figures
   readonly ceiling: Figures
@@ -46,7 +48,8 @@ export interface Hosts {
   launcher(i: number): readonly string[]
 }
 
-export const nameOf = ({ order, safe }: Way): string => (safe ? `${order}, safe` : order)
+export const nameOf = ({ order, safe, api }: Way): string =>
+  `${order}${safe ? ', safe' : ''}${api === 'message' ? ', message listener' : ''}`
 
 /**
  * Runs the ceiling and all `ways` in turn. The speed of a shared machine changes from minute to minute, so that only
@@ -70,14 +73,15 @@ export async function runInTurn(
     }
   }
   const ceiling = mediansOf(ceilings)
-  const fifo = mediansOf(runs[ways.findIndex(({ order, safe }) => order === 'fifo' && !safe)])
   return ways.map((way, w) => {
+    const fifo = mediansOf(runs[ways.findIndex(({ order, safe, api }) => order === 'fifo' && !safe && api === way.api)])
     const tutti = mediansOf(runs[w])
     return {
       workload,
       ...shape,
       trains,
       ...way,
+      api: way.api ?? 'batch',
       tutti,
       ceiling,
       ratio: tutti.messagesPerSecond / ceiling.messagesPerSecond,

@@ -1,7 +1,7 @@
-import type { Way } from './settings.js'
+import type { ApiOption, Way } from './settings.js'
 import { runInTurn, type ThroughputOptions, type WorkloadResult } from './throughput.js'
 
-export interface W2Options extends ThroughputOptions {
+export interface W2Options extends ThroughputOptions, ApiOption {
   /** Size of a message. */
   readonly bytes: number
   readonly members?: number
@@ -16,6 +16,7 @@ const WAYS: readonly Way[] = [
 
 /** As W1 in FIFO, causal, total and safe total order. */
 export function runW2(options: W2Options): Promise<WorkloadResult[]> {
-  const { members = 4, bytes } = options
-  return runInTurn('W2', { members, senders: members, bytes }, WAYS, options)
+  const { members = 4, bytes, api } = options
+  const ways = WAYS.map(way => ({ ...way, api }))
+  return runInTurn('W2', { members, senders: members, bytes }, ways, options)
 }

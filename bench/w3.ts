@@ -3,10 +3,10 @@ import { runEcho } from './echo.js'
 import { type Latency, latencyOf, median } from './figures.js'
 import { Forked } from './forked.js'
 import { freeGroup } from './ports.js'
-import type { LatencyCommand, LatencyReply } from './settings.js'
+import type { ApiOption, LatencyCommand, LatencyReply } from './settings.js'
 import { type Periods, runTutti } from './throughput.js'
 
-export interface LatencyOptions extends Periods {
+export interface LatencyOptions extends Periods, ApiOption {
   readonly members?: number
   /** Size of the messages that make up the load. Default 1,000. */
   readonly bytes?: number
@@ -55,7 +55,7 @@ type Run = Latency & { readonly offeredPerSecond: number; readonly deliveredPerS
 export async function runW3(options: LatencyOptions = {}): Promise<LatencyResult> {
   const { members = 4, bytes = 1000, samples = 5000, repetitions = 3, onRun } = options
   const shape = { members, senders: members, bytes, trains: true }
-  const way = { order: 'total', safe: false } as const
+  const way = { order: 'total', safe: false, api: options.api } as const
   const echoes: Latency[] = []
   const maxima: number[] = []
   const runs = LOADS.map((): Run[] => [])

@@ -1,9 +1,9 @@
 import { type Figures, mediansOf } from './figures.js'
 import { Namespaces, whyNoNamespaces } from './namespaces.js'
-import type { Way } from './settings.js'
+import type { Api, ApiOption, Way } from './settings.js'
 import { nameOf, type Periods, runTutti } from './throughput.js'
 
-export interface LossOptions extends Periods {
+export interface LossOptions extends Periods, ApiOption {
   readonly members?: number
   /** Default 1,000. */
   readonly bytes?: number
@@ -17,6 +17,8 @@ export interface LossOptions extends Periods {
 
 /** Goodput of one message class at one rate of loss. */
 export interface LossPoint extends Way {
+  /** @deprecated The listener that received the messages. */
+  readonly api: Api
   readonly lossPercent: number
   /** Medians of all runs. */
   readonly tutti: Figures
@@ -43,11 +45,11 @@ export async function runW5(options: LossOptions = {}): Promise<LossResult | { r
   const skipped = whyNoNamespaces()
   if (skipped !== undefined) return { skipped }
   const { members = 4, bytes = 1000, lossPercents = [0, 1, 5, 10] } = options
-  const { repetitions = 3, onRun } = options
+  const { repetitions = 3, api, onRun } = options
   const shape = { members, senders: members, bytes, trains: true }
   const ways: Way[] = [
-    { order: 'fifo', safe: false },
-    { order: 'total', safe: false },
+    { order: 'fifo', safe: false, api },
+    { order: 'total', safe: false, api },
   ]
   const cells = lossPercents.flatMap(lossPercent => ways.map(way => new Cell(lossPercent, way)))
   for (let i = 0; i < repetitions; i++) {
@@ -98,6 +100,7 @@ class Cell {
     return {
       lossPercent: this.lossPercent,
       ...this.way,
+      api: this.way.api ?? 'batch',
       tutti,
       ofLossless: tutti.messagesPerSecond / mediansOf(lossless.#runs).messagesPerSecond,
       dropped: { packets: this.#packets, bytesMean: this.#packets === 0 ? 0 : this.#bytes / this.#packets },

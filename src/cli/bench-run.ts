@@ -1,4 +1,5 @@
 import {
+  type Api,
   type BenchReport,
   type FailoverResult,
   type Figures,
@@ -32,6 +33,7 @@ export interface BenchFlags {
   readonly samples: number
   readonly repetitions?: number
   readonly trains: boolean
+  readonly api?: Api
   readonly json?: boolean
   readonly svg?: string
 }
@@ -86,7 +88,7 @@ async function programs(flags: BenchFlags): Promise<ProgramResult[]> {
 
 async function throughput(flags: BenchFlags): Promise<WorkloadResult[]> {
   const { sizes = SIZES, members, repetitions = REPETITIONS } = flags
-  const runs = (sizes.length + 1) * repetitions * W1_RUNS
+  const runs = (sizes.length + 1) * repetitions * (W1_RUNS + (flags.api === 'batch' ? 1 : 0))
   const progress = new Progress('W1', runs, secondsOf(runs, flags))
   const results: WorkloadResult[] = []
   for (const bytes of sizes) results.push(...(await runW1({ ...optionsOf(flags, 'W1', bytes, progress), members })))
@@ -113,6 +115,7 @@ function optionsOf(flags: BenchFlags, label: string, bytes: number, progress: Pr
     warmUpSeconds: warmUpOf(flags),
     repetitions,
     trains,
+    api: flags.api,
     onRun: (program, figures) => progress.step(`${label}, ${bytes} B: ${program} ${rate(figures)}`),
   }
 }
@@ -126,6 +129,7 @@ async function latency(flags: BenchFlags): Promise<LatencyResult> {
     seconds,
     samples,
     repetitions,
+    api: flags.api,
     onRun: (name, { p50Ms, p99Ms }) =>
       progress.step(`W3, ${name}: p50 ${p50Ms.toFixed(3)}, p99 ${p99Ms.toFixed(3)} ms`),
   })
@@ -153,6 +157,7 @@ async function loss(flags: BenchFlags): Promise<LossResult | { readonly skipped:
     seconds,
     warmUpSeconds: warmUpOf(flags),
     repetitions,
+    api: flags.api,
     onRun: (name, figures) => progress.step(`W5, ${name}: ${rate(figures)}`),
   })
   progress.end()

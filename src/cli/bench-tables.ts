@@ -47,7 +47,8 @@ export function throughputTable(results: readonly WorkloadResult[]): string {
     ]
   })
   const ofFifo = hasOrders ? ['of fifo'] : []
-  const head = ['batch listener', 'size', 'messages/s', 'MB/s', 'ceiling', 'of ceiling', ...ofFifo]
+  const title = results.some(({ api }) => api === 'message') ? 'workload' : 'batch listener'
+  const head = [title, 'size', 'messages/s', 'MB/s', 'ceiling', 'of ceiling', ...ofFifo]
   return table([...head, 'CPU us', 'of ceiling', 'repairs', 'path'], rows)
 }
 

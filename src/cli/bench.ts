@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises'
 import { cpus } from 'node:os'
-import { Argument, Command, InvalidArgumentError } from 'commander'
+import { Argument, Command, InvalidArgumentError, Option } from 'commander'
 import { type BenchReport, reportPicture } from 'tutti/bench'
 import { failoverTable } from './bench-failover.js'
 import { type BenchFlags, runWorkloads, WORKLOADS, type Workload } from './bench-run.js'
@@ -26,6 +26,9 @@ export function benchCommand(): Command {
     .option('--seconds <s>', 'duration of each measurement', positiveNumber, 5)
     .option('--samples <n>', 'number of latencies that w3 measures at each load', atLeastOne, 5000)
     .option('--repetitions <n>', 'number of runs; the result is their median (default: 3; 10 in w4)', atLeastOne)
+    .addOption(
+      new Option('--api <api>', 'deprecated, use w0: the listener in w1, w2, w3 and w5').choices(['batch', 'message']),
+    )
     .option('--no-trains', 'send one packet for each system call in w1 and w2, as on systems without UDP segmentation')
     .option('--json', 'print one JSON object')
     .option('--svg <file>', 'draw the results of w0, w1 or w2, w3 and w5')
