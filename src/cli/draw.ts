@@ -94,7 +94,7 @@ function greeting(group: Group, listen: string, port: number): string {
   const host = EVERY_ADDRESS.includes(listen) ? address : listen
   const url = `http://${host.includes(':') ? `[${host}]` : host}:${port}`
   const lines = ['', `The whiteboard is open at ${style('bold', url)}`, '']
-  lines.push(`On other machines of this network:  npx tutti draw ${printable(group.name)}`)
+  lines.push(`On other machines of this network:  tutti draw ${printable(group.name)}`)
   if (!LOOPBACK.test(host)) lines.push('On phones: type the address above. Everyone who can reach it can draw.')
   else if (!LOOPBACK.test(address)) lines.push(`For phones, start it with:           --listen ${address}`)
   return [...lines, style('dim', 'Ctrl-C leaves.'), ''].join('\n')
