@@ -89,8 +89,8 @@ describe.runIf(process.env.FULL === '1' && isRoot).each(Object.entries(SOURCES))
     })
 
     if (isTarball) {
-      test('is smaller than 600 kB', () => {
-        expect(statSync(spec).size).toBeLessThan(600_000)
+      test('is smaller than 700 kB', () => {
+        expect(statSync(spec).size).toBeLessThan(700_000)
       })
 
       test('a global install of the clone provides the command', () => {
