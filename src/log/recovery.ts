@@ -78,7 +78,8 @@ export async function scanLog(disk: Disk, visit: (block: Block) => void, group?:
   }
   const kept = new Set(segments.map(({ name }) => name))
   const isSurplus = (name: string) =>
-    name.endsWith('.tmp') || (numberIn('segment', name) !== undefined && !kept.has(name))
+    (name.endsWith('.tmp') && numberIn('checkpoint', name.slice(0, -'.tmp'.length)) !== undefined) ||
+    (numberIn('segment', name) !== undefined && !kept.has(name))
   const surplus = entries.map(({ name }) => name).filter(isSurplus)
   return { header, segments, checkpoints, last: next - 1, fault, surplus }
 }

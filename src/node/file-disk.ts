@@ -1,7 +1,8 @@
 import { constants } from 'node:fs'
-import { type FileHandle, mkdir, open, readdir, rename, stat, unlink } from 'node:fs/promises'
+import { type FileHandle, lstat, mkdir, open, readdir, rename, stat, unlink } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
-import type { Disk, DiskEntry, DiskFile } from '../log/disk.js'
+import { type Disk, type DiskEntry, type DiskFile, logError } from '../log/disk.js'
+import { numberIn } from '../log/segment.js'
 import { lockDirectory } from './directory-lock.js'
 
 /** Opens a directory for one log, creates it if necessary, and locks it until `release`. */
@@ -37,11 +38,24 @@ class FileDisk implements Disk {
   }
 
   async list(): Promise<DiskEntry[]> {
-    const entries = await readdir(this.path, { withFileTypes: true })
-    const names = entries.filter(entry => entry.isFile()).map(({ name }) => name)
-    const found = await Promise.all(names.map(name => stat(join(this.path, name)).catch(() => undefined)))
-    // The owner of the log may delete a file meanwhile.
-    return names.flatMap((name, i) => (found[i] === undefined ? [] : [{ name, bytes: found[i].size }]))
+    const names = await readdir(this.path)
+    return (await Promise.all(names.map(name => this.#examine(name)))).flat()
+  }
+
+  /** Follows links. A file of the log that cannot be examined is an error: without it, the log would look shorter or empty. */
+  async #examine(name: string): Promise<DiskEntry[]> {
+    const path = join(this.path, name)
+    try {
+      const stats = await stat(path)
+      if (!stats.isFile()) throw new Error('it is not a regular file')
+      return [{ name, bytes: stats.size }]
+    } catch (error) {
+      if ((numberIn('segment', name) ?? numberIn('checkpoint', name)) === undefined) return []
+      if (!isMissing(error)) throw logError(this, name, error)
+      if (await isLink(path)) throw logError(this, name, 'it is a link to a file that does not exist')
+      // The owner of the log has deleted the file meanwhile.
+      return []
+    }
   }
 
   async read(name: string, at: number, length: number): Promise<Uint8Array> {
@@ -61,7 +75,10 @@ class FileDisk implements Disk {
   }
 
   async open(name: string, bytes: number): Promise<DiskFile> {
-    const file = await open(join(this.path, name), constants.O_RDWR | constants.O_CREAT)
+    const path = join(this.path, name)
+    // A new file replaces a link, not the file that the link points to.
+    if (bytes === 0 && (await isLink(path))) await unlink(path)
+    const file = await open(path, constants.O_RDWR | constants.O_CREAT)
     if ((await file.stat()).size > bytes) await file.truncate(bytes)
     return new HandleFile(file)
   }
@@ -84,6 +101,17 @@ class FileDisk implements Disk {
     this.#isReleased = true
     await this.#unlock()
     await this.#directory.close()
+  }
+}
+
+const isMissing = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === 'ENOENT'
+
+async function isLink(path: string): Promise<boolean> {
+  try {
+    return (await lstat(path)).isSymbolicLink()
+  } catch (error) {
+    if (isMissing(error)) return false
+    throw error
   }
 }
 
