@@ -13,6 +13,8 @@ interface Request {
 
 /** The state of the program behind a pipe (`--state`). */
 export class PipeState implements GroupState {
+  /** A program with `--log` need not answer `snapshot` events: it has the command `checkpoint`. */
+  readonly manualCheckpoints = true
   readonly #output: EventOutput
   readonly #requests: Request[] = []
   #lastRequest = 0

@@ -1,12 +1,23 @@
+import { type Deferred, deferred } from '../async.js'
 import { TuttiError } from '../errors.js'
-import { lastState, type SavedStates, stateChunks, withHeader } from '../log/checkpoint-state.js'
+import {
+  applicationChunks,
+  type LoadedState,
+  lastState,
+  type SavedStates,
+  stateChunks,
+  withHeader,
+} from '../log/checkpoint-state.js'
 import { lastIndexIn } from '../log/standing.js'
-import type { SnapshotSource } from '../services/snapshot-source.js'
+import { chunksOf } from '../services/chunks.js'
+import type { CollectedStates, SnapshotSource } from '../services/snapshot-source.js'
 import { fromHex } from '../wire/bytes.js'
 import type { tutti } from '../wire/generated/control.js'
 import { encodeView } from '../wire/view-codec.js'
 import type { Journal } from './journal.js'
-import { type GroupState, partsOf, type Snapshot } from './state-transfer.js'
+import type { LogWarnings } from './log-warnings.js'
+import type { CheckedOptions } from './options.js'
+import { SNAPSHOT_PARTS_PER_TURN, type Snapshot } from './state-transfer.js'
 
 /** A state of the application that is not that after the last message it has received. */
 export interface Checkpoint {
@@ -20,22 +31,47 @@ export interface CheckpointHost {
   position(): number
   /** Whether that state may contain messages that the group has lost, or is being replaced. */
   isUnsettled(): boolean
+  /** Index of the last message that this member has delivered. */
+  index(): number
+  /** Calls `reached` between two events, when the application has processed those so far. */
+  betweenEvents(reached: (position: number) => void): void
   replicas(): SnapshotSource
+  nextTurn(): Promise<void>
+}
+
+/** The result of an automatic checkpoint, or the reason why there is none. */
+export type Outcome = 'saved' | 'later' | 'stateless' | 'explicit' | Pick<CollectedStates, 'pinning'>
+
+/** The application's part of a new checkpoint. */
+interface Draft {
+  readonly index: number
+  /** Undefined: the state in the last checkpoint, if it has one, because no message to the application has followed. */
+  readonly data?: Snapshot | undefined
+  readonly fromSnapshot?: boolean
 }
 
 /** Writes the application's state, and the replicated states, to the log. */
 export class Checkpoints {
-  /** Incarnations of the joiners to which this member sends its log. Meanwhile no part of it may go. */
-  readonly receivers = new Set<string>()
+  isClosed = false
   readonly #journal: Journal
-  readonly #state: GroupState | undefined
+  readonly #options: CheckedOptions
+  readonly #warnings: LogWarnings
   readonly #host: CheckpointHost
   #idle: Promise<unknown> = Promise.resolve()
+  /** The application has passed a state to `checkpoint`. Its `snapshot` may lag behind the messages that it has received. */
+  #isExplicit: boolean
+  /** The application's state for an automatic checkpoint, while it is awaited. */
+  #draft: Deferred<Draft | undefined> | undefined
+  #lastBytes: number | undefined
+  /** Ends the wait for the next turn, which never comes once the member has closed. */
+  #resume = (): void => {}
 
-  constructor(journal: Journal, state: GroupState | undefined, host: CheckpointHost) {
+  constructor(journal: Journal, options: CheckedOptions, warnings: LogWarnings, host: CheckpointHost) {
     this.#journal = journal
-    this.#state = state
+    this.#options = options
+    this.#warnings = warnings
     this.#host = host
+    this.#isExplicit = options.state?.manualCheckpoints === true
   }
 
   /** Resolves when the checkpoints so far are written, or have failed. */
@@ -43,30 +79,107 @@ export class Checkpoints {
     return this.#idle
   }
 
+  /** An automatic checkpoint waits for the application's state. */
+  get awaitsApplication(): boolean {
+    return this.#draft !== undefined
+  }
+
+  /** This member has lost its view. The event queue may drop the place at which a snapshot was due. */
+  abandon(): void {
+    this.#draft?.resolve(undefined)
+  }
+
+  /** Resolves when no checkpoint is under way. */
+  close(): Promise<unknown> {
+    this.isClosed = true
+    this.#resume()
+    return this.#idle
+  }
+
+  /** Size of the states in the newest checkpoint. */
+  lastBytes(): Promise<number> {
+    return this.#inTurn(async () => {
+      if (this.#lastBytes !== undefined) return this.#lastBytes
+      let bytes = 0
+      for await (const chunk of (await this.#last())?.chunks ?? []) bytes += chunk.length
+      this.#lastBytes = bytes
+      return bytes
+    })
+  }
+
   /** Resolves with the index of the newest checkpoint on disk. @param given  Default: the result of `state.snapshot` */
   async save(given?: Checkpoint): Promise<{ readonly index: number }> {
-    const { port, standing, isIncomplete } = this.#journal
-    const isStateless = given === undefined && this.#state === undefined
+    const { standing, isIncomplete } = this.#journal
+    const { state } = this.#options
+    const isStateless = given === undefined && state === undefined
+    this.#isExplicit ||= given !== undefined
     // A checkpoint without the application's state would take its messages away.
-    if (isStateless && standing.hasMessages) throw needsState()
+    if (isStateless && standing.applicationIndex > 0) throw needsState()
     if (isIncomplete || this.#host.isUnsettled())
-      return this.#inTurn(async () => ({ index: (await lastState(port, standing))?.states.index ?? 0 }))
+      return this.#inTurn(async () => ({ index: (await this.#last())?.states.index ?? 0 }))
     if (given !== undefined) checkIndex(given.index, standing.index)
-    const index = given?.index ?? (isStateless ? standing.index : this.#host.position())
-    const data = Promise.resolve(given?.data ?? this.#state?.snapshot())
+    const index = given?.index ?? (isStateless ? this.#deliveredIndex : this.#host.position())
+    const data = Promise.resolve(given?.data ?? (isStateless ? undefined : this.#snapshot()))
     // The promise may reject while an earlier checkpoint is written.
     data.catch(() => {})
-    return this.#inTurn(async () => ({ index: await this.#write(index, await data) }))
+    return this.#inTurn(async () => {
+      const draft = { index, data: await data, fromSnapshot: given === undefined }
+      if (standing.last === undefined) throw new TuttiError('ERR_TUTTI_LOG', 'the log has no view yet')
+      const before = await this.#last()
+      // The new file would replace one that is being read.
+      const isInUse = !this.#advances(index, before) && this.#journal.isCheckpointRetained
+      if (before !== undefined && (before.states.index > index || isInUse)) return { index: before.states.index }
+      const replicas = await this.#host.replicas().collect()
+      for (const name of replicas.pinning) this.#warnings.pinned(name)
+      await this.#write(draft, replicas, before)
+      return { index }
+    })
+  }
+
+  /** Writes a checkpoint if that loses nothing and lets the log be trimmed. Calls `state.snapshot` only if it must. */
+  async saveAutomatically(): Promise<Outcome> {
+    if (this.isClosed) return 'later'
+    const { standing } = this.#journal
+    const hasState = this.#options.state !== undefined
+    const cuts = standing.cuts.length
+    standing.records.mark()
+    const outcome = await this.#inTurn(async () => {
+      // Messages are logged up to a turn before they are delivered.
+      await this.#nextTurn()
+      const before = await this.#last()
+      const wasExplicit = before !== undefined && !before.states.stateless && !before.states.fromSnapshot
+      if (this.#isExplicit || (hasState && wasExplicit)) return 'explicit'
+      if (standing.applicationIndex > (before?.states.index ?? 0)) return hasState ? undefined : 'stateless'
+      return this.#writeIfUseful({ index: this.#deliveredIndex }, before)
+    })
+    if (outcome !== undefined) return outcome
+    // Outside the queue: an application that does not read must not hold up `checkpoint`, `leave` or a transfer.
+    const draft = await this.#draftBetweenEvents()
+    if (draft === undefined || this.isClosed) return 'later'
+    return this.#inTurn(async () => {
+      const before = await this.#last()
+      return this.#isExplicit || standing.cuts.length > cuts ? 'later' : this.#writeIfUseful(draft, before)
+    })
   }
 
   /** Writes the states of another member, which replace all records of this log. */
   receive(states: SavedStates, chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    const { port, standing, last } = this.#journal
+    const { standing, last } = this.#journal
+    const { state, witness } = this.#options
     return this.#inTurn(async () => {
-      await port.save(last, withHeader(this.#headerOf(states, last), chunks))
+      await this.#store(states, last, chunks)
       standing.saved = lastIndexIn(states)
       standing.from = states.index - states.lag
+      if (!states.stateless && state === undefined && !witness) this.#warnings.skipped(states.index)
     })
+  }
+
+  get #deliveredIndex(): number {
+    return Math.min(this.#journal.standing.index, this.#host.index())
+  }
+
+  #last(): Promise<LoadedState | undefined> {
+    return lastState(this.#journal.port, this.#journal.standing)
   }
 
   #inTurn<T>(act: () => Promise<T>): Promise<T> {
@@ -75,29 +188,78 @@ export class Checkpoints {
     return done
   }
 
-  /** Returns the index of the newest checkpoint. @param data  undefined: the application has no state */
-  async #write(index: number, data: Snapshot | undefined): Promise<number> {
-    const { port, standing } = this.#journal
-    if (standing.last === undefined) throw new TuttiError('ERR_TUTTI_LOG', 'the log has no view yet')
-    const before = await lastState(port, standing)
-    const stateless = data === undefined
-    if (stateless && before?.states.stateless === false) throw needsState()
-    if (before !== undefined && before.states.index > index) return before.states.index
+  async #nextTurn(): Promise<void> {
+    if (this.isClosed) return
+    await new Promise<void>(resolve => {
+      this.#resume = resolve
+      void this.#host.nextTurn().then(resolve)
+    })
+  }
+
+  async #snapshot(): Promise<Snapshot> {
+    const data = await this.#options.state!.snapshot()
+    if (data == null) throw new TuttiError('ERR_TUTTI_STATE', `state.snapshot returned ${data}`)
+    return data
+  }
+
+  /** The body of a `for await` loop may not have applied the message that it has received, so the snapshot waits for it. */
+  #draftBetweenEvents(): Promise<Draft | undefined> {
+    const draft = deferred<Draft | undefined>()
+    this.#draft = draft
+    this.#host.betweenEvents(index => {
+      const isWanted = this.#draft === draft && !this.isClosed && !this.#isExplicit
+      // At index 0 the application has not begun to read the log.
+      if (!isWanted || index === 0 || this.#host.isUnsettled()) return draft.resolve(undefined)
+      this.#snapshot().then(data => draft.resolve({ index, data, fromSnapshot: true }), draft.reject)
+    })
+    return draft.promise.finally(() => {
+      this.#draft = undefined
+    })
+  }
+
+  /** Whether a checkpoint at that index covers more records than the last one. */
+  #advances(index: number, before: LoadedState | undefined): boolean {
+    return this.#journal.recordOf(index) > (before?.number ?? 0)
+  }
+
+  async #writeIfUseful(draft: Draft, before: LoadedState | undefined): Promise<Outcome> {
+    const { isIncomplete, standing } = this.#journal
+    const isNewer = draft.index >= (before?.states.index ?? 0) && this.#advances(draft.index, before)
+    if (isIncomplete || standing.last === undefined || !isNewer) return 'later'
+    const replicas = await this.#host.replicas().collect()
+    if (replicas.pinning.length > 0) return replicas
+    await this.#write(draft, replicas, before)
+    return 'saved'
+  }
+
+  async #write(draft: Draft, { snapshots, pinning }: CollectedStates, before: LoadedState | undefined): Promise<void> {
+    const { standing } = this.#journal
+    const { index } = draft
+    const isCarriedOver = draft.data === undefined && before?.states.stateless === false
+    const { data, fromSnapshot = false } = isCarriedOver ? { ...before.states, data: applicationChunks(before) } : draft
     const upTo = Math.max(this.#journal.recordOf(index), before?.number ?? 0)
-    // The new file would replace one that a joiner is reading.
-    if (upTo === before?.number && (this.receivers.size > 0 || this.#journal.isRetained)) return before.states.index
-    const { snapshots, pinning } = await this.#host.replicas().collect()
-    const replicas = snapshots.map(replica => ({ ...replica, chunks: partsOf(replica.chunks) }))
+    const nextTurn = () => this.#nextTurn()
+    const replicas = snapshots.map(replica => ({ ...replica, chunks: chunksOf(replica.chunks, { nextTurn }) }))
+    const application = chunksOf(data ?? [], { nextTurn, partsPerTurn: SNAPSHOT_PARTS_PER_TURN })
     const from = before === undefined ? 0 : before.states.index - before.states.lag
-    const states = { index, replicas, stateless, lag: pinning.length === 0 ? 0 : index - from }
+    const lag = pinning.length === 0 ? 0 : index - from
+    const states = { index, replicas, stateless: data === undefined, fromSnapshot, lag }
     standing.saved = Math.max(standing.saved, lastIndexIn(states))
-    await port.save(upTo, withHeader(this.#headerOf(states, upTo), stateChunks(replicas, partsOf(data ?? []))))
+    await this.#store(states, upTo, stateChunks(replicas, application))
     // The log since the checkpoint before stays, because other members may lack these messages.
-    if (before?.states.lag === 0 && this.receivers.size === 0 && !this.#journal.isRetained) {
-      standing.from = from
-      port.release(before.number)
+    if (before?.states.lag === 0) this.#journal.trim(before.number, from)
+  }
+
+  async #store(states: SavedStates, upTo: number, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    let bytes = 0
+    async function* counted(): AsyncGenerator<Uint8Array> {
+      for await (const chunk of chunks) {
+        bytes += chunk.length
+        yield chunk
+      }
     }
-    return index
+    await this.#journal.port.save(upTo, withHeader(this.#headerOf(states, upTo), counted()))
+    this.#lastBytes = bytes
   }
 
   /** The knowledge of this member, as far as the log may lose it with its records up to number `upTo`. */

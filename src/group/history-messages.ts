@@ -4,7 +4,7 @@ import { channelTag, classOfChannel } from '../wire/channel-tags.js'
 
 /** Messages of the transfer have this tag. */
 export const TAG = channelTag('tutti:history')
-export const CLASS = classOfChannel(TAG)!
+export const CLASS = classOfChannel(TAG)
 
 /** From a joiner. */
 export type Request =
@@ -23,6 +23,10 @@ export type Message =
   | ['part', part: Uint8Array]
   | ['records', records: readonly [type: number, body: Uint8Array][]]
   | ['end']
+  /** A piece of an encoded message that exceeds the group's limit; an empty one follows the last. Only in views with SHARED_STATE. */
+  | ['fragment', piece: Uint8Array]
+  /** The sender cannot send its log. */
+  | ['failed', why: string]
 
 export const FORMAT = new MessageFormat<Message>({
   after: [text, number, number, number],
@@ -39,4 +43,6 @@ export const FORMAT = new MessageFormat<Message>({
   part: [bytes],
   records: [listOf(tupleOf(number, bytes))],
   end: [],
+  fragment: [bytes],
+  failed: [text],
 })

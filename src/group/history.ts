@@ -1,14 +1,19 @@
 import { type DeliveredEvent, Delivery, type StateEvent } from '../delivery.js'
-import type { TuttiError } from '../errors.js'
+import { TuttiError } from '../errors.js'
+import { messageOf, type PeerLink, sendToPeer } from '../services/chunks.js'
 import { pack } from '../services/msgpack.js'
 import type { SnapshotSource } from '../services/snapshot-source.js'
 import type { Member, ViewEvent } from '../types.js'
+import { SHARED_STATE } from '../wire/features.js'
+import { CheckpointPolicy } from './checkpoint-policy.js'
 import { Checkpoints } from './checkpoints.js'
 import type { EventQueue } from './event-queue.js'
-import { CLASS, FORMAT, type Message, TAG } from './history-messages.js'
+import { CLASS, FORMAT, TAG } from './history-messages.js'
 import type { Journal } from './journal.js'
 import { LogGiver } from './log-giver.js'
+import { LogLink } from './log-link.js'
 import { type Arrival, LogTaker } from './log-taker.js'
+import { LogWarnings } from './log-warnings.js'
 import type { CheckedOptions } from './options.js'
 import { Replay } from './replay.js'
 import type { Transfer } from './transfer.js'
@@ -17,6 +22,9 @@ export interface HistoryHost {
   readonly events: EventQueue
   /** Sends a message to the member with that incarnation. */
   send(to: string, data: Uint8Array, messageClass: number): Promise<unknown>
+  /** Size of the largest message that `send` accepts. */
+  payloadBytesMax(): number
+  nextTurn(): Promise<void>
   member(incarnation: string): Member
   consume(delivery: Delivery): void
   after(ms: number, fire: () => void): void
@@ -54,20 +62,28 @@ export class History implements Transfer {
   #pending: DeliveredEvent[] = []
   #view: ViewEvent | null = null
   #isFounder = false
+  /** The features of the last view. */
+  #features = 0
 
-  constructor(journal: Journal, { state }: CheckedOptions, host: HistoryHost) {
+  constructor(journal: Journal, options: CheckedOptions, host: HistoryHost) {
     this.#journal = journal
     this.#host = host
     const warn = (error: TuttiError) => host.failed(error, true)
     const failed = (error: unknown) => this.#fail(error)
-    this.#replay = new Replay(journal, state, { ...host, warn, failed })
-    this.checkpoints = new Checkpoints(journal, state, {
+    this.#replay = new Replay(journal, options.state, { ...host, warn, failed })
+    const warnings = new LogWarnings(options)
+    this.checkpoints = new Checkpoints(journal, options, warnings, {
       position: () => this.#position(),
       isUnsettled: () => this.#replay.isUnsettled,
+      betweenEvents: reached => this.#betweenEvents(reached),
+      index: host.index,
       replicas: host.replicas,
+      nextTurn: host.nextTurn,
     })
+    const policy = new CheckpointPolicy(journal, this.checkpoints, warnings, options.log?.checkpointBytes)
+    journal.onAppend(() => policy.poll())
     this.#giver = new LogGiver(journal, this.checkpoints, {
-      send: (to, message) => this.#send(to, message),
+      link: (to, isWanted) => this.#linkToJoiner(to, isWanted),
       confirm: () => succeeds(host.confirm()),
       failed,
     })
@@ -83,17 +99,22 @@ export class History implements Transfer {
 
   /** Index of the last message that the application's state can contain now. */
   #position(): number {
-    const { events } = this.#host
-    const index = this.#host.index()
-    // Messages of channels have indexes too, and do not reach the application this way.
-    if (this.#isLive)
-      events.mark(() => {
-        events.position = Math.max(events.position, index)
-      })
-    return events.position
+    if (this.#isLive) this.#betweenEvents(() => {})
+    return this.#host.events.position
   }
 
-  exchange({ view, provider, receivers, isFirst }: StateEvent): void {
+  #betweenEvents(reached: (position: number) => void): void {
+    const { events } = this.#host
+    // Messages of channels have indexes too, and do not reach the application this way.
+    const index = this.#isLive ? this.#host.index() : 0
+    events.mark(() => {
+      events.position = Math.max(events.position, index)
+      reached(events.position)
+    })
+  }
+
+  exchange({ view, provider, receivers, index, isFirst }: StateEvent): void {
+    this.#features = view.features
     const boundary = this.#journal.standing.views.findLast(logged => logged.view.tag === view.tag)?.number ?? 0
     this.#giver.installed(receivers, boundary)
     if (provider === null) return this.#complete()
@@ -101,10 +122,10 @@ export class History implements Transfer {
     if (!isFirst && (this.provider?.incarnation ?? provider) === provider) return
     // Otherwise the application could receive new events before the older ones that this member lacks.
     this.abandon()
-    this.#taker = new LogTaker(this.#host.member(provider), {
+    this.#taker = new LogTaker(this.#host.member(provider), index, {
       journal: this.#journal,
       checkpoints: this.checkpoints,
-      request: request => void this.#send(provider, request),
+      request: request => sendToPeer(pack(request), this.#linkTo(provider)),
       consume: this.#host.consume,
       cut: index => this.#replay.cut(index),
       completed: () => {
@@ -155,13 +176,14 @@ export class History implements Transfer {
     this.#transfers++
     this.#isLive = false
     this.#replay.stop()
+    this.checkpoints.abandon()
     this.#stopTaking()
   }
 
   /** This member closes. Resolves when no checkpoint is under way. */
   close(): Promise<unknown> {
     this.#taker?.stop()
-    return this.checkpoints.idle
+    return this.checkpoints.close()
   }
 
   end(done: () => void): void {
@@ -181,8 +203,23 @@ export class History implements Transfer {
     this.#host.events.close()
   }
 
-  #send(to: string, message: Message): Promise<boolean> {
-    return succeeds(this.#host.send(to, pack(message), CLASS))
+  #linkTo(to: string): PeerLink {
+    return { payloadBytesMax: this.#host.payloadBytesMax(), send: data => this.#host.send(to, data, CLASS) }
+  }
+
+  #linkToJoiner(to: string, isWanted: () => boolean): LogLink {
+    return new LogLink({
+      ...this.#linkTo(to),
+      isWanted,
+      nextTurn: this.#host.nextTurn,
+      canFragment: () => (this.#features & SHARED_STATE) !== 0,
+      failed: cause => {
+        // The send has failed with the error that closed this member, which is reported already.
+        if (this.checkpoints.isClosed) return
+        const problem = `the log could not be sent to a joiner: ${messageOf(cause)}`
+        this.#host.failed(new TuttiError('ERR_TUTTI_STATE', problem, { cause }), true)
+      },
+    })
   }
 
   /** This member has the log of the group. */

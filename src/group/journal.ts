@@ -13,10 +13,8 @@ import { LogMemory } from './log-memory.js'
 
 /** A joiner can request messages again that came during the transfer, so it keeps few of them. */
 const HELD_BYTES_MAX = 16 << 20
-/** Distance of the records that `recordOf` returns. */
-const MARK_RECORDS = 64
-/** Beyond this number, the distance of the older ones doubles. */
-const MARKS_MAX = 4_096
+
+type Retained = 'all' | 'records'
 
 interface Awaited {
   readonly number: number
@@ -51,10 +49,12 @@ export class Journal {
   #held: HeldRecords | null = null
   readonly #heldBytesMax: number
   #provider: string | null = null
-  /** Some records, with the index of their last message. */
-  #marks: { readonly number: number; readonly index: number }[]
   #failure: TuttiError | undefined
-  #readers = 0
+  /** See `retain`. */
+  readonly #readers = new Set<{ readonly needs: Retained }>()
+  /** A call of `trim` that waits for the readers, with the size of the log when it began to wait. */
+  #dueTrim: { readonly upTo: number; readonly from: number; readonly bytes: number } | undefined
+  #appended = (): void => {}
   readonly #memory = new LogMemory()
 
   /** @param heldBytesMax  size of the messages that are kept in memory while the log of another member arrives */
@@ -64,7 +64,7 @@ export class Journal {
     this.standing = standing
     this.#host = host
     this.#written = this.#synced = port.last
-    this.#marks = [{ number: port.last, index: standing.index }]
+    standing.records.mark()
     port.start({
       written: upTo => {
         this.#written = upTo
@@ -112,19 +112,43 @@ export class Journal {
     return this.#port.last
   }
 
-  /** A reader needs the files of the log as they are. */
-  get isRetained(): boolean {
-    return this.#readers > 0
+  /** A reader needs the checkpoints as they are. */
+  get isCheckpointRetained(): boolean {
+    return [...this.#readers].some(({ needs }) => needs === 'all')
   }
 
-  /** No record or checkpoint is deleted or replaced until the result is called. */
-  retain(): () => void {
-    let isHeld = true
-    this.#readers++
+  /** By how much the log has grown while readers have kept it from being trimmed. */
+  get overdueBytes(): number {
+    return this.#dueTrim === undefined ? 0 : this.standing.records.bytes - this.#dueTrim.bytes
+  }
+
+  /** No record or checkpoint is deleted or replaced until the result is called. @param needs  'records': a checkpoint may be replaced */
+  retain(needs: Retained = 'all'): () => void {
+    const reader = { needs }
+    this.#readers.add(reader)
     return () => {
-      if (isHeld) this.#readers--
-      isHeld = false
+      this.#readers.delete(reader)
+      this.#trimIfUnread()
     }
+  }
+
+  /** Deletes the records up to number `upTo` as soon as no reader needs them. A checkpoint has the messages up to index `from`. */
+  trim(upTo: number, from: number): void {
+    this.#dueTrim = { upTo, from, bytes: this.#dueTrim?.bytes ?? this.standing.records.bytes }
+    this.#trimIfUnread()
+  }
+
+  #trimIfUnread(): void {
+    if (this.#dueTrim === undefined || this.#readers.size > 0) return
+    const { upTo, from } = this.#dueTrim
+    this.#dueTrim = undefined
+    this.standing.trim(upTo, from)
+    this.#port.release(upTo)
+  }
+
+  /** Sets the function that is called after each append. */
+  onAppend(appended: () => void): void {
+    this.#appended = appended
   }
 
   /**
@@ -179,10 +203,12 @@ export class Journal {
     const last = this.#port.append(entries, sync)
     if (this.#held === null) this.#releaseWith(last, this.#memory.takeUsed())
     const first = last - entries.length + 1
-    for (const [i, { type, body }] of entries.entries()) this.standing.take({ number: first + i, type, body: body[0] })
-    if (last - (this.#marks.at(-1)?.number ?? 0) >= MARK_RECORDS)
-      this.#marks.push({ number: last, index: this.standing.index })
-    if (this.#marks.length > MARKS_MAX) this.#marks = this.#marks.filter((_, i) => i % 2 === 0 || i > MARKS_MAX / 2)
+    for (const [i, { type, body }] of entries.entries()) {
+      let bytes = 0
+      for (const piece of body) bytes += piece.length
+      this.standing.take({ number: first + i, type, body: body[0] }, bytes)
+    }
+    this.#appended()
     this.#settleDelivered()
   }
 
@@ -213,7 +239,8 @@ export class Journal {
   /** The messages of this log with an index above `index` do not count any longer. */
   cut(index: number): void {
     this.append([encodeRecord('cut', { index })], false)
-    this.#marks.push({ number: this.last, index: this.standing.index })
+    this.standing.records.mark()
+    this.#dueTrim = undefined
   }
 
   /** Index of the last message that this member has dropped since the last call, because it kept too many; 0: none. They are in the log of the other member. */
@@ -234,7 +261,7 @@ export class Journal {
 
   /** A record before which there is no message with an index above `index`. */
   recordOf(index: number): number {
-    return this.#marks.findLast(mark => mark.index <= index)?.number ?? 0
+    return this.standing.records.recordOf(index)
   }
 
   /** Calls `act` when all messages of the group up to that index have been appended. */

@@ -5,15 +5,20 @@ import type { LoggedView } from '../log/standing.js'
 import type { LogRecord } from '../ports.js'
 import { encodeView } from '../wire/view-codec.js'
 import type { Checkpoints } from './checkpoints.js'
-import type { Message, Request } from './history-messages.js'
+import type { Request } from './history-messages.js'
 import type { Journal } from './journal.js'
+import type { LogLink } from './log-link.js'
 
-/** Size of the records that one message carries, as soon as it has that many. */
-const PART_BYTES = 65_536
+interface Joiner {
+  /** Number of the record of its first view. */
+  readonly boundary: number
+  /** Lets the log be trimmed again. */
+  readonly release: () => void
+}
 
 export interface GiverHost {
-  /** Resolves to false if the joiner has left. */
-  send(to: string, message: Message): Promise<boolean>
+  /** @param isWanted  whether the joiner still needs this member's log */
+  link(to: string, isWanted: () => boolean): LogLink
   /** Resolves to true when a quorum has the current view on disk, and the messages before it; to false if this member has left the view. */
   confirm(): Promise<boolean>
   failed(error: unknown): void
@@ -24,8 +29,8 @@ export class LogGiver {
   readonly #journal: Journal
   readonly #checkpoints: Checkpoints
   readonly #host: GiverHost
-  /** By incarnation: number of the record of the first view of each joiner. */
-  readonly #joiners = new Map<string, number>()
+  /** By incarnation. */
+  readonly #joiners = new Map<string, Joiner>()
   /** Requests of joiners whose first view has not been installed here. */
   readonly #early = new Map<string, Request>()
   /** Number of requests that are not answered completely. */
@@ -43,14 +48,14 @@ export class LogGiver {
 
   /** There is a new view. @param joiners  incarnations of the members to which this one sends its log  @param boundary  number of the record of that view */
   installed(joiners: readonly string[], boundary: number): void {
-    for (const gone of this.#joiners.keys()) {
+    for (const [gone, { release }] of this.#joiners) {
       if (joiners.includes(gone)) continue
       this.#joiners.delete(gone)
-      this.#checkpoints.receivers.delete(gone)
+      release()
     }
     for (const joiner of joiners) {
       if (this.#joiners.has(joiner)) continue
-      this.#joiners.set(joiner, boundary)
+      this.#joiners.set(joiner, { boundary, release: this.#journal.retain('records') })
       const early = this.#early.get(joiner)
       this.#early.delete(joiner)
       if (early !== undefined) this.requested(joiner, early)
@@ -58,20 +63,20 @@ export class LogGiver {
   }
 
   requested(by: string, request: Request): void {
-    const boundary = this.#joiners.get(by)
-    if (boundary === undefined) {
+    const joiner = this.#joiners.get(by)
+    if (joiner === undefined) {
       if (request[0] === 'after') this.#early.set(by, request)
       return
     }
-    const given = request[0] === 'after' ? this.#give(by, boundary, request) : this.#giveMore(by, request)
-    this.#checkpoints.receivers.add(by)
+    const link = this.#host.link(by, () => this.#joiners.get(by) === joiner)
+    const given = request[0] === 'after' ? this.#give(link, joiner.boundary, request) : this.#giveMore(link, request)
     this.#giving++
     given.catch(this.#host.failed).finally(() => this.#giving--)
   }
 
   /** Sends the records between the last message of the joiner and its first view. */
   async #give(
-    to: string,
+    to: LogLink,
     boundary: number,
     [, lineage, id, index, saved]: Extract<Request, ['after', ...unknown[]]>,
   ): Promise<void> {
@@ -84,19 +89,19 @@ export class LogGiver {
     const kept = common < saved || common < standing.from ? 0 : common
     // Until a quorum has the new view, a restart of the group may depend on the messages that the joiner removes.
     if (kept < index && !(await this.#host.confirm())) return
-    await this.#host.send(to, ['begin', common, kept])
+    await to.send(['begin', common, kept])
     const begin = kept < standing.from ? await this.#giveState(to) : kept
     await this.#journal.whenWritten(boundary)
     const first = views.findLastIndex(({ index, number }) => index <= begin && number < boundary)
     // A checkpoint may have replaced the records of these views.
     for (const view of views.slice(kept > 0 ? at + 1 : Math.max(first, 0), first + 1))
-      await this.#host.send(to, ['records', [viewRecord(view)]])
+      await to.sendRecord(...viewRecord(view))
     const isMissing = (record: LogRecord) => typeOf(record) === 'view' || this.#hasAfter(record, begin)
     await this.#giveRecords(to, (views[first]?.number ?? boundary) + 1, boundary - 1, isMissing)
   }
 
   /** Sends messages that were sent since the first view of the joiner. */
-  async #giveMore(to: string, [, after, upTo]: Extract<Request, ['more', ...unknown[]]>): Promise<void> {
+  async #giveMore(to: LogLink, [, after, upTo]: Extract<Request, ['more', ...unknown[]]>): Promise<void> {
     const journal = this.#journal
     await new Promise<void>(resolve => journal.whenDelivered(upTo, resolve))
     const last = journal.last
@@ -114,36 +119,38 @@ export class LogGiver {
   }
 
   /** Sends the records from number `from` up to `upTo` that the joiner lacks. */
-  async #giveRecords(to: string, from: number, upTo: number, isMissing: (record: LogRecord) => boolean): Promise<void> {
-    let records: [number, Uint8Array][] = []
-    let bytes = 0
+  async #giveRecords(
+    to: LogLink,
+    from: number,
+    upTo: number,
+    isMissing: (record: LogRecord) => boolean,
+  ): Promise<void> {
     for await (const group of from > upTo ? [] : this.#journal.port.read(from)) {
       for (const record of group) {
         if (record.number > upTo) break
-        if (!isMissing(record)) continue
-        records.push([record.type, record.body])
-        bytes += record.body.length
-        if (bytes < PART_BYTES) continue
-        if (!(await this.#host.send(to, ['records', records]))) return
-        records = []
-        bytes = 0
+        if (!to.isOpen) return
+        if (isMissing(record)) await to.sendRecord(record.type, record.body)
       }
       if (group.at(-1)!.number >= upTo) break
     }
-    if (records.length > 0) await this.#host.send(to, ['records', records])
-    await this.#host.send(to, ['end'])
+    await to.send(['end'])
   }
 
   /** Sends the last checkpoint. Returns the index after which messages must follow it. */
-  async #giveState(to: string): Promise<number> {
+  async #giveState(to: LogLink): Promise<number> {
     const { port, standing } = this.#journal
-    // A checkpoint that is under way may replace the file of the last one.
-    await this.#checkpoints.idle
-    const { states, chunks } = (await lastState(port, standing))!
-    await this.#host.send(to, ['state', states])
-    for await (const chunk of chunks) if (!(await this.#host.send(to, ['part', chunk]))) break
-    await this.#host.send(to, ['end'])
-    return states.index - states.lag
+    const release = this.#journal.retain()
+    try {
+      // A checkpoint that is under way may replace the file of the last one.
+      await this.#checkpoints.idle
+      const { states, chunks } = (await lastState(port, standing))!
+      await to.send(['state', states])
+      await to.sendParts(chunks)
+      await to.send(['end'])
+      return states.index - states.lag
+    } finally {
+      release()
+    }
   }
 }
 

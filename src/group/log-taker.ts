@@ -1,16 +1,17 @@
-import { deferred } from '../async.js'
 import type { Delivery } from '../delivery.js'
+import { TuttiError } from '../errors.js'
 import { foreignView, RECORD_TYPES } from '../log/record.js'
 import type { LogEntry } from '../ports.js'
+import { Inbox } from '../services/inbox.js'
 import type { Member } from '../types.js'
 import type { Checkpoints } from './checkpoints.js'
-import type { Message, Request } from './history-messages.js'
+import { FORMAT, type Message, type Request } from './history-messages.js'
 import type { Journal } from './journal.js'
 
 export interface TakerHost {
   readonly journal: Journal
   readonly checkpoints: Checkpoints
-  request(request: Request): void
+  request(request: Request): Promise<unknown>
   consume(delivery: Delivery): void
   /** Messages with a higher index are not those of the group. */
   cut(index: number): void
@@ -27,26 +28,23 @@ export class LogTaker {
   readonly provider: Member
   receivedBytes = 0
   readonly #host: TakerHost
-  /** Each delivery follows its messages. */
-  readonly #inbox: (Arrival | Delivery)[] = []
-  #more = deferred<void>()
+  readonly #inbox = new Inbox<Arrival>()
   #isStopped = false
 
-  constructor(provider: Member, host: TakerHost) {
+  /** @param index  of the last message before this member's first view */
+  constructor(provider: Member, index: number, host: TakerHost) {
     this.provider = provider
     this.#host = host
-    this.#run().catch(error => this.#isOver || host.failed(error))
+    this.#run(index).catch(error => this.#isOver || host.failed(error))
   }
 
   add(arrivals: readonly Arrival[], delivery: Delivery): void {
-    this.#inbox.push(...arrivals, delivery)
-    this.#more.resolve()
+    this.#inbox.add(arrivals, () => this.#host.consume(delivery))
   }
 
   stop(): void {
     this.#isStopped = true
-    for (const item of this.#inbox.splice(0)) if ('type' in item) this.#host.consume(item)
-    this.#more.resolve()
+    this.#inbox.abort(this.#failure('the transfer has ended'))
   }
 
   /** The journal learns of another provider a turn earlier. */
@@ -54,7 +52,7 @@ export class LogTaker {
     return this.#isStopped || this.#host.journal.provider !== this.provider.incarnation
   }
 
-  async #run(): Promise<void> {
+  async #run(index: number): Promise<void> {
     const host = this.#host
     const { journal, checkpoints } = host
     const { standing } = journal
@@ -62,8 +60,8 @@ export class LogTaker {
     await checkpoints.idle
     if (this.#isOver) return
     const last = standing.last?.view
-    host.request(['after', last?.lineage ?? '', last?.id ?? 0, standing.index, standing.saved])
-    for (;;) {
+    await host.request(['after', last?.lineage ?? '', last?.id ?? 0, standing.index, standing.saved])
+    for (let expected = index; ; ) {
       const message = await this.#next()
       if (message[0] === 'begin') {
         const [, common, kept] = message
@@ -73,9 +71,12 @@ export class LogTaker {
       } else if (message[0] === 'state') await checkpoints.receive(message[1], this.#parts())
       else if (message[0] === 'records') journal.receive(message[1].map(entryOf))
       else if (message[0] === 'end') {
+        if (standing.index < expected)
+          throw this.#failure(`it ends at message ${standing.index} instead of ${expected}`)
         const missing = journal.takeMissing()
         if (missing === 0) return host.completed()
-        host.request(['more', standing.index, missing])
+        expected = missing
+        await host.request(['more', standing.index, missing])
       }
     }
   }
@@ -85,21 +86,26 @@ export class LogTaker {
     for (let message = await this.#next(); message[0] === 'part'; message = await this.#next()) yield message[1]
   }
 
+  /** The next message, which may come in fragments. */
   async #next(): Promise<Message> {
-    while (!this.#isOver) {
-      const item = this.#inbox.shift()
-      if (item === undefined) {
-        this.#more = deferred()
-        await this.#more.promise
-      } else if ('type' in item) this.#host.consume(item)
-      else {
-        const [message, bytes] = item
-        this.receivedBytes += bytes
-        this.#host.journal.arrived(bytes)
-        return message
-      }
+    const pieces: Uint8Array[] = []
+    for await (const [message, bytes] of this.#inbox) {
+      if (this.#isOver) break
+      this.receivedBytes += bytes
+      this.#host.journal.arrived(bytes)
+      if (message[0] === 'failed') throw this.#failure(message[1].replace(/\p{Cc}/gu, ''))
+      if (message[0] !== 'fragment') return message
+      pieces.push(message[1])
+      if (message[1].length > 0) continue
+      const whole = FORMAT.read(Buffer.concat(pieces))
+      if (whole === null) throw this.#failure('a part of it is malformed')
+      return whole
     }
-    throw new Error(`${this.provider.name} does not send the log any longer`)
+    throw this.#failure('the transfer has ended')
+  }
+
+  #failure(why: string): TuttiError {
+    return new TuttiError('ERR_TUTTI_STATE', `${this.provider.name} could not send the log: ${why}`)
   }
 }
 

@@ -123,8 +123,23 @@ export class Replay {
   }
 
   async *#read(reading: Reading, goLive: () => DeliveredEvent[]): AsyncGenerator<DeliveredEvent[], undefined> {
-    const { port, standing } = this.#journal
     if (reading.isStopped) return
+    const release = this.#journal.retain('records')
+    let last: DeliveredEvent[] | undefined
+    try {
+      last = yield* this.#messages(reading, goLive)
+    } finally {
+      release()
+    }
+    if (last !== undefined) yield last
+  }
+
+  /** Yields the messages of the log. Returns the events that follow them, unless the reading was stopped. */
+  async *#messages(
+    reading: Reading,
+    goLive: () => DeliveredEvent[],
+  ): AsyncGenerator<DeliveredEvent[], DeliveredEvent[] | undefined> {
+    const { port, standing } = this.#journal
     reading.position = await this.#rewind()
     // The record of this view may be gone.
     const begin = standing.views.findLast(({ index }) => index <= reading.position)
@@ -165,7 +180,7 @@ export class Replay {
     const orphans = this.#orphans
     this.#orphans = 0
     const recovered: RecoveredEvent = { type: 'recovered', replayed, orphans, cutBytes: port.cutBytes }
-    yield [recovered, ...first]
+    return [recovered, ...first]
   }
 
   #advance(records: readonly LogRecord[]): void {

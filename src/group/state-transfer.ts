@@ -1,6 +1,7 @@
-import { type Deferred, deferred } from '../async.js'
 import { type DeliveredEvent, Delivery, type StateEvent } from '../delivery.js'
 import { TuttiError } from '../errors.js'
+import { limitTooSmall, messageOf, sendChunks, sendToPeer } from '../services/chunks.js'
+import { Inbox } from '../services/inbox.js'
 import type { Member } from '../types.js'
 import { channelTag, classOfChannel } from '../wire/channel-tags.js'
 import type { EventQueue } from './event-queue.js'
@@ -26,21 +27,29 @@ export interface GroupState {
   snapshot(): Snapshot | Promise<Snapshot>
   /** Replaces the state of the application. The first view and messages follow when the promise resolves. */
   restore(chunks: AsyncIterable<Buffer>, origin: StateOrigin): unknown
+  /** true: only `group.checkpoint` writes checkpoints. For an application whose state lags behind the messages that it has received. */
+  readonly manualCheckpoints?: boolean | undefined
 }
 
 /** Messages of the transfer have this channel, and begin with a byte that tells what follows. */
 const TAG = channelTag('tutti:state')
-const CLASS = classOfChannel(TAG)!
+const CLASS = classOfChannel(TAG)
 const PART = 0
 const END = 1
 const FAILED = 2
-const PART_BYTES = 49_152
+/** The kind, and one byte of the state. */
+const PAYLOAD_BYTES_MIN = 2
+/** An application may yield its state row by row, and a turn of the event loop for each would be slow. */
+export const SNAPSHOT_PARTS_PER_TURN = 256
 
 /** The parts of a group with which the transfer works. */
 export interface TransferHost {
   readonly events: EventQueue
   /** Sends a message to the member with that incarnation. */
   send(to: string, data: Uint8Array, messageClass: number): Promise<unknown>
+  /** Size of the largest message that `send` accepts. */
+  payloadBytesMax(): number
+  nextTurn(): Promise<void>
   member(incarnation: string): Member
   /** Copies unread messages, and counts them as consumed. Returns their bytes. */
   setAside(delivery: Delivery): number
@@ -62,9 +71,7 @@ interface Outgoing {
 interface Incoming {
   readonly event: StateEvent
   readonly from: Member
-  readonly parts: Delivery[]
-  /** Resolves when there are more parts. */
-  more: Deferred<void>
+  readonly inbox: Inbox<Buffer>
   /** The sender is gone, or this member is. */
   isLost: boolean
   /** The application has received a part. */
@@ -169,9 +176,9 @@ export class StateTransfer implements Transfer {
   }
 
   #take(part: Delivery, incoming: Incoming): void {
-    incoming.parts.push(part)
-    incoming.isWhole ||= part.messages().some(({ data }) => data[0] === END)
-    incoming.more.resolve()
+    const messages = part.messages().map(({ data }) => data)
+    incoming.isWhole ||= messages.some(data => data[0] === END)
+    incoming.inbox.add(messages, () => this.#host.consume(part))
   }
 
   /** This member has left. Calls `ended` when no events follow any longer: those after a state that has arrived still do. */
@@ -193,8 +200,10 @@ export class StateTransfer implements Transfer {
     if (incoming === null) return
     const held = this.#held
     incoming.isLost = true
-    incoming.more.resolve()
-    for (const event of [...incoming.parts, ...held]) if (event instanceof Delivery) this.#host.consume(event)
+    incoming.inbox.abort(
+      new TuttiError('ERR_TUTTI_STATE', `${incoming.from.name} has left before it had sent the state`),
+    )
+    for (const event of held) if (event instanceof Delivery) this.#host.consume(event)
     this.#incoming = null
     this.#held = []
     this.#heldBytes = 0
@@ -204,25 +213,27 @@ export class StateTransfer implements Transfer {
 
   /** @param isAwaited  whether the receiver still needs this transfer */
   async #give(to: string, isAwaited: () => boolean): Promise<void> {
-    const send = (kind: number, data: Uint8Array) => {
-      const message = Buffer.allocUnsafe(1 + data.length)
-      message[0] = kind
-      message.set(data, 1)
-      return this.#host.send(to, message, CLASS)
-    }
+    const host = this.#host
+    const payloadBytesMax = host.payloadBytesMax()
+    // The receiver knows the limit too, and reports it.
+    if (payloadBytesMax < PAYLOAD_BYTES_MIN) return
+    const link = { payloadBytesMax, isWanted: isAwaited, send: (data: Uint8Array) => host.send(to, data, CLASS) }
+    const report = (problem: string, cause: unknown) =>
+      host.failed(new TuttiError('ERR_TUTTI_STATE', `${problem}: ${messageOf(cause)}`, { cause }), true)
     try {
-      const snapshot = this.#state!.snapshot()
-      for await (const part of partsOf(await snapshot)) {
-        if (!isAwaited()) return
-        await send(PART, part)
-      }
-      await send(END, new Uint8Array(0))
+      await sendChunks(await this.#state!.snapshot(), {
+        ...link,
+        encode: chunk => withKind(PART, chunk),
+        end: Uint8Array.of(END),
+        nextTurn: host.nextTurn,
+        partsPerTurn: SNAPSHOT_PARTS_PER_TURN,
+      })
     } catch (error) {
-      // The receiver is gone, or this member is.
-      if (error instanceof TuttiError || !isAwaited()) return
-      const why = error instanceof Error ? error.message : String(error)
-      this.#host.failed(new TuttiError('ERR_TUTTI_STATE', `state.snapshot failed: ${why}`, { cause: error }), true)
-      await send(FAILED, Buffer.from(why)).catch(() => {})
+      // A member that is leaving may decline, and then another one sends the state.
+      if (!isAwaited() || (error instanceof TuttiError && error.code === 'ERR_TUTTI_LEFT')) return
+      report('state.snapshot failed', error)
+      const notice = withKind(FAILED, Buffer.from(messageOf(error))).subarray(0, payloadBytesMax)
+      await sendToPeer(notice, link).catch(cause => report('the joiner could not be told of the failure', cause))
     }
   }
 
@@ -230,8 +241,7 @@ export class StateTransfer implements Transfer {
     const incoming: Incoming = {
       event,
       from,
-      parts: [],
-      more: deferred(),
+      inbox: new Inbox(),
       isLost: false,
       isBegun: false,
       isWhole: false,
@@ -253,11 +263,13 @@ export class StateTransfer implements Transfer {
     if (incoming.isLost) return
     const { event, from } = incoming
     try {
+      const missingBytes = PAYLOAD_BYTES_MIN - this.#host.payloadBytesMax()
+      if (missingBytes > 0) throw limitTooSmall(missingBytes)
       await this.#state!.restore(this.#partsFrom(incoming), { from, index: event.index })
       if (!incoming.isLost) this.#complete()
     } catch (error) {
       if (incoming.isLost) return
-      const why = error instanceof Error ? error.message : String(error)
+      const why = messageOf(error)
       const cause = { cause: error }
       const isOurs = !(error instanceof TuttiError)
       const problem = isOurs ? `state.restore failed: ${why}` : why
@@ -267,26 +279,14 @@ export class StateTransfer implements Transfer {
   }
 
   async *#partsFrom(incoming: Incoming): AsyncGenerator<Buffer> {
-    const { parts, from } = incoming
-    for (;;) {
-      const delivery = parts.shift()
-      if (incoming.isLost) throw new TuttiError('ERR_TUTTI_STATE', `${from.name} has left before it had sent the state`)
-      if (delivery === undefined) {
-        await incoming.more.promise
-        incoming.more = deferred()
-        continue
-      }
-      const messages = delivery.messages()
-      this.#host.consume(delivery)
-      for (const { data } of messages) {
-        if (data[0] === END) return
-        const part = data.subarray(1)
-        if (data[0] === FAILED)
-          throw new TuttiError('ERR_TUTTI_STATE', `${from.name} could not give the state: ${part}`)
-        this.receivedBytes += part.length
-        incoming.isBegun = true
-        yield part
-      }
+    for await (const data of incoming.inbox) {
+      if (data[0] === END) return
+      const part = data.subarray(1)
+      if (data[0] === FAILED)
+        throw new TuttiError('ERR_TUTTI_STATE', `${incoming.from.name} could not give the state: ${part}`)
+      this.receivedBytes += part.length
+      incoming.isBegun = true
+      yield part
     }
   }
 
@@ -326,11 +326,4 @@ export class StateTransfer implements Transfer {
   }
 }
 
-/** A state in parts of limited size. */
-export async function* partsOf(snapshot: Snapshot): AsyncGenerator<Uint8Array> {
-  const isWhole = typeof snapshot === 'string' || snapshot instanceof Uint8Array
-  for await (const part of isWhole ? [snapshot] : snapshot) {
-    const bytes = typeof part === 'string' ? Buffer.from(part) : part
-    for (let at = 0; at < bytes.length; at += PART_BYTES) yield bytes.subarray(at, at + PART_BYTES)
-  }
-}
+const withKind = (kind: number, data: Uint8Array): Buffer => Buffer.concat([Uint8Array.of(kind), data])

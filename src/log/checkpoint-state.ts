@@ -11,6 +11,8 @@ export interface SavedStates {
   readonly replicas: { readonly name: string; readonly index: number }[]
   readonly stateless: boolean
   readonly lag: number
+  /** Absent if a member of an earlier release sends the checkpoint. */
+  readonly fromSnapshot?: boolean
 }
 
 /** A checkpoint that is read. Its chunks can be read once. */
@@ -40,9 +42,9 @@ async function loadState(port: LogPort, number: number): Promise<LoadedState> {
     for (let part = await parts.next(); !part.done; part = await parts.next())
       yield Buffer.from(part.value.buffer, part.value.byteOffset, part.value.length)
   }
-  const { index, stateless, lag } = header
+  const { index, stateless, lag, fromSnapshot } = header
   const replicas = header.replicas.map(({ name, index }) => ({ name: name ?? '', index: index ?? 0 }))
-  return { number, header, states: { index, replicas, stateless, lag }, chunks: chunks() }
+  return { number, header, states: { index, replicas, stateless, lag, fromSnapshot }, chunks: chunks() }
 }
 
 /** The last checkpoint whose messages the group has, or undefined. */

@@ -83,6 +83,7 @@ class DiskLog implements LogPort {
   #releasedTo = 0
   #releasing = Promise.resolve()
   #isStarted = false
+  #isClosed = false
 
   constructor(disk: Disk, files: SegmentFiles, writer: LogWriter, identity: LogIdentity, scan: LogScan) {
     this.#disk = disk
@@ -113,6 +114,8 @@ class DiskLog implements LogPort {
   }
 
   async *read(from: number): AsyncGenerator<readonly LogRecord[]> {
+    // The first segment may be about to disappear.
+    await this.#releasing
     const { segments } = this.#files
     let next = Math.max(from, segments[0].first)
     while (next <= this.#writer.written) {
@@ -133,6 +136,7 @@ class DiskLog implements LogPort {
 
   async save(upTo: number, chunks: AsyncIterable<Uint8Array>): Promise<void> {
     invariant(upTo <= this.last, 'a checkpoint covers records of the log')
+    this.#files.endSegment()
     // Otherwise a power cut could leave a checkpoint of records that the log has lost, and their numbers would be used again. The state may also contain later
     // messages, up to the last record.
     await this.#writer.syncTo(this.last)
@@ -145,11 +149,14 @@ class DiskLog implements LogPort {
   }
 
   release(upTo: number): void {
+    // The directory may have another owner by now.
+    if (this.#isClosed) return
     this.#releasedTo = Math.max(this.#releasedTo, Math.min(upTo, this.#checkpoints.at(-1) ?? 0))
     this.#releasing = this.#releasing.then(() => this.#delete())
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true
     await this.#releasing
     try {
       await this.#writer.close()

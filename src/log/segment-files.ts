@@ -1,10 +1,12 @@
-import type { EncodedBlock } from './block.js'
+import { BLOCK_HEADER_BYTES, type EncodedBlock } from './block.js'
 import { type Disk, type DiskFile, isFullError, logError, naming } from './disk.js'
 import type { Segment } from './recovery.js'
 import { encodeFileHeader, FILE_HEADER_BYTES, type FileKind, fileName, LOG_VERSION } from './segment.js'
 
 /** Number of full segments that may wait for their sync. Then the next segment waits too. */
 const FULL_MAX = 2
+/** A smaller segment is not worth ending early. */
+const SEGMENT_BYTES_MIN = 262_144
 
 /** The parts of the header that all files of a log share. */
 export interface LogIdentity {
@@ -28,6 +30,7 @@ export class SegmentFiles {
   #current: OpenFile
   /** Full segments, open until their sync. */
   readonly #full: OpenFile[] = []
+  #isEnding = false
   #onSync: (() => void) | undefined
 
   /** @param file  the last of `segments`, open for writing */
@@ -44,13 +47,19 @@ export class SegmentFiles {
     return this.#full.length > 0
   }
 
+  /** The next block begins a new segment. Only whole files are deleted, so segments should end near checkpoints. */
+  endSegment(): void {
+    this.#isEnding = this.segments.at(-1)!.bytes >= SEGMENT_BYTES_MIN
+  }
+
   /**
    * Writes a block that begins with record `first`. If the disk is full, it rejects with the error of the system, and the caller may try the same
    * block again.
    */
   async write(block: EncodedBlock, first: number): Promise<void> {
     const { bytes, first: begin } = this.segments.at(-1)!
-    if (bytes + block.bytes > this.#segmentBytes && first > begin) await this.#roll(first)
+    const isFull = bytes + block.bytes > this.#segmentBytes || (this.#isEnding && block.bytes > BLOCK_HEADER_BYTES)
+    if (isFull && first > begin) await this.#roll(first)
     const segment = this.segments.at(-1)!
     try {
       await this.#current.file.write(block.pieces, segment.bytes)
@@ -88,6 +97,7 @@ export class SegmentFiles {
     }
     const name = fileName('segment', first)
     const file = await createFile(this.#disk, name, 'segment', first, this.#identity)
+    this.#isEnding = false
     this.#full.push(this.#current)
     this.#current = { name, file }
     this.segments.push({ name, first, bytes: FILE_HEADER_BYTES })
@@ -102,6 +112,9 @@ export async function createFile(
   first: number,
   { group, salt }: LogIdentity,
 ): Promise<DiskFile> {
+  // An earlier attempt on a full disk may have left a header, but nothing more.
+  if (kind === 'segment' && (await disk.list()).some(entry => entry.name === name && entry.bytes > FILE_HEADER_BYTES))
+    throw logError(disk, name, 'the file exists already, and is not part of this log')
   const file = await disk.open(name, 0)
   try {
     await file.write([encodeFileHeader({ kind, version: LOG_VERSION, group, salt, first })], 0)

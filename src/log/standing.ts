@@ -4,6 +4,10 @@ import type { tutti } from '../wire/generated/control.js'
 import { type AgreedView, compareVotes, decodeView } from '../wire/view-codec.js'
 import { messagesHead } from './messages-record.js'
 import { decodeRecord, typeOf } from './record.js'
+import { RecordIndex } from './record-index.js'
+
+/** Views that stay in memory after their records are gone. They tell a member that returns that its messages were no orphans. */
+const TRIMMED_VIEWS_MAX = 256
 
 /** A view in the log. */
 export interface LoggedView {
@@ -31,8 +35,9 @@ export class Standing {
   from = 0
   /** Index of the last message that is part of the newest checkpoint. If the group does not have that message, the whole log is void. */
   saved = 0
-  /** Some messages belong to the group itself, not to a channel. */
-  hasMessages = false
+  /** No message to the group itself, as opposed to a channel, has a higher index in this log. */
+  applicationIndex = 0
+  readonly records = new RecordIndex()
   /** The log may lack messages and votes, so it does not count in its group. It can only begin a new history. */
   isSalvaged = false
   /** The highest ballot of a restart that this member has promised. */
@@ -68,13 +73,25 @@ export class Standing {
     for (const record of records) this.take(record)
   }
 
-  /** The next record of the log. */
-  take(record: LogRecord): void {
+  /** The next record of the log. @param bodyBytes  its size, if `record` has only the beginning of the body */
+  take(record: LogRecord, bodyBytes = record.body.length): void {
+    this.#apply(record)
+    this.records.add(record.number, this.index, bodyBytes)
+  }
+
+  /** A checkpoint has replaced the records up to number `upTo`, and the messages up to index `from`. */
+  trim(upTo: number, from: number): void {
+    this.from = from
+    const first = this.views.findLastIndex(({ number, index }) => number <= upTo && index <= from)
+    this.views.splice(0, Math.max(0, first - TRIMMED_VIEWS_MAX))
+  }
+
+  #apply(record: LogRecord): void {
     this.isSalvaged = typeOf(record) === 'lost'
     if (typeOf(record) === 'messages') {
       const { index, count, channel } = messagesHead(record)
       this.#index = index + count - 1
-      this.hasMessages ||= channel === 0
+      if (channel === 0) this.applicationIndex = this.#index
       return
     }
     const decoded = decodeRecord(record)
@@ -83,6 +100,7 @@ export class Standing {
     else if (decoded?.type === 'cut') {
       this.#index = decoded.body.index ?? 0
       if (this.#index === 0) this.from = this.saved = 0
+      this.applicationIndex = Math.min(this.applicationIndex, this.#index)
       this.cuts.push({ number: decoded.number, index: this.#index })
     }
   }

@@ -37,11 +37,16 @@ export interface ChunkStream extends PeerLink, Pacing {
  * member is gone. Rejects with any other error, also one of the source. Only a complete stream has an end marker.
  */
 export async function sendChunks(source: ChunkSource, stream: ChunkStream): Promise<boolean> {
-  const room = stream.payloadBytesMax - stream.encode(new Uint8Array(0)).length - LENGTH_BYTES
-  for await (const chunk of chunksOf(source, stream, Math.max(1, Math.min(room, CHUNK_BYTES_MAX)))) {
+  for await (const chunk of chunksOf(source, stream, chunkBytesFor(stream))) {
     if (!(await sendToPeer(stream.encode(chunk), stream))) return false
   }
   return sendToPeer(stream.end, stream)
+}
+
+/** Size of the chunks that fit into a message with their envelope. At least 1: a limit that is too small fails at the send. */
+export function chunkBytesFor(stream: Pick<ChunkStream, 'payloadBytesMax' | 'encode'>): number {
+  const room = stream.payloadBytesMax - stream.encode(new Uint8Array(0)).length - LENGTH_BYTES
+  return Math.max(1, Math.min(room, CHUNK_BYTES_MAX))
 }
 
 /** Sends one message of a transfer. Resolves to false if the receiver or this member is gone, and rejects with any other error. */
@@ -87,6 +92,9 @@ const GONE_CODES = ['ERR_TUTTI_NOT_MEMBER', 'ERR_TUTTI_LEFT', 'ERR_TUTTI_EXCLUDE
 
 /** Whether a send failed because its receiver or this member is no longer in the view. */
 export const isGone = (error: unknown): boolean => error instanceof TuttiError && GONE_CODES.includes(error.code)
+
+/** The text with which a failed transfer is reported. */
+export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))
 
 export const limitTooSmall = (missingBytes: number): TuttiError =>
   new TuttiError(

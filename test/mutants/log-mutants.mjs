@@ -235,7 +235,7 @@ export const logMutants = [
   mutant(
     'replaces the changes of a map that is not open',
     'group/checkpoints.ts',
-    'this.#hasAllChanges(replicas) ? 0 : index - from',
+    'pinning.length === 0 ? 0 : index - from',
     '0',
     'recovery/checkpoints',
   ),

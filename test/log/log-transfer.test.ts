@@ -1,0 +1,28 @@
+import { expect, test } from 'vitest'
+import { FORMAT } from '../../src/group/history-messages.js'
+import { LogLink } from '../../src/group/log-link.js'
+import { LogTaker } from '../../src/group/log-taker.js'
+import { Standing } from '../../src/log/standing.js'
+
+test('a record that an older joiner cannot receive fails the transfer at both ends', async () => {
+  const seen: unknown[] = []
+  const link = new LogLink({
+    payloadBytesMax: 100,
+    canFragment: () => false,
+    nextTurn: async () => {},
+    send: async data => seen.push(FORMAT.read(data)),
+    failed: error => seen.push(error),
+  })
+  await link.sendRecord(1, new Uint8Array(100))
+  await link.send(['end'])
+  expect(seen).toMatchObject([{ code: 'ERR_TUTTI_MESSAGE_SIZE' }, ['failed', expect.stringContaining('update tutti')]])
+})
+
+test('a joiner refuses a log that ends before its first view', async () => {
+  const journal = { standing: new Standing(), provider: 'a1', arrived: () => {}, takeMissing: () => 0 }
+  const transfer = new Promise((completed, failed) => {
+    const host = { journal, checkpoints: {}, request: () => {}, consume: () => {}, completed, failed }
+    new LogTaker({ name: 'a', incarnation: 'a1' } as never, 30, host as never).add([[['end'], 5]], {} as never)
+  })
+  await expect(transfer).rejects.toThrow('a could not send the log: it ends at message 0 instead of 30')
+})
