@@ -35,7 +35,9 @@ async function measure(workload) {
   const port = randomInt(20_000, 32_000)
   const members = []
   const start = (name, hasLog, settings) => {
-    const options = { name, port, interface: '127.0.0.1', log: hasLog ? { dir: `${dir}/${name}` } : undefined }
+    // The workloads decide when a checkpoint is written. JSON has no Infinity.
+    const log = { dir: `${dir}/${name}`, checkpointBytes: Number.MAX_SAFE_INTEGER }
+    const options = { name, port, interface: '127.0.0.1', log: hasLog ? log : undefined }
     members.push(new Forked('../../bench/recovery/member.mjs', { options, ...settings }))
     return members.at(-1)
   }

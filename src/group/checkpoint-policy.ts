@@ -7,6 +7,8 @@ const CHECKPOINT_BYTES = 16 << 20
 const LARGE_INTERVALS = 8
 /** After an attempt without a result, the log grows by this much before the next one; then by four times as much, and so on. */
 const RETRY_BYTES = 64
+/** A state that is not open is reported only after this many attempts. */
+const QUIET_ATTEMPTS = 4
 
 /**
  * Decides when to write an automatic checkpoint: when the log has grown by `checkpointBytes` since the last one, or by
@@ -73,7 +75,7 @@ export class CheckpointPolicy {
     this.#dueBytes += Math.min(this.#intervalBytes, RETRY_BYTES * 4 ** this.#attempts++)
     if (outcome === 'later') return
     if (typeof outcome === 'string') this.#reportIfLarge(outcome, grownBytes)
-    else if (this.#attempts > 2 && grownBytes >= 2 * this.#intervalBytes)
+    else if (this.#attempts > QUIET_ATTEMPTS && grownBytes >= 2 * this.#intervalBytes)
       for (const name of outcome.pinning) this.#warnings.pinned(name)
   }
 

@@ -225,7 +225,7 @@ export class Checkpoints {
   async #writeIfUseful(draft: Draft, before: LoadedState | undefined): Promise<Outcome> {
     const { isIncomplete, standing } = this.#journal
     const isNewer = draft.index >= (before?.states.index ?? 0) && this.#advances(draft.index, before)
-    if (isIncomplete || standing.last === undefined || !isNewer) return 'later'
+    if (this.isClosed || isIncomplete || standing.last === undefined || !isNewer) return 'later'
     const replicas = await this.#host.replicas().collect()
     if (replicas.pinning.length > 0) return replicas
     await this.#write(draft, replicas, before)

@@ -1,6 +1,7 @@
-/** Distance between two marks. */
+/** The largest distance between two marks. In a small log they are closer: 1/MARKS_MIN of its size. */
 const MARK_RECORDS = 64
 const MARK_BYTES = 1 << 20
+const MARKS_MIN = 64
 /** Beyond this number, the distance between the older marks doubles. */
 const MARKS_MAX = 4_096
 /** About what the headers of a record and its block take on disk. */
@@ -26,7 +27,8 @@ export class RecordIndex {
     this.#index = index
     this.bytes += OVERHEAD_BYTES + bodyBytes
     const last = this.#marks.at(-1)!
-    if (number - last.number >= MARK_RECORDS || this.bytes - last.bytes >= MARK_BYTES) this.mark()
+    const distanceBytes = Math.min(MARK_BYTES, this.bytes / MARKS_MIN)
+    if (number - last.number >= MARK_RECORDS || this.bytes - last.bytes >= distanceBytes) this.mark()
   }
 
   /** Makes look-ups exact for the last record. */

@@ -226,6 +226,20 @@ export const logMutants = [
     'recovery/rules',
   ),
   mutant(
+    'trims the messages of an application without a state',
+    'group/checkpoints.ts',
+    'standing.applicationIndex > (before?.states.index ?? 0)',
+    'false',
+    'recovery/automatic-checkpoints',
+  ),
+  mutant(
+    'votes with a log that ends too early',
+    'group/log-taker.ts',
+    'standing.index < expected',
+    'false',
+    'log/log-transfer',
+  ),
+  mutant(
     'writes a checkpoint while it receives the log',
     'group/checkpoints.ts',
     'isIncomplete || this.#host.isUnsettled()',

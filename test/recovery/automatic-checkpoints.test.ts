@@ -141,7 +141,7 @@ test.each(['automatic', 'manual'])('a state that pins the log is named once, wit
   const world = new SmallLogs()
   const a = await world.start('a', { ...stateless, log: { dir: 'log' } })
   const b = await world.start('b', stateless)
-  const sum = { initial: () => ({ n: 0 }), apply: (state: { n: number }, n: number) => void (state.n += n) }
+  const sum = { initial: (): number[] => [], apply: (terms: number[], n: number) => void terms.push(n) }
   const replica = await world.until(a.group.replicate('sum', sum))
   for (let i = 0; i < (mode === 'manual' ? 2 : 200); i++) {
     await world.until(replica.send(1))
