@@ -11,6 +11,7 @@ import {
   messageWorkload,
   ORDERS,
   parseTrace,
+  recoveryWorkload,
   replayOf,
   runWorkload,
   type ScheduleOptions,
@@ -25,7 +26,7 @@ import { endWithReader, FAILED } from './exit.js'
 import { positiveNumber, wholeNumber } from './member-options.js'
 import { LiveBlock, styler } from './terminal.js'
 
-const WORKLOADS = ['messages', 'state'] as const
+const WORKLOADS = ['messages', 'state', 'recovery'] as const
 
 interface SimFlags {
   readonly workload: (typeof WORKLOADS)[number]
@@ -76,6 +77,7 @@ Examples:
   tutti sim --seeds 100                        a hundred runs
   tutti sim --seed 7 --faults loss,partition   one run with these two faults
   tutti sim --workload state --seeds 100       maps, locks, leaders and runOnce
+  tutti sim --workload recovery --seeds 100    logs, power cuts and failing disks
   tutti sim --check trace.jsonl                check a recorded trace
 
 docs/simulator.md describes the guarantees and the format of a trace.
@@ -114,6 +116,7 @@ async function workloadOf(flags: SimFlags): Promise<Workload> {
   if (workload === 'messages') return messageWorkload(optionsOf(flags))
   for (const [name, value] of Object.entries(optionsOf(flags)))
     if (value !== undefined) throw new Error(`--${name} needs --workload messages`)
+  if (workload === 'recovery') return recoveryWorkload()
   return stateWorkload({ release: release === undefined ? undefined : await loadRelease(release), upgrade })
 }
 

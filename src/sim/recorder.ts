@@ -29,6 +29,8 @@ export class Recorder {
   #hasView = false
   #hasLeft = false
   #leaveError: TuttiError | null = null
+  #lastError: TuttiError | null = null
+  #isLeaving = false
   #isDead = false
 
   constructor(
@@ -53,7 +55,8 @@ export class Recorder {
 
   /** Ends the record, even if the Group object of the crashed process still emits events. */
   crashed(): void {
-    if (!this.#hasLeft) this.#event({ event: 'crashed' })
+    if (this.#hasLeft) return
+    this.#event({ event: 'crashed' })
     this.#isDead = true
   }
 
@@ -94,6 +97,7 @@ export class Recorder {
     }
     group.leave = () => {
       this.#command({ op: 'leave' })
+      this.#isLeaving = true
       const leaving = leave.call(group)
       leaving.catch((error: TuttiError) => {
         this.#leaveError = error
@@ -119,7 +123,9 @@ export class Recorder {
       else if (name === 'merged') this.#event({ event: 'merged', lineage: args[0] as string, won: args[1] as boolean })
       else if (name === 'blocked') this.#event({ event: 'blocked', reason: args[0] as string })
       else if (name === 'unblocked') this.#event({ event: 'unblocked', reason: args[0] as string })
+      else if (name === 'recovered') this.#recovered(args[0] as { orphans: number })
       else if (name === 'lost') this.#lost(args[0] as Sent, args[1] as TuttiError)
+      else if (name === 'error') this.#lastError = args[0] as TuttiError
       else if (name === 'left') this.#left()
       return emit.call(group, name, ...(args as never))
     }
@@ -140,7 +146,12 @@ export class Recorder {
     if (event.type === 'view') this.#view(event.view, event.change)
     else if (event.type === 'excluded') this.#event({ event: 'excluded', incarnation: event.incarnation })
     else if (event.type === 'merged') this.#event({ event: 'merged', lineage: event.lineage, won: event.won })
-    else if (event.type !== 'recovered') this.#message(event)
+    else if (event.type === 'recovered') this.#recovered(event)
+    else this.#message(event)
+  }
+
+  #recovered({ orphans }: { orphans: number }): void {
+    this.#event({ event: 'recovered', orphans })
   }
 
   #view({ lineage, id, members, primary }: View, { stayed }: ViewChange): void {
@@ -157,9 +168,19 @@ export class Recorder {
     const data = payloadOf(message.data)
     if (message.type === 'told') this.#event({ event: 'told', from, incarnation, data })
     else {
-      const { view, order, index, token, safe } = message
+      const { view, order, index, token, safe, replay } = message
       const place = index === undefined ? {} : { index, token: Number(token) }
-      this.#event({ event: 'message', from, incarnation, view, order, ...place, ...(safe && { safe }), data })
+      this.#event({
+        event: 'message',
+        from,
+        incarnation,
+        view,
+        order,
+        ...place,
+        ...(safe && { safe }),
+        ...(replay && { replay }),
+        data,
+      })
     }
   }
 
@@ -174,7 +195,7 @@ export class Recorder {
     // `leave` settles right after this event, and its error must precede the last line.
     queueMicrotask(() =>
       queueMicrotask(() => {
-        const error = this.#leaveError
+        const error = this.#isLeaving ? this.#leaveError : this.#lastError
         if (error !== null) this.#event({ event: 'error', code: error.code, message: error.message })
         this.#event({ event: 'left' })
       }),

@@ -73,7 +73,7 @@ type MemberEvent =
       readonly token?: number
       /** Absent if the message is not safe. */
       readonly safe?: boolean | 'close'
-      /** The message comes from a log, outside any view. The checkers skip it. */
+      /** The message comes from a log, outside any view. The checkers count it only if it belongs to the member's next view. */
       readonly replay?: boolean
       readonly data: Payload
     }
@@ -86,6 +86,8 @@ type MemberEvent =
   | { readonly event: 'unblocked'; readonly reason: string }
   /** The state of the application at a position, which is a text that identifies it at every member. */
   | { readonly event: 'state'; readonly at: string; readonly state: string }
+  /** The group has logs, so all its messages are safe and in total order. */
+  | { readonly event: 'recovered'; readonly orphans?: number }
   | { readonly event: 'left' }
   | { readonly event: 'crashed' }
 
@@ -194,6 +196,7 @@ const EVENTS: Record<string, Record<string, Check>> = {
   blocked: { reason: string },
   unblocked: { reason: string },
   state: { at: string, state: string },
+  recovered: { orphans: optional(count) },
   left: {},
   crashed: {},
   promised: { tag: count, ballot: count, rank: count, accepted: vote },

@@ -1,5 +1,5 @@
+import { recoveryWorkload, runWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
-import { playRestarts } from './campaign.js'
 
 const SEED_MS_MAX = 20_000
 /** Number of seeds in each part. */
@@ -9,10 +9,8 @@ const FIRST = Number(process.env.FIRST ?? 1)
 /** Plays one of two parts of the seeds. The parts run in parallel. */
 export function playSeeds(part: 0 | 1): void {
   const first = FIRST + part * SEEDS
-  const seeds = Array.from({ length: SEEDS }, (_, i) => first + i)
-  test(`no confirmed message is lost (${seeds.length} seeds)`, { timeout: seeds.length * SEED_MS_MAX }, async () => {
-    const faults: string[] = []
-    for (const seed of seeds) faults.push(...(await playRestarts(seed)))
-    expect(faults).toEqual([])
+  test(`no confirmed message is lost (${SEEDS} seeds)`, { timeout: SEEDS * SEED_MS_MAX }, async () => {
+    const { failed } = await runWorkload(recoveryWorkload(), first, SEEDS)
+    expect(failed).toEqual([])
   })
 }

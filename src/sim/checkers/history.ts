@@ -1,6 +1,7 @@
 import type { TraceLine } from '../trace.js'
 import { attribute, revealOrders } from './attribution.js'
 import { type Decree, noteAgreement } from './decree.js'
+import { assignEras } from './eras.js'
 import { Keys, type Life, type Process, type SentMessage, type Stay, selfOf, type Tell } from './life.js'
 import { place } from './placement.js'
 
@@ -20,13 +21,20 @@ export interface History {
 }
 
 /** Codes of errors without an id that end a life. */
-const ENDINGS: ReadonlySet<string> = new Set(['ERR_TUTTI_LEAVE_TIMEOUT', 'ERR_TUTTI_LEFT', 'ERR_TUTTI_NAME'])
+const ENDINGS: ReadonlySet<string> = new Set([
+  'ERR_TUTTI_LEAVE_TIMEOUT',
+  'ERR_TUTTI_LEFT',
+  'ERR_TUTTI_NAME',
+  'ERR_TUTTI_LOG',
+  'ERR_TUTTI_LOG_CORRUPT',
+])
 
 /** Errors of messages that were sent, at least in part. */
 const DOUBTFUL: ReadonlySet<string> = new Set(['ERR_TUTTI_EXCLUDED', 'ERR_TUTTI_FATE_UNKNOWN'])
 
 type Command = Extract<TraceLine, { op: string }>
 type Event = Extract<TraceLine, { event: string }>
+type MessageEvent = Extract<Event, { event: 'message' }>
 
 export function historyOf(trace: readonly TraceLine[]): History {
   const reader = new Reader()
@@ -40,6 +48,8 @@ interface Reading {
   readonly byId: Map<string, SentMessage | Tell>
   life: Life
   stay: Stay | undefined
+  /** The messages of the latest replay, until the next view. */
+  replayed: MessageEvent[]
   /** Whether the last error was ERR_TUTTI_LEFT. */
   isRefusal: boolean
   /** The view that was broken last, and when, if only errors of lost messages have followed. */
@@ -52,6 +62,8 @@ class Reader {
   readonly #keys = new Keys()
   /** Sends without an order, which have their group's default. */
   readonly #unordered = new Map<SentMessage, Process>()
+  /** Names of the groups with logs. */
+  readonly #logged = new Set<string>()
   #hasChannels = false
   #line = -1
 
@@ -72,6 +84,9 @@ class Reader {
     revealLives(processes)
     const lives = processes.flatMap(process => process.lives)
     revealOrders(this.#unordered, lives)
+    for (const { group, sends } of processes)
+      if (this.#logged.has(group)) for (const send of sends) Object.assign(send, { order: 'total', safe: true })
+    assignEras(lives.filter(({ process }) => this.#logged.has(process.group)).flatMap(life => life.stays))
     const livesOf = new Map<string, number>()
     for (const life of lives) {
       const last = life.stays.at(-1)
@@ -127,15 +142,11 @@ class Reader {
       case 'view':
         this.#view(reading, line)
         break
-      case 'message': {
-        if (line.replay) break
-        const { from: name, incarnation, view, order, index, safe = false } = line
-        const key = this.#keys.of(line.data)
-        const delivery = { key, name, incarnation, view, order, index, safe, line: this.#line, stay, send: undefined }
-        life.deliveries.push(delivery)
-        stay?.deliveries.push(delivery)
+      case 'message':
+        if (!line.replay) this.#deliver(reading, line)
+        else if (line.index! > (reading.replayed.at(-1)?.index ?? 0)) reading.replayed.push(line)
+        else reading.replayed = [line]
         break
-      }
       case 'told':
         life.told.push({ key: this.#keys.of(line.data), name: line.from, incarnation: line.incarnation, stay })
         break
@@ -166,6 +177,9 @@ class Reader {
         process.lives.push(reading.life)
         reading.stay = undefined
         break
+      case 'recovered':
+        this.#logged.add(process.group)
+        break
       case 'merged':
         if (!line.won) this.#break(reading, line)
         break
@@ -194,6 +208,7 @@ class Reader {
     const stay: Stay = {
       ordinal: life.stays.length,
       lineage,
+      era: lineage,
       id,
       line: this.#line,
       view: `${lineage} ${id}`,
@@ -210,6 +225,16 @@ class Reader {
     }
     life.stays.push(stay)
     reading.stay = stay
+    // A member that catches up from its log may get the first messages of this view from there.
+    for (const message of reading.replayed.splice(0)) if (message.view === id) this.#deliver(reading, message)
+  }
+
+  #deliver({ life, stay }: Reading, line: MessageEvent): void {
+    const { from: name, incarnation, view, order, index, safe = false } = line
+    const key = this.#keys.of(line.data)
+    const delivery = { key, name, incarnation, view, order, index, safe, line: this.#line, stay, send: undefined }
+    life.deliveries.push(delivery)
+    stay?.deliveries.push(delivery)
   }
 
   /** The messages that this member sealed last in its view may never be delivered. */
@@ -255,7 +280,7 @@ function begun(id: string): Reading {
   }
   const life = born(process, '')
   process.lives.push(life)
-  return { process, byId: new Map(), life, stay: undefined, isRefusal: false, justBroken: undefined }
+  return { process, byId: new Map(), life, stay: undefined, replayed: [], isRefusal: false, justBroken: undefined }
 }
 
 function born(process: Process, incarnation: string): Life {

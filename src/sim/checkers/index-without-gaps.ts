@@ -59,8 +59,8 @@ function lineages(lives: readonly Life[]): Span[][] {
   const isFinal = finalityOf({ lives })
   for (const life of lives) {
     for (const stay of life.stays) {
-      const views = lineages.get(stay.lineage) ?? new Map<number, Span>()
-      lineages.set(stay.lineage, views)
+      const views = lineages.get(stay.era) ?? new Map<number, Span>()
+      lineages.set(stay.era, views)
       const span = views.get(stay.id) ?? { id: stay.id, by: new Map<number, Life>(), isWhole: false }
       views.set(stay.id, span)
       span.isWhole ||= stay.end === 'survived'

@@ -8,7 +8,7 @@ export interface SentMessage {
   readonly key: string
   /** The order in the command, or else the order of its deliveries. */
   order: Order
-  readonly safe: boolean
+  safe: boolean
   /** Place of the command in the trace. */
   readonly line: number
   readonly hasId: boolean
@@ -64,6 +64,8 @@ export interface Stay {
   /** Position among the stays of its life, from 0. */
   readonly ordinal: number
   readonly lineage: string
+  /** Identifies one sequence of indices: the lineage, or with logs its part between two restarts of the whole group. */
+  era: string
   readonly id: number
   /** Place of the event `view` in the trace. */
   readonly line: number

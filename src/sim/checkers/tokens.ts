@@ -10,7 +10,7 @@ export const tokens: Checker = {
     /** By process, the highest token so far. */
     const highest = new Map<string, number>()
     for (const line of trace) {
-      if (!('event' in line) || line.event !== 'message' || line.token === undefined) continue
+      if (!('event' in line) || line.event !== 'message' || line.replay || line.token === undefined) continue
       const { process, token, from, data } = line
       const before = highest.get(process) ?? 0
       if (token <= before) {

@@ -51,7 +51,7 @@ interface Place {
 function agree(lives: readonly Life[], report: Report): void {
   const places = new Map<string, Place>()
   const isFinal = finalityOf({ lives })
-  const placeOf = (stay: Stay, item: Delivery): string => `${stay.lineage} ${item.index}`
+  const placeOf = (stay: Stay, item: Delivery): string => `${stay.era} ${item.index}`
   for (const life of lives) {
     for (const stay of life.stays) {
       for (const item of totalOf(stay)) {

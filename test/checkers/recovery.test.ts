@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { checkRecovery, type Holding, type Line } from './checkers.js'
+import { checkRecovery, type Holding, type Line } from '../../src/sim/recovery/checkers.js'
 
 const line = (index: number, text: string, from = 'a'): Line => ({ index, from, text })
 const GOOD: Holding = { name: 'a', lines: [line(1, 'x'), line(2, 'y')], entries: [['key', 1]] }
@@ -12,7 +12,7 @@ const check = (b: Partial<Holding>) =>
     confirmed: new Map([['x', 1]]),
     written: ['key'],
     hasGaps: false,
-  })
+  }).map(({ checker, process, what }) => `${checker}: ${process} ${what}`)
 
 test('the checkers accept the loss of an unconfirmed message at all members', () => {
   expect(check({})).toEqual([])
@@ -26,8 +26,8 @@ test.each<[string, Partial<Holding>]>([
   ['replay: b has "y" twice', { lines: [...GOOD.lines, line(3, 'y')] }],
   ['replay: b has "x" from b, which has not sent it', { lines: [line(1, 'x', 'b')] }],
   ['replay: b has "x" under another index than before', { lines: [line(1, 'y'), line(2, 'x')] }],
-  ['no orphans: b has "z", which others lack', { lines: [...GOOD.lines, line(3, 'z')] }],
-  ['equal index, equal state: b has another state than a', { entries: [['key', 2]] }],
+  ['no-orphans: b has "z", which others lack', { lines: [...GOOD.lines, line(3, 'z')] }],
+  ['equal-states: b has another state than a', { entries: [['key', 2]] }],
 ])('%s', (violation, broken) => {
   expect(check(broken)).toContain(violation)
 })

@@ -1,7 +1,11 @@
 import { text } from 'node:stream/consumers'
-import type { Group, JoinOptions, TuttiError } from 'tutti'
-import { ReplicatedMap } from 'tutti/map'
-import type { Simulation } from 'tutti/sim'
+import type { TuttiError } from '../../errors.js'
+import type { Group } from '../../group/group.js'
+import type { JoinOptions } from '../../group/join-options.js'
+import { ReplicatedMap } from '../../recipes/map.js'
+import type { Violation } from '../checkers/index.js'
+import type { SimDisk } from '../sim-disk.js'
+import type { Simulation } from '../simulation.js'
 import type { Holding, Line } from './checkers.js'
 
 /** The application of all hosts in one run. */
@@ -27,7 +31,7 @@ export class Host {
   /** Null: none runs. */
   process: Process | null = null
   /** Errors that no fault of the campaign explains. */
-  readonly errors: string[] = []
+  readonly errors: Violation[] = []
   readonly #sim: Simulation
   readonly #program: Program
 
@@ -37,7 +41,7 @@ export class Host {
     this.#program = program
   }
 
-  get disk() {
+  get disk(): SimDisk {
     return this.#sim.disk(this.name, 'log')
   }
 
@@ -97,6 +101,11 @@ export class Host {
 
   #note(error: TuttiError): void {
     const isExplained = error.code === 'ERR_TUTTI_LEFT' || /(EIO|ENOSPC): simulated/.test(error.message)
-    if (!isExplained) this.errors.push(`${this.name} has the error ${error.code}: ${error.message}`)
+    if (!isExplained)
+      this.errors.push({
+        checker: 'no-errors',
+        process: this.name,
+        what: `had the error ${error.code}: ${error.message}`,
+      })
   }
 }

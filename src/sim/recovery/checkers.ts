@@ -1,3 +1,5 @@
+import type { Violation } from '../checkers/index.js'
+
 /** A message that an application has received. */
 export interface Line {
   readonly index: number
@@ -27,7 +29,7 @@ export interface Outcome {
 }
 
 /** Each checker returns the first violation at one member, or undefined. */
-const CHECKERS: Record<string, (member: Holding, outcome: Outcome) => string | undefined> = {
+export const RECOVERY_CHECKERS: Record<string, (member: Holding, outcome: Outcome) => string | undefined> = {
   durability({ lines, entries }, { confirmed, written }) {
     const kept = new Set([...lines.map(({ text }) => text), ...entries.map(([key]) => key)])
     const lost = [...confirmed.keys(), ...written].find(text => !kept.has(text))
@@ -48,13 +50,13 @@ const CHECKERS: Record<string, (member: Holding, outcome: Outcome) => string | u
     return undefined
   },
 
-  'no orphans'({ lines }, { members }) {
+  'no-orphans'({ lines }, { members }) {
     const histories = members.map(member => new Set(member.lines.map(({ text }) => text)))
     const orphan = lines.find(({ text }) => !histories.every(history => history.has(text)))
     return orphan && `has "${orphan.text}", which others lack`
   },
 
-  'equal index, equal state'(member, { members }) {
+  'equal-states'(member, { members }) {
     const indexOf = ({ lines }: Holding) => lines.at(-1)?.index
     const stateOf = ({ lines, entries }: Holding) => JSON.stringify([lines, entries])
     const first = members.find(other => indexOf(other) === indexOf(member))!
@@ -62,12 +64,11 @@ const CHECKERS: Record<string, (member: Holding, outcome: Outcome) => string | u
   },
 }
 
-/** The violations of the promises of recovery, as sentences that begin with the name of the checker. */
-export function checkRecovery(outcome: Outcome): string[] {
-  return Object.entries(CHECKERS).flatMap(([checker, check]) =>
+export function checkRecovery(outcome: Outcome): Violation[] {
+  return Object.entries(RECOVERY_CHECKERS).flatMap(([checker, check]) =>
     outcome.members.flatMap(member => {
       const violation = check(member, outcome)
-      return violation === undefined ? [] : `${checker}: ${member.name} ${violation}`
+      return violation === undefined ? [] : { checker, process: member.name, what: violation }
     }),
   )
 }

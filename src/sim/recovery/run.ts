@@ -1,6 +1,9 @@
-import { Simulation } from 'tutti/sim'
-import { SeededRandom } from '../../src/sim/random.js'
-import { checkRecovery } from './checkers.js'
+import { checkers, type Violation } from '../checkers/index.js'
+import { SeededRandom } from '../random.js'
+import { Simulation } from '../simulation.js'
+import { traceText } from '../trace.js'
+import type { Verdict, Workload } from '../workload.js'
+import { checkRecovery, RECOVERY_CHECKERS } from './checkers.js'
 import { Host, type Program } from './host.js'
 
 const NAMES = ['a', 'b', 'c', 'd', 'e']
@@ -11,14 +14,14 @@ const SETTLE_MS = 35_000
 
 /**
  * Members with logs send messages while they are killed, lose their power and their network, leave, and restart. Their disks fail, stall, or have no room. In some
- * seeds they also write checkpoints, or change a replicated map. Returns the promises that were broken.
+ * seeds they also write checkpoints, or change a replicated map.
  */
-export async function playRestarts(seed: number): Promise<string[]> {
-  const faults = await new Campaign(seed).play().catch(error => [String(error.stack)])
-  return faults.map(fault => `seed ${seed}: ${fault}`)
+export function recoveryWorkload(): Workload {
+  const guarantees = [...Object.keys(RECOVERY_CHECKERS), 'no-errors', ...checkers.map(({ name }) => name)]
+  return { guarantees, run: seed => new RecoveryRun(seed).play() }
 }
 
-class Campaign {
+class RecoveryRun {
   readonly #random: SeededRandom
   readonly #sim: Simulation
   readonly #program: Program
@@ -50,7 +53,28 @@ class Campaign {
     this.#hasMessages = !hasMap || hasState || random.chance(0.5)
   }
 
-  async play(): Promise<string[]> {
+  async play(): Promise<Verdict> {
+    const violations = await this.#schedule().catch((error: Error) => [
+      { checker: 'no-errors', process: 'sim', what: `had the error ${error.stack}` },
+    ])
+    const { seed, hash } = this.#sim
+    const trace = [...this.#sim.trace]
+    for (const host of [...this.#hosts, this.#guest]) host.kill(false)
+    const events = trace.filter(line => 'event' in line)
+    const figures = {
+      'runs with a map': Number(this.#program.hasMap),
+      'runs with the option state': Number(this.#program.hasState),
+      crashes: events.filter(({ event }) => event === 'crashed').length,
+      'messages sent': this.#sent.size,
+      'durable messages confirmed': this.#confirmed.size,
+      'writes confirmed': this.#written.length,
+      'messages replayed': events.filter(line => line.event === 'message' && line.replay).length,
+      'recoveries with orphans': events.filter(line => line.event === 'recovered' && line.orphans).length,
+    }
+    return { seed, hash, violations, figures, lines: () => trace.map(traceText) }
+  }
+
+  async #schedule(): Promise<Violation[]> {
     await this.#gather()
     if (this.#random.chance(0.2)) {
       this.#guest.start()
@@ -183,22 +207,26 @@ class Campaign {
       !process.isLeaving &&
       process.group.view.members.filter(({ voter }) => voter).length === hosts.length &&
       (process.map !== undefined || !this.#program.hasMap)
+    const hasGuestArrived = () => {
+      const guest = this.#guest.process?.group
+      return guest === undefined || guest.view.id === hosts[0].process?.group?.view.id
+    }
     const endMs = this.#sim.nowMs + SETTLE_MS
-    for (let calmMs = 0; calmMs < 500; calmMs = hosts.every(isReady) ? calmMs + 50 : 0) {
+    for (let calmMs = 0; calmMs < 500; calmMs = hosts.every(isReady) && hasGuestArrived() ? calmMs + 50 : 0) {
       if (this.#sim.nowMs > endMs) throw new Error(`the members are not in one view after ${SETTLE_MS} ms`)
       for (const host of hosts) host.start()
       await this.#sim.run(50)
     }
   }
 
-  async #judge(): Promise<string[]> {
+  async #judge(): Promise<Violation[]> {
     await this.#gather()
     // On a slow network, messages may still be under way. A violation stays.
     if (this.#check().length > 0 && this.#isSlow) await this.#sim.run(5_000)
     return this.#check()
   }
 
-  #check(): string[] {
+  #check(): Violation[] {
     const violations = checkRecovery({
       members: this.#hosts.map(({ holding }) => holding),
       sent: this.#sent,
@@ -206,6 +234,6 @@ class Campaign {
       written: this.#written,
       hasGaps: this.#program.hasMap,
     })
-    return [...[...this.#hosts, this.#guest].flatMap(({ errors }) => errors), ...violations]
+    return [...[...this.#hosts, this.#guest].flatMap(({ errors }) => errors), ...violations, ...this.#sim.check()]
   }
 }
