@@ -78,3 +78,21 @@ it('refuses a file that is not a trace, with a message and exit code 2', async (
   expect(err).toContain('line 1: neither a command (`op`) nor an event (`event`)')
   expect(code).toBe(2)
 })
+
+it.each([
+  ['state', 'no-lost-write', /a#1 +calls join/],
+  ['recovery', 'durability', /"event":"recovered"/],
+])('runs the workload %s, and writes its trace', async (workload, guarantee, line) => {
+  const file = join(folder, workload)
+  const run = await sim('--workload', workload, '--seed', '5', '--trace', file)
+  expect(run).toMatchObject({ code: 0, out: expect.stringContaining(`held in all: ${guarantee}`) })
+  expect(await readFile(file, 'utf8')).toMatch(line)
+})
+
+it.each([
+  ['--workload state --members 3', '--members needs --workload messages'],
+  ['--release old', '--release needs --workload state'],
+  ['--workload state --release nowhere', 'nowhere is not a build of tutti'],
+])('refuses %s', async (args, message) => {
+  expect(await sim(...args.split(' '))).toMatchObject({ code: 2, err: expect.stringContaining(message) })
+})

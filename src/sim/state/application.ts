@@ -169,7 +169,7 @@ export class Application {
       ...options,
       ...(quorumMin > 1 && { quorumMin }),
       ...(this.host.isWitness && { witness: true }),
-      ...(options.log && !this.isOld && { log: { ...options.log, ...(checkpointBytes && { checkpointBytes }) } }),
+      ...(options.log && !this.isOld && { log: { ...options.log, checkpointBytes } }),
       name: this.host.name,
       waiting: ({ reason, remedy }) => {
         this.awaitsState = reason === 'state'

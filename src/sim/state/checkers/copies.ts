@@ -1,6 +1,7 @@
-import { type History, isWrite, STATES } from '../history.js'
+import { type Call, type History, isWrite, STATES } from '../history.js'
 import type { Finding } from './checker.js'
 import { withHoldings } from './holdings.js'
+import { isLossAccepted } from './no-lost-write.js'
 
 /** No copy has a write twice, and no final copy has one whose caller was told that it had no effect. */
 export function* atMostOnce(history: History): Generator<Finding> {
@@ -45,5 +46,27 @@ export function* equalCopies(history: History): Generator<Finding> {
     for (const { process, writes } of others)
       if (writes.join() !== first.writes.join())
         yield { process, what: `ends with another ${state} than ${first.process}` }
+  }
+}
+
+/** A copy that has just been opened has the earlier confirmed writes of its lineage, if any member still holds them. */
+export function* noStaleOpen(history: History): Generator<Finding> {
+  for (const state of STATES) {
+    for (const [entry, holdings] of withHoldings(history, state)) {
+      if (entry.type !== 'copy' || entry.why !== 'opened') continue
+      const { process, atMs, writes } = entry
+      const open = history
+        .all('call', process)
+        .findLast(call => call.op === 'open' && call.state === state && call.atMs <= atMs)
+      const isOwed = (write: Call) =>
+        write.outcome!.atMs < (open?.atMs ?? atMs) &&
+        history.lineageAt(write.outcome!) === history.lineageAt(entry) &&
+        !isLossAccepted(history, write, atMs)
+      const missing = [...holdings.values()]
+        .flat()
+        .find(write => !writes.includes(write) && history.isConfirmed(write) && isOwed(history.calls.get(write)!))
+      if (missing !== undefined)
+        yield { process, what: `opened the ${state} at ${Math.round(atMs)} ms without ${history.nameOf(missing)}` }
+    }
   }
 }

@@ -2,13 +2,14 @@ import type { Violation } from '../../checkers/index.js'
 import type { History } from '../history.js'
 import { healing, noErrors, noSilentWait } from './calls.js'
 import { EXCEPTIONS, type StateChecker } from './checker.js'
-import { atMostOnce, equalCopies, readYourWrites } from './copies.js'
+import { atMostOnce, equalCopies, noStaleOpen, readYourWrites } from './copies.js'
 import { oneHolder, quorumMin, risingTokens } from './leases.js'
 import { noLostWrite } from './no-lost-write.js'
 import { oneWinner } from './one-winner.js'
 
 export const STATE_CHECKERS: Readonly<Record<string, StateChecker>> = {
   'no-lost-write': noLostWrite,
+  'no-stale-open': noStaleOpen,
   'at-most-once': atMostOnce,
   'read-your-writes': readYourWrites,
   'equal-copies': equalCopies,

@@ -1,0 +1,33 @@
+import { checkTrace } from 'tutti/sim'
+import { expect, test } from 'vitest'
+import { World } from '../recovery/world.js'
+
+/** b and c lose a message with their power, and give its index to another one. Then a rejoins. */
+async function restartWithOrphan(hasMap: boolean): Promise<World> {
+  const world = new World()
+  const [a] = await world.startThree()
+  if (hasMap) await world.until((await world.openMap(a)).set('key', 1))
+  await world.confirm(a, 'kept')
+  world.stall('write', 'b', 'c')
+  await world.until(a.group.send('orphan'))
+  world.partition(['a'])
+  world.cutPower('b', 'c')
+  const [b] = await world.restart('b', 'c')
+  await world.confirm(b, 'next')
+  world.heal()
+  await world.run(5_000)
+  expect(a.texts).toEqual(['kept', 'next'])
+  return world
+}
+
+test.each([false, true])('replays and orphans are not violations (with a map: %s)', async hasMap => {
+  expect((await restartWithOrphan(hasMap)).check()).toEqual([])
+})
+
+test('a wrong index after a restart is a violation', async () => {
+  const { trace } = await restartWithOrphan(false)
+  const broken = trace.map(line =>
+    'index' in line && line.process === 'c#2' && !line.replay ? { ...line, index: 9 } : line,
+  )
+  expect(checkTrace(broken).map(({ checker }) => checker)).toContain('total-order')
+})

@@ -1,0 +1,37 @@
+import { loadRelease, runWorkload, stateWorkload } from 'tutti/sim'
+import { describe, expect, test } from 'vitest'
+import { buildRelease, hasRelease } from '../compat/release.js'
+
+const FULL = process.env.FULL === '1'
+const SEEDS = FULL ? 400 : 30
+
+test(`shared state keeps its guarantees in ${SEEDS} seeds`, { timeout: SEEDS * 5_000 }, async () => {
+  const { failed, figures } = await runWorkload(stateWorkload(), 1, SEEDS)
+  expect(failed).toEqual([])
+  const situations = Object.keys(figures).filter(name => /^(runs|fault|copies|winners|leases)/.test(name))
+  expect(situations.filter(name => figures[name] === 0)).toEqual([])
+  const excused = Object.keys(figures).filter(name => name.startsWith('excused: write'))
+  expect(excused.reduce((sum, name) => sum + figures[name], 0)).toBeLessThan(figures['confirmed writes'] / 3)
+})
+
+test('equal seeds give equal histories', async () => {
+  const [first, second] = [await stateWorkload().run(3), await stateWorkload().run(3)]
+  expect(second.hash).toBe(first.hash)
+  expect(second.lines()).toEqual(first.lines())
+})
+
+describe.runIf(FULL && hasRelease())('with the previous release', () => {
+  test('a rolling upgrade keeps the guarantees', async () => {
+    const release = await loadRelease(buildRelease())
+    const { failed, figures } = await runWorkload(stateWorkload({ release }), 1, 50)
+    expect(failed).toEqual([])
+    expect(figures['processes of the older release']).toBeGreaterThanOrEqual(150)
+  })
+
+  test('the checkers find its lost writes and second winners', async () => {
+    const release = await loadRelease(buildRelease())
+    const { failed } = await runWorkload(stateWorkload({ release, upgrade: false }), 1, 60)
+    const broken = failed.flatMap(run => run.violations.map(({ checker }) => checker))
+    expect(broken).toEqual(expect.arrayContaining(['no-lost-write', 'one-winner']))
+  })
+})
