@@ -10,9 +10,9 @@ import { Checkpoints } from './checkpoints.js'
 import type { EventQueue } from './event-queue.js'
 import { CLASS, FORMAT, TAG } from './history-messages.js'
 import type { Journal } from './journal.js'
-import { LogGiver } from './log-giver.js'
 import { LogLink } from './log-link.js'
-import { type Arrival, LogTaker } from './log-taker.js'
+import { type Arrival, LogReceiver } from './log-receiver.js'
+import { LogSender } from './log-sender.js'
 import { LogWarnings } from './log-warnings.js'
 import type { CheckedOptions } from './options.js'
 import { Replay } from './replay.js'
@@ -51,9 +51,9 @@ export class History implements Transfer {
   readonly #journal: Journal
   readonly #host: HistoryHost
   readonly #replay: Replay
-  readonly #giver: LogGiver
+  readonly #sender: LogSender
   /** Null: this member receives no log. */
-  #taker: LogTaker | null = null
+  #receiver: LogReceiver | null = null
   /** Number of transfers that have begun or were abandoned. */
   #transfers = 0
   /** The application receives events as they come. Otherwise it reads the log. */
@@ -82,7 +82,7 @@ export class History implements Transfer {
     })
     const policy = new CheckpointPolicy(journal, this.checkpoints, warnings, options.log?.checkpointBytes)
     journal.onAppend(() => policy.poll())
-    this.#giver = new LogGiver(journal, this.checkpoints, {
+    this.#sender = new LogSender(journal, this.checkpoints, {
       link: (to, isWanted) => this.#linkToJoiner(to, isWanted),
       confirm: () => succeeds(host.confirm()),
       failed,
@@ -90,11 +90,11 @@ export class History implements Transfer {
   }
 
   get provider(): Member | undefined {
-    return this.#taker?.provider
+    return this.#receiver?.provider
   }
 
   get receivedBytes(): number {
-    return this.#taker?.receivedBytes ?? 0
+    return this.#receiver?.receivedBytes ?? 0
   }
 
   /** Index of the last message that the application's state can contain now. */
@@ -116,13 +116,13 @@ export class History implements Transfer {
   exchange({ view, provider, receivers, index, isFirst }: StateEvent): void {
     this.#features = view.features
     const boundary = this.#journal.standing.views.findLast(logged => logged.view.tag === view.tag)?.number ?? 0
-    this.#giver.installed(receivers, boundary)
+    this.#sender.installed(receivers, boundary)
     if (provider === null) return this.#complete()
     // The others can agree on a view before they learn that this member has the log.
     if (!isFirst && (this.provider?.incarnation ?? provider) === provider) return
     // Otherwise the application could receive new events before the older ones that this member lacks.
     this.abandon()
-    this.#taker = new LogTaker(this.#host.member(provider), index, {
+    this.#receiver = new LogReceiver(this.#host.member(provider), index, {
       journal: this.#journal,
       checkpoints: this.checkpoints,
       request: request => sendToPeer(pack(request), this.#linkTo(provider)),
@@ -160,16 +160,16 @@ export class History implements Transfer {
     for (const { data } of delivery.messages()) {
       const message = FORMAT.read(data)
       if (message === null) this.#host.dropped()
-      else if (message[0] === 'after' || message[0] === 'more') this.#giver.requested(incarnation, message)
+      else if (message[0] === 'after' || message[0] === 'more') this.#sender.requested(incarnation, message)
       else arrivals.push([message, data.length])
     }
-    if (this.#taker?.provider.incarnation === incarnation) this.#taker.add(arrivals, delivery)
+    if (this.#receiver?.provider.incarnation === incarnation) this.#receiver.add(arrivals, delivery)
     else this.#host.consume(delivery)
     return true
   }
 
   get isGiving(): boolean {
-    return this.#giver.isGiving
+    return this.#sender.isGiving
   }
 
   abandon(): void {
@@ -177,12 +177,12 @@ export class History implements Transfer {
     this.#isLive = false
     this.#replay.stop()
     this.checkpoints.abandon()
-    this.#stopTaking()
+    this.#stopReceiving()
   }
 
   /** This member closes. Resolves when no checkpoint is under way. */
   close(): Promise<unknown> {
-    this.#taker?.stop()
+    this.#receiver?.stop()
     return this.checkpoints.close()
   }
 
@@ -190,15 +190,15 @@ export class History implements Transfer {
     done()
   }
 
-  #stopTaking(): void {
-    this.#taker?.stop()
-    this.#taker = null
+  #stopReceiving(): void {
+    this.#receiver?.stop()
+    this.#receiver = null
   }
 
   /** This member cannot use its log, and leaves. Later events could follow a gap, so the application receives none. */
   #fail(error: unknown): void {
     this.#isLive = false
-    this.#taker?.stop()
+    this.#receiver?.stop()
     this.#host.failed(error as TuttiError, false)
     this.#host.events.close()
   }
@@ -224,7 +224,7 @@ export class History implements Transfer {
 
   /** This member has the log of the group. */
   #complete(): void {
-    this.#stopTaking()
+    this.#stopReceiving()
     const journal = this.#journal
     journal.release()
     const transfers = this.#transfers

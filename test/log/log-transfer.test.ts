@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { FORMAT } from '../../src/group/history-messages.js'
 import { LogLink } from '../../src/group/log-link.js'
-import { LogTaker } from '../../src/group/log-taker.js'
+import { LogReceiver } from '../../src/group/log-receiver.js'
 import { Standing } from '../../src/log/standing.js'
 
 test('a record that an older joiner cannot receive fails the transfer at both ends', async () => {
@@ -22,7 +22,7 @@ test('a joiner refuses a log that ends before its first view', async () => {
   const journal = { standing: new Standing(), provider: 'a1', arrived: () => {}, takeMissing: () => 0 }
   const transfer = new Promise((completed, failed) => {
     const host = { journal, checkpoints: {}, request: () => {}, consume: () => {}, completed, failed }
-    new LogTaker({ name: 'a', incarnation: 'a1' } as never, 30, host as never).add([[['end'], 5]], {} as never)
+    new LogReceiver({ name: 'a', incarnation: 'a1' } as never, 30, host as never).add([[['end'], 5]], {} as never)
   })
   await expect(transfer).rejects.toThrow('a could not send the log: it ends at message 0 instead of 30')
 })

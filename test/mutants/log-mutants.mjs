@@ -115,7 +115,7 @@ export const logMutants = [
   ),
   mutant(
     'does not request the messages that it has dropped',
-    'group/log-taker.ts',
+    'group/log-receiver.ts',
     'if (missing === 0) return',
     'if (missing >= 0) return',
     'api/long-transfers',
@@ -185,7 +185,7 @@ export const logMutants = [
   ),
   mutant(
     'keeps the orphans in its log (R10, R12)',
-    'group/log-taker.ts',
+    'group/log-receiver.ts',
     'kept < standing.index || kept === 0',
     'kept === 0',
     'recovery/orphans',
@@ -213,14 +213,14 @@ export const logMutants = [
   ),
   mutant(
     'keeps a log whose checkpoint has orphans (R18)',
-    'group/log-giver.ts',
+    'group/log-sender.ts',
     'common < saved || ',
     '',
     'recovery/orphans',
   ),
   mutant(
     'lets a joiner give up its log before a quorum has the view',
-    'group/log-giver.ts',
+    'group/log-sender.ts',
     'kept < index && ',
     'false && ',
     'recovery/rules',
@@ -234,7 +234,7 @@ export const logMutants = [
   ),
   mutant(
     'votes with a log that ends too early',
-    'group/log-taker.ts',
+    'group/log-receiver.ts',
     'standing.index < expected',
     'false',
     'log/log-transfer',

@@ -16,7 +16,7 @@ interface Joiner {
   readonly release: () => void
 }
 
-export interface GiverHost {
+export interface LogSenderHost {
   /** @param isWanted  whether the joiner still needs this member's log */
   link(to: string, isWanted: () => boolean): LogLink
   /** Resolves to true when a quorum has the current view on disk, and the messages before it; to false if this member has left the view. */
@@ -25,10 +25,10 @@ export interface GiverHost {
 }
 
 /** Sends this member's log to joiners. */
-export class LogGiver {
+export class LogSender {
   readonly #journal: Journal
   readonly #checkpoints: Checkpoints
-  readonly #host: GiverHost
+  readonly #host: LogSenderHost
   /** By incarnation. */
   readonly #joiners = new Map<string, Joiner>()
   /** Requests of joiners whose first view has not been installed here. */
@@ -36,7 +36,7 @@ export class LogGiver {
   /** Number of requests that are not answered completely. */
   #giving = 0
 
-  constructor(journal: Journal, checkpoints: Checkpoints, host: GiverHost) {
+  constructor(journal: Journal, checkpoints: Checkpoints, host: LogSenderHost) {
     this.#journal = journal
     this.#checkpoints = checkpoints
     this.#host = host

@@ -8,7 +8,7 @@ import type { Checkpoints } from './checkpoints.js'
 import { FORMAT, type Message, type Request } from './history-messages.js'
 import type { Journal } from './journal.js'
 
-export interface TakerHost {
+export interface LogReceiverHost {
   readonly journal: Journal
   readonly checkpoints: Checkpoints
   request(request: Request): Promise<unknown>
@@ -24,15 +24,15 @@ export interface TakerHost {
 export type Arrival = readonly [message: Message, bytes: number]
 
 /** Receives the log of one provider. Messages keep the provider's window closed until they are written, so a transfer needs little memory. */
-export class LogTaker {
+export class LogReceiver {
   readonly provider: Member
   receivedBytes = 0
-  readonly #host: TakerHost
+  readonly #host: LogReceiverHost
   readonly #inbox = new Inbox<Arrival>()
   #isStopped = false
 
   /** @param index  of the last message before this member's first view */
-  constructor(provider: Member, index: number, host: TakerHost) {
+  constructor(provider: Member, index: number, host: LogReceiverHost) {
     this.provider = provider
     this.#host = host
     this.#run(index).catch(error => this.#isOver || host.failed(error))
