@@ -1,16 +1,10 @@
 import type { ChangeOrigin, ReplicaOptions } from '../replica-options.js'
+import { MapDecoder, type MapEntries, snapshotMap } from './map-snapshot.js'
+
+export type { MapEntries, MapEntry } from './map-snapshot.js'
 
 /** The name of a map's state is this prefix and the name of the map. */
 export const MAP_PREFIX = 'map '
-
-/** Never changed in place, so that a snapshot can share it with the map. */
-export interface MapEntry<V = unknown> {
-  readonly value: V
-  /** The version of the state that wrote the entry. */
-  readonly index: number
-}
-
-export type MapEntries<V = unknown> = Map<string, MapEntry<V>>
 
 /** `ifIndex`: only if the entry has that `index`; 0: only if there is no entry. `id` identifies the call at its member. */
 export type MapChange<V = unknown> =
@@ -18,7 +12,12 @@ export type MapChange<V = unknown> =
   | { readonly delete: string }
   | { readonly clear: true }
 
-export const MAP_MACHINE: ReplicaOptions<MapEntries, MapChange> = { initial: () => new Map(), apply }
+export const MAP_MACHINE: ReplicaOptions<MapEntries, MapChange> = {
+  initial: () => new Map(),
+  apply,
+  snapshot: snapshotMap,
+  decoder: () => new MapDecoder(),
+}
 
 function apply(entries: MapEntries, change: MapChange, { version }: ChangeOrigin): undefined {
   if (!isChange(change)) throw new TypeError('this is not a change of a replicated map')

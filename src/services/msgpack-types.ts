@@ -1,0 +1,41 @@
+// Values are MessagePack, with extension types for maps, sets and buffers. Release 0.1 returns an unknown extension type to the application as if it were
+// data, but fails on a map whose key is neither a string nor a number. So every later type is a *tagged value*, a map with one such key:
+//
+//   81  d4 04 <tag>  <bin>
+
+export const Extension = { date: -1, map: 1, set: 2, buffer: 3, tag: 4 } as const
+
+export const Tag = {
+  /** Content: empty. */
+  undefined: 0,
+  /** UTF-16LE. For the key `__proto__`, and for long strings with a lone surrogate or a leading byte order mark. */
+  text: 1,
+  /** Decimal digits. For more than 64 bits. */
+  bigint: 2,
+  /** Empty. */
+  invalidDate: 3,
+  /** The bytes. */
+  arrayBuffer: 4,
+  /** The bytes, little-endian. The index in `VIEWS` is added to the tag. */
+  view: 16,
+} as const
+
+export const VIEWS: readonly (new (buffer: ArrayBuffer) => ArrayBufferView)[] = [
+  DataView,
+  Int8Array,
+  Uint8ClampedArray,
+  Int16Array,
+  Uint16Array,
+  Int32Array,
+  Uint32Array,
+  Float32Array,
+  Float64Array,
+  BigInt64Array,
+  BigUint64Array,
+]
+
+/** Levels of nesting. A fixed limit, because the members' stacks would overflow at different depths. */
+export const DEPTH_MAX = 1_000
+
+/** An untagged string up to this size keeps lone surrogates and a leading byte order mark when it is decoded. */
+export const EXACT_TEXT_BYTES_MAX = 200

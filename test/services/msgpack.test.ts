@@ -1,0 +1,134 @@
+import { deepStrictEqual } from 'node:assert'
+import { runInNewContext } from 'node:vm'
+import fc from 'fast-check'
+import { describe, expect, test } from 'vitest'
+import { copyValue, pack, packChange, packState, unpack, unpackState } from '../../src/services/msgpack.js'
+import { nested, oldPack, oldUnpack, values } from './values.js'
+
+const forAll = <T>(inputs: fc.Arbitrary<T>, check: (input: T) => void) =>
+  fc.assert(fc.property(inputs, check), { seed: 1, numRuns: 1_000 })
+
+function outcome(call: () => unknown): unknown {
+  try {
+    return [call()]
+  } catch {
+    return 'fails'
+  }
+}
+
+class Money {
+  readonly currency = 'EUR'
+  readonly #cents = 5
+  cents(): number {
+    return this.#cents
+  }
+}
+
+describe('a packed value', () => {
+  test('comes back as it went in', () => {
+    forAll(values(undefined), value => deepStrictEqual(unpackState(Buffer.from(packState(value))), value))
+    expect(copyValue(new Date(Number.NaN)).getTime()).toBeNaN()
+  })
+
+  test('counts by its kind if it is from another realm', () => {
+    const value = runInNewContext(
+      '[{}, new Map([[1, new Set([2])]]), new Date(5), Float32Array.of(1), Uint8Array.of(1)]',
+    )
+    deepStrictEqual(copyValue(value), [
+      {},
+      new Map([[1, new Set([2])]]),
+      new Date(5),
+      Float32Array.of(1),
+      Uint8Array.of(1),
+    ])
+  })
+
+  test('has the fields of an instance, or its JSON form if the contents are hidden', () => {
+    class Point {
+      x = 1
+      toJSON() {
+        return 'unused'
+      }
+    }
+    class Price extends Money {
+      toJSON() {
+        return unpack(pack(this.cents()))
+      }
+    }
+    const instances = [new Point(), new (class {})(), Object.create(null), new URL('urn:a'), new Price()]
+    deepStrictEqual(copyValue(instances), [{ x: 1 }, {}, {}, 'urn:a', 5])
+  })
+
+  const cycle: unknown[] = []
+  cycle.push(cycle)
+  const refused = [
+    () => {},
+    Symbol(),
+    Promise.resolve(),
+    new Error(),
+    /a/,
+    new WeakMap(),
+    new Money(),
+    new URLSearchParams('a=1'),
+    Object('a'),
+    [].values(),
+    cycle,
+    nested(5_000),
+  ]
+  test.each([...refused.keys()])('is refused with the path of the part that would be lost: %i', i => {
+    expect(() => pack({ user: { 'a b': [0, refused[i]] } })).toThrow('cannot encode user["a b"][1]')
+    expect(() => pack(Symbol())).toThrow('cannot encode the value: a symbol is not data')
+  })
+
+  test('shares no memory with its message', () => {
+    const bytes = Buffer.from(pack([Buffer.of(1, 2), Uint8Array.of(1, 2), Int8Array.of(1, 2)]))
+    const parts = [...unpack<Uint8Array[]>(bytes), ...unpackState<Uint8Array[]>(bytes)]
+    bytes.fill(0)
+    for (const { buffer } of parts) expect([...new Uint8Array(buffer)]).toEqual([1, 2])
+  })
+
+  test('is not decoded from malformed bytes', () => {
+    forAll(values(), value => expect(() => unpack(pack(value).subarray(0, -1))).toThrow('incomplete'))
+    for (const hex of ['c1', '0000', 'ddffffffff', '81c000', '81d4040fc400', 'd50190', `${'91'.repeat(9_999)}00`])
+      expect(() => unpack(Buffer.from(hex, 'hex'))).toThrow('cannot decode')
+  })
+})
+
+describe('release 0.1', () => {
+  test('wrote bytes that keep their meaning, or stay undecodable', () => {
+    forAll(values(undefined).map(oldPack), bytes =>
+      deepStrictEqual(
+        outcome(() => unpackState(bytes)),
+        outcome(() => oldUnpack(bytes)),
+      ),
+    )
+  })
+
+  test('decodes a value exactly or fails, and in its presence the latter are refused', () => {
+    forAll(values(), value => {
+      const isRefused = outcome(() => packChange(value, { forOldMembers: true })) === 'fails'
+      deepStrictEqual(
+        outcome(() => oldUnpack(packState(value))),
+        isRefused ? 'fails' : [value],
+      )
+    })
+  })
+
+  test('encodes ordinary values alike', () => {
+    for (const size of [0, 1, 15, 16, 31, 32, 255, 256, 65_535, 65_536]) {
+      const list = Array.from({ length: size }, (_, i) => -i)
+      const items = [undefined, ...list.slice(1)]
+      const value = [items, { ...items }, new Set(items), 'x'.repeat(size), Buffer.alloc(size), new Date(size)]
+      deepStrictEqual(pack(value), oldPack(value))
+      deepStrictEqual(unpack(pack(value)), oldUnpack(oldPack(value)))
+    }
+  })
+
+  test('can put the deepest accepted value into a snapshot', () => {
+    for (const depth of [97, 98]) {
+      const value = nested(depth)
+      expect(outcome(() => packChange({ value }, { forOldMembers: true })) === 'fails').toBe(depth === 98)
+      expect(outcome(() => oldPack(new Map([['k', { value }]]))) === 'fails').toBe(depth === 98)
+    }
+  })
+})
