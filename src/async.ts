@@ -32,3 +32,18 @@ const NOTHING = (): void => {}
 export function aborted(signal: AbortSignal): TuttiError {
   return new TuttiError('ERR_TUTTI_ABORTED', 'cancelled by its AbortSignal', { cause: signal.reason })
 }
+
+export function throwIfAborted(signal: AbortSignal | undefined): void {
+  if (signal?.aborted) throw aborted(signal)
+}
+
+/** Waits for a result until the signal aborts. The work behind it continues, so several callers can share it. */
+export function abortable<T>(result: T | PromiseLike<T>, signal: AbortSignal | undefined): Promise<T> {
+  if (signal === undefined) return Promise.resolve(result)
+  return new Promise((resolve, reject) => {
+    const abort = () => reject(aborted(signal))
+    if (signal.aborted) abort()
+    const forget = signal.aborted ? NOTHING : onAbort(signal, abort)
+    Promise.resolve(result).finally(forget).then(resolve, reject)
+  })
+}

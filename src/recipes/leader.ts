@@ -1,5 +1,7 @@
 import { once } from 'node:events'
 import { type Group, TuttiError } from 'tutti'
+import { abortable } from '../async.js'
+import { checkFunction, checkKey, checkSignal } from './coordination/arguments.js'
 import { type Lease, type LockOptions, lock } from './lock.js'
 
 export type { Lease }
@@ -21,14 +23,20 @@ export async function leader(
   work: (lease: Lease) => unknown,
   { signal }: LockOptions = {},
 ): Promise<void> {
-  const group = await joining
+  checkKey(name, 'the name of a leader')
+  checkFunction(work, 'leader')
+  checkSignal(signal)
+  const group = await abortable(joining, signal).catch(error => {
+    if (!signal?.aborted) throw error
+  })
+  if (group === undefined) return
   const isOver = () => signal?.aborted || group.signal.aborted
   while (!isOver()) {
     try {
       await lock(group, name, lease => lead(work, lease), { signal })
     } catch (error) {
       // The member does not wait for the lock any longer.
-      if (!(isOver() && error instanceof TuttiError)) throw error
+      if (!(isOver() && isInterruption(error))) throw error
     }
   }
 }
@@ -40,7 +48,19 @@ async function lead(work: (lease: Lease) => unknown, lease: Lease): Promise<void
   } catch (error) {
     const isAbort = error === signal.reason || (error instanceof Error && error.name === 'AbortError')
     // Sends fail too if the group has excluded this member.
-    if (!signal.aborted || !(isAbort || error instanceof TuttiError)) throw error
+    if (!signal.aborted || !(isAbort || isInterruption(error))) throw error
   }
   if (!signal.aborted) await once(signal, 'abort')
 }
+
+const INTERRUPTIONS = [
+  'ERR_TUTTI_ABORTED',
+  'ERR_TUTTI_LEFT',
+  'ERR_TUTTI_LEAVE_TIMEOUT',
+  'ERR_TUTTI_EXCLUDED',
+  'ERR_TUTTI_FATE_UNKNOWN',
+  'ERR_TUTTI_NOT_MEMBER',
+]
+
+/** The errors that calls have because a lease ends. */
+const isInterruption = (error: unknown): boolean => error instanceof TuttiError && INTERRUPTIONS.includes(error.code)

@@ -1,17 +1,15 @@
 import { EventEmitter } from 'node:events'
 import { type ChangeOrigin, type Group, type Member, type Replica, TuttiError } from 'tutti'
+import { abortable, throwIfAborted } from '../async.js'
+import { MAP_MACHINE, MAP_PREFIX, type MapChange, type MapEntries, type MapEntry } from '../services/machines/map.js'
+import { copyValue } from '../services/msgpack.js'
+import { checkFunction, checkKey, checkSignal } from './coordination/arguments.js'
+import { UpdateTurns } from './coordination/update-turns.js'
 
-/** An entry of the map, with the index of the change that wrote it. */
-interface Entry<V> {
-  readonly value: V
-  readonly index: number
+export interface MapOptions {
+  /** Ends the wait with ERR_TUTTI_ABORTED. A change that is already on its way may still be applied. */
+  readonly signal?: AbortSignal | undefined
 }
-
-/** A change of the map. `ifIndex`: only if the entry was written by the change with that index; 0: only if there is no entry. */
-type Change<V> =
-  | { readonly set: string; readonly value: V; readonly ifIndex?: number; readonly id?: number }
-  | { readonly delete: string }
-  | { readonly clear: true }
 
 interface MapEvents<V> {
   /** The key has a new value; undefined: it was deleted. `from` made the change. */
@@ -20,44 +18,44 @@ interface MapEvents<V> {
   clear: [from: Member]
   /** The map has the entries of the others again, because this member was separated from them. */
   replaced: []
+  /** This member has lost these entries, which had changes that the group's map lacks. Without a listener, the process prints a warning. */
+  discarded: [entries: Map<string, V>]
 }
+
+/** The id of a member's last conditional change. A map that is opened again may still receive the changes of its predecessor. */
+const lastIds = new WeakMap<Group, number>()
 
 /**
  * A map with a copy at every member of a group. Reads are local. All members apply the changes in one order, and a joiner receives the map. Keys are strings;
  * values are plain data: objects, arrays, maps, sets, dates, buffers, strings, numbers and booleans.
  */
 export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements ReadonlyMap<string, V> {
-  readonly #replica: Replica<Map<string, Entry<V>>, Change<V>>
-  /** By number: whether a conditional change of this member was applied. */
-  readonly #results: Map<number, boolean>
-  #lastId = 0
+  readonly #group: Group
+  readonly #replica: Replica<MapEntries, MapChange>
+  readonly #turns: UpdateTurns
+  /** By id: whether a conditional change of this member was written; undefined: it has not arrived. */
+  readonly #results = new Map<number, boolean | undefined>()
 
   /** Opens the map with that name. Resolves when this member has its entries. */
-  static async open<V>(group: Group, name: string): Promise<ReplicatedMap<V>> {
-    const results = new Map<number, boolean>()
-    const replica = await group.replicate<Map<string, Entry<V>>, Change<V>>(`map ${name}`, {
-      initial: () => new Map(),
-      apply(entries, change, { index, from }) {
-        if ('clear' in change) entries.clear()
-        else if ('delete' in change) entries.delete(change.delete)
-        else {
-          const { set, value, ifIndex, id } = change
-          const isDue = ifIndex === undefined || (entries.get(set)?.index ?? 0) === ifIndex
-          if (isDue) entries.set(set, { value, index })
-          if (id !== undefined && from.incarnation === group.self.incarnation) results.set(id, isDue)
-        }
-        return undefined
-      },
-    })
-    return new ReplicatedMap(replica, results)
+  static async open<V>(
+    joining: Group | Promise<Group>,
+    name: string,
+    { signal }: MapOptions = {},
+  ): Promise<ReplicatedMap<V>> {
+    checkKey(name, 'the name of a map')
+    checkSignal(signal)
+    const group = isThenable(joining) ? await abortable(joining, signal) : joining
+    return new ReplicatedMap(group, await group.replicate(MAP_PREFIX + name, { ...MAP_MACHINE, signal }))
   }
 
-  private constructor(replica: Replica<Map<string, Entry<V>>, Change<V>>, results: Map<number, boolean>) {
+  private constructor(group: Group, replica: Replica<MapEntries, MapChange>) {
     super()
+    this.#group = group
     this.#replica = replica
-    this.#results = results
+    this.#turns = new UpdateTurns(group, replica.name)
     replica.on('change', (change, origin) => this.#changed(change, origin))
     replica.on('replaced', () => this.emit('replaced'))
+    this.#watchListeners()
   }
 
   get size(): number {
@@ -65,7 +63,8 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
   }
 
   get(key: string): V | undefined {
-    return this.#replica.state.get(key)?.value
+    const entry = this.#replica.state.get(key)
+    return entry && expose<V>(entry)
   }
 
   has(key: string): boolean {
@@ -77,11 +76,11 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
   }
 
   *values(): Generator<V, undefined> {
-    for (const { value } of this.#replica.state.values()) yield value
+    for (const entry of this.#replica.state.values()) yield expose<V>(entry)
   }
 
   *entries(): Generator<[string, V], undefined> {
-    for (const [key, { value }] of this.#replica.state) yield [key, value]
+    for (const [key, entry] of this.#replica.state) yield [key, expose<V>(entry)]
   }
 
   [Symbol.iterator](): Generator<[string, V], undefined> {
@@ -92,35 +91,61 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     for (const [key, value] of this) each(value, key, this)
   }
 
-  /** Resolves when every member holds the change, and this one has applied it. */
-  set(key: string, value: V): Promise<void> {
-    return this.#replica.send({ set: key, value })
+  /**
+   * Stores the value as it is at this call. Resolves when every member holds the change, and this one has applied it.
+   * @throws ERR_TUTTI_OPTION if a part of the value cannot be stored
+   */
+  async set(key: string, value: V, { signal }: MapOptions = {}): Promise<void> {
+    checkWrite(key, signal)
+    await this.#replica.send({ set: key, value }, { signal })
   }
 
-  delete(key: string): Promise<void> {
-    return this.#replica.send({ delete: key })
+  async delete(key: string, { signal }: MapOptions = {}): Promise<void> {
+    checkWrite(key, signal)
+    await this.#replica.send({ delete: key }, { signal })
   }
 
-  clear(): Promise<void> {
-    return this.#replica.send({ clear: true })
+  async clear({ signal }: MapOptions = {}): Promise<void> {
+    checkSignal(signal)
+    await this.#replica.send({ clear: true }, { signal })
   }
 
   /**
    * Computes a new value from the present one, and repeats that if another change of the key came first. So no change is lost.
-   * @param change  gets the present value, or undefined; it may be called several times
+   * @param change  gets a copy of the present value, or undefined; it may be called several times. Other updates of the key wait for it, so it must not wait for them.
    * @returns the value that was written
    */
-  async update(key: string, change: (value: V | undefined) => V): Promise<V> {
-    for (;;) {
-      const entry = this.#replica.state.get(key)
-      const value = change(entry?.value)
-      if (await this.#setIf(key, value, entry?.index ?? 0)) return value
+  async update(
+    key: string,
+    change: (value: V | undefined) => V | PromiseLike<V>,
+    { signal }: MapOptions = {},
+  ): Promise<V> {
+    checkWrite(key, signal)
+    checkFunction(change, 'update')
+    let value!: V
+    const attempt = async () => {
+      throwIfAborted(signal)
+      const { state } = this.#replica
+      const entry = state.get(key)
+      const result = change(copyValue(entry?.value as V | undefined))
+      value = isThenable(result) ? await abortable(result, signal) : result
+      // The versions of a replaced copy mean nothing in the new one. A write that has merely lost a race is sent, so that the winner learns of the conflict.
+      return state === this.#replica.state && (await this.#setIf(key, value, entry?.index ?? 0, signal)) === 'written'
     }
+    await this.#turns.run(key, attempt, signal)
+    return value
   }
 
   /** Writes a value only if the key has none. Returns whether it was written. */
-  async add(key: string, value: V): Promise<boolean> {
-    return !this.has(key) && this.#setIf(key, value, 0)
+  async add(key: string, value: V, { signal }: MapOptions = {}): Promise<boolean> {
+    checkWrite(key, signal)
+    // A second attempt must not see what the caller has done to the value since.
+    const original = copyValue({ value })
+    while (!this.has(key)) {
+      const outcome = await this.#setIf(key, original.value, 0, signal)
+      if (outcome !== 'unsent') return outcome === 'written'
+    }
+    return false
   }
 
   /** Ends this member's copy of the map. */
@@ -128,21 +153,77 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     this.#replica.close()
   }
 
-  /** Writes a value if the entry is still that of the change `ifIndex`. Returns whether it was. */
-  async #setIf(key: string, value: V, ifIndex: number): Promise<boolean> {
-    const id = ++this.#lastId
-    await this.#replica.send({ set: key, value, ifIndex, id })
-    const isWritten = this.#results.get(id)
-    this.#results.delete(id)
-    if (isWritten !== undefined) return isWritten
+  override removeAllListeners(...event: [event?: unknown]): this {
+    super.removeAllListeners(...event)
+    if (event.length === 0) this.#watchListeners()
+    return this
+  }
+
+  /** The replica warns of a discarded copy unless it has a listener, so it has one only while the map does. */
+  #watchListeners(): void {
+    const forward = (entries: MapEntries) =>
+      this.emit('discarded', new Map(Array.from(entries, ([key, entry]) => [key, expose<V>(entry)])))
+    const isUnheard = (event: unknown) => event === 'discarded' && this.listenerCount('discarded') === 0
+    const emitter = this as EventEmitter
+    emitter.on('newListener', event => isUnheard(event) && this.#replica.on('discarded', forward))
+    emitter.on('removeListener', event => isUnheard(event) && this.#replica.off('discarded', forward))
+  }
+
+  /** Writes a value if the entry still has the version `ifIndex`. */
+  async #setIf(
+    key: string,
+    value: V,
+    ifIndex: number,
+    signal: AbortSignal | undefined,
+  ): Promise<'written' | 'conflict' | 'unsent'> {
+    const id = (lastIds.get(this.#group) ?? 0) + 1
+    lastIds.set(this.#group, id)
+    this.#results.set(id, undefined)
+    try {
+      await this.#replica.send({ set: key, value, ifIndex, id }, { signal, conditional: true })
+      const isWritten = this.#results.get(id)
+      if (isWritten !== undefined) return isWritten ? 'written' : 'conflict'
+    } catch (error) {
+      if (error instanceof TuttiError && error.code === 'ERR_TUTTI_EXCLUDED' && !this.#group.signal.aborted)
+        return 'unsent'
+      throw error
+    } finally {
+      this.#results.delete(id)
+    }
     // This member was excluded, and has received entries that contain the change or the one that prevented it.
     const why = `the group excluded this member while it wrote ${key}: read the entry before you write it again`
     throw new TuttiError('ERR_TUTTI_FATE_UNKNOWN', why)
   }
 
-  #changed(change: Change<V>, { from, index }: ChangeOrigin): void {
-    if ('clear' in change) this.emit('clear', from)
-    else if ('delete' in change) this.emit('change', change.delete, undefined, from)
-    else if (this.#replica.state.get(change.set)?.index === index) this.emit('change', change.set, change.value, from)
+  #changed(change: MapChange, { from, version }: ChangeOrigin): void {
+    if ('clear' in change) return void this.emit('clear', from)
+    if ('delete' in change) return void this.emit('change', change.delete, undefined, from)
+    const entry = this.#replica.state.get(change.set)
+    const isWritten = entry?.index === version && Object.is(entry.value, change.value)
+    if (change.id !== undefined) {
+      const isOwn = from.incarnation === this.#group.self.incarnation
+      if (isOwn && this.#results.has(change.id)) this.#results.set(change.id, isWritten)
+      if (!isOwn && !isWritten) this.#turns.conflict()
+    }
+    if (isWritten && this.listenerCount('change') > 0) this.emit('change', change.set, expose<V>(entry), from)
   }
+}
+
+const EXPOSED = Symbol('exposed')
+
+/** The application gets a copy of a value, made at the first read. If it changes that, snapshots and updates still see what was written. */
+function expose<V>(entry: MapEntry & { [EXPOSED]?: unknown }): V {
+  if (typeof entry.value !== 'object') return entry.value as V
+  entry[EXPOSED] ??= copyValue(entry.value)
+  return entry[EXPOSED] as V
+}
+
+function checkWrite(key: string, signal: AbortSignal | undefined): void {
+  checkKey(key, 'the key of a map')
+  checkSignal(signal)
+  throwIfAborted(signal)
+}
+
+function isThenable<T>(value: T | PromiseLike<T>): value is PromiseLike<T> {
+  return typeof (value as PromiseLike<T> | undefined)?.then === 'function'
 }

@@ -1,14 +1,8 @@
-import { type Group, TuttiError } from 'tutti'
-import { oncePerGroup, repeatable } from './coordination/shared-state.js'
-
-/** Number of keys that the members remember. */
-const KEYS_MAX = 10_000
-
-/** `id` distinguishes the calls with one key. */
-interface Claim {
-  readonly key: string
-  readonly id: string
-}
+import type { Group } from 'tutti'
+import { abortable } from '../async.js'
+import { RUN_ONCE_MACHINE, RUN_ONCE_STATE } from '../services/machines/run-once.js'
+import { checkKey, checkSignal } from './coordination/arguments.js'
+import { isConfirmed, oncePerGroup } from './coordination/shared-state.js'
 
 export interface RunOnceOptions {
   /** Ends the wait for the group. */
@@ -22,21 +16,14 @@ export interface RunCoordinator {
 
 /** For each group, a function that claims a key, and returns whether its claim was the first one. */
 const claimsOf = oncePerGroup(async group => {
-  /** By key: the first claim. */
-  const winners = await group.replicate<Map<string, string>, Claim>('tutti/run-once', {
-    initial: () => new Map(),
-    apply(winners, { key, id }) {
-      if (winners.has(key)) return undefined
-      winners.set(key, id)
-      if (winners.size > KEYS_MAX) winners.delete(winners.keys().next().value!)
-      return undefined
-    },
-  })
+  const winners = await group.replicate(RUN_ONCE_STATE, RUN_ONCE_MACHINE)
   let calls = 0
-  return async (key: string): Promise<boolean> => {
+  return async (key: string, signal: AbortSignal | undefined): Promise<boolean> => {
     const id = `${group.self.incarnation} ${++calls}`
-    while (!winners.state.has(key)) await repeatable(winners.send({ key, id }))
-    return winners.state.get(key) === id
+    // This copy may show a claim that the group has lost, so only a confirmed one wins.
+    while ((winners.state.get(key) ?? id) === id)
+      if ((await isConfirmed(winners.send({ key, id }, { signal }))) && winners.state.get(key) === id) return true
+    return false
   }
 })
 
@@ -51,8 +38,10 @@ export async function runOnce(
   key: string,
   { signal }: RunOnceOptions = {},
 ): Promise<boolean> {
-  const claim = claimsOf(group).then(claim => claim(key))
-  return signal === undefined ? claim : Promise.race([claim, abortOf(signal)])
+  checkKey(key, 'the key of runOnce')
+  checkSignal(signal)
+  const claim = await abortable(claimsOf(group), signal)
+  return claim(key, signal)
 }
 
 /**
@@ -63,13 +52,4 @@ export function runCoordinator(group: Group | Promise<Group>): RunCoordinator {
   // From now on this member remembers the keys of the others. If this fails, so does `shouldRun`.
   claimsOf(group).catch(() => {})
   return { shouldRun: (key, ttlMs) => runOnce(group, key, { signal: AbortSignal.timeout(ttlMs) }) }
-}
-
-function abortOf(signal: AbortSignal): Promise<never> {
-  return new Promise((_, reject) => {
-    const abort = () =>
-      reject(new TuttiError('ERR_TUTTI_ABORTED', 'the group has not answered', { cause: signal.reason }))
-    if (signal.aborted) abort()
-    else signal.addEventListener('abort', abort, { once: true })
-  })
 }

@@ -1,3 +1,4 @@
+import { emitWarning } from 'node:process'
 import { type Group, TuttiError } from 'tutti'
 
 /** Opens a replicated state once for each group, because all callers in a process share their member's copy. */
@@ -12,15 +13,24 @@ export function oncePerGroup<T>(open: (group: Group) => Promise<T>): (group: Gro
   }
 }
 
-/**
- * Waits for a change that the sender can repeat. It resolves also if the group has continued without this member. Then the sender looks at the state, which is that
- * of the others again.
- */
-export async function repeatable(change: Promise<void>): Promise<void> {
+/** Waits for a change that the sender can repeat. False: the group has continued without this member, and may or may not have applied the change. */
+export async function isConfirmed(change: Promise<void>): Promise<boolean> {
   try {
     await change
+    return true
   } catch (error) {
     const code = error instanceof TuttiError ? error.code : undefined
     if (code !== 'ERR_TUTTI_EXCLUDED' && code !== 'ERR_TUTTI_FATE_UNKNOWN') throw error
+    return false
   }
+}
+
+/** Reports a failure of work that no caller waits for. Once this member is leaving, the others take that work over. */
+export function report(group: Group, what: string, cause: unknown): void {
+  if (group.signal.aborted) return
+  const error = new TuttiError('ERR_TUTTI_STATE', `${what}: ${cause instanceof Error ? cause.message : cause}`, {
+    cause,
+  })
+  if (group.listenerCount('error') > 0) group.emit('error', error)
+  else emitWarning(`group ${group.name}: ${error.message}`, { type: 'TuttiWarning', code: error.code })
 }
