@@ -41,7 +41,7 @@ export async function runOnce(
   checkKey(key, 'the key of runOnce')
   checkSignal(signal)
   const claim = await abortable(claimsOf(group), signal)
-  return claim(key, signal)
+  return abortable(claim(key, signal), signal)
 }
 
 /**

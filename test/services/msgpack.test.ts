@@ -6,7 +6,10 @@ import { copyValue, pack, packChange, packState, unpack, unpackState } from '../
 import { nested, oldPack, oldUnpack, values } from './values.js'
 
 const forAll = <T>(inputs: fc.Arbitrary<T>, check: (input: T) => void) =>
-  fc.assert(fc.property(inputs, check), { seed: 1, numRuns: 1_000 })
+  fc.assert(
+    fc.property(inputs, input => void check(input)),
+    { seed: 1, numRuns: 1_000 },
+  )
 
 function outcome(call: () => unknown): unknown {
   try {
