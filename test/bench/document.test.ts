@@ -8,7 +8,7 @@ const tutti = { messagesPerSecond: 123_456, megabytesPerSecond: 12.3, cpuMicrosP
 const spread = { median: 12, worst: 34 }
 
 const shape = { members: 4, senders: 4, bytes: 1000, trains: true }
-const way = { order: 'fifo', safe: false } as const
+const way = { order: 'fifo', safe: false, api: 'batch' } as const
 const rates = { tutti, ceiling: tutti, ratio: 0.5, cpuRatio: 2, ofFifo: 1, runs: { tutti: [], ceiling: [] }, stats: [] }
 const latency = { p50Ms: 0.123, p99Ms: 4.567, samples: 5000 }
 const point = { ...latency, load: 0, offeredPerSecond: 0, deliveredPerSecond: 0, runs: [] }

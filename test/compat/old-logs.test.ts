@@ -1,0 +1,62 @@
+import { execFileSync } from 'node:child_process'
+import { readdirSync, readFileSync, rmSync } from 'node:fs'
+import { lock } from 'tutti/lock'
+import { inspectLog } from 'tutti/log'
+import { runOnce } from 'tutti/run-once'
+import { describe, expect, test } from 'vitest'
+import {
+  ENDINGS,
+  ENTRIES,
+  type Facts,
+  MESSAGES,
+  NAMES,
+  RUN_ONCE_KEYS,
+  recordLogs,
+  startMembers,
+} from './logged-application.js'
+import { temporaryDirectory, until } from './loopback.js'
+import { ROOT } from './release.js'
+
+const FIXTURES = `${ROOT}test/compat/logs`
+const release = process.env.RECORD_RELEASE
+const recorded = release ? [`${release}.tar.gz`] : []
+
+test.each(recorded)('record %s', file => recordLogs(`${FIXTURES}/${file}`))
+
+describe.each([...readdirSync(FIXTURES), ...recorded])('the logs in %s', file => {
+  test.each(ENDINGS)('open whole, and can be continued (%s)', async ending => {
+    const dir = temporaryDirectory()
+    execFileSync('tar', ['-xzf', `${FIXTURES}/${file}`, '-C', dir, '--strip-components=1', ending])
+    const facts: Facts = JSON.parse(readFileSync(`${dir}/facts.json`, 'utf8'))
+    const messages = MESSAGES.map((message, i) => [...message, facts.indexes[i]])
+    const entries = new Map(ENTRIES)
+    for (const name of NAMES) expect((await inspectLog(`${dir}/${name}`)).fault, name).toBeFalsy()
+
+    // At the second start the logs have records of both releases, and b has lost its disk.
+    for (const start of ['first start', 'second start']) {
+      const members = await startMembers(dir)
+      const [a, b] = members
+      expect(a.isRestored).toBe(true)
+      for (const { group, map, cleared, sum, messages: received } of members) {
+        const where = `${start}, ${group.self.name}`
+        expect(received, where).toEqual(messages)
+        expect(new Map(map), where).toStrictEqual(entries)
+        expect([...cleared], where).toEqual([['after', true]])
+        expect(sum.state, where).toBe(42)
+        for (const key of RUN_ONCE_KEYS) expect(await runOnce(group, key), `${where}: ${key}`).toBe(false)
+        expect(await runOnce(group, where), where).toBe(true)
+        expect(await lock(group, 'invoices', ({ token }) => token), where).toBeGreaterThan(BigInt(facts.token))
+      }
+
+      await b.map.set(start, 1)
+      entries.set(start, 1)
+      await a.group.send(start, { durable: true })
+      await until(() => members.every(member => member.messages.length > messages.length))
+      const [previous, last] = a.messages.slice(-2)
+      expect(last[2]).toBeGreaterThan(previous[2])
+      messages.push(last)
+      for (const { group } of members) await group.leave()
+      rmSync(`${dir}/b`, { recursive: true })
+    }
+  })
+})

@@ -1,0 +1,88 @@
+import { execFile } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import ts from 'typescript'
+
+/** Names by the place where users meet them: `tutti/map: import`, `tutti: Group`, `command line: tutti bench`. */
+export type Names = Record<string, string[]>
+
+/** Types whose members may change between releases. */
+const UNSTABLE = new Set(['Stats', 'ReportedCounter'])
+
+/** The exports, members of types, commands and flags of the built package in `root`. */
+export async function publicNames(root: string): Promise<Names> {
+  const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
+  const entries = new Map<string, string>()
+  for (const [path, { types }] of Object.entries<{ types?: string }>(manifest.exports)) {
+    if (types !== undefined) entries.set(`tutti${path.slice(1)}`, join(root, types))
+  }
+  return {
+    ...(await exportedNames(root, [...entries.keys()])),
+    ...declaredNames(root, entries),
+    ...(await commandNames(root, manifest.bin.tutti)),
+  }
+}
+
+async function node(cwd: string, ...args: string[]): Promise<string> {
+  return (await promisify(execFile)(process.execPath, args, { cwd })).stdout
+}
+
+/** In a process of its own, where Node.js resolves the entry points instead of the test runner. */
+async function exportedNames(root: string, entries: readonly string[]): Promise<Names> {
+  const program = `(async () => {
+    const names = {}
+    for (const entry of process.argv.slice(1)) {
+      names[entry + ': require'] = Object.keys(require(entry)).filter(name => name !== '__esModule')
+      names[entry + ': import'] = Object.keys(await import(entry))
+    }
+    console.log(JSON.stringify(names))
+  })()`
+  return JSON.parse(await node(root, '--eval', program, ...entries))
+}
+
+/** @param entries  the declaration file of each entry point */
+function declaredNames(root: string, entries: ReadonlyMap<string, string>): Names {
+  const program = ts.createProgram([...entries.values()], {
+    module: ts.ModuleKind.NodeNext,
+    strict: true,
+    types: ['node'],
+  })
+  const checker = program.getTypeChecker()
+  const isPublic = (declaration: ts.Declaration) =>
+    declaration.getSourceFile().fileName.startsWith(join(root, 'dist')) &&
+    !(ts.getCombinedModifierFlags(declaration) & ts.ModifierFlags.NonPublicAccessibilityModifier)
+  const membersOf = (type: ts.Type) =>
+    checker
+      .getPropertiesOfType(type)
+      .filter(({ declarations }) => declarations?.some(isPublic))
+      .map(({ name }) => name.replace(/^__@(\w+)@\d+$/, 'Symbol.$1'))
+      .filter(name => !/^[#_]/.test(name))
+
+  const names: Names = {}
+  for (const [entry, file] of entries) {
+    const exported = checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(file)!)!)
+    names[`${entry}: declarations`] = exported.map(({ name }) => name)
+    for (const alias of exported) {
+      const symbol = alias.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(alias) : alias
+      if (!(symbol.flags & ts.SymbolFlags.Type) || UNSTABLE.has(alias.name)) continue
+      const type = checker.getDeclaredTypeOfSymbol(symbol)
+      const literals = type.isUnion() ? type.types.flatMap(each => (each.isStringLiteral() ? each.value : [])) : []
+      const statics = symbol.flags & ts.SymbolFlags.Class ? membersOf(checker.getTypeOfSymbol(symbol)) : []
+      names[`${entry}: ${alias.name}`] = [...membersOf(type), ...literals, ...statics.map(name => `static ${name}`)]
+    }
+  }
+  return names
+}
+
+async function commandNames(root: string, bin: string): Promise<Names> {
+  const flagsIn = (help: string) => help.match(/(?<=^ {2})(-\w, )?--[\w-]+/gm)?.flatMap(each => each.split(', ')) ?? []
+  const help = await node(root, bin, '--help')
+  const [section] = help.split('\nCommands:\n')[1].split('\n\n')
+  const commands = section.match(/(?<=^ {2})[a-z]+/gm) ?? []
+  const names: Names = { 'command line: tutti': [...commands, ...flagsIn(help)] }
+  for (const command of commands) {
+    if (command !== 'help') names[`command line: tutti ${command}`] = flagsIn(await node(root, bin, command, '--help'))
+  }
+  return names
+}

@@ -1,0 +1,82 @@
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import type { Delivery } from 'tutti'
+import { onTestFinished } from 'vitest'
+import type { Library, Party } from './conversations.js'
+import { buildRelease } from './release.js'
+
+export interface Payload {
+  readonly channel: string
+  readonly hex: string
+}
+
+const CHANNELS = ['tutti:requests', 'tutti:state', 'tutti:durable', 'tutti:history', 'tutti:replicas']
+
+export const isPacked = (channel: string): boolean => channel !== 'tutti:requests' && channel !== 'tutti:state'
+
+const internal = (path: string) => import(pathToFileURL(join(buildRelease(), 'dist/src', path)).href)
+
+/** Records what members of the release receive from one member. It hooks into the release only, whose code is frozen. */
+export class Wiretap {
+  readonly payloads: Payload[] = []
+  /** A further member of the release. */
+  readonly bystander: Party
+  readonly #hooks = new Map<string, () => void>()
+  #beforeLogTransfer = async (): Promise<unknown> => undefined
+
+  constructor(release: Library) {
+    this.bystander = { name: 'bystander', tutti: release }
+  }
+
+  /** Listens to the member with that name until the test ends. */
+  async listen(name: string): Promise<void> {
+    const { channelTag } = await internal('wire/channel-tags.js')
+    const { StateTransfer } = await internal('group/state-transfer.js')
+    const { History } = await internal('group/history.js')
+    const { LogGiver } = await internal('group/log-giver.js')
+    // Every delivery of a channel is offered to the transfer first.
+    for (const { prototype } of [StateTransfer, History]) {
+      intercept(prototype, 'received', (proceed, delivery: Delivery & { channel: number }) => {
+        const channel = CHANNELS.find(each => channelTag(each) === delivery.channel)
+        if (channel && delivery.from.name === name)
+          for (const { data } of delivery.messages()) this.#heard(channel, data)
+        return proceed()
+      })
+    }
+    intercept(LogGiver.prototype, 'requested', (proceed, _: string, [kind]: string[]) =>
+      kind === 'after' ? this.#beforeLogTransfer().then(proceed) : proceed(),
+    )
+  }
+
+  /** Calls `act` when the next packed message of that kind arrives, before its receiver reads it. */
+  once(kind: string, act: () => void): void {
+    this.#hooks.set(kind, act)
+  }
+
+  /** A member of the release awaits `act` before it sends its log. */
+  beforeLogTransfer(act: () => Promise<unknown>): void {
+    this.#beforeLogTransfer = act
+  }
+
+  #heard(channel: string, data: Buffer): void {
+    this.payloads.push({ channel, hex: data.toString('hex') })
+    if (!isPacked(channel)) return
+    const [kind] = this.bystander.tutti.unpack<string[]>(data)
+    this.#hooks.get(kind)?.()
+    this.#hooks.delete(kind)
+  }
+}
+
+function intercept<Args extends unknown[]>(
+  prototype: Record<string, (...args: Args) => unknown>,
+  method: string,
+  around: (proceed: () => unknown, ...args: Args) => unknown,
+): void {
+  const original = prototype[method]
+  prototype[method] = function (...args) {
+    return around(() => original.apply(this, args), ...args)
+  }
+  onTestFinished(() => {
+    prototype[method] = original
+  })
+}
