@@ -1,4 +1,5 @@
 import { TuttiError } from '../errors.js'
+import type { ReplicaManager } from '../services/replica/manager.js'
 import { countDrop } from '../view/counters.js'
 import { channelTag, classOfChannel } from '../wire/channel-tags.js'
 import { Channel } from './channel.js'
@@ -6,7 +7,6 @@ import { Confirmations, type ConfirmationsHost } from './confirmations.js'
 import type { Driver } from './driver.js'
 import type { Group } from './group.js'
 import { checkName } from './options.js'
-import { Replicas } from './replicas.js'
 import { Requests } from './requests.js'
 import { Sender, type SenderHost } from './sender.js'
 import type { Pending } from './waiting.js'
@@ -18,7 +18,7 @@ const RESERVED = 'tutti:'
 export class Channels {
   /** Sends messages that belong to no channel. */
   readonly sender: Sender
-  readonly replicas: Replicas
+  readonly replicas: ReplicaManager
   readonly requests: Requests
   readonly confirmations: Confirmations
   readonly #group: Group
@@ -27,7 +27,8 @@ export class Channels {
   readonly #senderHost: SenderHost
 
   /** @param open  by tag */
-  constructor(group: Group, open: Map<number, Channel>, host: ChannelsHost) {
+  constructor(group: Group, open: Map<number, Channel>, replicas: ReplicaManager, host: ChannelsHost) {
+    this.replicas = replicas
     const { journal } = host.driver
     this.#group = group
     this.#open = open
@@ -38,11 +39,6 @@ export class Channels {
       confirm: () => this.confirmations.confirm(),
     }
     this.sender = new Sender(this.#senderHost, 0)
-    this.replicas = new Replicas(this.#reserved('replicas'), {
-      ...host,
-      journal,
-      failed: error => group.outlet.failed(error),
-    })
     this.requests = new Requests(this.#reserved('requests'), tag => (tag === 0 ? group : open.get(tag)))
     this.confirmations = new Confirmations(this.#reserved('durable'), { ...host, journal })
   }

@@ -5,9 +5,15 @@ import type { TuttiError } from '../errors.js'
 import { INSPECT, type Inspect, print } from '../inspect.js'
 import type { Standing } from '../log/standing.js'
 import type { Ports } from '../ports.js'
+import { ServiceChannel } from '../runtime/service-channel.js'
+import type { StateCallOptions, StateInfo } from '../services/replica/administration.js'
+import { ReplicaManager } from '../services/replica/manager.js'
+import { REPLICAS_CHANNEL } from '../services/replica/messages.js'
+import type { Replica } from '../services/replica/replica.js'
 import type { ReplicaOptions } from '../services/replica-options.js'
 import type { ExclusionReason, Member, MemberReport, Stats, View, ViewEvent } from '../types.js'
 import { randomId } from '../wire/bytes.js'
+import { headcount, lacksVoters } from '../wire/view-codec.js'
 import type { Channel } from './channel.js'
 import { Channels } from './channels.js'
 import type { Checkpoint } from './checkpoints.js'
@@ -20,7 +26,6 @@ import { type CheckedOptions, engineConfigOf } from './options.js'
 import { Partings } from './partings.js'
 import { type Phase, pendingCall } from './pending-call.js'
 import { Reception } from './reception.js'
-import type { Replica } from './replica.js'
 import type { Sender } from './sender.js'
 import { Sends } from './sends.js'
 import { WaitWatch } from './waiting.js'
@@ -49,6 +54,8 @@ export class Group extends Messenger {
   readonly #notices: Notices
   readonly #waits: WaitWatch
   #view: View | null = null
+  /** Number of members in the view that count for `expect`. */
+  #headcount = 0
   #isReady = false
   readonly #ending: Ending
   readonly #ready: Deferred<Group>
@@ -61,7 +68,11 @@ export class Group extends Messenger {
     this.#options = options
     this.#ports = ports
     this.#ready = ready
-    this.#config = engineConfigOf(options, ports, standing)
+    this.#config = {
+      ...engineConfigOf(options, ports, standing),
+      mayVote: incarnation => this.#channels.replicas.mayVote(incarnation),
+      hasChanges: () => this.#channels.replicas.hasChanges,
+    }
     this.#engine = new Engine(this.#config, randomId(this.#config.random), ports.clock.now())
     this.#driver = new Driver(
       this.#engine,
@@ -102,7 +113,30 @@ export class Group extends Messenger {
       stateRestored: () => this.#begin(),
       stateFailed: (error, isOurs) => this.#stateFailed(error, isOurs),
     })
-    this.#channels = new Channels(this, this.#reception.channels, {
+    const replicaChannel = new ServiceChannel(REPLICAS_CHANNEL, {
+      ...parts,
+      checkOpen: () => {
+        if (this.#ending.isClosed) throw this.#ending.error
+      },
+      consume: delivery => this.consume(delivery),
+    })
+    const replicas = new ReplicaManager(replicaChannel, {
+      options,
+      journal: this.#driver.journal,
+      self: () => this.self,
+      viewTag: () => (this.#engine.standing.hasView ? this.#engine.view.tag : undefined),
+      deliveredIndex: () => this.#reception.index,
+      whenDurable: () => this.#channels.confirmations.confirm(),
+      after: (ms, fire) => this.#driver.after(ms, fire),
+      nextTurn: () => new Promise(resolve => ports.clock.defer(resolve)),
+      probe: (endpoint, refused) => this.#driver.probe(endpoint, refused),
+      reviewVotes: () => this.#driver.reviewVotes(),
+      watchWaits: () => this.#waits.begin(),
+      listenerFailed: error => this.outlet.failed(error),
+      warn: (code, text) => this.#notices.warn(code, text),
+    })
+    this.#reception.register(replicaChannel, replicas)
+    this.#channels = new Channels(this, this.#reception.channels, replicas, {
       ...parts,
       check: signal => this.#ending.check(signal),
       index: () => this.#reception.index,
@@ -170,6 +204,24 @@ export class Group extends Messenger {
     return this.#channels.replicas.open(name, options)
   }
 
+  /** Lists the replicated states of the group, whether this member has opened them or not. */
+  states(options: StateCallOptions = {}): Promise<StateInfo[]> {
+    return this.#channels.replicas.administration.list(options)
+  }
+
+  /**
+   * Stops waiting for the holders of a replicated state that are outside the group. The state continues from the best
+   * copy in the group, or from `initial()`. Changes that only those holders have are lost.
+   */
+  acceptLoss(name: string, options: StateCallOptions = {}): Promise<void> {
+    return this.#channels.replicas.administration.acceptLoss(name, options)
+  }
+
+  /** Deletes a replicated state from the logs and the witnesses. Rejects while an application has it open. */
+  dropState(name: string, options: StateCallOptions = {}): Promise<void> {
+    return this.#channels.replicas.administration.drop(name, options)
+  }
+
   /** Whether this member keeps a message log. */
   get hasLog(): boolean {
     return this.#driver.journal !== undefined
@@ -193,7 +245,9 @@ export class Group extends Messenger {
       this.#ending.isLeaving = true
       this.#life.end()
       this.#waits.begin()
-      this.#sends.leave(() => this.#reception.transfer.isGiving)
+      this.#channels.replicas.leave(this.#ending.error, () =>
+        this.#sends.leave(() => this.#reception.transfer.isGiving),
+      )
     }
     return this.#ending.left
   }
@@ -261,9 +315,10 @@ export class Group extends Messenger {
   /** Resolves `join` if nothing is missing any longer. */
   #begin(): void {
     // In a group with logs, a member without one never votes.
-    const hasRights = this.self.voter || (this.#view !== null && this.#engine.isLogged && !this.hasLog)
+    const neverVotes = !this.#options.voter || (this.#engine.isLogged && !this.hasLog)
+    const hasRights = this.self.voter || (this.#view !== null && neverVotes)
     const isMissing = this.#reception.transfer.provider !== undefined || !hasRights
-    if (this.#isReady || isMissing || (this.#view?.members.length ?? 0) < this.#options.expect) return
+    if (this.#isReady || isMissing || this.#headcount < this.#options.expect) return
     this.#isReady = true
     this.events.begin()
     this.#ready.resolve(this)
@@ -276,7 +331,9 @@ export class Group extends Messenger {
     return isClosed ? 'closed' : isLeaving ? 'leaving' : this.#isReady ? 'joined' : 'joining'
   }
 
-  #installed({ view, change }: ViewEvent): void {
+  #installed({ view, change, agreed }: ViewEvent): void {
+    this.#headcount = headcount(agreed)
+    if (lacksVoters(agreed)) this.#waits.begin()
     this.#view = view
     this.#incarnation = this.#engine.self.incarnation
     this.#notices.view(view, change)
@@ -302,7 +359,7 @@ export class Group extends Messenger {
   #rejoin(reason: ExclusionReason): void {
     this.#endLife()
     const incarnation = randomId(this.#config.random)
-    const config = engineConfigOf(this.#options, this.#ports, this.#config.memory)
+    const config = { ...this.#config, ...engineConfigOf(this.#options, this.#ports, this.#config.memory) }
     this.#engine = new Engine(config, incarnation, this.#ports.clock.now(), this.#engine.pastLife)
     this.#notices.excluded(incarnation, reason)
     this.#waits.begin()
@@ -325,7 +382,7 @@ export class Group extends Messenger {
     const isUnexpected = this.#isReady && !this.#ending.isLeaving
     this.#ending.close(error)
     this.#sends.close(this.#ending.error)
-    this.#channels.replicas.end(this.#ending.error)
+    this.#channels.replicas.close(this.#ending.error)
     this.#partings.end(this.#ending.error)
     // The 'lost' events come one turn later, and before 'left'.
     const reported = () => new Promise<void>(resolve => this.#ports.clock.defer(resolve))

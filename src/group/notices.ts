@@ -117,6 +117,13 @@ export class Notices {
     else emitWarning(`group ${this.#group.name}: ${error.message}`, { type: 'TuttiWarning', code: error.code })
   }
 
+  /** Something that the operator should know. Without a logger, the process prints a warning. */
+  warn(code: string, text: string): void {
+    const { logger } = this.#options
+    if (logger !== undefined) logger.warn({ code }, text)
+    else emitWarning(`group ${this.#group.name}: ${text}`.replace(/\p{Cc}/gu, ''), { type: 'TuttiWarning', code })
+  }
+
   /** A failure that does not end the membership. */
   failed(error: Error): void {
     this.#options.logger?.warn(error)

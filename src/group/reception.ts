@@ -1,6 +1,8 @@
 import { type DeliveredEvent, Delivery, type StateEvent } from '../delivery.js'
 import type { Engine } from '../engine/engine.js'
 import { TuttiError } from '../errors.js'
+import type { Service } from '../runtime/service.js'
+import type { ServiceChannel } from '../runtime/service-channel.js'
 import { countDrop } from '../view/counters.js'
 import { TAG_BYTES } from '../wire/channel-tags.js'
 import type { Channel } from './channel.js'
@@ -38,6 +40,8 @@ export class Reception {
   /** By tag. */
   readonly channels = new Map<number, Channel>()
   readonly readAhead: ReadAhead
+  /** By tag. */
+  readonly #services = new Map<number, { readonly channel: ServiceChannel; readonly service: Service }>()
   readonly transfer: Transfer
   /** Index of the last message in total order that this member has delivered. */
   index = 0
@@ -87,6 +91,10 @@ export class Reception {
     })
   }
 
+  register(channel: ServiceChannel, service: Service): void {
+    this.#services.set(channel.tag, { channel, service })
+  }
+
   /** Adds events. The caller does not use the array again. */
   push(batch: (DeliveredEvent | StateEvent)[]): void {
     this.index = lastIndexOf(batch) ?? this.index
@@ -100,6 +108,7 @@ export class Reception {
       } else if (event instanceof Delivery && event.channel !== 0) this.#toChannel(event)
       else {
         if (!(event instanceof Delivery)) for (const { events } of this.channels.values()) events.push([event])
+        if (event.type === 'view') for (const { channel } of this.#services.values()) channel.push(event)
         own.push(event)
       }
     }
@@ -118,7 +127,9 @@ export class Reception {
   }
 
   flush(): void {
-    for (const events of this.#sequences) events.flush()
+    this.#events.flush()
+    for (const { channel, service } of this.#services.values()) channel.flush(service)
+    for (const { events } of [...this.channels.values()]) events.flush()
   }
 
   /** This member has left. */
@@ -148,6 +159,8 @@ export class Reception {
 
   #toChannel(delivery: Delivery): void {
     if (this.transfer.received(delivery)) return
+    const reserved = this.#services.get(delivery.channel)
+    if (reserved !== undefined) return reserved.channel.push(delivery)
     const channel = this.channels.get(delivery.channel)
     // This member has not opened the channel.
     if (channel === undefined) return this.readAhead.consume(delivery)

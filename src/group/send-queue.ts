@@ -64,7 +64,12 @@ export class SendQueue {
   }
 
   /** Sends `data` after the sends before it. A safe message is settled when it is safe, any other one when it is accepted. */
-  send(data: Uint8Array, messageClass: number, signal: AbortSignal | undefined): Sent | Promise<Sent> {
+  send(
+    data: Uint8Array,
+    messageClass: number,
+    signal: AbortSignal | undefined,
+    isUnbounded = false,
+  ): Sent | Promise<Sent> {
     // Usually the window is open and no other send waits. A second promise would then cost as much as the message itself.
     if (!isSafeClass(messageClass) && this.length === 0 && this.#partial.length === 0) {
       const fate = this.#submit(data, messageClass)
@@ -78,7 +83,7 @@ export class SendQueue {
     }
     return new Promise((resolve, reject) => {
       const waitingMax = this.#waitingMaxOf(messageClass)
-      if (this.length >= waitingMax) throw overflow(waitingMax)
+      if (this.length >= waitingMax && !isUnbounded) throw overflow(waitingMax)
       const detach = onAbort(signal, () => {
         this.#waiting.splice(this.#waiting.indexOf(waiting, this.#head), 1)
         reject(aborted(signal!))

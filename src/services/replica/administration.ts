@@ -1,0 +1,193 @@
+import { aborted, onAbort } from '../../async.js'
+import { TuttiError } from '../../errors.js'
+import type { Member } from '../../types.js'
+import { pack } from '../msgpack.js'
+import { TABLES } from './built-in.js'
+import type { Directory } from './directory.js'
+import type { DirectoryLocator, Round } from './directory-locator.js'
+import type { LocalStates } from './locator.js'
+import { messageOf } from './machine.js'
+import type { Notice, StoredState, ToAll } from './messages.js'
+import type { NoticeStream } from './notice-stream.js'
+import type { ReplicaLog } from './replica-log.js'
+
+/** A replicated state of the group. */
+export interface StateInfo {
+  /** As in `group.replicate`. The name of a map begins with 'map '. */
+  readonly name: string
+  /** Rises with each change. */
+  readonly version: number
+  /** Names of the members with a current copy. */
+  readonly holders: readonly string[]
+  /** Names of the members that have opened it and have no current copy yet. */
+  readonly opening: readonly string[]
+  /** Names of the holders outside the group without which it cannot continue. */
+  readonly awaited: readonly string[]
+}
+
+export interface StateCallOptions {
+  /** Ends the wait for the group. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/** A call that is repeated in each round until it has its result. */
+interface Call {
+  /** The round in which it last began. */
+  round: Round | undefined
+  begin(round: Round, directory: Directory): void
+  hear(notice: Notice, directory: Directory): void
+  fail(error: unknown): void
+}
+
+/** The operator's calls: list the states, give up absent holders, drop a state. */
+export class StateAdministration {
+  readonly #states: LocalStates
+  readonly #locator: DirectoryLocator
+  readonly #notices: NoticeStream
+  readonly #log: ReplicaLog | undefined
+  readonly #calls = new Set<Call>()
+  #refusal: TuttiError | undefined
+
+  constructor(states: LocalStates, locator: DirectoryLocator, notices: NoticeStream, log: ReplicaLog | undefined) {
+    this.#states = states
+    this.#locator = locator
+    this.#notices = notices
+    this.#log = log
+  }
+
+  get isWaiting(): boolean {
+    return this.#calls.size > 0
+  }
+
+  list({ signal }: StateCallOptions): Promise<StateInfo[]> {
+    return this.#call(signal, resolve => ({
+      begin: ({ id }, directory) =>
+        this.#states.position.view.logged ? this.#notices.send(['list', id]) : resolve(this.#describe(directory, [])),
+      hear: (notice, directory) => notice[0] === 'stored' && resolve(this.#describe(directory, notice[2])),
+    }))
+  }
+
+  async acceptLoss(name: string, options: StateCallOptions): Promise<void> {
+    await this.#find(name, options)
+    await this.#call<void>(options.signal, resolve => ({
+      begin: ({ id }) => this.#notices.send(['accept', id, name]),
+      hear: notice => notice[0] === 'accept' && notice[2] === name && resolve(),
+    }))
+  }
+
+  async drop(name: string, options: StateCallOptions): Promise<void> {
+    if (TABLES.includes(name))
+      throw new TuttiError('ERR_TUTTI_OPTION', `${name} cannot be dropped: every member keeps it`)
+    await this.#find(name, options)
+    const users = await this.#call<Member[]>(options.signal, resolve => ({
+      // The notice follows the 'close' of a copy that this member has just closed.
+      begin: ({ id }) => this.#notices.send(['list', id]),
+      hear: (_notice, directory) => {
+        const { view, announcing } = this.#locator.round!
+        const isUser = (member: Member): boolean =>
+          !directory.isWitness(member) && directory.statusOf(name, member.incarnation) !== undefined
+        if (!announcing.has(name)) resolve(view.members.filter(isUser))
+      },
+    }))
+    if (users.length > 0) {
+      const names = users.map(user => user.name).join(', ')
+      throw new TuttiError(
+        'ERR_TUTTI_STATE',
+        `the replicated state ${name} is open at ${names}: close it there before you drop it`,
+      )
+    }
+    const { channel, position, context } = this.#states
+    await channel.multicast(pack(['drop', name] satisfies ToAll), { safe: true, signal: options.signal })
+    if (position.view.logged) await context.whenDurable()
+  }
+
+  /** A notice of the current round, which the directory has processed. */
+  receive(notice: Notice): void {
+    const round = this.#locator.round!
+    const { directory, view, self } = round
+    if (directory === undefined) return
+    if (notice[0] === 'list' && view.members[0].incarnation === self) void this.#sendStored(round)
+    for (const call of this.#calls) if (call.round === round) call.hear(notice, directory)
+    this.resume()
+  }
+
+  /** There is a new round, or its directory is complete. */
+  resume(): void {
+    const { round } = this.#locator
+    if (round === undefined) return
+    this.#refusal = undefined
+    for (const call of this.#calls) {
+      if (round.directory === undefined) return this.#locator.report()
+      if (call.round === round) continue
+      call.round = round
+      call.begin(round, round.directory)
+    }
+  }
+
+  /** Rejects all calls until there is a round again. */
+  refuse(error: TuttiError): void {
+    this.#refusal = error
+    for (const call of this.#calls) call.fail(error)
+  }
+
+  #call<T>(
+    signal: AbortSignal | undefined,
+    steps: (resolve: (result: T) => void) => Pick<Call, 'begin' | 'hear'>,
+  ): Promise<T> {
+    return new Promise((resolve, reject) => {
+      if (this.#refusal !== undefined) throw this.#refusal
+      if (signal?.aborted) throw aborted(signal)
+      const detach = onAbort(signal, () => call.fail(aborted(signal!)))
+      const ending =
+        <V>(settle: (value: V) => void) =>
+        (value: V): void => {
+          detach()
+          this.#calls.delete(call)
+          settle(value)
+        }
+      const call: Call = { ...steps(ending(resolve)), round: undefined, fail: ending(reject) }
+      this.#calls.add(call)
+      this.#states.context.watchWaits()
+      this.resume()
+    })
+  }
+
+  async #find(name: string, options: StateCallOptions): Promise<void> {
+    const names = (await this.list(options)).map(state => state.name)
+    if (names.includes(name)) return
+    const others =
+      names.length === 0
+        ? 'it has none'
+        : `it has ${names
+            .slice(0, 20)
+            .map(name => `'${name}'`)
+            .join(', ')}`
+    throw new TuttiError('ERR_TUTTI_OPTION', `the group has no replicated state '${name}': ${others}`)
+  }
+
+  async #sendStored({ id }: Round): Promise<void> {
+    if (this.#log === undefined) return
+    const stored = await this.#log.list().catch(error => {
+      this.#states.context.warn('ERR_TUTTI_LOG', `the states in the log cannot be listed: ${messageOf(error)}`)
+      return []
+    })
+    if (this.#locator.round?.id === id) this.#notices.send(['stored', id, stored])
+  }
+
+  #describe(directory: Directory, stored: readonly StoredState[]): StateInfo[] {
+    const { members } = this.#locator.round!.view
+    const versions = new Map(stored)
+    for (const { name, version } of directory.entries.values())
+      versions.set(name, Math.max(version.count, versions.get(name) ?? 0))
+    const namesOf = (list: readonly { readonly name: string }[]): string[] => list.map(({ name }) => name)
+    return [...versions.keys()].sort().map(name => ({
+      name,
+      version: versions.get(name)!,
+      holders: namesOf(directory.holdersOf(name)),
+      opening: namesOf(
+        members.filter(({ incarnation }) => (directory.statusOf(name, incarnation)?.role ?? 'holding') !== 'holding'),
+      ),
+      awaited: namesOf(directory.awaited(name)),
+    }))
+  }
+}

@@ -1,0 +1,18 @@
+import { LOCK_MACHINE, LOCK_STATE } from '../machines/lock.js'
+import { MAP_MACHINE, MAP_PREFIX } from '../machines/map.js'
+import { RUN_ONCE_MACHINE, RUN_ONCE_STATE } from '../machines/run-once.js'
+import type { Machine } from './machine.js'
+
+/** The small states that every voter keeps, so that locks and cron jobs never wait for a dead host. */
+export const TABLES: readonly string[] = [LOCK_STATE, RUN_ONCE_STATE]
+
+/** The machine of a state that needs no code of the application. */
+export function builtInMachine(name: string): Machine | undefined {
+  if (name === LOCK_STATE) return LOCK_MACHINE as Machine
+  if (name === RUN_ONCE_STATE) return RUN_ONCE_MACHINE as Machine
+  return name.startsWith(MAP_PREFIX) ? (MAP_MACHINE as Machine) : undefined
+}
+
+/** Whether a voter keeps that state even if its application does not open it. */
+export const isKept = (name: string, isWitness: boolean): boolean =>
+  TABLES.includes(name) || (isWitness && name.startsWith(MAP_PREFIX))

@@ -1,0 +1,286 @@
+import { TuttiError } from '../../errors.js'
+import type { MemberContext } from '../../runtime/context.js'
+import type { Member } from '../../types.js'
+import type { AgreedView } from '../../wire/view-codec.js'
+import type { ChangeOrigin } from '../replica-options.js'
+import {
+  applyChange,
+  type ChangeFaults,
+  type EncodedChange,
+  type IndexedState,
+  type Machine,
+  messageOf,
+  restore,
+  SKIPPED,
+  snapshotOf,
+  TurnBudget,
+} from './machine.js'
+import type { ReplicaLog } from './replica-log.js'
+import { IncomingSnapshot } from './snapshot-exchange.js'
+import { branch, commonCount, UNCHANGED, type Version, versionAt } from './version.js'
+
+/** A longer backlog is applied over several turns before the new state replaces the old one. */
+const BACKLOG_MAX = 1_000
+
+/** The owner of a copy. */
+export interface CopyListener {
+  changed(change: unknown, origin: ChangeOrigin): void
+  applyFailed(error: unknown): void
+  replaced(): void
+  discarded(state: unknown): void
+  /** The copy has become current. */
+  ready(): void
+  suspended(): void
+  /** The copy cannot become current. */
+  failed(error: TuttiError): void
+}
+
+/** Where a member stands in the sequence of its group. */
+export interface Position {
+  readonly view: AgreedView
+  /** Index of the last message of a replicated state. */
+  readonly index: number
+}
+
+/** The changes that arrive while a state is loaded. */
+interface Backlog {
+  readonly changes: EncodedChange[]
+  /** The version after them. */
+  version: Version
+  isLoading: boolean
+}
+
+/**
+ * The data of one replicated state at this member. A *current* copy applies each change as it is delivered. A suspended
+ * one keeps its data, readable and on offer to the group, until another state has been loaded in full.
+ */
+export class Copy {
+  readonly name: string
+  readonly id: number
+  readonly machine: Machine
+  isCurrent = false
+  /** Null: there is no data yet. */
+  version: Version | null = null
+  incoming: IncomingSnapshot | undefined
+  readonly #context: MemberContext
+  readonly #log: ReplicaLog | undefined
+  readonly #position: Position
+  readonly #listener: CopyListener
+  readonly #liveFaults: ChangeFaults
+  readonly #replayFaults: ChangeFaults
+  #data: IndexedState = { state: undefined, index: 0 }
+  #backlog: Backlog | undefined
+  /** Where the copy was last current. */
+  #suspendedAt: Position | undefined
+  /** The version number up to which every member that continues has the changes too. */
+  #stableCount = 0
+  /** Later changes were not safe, and may lie beyond the cut that excluded this member. */
+  #hasUnstableTail = false
+
+  /** @param position  moves with the member */
+  constructor(
+    name: string,
+    id: number,
+    machine: Machine,
+    position: Position,
+    log: ReplicaLog | undefined,
+    context: MemberContext,
+    listener: CopyListener,
+  ) {
+    this.name = name
+    this.id = id
+    this.machine = machine
+    this.#position = position
+    this.#log = log
+    this.#context = context
+    this.#listener = listener
+    const warn =
+      (what: string) =>
+      (error: unknown, { index, from }: ChangeOrigin) =>
+        context.warn(
+          'TUTTI_BAD_CHANGE',
+          `replicated state ${name}: change ${index} from ${from.name} ${what}: ${messageOf(error)}`,
+        )
+    const undecodable = warn('cannot be decoded, and is skipped')
+    this.#liveFaults = { undecodable, threw: error => listener.applyFailed(error) }
+    this.#replayFaults = { undecodable, threw: warn('made apply throw in the replay of the log') }
+  }
+
+  get state(): unknown {
+    return this.#data.state
+  }
+
+  get isLoading(): boolean {
+    return this.#backlog?.isLoading === true
+  }
+
+  snapshot(): { name: string; index: number; chunks: Iterable<Uint8Array> } {
+    return { name: this.name, index: this.#data.index, chunks: snapshotOf(this.machine, this.state) }
+  }
+
+  /** A change that counts. @param version  after it */
+  change(change: EncodedChange, version: Version, isSafe: boolean): void {
+    this.renumber(version)
+    if (!this.isCurrent) return void this.#backlog?.changes.push(change)
+    if (isSafe) this.#stableCount = version.count
+    this.#apply(change, this.#liveFaults)
+  }
+
+  /** Sets the version of the state that this copy has, or is loading. */
+  renumber(version: Version): void {
+    if (this.isCurrent) this.version = version
+    else if (this.#backlog !== undefined) this.#backlog.version = version
+  }
+
+  /** The member has come to the next view together with the others, so they have all of its changes. */
+  stayed(): void {
+    if (this.isCurrent) this.#stableCount = this.version!.count
+  }
+
+  /** The member is back in the lineage that excluded it. Its last changes may differ from the group's of the same number. */
+  returned(incarnation: string): void {
+    if (this.version === null || this.version.count <= this.#stableCount) return
+    this.version = branch(this.version, incarnation, this.#stableCount)
+    this.#hasUnstableTail = true
+  }
+
+  /** Stops applying changes, and gives up a state that is being loaded. */
+  suspend(): void {
+    this.incoming?.cancel()
+    this.incoming = this.#backlog = undefined
+    if (!this.isCurrent) return
+    this.isCurrent = false
+    this.#suspendedAt = { view: this.#position.view, index: this.#position.index }
+    this.#listener.suspended()
+  }
+
+  /** The state was dropped, so the data must not be offered to the group again. */
+  disown(): void {
+    this.suspend()
+    if ((this.version?.count ?? 0) > 0) this.#listener.discarded(this.state)
+    this.version = null
+  }
+
+  /** Keeps the changes from here on, for the state that will be loaded. @param version  at this place */
+  beginBacklog(version: Version): void {
+    this.#backlog = { changes: [], version, isLoading: false }
+  }
+
+  /** Accepts the parts of a snapshot. They can overtake this member's own request in the total order. */
+  expect(provider: Member, transfer: number): void {
+    this.incoming = new IncomingSnapshot(provider, transfer)
+  }
+
+  /** Continues with the snapshot that is expected. */
+  receive(): void {
+    const incoming = this.incoming!
+    void this.#load('restore failed', async () => {
+      const state = await restore(this.machine, incoming, this.#context.nextTurn)
+      return { state, index: incoming.index! }
+    })
+  }
+
+  /** Continues with this member's own data, or else with the initial state. */
+  resume(): void {
+    // In another lineage the indexes begin again.
+    this.#data.index = 0
+    let data = this.#data
+    try {
+      if (this.version === null) data = { state: this.machine.initial(), index: 0 }
+    } catch (error) {
+      return this.fail('initial failed', error)
+    }
+    this.#install(data)
+  }
+
+  /** Continues with the state in this member's log. @param upTo  index at which the backlog begins */
+  recall(upTo: number): void {
+    const log = this.#log!
+    const backlog = this.#backlog
+    const since = this.version === null ? undefined : this.#suspendedAt
+    void this.#load('initial failed, or the log cannot be read', async () => {
+      await log.whenComplete(upTo)
+      if (since?.view.logged && log.has(since.view, since.index)) {
+        const position = { view: this.#position.view, index: since.index }
+        const apply = (change: EncodedChange): void => {
+          if (backlog !== this.#backlog) return
+          position.index = change.origin.index
+          this.#suspendedAt = position
+          this.#apply(change, this.#replayFaults)
+        }
+        if (await log.replay(this.name, since.index, upTo, apply)) return this.#data
+      }
+      return log.load(this.name, this.machine, upTo, this.#replayFaults)
+    })
+  }
+
+  fail(what: string, cause: unknown): void {
+    const problem = `replicated state ${this.name}: ${what}: ${messageOf(cause)}`
+    this.#listener.failed(new TuttiError('ERR_TUTTI_STATE', problem, { cause }))
+  }
+
+  async #load(failure: string, read: () => Promise<IndexedState>): Promise<void> {
+    const backlog = this.#backlog!
+    const isWanted = (): boolean => backlog === this.#backlog
+    backlog.isLoading = true
+    let data: IndexedState
+    try {
+      data = await read()
+    } catch (error) {
+      return isWanted() ? this.fail(failure, error) : undefined
+    }
+    const budget = new TurnBudget()
+    // A pass that does not shorten the backlog is the last one: the writers are faster than these slices.
+    let before = Number.POSITIVE_INFINITY
+    while (data !== this.#data && backlog.changes.length > BACKLOG_MAX && backlog.changes.length < before) {
+      before = backlog.changes.length
+      for (const change of backlog.changes.splice(0)) {
+        if (!isWanted()) return
+        applyChange(this.machine, data, change, this.#liveFaults)
+        if (budget.spend(change.bytes)) await this.#context.nextTurn()
+      }
+    }
+    if (isWanted()) this.#install(data)
+  }
+
+  #install(data: IndexedState): void {
+    const { changes, version } = this.#backlog!
+    const { view } = this.#position
+    const former = this.#data
+    const isReplaced = data !== former && this.#suspendedAt !== undefined
+    const reportLoss = isReplaced ? this.#lossReport(former, version) : undefined
+    this.#data = data
+    this.version = view.logged
+      ? versionAt(view.lineage, Math.max(data.index, changes.at(-1)?.origin.index ?? 0))
+      : version
+    this.#stableCount = this.version.count - changes.length
+    this.#hasUnstableTail = false
+    this.incoming = this.#backlog = undefined
+    this.isCurrent = true
+    if (isReplaced) this.#listener.replaced()
+    // A listener may close the copy.
+    for (const change of changes) if (this.isCurrent) this.#apply(change, this.#liveFaults)
+    reportLoss?.()
+    if (this.isCurrent) this.#listener.ready()
+  }
+
+  /** If the state of version `next` may lack changes of the former one, returns a function that reports that. */
+  #lossReport({ state, index }: IndexedState, next: Version): (() => void) | undefined {
+    const own = this.version ?? UNCHANGED
+    const { view, index: upTo } = this.#position
+    const last = this.#suspendedAt!.view
+    const report = (): void => this.#listener.discarded(state)
+    if (own.count === 0) return undefined
+    if (!view.logged || !last.logged)
+      return commonCount(own, next) < (this.#hasUnstableTail ? this.#stableCount : own.count) ? report : undefined
+    const log = this.#log
+    if (log === undefined) return undefined
+    const isKept = (): boolean => log.has(last, index) ?? last.lineage === view.lineage
+    return () => void log.whenComplete(upTo).then(() => isKept() || report(), report)
+  }
+
+  #apply(encoded: EncodedChange, faults: ChangeFaults): void {
+    const change = applyChange(this.machine, this.#data, encoded, faults)
+    if (change !== SKIPPED) this.#listener.changed(change, encoded.origin)
+  }
+}

@@ -1,0 +1,347 @@
+import type { Member, View } from '../../types.js'
+import { isKept, TABLES } from './built-in.js'
+import type { Copy } from './copy.js'
+import { Directory } from './directory.js'
+import { type LocalStates, type Locator, needsLog, type Obstacle } from './locator.js'
+import type { KnownState, Notice, Report, Status } from './messages.js'
+import type { NoticeStream } from './notice-stream.js'
+import { isSameVersion, UNCHANGED, type Version, versionAt } from './version.js'
+
+/** Interval of the probes that find out whether an awaited holder has ended. */
+const PROBE_MS = 1_000
+
+/** The life of one directory. A view begins a round, and so does a dropped state. */
+export interface Round {
+  readonly id: string
+  readonly view: View
+  /** This member's incarnation. */
+  readonly self: string
+  readonly reports: Map<string, Report>
+  hasReported: boolean
+  /** Undefined until every member's report is delivered. */
+  directory: Directory | undefined
+  /** Names of the states for which a notice of this member is on its way. */
+  readonly announcing: Set<string>
+}
+
+/**
+ * Keeps this member's copies and the group's directory in agreement.
+ *
+ * In each view every member reports what it knows and holds, and the reports make the directory. A member with nothing
+ * to report waits for another one to begin, so a group without replicated states sends nothing. Until the last report,
+ * changes are void and nothing is elected: a joiner may bring the only copy.
+ *
+ * After that a member has at most one notice per state on its way. It acts only when the directory has that notice.
+ */
+export class DirectoryLocator implements Locator {
+  /** Undefined: this member has no view, or the view has members of 0.1. */
+  round: Round | undefined
+  readonly #states: LocalStates
+  readonly #notices: NoticeStream
+  readonly #process: string
+  #last: Pick<Report, 'lineage' | 'hasStayed' | 'known'> = { lineage: '', hasStayed: false, known: [] }
+  /** Incarnations of the members that have had a directory and its tables. */
+  #briefed = new Set<string>()
+  #isProbing = false
+
+  constructor(states: LocalStates, notices: NoticeStream) {
+    this.#states = states
+    this.#notices = notices
+    this.#process = states.context.self().incarnation
+  }
+
+  /** Ends the round, and keeps what it knew. */
+  end(hasStayed: boolean): void {
+    const { round } = this
+    if (round?.directory !== undefined)
+      this.#last = { lineage: round.view.lineage, hasStayed: true, known: round.directory.known }
+    if (!hasStayed) {
+      this.#last = { ...this.#last, hasStayed }
+      this.#briefed.clear()
+    }
+    this.round = undefined
+  }
+
+  /** The last view had members of 0.1, and so no directory. The copies that were current in it are the states. */
+  inherit(): void {
+    const { view, index } = this.#states.position
+    const version = versionAt(view.lineage, index)
+    const copies = this.#states.copies().filter(({ isCurrent, isLoading }) => isCurrent || isLoading)
+    for (const copy of copies) copy.renumber(version)
+    const known = copies.map(({ name }) => ({ name, version, isBranching: true, holders: [] }))
+    this.#last = { lineage: view.lineage, hasStayed: true, known }
+  }
+
+  /** There is a new view. @param gone  incarnations of the members that have left gracefully or are dead */
+  begin(view: View, gone: readonly string[]): void {
+    this.#briefed = new Set(view.members.map(({ incarnation }) => incarnation).filter(each => this.#briefed.has(each)))
+    const known = this.#last.known.map(state => ({
+      ...state,
+      holders: state.holders.filter(({ incarnation }) => !gone.includes(incarnation)),
+    }))
+    this.#beginRound(view, 0, known)
+  }
+
+  /** The state is gone, and every member has disowned its copy. */
+  dropped(name: string, view: View): void {
+    const known = this.#last.known.filter(state => state.name !== name)
+    this.#beginRound(view, this.#states.position.index, known)
+  }
+
+  /** Sends this member's report, which makes the others send theirs. */
+  report(): void {
+    const { round } = this
+    if (round === undefined || round.hasReported) return
+    round.hasReported = true
+    const statuses = this.#states.copies().map(statusOf)
+    const isWitness = this.#states.context.options.witness
+    this.#notices.send(['report', round.id, { ...this.#last, process: this.#process, isWitness, statuses }])
+  }
+
+  /** A notice of the current round. */
+  receive(from: Member, notice: Notice): void {
+    const round = this.round!
+    const { directory } = round
+    const { incarnation } = from
+    if (directory === undefined)
+      return notice[0] === 'report' ? this.#reported(round, incarnation, notice[2]) : undefined
+    switch (notice[0]) {
+      case 'status':
+        directory.update(incarnation, notice[2])
+        return this.#announced(round, incarnation, notice[2].name)
+      case 'fetch':
+        this.#fetched(round, directory, incarnation, notice)
+        return this.#announced(round, incarnation, notice[2].name)
+      case 'close':
+        directory.close(incarnation, notice[2])
+        return this.#announced(round, incarnation, notice[2])
+      case 'dead':
+        directory.forget(notice[2])
+        return this.#review([...directory.entries.keys()])
+      case 'accept':
+        directory.acceptLoss(notice[2])
+        return this.#review([notice[2]])
+    }
+  }
+
+  reconcile(name: string): void {
+    const { round } = this
+    if (round?.directory === undefined) return this.report()
+    if (round.announcing.has(name)) return
+    const copy = this.#states.copy(name)
+    const status = round.directory.statusOf(name, round.self)
+    if (copy === undefined) {
+      if (status !== undefined) this.#announce(name, ['close', round.id, name])
+    } else if (copy.isCurrent) {
+      if (status?.role !== 'holding' || status.copy !== copy.id)
+        this.#announce(name, ['status', round.id, statusOf(copy)])
+    } else if (!copy.isLoading) this.#seek(round, round.directory, copy, status)
+  }
+
+  count(name: string, { incarnation }: Member, index: number): Version | null {
+    const { logged, lineage } = this.#states.position.view
+    // A replay of the log applies every change, so none is void there.
+    return this.round?.directory?.change(name, incarnation, index) ?? (logged ? versionAt(lineage, index) : null)
+  }
+
+  isWritable(name: string): boolean {
+    const { round } = this
+    if (!round?.directory?.holds(name, round.self)) return false
+    const { directory, view } = round
+    const isFirstChange = !this.#states.position.view.logged && directory.entries.get(name)!.version.count === 0
+    if (!isFirstChange || !TABLES.includes(name)) return true
+    // Otherwise the other voters would have to wait for this host if it failed now.
+    return view.members.every(({ voter, incarnation }) => !voter || directory.holds(name, incarnation))
+  }
+
+  obstacle(name: string): Obstacle | undefined {
+    const directory = this.round?.directory
+    if (directory === undefined) return this.missingReports
+    const { position, context } = this.#states
+    if (position.view.logged)
+      return context.journal === undefined && directory.holdersOf(name).length === 0 ? needsLog(name) : undefined
+    const members = directory.awaited(name).map(holder => holder.name)
+    if (members.length === 0) return undefined
+    const problem = `the latest changes of the replicated state ${name} are only at ${members.join(', ')}, outside the group`
+    return {
+      members,
+      remedy: `${problem}: bring that host back, or give them up with group.acceptLoss() or \`tutti state --accept-loss\``,
+    }
+  }
+
+  get missingReports(): Obstacle | undefined {
+    const { round } = this
+    if (round === undefined || round.directory !== undefined) return undefined
+    const members = round.view.members
+      .filter(({ incarnation }) => !round.reports.has(incarnation))
+      .map(({ name }) => name)
+    return {
+      members,
+      remedy: `the list of replicated states has not come from ${members.join(', ')}: check the process and the network there`,
+    }
+  }
+
+  get hasChanges(): boolean {
+    return [...(this.round?.directory?.entries.values() ?? this.#last.known)].some(({ version }) => version.count > 0)
+  }
+
+  /** A joiner votes once it knows the states and has the tables, so that every quorum does. */
+  mayVote(incarnation: string): boolean {
+    const { round } = this
+    if (round === undefined || this.#states.position.view.logged || this.#briefed.has(incarnation)) return true
+    return (round.directory?.entries.size ?? this.#last.known.length) === 0
+  }
+
+  /** Whether a member that wants a state could be left without it if this one left now. */
+  get isNeeded(): boolean {
+    const { round } = this
+    if (round === undefined || this.#states.position.view.logged) return false
+    const { directory, view, self } = round
+    const copies = this.#states.copies().filter(({ version }) => version !== null)
+    if (directory === undefined) return copies.length > 0 && view.members.length > 1
+    return copies.some(({ name }) => {
+      const wants = (member: Member): boolean =>
+        keeps(directory, member, name) || directory.statusOf(name, member.incarnation) !== undefined
+      // Other holders do not count: they may be leaving too.
+      return (
+        directory.holds(name, self) &&
+        view.members.some(member => wants(member) && !directory.holds(name, member.incarnation))
+      )
+    })
+  }
+
+  #beginRound(view: View, index: number, known: readonly KnownState[]): void {
+    const { position, context } = this.#states
+    const id = `${position.view.tag.toString(36)} ${index}`
+    const self = context.self().incarnation
+    this.#last = { ...this.#last, known }
+    this.round = { id, view, self, reports: new Map(), hasReported: false, directory: undefined, announcing: new Set() }
+    const copies = this.#states.copies()
+    // A request for a snapshot that was not delivered in its round is ignored.
+    for (const copy of copies) if (!copy.isCurrent && !copy.isLoading) copy.suspend()
+    if (known.length + copies.length > 0) this.report()
+  }
+
+  #reported(round: Round, from: string, report: Report): void {
+    this.report()
+    round.reports.set(from, report)
+    if (round.reports.size < round.view.members.length) return
+    const { logged } = this.#states.position.view
+    const directory = new Directory(round.view, logged, round.reports)
+    round.directory = directory
+    const versions = new Map(this.#last.known.map(({ name, version }) => [name, version]))
+    const copies = this.#states.copies()
+    for (const copy of logged ? [] : copies) {
+      const isUnmoved = isSameVersion(
+        versions.get(copy.name) ?? null,
+        directory.entries.get(copy.name)?.version ?? null,
+      )
+      if (!isUnmoved || directory.statusOf(copy.name, round.self)?.role === 'seeking') copy.suspend()
+    }
+    this.#review(new Set([...directory.entries.keys(), ...copies.map(({ name }) => name)]))
+  }
+
+  /** The snapshot is the state at this place of the total order, and the receiver keeps the changes that follow. */
+  #fetched(
+    { self }: Round,
+    directory: Directory,
+    from: string,
+    [, , status, provider, transfer]: Extract<Notice, ['fetch', ...unknown[]]>,
+  ): void {
+    const { name } = status
+    const { sender } = this.#states
+    const copy = this.#states.copy(name)
+    const isServed = provider !== from && directory.holds(name, provider)
+    directory.update(from, { ...status, role: isServed ? 'receiving' : 'seeking' })
+    if (provider === self && isServed) {
+      if (copy?.isCurrent) void sender.send(from, name, transfer, () => copy.snapshot())
+      else sender.tell(from, ['closed', name, transfer])
+    }
+    if (from !== self || copy?.incoming?.transfer !== transfer) return
+    if (!isServed) return copy.suspend()
+    copy.beginBacklog(directory.entries.get(name)!.version)
+    copy.receive()
+  }
+
+  #announce(name: string, notice: Notice): void {
+    this.round!.announcing.add(name)
+    this.#notices.send(notice)
+  }
+
+  #announced(round: Round, by: string, name: string): void {
+    if (by === round.self) round.announcing.delete(name)
+    if (round.directory!.statusOf(name, by)?.role !== 'receiving') this.#states.sender.cancel(by, name)
+    this.#review([name])
+  }
+
+  #review(names: Iterable<string>): void {
+    const { directory, view } = this.round!
+    for (const name of names) {
+      this.reconcile(name)
+      if (directory!.entries.has(name)) this.#states.noticed(name)
+    }
+    const tables = TABLES.filter(name => directory!.holdersOf(name).length > 0)
+    for (const { incarnation, voter } of view.members) {
+      if (this.#briefed.has(incarnation) || !tables.every(name => directory!.holds(name, incarnation))) continue
+      this.#briefed.add(incarnation)
+      if (!voter) this.#states.context.reviewVotes()
+    }
+  }
+
+  /** The next step of a copy that is neither current nor loading. */
+  #seek({ id, self, view }: Round, directory: Directory, copy: Copy, status: Status | undefined): void {
+    const { position, context } = this.#states
+    const { name } = copy
+    const role = status?.copy === copy.id && isSameVersion(status.version, copy.version) ? status.role : undefined
+    if (role === 'holding' && !position.view.logged) {
+      const { version, lostCount } = directory.entries.get(name)!
+      if (lostCount > 0)
+        context.warn(
+          'TUTTI_STATE_LOST',
+          `replicated state ${name} continues without its last ${lostCount} changes, because no member that had them is left`,
+        )
+      copy.beginBacklog(version)
+      return copy.resume()
+    }
+    const holders = directory.holdersOf(name).filter(({ incarnation }) => incarnation !== self)
+    if (holders.length > 0) {
+      // Joiners that come together choose different providers.
+      const provider = holders[view.members.findIndex(({ incarnation }) => incarnation === self) % holders.length]
+      const transfer = this.#states.nextId()
+      copy.expect(provider, transfer)
+      this.#announce(name, ['fetch', id, statusOf(copy), provider.incarnation, transfer])
+    } else if (role !== 'seeking') this.#announce(name, ['status', id, statusOf(copy)])
+    else if (!position.view.logged) this.#probe()
+    else if (context.journal !== undefined) {
+      copy.beginBacklog(UNCHANGED)
+      copy.recall(position.index)
+    }
+  }
+
+  /** A holder whose host refuses its port has ended, and its copy with it. */
+  #probe(): void {
+    const { round } = this
+    const { context } = this.#states
+    const awaited = this.#isProbing
+      ? []
+      : this.#states.copies().flatMap(({ name }) => round?.directory?.awaited(name) ?? [])
+    if (awaited.length === 0) return
+    for (const [process, endpoint] of new Map(awaited.map(({ process, endpoint }) => [process, endpoint])))
+      context.probe(endpoint, () => this.round === round && this.#notices.send(['dead', round!.id, process]))
+    this.#isProbing = true
+    context.after(PROBE_MS, () => {
+      this.#isProbing = false
+      this.#probe()
+    })
+  }
+}
+
+function statusOf({ name, id, version, isCurrent, isLoading }: Copy): Status {
+  return { name, copy: id, version, role: isCurrent ? 'holding' : isLoading ? 'receiving' : 'seeking' }
+}
+
+/** Whether that member opens the state by itself. */
+function keeps(directory: Directory, member: Member, name: string): boolean {
+  const isWitness = directory.isWitness(member)
+  return (member.voter || isWitness) && isKept(name, isWitness)
+}

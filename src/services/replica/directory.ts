@@ -1,0 +1,228 @@
+import type { Member, View } from '../../types.js'
+import { LOCK_STATE } from '../machines/lock.js'
+import type { Holder, KnownState, Report, Status } from './messages.js'
+import { branch, commonCount, contains, isSameVersion, UNCHANGED, type Version, versionAt } from './version.js'
+
+/** Hosts that never return accumulate, so only those with the newest copies are remembered. */
+const ABSENT_MAX = 32
+
+export interface Entry {
+  readonly name: string
+  version: Version
+  /** The next change begins an epoch, because another copy may continue from this version too. */
+  isBranching: boolean
+  /** By incarnation: the members that have the state open. */
+  readonly statuses: Map<string, Status>
+  /** Holders outside the view that may be alive. */
+  absent: readonly Holder[]
+  /** Number of changes that the last elected copy lacked. */
+  lostCount: number
+}
+
+/**
+ * The states of a group in one view: their versions, and who holds them. Every member builds it from the same reports
+ * and feeds it the same notices in total order, so all of them elect the same copy without a further message.
+ *
+ * In a group with logs the log decides what a state is. The directory then only tells who can send a snapshot.
+ */
+export class Directory {
+  readonly #view: View
+  readonly #isLogged: boolean
+  readonly #reports: ReadonlyMap<string, Report>
+  readonly #entries = new Map<string, Entry>()
+
+  /** @param reports  by incarnation, of every member */
+  constructor(view: View, isLogged: boolean, reports: ReadonlyMap<string, Report>) {
+    this.#view = view
+    this.#isLogged = isLogged
+    this.#reports = reports
+    const bySeniority = view.members.map(({ incarnation }) => reports.get(incarnation)!)
+    const stayed = bySeniority.filter(({ hasStayed }) => hasStayed)
+    // An excluded member knows nothing that those who stayed lack, except changes beyond the cut.
+    const hasNews = ({ hasStayed, lineage }: Report): boolean =>
+      !isLogged && !hasStayed && (lineage !== view.lineage || stayed.length === 0)
+    for (const { known, hasStayed } of [...stayed, ...bySeniority.filter(hasNews)]) {
+      for (const state of known) this.#merge(state, hasStayed)
+    }
+    if (!isLogged) for (const { statuses } of bySeniority) for (const status of statuses) this.#offer(status)
+    for (const [rank, report] of bySeniority.entries()) this.#enrol(view.members[rank].incarnation, report)
+    for (const entry of this.#entries.values()) {
+      entry.absent = isLogged ? [] : this.#stillAbsent(entry.absent)
+      this.#elect(entry)
+    }
+  }
+
+  get entries(): ReadonlyMap<string, Readonly<Entry>> {
+    return this.#entries
+  }
+
+  /** What a member carries into the next view. */
+  get known(): KnownState[] {
+    return [...this.#entries.values()].map(({ name, version, isBranching, statuses, absent }) => {
+      const present = this.#view.members.flatMap(({ name, incarnation, endpoint }) => {
+        const status = statuses.get(incarnation)
+        if (status === undefined || this.#isLogged) return []
+        const count = status.role === 'seeking' ? commonCount(status.version ?? UNCHANGED, version) : version.count
+        return { process: this.#reports.get(incarnation)!.process, incarnation, name, endpoint, count }
+      })
+      return { name, version, isBranching, holders: [...present, ...absent] }
+    })
+  }
+
+  isWitness({ incarnation }: Member): boolean {
+    return this.#reports.get(incarnation)!.isWitness
+  }
+
+  statusOf(name: string, incarnation: string): Status | undefined {
+    return this.#entries.get(name)?.statuses.get(incarnation)
+  }
+
+  holds(name: string, incarnation: string): boolean {
+    return this.statusOf(name, incarnation)?.role === 'holding'
+  }
+
+  holdersOf(name: string): Member[] {
+    return this.#view.members.filter(({ incarnation }) => this.holds(name, incarnation))
+  }
+
+  /** The absent holders without which the state cannot continue. */
+  awaited(name: string): readonly Holder[] {
+    const entry = this.#entries.get(name)
+    if (entry === undefined || isHeld(entry)) return []
+    const best = bestCopy(entry)?.common ?? 0
+    return entry.absent.filter(({ count }) => count > best)
+  }
+
+  /** Counts a change. Returns the version after it; null if the change is void, because its sender holds no copy. */
+  change(name: string, from: string, index: number): Version | null {
+    const entry = this.#entries.get(name)
+    if (entry === undefined || !this.holds(name, from)) return null
+    const { lineage, id } = this.#view
+    const { count } = entry.version
+    const { epochs } = entry.isBranching ? branch(entry.version, `${lineage} ${id} ${index}`, count) : entry.version
+    entry.version = this.#isLogged ? versionAt(lineage, index) : { epochs, count: count + 1 }
+    entry.isBranching = false
+    return entry.version
+  }
+
+  update(incarnation: string, status: Status): void {
+    const entry = this.#entryOf(status.name)
+    this.#setStatus(entry, incarnation, status)
+    this.#elect(entry)
+  }
+
+  close(incarnation: string, name: string): void {
+    const entry = this.#entries.get(name)
+    if (entry?.statuses.delete(incarnation)) this.#elect(entry)
+  }
+
+  /** An absent process has ended. */
+  forget(process: string): void {
+    for (const entry of this.#entries.values()) {
+      entry.absent = entry.absent.filter(holder => holder.process !== process)
+      this.#elect(entry)
+    }
+  }
+
+  /** The operator gives up the copies of the absent holders. */
+  acceptLoss(name: string): void {
+    const entry = this.#entries.get(name)
+    if (entry === undefined) return
+    entry.absent = []
+    this.#elect(entry)
+  }
+
+  #entryOf(name: string): Entry {
+    let entry = this.#entries.get(name)
+    if (entry === undefined) {
+      entry = { name, version: UNCHANGED, isBranching: true, statuses: new Map(), absent: [], lostCount: 0 }
+      this.#entries.set(name, entry)
+    }
+    return entry
+  }
+
+  #setStatus(entry: Entry, incarnation: string, status: Status): void {
+    entry.statuses.set(incarnation, status)
+    const { role, version } = status
+    if (this.#isLogged && role === 'holding' && version !== null && version.count > entry.version.count)
+      entry.version = version
+  }
+
+  /** The history that was merged first stays, unless a later one only adds to it. */
+  #merge({ name, version, isBranching, holders }: KnownState, hasStayed: boolean): void {
+    const entry = this.#entryOf(name)
+    // Another lineage may have freed a lock whose holder is still at work here.
+    const mayAdvance = name !== LOCK_STATE || entry.version.count === 0
+    if (mayAdvance && version.count > entry.version.count && contains(version, entry.version)) {
+      entry.version = version
+      entry.isBranching = isBranching || !hasStayed
+    }
+    const common = commonCount(version, entry.version)
+    entry.absent = [...entry.absent, ...holders.map(holder => ({ ...holder, count: Math.min(holder.count, common) }))]
+  }
+
+  /** A state without any change yields to a copy with changes. */
+  #offer({ name, role, version }: Status): void {
+    const entry = this.#entryOf(name)
+    if (role === 'seeking' && version !== null && entry.version.count === 0) entry.version = version
+  }
+
+  /** A member goes on holding or receiving a state only if the merge has left its version as it was. */
+  #enrol(incarnation: string, { known, statuses }: Report): void {
+    const versions = new Map(known.map(({ name, version }) => [name, version]))
+    for (const status of statuses) {
+      const entry = this.#entryOf(status.name)
+      const isCurrent = this.#isLogged || isSameVersion(versions.get(status.name) ?? null, entry.version)
+      this.#setStatus(entry, incarnation, isCurrent ? status : { ...status, role: 'seeking' })
+    }
+  }
+
+  /** A member with a holder's name or endpoint is that holder, or has replaced its process. */
+  #stillAbsent(holders: readonly Holder[]): Holder[] {
+    const seen = new Set([...this.#reports.values()].map(({ process }) => process))
+    const isSucceeded = ({ name, endpoint: { address, port } }: Holder): boolean =>
+      this.#view.members.some(
+        member => member.name === name || (member.endpoint.address === address && member.endpoint.port === port),
+      )
+    return holders
+      .toSorted((a, b) => b.count - a.count)
+      .filter(holder => holder.count > 0 && !seen.has(holder.process) && seen.add(holder.process))
+      .filter(holder => !isSucceeded(holder))
+      .slice(0, ABSENT_MAX)
+  }
+
+  /** If no member holds the state, it continues from the best copy in the view, unless a better one may be alive. */
+  #elect(entry: Entry): void {
+    if (entry.statuses.size === 0 && entry.absent.length === 0) this.#entries.delete(entry.name)
+    if (this.#isLogged || isHeld(entry) || this.awaited(entry.name).length > 0) return
+    const best = bestCopy(entry)
+    if (best === undefined) return
+    entry.lostCount = entry.version.count - best.common
+    entry.isBranching = true
+    entry.version = best.status.version ?? UNCHANGED
+    entry.statuses.set(best.incarnation, { ...best.status, role: 'holding' })
+  }
+}
+
+/** A receiver may have the whole snapshot already, even if its provider has left. */
+const isHeld = ({ statuses }: Entry): boolean => [...statuses.values()].some(({ role }) => role !== 'seeking')
+
+interface Candidate {
+  readonly incarnation: string
+  readonly status: Status
+  /** Number of the state's changes that its copy has. */
+  readonly common: number
+}
+
+/** The current copy; failing that, the one with the most changes of the state's history, and then the longest. */
+function bestCopy({ statuses, version }: Entry): Candidate | undefined {
+  const isCurrent = ({ status }: Candidate): number => Number(isSameVersion(status.version, version))
+  const length = ({ status }: Candidate): number => status.version?.count ?? -1
+  return [...statuses]
+    .map(([incarnation, status]) => ({
+      incarnation,
+      status,
+      common: commonCount(status.version ?? UNCHANGED, version),
+    }))
+    .sort((a, b) => isCurrent(b) - isCurrent(a) || b.common - a.common || length(b) - length(a))[0]
+}

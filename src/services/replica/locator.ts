@@ -1,0 +1,42 @@
+import type { MemberContext } from '../../runtime/context.js'
+import type { ServiceChannel } from '../../runtime/service-channel.js'
+import type { Member } from '../../types.js'
+import type { Copy, Position } from './copy.js'
+import type { SnapshotSender } from './snapshot-exchange.js'
+import type { Version } from './version.js'
+
+/** Why a copy is not current. */
+export interface Obstacle {
+  readonly members: readonly string[]
+  readonly remedy: string
+}
+
+/** Finds the state for the copies that are not current: by the directory, or by a search while members of 0.1 are present. */
+export interface Locator {
+  /** The copy with that name was opened, was closed, has become current, or has lost its provider. */
+  reconcile(name: string): void
+  /** Returns the version after a change; null: the change is void. */
+  count(name: string, from: Member, index: number): Version | null
+  /** Whether the group accepts changes from this member's current copy. */
+  isWritable(name: string): boolean
+  obstacle(name: string): Obstacle | undefined
+}
+
+/** The replicated states of a member, as a locator sees them. */
+export interface LocalStates {
+  readonly context: MemberContext
+  readonly channel: ServiceChannel
+  readonly sender: SnapshotSender
+  readonly position: Position
+  copies(): Copy[]
+  copy(name: string): Copy | undefined
+  /** A number that this member has not used for a search or a transfer. */
+  nextId(): number
+  /** The group has this state, or its holders have changed. */
+  noticed(name: string): void
+}
+
+export const needsLog = (name: string): Obstacle => ({
+  members: [],
+  remedy: `no member with a log has opened the replicated state ${name}: open it there, or pass the option \`log\` here`,
+})

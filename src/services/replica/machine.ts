@@ -1,0 +1,94 @@
+import { pack, unpack } from '../msgpack.js'
+import type { ChangeOrigin, ReplicaOptions, SnapshotDecoder } from '../replica-options.js'
+
+/** A change as bytes, with the message that carried it. */
+export interface EncodedChange {
+  readonly bytes: Uint8Array
+  readonly origin: ChangeOrigin
+}
+
+/** A state, with the index of the last change in it. */
+export interface IndexedState {
+  state: unknown
+  index: number
+}
+
+export interface ChangeFaults {
+  /** The change is skipped. Every member fails on the same bytes, so the copies stay equal. */
+  undecodable(error: unknown, origin: ChangeOrigin): void
+  /** `apply` threw, and the state keeps what it had done until then. */
+  threw(error: unknown, origin: ChangeOrigin): void
+}
+
+export type Machine = ReplicaOptions<unknown, unknown>
+
+export const SKIPPED = Symbol('skipped')
+/** The work of one turn of the event loop while a state is loaded. */
+const TURN_BYTES = 131_072
+/** Applying a change costs about as much as decoding this many further bytes. */
+const CHANGE_BYTES = 64
+
+/** Applies a change unless the state has it already. Returns the decoded change, or SKIPPED. */
+export function applyChange(
+  machine: Machine,
+  target: IndexedState,
+  { bytes, origin }: EncodedChange,
+  faults: ChangeFaults,
+): unknown {
+  if (origin.index <= target.index) return SKIPPED
+  target.index = origin.index
+  let change: unknown
+  try {
+    change = unpack(bytes)
+  } catch (error) {
+    faults.undecodable(error, origin)
+    return SKIPPED
+  }
+  try {
+    const next = machine.apply(target.state, change, origin)
+    if (next !== undefined) target.state = next
+  } catch (error) {
+    faults.threw(error, origin)
+  }
+  return change
+}
+
+export const snapshotOf = ({ snapshot }: Machine, state: unknown): Iterable<Uint8Array> =>
+  snapshot === undefined ? [pack(state)] : snapshot(state)
+
+export async function restore(
+  machine: Machine,
+  parts: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+  nextTurn: () => Promise<void>,
+): Promise<unknown> {
+  const decoder = machine.decoder?.() ?? wholeDecoder(machine)
+  const budget = new TurnBudget()
+  for await (const part of parts) {
+    decoder.write(part)
+    if (budget.spend(part)) await nextTurn()
+  }
+  return decoder.end()
+}
+
+function wholeDecoder({ restore }: Machine): SnapshotDecoder<unknown> {
+  const parts: Uint8Array[] = []
+  return {
+    write: part => void parts.push(part),
+    end: () => (restore === undefined ? unpack(Buffer.concat(parts)) : restore(parts)),
+  }
+}
+
+/** Divides long work into turns of the event loop. */
+export class TurnBudget {
+  #bytes = 0
+
+  /** Counts a part or a change. Returns true if the event loop should run now. */
+  spend({ length }: Uint8Array): boolean {
+    this.#bytes += length + CHANGE_BYTES
+    if (this.#bytes < TURN_BYTES) return false
+    this.#bytes = 0
+    return true
+  }
+}
+
+export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))

@@ -1,0 +1,312 @@
+import type { Message } from '../../delivery.js'
+import { TuttiError } from '../../errors.js'
+import { checkName } from '../../group/options.js'
+import type { Pending } from '../../group/waiting.js'
+import type { MemberContext } from '../../runtime/context.js'
+import type { Service } from '../../runtime/service.js'
+import type { ServiceChannel } from '../../runtime/service-channel.js'
+import type { ViewEvent } from '../../types.js'
+import { hasFeature, SHARED_STATE } from '../../wire/features.js'
+import { type AgreedView, lacksVoters } from '../../wire/view-codec.js'
+import type { ReplicaOptions } from '../replica-options.js'
+import type { CollectedStates, SnapshotSource } from '../snapshot-source.js'
+import { StateAdministration } from './administration.js'
+import { builtInMachine, isKept } from './built-in.js'
+import type { Copy } from './copy.js'
+import { DirectoryLocator } from './directory-locator.js'
+import type { Locator, Obstacle } from './locator.js'
+import type { Machine } from './machine.js'
+import { TO_ALL, TO_ONE } from './messages.js'
+import { NoticeStream } from './notice-stream.js'
+import { checkSignal, OpenState, type StateRegistry } from './open-state.js'
+import type { Replica } from './replica.js'
+import { ReplicaLog } from './replica-log.js'
+import { SearchLocator } from './search-locator.js'
+import { SnapshotSender } from './snapshot-exchange.js'
+
+const HANDOVER_POLL_MS = 5
+/** A member that leaves gives up a handover that has not advanced for this long. */
+const HANDOVER_STALL_MS = 2_500
+
+/** The replicated states of one member. Every member runs this service, whether it opens a state or not. */
+export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
+  readonly context: MemberContext
+  readonly channel: ServiceChannel
+  readonly sender: SnapshotSender
+  readonly log: ReplicaLog | undefined
+  readonly administration: StateAdministration
+  /** No state is open before the first view. */
+  readonly position = { view: undefined as unknown as AgreedView, index: 0 }
+  locator: Locator | undefined
+  hasEnoughVoters = true
+  refusal: TuttiError | undefined
+  readonly #open = new Map<string, OpenState>()
+  /** Names of the states that this member has failed to keep. */
+  readonly #broken = new Set<string>()
+  readonly #notices: NoticeStream
+  readonly #directory: DirectoryLocator
+  readonly #search = new SearchLocator(this)
+  #incarnation = ''
+  #lastId = 0
+
+  constructor(channel: ServiceChannel, context: MemberContext) {
+    this.channel = channel
+    this.context = context
+    this.sender = new SnapshotSender(channel, context)
+    this.log = context.journal && new ReplicaLog(context.journal, context)
+    this.#notices = new NoticeStream(channel, error => this.#failAll(error))
+    this.#directory = new DirectoryLocator(this, this.#notices)
+    this.administration = new StateAdministration(this, this.#directory, this.#notices, this.log)
+  }
+
+  /** See `Group.replicate`. */
+  async open<State, Change>(name: string, options: ReplicaOptions<State, Change>): Promise<Replica<State, Change>> {
+    checkName('the name of the replicated state', name)
+    if (typeof options?.initial !== 'function' || typeof options.apply !== 'function')
+      throw new TuttiError(
+        'ERR_TUTTI_OPTION',
+        `the replicated state ${name} needs the functions \`initial\` and \`apply\``,
+      )
+    checkSignal(options.signal)
+    if (this.refusal !== undefined) throw this.refusal
+    const kept = this.#open.get(name)
+    if (kept !== undefined && (kept.isUsed || kept.copy.machine.apply !== options.apply))
+      throw new TuttiError('ERR_TUTTI_OPTION', `this member replicates ${name} already`)
+    const opened = (kept ?? this.#add(name, options as Machine)).use(options.signal)
+    this.locator?.reconcile(name)
+    return opened as Promise<Replica<State, Change>>
+  }
+
+  /** Calls `done` when this member's changes are sent and no member needs its copies, or when that has stalled. */
+  leave(refusal: TuttiError, done: () => void): void {
+    this.refusal = refusal
+    for (const state of this.#open.values()) if (state.isOpening) state.close(refusal)
+    let { progress } = this.sender
+    let stalledMs = 0
+    const poll = (): void => {
+      stalledMs = progress === this.sender.progress ? stalledMs + HANDOVER_POLL_MS : 0
+      progress = this.sender.progress
+      const isWriting =
+        this.hasEnoughVoters && [...this.#open.values()].some(({ copy, writes }) => copy.isCurrent && !writes.isDrained)
+      const isBusy = isWriting || this.sender.isSending || this.#directory.isNeeded
+      if (isBusy && stalledMs < HANDOVER_STALL_MS) this.context.after(HANDOVER_POLL_MS, poll)
+      else done()
+    }
+    poll()
+  }
+
+  mayVote(incarnation: string): boolean {
+    return this.#directory.mayVote(incarnation)
+  }
+
+  /** Whether the group has changed any state. */
+  get hasChanges(): boolean {
+    return this.#directory.hasChanges
+  }
+
+  collect(): Promise<CollectedStates> {
+    return this.log!.collect(() => this.copies().flatMap(copy => (copy.isCurrent ? copy.snapshot() : [])))
+  }
+
+  get pending(): Pending | null {
+    for (const { copy, writes, isUsed, isOpening } of this.#open.values()) {
+      const write = writes.firstWaiting
+      if (!isUsed || (copy.isCurrent && (write === undefined || !this.hasEnoughVoters))) continue
+      const call = isOpening || write === undefined ? 'join' : 'send'
+      return { call, reason: 'state', ...this.#obstacle(copy), subject: write ?? copy }
+    }
+    if (!this.administration.isWaiting) return null
+    const obstacle = this.#directory.missingReports ?? {
+      members: [],
+      remedy: 'the group is listing its replicated states',
+    }
+    return { call: 'send', reason: 'state', ...obstacle }
+  }
+
+  onView({ view, change, agreed, gone }: ViewEvent): void {
+    const hasStayed = change.stayed.length > 0 && this.locator !== undefined
+    if (!hasStayed) this.#endLife()
+    const locator = hasFeature(agreed, SHARED_STATE) ? this.#directory : this.#search
+    this.#incarnation = this.context.self().incarnation
+    for (const copy of this.copies()) {
+      const { incoming } = copy
+      const isCutOff =
+        locator !== this.locator ||
+        change.left.some(({ incarnation }) => incarnation === incoming?.provider.incarnation)
+      if (incoming !== undefined && incoming.index === undefined && isCutOff) copy.suspend()
+      if (hasStayed) copy.stayed()
+      else if (agreed.lineage === this.position.view.lineage) copy.returned(this.#incarnation)
+    }
+    if (this.locator === this.#search) this.#directory.inherit()
+    this.#directory.end(hasStayed)
+    this.#notices.reset()
+    this.position.view = agreed
+    if (!hasStayed) this.position.index = 0
+    this.hasEnoughVoters = !lacksVoters(agreed)
+    this.locator = locator
+    if (locator === this.#directory) {
+      this.#search.reset()
+      this.#directory.begin(view, gone)
+      this.administration.resume()
+    } else {
+      this.#search.begin(change.left)
+      this.administration.refuse(
+        new TuttiError(
+          'ERR_TUTTI_UNSUPPORTED',
+          'the group has members of tutti 0.1, which keep no directory of states: upgrade them first',
+        ),
+      )
+    }
+    for (const { writes } of this.#open.values()) writes.flush()
+  }
+
+  onMessage(message: Message<'message'>): void {
+    const { from, data, index } = message
+    const content = TO_ALL.read(data)
+    if (content === null || index === undefined) return this.channel.countMalformed()
+    this.position.index = index
+    if (content[0] === 'change') this.#changed(content[1], content[2], message)
+    else if (content[0] === 'drop') this.#dropped(content[1], index)
+    else if (content[0] === 'search') {
+      if (this.locator === this.#search) this.#search.searched(from, content[1], content[2])
+    } else {
+      const notice = this.#notices.receive(from.incarnation, content[1], content[2], content[3])
+      if (notice === null || notice[1] !== this.#directory.round?.id) return
+      this.#directory.receive(from, notice)
+      this.administration.receive(notice)
+    }
+  }
+
+  onTold({ from, data }: Message<'told'>): void {
+    const message = TO_ONE.read(data)
+    if (message === null) return this.channel.countMalformed()
+    const [kind, name, id] = message
+    if (kind === 'answer') return this.#search.answered(from.incarnation, name, id, message[3])
+    if (kind === 'fetch') return this.#search.fetched(from.incarnation, name, id)
+    const copy = this.copy(name)
+    if (copy?.incoming?.transfer !== id || copy.incoming.provider.incarnation !== from.incarnation) return
+    if (kind === 'part') return copy.incoming.add(message[3], message[4])
+    if (kind === 'failed') return copy.fail(`snapshot failed at ${from.name}`, message[3])
+    copy.suspend()
+    this.locator?.reconcile(name)
+  }
+
+  abandon(): void {
+    if (this.locator !== undefined && this.context.viewTag() !== this.position.view.tag) this.#endLife()
+  }
+
+  close(error: TuttiError): void {
+    this.refusal = error
+    this.#endLife()
+    this.#failAll(error)
+  }
+
+  copies(): Copy[] {
+    return [...this.#open.values()].map(({ copy }) => copy)
+  }
+
+  copy(name: string): Copy | undefined {
+    return this.#open.get(name)?.copy
+  }
+
+  nextId(): number {
+    return ++this.#lastId
+  }
+
+  noticed(name: string): void {
+    const state = this.#open.get(name)
+    if (state !== undefined) return state.writes.flush()
+    if (!this.#isKept(name) || this.#broken.has(name)) return
+    this.#add(name, builtInMachine(name)!)
+    this.locator?.reconcile(name)
+  }
+
+  keeps({ name, machine }: Copy): boolean {
+    return this.#isKept(name) && machine.apply === builtInMachine(name)?.apply
+  }
+
+  remove(state: OpenState, isBroken: boolean): void {
+    const { name } = state.copy
+    if (this.#open.get(name) !== state) return
+    this.#open.delete(name)
+    if (isBroken && this.#isKept(name)) this.#broken.add(name)
+    this.locator?.reconcile(name)
+  }
+
+  #failAll(error: TuttiError): void {
+    this.administration.refuse(error)
+    for (const state of this.#open.values()) state.close(error, true)
+  }
+
+  #isKept(name: string): boolean {
+    const { voter, witness } = this.context.options
+    return voter && isKept(name, witness)
+  }
+
+  #add(name: string, machine: Machine): OpenState {
+    const state = new OpenState(name, machine, this)
+    this.#open.set(name, state)
+    return state
+  }
+
+  #changed(name: string, bytes: Uint8Array, message: Message<'message'>): void {
+    const { from } = message
+    const index = message.index!
+    this.log?.delivered(name, index, false)
+    const version = this.locator?.count(name, from, index) ?? null
+    const state = this.#open.get(name)
+    if (state === undefined) return
+    const { copy, writes } = state
+    if (from.incarnation === this.#incarnation)
+      writes.delivered(message.data, version === null ? 'void' : copy.isCurrent ? 'applied' : 'counted')
+    if (version === null) return
+    const origin = { from, index, token: message.token!, version: version.count }
+    copy.change({ bytes, origin }, version, message.safe !== false)
+  }
+
+  #dropped(name: string, index: number): void {
+    this.log?.delivered(name, index, true)
+    const view = this.#directory.round?.view
+    if (view === undefined) return
+    this.#directory.end(true)
+    this.#broken.delete(name)
+    const state = this.#open.get(name)
+    // An application that has opened it since the operator's check begins with the initial state.
+    if (state?.isUsed) state.copy.disown()
+    else state?.close(new TuttiError('ERR_TUTTI_STATE', `the replicated state ${name} was dropped`))
+    this.#directory.dropped(name, view)
+    this.administration.resume()
+  }
+
+  /** The member has no history in common with its next view. It keeps its copies, and offers them there. */
+  #endLife(): void {
+    if (this.locator === undefined) return
+    if (this.locator === this.#search) this.#directory.inherit()
+    this.locator = undefined
+    this.#directory.end(false)
+    this.#search.reset()
+    this.sender.cancelAll()
+    this.log?.invalidate()
+    for (const { copy, writes } of this.#open.values()) {
+      copy.suspend()
+      writes.abandon()
+    }
+  }
+
+  #obstacle({ name, incoming, isLoading }: Copy): Obstacle {
+    if (incoming !== undefined) {
+      const { provider, bytes } = incoming
+      return {
+        members: [provider.name],
+        remedy: `${provider.name} sends the replicated state ${name}, ${Math.round(bytes / 1e6)} MB so far`,
+      }
+    }
+    if (isLoading) return { members: [], remedy: `this member reads the replicated state ${name} from its log` }
+    return (
+      this.locator?.obstacle(name) ?? {
+        members: [],
+        remedy: `other members are still receiving the replicated state ${name}`,
+      }
+    )
+  }
+}

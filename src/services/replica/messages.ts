@@ -1,0 +1,122 @@
+/** The payloads of `tutti:replicas`. proto/payloads.md specifies them. */
+import type { Endpoint } from '../../types.js'
+import { bytes, flag, listOf, MessageFormat, number, objectOf, orNull, text, tupleOf } from '../formats.js'
+import type { Version } from './version.js'
+
+export const REPLICAS_CHANNEL = 'tutti:replicas'
+
+/** In total order, to all members. */
+export type ToAll =
+  | ['change', name: string, change: Uint8Array]
+  | ['search', name: string, search: number]
+  | ['drop', name: string]
+  /** A piece of a packed `Notice` of `length` bytes. */
+  | ['notice', offset: number, length: number, piece: Uint8Array]
+
+/** To one member. The number identifies a search or a transfer at the member that began it. */
+export type ToOne =
+  | ['answer', name: string, search: number, place: number | null]
+  | ['fetch', name: string, search: number]
+  | ['closed', name: string, transfer: number]
+  | ['failed', name: string, transfer: number, why: string]
+  | ['part', name: string, transfer: number, part: Uint8Array | null, index: number]
+
+export const TO_ALL = new MessageFormat<ToAll>({
+  change: [text, bytes],
+  search: [text, number],
+  drop: [text],
+  notice: [number, number, bytes],
+})
+
+export const TO_ONE = new MessageFormat<ToOne>({
+  answer: [text, number, orNull(number)],
+  fetch: [text, number],
+  closed: [text, number],
+  failed: [text, number, text],
+  part: [text, number, orNull(bytes), number],
+})
+
+const ROLES = ['seeking', 'receiving', 'holding'] as const
+
+/** A member's part in a state that it has opened. */
+export interface Status {
+  readonly name: string
+  /** Distinguishes this copy from others that the member has opened under the same name. */
+  readonly copy: number
+  readonly role: (typeof ROLES)[number]
+  /** The version of the member's own copy when it sent this; null: it had none. */
+  readonly version: Version | null
+}
+
+/** A process that has a copy. */
+export interface Holder {
+  /** Its first incarnation. Unlike `incarnation`, an exclusion does not change it. */
+  readonly process: string
+  readonly incarnation: string
+  readonly name: string
+  readonly endpoint: Endpoint
+  /** Its copy has at most this many changes of the state's history. */
+  readonly count: number
+}
+
+export interface KnownState {
+  readonly name: string
+  readonly version: Version
+  /** The next change begins an epoch. */
+  readonly isBranching: boolean
+  readonly holders: readonly Holder[]
+}
+
+/** A member's contribution to the directory of a view. */
+export interface Report {
+  readonly process: string
+  readonly isWitness: boolean
+  /** The lineage of its last directory, whose states are `known`. */
+  readonly lineage: string
+  /** It has been in every view since that directory. */
+  readonly hasStayed: boolean
+  readonly known: readonly KnownState[]
+  readonly statuses: readonly Status[]
+}
+
+/** A state in a log, with the index of its last change. */
+export type StoredState = readonly [name: string, index: number]
+
+/** An input of the directory. `round` names the directory; a notice for an earlier one is ignored. */
+export type Notice =
+  | ['report', round: string, report: Report]
+  | ['status', round: string, status: Status]
+  | ['fetch', round: string, status: Status, provider: string, transfer: number]
+  | ['close', round: string, name: string]
+  | ['dead', round: string, process: string]
+  | ['accept', round: string, name: string]
+  | ['list', round: string]
+  | ['stored', round: string, states: readonly StoredState[]]
+
+const count = (value: unknown): boolean => Number.isSafeInteger(value) && (value as number) >= 0
+const port = (value: unknown): boolean => count(value) && (value as number) > 0 && (value as number) <= 0xffff
+const role = (value: unknown): boolean => ROLES.some(role => role === value)
+const version = objectOf({ epochs: listOf(tupleOf(text, count)), count })
+const status = objectOf({ name: text, copy: number, role, version: orNull(version) })
+const holder = objectOf({
+  process: text,
+  incarnation: text,
+  name: text,
+  endpoint: objectOf({ address: text, port }),
+  count,
+})
+const known = listOf(objectOf({ name: text, version, isBranching: flag, holders: listOf(holder) }))
+
+export const NOTICE = new MessageFormat<Notice>({
+  report: [
+    text,
+    objectOf({ process: text, isWitness: flag, lineage: text, hasStayed: flag, known, statuses: listOf(status) }),
+  ],
+  status: [text, status],
+  fetch: [text, status, text, number],
+  close: [text, text],
+  dead: [text, text],
+  accept: [text, text],
+  list: [text],
+  stored: [text, listOf(tupleOf(text, count))],
+})

@@ -1,0 +1,207 @@
+import { aborted, type Deferred, deferred, onAbort } from '../../async.js'
+import { TuttiError } from '../../errors.js'
+import { checkFlag } from '../../group/options.js'
+import { tooLarge } from '../../group/send-options.js'
+import { hasFeature, SHARED_STATE } from '../../wire/features.js'
+import { isGone } from '../chunks.js'
+import { LOCK_STATE } from '../machines/lock.js'
+import { RUN_ONCE_STATE } from '../machines/run-once.js'
+import { pack, packChange } from '../msgpack.js'
+import type { ChangeOptions, ChangeOrigin } from '../replica-options.js'
+import { Copy, type CopyListener } from './copy.js'
+import type { LocalStates, Locator } from './locator.js'
+import { type Machine, messageOf } from './machine.js'
+import type { ToAll } from './messages.js'
+import { Replica } from './replica.js'
+import type { ReplicaLog } from './replica-log.js'
+import { WriteQueue, type WriteTarget } from './write-queue.js'
+
+/** The manager of the open states. */
+export interface StateRegistry extends LocalStates {
+  readonly log: ReplicaLog | undefined
+  /** Undefined: this member has no view. */
+  readonly locator: Locator | undefined
+  readonly hasEnoughVoters: boolean
+  /** Why this member accepts no more calls. */
+  readonly refusal: TuttiError | undefined
+  /** Whether this member holds the copy even if the application does not use it. */
+  keeps(copy: Copy): boolean
+  remove(state: OpenState, isBroken: boolean): void
+}
+
+/** The application's use of a state. */
+interface Handle {
+  readonly replica: Replica<unknown, unknown>
+  /** Undefined once `replicate` has resolved. */
+  opening: Deferred<Replica<unknown, unknown>> | undefined
+  closed: TuttiError | undefined
+}
+
+/** A state that is open at this member. It connects the copy and the writes to the application's `Replica`. */
+export class OpenState implements CopyListener, WriteTarget {
+  readonly copy: Copy
+  readonly writes = new WriteQueue(this)
+  readonly #registry: StateRegistry
+  /** Undefined: this member keeps the state for the others. */
+  #handle: Handle | undefined
+
+  constructor(name: string, machine: Machine, registry: StateRegistry) {
+    this.#registry = registry
+    this.copy = new Copy(name, registry.nextId(), machine, registry.position, registry.log, registry.context, this)
+  }
+
+  get isUsed(): boolean {
+    return this.#handle !== undefined
+  }
+
+  get isOpening(): boolean {
+    return this.#handle?.opening !== undefined
+  }
+
+  /** Resolves when the copy is current. */
+  use(signal: AbortSignal | undefined): Promise<Replica<unknown, unknown>> {
+    const { name } = this.copy
+    const replica = new Replica<unknown, unknown>(name, {
+      state: () => this.copy.state,
+      send: (change, options) =>
+        handle.closed === undefined ? this.#send(change, options) : Promise.reject(handle.closed),
+      close: () =>
+        this.#release(handle, new TuttiError('ERR_TUTTI_LEFT', `this member has closed the replicated state ${name}`)),
+    })
+    const opening = this.copy.isCurrent ? undefined : deferred<Replica<unknown, unknown>>()
+    const handle: Handle = { replica, opening, closed: undefined }
+    this.#handle = handle
+    if (opening === undefined) return Promise.resolve(replica)
+    this.watchWaits()
+    return opening.promise.finally(onAbort(signal, () => handle.opening && this.#release(handle, aborted(signal!))))
+  }
+
+  /** Calls that wait, and later ones, reject with the error. */
+  close(error: TuttiError, isBroken = false): void {
+    this.#detach(error)
+    this.writes.close(error)
+    this.copy.suspend()
+    this.#registry.remove(this, isBroken)
+  }
+
+  isCurrent(): boolean {
+    return this.copy.isCurrent
+  }
+
+  isWritable(): boolean {
+    const { locator, hasEnoughVoters, context, position } = this.#registry
+    // The engine may be in a view that this member's copy knows nothing of.
+    const isInView = context.viewTag() === position.view.tag
+    return this.copy.isCurrent && hasEnoughVoters && isInView && locator?.isWritable(this.copy.name) === true
+  }
+
+  hasEnoughVoters(): boolean {
+    return this.#registry.hasEnoughVoters
+  }
+
+  multicast(message: Uint8Array, safe: boolean, signal: AbortSignal | undefined): Promise<unknown> {
+    const { channel, position, context } = this.#registry
+    const sent = channel.multicast(message, { safe, signal })
+    return safe && position.view.logged ? sent.then(context.whenDurable) : sent
+  }
+
+  watchWaits(): void {
+    this.#registry.context.watchWaits()
+  }
+
+  changed(change: unknown, origin: ChangeOrigin): void {
+    this.#emit(replica => replica.emit('change', change, origin))
+  }
+
+  applyFailed(error: unknown): void {
+    if (this.isUsed) this.#registry.context.listenerFailed(error)
+    else this.copy.fail('a change does not fit it', error)
+  }
+
+  replaced(): void {
+    this.writes.rejectConditional()
+    this.#emit(replica => replica.emit('replaced', this.copy.state))
+  }
+
+  discarded(state: unknown): void {
+    const { name } = this.copy
+    // The leases of the other lineage have ended, and waiting calls claim their locks again.
+    if (name === LOCK_STATE) return
+    if (name === RUN_ONCE_STATE) return this.#restoreKeys(state as ReadonlyMap<unknown, string>)
+    if (this.#handle?.replica.listenerCount('discarded')) return this.#emit(replica => replica.emit('discarded', state))
+    const problem = `this member's copy of the replicated state ${name} had changes that the group lacks, and was replaced`
+    this.#registry.context.warn('TUTTI_STATE_DISCARDED', `${problem}: listen for 'discarded' to receive such a copy`)
+  }
+
+  ready(): void {
+    const handle = this.#handle
+    if (handle !== undefined) {
+      handle.opening?.resolve(handle.replica)
+      handle.opening = undefined
+    }
+    this.#registry.locator?.reconcile(this.copy.name)
+    this.writes.flush()
+  }
+
+  suspended(): void {
+    this.writes.suspend()
+    this.watchWaits()
+  }
+
+  failed(error: TuttiError): void {
+    const { context } = this.#registry
+    if (!this.isUsed) context.warn(error.code, `${error.message}; this member does not keep it`)
+    else if (!this.isOpening) context.listenerFailed(error)
+    this.close(error, true)
+  }
+
+  #send(change: unknown, options: ChangeOptions): Promise<void> {
+    const { refusal, position, channel } = this.#registry
+    if (refusal !== undefined) throw refusal
+    checkFlag('safe', options.safe ?? true)
+    checkSignal(options.signal)
+    const bytes = packChange(change, { forOldMembers: !hasFeature(position.view, SHARED_STATE) })
+    const message = pack(['change', this.copy.name, bytes] satisfies ToAll)
+    if (message.length > channel.payloadBytesMax) throw tooLarge(message.length, channel.payloadBytesMax)
+    return this.writes.add(message, options)
+  }
+
+  /** A job that ran in either of two lineages must not run again after their merge. */
+  #restoreKeys(winners: ReadonlyMap<unknown, string>): void {
+    const current = this.copy.state as ReadonlyMap<unknown, string>
+    const claims = [...winners]
+      .filter(([key]) => !current.has(key))
+      .map(async ([key, id]) => this.#send({ key, id }, {}))
+    Promise.all(claims).catch(error => {
+      const why = isGone(error) ? 'this member left the group again' : messageOf(error)
+      this.#registry.context.warn('TUTTI_STATE_DISCARDED', `run-once keys may have been lost in a merge: ${why}`)
+    })
+  }
+
+  #release(handle: Handle, error: TuttiError): void {
+    if (handle !== this.#handle) return
+    if (this.#registry.keeps(this.copy)) this.#detach(error)
+    else this.close(error)
+  }
+
+  #detach(error: TuttiError): void {
+    if (this.#handle === undefined) return
+    this.#handle.closed = error
+    this.#handle.opening?.reject(error)
+    this.#handle = undefined
+  }
+
+  #emit(emit: (replica: Replica<unknown, unknown>) => void): void {
+    try {
+      if (this.#handle !== undefined) emit(this.#handle.replica)
+    } catch (error) {
+      this.#registry.context.listenerFailed(error)
+    }
+  }
+}
+
+export function checkSignal(signal: AbortSignal | undefined): void {
+  if (signal !== undefined && typeof signal?.addEventListener !== 'function')
+    throw new TuttiError('ERR_TUTTI_OPTION', 'signal must be an AbortSignal')
+  if (signal?.aborted) throw aborted(signal)
+}

@@ -1,0 +1,50 @@
+import { EventEmitter } from 'node:events'
+import type { ChangeOptions, ChangeOrigin } from '../replica-options.js'
+
+interface ReplicaEvents<State, Change> {
+  /** A change has been applied. */
+  change: [change: Change, origin: ChangeOrigin]
+  /** This member was separated from the others, and has received their state in place of its own. */
+  replaced: [state: State]
+  /** The copy that this member has given up had changes that the group's state lacks. */
+  discarded: [state: State]
+}
+
+/** The copy behind a replica. */
+export interface ReplicaBackend<State, Change> {
+  state(): State
+  send(change: Change, options: ChangeOptions): Promise<void>
+  close(): void
+}
+
+/** This member's copy of a replicated state; `group.replicate` creates it. */
+export class Replica<State, Change> extends EventEmitter<ReplicaEvents<State, Change>> {
+  readonly name: string
+  readonly #backend: ReplicaBackend<State, Change>
+
+  /** @internal */
+  constructor(name: string, backend: ReplicaBackend<State, Change>) {
+    super()
+    this.name = name
+    this.#backend = backend
+  }
+
+  /** The state of this member, which may be a few milliseconds old. Do not change it. */
+  get state(): State {
+    return this.#backend.state()
+  }
+
+  /** Changes the state at every member. Resolves when this member has applied the change and every member has received it. */
+  send(change: Change, options: ChangeOptions = {}): Promise<void> {
+    try {
+      return this.#backend.send(change, options)
+    } catch (error) {
+      return Promise.reject(error)
+    }
+  }
+
+  /** Ends this member's copy. The others keep theirs. */
+  close(): void {
+    this.#backend.close()
+  }
+}

@@ -1,0 +1,119 @@
+import { deferred } from '../../async.js'
+import type { MemberContext } from '../../runtime/context.js'
+import type { ServiceChannel } from '../../runtime/service-channel.js'
+import type { Member } from '../../types.js'
+import { isGone, sendChunks } from '../chunks.js'
+import { pack } from '../msgpack.js'
+import { messageOf } from './machine.js'
+import type { ToOne } from './messages.js'
+
+/** A snapshot on its way to this member. */
+export class IncomingSnapshot implements AsyncIterable<Uint8Array> {
+  readonly provider: Member
+  readonly transfer: number
+  /** Index of the last change in it; undefined until all parts have arrived. */
+  index: number | undefined
+  bytes = 0
+  readonly #parts: Uint8Array[] = []
+  #more = deferred<void>()
+  #isCancelled = false
+
+  constructor(provider: Member, transfer: number) {
+    this.provider = provider
+    this.transfer = transfer
+  }
+
+  /** @param part  null: the snapshot is complete */
+  add(part: Uint8Array | null, index: number): void {
+    if (part === null) this.index = index
+    else this.#parts.push(part)
+    this.bytes += part?.length ?? 0
+    this.#more.resolve()
+  }
+
+  cancel(): void {
+    this.#isCancelled = true
+    this.#more.resolve()
+  }
+
+  async *[Symbol.asyncIterator](): AsyncGenerator<Uint8Array> {
+    while (!this.#isCancelled) {
+      if (this.#parts.length > 0) yield this.#parts.shift()!
+      else if (this.index !== undefined) return
+      else {
+        this.#more = deferred()
+        await this.#more.promise
+      }
+    }
+    throw new Error(`the transfer from ${this.provider.name} was cancelled`)
+  }
+}
+
+/** Sends snapshots, and the other direct messages of replicated states. */
+export class SnapshotSender {
+  /** Rises while transfers advance. */
+  progress = 0
+  readonly #channel: ServiceChannel
+  readonly #context: MemberContext
+  /** By receiver and name: the number of the transfer that is under way. */
+  readonly #transfers = new Map<string, number>()
+
+  constructor(channel: ServiceChannel, context: MemberContext) {
+    this.#channel = channel
+    this.#context = context
+  }
+
+  get isSending(): boolean {
+    return this.#transfers.size > 0
+  }
+
+  /** @param snapshot  called at once */
+  async send(
+    to: string,
+    name: string,
+    transfer: number,
+    snapshot: () => { index: number; chunks: Iterable<Uint8Array> },
+  ): Promise<void> {
+    const key = `${to} ${name}`
+    const { payloadBytesMax } = this.#channel
+    const isWanted = (): boolean => this.#transfers.get(key) === transfer
+    this.#transfers.set(key, transfer)
+    try {
+      const { index, chunks } = snapshot()
+      const encode = (part: Uint8Array | null): Uint8Array =>
+        pack(['part', name, transfer, part, index] satisfies ToOne)
+      await sendChunks(chunks, {
+        payloadBytesMax,
+        encode,
+        end: encode(null),
+        isWanted,
+        send: message => this.#step(this.#channel.tell(to, message)),
+        nextTurn: () => this.#step(this.#context.nextTurn()),
+      })
+    } catch (error) {
+      this.#context.listenerFailed(error)
+      const room = payloadBytesMax - pack(['failed', name, transfer, '']).length
+      // A character takes up to three bytes, and a longer text a longer length.
+      this.tell(to, ['failed', name, transfer, messageOf(error).slice(0, Math.max(0, room >> 2))])
+    } finally {
+      if (isWanted()) this.#transfers.delete(key)
+    }
+  }
+
+  cancel(to: string, name: string): void {
+    this.#transfers.delete(`${to} ${name}`)
+  }
+
+  cancelAll(): void {
+    this.#transfers.clear()
+  }
+
+  tell(to: string, message: ToOne): void {
+    this.#channel.tell(to, pack(message)).catch(error => isGone(error) || this.#context.warn(error.code, error.message))
+  }
+
+  #step<T>(step: Promise<T>): Promise<T> {
+    this.progress++
+    return step
+  }
+}

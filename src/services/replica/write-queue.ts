@@ -1,0 +1,181 @@
+import { aborted, onAbort } from '../../async.js'
+import { TuttiError } from '../../errors.js'
+import type { ChangeOptions } from '../replica-options.js'
+
+/** The state to which the writes go. */
+export interface WriteTarget {
+  /** The copy has every change of the group. */
+  isCurrent(): boolean
+  /** A change that is sent now is expected to count. */
+  isWritable(): boolean
+  /** The view has as many voters as `quorumMin` demands. */
+  hasEnoughVoters(): boolean
+  /** Resolves when the message is safe, and durable in a group with logs; if not `safe`, when it is on its way. */
+  multicast(message: Uint8Array, safe: boolean, signal: AbortSignal | undefined): Promise<unknown>
+  watchWaits(): void
+}
+
+interface Write {
+  readonly message: Uint8Array
+  readonly safe: boolean
+  readonly conditional: boolean
+  /** Withdraws the message while it waits for the window. */
+  readonly withdrawal: AbortController | undefined
+  readonly settle: (error?: unknown) => void
+}
+
+/** One transmission of a write. */
+interface Attempt {
+  readonly write: Write
+  /** `counted`: the group has applied it, but this member's copy was not current then. */
+  outcome: 'unknown' | 'void' | 'counted' | 'applied'
+  /** The caller does not wait for the outcome. */
+  isDetached: boolean
+}
+
+/**
+ * This member's changes to one state, from the call to its result. A change that is delivered while the members
+ * rebuild their directory is void everywhere, and is sent again in its order.
+ */
+export class WriteQueue {
+  readonly #target: WriteTarget
+  /** They were void, and precede the unsent ones. */
+  readonly #repeats = new Set<Write>()
+  readonly #unsent = new Set<Write>()
+  #undelivered: Attempt[] = []
+  /** Results that the caller gets once the copy is current, so that it can look at the state. */
+  readonly #withheld = new Map<Write, unknown>()
+  #closed: TuttiError | undefined
+
+  constructor(target: WriteTarget) {
+    this.#target = target
+  }
+
+  /** A write that waits for something else than its message. */
+  get firstWaiting(): object | undefined {
+    const [[repeat], [unsent], [withheld]] = [this.#repeats, this.#unsent, this.#withheld.keys()]
+    return repeat ?? unsent ?? withheld
+  }
+
+  /** Every write has counted or failed. */
+  get isDrained(): boolean {
+    return this.#repeats.size + this.#unsent.size + this.#undelivered.length === 0
+  }
+
+  add(message: Uint8Array, { safe = true, conditional = false, signal }: ChangeOptions): Promise<void> {
+    return new Promise((resolve, reject) => {
+      if (signal?.aborted) throw aborted(signal)
+      const withdrawal = conditional || signal !== undefined ? new AbortController() : undefined
+      const detach = onAbort(signal, () => {
+        this.#fail(write, aborted(signal!))
+        withdrawal?.abort()
+      })
+      const settle = (error?: unknown): void => {
+        detach()
+        if (error === undefined) resolve()
+        else reject(error)
+      }
+      const write: Write = { message, safe, conditional, withdrawal, settle }
+      if (this.#repeats.size + this.#unsent.size === 0 && this.#target.isWritable()) return this.#send(write)
+      this.#unsent.add(write)
+      this.#target.watchWaits()
+    })
+  }
+
+  /** A message of this member has its place in the total order. */
+  delivered(message: Buffer, outcome: Attempt['outcome']): void {
+    const at = this.#undelivered.findIndex(({ write }) => message.equals(write.message))
+    if (at < 0) return
+    const attempt = at === 0 ? this.#undelivered.shift()! : this.#undelivered.splice(at, 1)[0]
+    attempt.outcome = outcome
+    if (outcome !== 'void') return
+    if (this.#closed !== undefined) attempt.write.settle(this.#closed)
+    else if (attempt.write.withdrawal?.signal.aborted) this.#finish(attempt.write, outdated())
+    else this.#repeats.add(attempt.write)
+    this.#target.watchWaits()
+  }
+
+  /** Sends and settles what has waited, as far as the state allows. */
+  flush(): void {
+    if (!this.#target.isCurrent()) return
+    for (const [write, error] of this.#withheld) {
+      if (error === undefined && !this.#target.hasEnoughVoters()) continue
+      this.#withheld.delete(write)
+      write.settle(error)
+    }
+    if (!this.#target.isWritable()) return
+    for (const writes of [this.#repeats, this.#unsent]) {
+      for (const write of writes) this.#send(write)
+      writes.clear()
+    }
+  }
+
+  /** The copy may not be that of the group any longer. */
+  suspend(): void {
+    for (const { write } of this.#undelivered) if (write.conditional) write.withdrawal?.abort()
+    for (const [write, error] of this.#withheld) this.#withheld.set(write, error ?? unknownFate())
+  }
+
+  /** The member has lost its view. No error follows for a change that was not safe and is lost with it. */
+  abandon(): void {
+    this.#undelivered = this.#undelivered.filter(({ isDetached }) => !isDetached)
+  }
+
+  /** The copy has been replaced. */
+  rejectConditional(): void {
+    for (const write of [...this.#repeats, ...this.#unsent]) if (write.conditional) this.#fail(write, outdated())
+  }
+
+  close(error: TuttiError): void {
+    this.#closed = error
+    for (const write of [...this.#repeats, ...this.#unsent]) this.#fail(write, error)
+    for (const [write, cause] of this.#withheld) this.#fail(write, cause ?? unknownFate())
+  }
+
+  #send(write: Write): void {
+    const attempt: Attempt = { write, outcome: 'unknown', isDetached: false }
+    this.#undelivered.push(attempt)
+    this.#target.multicast(write.message, write.safe, write.withdrawal?.signal).then(
+      () => this.#sent(attempt),
+      (error: TuttiError) => this.#lost(attempt, error.code === 'ERR_TUTTI_ABORTED' ? outdated() : error),
+    )
+  }
+
+  #sent(attempt: Attempt): void {
+    const { write, outcome } = attempt
+    if (outcome === 'void') return
+    attempt.isDetached = !write.safe
+    if (!write.safe || (outcome === 'applied' && this.#target.hasEnoughVoters())) write.settle()
+    // The others delivered it after they had excluded this member, but none of them may have held the state.
+    else if (outcome === 'unknown') this.#lost(attempt, this.#closed ?? unknownFate())
+    else this.#finish(write, outcome === 'applied' && !this.#target.isCurrent() ? unknownFate() : undefined)
+  }
+
+  #lost(attempt: Attempt, error: TuttiError): void {
+    if (attempt.outcome === 'void') return
+    const at = this.#undelivered.indexOf(attempt)
+    if (at >= 0) this.#undelivered.splice(at, 1)
+    this.#finish(attempt.write, error)
+  }
+
+  #finish(write: Write, error: TuttiError | undefined): void {
+    if (this.#closed !== undefined) return write.settle(error ?? this.#closed)
+    if (this.#target.isCurrent() && (error !== undefined || this.#target.hasEnoughVoters())) return write.settle(error)
+    this.#withheld.set(write, error)
+    this.#target.watchWaits()
+  }
+
+  #fail(write: Write, error: unknown): void {
+    for (const writes of [this.#repeats, this.#unsent, this.#withheld]) writes.delete(write)
+    write.settle(error)
+  }
+}
+
+const outdated = (): TuttiError =>
+  new TuttiError('ERR_TUTTI_EXCLUDED', 'this member was separated from the group, and no member has applied the change')
+
+const unknownFate = (): TuttiError =>
+  new TuttiError(
+    'ERR_TUTTI_FATE_UNKNOWN',
+    'this member was separated from the group before the change was confirmed: check the state before you repeat it',
+  )
