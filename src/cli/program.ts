@@ -8,6 +8,8 @@ const COMMANDS = new Map<string, () => Promise<Command>>([
   ['draw', async () => (await import('./draw.js')).drawCommand()],
   ['chat', async () => (await import('./chat.js')).chatCommand()],
   ['pipe', async () => (await import('./pipe.js')).pipeCommand()],
+  ['witness', async () => (await import('./witness.js')).witnessCommand()],
+  ['state', async () => (await import('./state.js')).stateCommand()],
   ['top', async () => (await import('./top.js')).topCommand()],
   ['probe', async () => (await import('./probe.js')).probeCommand()],
   ['bench', async () => (await import('./bench.js')).benchCommand()],

@@ -1,0 +1,132 @@
+import { once } from 'node:events'
+import { inspect } from 'node:util'
+import { Command, Option } from 'commander'
+import { type Group, join, type StateInfo, TuttiError } from 'tutti'
+import { ReplicatedMap } from 'tutti/map'
+import { LOCK_MACHINE, LOCK_STATE } from '../services/machines/lock.js'
+import { MAP_PREFIX } from '../services/machines/map.js'
+import { endWithReader } from './exit.js'
+import { addNetworkOptions, type NetworkFlags, networkOptionsOf, positiveNumber } from './member-options.js'
+import { printable } from './terminal.js'
+
+interface StateFlags extends NetworkFlags {
+  readonly json?: boolean
+  readonly drop?: string
+  readonly acceptLoss?: string
+  readonly timeout: number
+}
+
+interface LockInfo {
+  readonly name: string
+  readonly holder: string
+  readonly token: bigint
+  readonly waiting: readonly string[]
+}
+
+export function stateCommand(): Command {
+  const command = new Command('state')
+    .description("list the replicated states and locks of a group, or print a map's entries")
+    .argument('<group>', 'name of the group')
+    .argument('[map]', 'name of a map whose entries to print')
+    .option('--json', 'print JSON: one object, or one line for each entry')
+    .option('--drop <state>', 'delete a state that no application has open')
+    .addOption(new Option('--accept-loss <state>', 'stop waiting for holders that will not return').conflicts('drop'))
+    .option('--timeout <seconds>', 'give up after this time', positiveNumber, 30)
+    .addHelpText(
+      'after',
+      `
+The command joins the group for a moment, without a vote.
+
+Examples:
+  tutti state shop
+  tutti state shop prices
+  tutti state shop --drop 'map old-prices'`,
+    )
+  return addNetworkOptions(command).action(runState)
+}
+
+async function runState(name: string, map: string | undefined, flags: StateFlags): Promise<void> {
+  if (map !== undefined && (flags.drop ?? flags.acceptLoss) !== undefined)
+    throw new TuttiError('ERR_TUTTI_OPTION', 'pass either a map to print, or --drop or --accept-loss')
+  const signal = AbortSignal.timeout(Math.min(Math.ceil(flags.timeout * 1_000), 2 ** 31 - 1))
+  const timedOut = (error: unknown): never => {
+    throw signal.aborted ? new TuttiError('ERR_TUTTI_ABORTED', `no result from the group ${name} within ${flags.timeout} s`) : error
+  }
+  const group = await join(name, {
+    ...networkOptionsOf(flags),
+    voter: false,
+    receive: false,
+    signal,
+    waiting: ({ remedy }) => process.stderr.write(`tutti: waiting: ${printable(remedy)}\n`),
+  }).catch(timedOut)
+  // A slow reader of the output must not keep this member in the group.
+  const lines = await query(group, map, flags, signal).catch(timedOut).finally(() => group.leave())
+  endWithReader()
+  for (const line of lines) if (!process.stdout.write(`${line}\n`)) await once(process.stdout, 'drain')
+}
+
+async function query(group: Group, map: string | undefined, { json, drop, acceptLoss }: StateFlags, signal: AbortSignal): Promise<Iterable<string>> {
+  const states = await group.states({ signal })
+  const has = (name: string): boolean => states.some(state => state.name === name)
+  // People name a map as their program does, or as the list shows it.
+  const resolve = (name: string): string => (!has(name) && has(MAP_PREFIX + name) ? MAP_PREFIX + name : name)
+  if (drop !== undefined) {
+    await group.dropState(resolve(drop), { signal })
+    return [json ? toJson({ dropped: resolve(drop) }) : printable(`dropped ${resolve(drop)}`)]
+  }
+  if (acceptLoss !== undefined) {
+    await group.acceptLoss(resolve(acceptLoss), { signal })
+    return [json ? toJson({ accepted: resolve(acceptLoss) }) : printable(`${resolve(acceptLoss)} no longer waits for absent holders`)]
+  }
+  if (map !== undefined) {
+    const name = [MAP_PREFIX + map, map].find(name => name.startsWith(MAP_PREFIX) && has(name))
+    if (name === undefined)
+      throw new TuttiError('ERR_TUTTI_OPTION', `the group has no map '${map}': \`tutti state ${group.name}\` lists its states`)
+    return entryLines(await ReplicatedMap.open(group, name.slice(MAP_PREFIX.length), { signal }), json === true)
+  }
+  const isHeld = states.some(({ name, holders }) => name === LOCK_STATE && holders.length > 0)
+  const locks = isHeld ? await locksOf(group, signal) : []
+  return json ? [toJson({ states, locks })] : overviewLines(states, locks)
+}
+
+async function locksOf(group: Group, signal: AbortSignal): Promise<LockInfo[]> {
+  const { state } = await group.replicate(LOCK_STATE, { ...LOCK_MACHINE, signal })
+  const names = new Map(group.view.members.map(({ incarnation, name }) => [incarnation, name]))
+  return [...state].map(([name, { claims, token }]) => {
+    const [holder, ...waiting] = claims.map(({ by }) => names.get(by) ?? '(former member)')
+    return { name: String(name), holder, token, waiting }
+  })
+}
+
+function overviewLines(states: readonly StateInfo[], locks: readonly LockInfo[]): string[] {
+  if (states.length === 0) return ['the group has no replicated states']
+  const list = (names: readonly string[]): string => names.join(', ') || '-'
+  const stateRows = states.map(({ name, version, holders, opening, awaited }) => [name, `${version}`, list(holders), list(opening), list(awaited)])
+  const lockRows = locks.map(({ name, holder, token, waiting }) => [name, holder, `${token}`, list(waiting)])
+  return [
+    ...table([['STATE', 'VERSION', 'HOLDERS', 'OPENING', 'WAITS FOR'], ...stateRows]),
+    ...(locks.length === 0 ? [] : ['', ...table([['LOCK', 'HOLDER', 'TOKEN', 'WAITING'], ...lockRows])]),
+  ]
+}
+
+function table(rows: readonly (readonly string[])[]): string[] {
+  const cells = rows.map(row => row.map(printable))
+  const widths = cells[0].map((_, i) => cells.reduce((width, row) => Math.max(width, row[i].length), 0))
+  return cells.map(row => row.map((cell, i) => cell.padEnd(widths[i])).join('  ').trimEnd())
+}
+
+const WHOLE = { depth: null, maxArrayLength: null, maxStringLength: null, breakLength: Number.POSITIVE_INFINITY, compact: true }
+
+function* entryLines(entries: Iterable<[unknown, unknown]>, isJson: boolean): Generator<string> {
+  for (const [key, value] of entries)
+    yield isJson ? toJson({ key, value }) : printable(`${inspect(key, WHOLE)} => ${inspect(value, WHOLE)}`)
+}
+
+/** Bigints become strings; maps, sets and byte arrays become arrays. Characters that control a terminal are escaped. */
+function toJson(value: unknown): string {
+  const json = JSON.stringify(value, (_key, part: unknown) => {
+    if (typeof part === 'bigint') return String(part)
+    return part instanceof Map || part instanceof Set || part instanceof Uint8Array ? [...part] : part
+  })
+  return json.replace(/[\p{Cc}\p{Bidi_Control}]/gu, character => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`)
+}

@@ -1,0 +1,60 @@
+import { Command } from 'commander'
+import { join, type Waiting } from 'tutti'
+import { FAILED } from './exit.js'
+import { addMemberOptions, joinOptionsOf, type MemberFlags } from './member-options.js'
+import { printable } from './terminal.js'
+
+interface WitnessFlags extends MemberFlags {
+  readonly log?: string
+}
+
+export function witnessCommand(): Command {
+  const command = new Command('witness')
+    .description('be the third member beside two servers: vote, and keep maps, locks and run-once keys')
+    .argument('<group>', 'name of the group')
+    .option('--log <dir>', 'directory of the message log; required if the other members keep logs')
+    .addHelpText(
+      'after',
+      `
+A witness never leads and never founds a group, so it may start first. It runs
+until Ctrl-C or SIGTERM.
+
+Example:
+  tutti witness orders --name witness`,
+    )
+  return addMemberOptions(command).action(runWitness)
+}
+
+async function runWitness(name: string, flags: WitnessFlags): Promise<void> {
+  // The group depends on this member, so it outlives the reader of its output.
+  process.stdout.on('error', () => {})
+  const print = (line: string): void => void process.stdout.write(`${printable(line)}\n`)
+  const stop = new AbortController()
+  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => stop.abort())
+  const group = await join(name, {
+    ...joinOptionsOf(flags),
+    witness: true,
+    receive: false,
+    log: flags.log === undefined ? undefined : { dir: flags.log },
+    signal: stop.signal,
+    waiting: ({ remedy }: Waiting) => print(`waiting: ${remedy}`),
+  }).catch(error => (stop.signal.aborted ? undefined : Promise.reject(error)))
+  if (group === undefined) return
+  if (!group.self.voter) {
+    process.stderr.write('tutti: this group keeps logs, and a witness without one has no vote: pass --log DIR\n')
+    process.exitCode = FAILED
+    return group.leave()
+  }
+  group.on('view', ({ id, members }) => print(`view ${id}: ${members.map(member => member.name).join(', ')}`))
+  group.on('excluded', (_incarnation, reason) => print(`excluded (${reason}), rejoining`))
+  group.on('error', ({ message, code }) => process.stderr.write(`tutti: ${printable(message)} (${code})\n`))
+  // A witness has no state of its own that old messages could spoil.
+  group.on('reset', () => {})
+  group.on('batch', () => {})
+  await new Promise<void>(resolve => {
+    group.once('left', resolve)
+    stop.signal.addEventListener('abort', () => resolve())
+  })
+  if (!stop.signal.aborted) process.exitCode = FAILED
+  await group.leave()
+}
