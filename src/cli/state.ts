@@ -50,7 +50,9 @@ async function runState(name: string, map: string | undefined, flags: StateFlags
     throw new TuttiError('ERR_TUTTI_OPTION', 'pass either a map to print, or --drop or --accept-loss')
   const signal = AbortSignal.timeout(Math.min(Math.ceil(flags.timeout * 1_000), 2 ** 31 - 1))
   const timedOut = (error: unknown): never => {
-    throw signal.aborted ? new TuttiError('ERR_TUTTI_ABORTED', `no result from the group ${name} within ${flags.timeout} s`) : error
+    throw signal.aborted
+      ? new TuttiError('ERR_TUTTI_ABORTED', `no result from the group ${name} within ${flags.timeout} s`)
+      : error
   }
   const group = await join(name, {
     ...networkOptionsOf(flags),
@@ -60,12 +62,19 @@ async function runState(name: string, map: string | undefined, flags: StateFlags
     waiting: ({ remedy }) => process.stderr.write(`tutti: waiting: ${printable(remedy)}\n`),
   }).catch(timedOut)
   // A slow reader of the output must not keep this member in the group.
-  const lines = await query(group, map, flags, signal).catch(timedOut).finally(() => group.leave())
+  const lines = await query(group, map, flags, signal)
+    .catch(timedOut)
+    .finally(() => group.leave())
   endWithReader()
   for (const line of lines) if (!process.stdout.write(`${line}\n`)) await once(process.stdout, 'drain')
 }
 
-async function query(group: Group, map: string | undefined, { json, drop, acceptLoss }: StateFlags, signal: AbortSignal): Promise<Iterable<string>> {
+async function query(
+  group: Group,
+  map: string | undefined,
+  { json, drop, acceptLoss }: StateFlags,
+  signal: AbortSignal,
+): Promise<Iterable<string>> {
   const states = await group.states({ signal })
   const has = (name: string): boolean => states.some(state => state.name === name)
   // People name a map as their program does, or as the list shows it.
@@ -76,12 +85,19 @@ async function query(group: Group, map: string | undefined, { json, drop, accept
   }
   if (acceptLoss !== undefined) {
     await group.acceptLoss(resolve(acceptLoss), { signal })
-    return [json ? toJson({ accepted: resolve(acceptLoss) }) : printable(`${resolve(acceptLoss)} no longer waits for absent holders`)]
+    return [
+      json
+        ? toJson({ accepted: resolve(acceptLoss) })
+        : printable(`${resolve(acceptLoss)} no longer waits for absent holders`),
+    ]
   }
   if (map !== undefined) {
     const name = [MAP_PREFIX + map, map].find(name => name.startsWith(MAP_PREFIX) && has(name))
     if (name === undefined)
-      throw new TuttiError('ERR_TUTTI_OPTION', `the group has no map '${map}': \`tutti state ${group.name}\` lists its states`)
+      throw new TuttiError(
+        'ERR_TUTTI_OPTION',
+        `the group has no map '${map}': \`tutti state ${group.name}\` lists its states`,
+      )
     return entryLines(await ReplicatedMap.open(group, name.slice(MAP_PREFIX.length), { signal }), json === true)
   }
   const isHeld = states.some(({ name, holders }) => name === LOCK_STATE && holders.length > 0)
@@ -101,7 +117,13 @@ async function locksOf(group: Group, signal: AbortSignal): Promise<LockInfo[]> {
 function overviewLines(states: readonly StateInfo[], locks: readonly LockInfo[]): string[] {
   if (states.length === 0) return ['the group has no replicated states']
   const list = (names: readonly string[]): string => names.join(', ') || '-'
-  const stateRows = states.map(({ name, version, holders, opening, awaited }) => [name, `${version}`, list(holders), list(opening), list(awaited)])
+  const stateRows = states.map(({ name, version, holders, opening, awaited }) => [
+    name,
+    `${version}`,
+    list(holders),
+    list(opening),
+    list(awaited),
+  ])
   const lockRows = locks.map(({ name, holder, token, waiting }) => [name, holder, `${token}`, list(waiting)])
   return [
     ...table([['STATE', 'VERSION', 'HOLDERS', 'OPENING', 'WAITS FOR'], ...stateRows]),
@@ -112,10 +134,21 @@ function overviewLines(states: readonly StateInfo[], locks: readonly LockInfo[])
 function table(rows: readonly (readonly string[])[]): string[] {
   const cells = rows.map(row => row.map(printable))
   const widths = cells[0].map((_, i) => cells.reduce((width, row) => Math.max(width, row[i].length), 0))
-  return cells.map(row => row.map((cell, i) => cell.padEnd(widths[i])).join('  ').trimEnd())
+  return cells.map(row =>
+    row
+      .map((cell, i) => cell.padEnd(widths[i]))
+      .join('  ')
+      .trimEnd(),
+  )
 }
 
-const WHOLE = { depth: null, maxArrayLength: null, maxStringLength: null, breakLength: Number.POSITIVE_INFINITY, compact: true }
+const WHOLE = {
+  depth: null,
+  maxArrayLength: null,
+  maxStringLength: null,
+  breakLength: Number.POSITIVE_INFINITY,
+  compact: true,
+}
 
 function* entryLines(entries: Iterable<[unknown, unknown]>, isJson: boolean): Generator<string> {
   for (const [key, value] of entries)
@@ -128,5 +161,8 @@ function toJson(value: unknown): string {
     if (typeof part === 'bigint') return String(part)
     return part instanceof Map || part instanceof Set || part instanceof Uint8Array ? [...part] : part
   })
-  return json.replace(/[\p{Cc}\p{Bidi_Control}]/gu, character => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`)
+  return json.replace(
+    /[\p{Cc}\p{Bidi_Control}]/gu,
+    character => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  )
 }

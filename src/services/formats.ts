@@ -1,4 +1,4 @@
-import { unpack } from './msgpack.js'
+import { unpackInPlace } from './msgpack.js'
 
 type Check = (value: unknown) => boolean
 
@@ -37,7 +37,7 @@ export class MessageFormat<M extends readonly [kind: string, ...fields: unknown[
   /** Returns null if the message has another format. */
   read(data: Uint8Array): M | null {
     try {
-      const message = unpack<M>(data)
+      const message = unpackInPlace<M>(data)
       return Object.hasOwn(this.#fields, message[0]) && this.#fields[message[0] as M[0]](message) ? message : null
     } catch {
       return null

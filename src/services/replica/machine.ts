@@ -1,4 +1,4 @@
-import { pack, unpack } from '../msgpack.js'
+import { packState, unpackState } from '../msgpack.js'
 import type { ChangeOrigin, ReplicaOptions, SnapshotDecoder } from '../replica-options.js'
 
 /** A change as bytes, with the message that carried it. */
@@ -39,7 +39,7 @@ export function applyChange(
   target.index = origin.index
   let change: unknown
   try {
-    change = unpack(bytes)
+    change = unpackState(bytes)
   } catch (error) {
     faults.undecodable(error, origin)
     return SKIPPED
@@ -54,7 +54,7 @@ export function applyChange(
 }
 
 export const snapshotOf = ({ snapshot }: Machine, state: unknown): Iterable<Uint8Array> =>
-  snapshot === undefined ? [pack(state)] : snapshot(state)
+  snapshot === undefined ? [packState(state)] : snapshot(state)
 
 export async function restore(
   machine: Machine,
@@ -74,7 +74,7 @@ function wholeDecoder({ restore }: Machine): SnapshotDecoder<unknown> {
   const parts: Uint8Array[] = []
   return {
     write: part => void parts.push(part),
-    end: () => (restore === undefined ? unpack(Buffer.concat(parts)) : restore(parts)),
+    end: () => (restore === undefined ? unpackState(Buffer.concat(parts)) : restore(parts)),
   }
 }
 

@@ -1,0 +1,300 @@
+import type { Group, JoinOptions, Waiting } from 'tutti'
+import { lock } from 'tutti/lock'
+import { ReplicatedMap } from 'tutti/map'
+import { runOnce } from 'tutti/run-once'
+import { Simulation } from 'tutti/sim'
+import { beforeEach, describe, expect, test } from 'vitest'
+
+let sim: Simulation
+let warnings: string[]
+let waits: Waiting[]
+beforeEach(() => {
+  sim = new Simulation({ seed: 3 })
+  warnings = []
+  waits = []
+})
+
+function start(name: string, options: JoinOptions = {}) {
+  const warn = ({ code }: { code?: string }) => code && warnings.push(`${name} ${code}`)
+  const logger = { warn, info() {}, debug() {}, error() {} } as never
+  return sim.join('shop', { name, logger, waiting: waiting => waits.push(waiting), ...options })
+}
+const mapAt = (group: Group, name = 'prices') => sim.until(ReplicatedMap.open<unknown>(group, name))
+const list = { initial: (): unknown[] => [], apply: (state: unknown[], change: unknown) => void state.push(change) }
+const listAt = (group: Group) => sim.until(group.replicate('list', list))
+const isPending = async (promise: Promise<unknown>, ms = 5_000) =>
+  sim.until(Promise.race([promise.then(() => false), sim.sleep(ms).then(() => true)]))
+
+/** a alone has the map, and is cut off from b and a third member. */
+async function absentHolder() {
+  const [third, a, b] = [await start('third'), await start('a'), await start('b')]
+  const map = await mapAt(a)
+  await sim.until(map.set('tea', 3))
+  sim.partition(['a'])
+  await sim.runUntil(() => b.view.members.length === 2)
+  return { third, a, b, map }
+}
+
+describe('a state whose only holder is outside the group', () => {
+  test('waits for it, names it, and continues with its copy', async () => {
+    const { b } = await absentHolder()
+    const opening = ReplicatedMap.open(b, 'prices')
+    expect(await isPending(opening)).toBe(true)
+    expect(waits).toContainEqual(expect.objectContaining({ reason: 'state', members: ['a'] }))
+    expect(await sim.until(b.states())).toEqual([
+      { name: 'map prices', version: 1, holders: [], opening: ['b'], awaited: ['a'] },
+    ])
+    sim.heal()
+    expect([...(await sim.until(opening))]).toEqual([['tea', 3]])
+    expect(warnings).toEqual([])
+  })
+
+  test('is known to members that never met the holder', async () => {
+    const { third, b } = await absentHolder()
+    const c = await start('c')
+    await sim.until(Promise.all([third.leave(), b.leave()]))
+    expect(await isPending(ReplicatedMap.open(c, 'prices'))).toBe(true)
+  })
+
+  test('begins afresh, with a warning, once the host refuses the port of the holder', async () => {
+    const { b } = await absentHolder()
+    sim.crash('a')
+    sim.heal()
+    expect((await mapAt(b)).size).toBe(0)
+    expect(warnings).toEqual(['b TUTTI_STATE_LOST'])
+  })
+
+  test('begins afresh when the operator accepts the loss, and the holder gets its copy in an event', async () => {
+    const { b, map } = await absentHolder()
+    const discarded: unknown[] = []
+    map.on('discarded', copy => discarded.push(...copy))
+    await sim.until(b.acceptLoss('map prices'))
+    await sim.until((await mapAt(b)).set('jam', 4))
+    sim.heal()
+    await sim.runUntil(() => map.has('jam'))
+    expect([discarded, [...map]]).toEqual([[['tea', 3]], [['jam', 4]]])
+  })
+
+  test('yields to the returning copy as long as it has no change of its own', async () => {
+    const { b } = await absentHolder()
+    await sim.until(b.acceptLoss('map prices'))
+    const map = await mapAt(b)
+    sim.heal()
+    await sim.run(10_000)
+    expect([...map]).toEqual([['tea', 3]])
+  })
+
+  test('lets a signal end the wait of open, and can be opened again', async () => {
+    const { b } = await absentHolder()
+    const stop = new AbortController()
+    sim.at(sim.nowMs + 1_000, () => stop.abort())
+    await expect(sim.until(ReplicatedMap.open(b, 'prices', { signal: stop.signal }))).rejects.toMatchObject({
+      name: 'AbortError',
+    })
+    sim.heal()
+    expect((await mapAt(b)).size).toBe(1)
+  })
+
+  test('does not continue from an older copy, and withdraws a write whose signal aborts', async () => {
+    const [, a, b] = [await start('third'), await start('a'), await start('b')]
+    const [atA, atB] = [await listAt(a), await listAt(b)]
+    sim.partition(['b'])
+    await sim.until(atA.send('a'))
+    sim.heal()
+    sim.partition(['a'])
+    await sim.run(6_000)
+    const stop = new AbortController()
+    const [withdrawn, sent] = [atB.send('never', { signal: stop.signal }), atB.send('b')]
+    expect(await isPending(sent)).toBe(true)
+    stop.abort()
+    await expect(withdrawn).rejects.toMatchObject({ name: 'AbortError' })
+    sim.heal()
+    await sim.until(sent)
+    expect(atB.state).toEqual(['a', 'b'])
+  })
+})
+
+describe('two groups that merge', () => {
+  async function apart() {
+    sim.partition(['b'])
+    const groups = [await start('a'), await start('b')]
+    return { groups, maps: [await mapAt(groups[0]), await mapAt(groups[1])] }
+  }
+  const merge = () => {
+    sim.heal()
+    return sim.run(5_000)
+  }
+
+  test('keep each state that only one of them has changed, and its version', async () => {
+    const { groups, maps } = await apart()
+    const lists = [await listAt(groups[0]), await listAt(groups[1])]
+    await sim.until(Promise.all([maps[0].set('tea', 3), lists[1].send(1), lists[1].send(2)]))
+    await merge()
+    expect([maps.map(map => map.get('tea')), lists.map(({ state }) => state.length)]).toEqual([
+      [3, 3],
+      [2, 2],
+    ])
+    expect((await sim.until(groups[0].states())).map(({ version }) => version)).toEqual([2, 1])
+    expect(warnings).toEqual([])
+  })
+
+  test('warn at the member that loses its copy if both have changed it', async () => {
+    const { maps } = await apart()
+    await sim.until(Promise.all([maps[0].set('owner', 'a'), maps[1].set('owner', 'b')]))
+    await merge()
+    expect([...maps[0]]).toEqual([...maps[1]])
+    expect(warnings).toEqual([`${maps[0].get('owner') === 'a' ? 'b' : 'a'} TUTTI_STATE_DISCARDED`])
+  })
+
+  test('remember the run-once keys of both', async () => {
+    const { groups } = await apart()
+    await sim.until(Promise.all(groups.map((group, i) => runOnce(group, `job ${i}`))))
+    await merge()
+    expect(await sim.until(Promise.all(groups.map((group, i) => runOnce(group, `job ${1 - i}`))))).toEqual([
+      false,
+      false,
+    ])
+  })
+})
+
+describe('the tables of locks and run-once keys', () => {
+  test('are kept by members that never used them, so nobody waits for a dead host', async () => {
+    const [a, b] = [await start('a'), await start('b'), await start('c')]
+    expect(await sim.until(runOnce(a, 'invoices'))).toBe(true)
+    await sim.until(new Promise(held => void lock(a, 'printer', () => new Promise(() => held(true)))))
+    sim.crash('a', { isSilent: true })
+    expect(await sim.until(runOnce(b, 'invoices'))).toBe(false)
+    expect(await sim.until(lock(b, 'printer', () => 'granted'))).toBe('granted')
+  })
+
+  test('reach a joiner before it votes', async () => {
+    const a = await start('a')
+    await sim.until(runOnce(a, 'invoices'))
+    const joining = start('b')
+    await sim.runUntil(() => a.view.members.length === 2)
+    expect(a.view.members.map(({ voter }) => voter)).toEqual([true, false])
+    await joining
+    expect((await sim.until(a.states()))[0].holders).toEqual(['a', 'b'])
+  })
+})
+
+describe('writes', () => {
+  test.each([true, false])('count once and in their order across view changes (safe: %s)', async safe => {
+    const a = await start('a')
+    const [atA, atB] = [await listAt(a), await listAt(await start('b'))]
+    let isChurning = true
+    const churn = async () => {
+      for (const name of ['c', 'd', 'e']) await (await start(name)).leave()
+      isChurning = false
+    }
+    const sends = [churn()]
+    while (isChurning) {
+      sends.push(atB.send(sends.length, { safe }))
+      await sim.run(0.2)
+    }
+    await sim.until(Promise.all(sends))
+    await sim.run(100)
+    expect(atA.state).toEqual(sends.slice(1).map((_, i) => i + 1))
+  })
+
+  test('are not confirmed by fewer voters than quorumMin', async () => {
+    const [a] = await Promise.all(['a', 'b'].map(name => start(name, { quorumMin: 2, expect: 2 })))
+    const map = await mapAt(a)
+    await sim.run(2_000)
+    const written = map.set('tea', 3)
+    sim.crash('b')
+    const later = sim.sleep(3_000).then(() => map.set('jam', 4))
+    expect(await isPending(Promise.any([written, later]))).toBe(true)
+    await start('b', { quorumMin: 2 })
+    await sim.until(later)
+    expect(map.get('jam')).toBe(4)
+  })
+
+  test('and snapshots fit a small message limit', async () => {
+    const map = await mapAt(await start('a', { limits: { messageBytesMax: 80 } }))
+    await sim.until(Promise.all(Array.from({ length: 50 }, (_, i) => map.set(`k${i}`, i))))
+    await expect(map.set('long', 'x'.repeat(80))).rejects.toMatchObject({ code: 'ERR_TUTTI_MESSAGE_SIZE' })
+    expect([...(await mapAt(await start('b')))]).toEqual([...map])
+  })
+})
+
+describe('a copy', () => {
+  test('reaches a member that is opening it before its last holder leaves, however long that takes', async () => {
+    const old = await start('old')
+    const map = await mapAt(old)
+    await sim.until(Promise.all(Array.from({ length: 300 }, (_, i) => map.set(`cart ${i}`, 'x'.repeat(10_000)))))
+    const opening = ReplicatedMap.open(await start('new'), 'prices')
+    await sim.run(2)
+    sim.impair({ delayMs: [100, 100] })
+    await sim.until(old.leave())
+    expect((await sim.until(opening)).size).toBe(300)
+  })
+
+  test('is not ended by a second close of an earlier one', async () => {
+    const a = await start('a')
+    const old = await listAt(a)
+    old.close()
+    const reopened = await listAt(a)
+    old.close()
+    await sim.until(reopened.send(1))
+    expect(reopened.state).toEqual([1])
+  })
+
+  test('leaves nothing in the directory when its last holder closes it', async () => {
+    const [a, b] = [await start('a'), await start('b')]
+    const replica = await listAt(a)
+    await sim.until(replica.send(1))
+    replica.close()
+    await sim.run(100)
+    expect(await sim.until(b.states())).toEqual([])
+  })
+
+  test('outlives all servers at a witness, until it is dropped', async () => {
+    const [, a] = await Promise.all([start('witness', { witness: true }), start('a')])
+    await sim.until((await mapAt(a)).set('tea', 3))
+    await sim.until(a.leave())
+    const b = await start('b')
+    const map = await mapAt(b)
+    expect(map.get('tea')).toBe(3)
+    await expect(sim.until(b.dropState('map prices'))).rejects.toThrow('is open at b')
+    map.close()
+    await sim.until(b.dropState('map prices'))
+    expect((await mapAt(b)).size).toBe(0)
+  })
+})
+
+describe('a state in a log', () => {
+  const logged = { log: { dir: 'log' } }
+  const restart = () => {
+    sim.crash('a')
+    return start('a', logged)
+  }
+
+  test.each([true, false])('is listed while nobody has it open, and stays dropped (checkpoints: %s)', async isSaved => {
+    let a = await start('a', logged)
+    await sim.until((await listAt(a)).send(1))
+    if (isSaved) await sim.until(a.checkpoint())
+    a = await restart()
+    expect(await sim.until(a.states())).toMatchObject([{ name: 'list', holders: [] }])
+    await expect(sim.until(a.dropState('lists'))).rejects.toThrow("it has 'list'")
+    await sim.until(a.dropState('list'))
+    if (isSaved) await sim.until(a.checkpoint())
+    a = await restart()
+    expect(await sim.until(a.states())).toEqual([])
+    expect((await listAt(a)).state).toEqual([])
+  })
+
+  test('opens with a warning after a change that made apply throw, and keeps its partial effect', async () => {
+    const apply = (state: unknown[], change: unknown) => {
+      state.push(change)
+      if (change === 'bad') throw new Error('no good')
+      return state
+    }
+    const a = await start('a', logged)
+    a.on('error', () => {})
+    const replica = await sim.until(a.replicate('list', { ...list, apply }))
+    await sim.until(Promise.all([replica.send('bad'), replica.send('good')]))
+    const again = await sim.until((await restart()).replicate('list', { ...list, apply }))
+    expect([again.state, warnings]).toEqual([['bad', 'good'], ['a TUTTI_BAD_CHANGE']])
+  })
+})
