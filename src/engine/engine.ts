@@ -118,6 +118,7 @@ export class Engine {
           outbox.deliveries.push({ type: 'merged', lineage, won })
         },
         conflict: at => outbox.events.push({ type: 'conflict', at }),
+        outdated: at => outbox.events.push({ type: 'outdated', at }),
         abandon: () => this.#abandon(),
         pledge: (promised, vote, act) => this.#pledge(promised, vote, act),
         excluded: cut => this.#excluded(cut),

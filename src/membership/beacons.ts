@@ -122,22 +122,18 @@ export class Beacons {
 
   /**
    * A beacon arrived. Returns 'join' to request to join that lineage, 'excluded' if this member's own lineage has excluded it, and 'conflict' if each side
-   * has logged messages that the other one lacks, so that neither may end.
+   * has logged messages that the other one lacks, so that neither may end. 'outdated': the other one lacks a feature on which this one relies.
    */
   received(
     beacon: tutti.Hail.$Properties,
     watch: ViewWatch,
     nowMs: number,
-  ): 'ignore' | 'join' | 'excluded' | 'conflict' {
+  ): 'ignore' | 'join' | 'excluded' | 'conflict' | 'outdated' {
     if (beacon.lineage?.length !== 8 || !beacon.canDecide) return 'ignore'
     const theirs = toHex(beacon.lineage)
     const { lineage: ours, origin, id, logged } = watch.view
     const isForeign = logged && toHex(beacon.origin?.length === 8 ? beacon.origin : beacon.lineage) !== origin
-    if (isForeign && historyOf(watch)) {
-      if (!beacon.hasHistory || nowMs < this.#conflictAtMs + CONFLICT_MS) return 'ignore'
-      this.#conflictAtMs = nowMs
-      return 'conflict'
-    }
+    if (isForeign && historyOf(watch)) return beacon.hasHistory && this.#mayReport(nowMs) ? 'conflict' : 'ignore'
     if (theirs === ours) {
       // Only a later view counts. In the same view another member may have a quorum that needs this one: 1. This member gives up its
       // incarnation. 2. The quorum of the view is gone.
@@ -147,7 +143,7 @@ export class Beacons {
     const isWanted = watch.hasQuorum
       ? watch.isCoordinator(nowMs) && this.#yields(wanted, watch)
       : mayMove(beacon, watch)
-    if (!isWanted) return 'ignore'
+    if (!isWanted) return losesQuorumMin(beacon, watch) && this.#mayReport(nowMs) ? 'outdated' : 'ignore'
     this.#wanted = wanted
     return 'join'
   }
@@ -174,6 +170,13 @@ export class Beacons {
     if ((isForeign || isBlank(watch)) && beacon.hasHistory) return true
     if (losesQuorumMin(beacon, watch)) return false
     return precedes({ lineage, forks: beacon.forks ?? 0, substance: beacon.substance }, this.#claimOf(watch))
+  }
+
+  /** Limits the reports about a lineage that cannot merge with this one. */
+  #mayReport(nowMs: number): boolean {
+    if (nowMs < this.#conflictAtMs + CONFLICT_MS) return false
+    this.#conflictAtMs = nowMs
+    return true
   }
 
   #claimOf(watch: ViewWatch): Claim {

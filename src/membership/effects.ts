@@ -52,6 +52,8 @@ export interface MembershipEffects {
   merged(lineage: string, isOurs: boolean): void
   /** A group of the same name has another history, and neither can give way. @param at  the endpoint of one of its members */
   conflict(at: Endpoint): void
+  /** A group of the same name cannot merge with this one, because it has members of an older release. */
+  outdated(at: Endpoint): void
   /** This member has left its view, and looks for another one. */
   abandon(): void
   /** The group has excluded this member. `cut`: the last packet of each member that counts, by rank; null: unknown. */

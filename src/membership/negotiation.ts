@@ -50,3 +50,15 @@ export function soleTerms(member: Peer, { features, role, quorumMin }: Profile, 
     expect: before?.expect ?? 0,
   }
 }
+
+/** Why a group with that view cannot admit the release of a joiner, or null. */
+export function missingFeature(
+  view: AgreedView,
+  { profile, lineage }: Pick<Joiner, 'profile' | 'lineage'>,
+): string | null {
+  // Nobody has relied on a provisional lineage, and a member of another one may bring the only copy of a state.
+  if (view.expect > 0 && lineage !== null) return null
+  if (view.quorumMin > 1 && !hasFeature(profile, SHARED_STATE))
+    return 'the group uses `quorumMin`, which this release of tutti does not have: upgrade this member'
+  return null
+}

@@ -1,10 +1,10 @@
 import { randomId } from '../wire/bytes.js'
-import { hasFeature, missingFeature, SHARED_STATE } from '../wire/features.js'
+import { hasFeature, SHARED_STATE } from '../wire/features.js'
 import { MEMBERS_MAX } from '../wire/limits.js'
 import type { AgreedView, Peer, ViewDecision } from '../wire/view-codec.js'
 import type { MembershipOptions } from './effects.js'
 import type { Joiner } from './invitations.js'
-import { nextFeatures, nextTerms, type Profiles, soleTerms } from './negotiation.js'
+import { missingFeature, nextFeatures, nextTerms, type Profiles, soleTerms } from './negotiation.js'
 import { assignState } from './state-holders.js'
 
 /** A view admits at most as many joiners as members stay, or this number. Invented joiners can so only slow a group down. */
@@ -93,7 +93,7 @@ function admissible(view: AgreedView, staying: readonly Peer[], joiners: readonl
   const isNew = ({ incarnation }: Peer) => view.members.every(member => member.incarnation !== incarnation)
   // Of two joiners with one name the first enters; the other one repeats its request, and is refused then.
   return joiners
-    .filter(({ profile }) => missingFeature(view, profile) === null)
+    .filter(joiner => missingFeature(view, joiner) === null)
     .filter(({ peer }) => isNew(peer) && !names.has(peer.name) && names.add(peer.name))
     .slice(0, Math.min(MEMBERS_MAX - staying.length, Math.max(JOINERS_MAX_MIN, staying.length)))
 }

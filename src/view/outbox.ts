@@ -39,6 +39,8 @@ export type EngineEvent =
   | { readonly type: 'report'; readonly report: MemberReport }
   /** A group of the same name has another history. `at`: one of its members. */
   | { readonly type: 'conflict'; readonly at: Endpoint }
+  /** A group of the same name cannot merge with this one, because it has members of an older release. */
+  | { readonly type: 'outdated'; readonly at: Endpoint }
   /** Undefined: there is none, as far as this member knows. */
   | { readonly type: 'leader'; readonly leader: Member | undefined }
   /** This member has lost the quorum, or has it again. */

@@ -3,7 +3,7 @@
  * that all its members have, and a new behaviour begins and ends with a view (membership/negotiation.ts).
  *
  * To add one, take the next bit, add it to FEATURES, and test for it with `hasFeature`. If a group can come to depend on it, extend
- * `missingFeature`.
+ * `missingFeature` in negotiation.ts.
  */
 
 /** Versioned replicated states, roles, `quorumMin`, and merges by substance. */
@@ -14,13 +14,3 @@ export const FEATURES = SHARED_STATE
 
 export const hasFeature = ({ features }: { readonly features: number }, feature: number): boolean =>
   (features & feature) === feature
-
-/** Why a group with that view cannot admit the release of a joiner, or null. */
-export function missingFeature(
-  view: { readonly quorumMin: number },
-  joiner: { readonly features: number },
-): string | null {
-  if (view.quorumMin > 1 && !hasFeature(joiner, SHARED_STATE))
-    return 'the group uses `quorumMin`, which this release of tutti does not have: upgrade this member'
-  return null
-}

@@ -13,6 +13,7 @@ import {
   TuttiError,
   type View,
 } from 'tutti'
+import { viewOf } from '../recovery/views.js'
 
 const encoder = new TextEncoder()
 
@@ -86,6 +87,8 @@ export class FakeGroup extends EventEmitter<GroupEvents> {
     this.viewId = id
     this.#push({
       type: 'view',
+      agreed: viewOf(id),
+      gone: [],
       view: this.view,
       change: { joined: [], left: [], stayed: [], promoted: [], isFounder: false },
     })

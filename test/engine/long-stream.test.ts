@@ -13,6 +13,7 @@ import { CAUSAL, FIFO, ORDER_RUNS, SAFE_CLASS, TOTAL } from '../../src/wire/orde
 import { runsBytes, writeRuns } from '../../src/wire/order-runs.js'
 import { PREFIX_BYTES } from '../../src/wire/packer.js'
 import { distance, plus } from '../../src/wire/seqno.js'
+import { viewOf } from '../recovery/views.js'
 
 const FIRST = -16
 const CAPACITY = 64
@@ -151,7 +152,7 @@ describe('after 2^31 packets more', () => {
 
   test('a safe send waits until it is safe, and earlier messages are not reported lost', () => {
     const unconfirmed = new Unconfirmed()
-    unconfirmed.settle([{ type: 'view', view, change }], 'a')
+    unconfirmed.settle([{ type: 'view', view, change, agreed: viewOf(1), gone: [] }], 'a')
     unconfirmed.add(waiting(0).entry, progress(0))
     unconfirmed.add(waiting(SAFE_CLASS).entry, progress(1))
     unconfirmed.settle([own(1, true)], 'a')

@@ -220,6 +220,9 @@ test('two members whose streams have the same tag are distinguished by their end
     packetBytes: 1_400,
     forks: 0,
     era: 0,
+    features: 0,
+    quorumMin: 1,
+    expect: 0,
     replaced: [],
     tokenBase: 0,
   }

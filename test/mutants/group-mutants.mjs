@@ -66,8 +66,8 @@ export const groupMutants = [
   {
     name: 'leads at once after a further change of the view',
     file: 'src/membership/leadership.ts',
-    find: 'remaining.includes(this.#following.voters[0]) ? untilMs : leadersMs',
-    replace: 'remaining.includes(this.#following.voters[0]) ? untilMs : nowMs',
+    find: 'remaining.includes(this.#leader) || isDeposed ? untilMs : leadersMs',
+    replace: 'remaining.includes(this.#leader) || isDeposed ? untilMs : nowMs',
     tests: ['test/scenarios/leader.test.ts'],
   },
   {
@@ -80,8 +80,8 @@ export const groupMutants = [
   {
     name: 'leads on after its lease has ended',
     file: 'src/membership/leadership.ts',
-    find: 'return voters[0] === self && nowMs >= this.leaseEndMs ? undefined : voters[0]',
-    replace: 'return voters[0]',
+    find: 'return this.#leader === self && nowMs >= this.leaseEndMs(nowMs) ? undefined : this.#leader',
+    replace: 'return this.#leader',
     tests: ['test/scenarios/leader.test.ts'],
   },
   {
@@ -114,9 +114,9 @@ export const groupMutants = [
   },
   {
     name: 'prefers the lower lineage to the one that had the quorum',
-    file: 'src/membership/beacons.ts',
-    find: 'theirForks === forks ? theirs < ours : theirForks < forks',
-    replace: 'theirs < ours',
+    file: 'src/membership/precedence.ts',
+    find: 'b.forks - a.forks || compareSubstance(a.substance, b.substance)',
+    replace: '0',
     tests: ['test/scenarios/continue.test.ts'],
   },
   {

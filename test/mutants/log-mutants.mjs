@@ -81,8 +81,8 @@ export const logMutants = [
   mutant(
     'keeps a young lineage without messages',
     'membership/beacons.ts',
-    "return isForeign ? 'end if empty' : 'end'",
-    "return isForeign ? 'stay' : 'end'",
+    '(isEmpty || !isForeign)',
+    '!isForeign',
     'api/log',
   ),
   mutant(

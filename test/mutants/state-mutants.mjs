@@ -17,8 +17,8 @@ export const stateMutants = [
   {
     name: 'states: takes the snapshot after the view (R19)',
     file: 'src/engine/views.ts',
-    find: "outbox.deliveries.push({ type: 'view', view: streams.published, change })",
-    replace: "outbox.deliveries.splice(-1, 0, { type: 'view', view: streams.published, change })",
+    find: 'outbox.deliveries.push(viewEvent(streams.published, change, view, gone))',
+    replace: 'outbox.deliveries.splice(-1, 0, viewEvent(streams.published, change, view, gone))',
     tests: ['test/api/state.test.ts'],
   },
   {
@@ -52,7 +52,7 @@ export const stateMutants = [
   {
     name: 'states: does not raise the tokens above those of joiners',
     file: 'src/membership/next-view.ts',
-    find: 'Math.max(view.tokenBase, ...joining.map(({ token }) => token))',
+    find: 'Math.max(view.tokenBase, floor)',
     replace: 'view.tokenBase',
     tests: ['test/api/tokens.test.ts'],
   },

@@ -17,6 +17,7 @@ function start(life: string, log: LogEntry[]) {
   const revival = new Revival(
     {
       self,
+      profile: { features: 0 },
       memory: standingOf(...log),
       random: () => 7,
       send: (_, { revive }) => sent.push(revive!),

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import { Leadership } from '../../src/membership/leadership.js'
+import { Leadership, unknownLeases } from '../../src/membership/leadership.js'
 import type { Member } from '../engine/harness.js'
+import { viewOf } from '../recovery/views.js'
 import { Story } from './story.js'
 
 const TOTAL = 2
@@ -38,7 +39,8 @@ describe('at any time at most one member leads', () => {
 test('a leader that receives the others, but that none of them follows, loses its lease', () => {
   let reachedMs = 0
   const following = { self: 0, voters: [0, 1, 2], reachedAtMs: (rank: number) => (rank === 1 ? reachedMs : 0) }
-  const leadership = new Leadership(following, { leadersMs: 0, allMs: 0 })
+  const view = viewOf(1, 'a1', 'b1', 'c1')
+  const leadership = new Leadership(view, { ...following, echoedAtMs: [] }, unknownLeases(view, 0), 0)
   expect(leadership.at(999, true)).toBe(0)
   expect(leadership.at(1_000, true)).toBeUndefined()
   reachedMs = 500

@@ -96,6 +96,9 @@ test('the view of the largest group with the longest names needs fewer fragments
     forks: 0,
     tokenBase: Number.MAX_SAFE_INTEGER,
     era: 0,
+    features: 0,
+    quorumMin: 1,
+    expect: 0,
     replaced: [],
   }
   const rules = { failureTimeoutMs: 600, slowMs: 0, continues: false, logged: false }

@@ -50,6 +50,9 @@ const view: AgreedView = {
   messageBytesMax: 1_073_741_824,
   tokenBase: Number.MAX_SAFE_INTEGER,
   era: 0,
+  features: 0xffffffff,
+  quorumMin: 2,
+  expect: 3,
   replaced: [],
   packetBytes: 65_507,
 }

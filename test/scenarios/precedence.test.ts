@@ -1,0 +1,95 @@
+import { describe, expect, test } from 'vitest'
+import { Cluster } from './cluster.js'
+import { Story } from './story.js'
+
+const SEEDS = [1, 2, 3, 4, 5]
+
+describe('a provisional lineage', () => {
+  test.each(SEEDS)('loses against an established one, even a smaller one (%i)', async seed => {
+    const cluster = new Cluster(seed)
+    await cluster.add('a')
+    const { lineage } = cluster.groups.a.view
+    cluster.sim.partition(['a'])
+    for (const name of 'bc') await cluster.add(name, { expect: 3 })
+    cluster.sim.heal()
+    await cluster.untilOne('a', 'b', 'c')
+    expect(cluster.groups.c.view.lineage).toBe(lineage)
+  })
+
+  test('does not attract a member whose missing voter may be alive', async () => {
+    const cluster = new Cluster(1, { expect: 2 })
+    for (const name of 'ab') await cluster.add(name)
+    cluster.sim.partition(['a'])
+    await cluster.addLate('c')
+    await cluster.sim.run(8_000)
+    expect(cluster.leaders).toEqual(['a'])
+    expect(cluster.waits).toMatchObject({ b: { reason: 'no-quorum', members: ['a'] }, c: { reason: 'members' } })
+    cluster.sim.heal()
+    await cluster.untilOne('a', 'b', 'c')
+  })
+
+  test('attracts it once it holds the successor of that voter', () => {
+    const story = new Story()
+    const [, b] = story.group('a', 'b')
+    story.vanishes('a')
+    const connect = story.split('b')
+    story.startWith({ expect: 2 }, 'a')
+    story.run(3_000)
+    connect()
+    story.untilOne("a'", 'b')
+    expect(b.log).toContain('merged lost')
+  })
+
+  test('is established by a member that expects fewer', () => {
+    const story = new Story()
+    const [a] = story.startWith({ expect: 3 }, 'a')
+    story.untilOne('a')
+    expect(a.engine.view.expect).toBe(3)
+    story.start('b')
+    story.untilOne('a', 'b')
+    expect(a.engine.view.expect).toBe(0)
+  })
+})
+
+describe.each(SEEDS)('of two established lineages (%i)', seed => {
+  /** Lets {a} and {b, c} meet, and returns the members that lose. */
+  function losers(prepare: (story: Story) => void, hasChanges = () => false): string {
+    const story = new Story({ seed })
+    const connect = story.split('a')
+    story.startWith({ hasChanges }, 'a')
+    story.start('b', 'c')
+    story.untilOne('b', 'c')
+    prepare(story)
+    connect()
+    expect(story.untilOne('a', 'b', 'c')).toBeLessThan(5_000)
+    expect(story.faults).toEqual([])
+    return [...'abc'].filter(name => story.member(name).log.includes('merged lost')).join('')
+  }
+
+  test('the one with more voters wins', () => {
+    expect(losers(() => {})).toBe('a')
+  })
+
+  test('messages outweigh voters', () => {
+    expect(losers(story => story.member('a').send('a#0:'))).toBe('bc')
+  })
+
+  test('changes of a state outweigh messages', () => {
+    expect(
+      losers(
+        story => story.member('b').send('b#0:'),
+        () => true,
+      ),
+    ).toBe('bc')
+  })
+
+  test('one survives if the weaker gains history after its request to join', () => {
+    let hasChanges = false
+    const changeOnInvitation = (story: Story) =>
+      story.losing(({ is, to }) => {
+        hasChanges ||= is === 'invite' && to === 'a'
+        return false
+      })
+    expect(losers(changeOnInvitation, () => hasChanges)).toBe('bc')
+  })
+})
