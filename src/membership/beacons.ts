@@ -133,7 +133,9 @@ export class Beacons {
     const theirs = toHex(beacon.lineage)
     const { lineage: ours, origin, id, logged } = watch.view
     const isForeign = logged && toHex(beacon.origin?.length === 8 ? beacon.origin : beacon.lineage) !== origin
-    if (isForeign && historyOf(watch)) return beacon.hasHistory && this.#mayReport(nowMs) ? 'conflict' : 'ignore'
+    if (isForeign && historyOf(watch)) {
+      return beacon.hasHistory && this.#mayReport(nowMs) ? 'conflict' : 'ignore'
+    }
     if (theirs === ours) {
       // Only a later view counts. In the same view another member may have a quorum that needs this one: 1. This member gives up its
       // incarnation. 2. The quorum of the view is gone.

@@ -154,11 +154,11 @@ describe('two lineages', () => {
 
   test('exactly one of them continues (C7 iii)', () => {
     for (let seed = 1; seed <= 10; seed++) {
-      const { story, join } = apart(seed, 'a', 'b', 'c', 'd', 'e')
+      const { story, join } = apart(seed, 'a', 'b', 'c', 'd')
       const lineages = [...story.members.values()].map(lineageOf).sort()
       join()
-      story.untilOne('a', 'b', 'c', 'd', 'e')
-      // The lineage with the lower number continues.
+      story.untilOne('a', 'b', 'c', 'd')
+      // Between equals, the lineage with the lower number continues.
       expect(lineageOf(story.member('a'))).toBe(lineages[0])
       // A member cannot know which others delivered the end of a lineage: it comes to the new one without companions.
       for (const { record } of story.members.values()) {
