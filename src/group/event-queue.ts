@@ -1,5 +1,6 @@
 import { Batch, type DeliveredEvent, Delivery, type GroupEvent, type Message, type MessageReader } from '../delivery.js'
 import { TuttiError } from '../errors.js'
+import { viewEvent } from '../view/published.js'
 import { keptBefore } from './early-events.js'
 import { iterate } from './event-iterator.js'
 
@@ -140,10 +141,9 @@ export class EventQueue {
     const at = this.#held.findIndex(({ type }) => type === 'view' || type === 'source')
     const first = this.#held[at]
     if (first?.type === 'view') {
-      this.#held[at] = {
-        ...first,
-        change: { joined: first.view.members, left: [], stayed: [], promoted: [], isFounder: this.#isFounder },
-      }
+      const { view, agreed } = first
+      const change = { joined: view.members, left: [], stayed: [], promoted: [], isFounder: this.#isFounder }
+      this.#held[at] = viewEvent(view, change, agreed, [])
     }
     this.flush()
   }

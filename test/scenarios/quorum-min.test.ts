@@ -1,4 +1,4 @@
-import { once } from 'node:events'
+import type { Message } from 'tutti'
 import { expect, test } from 'vitest'
 import { Cluster } from './cluster.js'
 
@@ -48,10 +48,10 @@ test('tokens rise while restarts move the majority between two lineages', async 
   const { sim, groups } = cluster
   async function tokenAt(name: string): Promise<number> {
     await sim.runUntil(() => groups[name]?.hasQuorum)
-    const delivered = once(groups[name], 'message')
-    await sim.until(groups[name].send('grant', { order: 'total' }))
-    const [{ token }] = await sim.until(delivered)
-    return token
+    const channel = groups[name].channel('grants')
+    const delivered = new Promise<Message>(resolve => channel.once('message', resolve))
+    await sim.until(channel.send('grant', { order: 'total' }))
+    return (await sim.until(delivered)).token!
   }
   const first = await tokenAt('a')
   cluster.crash('b')

@@ -120,7 +120,7 @@ test('a joiner gets its vote only when mayVote allows it, or no voter is left', 
   const [a] = story.group('a')
   const [b] = story.start('b')
   story.run(2_000)
-  expect([viewsOf(a), a.voters]).toEqual([['a', 'a b'], 1])
+  expect([viewsOf(a), a.voters]).toEqual([['a b'], 1])
   allowed.add(b.engine.self.incarnation)
   story.untilOne('a', 'b')
   story.start('c')
