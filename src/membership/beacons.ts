@@ -190,10 +190,8 @@ export class Beacons {
 
   #history({ streams }: ViewWatch): tutti.Substance.History {
     const { History } = tutti.Substance
-    const { hasChanges, counters } = this.#options
-    if (hasChanges()) return History.CHANGES
-    // The index counts only messages in total order.
-    return streams.index + counters.messagesIn + counters.messagesOut > 0 ? History.MESSAGES : History.EMPTY
+    if (this.#options.hasChanges()) return History.CHANGES
+    return streams.hasMessages ? History.MESSAGES : History.EMPTY
   }
 
   #beaconOf(watch: ViewWatch, nowMs: number): ControlBody {

@@ -15,6 +15,8 @@ export interface ClosableStreams {
   readonly contacts: SignsOfLife & { readonly endpoints: readonly Endpoint[]; isMember(from: Endpoint): boolean }
   /** Index of the last total-order message that was delivered. */
   readonly index: number
+  /** A message was sent to the group, in this view or an earlier one. */
+  readonly hasMessages: boolean
   /** Packets are missing that no member can resend. */
   readonly isBroken: boolean
   readonly slow: {
@@ -87,7 +89,7 @@ export interface MembershipOptions {
   readonly hasPeers: boolean
   /** The knowledge that this member's log has; undefined: there is no log. */
   readonly memory: Memory | undefined
-  readonly counters: MembershipCounters & Pick<Stats, 'messagesIn' | 'messagesOut'>
+  readonly counters: MembershipCounters
   /** Returns 32 random bits as an unsigned integer. */
   readonly random: () => number
 }

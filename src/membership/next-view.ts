@@ -2,7 +2,7 @@ import { randomId } from '../wire/bytes.js'
 import { hasFeature, SHARED_STATE } from '../wire/features.js'
 import { MEMBERS_MAX } from '../wire/limits.js'
 import type { AgreedView, Peer, ViewDecision } from '../wire/view-codec.js'
-import type { MembershipOptions } from './effects.js'
+import type { ClosableStreams, MembershipOptions } from './effects.js'
 import type { Joiner } from './invitations.js'
 import { missingFeature, nextFeatures, nextTerms, type Profiles, soleTerms } from './negotiation.js'
 import { assignState } from './state-holders.js'
@@ -17,6 +17,8 @@ export interface Knowledge extends Pick<MembershipOptions, 'mayVote'> {
   readonly profiles: Profiles
   /** Index of the last message that it has delivered in total order. */
   readonly index: number
+  /** No message was sent in the closing view, and none in total order before it. */
+  readonly isEmpty: boolean
   /** The token with which a lineage would begin now. */
   readonly token: number
 }
@@ -46,8 +48,8 @@ export function nextView(
   const joining = admissible(view, remaining, joiners)
   const withRole = (peer: Peer): Peer => ({ ...peer, role: profiles.get(peer.incarnation)?.role })
   const entering = assignState([...remaining.map(withRole), ...joining.map(({ peer }) => peer)], received)
-  const isGated = hasFeature({ features: nextFeatures(view, profiles, joining) }, SHARED_STATE)
-  const members = assignVotes(view, entering, isGated ? knowledge.mayVote : () => true) ?? [withRole(last)]
+  const isShared = hasFeature({ features: nextFeatures(view, profiles, joining) }, SHARED_STATE)
+  const members = assignVotes(view, entering, isShared ? knowledge.mayVote : () => true) ?? [withRole(last)]
   const terms = nextTerms(view, members, profiles, joining)
   const checkBodies = view.checkBodies || joining.some(joiner => joiner.checkBodies)
   const merged = new Set(joining.map(({ lineage }) => lineage).filter(lineage => lineage !== null))
@@ -57,7 +59,18 @@ export function nextView(
   // With `quorumMin`, lineages can take turns, and a restarted member that moves the majority remembers no token. So tokens follow the clock.
   const floor = terms.quorumMin > 1 ? Math.max(seen, knowledge.token) - knowledge.index : seen
   const tokenBase = Math.max(view.tokenBase, floor)
-  const next = { ...view, ...terms, id: view.id + 1, tag, checkBodies, tokenBase, packetBytes, replaced: [] }
+  const hasMessages = (isShared && (view.hasMessages || !knowledge.isEmpty)) || undefined
+  const next = {
+    ...view,
+    ...terms,
+    hasMessages,
+    id: view.id + 1,
+    tag,
+    checkBodies,
+    tokenBase,
+    packetBytes,
+    replaced: [],
+  }
   return { next, merged: [...merged] }
 }
 
@@ -131,15 +144,37 @@ const alone = ({ self }: MembershipOptions): Peer => ({
   state: self.state === 'none' ? 'none' : 'held',
 })
 
+interface Closed {
+  readonly view: AgreedView
+  readonly streams: Pick<ClosableStreams, 'hasMessages'>
+}
+
 /** The view after `view`, in which this member is alone, if its endpoint has changed. */
-export function moved(view: AgreedView, options: MembershipOptions): AgreedView {
-  return { ...view, id: view.id + 1, tag: options.random() || 1, members: [alone(options)] }
+export function moved({ view, streams }: Closed, options: MembershipOptions): AgreedView {
+  return {
+    ...view,
+    hasMessages: streams.hasMessages || undefined,
+    id: view.id + 1,
+    tag: options.random() || 1,
+    members: [alone(options)],
+  }
 }
 
 /** The view after `view` if this member continues alone, in a new lineage. @param forks  1 if others may continue too */
-export function aloneAfter(view: AgreedView, forks: 0 | 1, options: MembershipOptions): AgreedView {
+export function aloneAfter({ view, streams }: Closed, forks: 0 | 1, options: MembershipOptions): AgreedView {
   const { lineage, tag, members, packetBytes } = firstView(options)
   const terms = soleTerms(members[0], options.profile, view)
   const primary = view.primary && forks === 0
-  return { ...view, ...terms, lineage, id: view.id + 1, tag, packetBytes, forks: view.forks + forks, primary }
+  const hasMessages = streams.hasMessages || undefined
+  return {
+    ...view,
+    ...terms,
+    lineage,
+    hasMessages,
+    id: view.id + 1,
+    tag,
+    packetBytes,
+    forks: view.forks + forks,
+    primary,
+  }
 }

@@ -120,7 +120,14 @@ export class RequestedChanges {
     const staying = promised.filter(rank => !this.#leaving.has(rank)).map(rank => members[rank])
     const joiners = this.#joiners.take(nowMs)
     const { random, mayVote, tokens } = this.#options
-    const knowledge = { received: this.#received, profiles: this.#profiles, mayVote, index, token: tokens.base }
+    const knowledge = {
+      received: this.#received,
+      profiles: this.#profiles,
+      mayVote,
+      index,
+      isEmpty,
+      token: tokens.base,
+    }
     const next = nextView(this.#view, staying, members[promised[0]], joiners, knowledge, random() || 1)
     return { ...next, cut, into: null, gone: [...this.#leaving] }
   }

@@ -243,6 +243,12 @@ export class ViewStreams {
     out.emit()
   }
 
+  /** See ClosableStreams. */
+  get hasMessages(): boolean {
+    if (this.view.hasMessages || this.index > 0) return true
+    return this.incoming.some(each => (each?.window.received ?? this.out.window.last) !== plus(FIRST_SEQ, -1))
+  }
+
   wedge(): number[] {
     if (!this.isWedged) {
       this.out.wedge()

@@ -70,6 +70,8 @@ export interface AgreedView extends View, GroupRules {
   readonly quorumMin: number
   /** The lineage is provisional until it has this many members; 0: it is established. */
   readonly expect: number
+  /** A message was sent to the group in an earlier view. Known in views with the feature SHARED_STATE. */
+  readonly hasMessages?: true | undefined
 }
 
 /** The number of members that count for `expect`. */
@@ -158,6 +160,7 @@ export function encodeView(view: AgreedView): tutti.View.$Properties {
     features: view.features || undefined,
     quorumMin: view.quorumMin > 1 ? view.quorumMin : undefined,
     expect: view.expect || undefined,
+    hasMessages: view.hasMessages,
   }
 }
 
@@ -200,6 +203,7 @@ export function decodeView(view: tutti.View.$Properties | null | undefined, dept
     features: view?.features ?? 0,
     quorumMin: view?.quorumMin || 1,
     expect: view?.expect ?? 0,
+    hasMessages: view?.hasMessages || undefined,
   }
 }
 

@@ -90,6 +90,7 @@ describe.each([0, 1, 2])('in world %i', nth => {
 
   test('a lineage does not end for an invitation that waited in a socket during a pause', async () => {
     const { sim, members, heal } = await sides(['a'], ['m', 'n'], (left, right) => left < right, nth)
+    await sim.until(members.a.send('history, so that this lineage wins'))
     heal()
     let isAsleep = false
     atNext(sim, 'invite', 'a', () => {
@@ -103,7 +104,8 @@ describe.each([0, 1, 2])('in world %i', nth => {
   })
 
   test('messages within a decided cut are delivered, though the proposer leaves as the lineage ends', async () => {
-    const { sim, members, heal } = await sides(['a'], ['m', 'n'], (left, right) => left < right, nth)
+    const { sim, members, heal } = await sides(['a', 'b'], ['m', 'n'], (left, right) => left < right, nth)
+    await sim.until(members.a.send('history, so that this lineage wins'))
     const received: string[] = []
     members.n.on('message', message => received.push(`${message.text()} ${message.safe}`))
     heal()

@@ -93,3 +93,16 @@ describe.each(SEEDS)('of two established lineages (%i)', seed => {
     expect(losers(changeOnInvitation, () => hasChanges)).toBe('bc')
   })
 })
+
+test('history outlasts the members that made it, and a state transfer is not history', async () => {
+  const cluster = new Cluster(1, { state: { snapshot: () => new Uint8Array(1), restore() {} } })
+  cluster.sim.partition(['x', 'a'])
+  await cluster.add('x')
+  await cluster.sim.until(cluster.groups.x.send('history'))
+  for (const name of 'abc') await cluster.add(name)
+  await cluster.leave('x')
+  const { lineage } = cluster.groups.a.view
+  cluster.sim.heal()
+  await cluster.untilOne('a', 'b', 'c')
+  expect(cluster.groups.c.view.lineage).toBe(lineage)
+})

@@ -46,7 +46,7 @@ test.each([1, 2, 3])('a lease lasts while a third server comes and goes (%i)', a
 test('tokens rise while restarts move the majority between two lineages', async () => {
   const cluster = await servers('ab')
   const { sim, groups } = cluster
-  async function tokenAt(name: string): Promise<number> {
+  async function tokenAt(name: string): Promise<bigint> {
     await sim.runUntil(() => groups[name]?.hasQuorum)
     const channel = groups[name].channel('grants')
     const delivered = new Promise<Message>(resolve => channel.once('message', resolve))
@@ -87,6 +87,7 @@ test('a logged group keeps it through a full shutdown', async () => {
   for (const name of 'ab') cluster.crash(name)
   for (const name of 'ab') await cluster.add(name)
   await cluster.untilOne('a', 'b')
+  await cluster.leave('b')
   await cluster.sim.run(100)
   expect(cluster.lastView('a').agreed.quorumMin).toBe(2)
 })
