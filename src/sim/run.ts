@@ -20,6 +20,8 @@ export interface Run {
 
 /** How long after the end of the schedule a member may still be busy before the run counts as stuck. */
 const GRACE_MS = 30_000
+/** Time for the last messages of such a member to arrive. */
+const DRAIN_MS = 5_000
 
 /** The longest packet that a path with the fault 'small-packets' passes. */
 const SMALL_BYTES = 1_300
@@ -40,6 +42,7 @@ export async function runSchedule(schedule: Schedule): Promise<Run> {
   const failure = await sim
     .run(schedule.durationMs)
     .then(() => sim.runUntil(isDone, GRACE_MS))
+    .then(() => (sim.nowMs > schedule.durationMs ? sim.run(DRAIN_MS) : undefined))
     .then(() => null, String)
   const violations = [...sim.check(), ...operator.violations, ...disagreements(schedule, actors)]
   for (const actor of actors) {

@@ -208,9 +208,7 @@ export class Application {
     this.#copy('map', 'opened', map.values())
     map.on('change', (_, value) => this.#note({ type: 'apply', state: 'map', write: value!.writes.at(-1)! }))
     map.on('replaced', () => this.#copy('map', 'replaced', map.values()))
-    ;(map as NodeJS.EventEmitter).on('discarded', lost =>
-      this.#note({ type: 'discarded', state: 'map', writes: writesOf(lost.values()) }),
-    )
+    map.on('discarded', lost => this.#note({ type: 'discarded', state: 'map', writes: writesOf(lost.values()) }))
   }
 
   async #openList(): Promise<void> {
