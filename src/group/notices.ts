@@ -43,6 +43,7 @@ export class Notices {
     if (event.type === 'quorum') this.#quorum(event.hasQuorum)
     else if (event.type === 'leader') this.#listeners.safely(() => group.emit('leader', event.leader))
     else if (event.type === 'conflict') this.#conflict(event.at)
+    else if (event.type === 'outdated') this.#outdated(event.at)
     else if (event.type === 'report') this.#listeners.safely(() => group.emit('report', event.report))
     else if (event.type === 'unblocked') this.#listeners.safely(() => group.emit('unblocked', event.reason))
     else if (event.type === 'blocked') {
@@ -76,6 +77,11 @@ export class Notices {
     if (hasQuorum === this.#hasQuorum) return
     this.#hasQuorum = hasQuorum
     this.#listeners.safely(() => this.#group.emit('quorum', hasQuorum))
+  }
+
+  #outdated({ address, port }: Endpoint): void {
+    const problem = `another group of this name, with a member at ${address}:${port}, runs a release without quorumMin`
+    this.warn('TUTTI_OUTDATED', `${problem} and cannot join: upgrade its members`)
   }
 
   #conflict({ address, port }: Endpoint): void {

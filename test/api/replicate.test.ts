@@ -61,13 +61,14 @@ describe('a replicated state', () => {
     await sim.until(replicas[0].send(10))
     heal()
     await sim.until(replicas[2].send(100))
-    expect(log).toEqual([111])
+    expect(log).toEqual([11])
     await sim.runUntil(() => replicas.every(({ state }) => state === 111))
   })
 
   test('has the state of the others when a change of an excluded member is rejected', async () => {
     const groups = await membersOf(sim, ['a', 'b', 'c'])
     const replicas = await sim.until(Promise.all(groups.map(group => group.replicate('count', counter))))
+    await sim.run(100)
     const heal = sim.partition(['a', 'b'], ['c'])
     const sent = replicas[2].send(100).catch(({ code }) => [code, replicas[2].state])
     await sim.until(replicas[0].send(10))
@@ -281,7 +282,7 @@ describe('a replicated map', () => {
     expect((await sim.until(Promise.all(maps.map(map => map.add('owner', 1))))).filter(Boolean)).toHaveLength(1)
   })
 
-  test('does not repeat a change of which an excluded member does not know the result', async () => {
+  test('applies the conditional writes of an excluded member once, when it is back', async () => {
     const groups = await membersOf(sim, ['a', 'b', 'c'])
     const maps = await sim.until(Promise.all(groups.map(group => ReplicatedMap.open<number>(group, 'numbers'))))
     await sim.until(maps[2].set('count', 1))
@@ -289,8 +290,8 @@ describe('a replicated map', () => {
     await sim.run(5_000)
     const calls = Promise.allSettled([maps[2].update('count', n => n! + 1), maps[2].add('owner', 1)])
     heal()
-    for (const call of await sim.until(calls))
-      expect(call).toMatchObject({ status: 'rejected', reason: { code: 'ERR_TUTTI_FATE_UNKNOWN' } })
+    expect(await sim.until(calls)).toMatchObject([{ value: 2 }, { value: true }])
+    await sim.run(100)
     expect(maps.map(map => [map.get('count'), map.get('owner')])).toEqual([
       [2, 1],
       [2, 1],
