@@ -150,8 +150,9 @@ export interface LogPort {
   /**
    * Reads the written records from number `from` on, in groups. It also yields records that are written meanwhile, and ends
    * when it has reached the last one.
+   * @param chunkBytes  how much to read between two turns of the event loop. Default: 4 MiB
    */
-  read(from: number): AsyncIterable<readonly LogRecord[]>
+  read(from: number, chunkBytes?: number): AsyncIterable<readonly LogRecord[]>
   /**
    * Writes a checkpoint: state that covers every record up to `upTo`. Resolves when it is on disk. After a crash a checkpoint is
    * complete or absent. One call at a time.

@@ -9,8 +9,14 @@ const CHUNK_BYTES = 4_194_304
  * Reads the blocks of a file in sequence, and ends before the first one that is damaged or incomplete.
  * @param end  returns the length up to which the file is written
  */
-export async function* blocksIn(disk: Disk, name: string, salt: number, end: () => number): AsyncGenerator<Block> {
-  let wanted = CHUNK_BYTES
+export async function* blocksIn(
+  disk: Disk,
+  name: string,
+  salt: number,
+  end: () => number,
+  chunkBytes = CHUNK_BYTES,
+): AsyncGenerator<Block> {
+  let wanted = chunkBytes
   for (let at = FILE_HEADER_BYTES; at < end(); ) {
     const bytes = await naming(disk, name, () => disk.read(name, at, Math.min(wanted, end() - at)))
     let used = 0
@@ -20,7 +26,7 @@ export async function* blocksIn(disk: Disk, name: string, salt: number, end: () 
     }
     at += used
     if (used > 0) {
-      wanted = CHUNK_BYTES
+      wanted = chunkBytes
       continue
     }
     if (bytes.length < BLOCK_HEADER_BYTES) return

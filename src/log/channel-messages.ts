@@ -5,6 +5,9 @@ import { MESSAGES_HEAD_BYTES, messagesHead, senderIn } from './messages-record.j
 import { typeOf } from './record.js'
 import type { Standing } from './standing.js'
 
+/** Callers decode every message, so larger reads would stall the event loop. */
+const CHUNK_BYTES = 131_072
+
 /** A message of a channel, as the log has it. */
 export interface ChannelMessage {
   readonly from: Member
@@ -21,7 +24,7 @@ export async function* channelMessages(
   { from, upTo }: { readonly from: number; readonly upTo: number } = { from: 1, upTo: Number.POSITIVE_INFINITY },
 ): AsyncGenerator<ChannelMessage> {
   let position = 0
-  for await (const records of port.read(from)) {
+  for await (const records of port.read(from, CHUNK_BYTES)) {
     for (const record of records) {
       if (record.number > upTo) return
       if (typeOf(record) !== 'messages') continue

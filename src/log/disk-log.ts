@@ -113,7 +113,7 @@ class DiskLog implements LogPort {
     return this.#writer.append(entries, sync)
   }
 
-  async *read(from: number): AsyncGenerator<readonly LogRecord[]> {
+  async *read(from: number, chunkBytes?: number): AsyncGenerator<readonly LogRecord[]> {
     // The first segment may be about to disappear.
     await this.#releasing
     const { segments } = this.#files
@@ -123,7 +123,7 @@ class DiskLog implements LogPort {
       if (segment === undefined)
         throw new TuttiError('ERR_TUTTI_LOG', `Record ${next} was released before it was read.`)
       const begin = next
-      const blocks = blocksIn(this.#disk, segment.name, this.#identity.salt, () => segment.bytes)
+      const blocks = blocksIn(this.#disk, segment.name, this.#identity.salt, () => segment.bytes, chunkBytes)
       for await (const { first, records } of blocks) {
         const wanted = first >= next ? records : records.slice(next - first)
         if (wanted.length === 0) continue
