@@ -4,6 +4,7 @@ import { messageOf, type PeerLink, sendToPeer } from '../services/chunks.js'
 import { pack } from '../services/msgpack.js'
 import type { SnapshotSource } from '../services/snapshot-source.js'
 import type { Member, ViewEvent } from '../types.js'
+import { viewEvent } from '../view/published.js'
 import { SHARED_STATE } from '../wire/features.js'
 import { CheckpointPolicy } from './checkpoint-policy.js'
 import { Checkpoints } from './checkpoints.js'
@@ -238,7 +239,7 @@ export class History implements Transfer {
       const view = this.#view!
       const { members } = view.view
       const change = { joined: members, left: [], stayed: [], promoted: [], isFounder: this.#isFounder }
-      return [{ ...view, change }, ...this.#pending.splice(0)]
+      return [viewEvent(view.view, change, view.agreed, []), ...this.#pending.splice(0)]
     })
   }
 }
