@@ -1,3 +1,4 @@
+import { pino } from 'pino'
 import { checkers, type Violation } from '../checkers/index.js'
 import { SeededRandom } from '../random.js'
 import { Simulation } from '../simulation.js'
@@ -40,9 +41,15 @@ class RecoveryRun {
     const random = new SeededRandom(seed)
     const isSlow = seed % 2 === 0
     const sim = new Simulation({ seed, packetBytes: 512, ...(isSlow ? { bytesPerMs: 100 } : {}) })
-    const log = { dir: 'log', sync: random.pick(['always', 'interval', 'never'] as const) }
+    const checkpointBytes = random.pick([undefined, undefined, 500, 3_000])
+    const log = { dir: 'log', sync: random.pick(['always', 'interval', 'never'] as const), checkpointBytes }
     const [hasState, hasMap] = [random.chance(0.5), random.chance(0.3)]
-    const options = { packetBytes: 512, log, limits: isSlow ? { heldBytesMax: 0 } : {}, waiting: () => {} }
+    const options = {
+      packetBytes: 512,
+      log,
+      limits: isSlow ? { heldBytesMax: 0 } : {},
+      logger: pino({ enabled: false }, { write() {} }),
+    }
     this.#random = random
     this.#sim = sim
     this.#isSlow = isSlow

@@ -1,3 +1,4 @@
+import { pino } from 'pino'
 import type { TuttiError } from '../../errors.js'
 import type { Group } from '../../group/group.js'
 import type { JoinOptions } from '../../group/join-options.js'
@@ -126,8 +127,7 @@ export class Application {
   }
 
   acceptLoss(state: StateName): void {
-    const group = this.#group as Group & { acceptLoss?(name: string): Promise<void> }
-    this.#call('acceptLoss', { state }, async () => group.acceptLoss?.(state === 'map' ? 'map stock' : 'list'))
+    this.#call('acceptLoss', { state }, () => this.#group!.acceptLoss(state === 'map' ? 'map stock' : 'list'))
   }
 
   pause(ms: number): void {
@@ -171,6 +171,10 @@ export class Application {
       ...(this.host.isWitness && { witness: true }),
       ...(options.log && !this.isOld && { log: { ...options.log, checkpointBytes } }),
       name: this.host.name,
+      logger: pino(
+        { level: 'warn' },
+        { write: line => this.#note({ type: 'note', text: `warns: ${JSON.parse(line).msg}` }) },
+      ),
       waiting: ({ reason, remedy }) => {
         this.awaitsState = reason === 'state'
         this.#note({ type: 'waiting', reason, remedy })

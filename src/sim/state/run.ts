@@ -150,6 +150,8 @@ class StateRun {
         for (const holder of holders.slice(1)) holder.close(state)
         await this.#work(50)
         this.#partition([holders[0]?.host ?? host])
+        await this.#work(random.pick([1, 1_000]))
+        for (const other of this.#users) if (other.host.mayOpen.includes(state)) other.open(state)
         break
       case 'pause':
         victim.pause(durationMs)
