@@ -2,6 +2,7 @@ import { pino } from 'pino'
 import type { TuttiError } from '../../errors.js'
 import type { Group } from '../../group/group.js'
 import type { JoinOptions } from '../../group/join-options.js'
+import type { Waiting } from '../../group/waiting.js'
 import type { Lease } from '../../recipes/lock.js'
 import type { ReplicatedMap } from '../../recipes/map.js'
 import type { View } from '../../types.js'
@@ -44,8 +45,8 @@ export class Application {
   #isLeaving = false
   isStopped = false
   isLeader = false
-  /** The group has reported that a pending call waits for a state. */
-  awaitsState = false
+  /** The latest report about a call that is still pending. */
+  #waiting: Waiting | undefined
 
   constructor(id: string, host: HostPlan, stage: Stage, release: Release) {
     this.#id = id
@@ -69,6 +70,10 @@ export class Application {
   get isSettled(): boolean {
     if (!this.isActive || this.#pending > 0 || !this.#group!.hasQuorum) return false
     return this.#group!.view.members.filter(member => member.voter).length === this.#stage.plan.hosts
+  }
+
+  get hasQuorum(): boolean {
+    return this.#group?.hasQuorum === true
   }
 
   has(state: StateName): boolean {
@@ -126,8 +131,21 @@ export class Application {
     this.#call('lock', {}, () => this.#release.lock(this.#group!, 'lock', work))
   }
 
-  acceptLoss(state: StateName): void {
-    this.#call('acceptLoss', { state }, () => this.#group!.acceptLoss(state === 'map' ? 'map stock' : 'list'))
+  /** Gives up the absent holders of the state that this member waits for. */
+  acceptLoss(): void {
+    for (const [state, name] of [
+      ['map', 'map stock'],
+      ['list', 'list'],
+    ] as const) {
+      const remedy = this.#waiting?.remedy ?? ''
+      if (remedy.includes('acceptLoss') && remedy.includes(`state ${name} `))
+        this.#call('acceptLoss', { state }, () => this.#group!.acceptLoss(name))
+    }
+  }
+
+  reform(): void {
+    this.#note({ type: 'reform' })
+    this.#group!.reform()
   }
 
   pause(ms: number): void {
@@ -175,8 +193,9 @@ export class Application {
         { level: 'warn' },
         { write: line => this.#note({ type: 'note', text: `warns: ${JSON.parse(line).msg}` }) },
       ),
-      waiting: ({ reason, remedy }) => {
-        this.awaitsState = reason === 'state'
+      waiting: waiting => {
+        const { reason, remedy } = waiting
+        this.#waiting = waiting
         this.#note({ type: 'waiting', reason, remedy })
       },
     }
@@ -192,6 +211,8 @@ export class Application {
     group.on('error', error => this.#failed(error))
     group.on('left', () => void this.#stage.sim.sleep(1).then(() => this.stop('has left')))
     for (const state of this.host.opens) this.open(state)
+    // An older member keeps the keys of runOnce only after its own first call.
+    if (this.#stage.plan.isMixed) this.runOnce('start')
     if (!this.host.isCandidate) return
     const lead = async (lease: Lease) => {
       this.isLeader = true
@@ -250,7 +271,7 @@ export class Application {
   #call(op: Operation, subject: { state?: StateName; key?: string }, act: (call: number) => Promise<unknown>): void {
     const call = ++this.#stage.calls
     const settled = (outcome: Observation) => {
-      if (--this.#pending === 0) this.awaitsState = false
+      if (--this.#pending === 0) this.#waiting = undefined
       this.#note(outcome)
     }
     this.#pending++

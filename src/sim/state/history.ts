@@ -24,6 +24,7 @@ export type Observation =
   | { type: 'grant'; name: string; token: bigint }
   | { type: 'release'; name: string; token: bigint }
   | { type: 'waiting'; reason: string; remedy: string }
+  | { type: 'reform' }
   | { type: 'error'; message: string }
   /** The process still runs after the network has healed and the group has had time to settle. */
   | { type: 'end' }
@@ -157,6 +158,8 @@ export class History {
         return `waits (${entry.reason}): ${entry.remedy}`
       case 'error':
         return `error: ${entry.message}`
+      case 'reform':
+        return 'calls reform'
       case 'end':
         return 'runs at the end'
       case 'unsettled':

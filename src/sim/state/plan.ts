@@ -23,6 +23,8 @@ export interface HostPlan {
 
 /** The configuration of one run. */
 export interface Plan extends Scope {
+  /** The run begins with a rolling upgrade. */
+  readonly isMixed: boolean
   readonly members: readonly HostPlan[]
   /** The options that every release knows. */
   readonly options: JoinOptions
@@ -52,6 +54,7 @@ export function planOf(random: SeededRandom, { release, upgrade = true }: StateO
     hosts,
     hasLogs,
     quorumMin: random.chance(0.4) && release === undefined ? majority : 1,
+    isMixed,
     members,
     options: {
       expect: random.chance(0.7) || isMixed ? majority : 1,

@@ -10,6 +10,8 @@ import { type HostPlan, planOf, type StateOptions } from './plan.js'
 
 /** A member that was excluded several times waits for up to 30 s. */
 const SETTLE_MS = 40_000
+/** How long the operator watches a group without a quorum before calling `reform`. */
+const REFORM_MS = 10_000
 
 const FAULTS = [
   'restart',
@@ -38,7 +40,6 @@ class StateRun {
   readonly #sim: Simulation
   readonly #stage: Stage
   readonly #hosts: readonly HostPlan[]
-  readonly #isMixed: boolean
   /** The latest process of each host. */
   readonly #running = new Map<HostPlan, Application>()
   readonly #starts = new Map<HostPlan, number>()
@@ -51,7 +52,6 @@ class StateRun {
     this.#sim = new Simulation({ seed, latencyMs: plan.latencyMs })
     this.#stage = { sim: this.#sim, plan, entries: [], calls: 0 }
     this.#hosts = plan.members
-    this.#isMixed = options.release !== undefined && options.upgrade !== false
     this.#installed = new Map(plan.members.map(host => [host, options.release ?? THIS_RELEASE]))
   }
 
@@ -74,16 +74,16 @@ class StateRun {
 
   async #schedule(): Promise<void> {
     const random = this.#random
-    const { hasLogs, faults } = this.#stage.plan
+    const { hasLogs, isMixed, faults } = this.#stage.plan
     // Logs of groups that were founded apart never merge.
-    if (!hasLogs && !this.#isMixed && random.chance(0.15)) {
+    if (!hasLogs && !isMixed && random.chance(0.15)) {
       this.#partition(this.#some())
       this.#start(this.#hosts)
       await this.#work(2_500)
       this.#heal()
     } else if (!(await this.#settle())) return
     await this.#work(100)
-    if (this.#isMixed && !(await this.#upgrade())) return
+    if (isMixed && !(await this.#upgrade())) return
     for (let i = 0; i < faults; i++) {
       await this.#inflict(random.pick(FAULTS))
       if (random.chance(0.8)) this.#heal()
@@ -208,7 +208,7 @@ class StateRun {
       application => application.lock(random.pick([1, 1, 20, 20, 200, 1_500])),
       application => {
         for (const state of application.host.mayOpen) application.open(state)
-        if (application.awaitsState && !application.isOld) application.acceptLoss(random.pick(STATES))
+        application.acceptLoss()
       },
     ])
   }
@@ -221,10 +221,16 @@ class StateRun {
       return isLed && all.every(({ isSettled }) => isSettled)
     }
     const endMs = this.#sim.nowMs + SETTLE_MS
+    let reformMs = this.#sim.nowMs + REFORM_MS
     for (let calmMs = 0; calmMs < 300; calmMs = isCalm() ? calmMs + 100 : 0) {
       if (this.#sim.nowMs > endMs) {
         this.#stage.entries.push({ type: 'unsettled', atMs: this.#sim.nowMs, process: 'sim' })
         return false
+      }
+      const survivors = [...this.#running.values()].filter(({ isActive }) => isActive)
+      if (this.#sim.nowMs > reformMs && !survivors.some(({ hasQuorum }) => hasQuorum)) {
+        reformMs = Infinity
+        survivors[0]?.reform()
       }
       this.#start(this.#hosts)
       await this.#sim.run(100)

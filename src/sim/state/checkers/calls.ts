@@ -1,8 +1,10 @@
-import type { Call, History } from '../history.js'
+import type { Call, Entry, History } from '../history.js'
 import type { Finding } from './checker.js'
 
 /** The group reports a wait after two seconds, and starts counting again when another call becomes the oldest. */
 const SILENCE_MS_MAX = 6_000
+/** A view may still list a member that stopped this long ago. */
+const VIEW_CHANGE_MS = 1_000
 
 /** A call that takes long reports what it waits for. A lock may wait for its holder without a report. */
 export function* noSilentWait(history: History): Generator<Finding> {
@@ -24,6 +26,10 @@ export function* noSilentWait(history: History): Generator<Finding> {
 
 /** Once all hosts run and can reach each other, they form one view with a leader, and every call settles. */
 export function* healing(history: History): Generator<Finding> {
+  for (const reform of history.all('reform'))
+    yield isQuorumLost(history, reform)
+      ? 'reform after a lost quorum'
+      : { process: reform.process, what: 'needed reform in a group that should heal by itself' }
   const stuck = history.all('end').flatMap(({ process }) => {
     const pending = [...history.calls.values()].find(call => call.process === process && call.outcome === undefined)
     return pending === undefined ? [] : { process, what: `still waits for ${history.nameOf(pending.call)}` }
@@ -31,6 +37,22 @@ export function* healing(history: History): Generator<Finding> {
   yield* stuck
   if (stuck.length > 0) return
   for (const { process } of history.all('unsettled')) yield { process, what: 'ends without a common view or a leader' }
+}
+
+/** Without logs, a member waits for an operator if half of the voters of its view have ended, and the group says so. */
+function isQuorumLost(history: History, reform: Entry<'reform'>): boolean {
+  const view = history.viewAt(reform)!
+  const isMeanwhile = ({ atMs }: Entry) => atMs >= view.atMs - VIEW_CHANGE_MS && atMs <= reform.atMs
+  const stopped = history
+    .all('stop')
+    .filter(isMeanwhile)
+    .map(({ process }) => process.split('#')[0])
+  const isReported = history.all('waiting').some(report => report.reason === 'no-quorum' && isMeanwhile(report))
+  return (
+    !history.scope.hasLogs &&
+    isReported &&
+    view.voters.filter(name => stopped.includes(name)).length * 2 >= view.voters.length
+  )
 }
 
 /** No member emits `error`, and calls reject only for the documented reasons. */
@@ -47,6 +69,8 @@ function isExplained(history: History, { op, process, state, atMs }: Call, code:
     .all('close', process)
     .some(close => close.state === state && close.atMs >= atMs && close.atMs <= endMs)
   if (code === 'ERR_TUTTI_LEFT') return isLeaving || isClosed
+  // The state may have ended with its last holder since the report.
+  if (code === 'ERR_TUTTI_OPTION') return op === 'acceptLoss'
   if (code === 'ERR_TUTTI_LEAVE_TIMEOUT') return isLeaving
   const isRetried = op === 'join' || op === 'open' || op === 'lock' || op === 'runOnce'
   return !isRetried && (code === 'ERR_TUTTI_EXCLUDED' || code === 'ERR_TUTTI_FATE_UNKNOWN')
