@@ -1,7 +1,7 @@
 // Completes the output of tsc, which copies only TypeScript.
 import { chmodSync, cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 
-for (const path of ['src/wire/generated', 'src/cli/draw/page', 'src/recipes/observe/page.html'])
+for (const path of ['src/wire/generated', 'src/cli/draw/page', 'src/integrations/observe/page.html'])
   cpSync(path, `dist/${path}`, { recursive: true })
 chmodSync('dist/src/cli/main.js', 0o755)
 

@@ -1,11 +1,9 @@
 import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
 import type { Group } from './group/group.js'
-import type { JoinOptions } from './group/join-options.js'
 import { Observer } from './group/observer.js'
 import { openChecked } from './group/open-group.js'
-import { address6Of, addressOf, type CheckedOptions, checkOptions } from './group/options.js'
-import { Standing } from './log/standing.js'
+import { PersistentState } from './log/persistent-state.js'
 import { FaultyNetwork, parseFaults } from './node/faulty-network.js'
 import { openFileLog } from './node/file-log.js'
 import { familyOfHost } from './node/interfaces.js'
@@ -15,6 +13,8 @@ import { NodeClock } from './node/node-clock.js'
 import { NodeRandom } from './node/node-random.js'
 import { openUdpNetwork } from './node/udp-network.js'
 import type { NetworkPort } from './ports.js'
+import type { JoinOptions } from './runtime/join-options.js'
+import { address6Of, addressOf, type CheckedOptions, checkOptions } from './runtime/options.js'
 
 /**
  * Joins the group with the name `group`, or founds it if there is none. Resolves when this member is in a view that has
@@ -28,7 +28,7 @@ export async function join(group: string, options: JoinOptions = {}): Promise<Gr
   const clock = new NodeClock()
   const random = new NodeRandom()
   const signals = checkSignals(options.leaveOn)
-  const visited = new Standing()
+  const visited = new PersistentState()
   const log = checked.log && (await openFileLog({ ...checked.log, group, visit: records => visited.takeAll(records) }))
   const network = await openNetwork(checked, random).catch(async error => {
     await log?.close()
@@ -63,21 +63,21 @@ export { Batch, Delivery, type GroupEvent, Message, type Safe } from './delivery
 export { type ErrorCode, TuttiError } from './errors.js'
 export type { Channel } from './group/channel.js'
 export { Group } from './group/group.js'
-export type { JoinOptions, Limits, LogOptions } from './group/join-options.js'
 export type { GroupEvents } from './group/listeners.js'
 export { Observer } from './group/observer.js'
 export { openGroup } from './group/open-group.js'
-export type { Reply, Request } from './group/request.js'
-export type { SendOptions, TellOptions } from './group/send-options.js'
-export type { Sent } from './group/send-queue.js'
-export type { GroupState, Snapshot, StateOrigin } from './group/state-transfer.js'
-export type { Waiting } from './group/waiting.js'
 export { type InterfaceReport, type ProbeReport, probe } from './node/probe.js'
 export type { ClockPort, NetworkHandler, NetworkPort, Ports, RandomPort } from './ports.js'
-export { pack, unpack } from './services/msgpack.js'
+export type { JoinOptions, Limits, LogOptions } from './runtime/join-options.js'
+export type { SendOptions, TellOptions } from './runtime/send-options.js'
+export type { Sent } from './runtime/send-queue.js'
+export type { Waiting } from './runtime/wait-monitor.js'
+export { pack, unpack } from './services/msgpack/index.js'
 export type { StateCallOptions, StateInfo } from './services/replica/administration.js'
+export type { ChangeOptions, ChangeOrigin, ReplicaOptions, SnapshotDecoder } from './services/replica/options.js'
 export { Replica } from './services/replica/replica.js'
-export type { ChangeOptions, ChangeOrigin, ReplicaOptions, SnapshotDecoder } from './services/replica-options.js'
+export type { Reply, Request } from './services/request.js'
+export type { GroupState, Snapshot, StateOrigin } from './services/transfer/snapshot-transfer.js'
 export { Slab, SlabPool } from './slab.js'
 export type {
   Endpoint,

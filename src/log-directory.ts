@@ -88,9 +88,9 @@ const isLogFile = (name: string): boolean =>
 
 export { type MessagesHead, messagesHead } from './log/messages-record.js'
 export { type DecodedRecord, decodeRecord, type RecordType, typeOf } from './log/record.js'
-export type { Fault } from './log/recovery.js'
 export type { Reformed } from './log/reform.js'
 export type { Salvaged } from './log/salvage.js'
+export type { Fault } from './log/scan.js'
 export type { LogSummary, SenderSummary, ViewSummary } from './log/summary.js'
 export { type FileLogOptions, openFileLog } from './node/file-log.js'
 export type { LogEntry, LogHandler, LogPort, LogRecord } from './ports.js'

@@ -2,7 +2,7 @@ import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
-import { freePort } from '../ports.js'
+import { freePort } from '../harness/ports.js'
 import type { CeilingSettings, Layout, Sample } from './settings.js'
 
 export interface CeilingOptions {

@@ -1,4 +1,4 @@
-import { median } from '../figures.js'
+import { median } from '../harness/figures.js'
 
 /** Cost of one message, packet or call. */
 export interface Cost {

@@ -1,4 +1,4 @@
-import { runTutti } from '../../dist/bench/throughput.js'
+import { runTutti } from '../../dist/bench/harness/throughput.js'
 import { version } from '../../dist/src/cli/version.js'
 
 /** The `message` listener reads `message.data`, as the other programs read the bytes that they receive. */

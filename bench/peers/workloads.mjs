@@ -1,5 +1,5 @@
-import { mediansOf } from '../../dist/bench/figures.js'
-import { Namespaces, whyNoNamespaces } from '../../dist/bench/namespaces.js'
+import { mediansOf } from '../../dist/bench/harness/figures.js'
+import { Namespaces, whyNoNamespaces } from '../../dist/bench/harness/namespaces.js'
 
 export const WORKLOADS = ['w1', 'w2', 'one-to-one', 'w5']
 const LOSS_BYTES = 1000

@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os'
 import { finished } from 'node:stream/promises'
 import { setTimeout as delay } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
-import { median } from '../../dist/bench/figures.js'
-import { Forked } from '../../dist/bench/forked.js'
+import { median } from '../../dist/bench/harness/figures.js'
+import { Forked } from '../../dist/bench/harness/forked.js'
 
 const text = value => ({ type: 'string', default: value })
 const { values } = parseArgs({ options: { megabytes: text('1000'), rounds: text('3'), only: text('') } })
@@ -38,7 +38,7 @@ async function measure(workload) {
     // The workloads decide when a checkpoint is written. JSON has no Infinity.
     const log = { dir: `${dir}/${name}`, checkpointBytes: Number.MAX_SAFE_INTEGER }
     const options = { name, port, interface: '127.0.0.1', log: hasLog ? log : undefined }
-    members.push(new Forked('../../bench/recovery/member.mjs', { options, ...settings }))
+    members.push(new Forked('./member.mjs', { options, ...settings }))
     return members.at(-1)
   }
   try {

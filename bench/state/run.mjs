@@ -2,8 +2,8 @@
 // npm run build && node bench/state/run.mjs [--entries 100000,1000000] [--rounds 3]
 import { randomInt } from 'node:crypto'
 import { parseArgs } from 'node:util'
-import { median } from '../../dist/bench/figures.js'
-import { Forked } from '../../dist/bench/forked.js'
+import { median } from '../../dist/bench/harness/figures.js'
+import { Forked } from '../../dist/bench/harness/forked.js'
 
 const text = value => ({ type: 'string', default: value })
 const { values } = parseArgs({ options: { entries: text('100000,1000000'), rounds: text('3') } })
@@ -27,9 +27,7 @@ for (const entries of SIZES) {
 
 async function measure(entries) {
   const port = randomInt(20_000, 32_000)
-  const members = ['a', 'b', 'c'].map(
-    name => new Forked('../../bench/state/member.mjs', { name, port, interface: '127.0.0.1' }),
-  )
+  const members = ['a', 'b', 'c'].map(name => new Forked('./member.mjs', { name, port, interface: '127.0.0.1' }))
   const holders = members.slice(0, 2)
   try {
     for (const holder of holders) await holder.ask(['open'])

@@ -4,15 +4,15 @@ import { version } from './version.js'
 
 /** Each command is loaded only when it is used, because loading all of them takes a third of the start time. */
 const COMMANDS = new Map<string, () => Promise<Command>>([
-  ['demo', async () => (await import('./demo.js')).demoCommand()],
-  ['draw', async () => (await import('./draw.js')).drawCommand()],
+  ['demo', async () => (await import('./demo/command.js')).demoCommand()],
+  ['draw', async () => (await import('./draw/command.js')).drawCommand()],
   ['chat', async () => (await import('./chat.js')).chatCommand()],
-  ['pipe', async () => (await import('./pipe.js')).pipeCommand()],
+  ['pipe', async () => (await import('./pipe/command.js')).pipeCommand()],
   ['witness', async () => (await import('./witness.js')).witnessCommand()],
   ['state', async () => (await import('./state.js')).stateCommand()],
-  ['top', async () => (await import('./top.js')).topCommand()],
+  ['top', async () => (await import('./top/command.js')).topCommand()],
   ['probe', async () => (await import('./probe.js')).probeCommand()],
-  ['bench', async () => (await import('./bench.js')).benchCommand()],
+  ['bench', async () => (await import('./bench/command.js')).benchCommand()],
   ['log', async () => (await import('./log.js')).logCommand()],
   ['sim', async () => (await import('./sim.js')).simCommand()],
 ])

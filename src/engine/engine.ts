@@ -21,17 +21,17 @@ import { ControlSender } from './control-sender.js'
 import { CURTAILED, Departure, LEAVE_MS_MAX } from './departure.js'
 import { DirectStreams } from './direct-streams.js'
 import { reasonOfExclusion } from './exclusion-reason.js'
+import { MemberStatus } from './member-status.js'
 import { Router } from './router.js'
-import { Standing } from './standing.js'
 import { Surveys } from './surveys.js'
 import { type PastLife, Views } from './views.js'
 
-export type { Memory } from '../membership/revival.js'
+export type { Memory } from '../membership/group-restart.js'
 export type { EngineConfig } from '../view/environment.js'
 export type { EngineEvent, Progress } from '../view/outbox.js'
 export { PENDING, REFUSED, TAKEN } from '../view/send-stream.js'
 export { SAFE_CLASS } from '../wire/order.js'
-export type { Hindrance } from './standing.js'
+export type { Blocker } from './member-status.js'
 
 /**
  * One incarnation of a member, as a function of its inputs. Datagrams, messages of the application, time and random bits are inputs;
@@ -41,7 +41,7 @@ export class Engine {
   readonly outbox = new Outbox()
   readonly counters: Counters
   readonly self: Peer & { endpoint: Endpoint; state: Peer['state'] }
-  readonly standing: Standing
+  readonly status: MemberStatus
   readonly surveys: Surveys
   readonly #config: EngineConfig
   readonly #decisions: DecisionLog
@@ -120,14 +120,14 @@ export class Engine {
         conflict: at => outbox.events.push({ type: 'conflict', at }),
         outdated: at => outbox.events.push({ type: 'outdated', at }),
         abandon: () => this.#abandon(),
-        pledge: (promised, vote, act) => this.#pledge(promised, vote, act),
+        persistVote: (promised, vote, act) => this.#persistVote(promised, vote, act),
         excluded: cut => this.#excluded(cut),
         closed: (code, reason) => this.#close(code as ErrorCode | undefined, reason),
       },
       nowMs,
     )
     const [views, direct, membership] = [this.#views, this.#direct, this.#membership]
-    this.standing = new Standing(membership, views)
+    this.status = new MemberStatus(membership, views)
     this.surveys = new Surveys(this, this.#blocks, sender, random)
     this.#router = new Router(
       { groupTag, incarnation, counters, packetBytes, isOpen: () => !this.#isClosed },
@@ -147,7 +147,7 @@ export class Engine {
       this.#blocks.deadlineMs,
       this.#departure.deadlineMs(this.#membership.isLeaving),
       this.#direct.deadlineMs,
-      this.standing.deadlineMs,
+      this.status.deadlineMs,
     )
   }
 
@@ -303,8 +303,8 @@ export class Engine {
     return streams
   }
 
-  #pledge(...[promised, vote, act]: Parameters<MembershipEffects['pledge']>): void {
-    if (this.self.hasLog) this.outbox.pledges.push({ promised, vote, act })
+  #persistVote(...[promised, vote, act]: Parameters<MembershipEffects['persistVote']>): void {
+    if (this.self.hasLog) this.outbox.pendingVotes.push({ promised, vote, act })
     else act()
   }
 
@@ -349,12 +349,10 @@ export class Engine {
   #watchBlocks(nowMs: number): void {
     const out = this.#current?.out
     const reason = reasonOf(this.#membership.hasQuorum, out)
-    const event = this.#blocks.look(reason, out?.consumed.min ?? 0, nowMs, () =>
-      this.standing.waitingFor(reason!, nowMs),
-    )
+    const event = this.#blocks.look(reason, out?.consumed.min ?? 0, nowMs, () => this.status.waitingFor(reason!, nowMs))
     if (event?.type === 'blocked') this.counters.blocks++
     if (event !== null) this.outbox.events.push(event)
-    this.outbox.events.push(...this.standing.look(nowMs))
+    this.outbox.events.push(...this.status.look(nowMs))
   }
 
   #close(code?: ErrorCode, reason?: string): void {

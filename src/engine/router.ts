@@ -6,9 +6,9 @@ import { ControlReader } from '../wire/control-codec.js'
 import { DATA, kindOf, lengthOf, NO_RANK, rankOf, viewTagOf } from '../wire/header.js'
 import { CONTROL_BYTES_MAX } from '../wire/limits.js'
 import type { Train } from '../wire/train.js'
-import { Arrivals } from './arrivals.js'
 import type { ControlSender } from './control-sender.js'
 import type { DirectStreams } from './direct-streams.js'
+import { PacketParser } from './packet-parser.js'
 import type { Surveys } from './surveys.js'
 import type { Views } from './views.js'
 
@@ -35,7 +35,7 @@ export interface RouterOptions {
 export class Router {
   readonly #options: RouterOptions
   readonly #to: Destinations
-  readonly #arrivals: Arrivals
+  readonly #arrivals: PacketParser
   readonly #controls = new ControlReader()
   #nowMs = 0
 
@@ -43,7 +43,7 @@ export class Router {
     this.#options = options
     this.#to = to
     const { groupTag, incarnation, counters, packetBytes, isOpen } = options
-    this.#arrivals = new Arrivals({
+    this.#arrivals = new PacketParser({
       groupTag,
       packetBytes: () => to.views.current?.view.packetBytes ?? packetBytes,
       counters,

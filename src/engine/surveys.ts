@@ -53,21 +53,21 @@ export class Surveys {
   }
 
   #place(nowMs: number): MemberReport['place'] {
-    const { standing, self } = this.#engine
-    if (!standing.hasView) return null
+    const { status, self } = this.#engine
+    if (!status.hasView) return null
     const { lineage, id, members } = this.#engine.view
     const rankOf = (incarnation: string | undefined) => members.findIndex(member => member.incarnation === incarnation)
     const rank = rankOf(self.incarnation)
-    const leader = rankOf(standing.leader(nowMs)?.incarnation)
+    const leader = rankOf(status.leader(nowMs)?.incarnation)
     const next = [...members.slice(rank + 1), ...members.slice(0, rank)].map(({ name }) => name)
     return { lineage, view: id, size: members.length, rank, next, leader: leader < 0 ? null : leader }
   }
 
   #waiting(nowMs: number): MemberReport['waiting'] {
-    const { standing } = this.#engine
-    if (!standing.hasView) return standing.hindrance(nowMs)
+    const { status } = this.#engine
+    if (!status.hasView) return status.blocker(nowMs)
     const { reported } = this.#blocks
-    return reported && { reason: reported, members: standing.waitingFor(reported, nowMs) }
+    return reported && { reason: reported, members: status.waitingFor(reported, nowMs) }
   }
 
   #isDue({ address, port }: Endpoint, nowMs: number): boolean {

@@ -1,15 +1,15 @@
 import { TuttiError } from '../errors.js'
+import type { Driver } from '../runtime/driver.js'
+import { checkName } from '../runtime/options.js'
+import type { Pending } from '../runtime/wait-monitor.js'
+import { type ConfirmationsHost, Durability } from '../services/durability.js'
 import type { ReplicaManager } from '../services/replica/manager.js'
+import { Requests } from '../services/requests.js'
 import { countDrop } from '../view/counters.js'
 import { channelTag, classOfChannel } from '../wire/channel-tags.js'
 import { Channel } from './channel.js'
-import { Confirmations, type ConfirmationsHost } from './confirmations.js'
-import type { Driver } from './driver.js'
 import type { Group } from './group.js'
-import { checkName } from './options.js'
-import { Requests } from './requests.js'
 import { Sender, type SenderHost } from './sender.js'
-import type { Pending } from './waiting.js'
 
 /** Channels of tutti itself have names that begin like this. */
 const RESERVED = 'tutti:'
@@ -20,7 +20,7 @@ export class Channels {
   readonly sender: Sender
   readonly replicas: ReplicaManager
   readonly requests: Requests
-  readonly confirmations: Confirmations
+  readonly confirmations: Durability
   readonly #group: Group
   readonly #open: Map<number, Channel>
   readonly #host: ChannelsHost
@@ -40,7 +40,7 @@ export class Channels {
     }
     this.sender = new Sender(this.#senderHost, 0)
     this.requests = new Requests(this.#reserved('requests'), tag => (tag === 0 ? group : open.get(tag)))
-    this.confirmations = new Confirmations(this.#reserved('durable'), { ...host, journal })
+    this.confirmations = new Durability(this.#reserved('durable'), { ...host, journal })
   }
 
   /** The call that waits for a channel of tutti itself, or null. */

@@ -1,9 +1,9 @@
 import { EventEmitter } from 'node:events'
 import type { Delivery, GroupEvent } from '../delivery.js'
 import type { TuttiError } from '../errors.js'
-import { EventQueue } from './event-queue.js'
+import { EventQueue } from '../runtime/event-queue.js'
+import { Request } from '../services/request.js'
 import { type GroupEvents, Listeners } from './listeners.js'
-import { Request } from './request.js'
 
 /** The events of a group, or of one of its channels: as events for listeners, or through an iterator over views and messages. */
 export abstract class GroupEmitter extends EventEmitter<GroupEvents> {

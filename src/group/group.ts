@@ -3,32 +3,32 @@ import type { DeliveredEvent, Delivery, StateEvent } from '../delivery.js'
 import { Engine, type EngineConfig, type EngineEvent } from '../engine/engine.js'
 import type { TuttiError } from '../errors.js'
 import { INSPECT, type Inspect, print } from '../inspect.js'
-import type { Standing } from '../log/standing.js'
+import type { PersistentState } from '../log/persistent-state.js'
 import type { Ports } from '../ports.js'
+import { Dispatcher } from '../runtime/dispatcher.js'
+import { Driver } from '../runtime/driver.js'
+import { Life } from '../runtime/life.js'
+import { Ending } from '../runtime/lifecycle.js'
+import { type CheckedOptions, engineConfigOf } from '../runtime/options.js'
+import { SendManager } from '../runtime/send-manager.js'
 import { ServiceChannel } from '../runtime/service-channel.js'
+import { WaitMonitor } from '../runtime/wait-monitor.js'
+import type { Checkpoint } from '../services/checkpoint/checkpointer.js'
 import type { StateCallOptions, StateInfo } from '../services/replica/administration.js'
 import { ReplicaManager } from '../services/replica/manager.js'
 import { REPLICAS_CHANNEL } from '../services/replica/messages.js'
+import type { ReplicaOptions } from '../services/replica/options.js'
 import type { Replica } from '../services/replica/replica.js'
-import type { ReplicaOptions } from '../services/replica-options.js'
 import type { ExclusionReason, Member, MemberReport, Stats, View, ViewEvent } from '../types.js'
 import { randomId } from '../wire/bytes.js'
 import { headcount, lacksVoters } from '../wire/view-codec.js'
 import type { Channel } from './channel.js'
 import { Channels } from './channels.js'
-import type { Checkpoint } from './checkpoints.js'
-import { Driver } from './driver.js'
-import { Ending } from './ending.js'
-import { Life } from './life.js'
+import { Diagnostics } from './diagnostics.js'
+import { LeaseWaiter } from './lease-waiter.js'
 import { Messenger } from './messenger.js'
-import { Notices } from './notices.js'
-import { type CheckedOptions, engineConfigOf } from './options.js'
-import { Partings } from './partings.js'
 import { type Phase, pendingCall } from './pending-call.js'
-import { Reception } from './reception.js'
 import type { Sender } from './sender.js'
-import { Sends } from './sends.js'
-import { WaitWatch } from './waiting.js'
 
 /**
  * One member of one group, created by `join`.
@@ -46,13 +46,13 @@ export class Group extends Messenger {
   /** The incarnation that `view` contains. */
   #incarnation: string
   readonly #driver: Driver
-  readonly #sends: Sends
-  readonly #reception: Reception
+  readonly #sends: SendManager
+  readonly #reception: Dispatcher
   readonly #channels: Channels
   readonly #life = new Life()
-  readonly #partings: Partings
-  readonly #notices: Notices
-  readonly #waits: WaitWatch
+  readonly #leaseWaiter: LeaseWaiter
+  readonly #notices: Diagnostics
+  readonly #waits: WaitMonitor
   #view: View | null = null
   /** Number of members in the view that count for `expect`. */
   #headcount = 0
@@ -60,8 +60,8 @@ export class Group extends Messenger {
   readonly #ending: Ending
   readonly #ready: Deferred<Group>
 
-  /** @param standing  read from the log, if there is one  @internal Use `join`, or `openGroup` with your own ports. */
-  constructor(options: CheckedOptions, ports: Ports, ready: Deferred<Group>, standing?: Standing) {
+  /** @param persisted  read from the log, if there is one  @internal Use `join`, or `openGroup` with your own ports. */
+  constructor(options: CheckedOptions, ports: Ports, ready: Deferred<Group>, persisted?: PersistentState) {
     super(options.group)
     this.name = options.group
     this.#ending = new Ending(options.group)
@@ -69,7 +69,7 @@ export class Group extends Messenger {
     this.#ports = ports
     this.#ready = ready
     this.#config = {
-      ...engineConfigOf(options, ports, standing),
+      ...engineConfigOf(options, ports, persisted),
       mayVote: incarnation => this.#channels.replicas.mayVote(incarnation),
       hasChanges: () => this.#channels.replicas.hasChanges,
     }
@@ -85,12 +85,12 @@ export class Group extends Messenger {
         logFailed: error => this.#close(error),
       },
       options.heldBytesMax,
-      standing,
+      persisted,
     )
-    this.#notices = new Notices(this, options, this.outlet)
+    this.#notices = new Diagnostics(this, options, this.outlet)
     this.#incarnation = this.#engine.self.incarnation
     const host = { driver: this.#driver, engine: () => this.#engine, view: () => this.#view }
-    this.#sends = new Sends(
+    this.#sends = new SendManager(
       {
         ...host,
         isOpen: () => !this.#ending.isClosed,
@@ -104,7 +104,7 @@ export class Group extends Messenger {
       options.waitingSendsMax,
     )
     const parts = { ...host, options, sends: this.#sends }
-    this.#reception = new Reception(options, {
+    this.#reception = new Dispatcher(options, {
       ...parts,
       events: this.events,
       channels: () => this.#channels,
@@ -124,7 +124,7 @@ export class Group extends Messenger {
       options,
       journal: this.#driver.journal,
       self: () => this.self,
-      viewTag: () => (this.#engine.standing.hasView ? this.#engine.view.tag : undefined),
+      viewTag: () => (this.#engine.status.hasView ? this.#engine.view.tag : undefined),
       deliveredIndex: () => this.#reception.index,
       whenDurable: () => this.#channels.confirmations.confirm(),
       after: (ms, fire) => this.#driver.after(ms, fire),
@@ -140,11 +140,11 @@ export class Group extends Messenger {
       ...parts,
       check: signal => this.#ending.check(signal),
       index: () => this.#reception.index,
-      isInView: () => !this.#ending.isClosed && this.#engine.standing.hasView,
+      isInView: () => !this.#ending.isClosed && this.#engine.status.hasView,
       waits: () => this.#waits.begin(),
     })
-    this.#partings = new Partings({ ...host, clock: ports.clock })
-    this.#waits = new WaitWatch({
+    this.#leaseWaiter = new LeaseWaiter({ ...host, clock: ports.clock })
+    this.#waits = new WaitMonitor({
       after: (ms, fire) => this.#driver.after(ms, fire),
       pending: () =>
         pendingCall(this.#phase, { ...parts, channels: this.#channels, transfer: this.#reception.transfer }),
@@ -173,7 +173,7 @@ export class Group extends Messenger {
    */
   get leader(): Member | undefined {
     const { isLeaving, isClosed } = this.#ending
-    return isLeaving || isClosed ? undefined : this.#engine.standing.leader(this.#ports.clock.now())
+    return isLeaving || isClosed ? undefined : this.#engine.status.leader(this.#ports.clock.now())
   }
 
   /** Aborts when this life of the member ends: the group excludes it, its lineage ends, or it begins to leave. The next life has another signal. */
@@ -183,12 +183,12 @@ export class Group extends Messenger {
 
   /** Whether this member and a quorum of its view receive each other. Without one, nothing is sent, and nothing is decided. */
   get hasQuorum(): boolean {
-    return !this.#ending.isClosed && this.#engine.standing.hasQuorum(this.#ports.clock.now())
+    return !this.#ending.isClosed && this.#engine.status.hasQuorum(this.#ports.clock.now())
   }
 
   /** Resolves when that member can no longer act for the group: it is out of the view, and has noticed that, or its process has ended. */
   gone({ incarnation }: Pick<Member, 'incarnation'>): Promise<void> {
-    return this.#partings.gone(incarnation)
+    return this.#leaseWaiter.gone(incarnation)
   }
 
   /** The channel with that name, which is opened if necessary. See `Channel`. */
@@ -337,7 +337,7 @@ export class Group extends Messenger {
     this.#view = view
     this.#incarnation = this.#engine.self.incarnation
     this.#notices.view(view, change)
-    this.#partings.look()
+    this.#leaseWaiter.look()
     this.#sends.install(view)
   }
 
@@ -383,7 +383,7 @@ export class Group extends Messenger {
     this.#ending.close(error)
     this.#sends.close(this.#ending.error)
     this.#channels.replicas.close(this.#ending.error)
-    this.#partings.end(this.#ending.error)
+    this.#leaseWaiter.end(this.#ending.error)
     // The 'lost' events come one turn later, and before 'left'.
     const reported = () => new Promise<void>(resolve => this.#ports.clock.defer(resolve))
     this.#driver

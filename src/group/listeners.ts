@@ -3,12 +3,12 @@ import { emitWarning } from 'node:process'
 import { inspect } from 'node:util'
 import type { Batch, DeliveredEvent, Delivery, Message } from '../delivery.js'
 import { TuttiError } from '../errors.js'
+import type { EventQueueOutlet } from '../runtime/event-queue.js'
+import type { Sent } from '../runtime/send-queue.js'
+import type { Waiting } from '../runtime/wait-monitor.js'
+import type { Request } from '../services/request.js'
 import type { ExclusionReason, Member, MemberReport, RecoveredEvent, View, ViewChange } from '../types.js'
 import type { BlockReason } from '../view/outbox.js'
-import type { EventQueueOutlet } from './event-queue.js'
-import type { Request } from './request.js'
-import type { Sent } from './send-queue.js'
-import type { Waiting } from './waiting.js'
 
 /** The events of a group, with the arguments of their listeners. */
 export interface GroupEvents {

@@ -1,8 +1,8 @@
+import type { SendOptions, TellOptions } from '../runtime/send-options.js'
+import type { Sent } from '../runtime/send-queue.js'
+import type { Reply } from '../services/request.js'
 import type { Member } from '../types.js'
 import { GroupEmitter } from './emitter.js'
-import type { Reply } from './request.js'
-import type { SendOptions, TellOptions } from './send-options.js'
-import type { Sent } from './send-queue.js'
 import type { Sender } from './sender.js'
 
 /** The methods that send messages, of a group and of its channels. Messages to a channel reach the others in the channel of the same name. */

@@ -1,11 +1,11 @@
 import { aborted, deferred, onAbort } from '../async.js'
 import { TuttiError } from '../errors.js'
-import { readStanding } from '../log/read-standing.js'
-import type { Standing } from '../log/standing.js'
+import type { PersistentState } from '../log/persistent-state.js'
+import { readPersistentState } from '../log/read-persistent-state.js'
 import type { Ports } from '../ports.js'
+import type { JoinOptions } from '../runtime/join-options.js'
+import { type CheckedOptions, checkOptions } from '../runtime/options.js'
 import { Group } from './group.js'
-import type { JoinOptions } from './join-options.js'
-import { type CheckedOptions, checkOptions } from './options.js'
 
 /**
  * Joins a group with the given ports, which the group closes when the member has left. Resolves when the member votes and the group has
@@ -22,25 +22,25 @@ export async function openGroup(name: string, options: JoinOptions, ports: Ports
   return openChecked(checked, ports)
 }
 
-/** The same with checked options. @param created  called with the group before it joins  @param visited  see `readStanding` */
+/** The same with checked options. @param created  called with the group before it joins  @param visited  see `readPersistentState` */
 export async function openChecked(
   options: CheckedOptions,
   ports: Ports,
   created: (group: Group) => void = () => {},
-  visited?: Standing,
+  visited?: PersistentState,
 ): Promise<Group> {
   const { signal } = options
-  let standing: Standing | undefined
+  let persisted: PersistentState | undefined
   try {
-    standing = ports.log && (await readStanding(ports.log, visited))
-    if (standing?.isSalvaged) throw salvaged(options.log?.dir)
+    persisted = ports.log && (await readPersistentState(ports.log, visited))
+    if (persisted?.isSalvaged) throw salvaged(options.log?.dir)
     if (signal?.aborted) throw aborted(signal)
   } catch (error) {
     await close(ports)
     throw error
   }
   const ready = deferred<Group>()
-  const group = new Group(options, ports, ready, standing)
+  const group = new Group(options, ports, ready, persisted)
   created(group)
   const detach = onAbort(signal, () => {
     ready.reject(aborted(signal!))

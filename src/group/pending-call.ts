@@ -1,12 +1,12 @@
-import type { Engine, Hindrance } from '../engine/engine.js'
+import type { Blocker, Engine } from '../engine/engine.js'
+import type { Driver } from '../runtime/driver.js'
+import type { CheckedOptions } from '../runtime/options.js'
+import type { SendManager } from '../runtime/send-manager.js'
+import type { Transfer } from '../runtime/transfer.js'
+import type { Pending, Waiting } from '../runtime/wait-monitor.js'
 import type { View } from '../types.js'
 import { headcount, lacksVoters } from '../wire/view-codec.js'
 import type { Channels } from './channels.js'
-import type { Driver } from './driver.js'
-import type { CheckedOptions } from './options.js'
-import type { Sends } from './sends.js'
-import type { Transfer } from './transfer.js'
-import type { Pending, Waiting } from './waiting.js'
 
 export type Phase = 'joining' | 'joined' | 'leaving' | 'closed'
 
@@ -14,7 +14,7 @@ export type Phase = 'joining' | 'joined' | 'leaving' | 'closed'
 export interface Parts {
   readonly options: CheckedOptions
   readonly driver: Driver
-  readonly sends: Sends
+  readonly sends: SendManager
   readonly channels: Channels
   readonly transfer: Transfer
   engine(): Engine
@@ -26,7 +26,7 @@ export interface Parts {
 export function pendingCall(phase: Phase, parts: Parts): Pending | null {
   if (phase === 'closed') return null
   const { channels, engine } = parts
-  const call = phase === 'leaving' ? 'leave' : phase === 'joined' && engine().standing.hasView ? 'send' : 'join'
+  const call = phase === 'leaving' ? 'leave' : phase === 'joined' && engine().status.hasView ? 'send' : 'join'
   return (
     hindered(call, phase, parts) ??
     tooFewVoters(call, parts) ??
@@ -46,34 +46,34 @@ function tooFewVoters(call: Waiting['call'], { engine }: Parts): Pending | null 
 /** This member lacks a view or the state, or can send nothing. */
 function hindered(call: Waiting['call'], phase: Phase, { driver, engine, transfer, options }: Parts): Pending | null {
   const { port, expect } = options
-  const obstacle = driver.hindrance
-  const lacksMembers = phase === 'joining' && (!engine().standing.hasView || headcount(engine().view) < expect)
+  const joinBlocker = driver.blocker
+  const lacksMembers = phase === 'joining' && (!engine().status.hasView || headcount(engine().view) < expect)
   const { provider, receivedBytes } = transfer
-  if (obstacle === null && provider !== undefined && phase !== 'leaving') {
+  if (joinBlocker === null && provider !== undefined && phase !== 'leaving') {
     const remedy = `${provider.name} sends the state of the group, ${Math.round(receivedBytes / 1e6)} MB so far`
     return { call: 'join', reason: 'state', members: [provider.name], remedy }
   }
-  const hindrance = obstacle ?? (lacksMembers ? { reason: 'members' as const, members: [] } : null)
-  if (hindrance?.reason === 'window' && hindrance.members.every(name => isReceiving(name, engine()))) {
-    const names = hindrance.members.join(', ')
+  const blocker = joinBlocker ?? (lacksMembers ? { reason: 'members' as const, members: [] } : null)
+  if (blocker?.reason === 'window' && blocker.members.every(name => isReceiving(name, engine()))) {
+    const names = blocker.members.join(', ')
     const remedy = `${names} cannot keep more messages while it receives the state of the group: wait, or raise limits.heldBytesMax there`
-    return { call, ...hindrance, remedy }
+    return { call, ...blocker, remedy }
   }
-  if (hindrance === null) return null
-  if (hindrance.reason === 'search' && (options.witness || !options.voter)) {
+  if (blocker === null) return null
+  if (blocker.reason === 'search' && (options.witness || !options.voter)) {
     const who = options.witness ? 'a witness' : 'a member without a vote'
     const remedy = `no group has answered, and ${who} does not found one: start another member, or check the network with \`tutti probe\``
-    return { call, ...hindrance, remedy }
+    return { call, ...blocker, remedy }
   }
-  if (hindrance.reason === 'no-quorum' && phase === 'joining' && options.log !== undefined) {
+  if (blocker.reason === 'no-quorum' && phase === 'joining' && options.log !== undefined) {
     // This member answers for its earlier incarnation.
-    const members = hindrance.members.filter(name => name !== engine().self.name)
+    const members = blocker.members.filter(name => name !== engine().self.name)
     const last = `if none is, stop this one and run \`tutti log ${options.log.dir} --reform\``
     return { call, reason: 'no-quorum', members, remedy: `${remedyFor('no-quorum', members, port, expect)}; ${last}` }
   }
-  const remedy = remedyFor(hindrance.reason, hindrance.members, port, expect)
-  const mayBeDisk = hindrance.reason === 'window' && engine().isLogged
-  return { call, ...hindrance, remedy: mayBeDisk ? `${remedy}; or the disk of the log there is full or slow` : remedy }
+  const remedy = remedyFor(blocker.reason, blocker.members, port, expect)
+  const mayBeDisk = blocker.reason === 'window' && engine().isLogged
+  return { call, ...blocker, remedy: mayBeDisk ? `${remedy}; or the disk of the log there is full or slow` : remedy }
 }
 
 /** A message to one member waits for its window. */
@@ -105,7 +105,7 @@ const PORTS = 16
 
 /** The remedy for a reason. @param port  of the group  @param expect  the number of members for which `join` waits */
 function remedyFor(
-  reason: Hindrance['reason'] | 'members',
+  reason: Blocker['reason'] | 'members',
   members: readonly string[],
   port: number,
   expect: number,

@@ -1,16 +1,16 @@
 import type { Engine } from '../engine/engine.js'
 import { TuttiError } from '../errors.js'
+import { type CheckedOptions, checkSendOptions } from '../runtime/options.js'
+import type { SendManager } from '../runtime/send-manager.js'
+import { addressee, bytesOf, classOf, classWith, type SendOptions, type TellOptions } from '../runtime/send-options.js'
+import type { Sent } from '../runtime/send-queue.js'
+import type { Reply } from '../services/request.js'
 import type { Member, View } from '../types.js'
 import { TAG_BYTES, tagOfClass } from '../wire/channel-tags.js'
-import { type CheckedOptions, checkSendOptions } from './options.js'
-import type { Reply } from './request.js'
-import { addressee, bytesOf, classOf, classWith, type SendOptions, type TellOptions } from './send-options.js'
-import type { Sent } from './send-queue.js'
-import type { Sends } from './sends.js'
 
 export interface SenderHost {
   readonly options: CheckedOptions
-  readonly sends: Sends
+  readonly sends: SendManager
   /** Throws if this member accepts no messages, or if the signal is aborted. */
   check(signal: AbortSignal | undefined): void
   view(): View | null

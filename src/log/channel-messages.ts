@@ -2,8 +2,8 @@ import type { LogPort } from '../ports.js'
 import type { Member } from '../types.js'
 import { readU32 } from '../wire/header.js'
 import { MESSAGES_HEAD_BYTES, messagesHead, senderIn } from './messages-record.js'
+import type { PersistentState } from './persistent-state.js'
 import { typeOf } from './record.js'
-import type { Standing } from './standing.js'
 
 /** Callers decode every message, so larger reads would stall the event loop. */
 const CHUNK_BYTES = 131_072
@@ -19,7 +19,7 @@ export interface ChannelMessage {
 /** Reads the messages of the channel with that tag from the log, in total order. @param range  numbers of the records */
 export async function* channelMessages(
   port: LogPort,
-  standing: Standing,
+  persisted: PersistentState,
   tag: number,
   { from, upTo }: { readonly from: number; readonly upTo: number } = { from: 1, upTo: Number.POSITIVE_INFINITY },
 ): AsyncGenerator<ChannelMessage> {
@@ -29,8 +29,8 @@ export async function* channelMessages(
       if (record.number > upTo) return
       if (typeOf(record) !== 'messages') continue
       const { rank, channel, count, index } = messagesHead(record)
-      if (channel !== tag || standing.isCut(record.number, index + count - 1)) continue
-      const view = standing.views.findLast(({ number }) => number < record.number)?.view
+      if (channel !== tag || persisted.isCut(record.number, index + count - 1)) continue
+      const view = persisted.views.findLast(({ number }) => number < record.number)?.view
       // A checkpoint has replaced the record of the view, and has these messages.
       if (view === undefined) continue
       let at = MESSAGES_HEAD_BYTES

@@ -1,6 +1,6 @@
 import type { LogPort } from '../ports.js'
 import { tutti } from '../wire/generated/control.js'
-import { lastIndexIn, type Standing } from './standing.js'
+import { lastIndexIn, type PersistentState } from './persistent-state.js'
 
 /** Ends a replicated state in a checkpoint. */
 const END = new Uint8Array(0)
@@ -48,10 +48,10 @@ async function loadState(port: LogPort, number: number): Promise<LoadedState> {
 }
 
 /** The last checkpoint whose messages the group has, or undefined. */
-export async function lastState(port: LogPort, standing: Standing): Promise<LoadedState | undefined> {
+export async function lastState(port: LogPort, persisted: PersistentState): Promise<LoadedState | undefined> {
   for (const number of port.checkpoints.toReversed()) {
     const state = await loadState(port, number)
-    if (!standing.isCut(number, lastIndexIn(state.states))) return state
+    if (!persisted.isCut(number, lastIndexIn(state.states))) return state
   }
   return undefined
 }

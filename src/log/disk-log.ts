@@ -4,7 +4,7 @@ import { blocksIn } from './block-reader.js'
 import { loadCheckpoint, saveCheckpoint } from './checkpoint.js'
 import { type Disk, type DiskFile, damageRemedy, naming, type Timer } from './disk.js'
 import { LogWriter, type WriterSettings } from './log-writer.js'
-import { type Fault, type LogScan, type Segment, scanLog } from './recovery.js'
+import { type Fault, type LogScan, type Segment, scanLog } from './scan.js'
 import { FILE_HEADER_BYTES, fileName } from './segment.js'
 import { createFile, type LogIdentity, SegmentFiles } from './segment-files.js'
 

@@ -1,7 +1,7 @@
 import type { LogEntry, LogHandler } from '../ports.js'
 import { encodeBlock } from './block.js'
 import { type Disk, logError, type Timer } from './disk.js'
-import { Room } from './room.js'
+import { DiskReserve } from './disk-reserve.js'
 import type { SegmentFiles } from './segment-files.js'
 
 /**
@@ -36,7 +36,7 @@ interface Append {
 export class LogWriter {
   readonly #disk: Disk
   readonly #files: SegmentFiles
-  readonly #room: Room
+  readonly #room: DiskReserve
   readonly #timer: Timer
   readonly #level: SyncLevel
   readonly #salt: number
@@ -77,7 +77,7 @@ export class LogWriter {
     this.#last = last
     this.#written = last
     this.#synced = last
-    this.#room = new Room(disk, timer, reserveBytes ?? RESERVE_BYTES, isFull => this.#handler?.full(isFull))
+    this.#room = new DiskReserve(disk, timer, reserveBytes ?? RESERVE_BYTES, isFull => this.#handler?.full(isFull))
   }
 
   get last(): number {

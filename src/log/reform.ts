@@ -3,10 +3,10 @@ import { fromHex, randomId } from '../wire/bytes.js'
 import { encodeView, type Peer } from '../wire/view-codec.js'
 import type { Disk, Timer } from './disk.js'
 import { openLog } from './disk-log.js'
-import { readStanding } from './read-standing.js'
+import type { PersistentState } from './persistent-state.js'
+import { readPersistentState } from './read-persistent-state.js'
 import { encodeRecord } from './record.js'
-import { scanLog } from './recovery.js'
-import type { Standing } from './standing.js'
+import { scanLog } from './scan.js'
 import { toolWriter } from './tool-writer.js'
 
 export interface Reformed {
@@ -38,9 +38,9 @@ export async function reform(disk: Disk, timer: Timer, { random, timeOfDayMs }: 
   const log = await openLog(disk, timer, { group: header?.group ?? '', salt: random(), sync: 'always' })
   const writer = toolWriter(log)
   try {
-    const standing = await readStanding(log)
-    const { last, index, isSalvaged } = standing
-    const self = memberOf(standing)
+    const persisted = await readPersistentState(log)
+    const { last, index, isSalvaged } = persisted
+    const self = memberOf(persisted)
     if (last === undefined || self === undefined) {
       throw new TuttiError('ERR_TUTTI_OPTION', `The member of the log in ${disk.path} has been in no view.`)
     }
@@ -75,6 +75,6 @@ export async function reform(disk: Disk, timer: Timer, { random, timeOfDayMs }: 
 }
 
 /** The log's member, as it was in the last view that has it. */
-function memberOf({ views, lives }: Standing): Peer | undefined {
+function memberOf({ views, lives }: PersistentState): Peer | undefined {
   return views.flatMap(({ view }) => view.members).findLast(({ incarnation }) => lives.has(incarnation))
 }

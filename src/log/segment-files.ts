@@ -1,6 +1,6 @@
 import { BLOCK_HEADER_BYTES, type EncodedBlock } from './block.js'
 import { type Disk, type DiskFile, isFullError, logError, naming } from './disk.js'
-import type { Segment } from './recovery.js'
+import type { Segment } from './scan.js'
 import { encodeFileHeader, FILE_HEADER_BYTES, type FileKind, fileName, LOG_VERSION } from './segment.js'
 
 /** Number of full segments that may wait for their sync. Then the next segment waits too. */

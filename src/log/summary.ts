@@ -3,9 +3,9 @@ import { toHex } from '../wire/bytes.js'
 import { loadCheckpoint } from './checkpoint.js'
 import type { Disk } from './disk.js'
 import { messagesHead } from './messages-record.js'
+import { PersistentState } from './persistent-state.js'
 import { decodeRecord, type RecordType, typeOf } from './record.js'
-import { type Fault, numbered, scanLog } from './recovery.js'
-import { Standing } from './standing.js'
+import { type Fault, numbered, scanLog } from './scan.js'
 
 /** The messages of one sender in one view. */
 export interface SenderSummary {
@@ -44,9 +44,9 @@ export interface LogSummary {
 export async function summarize(disk: Disk): Promise<LogSummary> {
   const records: Partial<Record<RecordType | 'unknown', number>> = {}
   const views: ViewSummary[] = []
-  const standing = new Standing()
+  const persisted = new PersistentState()
   const scan = await scanLog(disk, block => {
-    standing.takeAll(block.records)
+    persisted.takeAll(block.records)
     for (const record of block.records) {
       const type = typeOf(record) ?? 'unknown'
       records[type] = (records[type] ?? 0) + 1
@@ -65,7 +65,7 @@ export async function summarize(disk: Disk): Promise<LogSummary> {
   const { header, last, fault } = scan
   // A rank without a name and without messages is a hole.
   const named = views.map(view => ({ ...view, senders: view.senders.filter(Boolean) }))
-  const { index, isSalvaged } = standing
+  const { index, isSalvaged } = persisted
   return { group: header?.group, last, index, isSalvaged, segments, checkpoints, records, views: named, fault }
 }
 

@@ -7,8 +7,8 @@ import { originOf } from '../wire/view-codec.js'
 import type { MembershipEffects, MembershipOptions } from './effects.js'
 import { type Claim, PROVISIONAL_FORKS, precedes } from './precedence.js'
 import type { Merge } from './requested-changes.js'
-import { Strangers } from './strangers.js'
 import { marksOf } from './successors.js'
+import { UnknownPeers } from './unknown-peers.js'
 import type { ViewWatch } from './view-watch.js'
 import { votersOf } from './voters.js'
 
@@ -50,7 +50,7 @@ export class Beacons {
   readonly #options: MembershipOptions
   readonly #send: MembershipEffects['send']
   readonly #hasPeers: boolean
-  readonly #strangers = new Strangers()
+  readonly #unknownPeers = new UnknownPeers()
   /** Number of beacons that this member has ignored as the coordinator of its view. */
   #ignored = 0
   /** The lineage that this member has requested to join, and until when that counts. */
@@ -80,30 +80,31 @@ export class Beacons {
     this.#lastMs = nowMs
     this.deadlineMs = nowMs + this.#intervalMs
     const { contacts } = watch.streams
-    const strangers = this.#strangers.take().filter(from => !contacts.isMember(from))
+    const unknownPeers = this.#unknownPeers.take().filter(from => !contacts.isMember(from))
     const coordinator = watch.coordinator(nowMs)
     if (coordinator === watch.rank) {
       const beacon = this.#beaconOf(watch, nowMs)
-      for (const to of [null, ...strangers]) this.#send(to, 0, 0, beacon)
+      for (const to of [null, ...unknownPeers]) this.#send(to, 0, 0, beacon)
     } else if (coordinator !== undefined) {
-      for (const refer of strangers) this.#send(contacts.endpoints[coordinator], watch.view.tag, watch.rank, { refer })
+      for (const refer of unknownPeers)
+        this.#send(contacts.endpoints[coordinator], watch.view.tag, watch.rank, { refer })
     }
   }
 
   /** A member of another view has sent its status. */
   statusReceived(from: Endpoint): void {
-    if (this.#hasPeers) this.#strangers.add(from)
+    if (this.#hasPeers) this.#unknownPeers.add(from)
   }
 
   /** No request to join answers a beacon. */
   ignored(from: Endpoint, watch: ViewWatch, nowMs: number): void {
-    if (this.#hasPeers || (watch.isCoordinator(nowMs) && ++this.#ignored > IGNORED_MAX)) this.#strangers.add(from)
+    if (this.#hasPeers || (watch.isCoordinator(nowMs) && ++this.#ignored > IGNORED_MAX)) this.#unknownPeers.add(from)
   }
 
   /** A request to join has reached another member than the coordinator. */
   joinerReceived(from: Endpoint, nowMs: number): void {
     if (!this.#hasPeers) return
-    this.#strangers.add(from)
+    this.#unknownPeers.add(from)
     this.hasten(nowMs)
   }
 

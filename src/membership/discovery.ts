@@ -7,8 +7,8 @@ import { VERSION } from '../wire/header.js'
 import type { AgreedView } from '../wire/view-codec.js'
 import { joinRequest } from './admission.js'
 import type { MembershipEffects, MembershipOptions } from './effects.js'
-import { type Obstacle, obstacleOf, type Signs } from './obstacles.js'
-import { Revival } from './revival.js'
+import { GroupRestart } from './group-restart.js'
+import { type JoinBlocker, obstacleOf, type Signs } from './join-blockers.js'
 
 /** How long a process that receives nothing looks for a group before it founds one. */
 const LISTEN_MS = 300
@@ -50,7 +50,7 @@ export class Discovery {
   readonly #options: MembershipOptions
   readonly #lineage: string | null
   readonly #effects: MembershipEffects
-  readonly #revival: Revival | undefined
+  readonly #groupRestart: GroupRestart | undefined
   #deadlineMs: number
   readonly #fromMs: number
   readonly #deferMs: number
@@ -99,20 +99,20 @@ export class Discovery {
     this.#foundAtMs = profile.role === undefined ? fromMs + foundAfterMs[past] : Number.POSITIVE_INFINITY
     if (!hasHistory) return
     const send = (to: Endpoint | null, body: ControlBody) => this.#send(to, body)
-    const pledge: MembershipEffects['pledge'] = (...args) => effects.pledge(...args)
-    this.#revival = new Revival({ self, profile, memory, random, send, pledge }, nowMs)
+    const persistVote: MembershipEffects['persistVote'] = (...args) => effects.persistVote(...args)
+    this.#groupRestart = new GroupRestart({ self, profile, memory, random, send, persistVote }, nowMs)
     // Otherwise this member could restart the lineage that it has just ended, before the other one admits it.
-    if (past === 'given up') this.#revival.groupReceived(nowMs)
+    if (past === 'given up') this.#groupRestart.groupReceived(nowMs)
   }
 
   get deadlineMs(): number {
-    return Math.min(this.#deadlineMs, this.#revival?.deadlineMs ?? Number.POSITIVE_INFINITY)
+    return Math.min(this.#deadlineMs, this.#groupRestart?.deadlineMs ?? Number.POSITIVE_INFINITY)
   }
 
   /** A member of a logged group has restarted, and finds no quorum. */
   returned(revive: tutti.Revive.$Properties, from: Endpoint, nowMs: number): void {
     this.#defer(nowMs)
-    this.#revival?.received(revive, from, nowMs)
+    this.#groupRestart?.received(revive, from, nowMs)
   }
 
   /** A lineage invites this member, which accepts unless it expects a view of another one. */
@@ -160,7 +160,7 @@ export class Discovery {
 
   #found(nowMs: number): void {
     this.#defer(nowMs)
-    this.#revival?.groupReceived(nowMs)
+    this.#groupRestart?.groupReceived(nowMs)
     if (this.#signs.group) return
     this.#signs.group = true
     this.#intervalMs = JOIN_MS_MIN
@@ -203,7 +203,7 @@ export class Discovery {
 
   /** Requests to join again if that is due. Returns whether to found a group now. */
   due(nowMs: number): boolean {
-    this.revived = this.#revival?.due(nowMs) ?? null
+    this.revived = this.#groupRestart?.due(nowMs) ?? null
     if (this.revived !== null) return true
     if (nowMs < this.#deadlineMs) return false
     // While this process paused, others may have founded the group. Their packets are still to be read.
@@ -217,8 +217,8 @@ export class Discovery {
   }
 
   /** Why no view has this member yet. */
-  obstacle(nowMs: number): Obstacle {
-    const missing = this.#revival?.missing(nowMs) ?? []
+  joinBlocker(nowMs: number): JoinBlocker {
+    const missing = this.#groupRestart?.missing(nowMs) ?? []
     if (missing.length > 0 && !this.#signs.group) return { reason: 'no-quorum', members: missing }
     return obstacleOf(this.#signs, this.#fromMs, this.#deafUntilMs, nowMs)
   }

@@ -7,7 +7,7 @@ import type { AgreedView, GroupRules, Peer } from '../wire/view-codec.js'
 import type { DecisionLog } from './decision-log.js'
 import type { Exclusions } from './exclusions.js'
 import type { SignsOfLife } from './failure-detector.js'
-import type { Memory } from './revival.js'
+import type { Memory } from './group-restart.js'
 import type { Tokens } from './tokens.js'
 
 /** The streams of a view, as far as the change to the next view needs them. */
@@ -49,7 +49,7 @@ export interface MembershipEffects {
    * Stores a vote on the next view, and calls `act` when it is on disk; without a log, at once.
    * @param promised  the ballot of a restart that this member promises (revival.ts); 0: none
    */
-  pledge(promised: Ballot, vote: Vote<AgreedView | null> | null, act: () => void): void
+  persistVote(promised: Ballot, vote: Vote<AgreedView | null> | null, act: () => void): void
   /** The lineage has merged with another one. `isOurs`: this member's lineage continues. */
   merged(lineage: string, isOurs: boolean): void
   /** A group of the same name has another history, and neither can give way. @param at  the endpoint of one of its members */

@@ -28,7 +28,7 @@ export interface AgreementEffects {
   plan(staying: readonly number[], cut: readonly number[], nowMs: number): ViewDecision
   decided(decision: ViewDecision, nowMs: number): void
   /** See MembershipEffects. */
-  pledge(promised: Ballot, vote: Vote<AgreedView | null>, act: () => void): void
+  persistVote(promised: Ballot, vote: Vote<AgreedView | null>, act: () => void): void
 }
 
 /** A ballot that this member proposes. */
@@ -272,7 +272,7 @@ export class ViewAgreement {
   #vote(ballot: Ballot, decision: ViewDecision): void {
     this.#acceptor.accept(ballot, decision)
     const proposer = proposerOf(ballot)
-    this.#effects.pledge(0, { ballot, value: decision.next }, () => {
+    this.#effects.persistVote(0, { ballot, value: decision.next }, () => {
       if (proposer === this.#self) this.accepted(proposer, ballot)
       else this.#effects.send(proposer, { accepted: { ballot } })
     })

@@ -1,7 +1,7 @@
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Disk } from '../log/disk.js'
-import { numbered } from '../log/recovery.js'
+import { numbered } from '../log/scan.js'
 
 /** Moves the files of a log to a new folder in its directory, and returns the path of the folder. */
 export async function setAside(disk: Disk): Promise<string> {

@@ -1,7 +1,7 @@
 import type { Group } from 'tutti'
 import { abortable } from '../async.js'
-import { checkFunction, checkKey, checkSignal } from './coordination/arguments.js'
-import { type Lease, locksOf } from './coordination/locks.js'
+import { checkFunction, checkKey, checkSignal } from './arguments.js'
+import { type Lease, locksOf } from './locks.js'
 
 export type { Lease }
 

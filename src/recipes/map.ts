@@ -2,9 +2,9 @@ import { EventEmitter } from 'node:events'
 import { type ChangeOrigin, type Group, type Member, type Replica, TuttiError } from 'tutti'
 import { abortable, throwIfAborted } from '../async.js'
 import { MAP_MACHINE, MAP_PREFIX, type MapChange, type MapEntries, type MapEntry } from '../services/machines/map.js'
-import { copyValue } from '../services/msgpack.js'
-import { checkFunction, checkKey, checkSignal } from './coordination/arguments.js'
-import { UpdateTurns } from './coordination/update-turns.js'
+import { copyValue } from '../services/msgpack/index.js'
+import { checkFunction, checkKey, checkSignal } from './arguments.js'
+import { UpdateTurns } from './update-turns.js'
 
 export interface MapOptions {
   /** Ends the wait with ERR_TUTTI_ABORTED. A change that is already on its way may still be applied. */

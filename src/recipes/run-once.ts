@@ -1,8 +1,8 @@
 import type { Group } from 'tutti'
 import { abortable } from '../async.js'
 import { RUN_ONCE_MACHINE, RUN_ONCE_STATE } from '../services/machines/run-once.js'
-import { checkKey, checkSignal } from './coordination/arguments.js'
-import { isConfirmed, oncePerGroup } from './coordination/shared-state.js'
+import { checkKey, checkSignal } from './arguments.js'
+import { isConfirmed, oncePerGroup } from './shared-state.js'
 
 export interface RunOnceOptions {
   /** Ends the wait for the group. */

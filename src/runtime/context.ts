@@ -1,6 +1,6 @@
-import type { Journal } from '../group/journal.js'
-import type { CheckedOptions } from '../group/options.js'
 import type { Endpoint, Member } from '../types.js'
+import type { Journal } from './journal.js'
+import type { CheckedOptions } from './options.js'
 
 /** What a service can know of its member, and ask of it. */
 export interface MemberContext {

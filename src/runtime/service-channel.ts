@@ -1,15 +1,15 @@
 import { type DeliveredEvent, Delivery } from '../delivery.js'
 import type { Engine } from '../engine/engine.js'
 import { TuttiError } from '../errors.js'
-import { bytesOf, classOf } from '../group/send-options.js'
-import type { Sends } from '../group/sends.js'
 import type { View } from '../types.js'
 import { countDrop } from '../view/counters.js'
 import { channelTag, classOfChannel, TAG_BYTES } from '../wire/channel-tags.js'
+import type { SendManager } from './send-manager.js'
+import { bytesOf, classOf } from './send-options.js'
 import type { Service } from './service.js'
 
 export interface ServiceChannelHost {
-  readonly sends: Sends
+  readonly sends: SendManager
   engine(): Engine
   view(): View | null
   /** Throws once the member has closed. */

@@ -1,7 +1,7 @@
 import type { Message } from '../delivery.js'
 import type { TuttiError } from '../errors.js'
-import type { Pending } from '../group/waiting.js'
 import type { ViewEvent } from '../types.js'
+import type { Pending } from './wait-monitor.js'
 
 /** A protocol on a reserved channel. It receives views and the channel's messages in their order of delivery. */
 export interface Service {

@@ -1,4 +1,4 @@
-import { unpackInPlace } from './msgpack.js'
+import { unpackInPlace } from './msgpack/index.js'
 
 type Check = (value: unknown) => boolean
 

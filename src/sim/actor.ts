@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import type { Message } from '../delivery.js'
 import type { TuttiError } from '../errors.js'
 import type { Group } from '../group/group.js'
-import type { JoinOptions } from '../group/join-options.js'
+import type { JoinOptions } from '../runtime/join-options.js'
 import type { View } from '../types.js'
 import { Replicator } from './replicator.js'
 import type { Schedule, ScheduledMember, ScheduledMessage } from './schedule.js'
@@ -36,7 +36,7 @@ interface Death {
   readonly againMs?: number | undefined
 }
 
-export type Standing = 'away' | 'seeking' | 'in' | 'blocked'
+export type PersistentState = 'away' | 'seeking' | 'in' | 'blocked'
 
 /** Plays one member of a schedule through all lives of its process: it joins, reads, sends, leaves, crashes and restarts. */
 export class Actor {
@@ -46,7 +46,7 @@ export class Actor {
   group: Group | null = null
   /** The groups of all its lives, including the crashed ones. */
   readonly groups: Group[] = []
-  standing: Standing = 'away'
+  persisted: PersistentState = 'away'
   /** An unexpected error, or null. */
   failure: string | null = null
   crashes = 0
@@ -115,7 +115,7 @@ export class Actor {
     if (this.doing === 'join') this.crashesInJoin++
     this.#sim.crash(this.name, { isSilent })
     this.group = null
-    this.standing = 'away'
+    this.persisted = 'away'
     this.doing = 'come back'
     this.#onDeath()
     this.#sim.at(backAtMs, () => {
@@ -135,7 +135,7 @@ export class Actor {
   async #life(): Promise<void> {
     const sim = this.#sim
     this.doing = 'join'
-    this.standing = 'seeking'
+    this.persisted = 'seeking'
     const { state } = this.#schedule
     const tally = state && new Tally(`${this.name}${this.tallies.length}`, state, ms => sim.sleep(ms))
     if (tally !== undefined) this.tallies.push(tally)
@@ -162,7 +162,7 @@ export class Actor {
       await reading
       // A joiner that leaves while it restores the state receives the events after the state later.
       if (state !== undefined) await sim.sleep(state.restoreMs + 10)
-      this.standing = 'away'
+      this.persisted = 'away'
     }
     await allSent(sending)
     // The process may have been killed meanwhile, and have started again.
@@ -176,10 +176,10 @@ export class Actor {
   }
 
   #watch(group: Group): void {
-    this.standing = 'in'
+    this.persisted = 'in'
     // A life that was killed in the middle of a turn still emits the events of that turn.
-    const become = (standing: Standing): void => {
-      if (this.group === group) this.standing = standing
+    const become = (persisted: PersistentState): void => {
+      if (this.group === group) this.persisted = persisted
     }
     group.on('excluded', () => become('seeking'))
     group.on('blocked', reason => {

@@ -1,5 +1,5 @@
-import type { LogOptions } from '../group/join-options.js'
 import type { LogPort } from '../ports.js'
+import type { LogOptions } from '../runtime/join-options.js'
 import { SeededRandom } from './random.js'
 import { SimDisk } from './sim-disk.js'
 

@@ -36,15 +36,15 @@ export class Operator {
   }
 
   #judge(): void {
-    const isLost = !this.#actors.some(({ standing }) => standing === 'in')
+    const isLost = !this.#actors.some(({ persisted }) => persisted === 'in')
     if (!isLost || !this.#isHealed()) this.#lostSinceMs = Number.POSITIVE_INFINITY
     else this.#lostSinceMs = Math.min(this.#lostSinceMs, this.#sim.nowMs)
     if (this.#sim.nowMs - this.#lostSinceMs < LOST_MS) return
     // Members that stay come first: a member that leaves soon would end the new lineage.
     const actors = [...this.#actors].sort((a, b) => Number(b.stays) - Number(a.stays))
     const survivor =
-      actors.find(({ standing }) => standing === 'blocked') ??
-      actors.find(({ standing, group }) => standing === 'seeking' && group !== null)
+      actors.find(({ persisted }) => persisted === 'blocked') ??
+      actors.find(({ persisted, group }) => persisted === 'seeking' && group !== null)
     if (survivor === undefined) return
     this.#lostSinceMs = Number.POSITIVE_INFINITY
     const blocked = unblocking.check(this.#sim.trace)
@@ -57,6 +57,6 @@ export class Operator {
     }
     this.reforms++
     this.violations.push(...blocked)
-    survivor.standing = 'in'
+    survivor.persisted = 'in'
   }
 }

@@ -1,8 +1,8 @@
 import type { Batch, GroupEvent, Message } from '../delivery.js'
 import { TuttiError } from '../errors.js'
 import type { Group } from '../group/group.js'
-import type { SendOptions } from '../group/send-options.js'
-import type { Sent } from '../group/send-queue.js'
+import type { SendOptions } from '../runtime/send-options.js'
+import type { Sent } from '../runtime/send-queue.js'
 import type { Order, View, ViewChange } from '../types.js'
 import type { AgreementEvent, Payload, TraceCommand, TraceEvent, TraceLine } from './trace.js'
 

@@ -1,6 +1,6 @@
 import type { Group } from '../group/group.js'
+import type { ChangeOrigin } from '../services/replica/options.js'
 import type { Replica } from '../services/replica/replica.js'
-import type { ChangeOrigin } from '../services/replica-options.js'
 import type { Simulation } from './simulation.js'
 import type { ScheduledReplica } from './state-plan.js'
 import { hashOf } from './tally.js'

@@ -1,7 +1,7 @@
 import type { Group } from '../group/group.js'
-import type { JoinOptions } from '../group/join-options.js'
 import { openGroup } from '../group/open-group.js'
 import type { Ports } from '../ports.js'
+import type { JoinOptions } from '../runtime/join-options.js'
 import { AgreementTap, type Voters } from './agreement-tap.js'
 import { checkTrace, type Violation } from './checkers/index.js'
 import { Conditions, type CutOptions, type Impairment, type Scope } from './conditions.js'

@@ -12,10 +12,10 @@ import { distance, FIRST_SEQ, plus, serial } from '../wire/seqno.js'
 import type { AgreedView, Peer } from '../wire/view-codec.js'
 import { countDrop } from './counters.js'
 import type { Environment } from './environment.js'
+import { LossRecovery } from './loss-recovery.js'
 import type { Progress } from './outbox.js'
 import { Reader } from './reader.js'
 import { ReceiveStream } from './receive-stream.js'
-import { Recovery } from './recovery.js'
 import { SendStream } from './send-stream.js'
 
 /** Smallest window of a direct stream. */
@@ -60,7 +60,7 @@ export class DirectStream {
   readonly inTag: number
   readonly out: SendStream
   readonly incoming: ReceiveStream
-  readonly #recovery: Recovery
+  readonly #recovery: LossRecovery
   readonly #tailProbe = new TailProbe()
   /** The last packet that the tail probe knows of. */
   #probed: number
@@ -82,7 +82,7 @@ export class DirectStream {
       { sealed: () => {}, consumed: () => this.out.window.last },
       null,
     )
-    this.#recovery = new Recovery({
+    this.#recovery = new LossRecovery({
       endpoints: [self.endpoint, endpoint],
       everyone: endpoint,
       packetBytes,

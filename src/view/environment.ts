@@ -1,4 +1,4 @@
-import type { Memory } from '../membership/revival.js'
+import type { Memory } from '../membership/group-restart.js'
 import { SlabPool } from '../slab.js'
 import type { Endpoint } from '../types.js'
 import { hash32 } from '../wire/checksum.js'

@@ -4,7 +4,7 @@ import type { Endpoint, ExclusionReason, Member, MemberReport } from '../types.j
 import type { AgreedView } from '../wire/view-codec.js'
 
 /** A promise or a vote on the next view, which must be on disk before it counts. */
-export interface Pledge {
+export interface PendingVote {
   readonly promised: number
   /** The last vote; null: none. */
   readonly vote: { readonly ballot: number; readonly value: AgreedView | null } | null
@@ -84,7 +84,7 @@ export class Outbox {
   hasView = false
   readonly events: EngineEvent[] = []
   /** Votes that must be on disk before they count, in the order in which they were cast. */
-  pledges: Pledge[] = []
+  pendingVotes: PendingVote[] = []
   /** Some datagrams contain control frames. */
   #hasFrames = false
 

@@ -3,9 +3,9 @@ import type { Slab } from '../slab.js'
 import { distance, earlier, plus } from '../wire/seqno.js'
 import type { Train } from '../wire/train.js'
 import { type Counters, countDrop } from './counters.js'
+import type { LossRecovery } from './loss-recovery.js'
 import type { OrderedDelivery } from './ordered-delivery.js'
 import type { Reader } from './reader.js'
-import type { Recovery } from './recovery.js'
 
 export interface ReceiveStreamOptions {
   /** Rank of the sender. */
@@ -15,7 +15,7 @@ export interface ReceiveStreamOptions {
   readonly capacity: number
   /** Number of consumed packets after which the sender gets a report: a quarter of its window. */
   readonly reportPackets: number
-  readonly recovery: Recovery
+  readonly recovery: LossRecovery
   readonly counters: Counters
 }
 

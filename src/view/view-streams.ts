@@ -14,11 +14,11 @@ import { CausalStamp } from './causal-stamp.js'
 import { Contacts } from './contacts.js'
 import { countDrop } from './counters.js'
 import type { Environment } from './environment.js'
+import { LossRecovery } from './loss-recovery.js'
 import { OrderedDelivery } from './ordered-delivery.js'
 import type { Progress } from './outbox.js'
 import { publish } from './published.js'
 import { ReceiveStream } from './receive-stream.js'
-import { Recovery } from './recovery.js'
 import { Reports, reportsToAll } from './reports.js'
 import { SendStream } from './send-stream.js'
 import { SlowWatch } from './slow-watch.js'
@@ -54,7 +54,7 @@ export class ViewStreams {
   #probed: number
   readonly #stability: Stability
   readonly #reports: Reports
-  readonly recovery: Recovery
+  readonly recovery: LossRecovery
   readonly slow: SlowWatch
   readonly #environment: ViewEnvironment
 
@@ -103,7 +103,7 @@ export class ViewStreams {
     )
     const { endpoints } = this.contacts
     const control = (to: Endpoint | null, body: ControlBody) => environment.control(to, this, body)
-    this.recovery = new Recovery({
+    this.recovery = new LossRecovery({
       endpoints,
       everyone: null,
       packetBytes,

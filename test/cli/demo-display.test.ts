@@ -1,9 +1,9 @@
 import type { WriteStream } from 'node:tty'
 import { stripVTControlCharacters } from 'node:util'
 import { expect, it } from 'vitest'
-import { DemoDisplay } from '../../src/cli/demo-display.js'
-import type { DemoMember } from '../../src/cli/demo-member.js'
-import type { Account, Proof } from '../../src/cli/demo-proof.js'
+import { DemoDisplay } from '../../src/cli/demo/display.js'
+import type { DemoMember } from '../../src/cli/demo/member.js'
+import type { Account, Proof } from '../../src/cli/demo/proof.js'
 
 const MEMBERS = 16
 const SENT = 57_600_000

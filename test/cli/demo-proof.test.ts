@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import type { DemoMember } from '../../src/cli/demo-member.js'
-import { prove } from '../../src/cli/demo-proof.js'
-import { DemoSequence } from '../../src/cli/demo-sequence.js'
+import type { DemoMember } from '../../src/cli/demo/member.js'
+import { prove } from '../../src/cli/demo/proof.js'
+import { DemoSequence } from '../../src/cli/demo/sequence.js'
 
 /** A member of the demo after its end, with the view, the index and the data of each message that it delivered. */
 function member(name: string, messages: [number, number, string][], unfinished: number[] = []): DemoMember {

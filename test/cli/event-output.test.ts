@@ -1,6 +1,6 @@
 import { Writable } from 'node:stream'
 import { expect, it, vi } from 'vitest'
-import { EventOutput } from '../../src/cli/event-output.js'
+import { EventOutput } from '../../src/cli/pipe/event-output.js'
 
 it('the output is flushed once its reader has read everything', async () => {
   const written: string[] = []

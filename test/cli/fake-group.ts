@@ -13,7 +13,7 @@ import {
   TuttiError,
   type View,
 } from 'tutti'
-import { viewOf } from '../recovery/views.js'
+import { viewOf } from '../protocol/recovery/views.js'
 
 const encoder = new TextEncoder()
 

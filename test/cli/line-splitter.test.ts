@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { type Line, LineSplitter } from '../../src/cli/line-splitter.js'
+import { type Line, LineSplitter } from '../../src/cli/pipe/line-splitter.js'
 
 function split(chunks: readonly Buffer[], lineBytesMax = 1000): Line[] {
   const splitter = new LineSplitter(lineBytesMax)

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { dataJson, eventLine, messageLine, parseCommand, senderFields, viewFields } from '../../src/cli/pipe-codec.js'
+import { dataJson, eventLine, messageLine, parseCommand, senderFields, viewFields } from '../../src/cli/pipe/codec.js'
 
 const bytes = (...values: number[]) => new Uint8Array(values)
 const member = (name: string, incarnation = '00000000000000aa') => ({

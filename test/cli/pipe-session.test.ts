@@ -3,8 +3,8 @@ import { PassThrough } from 'node:stream'
 import { setImmediate as turn } from 'node:timers/promises'
 import { TuttiError } from 'tutti'
 import { describe, expect, it } from 'vitest'
-import { EventOutput } from '../../src/cli/event-output.js'
-import { PipeSession } from '../../src/cli/pipe-session.js'
+import { EventOutput } from '../../src/cli/pipe/event-output.js'
+import { PipeSession } from '../../src/cli/pipe/session.js'
 import { FakeGroup } from './fake-group.js'
 
 type Line = Record<string, unknown>

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { Unconfirmed } from '../../src/group/unconfirmed.js'
 import { CausalOrder } from '../../src/ordering/causal.js'
+import { InFlight } from '../../src/runtime/in-flight.js'
 import { Slab, SlabPool } from '../../src/slab.js'
 import { CausalStamp } from '../../src/view/causal-stamp.js'
 import { newCounters } from '../../src/view/counters.js'
@@ -13,7 +13,7 @@ import { CAUSAL, FIFO, ORDER_RUNS, SAFE_CLASS, TOTAL } from '../../src/wire/orde
 import { runsBytes, writeRuns } from '../../src/wire/order-runs.js'
 import { PREFIX_BYTES } from '../../src/wire/packer.js'
 import { distance, plus } from '../../src/wire/seqno.js'
-import { viewOf } from '../recovery/views.js'
+import { viewOf } from '../protocol/recovery/views.js'
 
 const FIRST = -16
 const CAPACITY = 64
@@ -151,7 +151,7 @@ describe('after 2^31 packets more', () => {
   const change = { joined: [], left: [], stayed: [], promoted: [], isFounder: false }
 
   test('a safe send waits until it is safe, and earlier messages are not reported lost', () => {
-    const unconfirmed = new Unconfirmed()
+    const unconfirmed = new InFlight()
     unconfirmed.settle([{ type: 'view', view, change, agreed: viewOf(1), gone: [] }], 'a')
     unconfirmed.add(waiting(0).entry, progress(0))
     unconfirmed.add(waiting(SAFE_CLASS).entry, progress(1))

@@ -1,7 +1,7 @@
 import { type DeliveredEvent, Delivery, type GroupEvent, type Message, type StateEvent } from '../../src/delivery.js'
 import { Engine, type EngineConfig, type EngineEvent, REFUSED } from '../../src/engine/engine.js'
-import { Driver } from '../../src/group/driver.js'
 import type { NetworkHandler, Ports } from '../../src/ports.js'
+import { Driver } from '../../src/runtime/driver.js'
 import type { Endpoint, ExclusionReason } from '../../src/types.js'
 import { randomId } from '../../src/wire/bytes.js'
 import { type Fate, SentMessages } from './sent-messages.js'

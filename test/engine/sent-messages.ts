@@ -1,7 +1,7 @@
 import type { DeliveredEvent, StateEvent } from '../../src/delivery.js'
 import { type Engine, type EngineEvent, PENDING, REFUSED } from '../../src/engine/engine.js'
-import type { Sent, Waiting } from '../../src/group/send-queue.js'
-import { type Reckoning, Unconfirmed } from '../../src/group/unconfirmed.js'
+import { InFlight, type ViewOutcome } from '../../src/runtime/in-flight.js'
+import type { PendingSend, Sent } from '../../src/runtime/send-queue.js'
 import { payloadOf } from './trace.js'
 
 /** A message that a member sent, the view in which it was sealed, or its loss. */
@@ -15,9 +15,9 @@ export type Fate =
 export class SentMessages {
   readonly #note: (fate: Fate) => void
   /** By incarnation of the receiver; '' is the group. */
-  readonly #unconfirmed = new Map<string, Unconfirmed>()
+  readonly #unconfirmed = new Map<string, InFlight>()
   /** Messages that the engine has taken in part, by receiver. */
-  readonly #partial = new Map<string, Waiting[]>()
+  readonly #partial = new Map<string, PendingSend[]>()
   readonly #ids = new WeakMap<Sent, string>()
   #count = 0
 
@@ -31,7 +31,7 @@ export class SentMessages {
     const id = `${++this.#count}`
     const data = payloadOf(bytes)
     this.#note(to === null ? { type: 'send', id, data, messageClass } : { type: 'tell', id, data, to: name })
-    const waiting: Waiting = {
+    const waiting: PendingSend = {
       data: bytes,
       class: messageClass,
       resolve: sent => {
@@ -63,19 +63,19 @@ export class SentMessages {
     } else if (event.type === 'closed') this.#unconfirmedOf(null).abandon()
   }
 
-  #lose(to: string | null, reckoning: Reckoning): void {
-    for (const { sent, error } of this.#unconfirmedOf(to).lost(reckoning)) {
+  #lose(to: string | null, outcome: ViewOutcome): void {
+    for (const { sent, error } of this.#unconfirmedOf(to).lost(outcome)) {
       this.#note({ type: 'lost', id: this.#ids.get(sent)!, code: error.code })
     }
   }
 
-  #unconfirmedOf(to: string | null): Unconfirmed {
-    const unconfirmed = this.#unconfirmed.get(to ?? '') ?? new Unconfirmed()
+  #unconfirmedOf(to: string | null): InFlight {
+    const unconfirmed = this.#unconfirmed.get(to ?? '') ?? new InFlight()
     this.#unconfirmed.set(to ?? '', unconfirmed)
     return unconfirmed
   }
 
-  #partialOf(to: string | null): Waiting[] {
+  #partialOf(to: string | null): PendingSend[] {
     const partial = this.#partial.get(to ?? '') ?? []
     this.#partial.set(to ?? '', partial)
     return partial

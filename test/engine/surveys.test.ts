@@ -3,7 +3,7 @@ import type { MemberReport } from '../../src/types.js'
 import { tutti } from '../../src/wire/generated/control.js'
 import { HEADER_BYTES } from '../../src/wire/header.js'
 import { CONTROL_BYTES_MAX, NAME_BYTES_MAX } from '../../src/wire/limits.js'
-import { control } from '../hostile/forge.js'
+import { control } from '../protocol/hostile/forge.js'
 import { Harness, type Member } from './harness.js'
 
 const GROUP = 'test'

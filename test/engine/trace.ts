@@ -1,5 +1,5 @@
 import { Message } from '../../src/delivery.js'
-import { isSafeClass, orderNameOf } from '../../src/group/send-options.js'
+import { isSafeClass, orderNameOf } from '../../src/runtime/send-options.js'
 import { AgreementTap, type Voters } from '../../src/sim/agreement-tap.js'
 import type { TraceLine } from '../../src/sim/trace.js'
 import { hash32 } from '../../src/wire/checksum.js'

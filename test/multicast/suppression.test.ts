@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { Experiment, expectedNacks, summary, withoutSuppression } from '../../bench/suppression-experiment.js'
+import { Experiment, expectedNacks, summary, withoutSuppression } from '../../bench/suppression/experiment.js'
 
 const TRIALS = 500
 const K = 4

@@ -3,7 +3,7 @@ import fc from 'fast-check'
 import { ReplicatedMap } from 'tutti/map'
 import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
-import { membersOf, newWorld } from '../api/world.js'
+import { membersOf, newWorld } from '../group/world.js'
 import { nested, values } from '../services/values.js'
 
 async function open<V>() {

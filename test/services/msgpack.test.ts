@@ -2,7 +2,7 @@ import { deepStrictEqual } from 'node:assert'
 import { runInNewContext } from 'node:vm'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { copyValue, pack, packChange, packState, unpack, unpackState } from '../../src/services/msgpack.js'
+import { copyValue, pack, packChange, packState, unpack, unpackState } from '../../src/services/msgpack/index.js'
 import { nested, oldPack, oldUnpack, values } from './values.js'
 
 const forAll = <T>(inputs: fc.Arbitrary<T>, check: (input: T) => void) =>

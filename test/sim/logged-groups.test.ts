@@ -1,6 +1,6 @@
 import { checkTrace } from 'tutti/sim'
 import { expect, test } from 'vitest'
-import { World } from '../recovery/world.js'
+import { World } from '../protocol/recovery/world.js'
 
 /** b and c lose a message with their power, and give its index to another one. Then a rejoins. */
 async function restartWithOrphan(hasMap: boolean): Promise<World> {

@@ -1,9 +1,9 @@
 // The snapshot of a map is one packed Map of its entries. Both directions work in slices, so that a large map does not stall the event loop.
-import { STATE } from '../msgpack.js'
-import { Reader, Truncated } from '../msgpack-reader.js'
-import { Extension } from '../msgpack-types.js'
-import { Writer } from '../msgpack-writer.js'
-import type { SnapshotDecoder } from '../replica-options.js'
+import { STATE } from '../msgpack/index.js'
+import { Reader, Truncated } from '../msgpack/reader.js'
+import { Extension } from '../msgpack/types.js'
+import { Writer } from '../msgpack/writer.js'
+import type { SnapshotDecoder } from '../replica/options.js'
 
 /** Neither an entry nor its value is ever changed in place, so a snapshot can share them with the map. */
 export interface MapEntry<V = unknown> {

@@ -1,4 +1,4 @@
-import type { ChangeOrigin, ReplicaOptions } from '../replica-options.js'
+import type { ChangeOrigin, ReplicaOptions } from '../replica/options.js'
 import { MapDecoder, type MapEntries, snapshotMap } from './map-snapshot.js'
 
 export type { MapEntries, MapEntry } from './map-snapshot.js'

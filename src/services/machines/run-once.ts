@@ -1,4 +1,4 @@
-import type { ReplicaOptions } from '../replica-options.js'
+import type { ReplicaOptions } from '../replica/options.js'
 
 export const RUN_ONCE_STATE = 'tutti/run-once'
 

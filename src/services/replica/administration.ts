@@ -1,7 +1,7 @@
 import { aborted, onAbort } from '../../async.js'
 import { TuttiError } from '../../errors.js'
 import type { Member } from '../../types.js'
-import { pack } from '../msgpack.js'
+import { pack } from '../msgpack/index.js'
 import { TABLES } from './built-in.js'
 import type { Directory } from './directory.js'
 import type { DirectoryLocator, Round } from './directory-locator.js'

@@ -2,7 +2,6 @@ import { TuttiError } from '../../errors.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { Member } from '../../types.js'
 import type { AgreedView } from '../../wire/view-codec.js'
-import type { ChangeOrigin } from '../replica-options.js'
 import {
   applyChange,
   type ChangeFaults,
@@ -15,6 +14,7 @@ import {
   snapshotOf,
   TurnBudget,
 } from './machine.js'
+import type { ChangeOrigin } from './options.js'
 import type { ReplicaLog } from './replica-log.js'
 import { IncomingSnapshot } from './snapshot-exchange.js'
 import { branch, commonCount, UNCHANGED, type Version, versionAt } from './version.js'

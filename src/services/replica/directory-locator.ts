@@ -2,7 +2,7 @@ import type { Member, View } from '../../types.js'
 import { isKept, TABLES } from './built-in.js'
 import type { Copy } from './copy.js'
 import { Directory } from './directory.js'
-import { type LocalStates, type Locator, needsLog, type Obstacle } from './locator.js'
+import { type LocalStates, type Locator, needsLog, type StateBlocker } from './locator.js'
 import type { KnownState, Notice, Report, Status } from './messages.js'
 import type { NoticeStream } from './notice-stream.js'
 import { isSameVersion, UNCHANGED, type Version, versionAt } from './version.js'
@@ -154,7 +154,7 @@ export class DirectoryLocator implements Locator {
     return view.members.every(({ voter, incarnation }) => !voter || directory.holds(name, incarnation))
   }
 
-  obstacle(name: string): Obstacle | undefined {
+  stateBlocker(name: string): StateBlocker | undefined {
     const directory = this.round?.directory
     if (directory === undefined) return this.missingReports
     const { position, context } = this.#states
@@ -169,7 +169,7 @@ export class DirectoryLocator implements Locator {
     }
   }
 
-  get missingReports(): Obstacle | undefined {
+  get missingReports(): StateBlocker | undefined {
     const { round } = this
     if (round === undefined || round.directory !== undefined) return undefined
     const members = round.view.members

@@ -6,7 +6,7 @@ import type { SnapshotSender } from './snapshot-exchange.js'
 import type { Version } from './version.js'
 
 /** Why a copy is not current. */
-export interface Obstacle {
+export interface StateBlocker {
   readonly members: readonly string[]
   readonly remedy: string
 }
@@ -19,7 +19,7 @@ export interface Locator {
   count(name: string, from: Member, index: number): Version | null
   /** Whether the group accepts changes from this member's current copy. */
   isWritable(name: string): boolean
-  obstacle(name: string): Obstacle | undefined
+  stateBlocker(name: string): StateBlocker | undefined
 }
 
 /** The replicated states of a member, as a locator sees them. */
@@ -36,7 +36,7 @@ export interface LocalStates {
   noticed(name: string): void
 }
 
-export const needsLog = (name: string): Obstacle => ({
+export const needsLog = (name: string): StateBlocker => ({
   members: [],
   remedy: `no member with a log has opened the replicated state ${name}: open it there, or pass the option \`log\` here`,
 })

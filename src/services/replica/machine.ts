@@ -1,5 +1,5 @@
-import { packState, unpackState } from '../msgpack.js'
-import type { ChangeOrigin, ReplicaOptions, SnapshotDecoder } from '../replica-options.js'
+import { packState, unpackState } from '../msgpack/index.js'
+import type { ChangeOrigin, ReplicaOptions, SnapshotDecoder } from './options.js'
 
 /** A change as bytes, with the message that carried it. */
 export interface EncodedChange {

@@ -1,24 +1,24 @@
 import type { Message } from '../../delivery.js'
 import { TuttiError } from '../../errors.js'
-import { checkName } from '../../group/options.js'
-import type { Pending } from '../../group/waiting.js'
 import type { MemberContext } from '../../runtime/context.js'
+import { checkName } from '../../runtime/options.js'
 import type { Service } from '../../runtime/service.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
+import type { Pending } from '../../runtime/wait-monitor.js'
 import type { ViewEvent } from '../../types.js'
 import { hasFeature, SHARED_STATE } from '../../wire/features.js'
 import { type AgreedView, lacksVoters } from '../../wire/view-codec.js'
-import type { ReplicaOptions } from '../replica-options.js'
-import type { CollectedStates, SnapshotSource } from '../snapshot-source.js'
+import type { CollectedStates, SnapshotSource } from '../checkpoint/snapshot-source.js'
 import { StateAdministration } from './administration.js'
 import { builtInMachine, isKept } from './built-in.js'
 import type { Copy } from './copy.js'
 import { DirectoryLocator } from './directory-locator.js'
-import type { Locator, Obstacle } from './locator.js'
+import type { Locator, StateBlocker } from './locator.js'
 import type { Machine } from './machine.js'
 import { TO_ALL, TO_ONE } from './messages.js'
 import { NoticeStream } from './notice-stream.js'
 import { checkSignal, OpenState, type StateRegistry } from './open-state.js'
+import type { ReplicaOptions } from './options.js'
 import type { Replica } from './replica.js'
 import { ReplicaLog } from './replica-log.js'
 import { SearchLocator } from './search-locator.js'
@@ -113,14 +113,14 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
       const write = writes.firstWaiting
       if (!isUsed || (copy.isCurrent && (write === undefined || !this.hasEnoughVoters))) continue
       const call = isOpening || write === undefined ? 'join' : 'send'
-      return { call, reason: 'state', ...this.#obstacle(copy), subject: write ?? copy }
+      return { call, reason: 'state', ...this.#stateBlocker(copy), subject: write ?? copy }
     }
     if (!this.administration.isWaiting) return null
-    const obstacle = this.#directory.missingReports ?? {
+    const stateBlocker = this.#directory.missingReports ?? {
       members: [],
       remedy: 'the group is listing its replicated states',
     }
-    return { call: 'send', reason: 'state', ...obstacle }
+    return { call: 'send', reason: 'state', ...stateBlocker }
   }
 
   onView({ view, change, agreed, gone }: ViewEvent): void {
@@ -293,7 +293,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     }
   }
 
-  #obstacle({ name, incoming, isLoading }: Copy): Obstacle {
+  #stateBlocker({ name, incoming, isLoading }: Copy): StateBlocker {
     if (incoming !== undefined) {
       const { provider, bytes } = incoming
       return {
@@ -303,7 +303,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     }
     if (isLoading) return { members: [], remedy: `this member reads the replicated state ${name} from its log` }
     return (
-      this.locator?.obstacle(name) ?? {
+      this.locator?.stateBlocker(name) ?? {
         members: [],
         remedy: `other members are still receiving the replicated state ${name}`,
       }

@@ -1,10 +1,10 @@
-import type { Journal } from '../../group/journal.js'
 import { channelMessages } from '../../log/channel-messages.js'
 import { type LoadedState, lastState, type ReplicaSnapshot, savedReplica } from '../../log/checkpoint-state.js'
 import type { MemberContext } from '../../runtime/context.js'
+import type { Journal } from '../../runtime/journal.js'
 import { channelTag } from '../../wire/channel-tags.js'
 import type { AgreedView } from '../../wire/view-codec.js'
-import type { CollectedStates } from '../snapshot-source.js'
+import type { CollectedStates } from '../checkpoint/snapshot-source.js'
 import { builtInMachine } from './built-in.js'
 import {
   applyChange,
@@ -61,7 +61,7 @@ export class ReplicaLog {
 
   /** Whether the group's history has the messages up to `index` of a member that was last in `view`; undefined: the log cannot tell. */
   has({ lineage, id, tag }: AgreedView, index: number): boolean | undefined {
-    const views = this.#journal.standing.validViews
+    const views = this.#journal.persisted.validViews
     const at = views.findLastIndex(({ view }) => view.lineage === lineage && (view.tag === tag || view.id < id))
     return at < 0 ? undefined : index <= (views[at + 1]?.index ?? index)
   }
@@ -85,7 +85,7 @@ export class ReplicaLog {
   /** Visits the changes of a state after index `after`. Returns false if they do not bring such a copy up to date. */
   replay(name: string, after: number, upTo: number, apply: (change: EncodedChange) => void): Promise<boolean> {
     return this.#read(async () => {
-      if (after < this.#journal.standing.from) return false
+      if (after < this.#journal.persisted.from) return false
       let isDropped = false
       await this.#scan(this.#journal.recordOf(after) + 1, upTo, (each, index, change) => {
         if (each !== name || index <= after || isDropped) return
@@ -100,14 +100,14 @@ export class ReplicaLog {
   list(): Promise<StoredState[]> {
     return this.#read(async checkpoint => {
       const journal = this.#journal
-      const { index } = journal.standing
+      const { index } = journal.persisted
       // Messages are logged up to a turn before they are delivered.
       await this.#context.nextTurn()
       await journal.whenWritten(journal.last)
       const events = this.#lastEvents
       if (!this.#isScanned || this.#context.deliveredIndex() < index) {
         const isFinal = !journal.isIncomplete && this.#context.viewTag() !== undefined
-        await this.#scan(firstRecordAfter(checkpoint), journal.standing.index, (name, index, change) => {
+        await this.#scan(firstRecordAfter(checkpoint), journal.persisted.index, (name, index, change) => {
           if (index > (events.get(name)?.index ?? 0)) events.set(name, { index, isDrop: change === null })
         })
         if (!isFinal) this.invalidate()
@@ -125,15 +125,15 @@ export class ReplicaLog {
 
   /** See SnapshotSource. @param snapshotsOfOpen  returns the states that this member holds */
   async collect(snapshotsOfOpen: () => ReplicaSnapshot[]): Promise<CollectedStates> {
-    const { port, standing } = this.#journal
+    const { port, persisted } = this.#journal
     const stored = await this.list()
     // A state that has just come from another member can be ahead of this log.
-    const snapshots = snapshotsOfOpen().filter(({ index }) => index <= standing.index)
+    const snapshots = snapshotsOfOpen().filter(({ index }) => index <= persisted.index)
     const open = new Set(snapshots.map(({ name }) => name))
     const pinning: string[] = []
     for (const [name, index] of stored) {
       if (open.has(name)) continue
-      const saved = savedReplica(await lastState(port, standing), name)
+      const saved = savedReplica(await lastState(port, persisted), name)
       const snapshot = saved?.index === index ? saved : ((await this.#compact(name, index)) ?? saved)
       if (snapshot !== undefined) snapshots.push(snapshot)
       if (snapshot?.index !== index) pinning.push(name)
@@ -163,7 +163,7 @@ export class ReplicaLog {
   async #read<T>(read: (checkpoint: LoadedState | undefined) => Promise<T>): Promise<T> {
     const release = this.#journal.retain()
     try {
-      return await read(await lastState(this.#journal.port, this.#journal.standing))
+      return await read(await lastState(this.#journal.port, this.#journal.persisted))
     } finally {
       release()
     }
@@ -171,9 +171,9 @@ export class ReplicaLog {
 
   /** @param from  number of the first record  @param upTo  index of the last message */
   async #scan(from: number, upTo: number, visit: Visit): Promise<void> {
-    const { port, standing, last } = this.#journal
+    const { port, persisted, last } = this.#journal
     const budget = new TurnBudget()
-    for await (const { data, from: sender, index, token } of channelMessages(port, standing, TAG, {
+    for await (const { data, from: sender, index, token } of channelMessages(port, persisted, TAG, {
       from,
       upTo: last,
     })) {

@@ -1,5 +1,5 @@
 import { EventEmitter } from 'node:events'
-import type { ChangeOptions, ChangeOrigin } from '../replica-options.js'
+import type { ChangeOptions, ChangeOrigin } from './options.js'
 
 interface ReplicaEvents<State, Change> {
   /** A change has been applied. */

@@ -1,8 +1,8 @@
 import type { Member } from '../../types.js'
 import { isGone } from '../chunks.js'
-import { pack } from '../msgpack.js'
+import { pack } from '../msgpack/index.js'
 import type { Copy } from './copy.js'
-import { type LocalStates, type Locator, needsLog, type Obstacle } from './locator.js'
+import { type LocalStates, type Locator, needsLog, type StateBlocker } from './locator.js'
 import type { ToAll } from './messages.js'
 import { type Version, versionAt } from './version.js'
 
@@ -59,7 +59,7 @@ export class SearchLocator implements Locator {
     return true
   }
 
-  obstacle(name: string): Obstacle | undefined {
+  stateBlocker(name: string): StateBlocker | undefined {
     const search = this.#searches.get(name)
     if (search?.phase === 'needs log') return needsLog(name)
     const members = search?.asked.filter(({ incarnation }) => !search.answers.has(incarnation)).map(({ name }) => name)

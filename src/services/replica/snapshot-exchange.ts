@@ -3,7 +3,7 @@ import type { MemberContext } from '../../runtime/context.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
 import type { Member } from '../../types.js'
 import { isGone, sendChunks } from '../chunks.js'
-import { pack } from '../msgpack.js'
+import { pack } from '../msgpack/index.js'
 import { messageOf } from './machine.js'
 import type { ToOne } from './messages.js'
 

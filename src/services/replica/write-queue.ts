@@ -1,6 +1,6 @@
 import { aborted, onAbort } from '../../async.js'
 import { TuttiError } from '../../errors.js'
-import type { ChangeOptions } from '../replica-options.js'
+import type { ChangeOptions } from './options.js'
 
 /** The state to which the writes go. */
 export interface WriteTarget {

@@ -19,7 +19,7 @@ export const viewSynchrony: Checker = {
       for (const stay of life.stays) {
         const { before } = stay
         if (before === undefined || !stay.isShared) continue
-        for (const stranger of strangers(stay, before, history)) {
+        for (const stranger of unknownPeers(stay, before, history)) {
           report(
             life,
             `has ${stranger} in the transfer of view ${stay.id}, but ${stranger} did not come from view ${before.id}`,
@@ -61,7 +61,7 @@ function judge(one: Companion, other: Companion, report: (life: Life, what: stri
 }
 
 /** Members in `transfer` that came to this view from another one, by their own traces. */
-function strangers(stay: Stay, before: Stay, { byIncarnation }: History): string[] {
+function unknownPeers(stay: Stay, before: Stay, { byIncarnation }: History): string[] {
   if (!stay.isSuccessor || stay.transfer === undefined) return []
   const named = stay.members.filter(({ name }) => stay.transfer!.includes(name))
   return named

@@ -1,4 +1,4 @@
-import type { JoinOptions } from '../../group/join-options.js'
+import type { JoinOptions } from '../../runtime/join-options.js'
 import type { SeededRandom } from '../random.js'
 import type { Release } from '../release.js'
 import { type Scope, STATES, type StateName } from './history.js'

@@ -1,0 +1,147 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Stats } from 'tutti'
+import { runCeiling } from '../ceiling/ceiling.js'
+import { type Figures, mediansOf } from './figures.js'
+import { Forked } from './forked.js'
+import { freeGroup } from './ports.js'
+import type { Api, RunSettings, Sample, Shape, Way } from './settings.js'
+
+export interface Periods {
+  /** Duration of the measurement, after the warm-up. Default 5. */
+  readonly seconds?: number
+  /** Default 3: on two processors, four processes need this long to compile their code. */
+  readonly warmUpSeconds?: number
+}
+
+export interface ThroughputOptions extends Periods {
+  /** Number of rounds. The ceiling and each way of sending run once in each round. Default 3. */
+  readonly repetitions?: number
+  /** false: one packet for each system call, in the ceiling too. Default true. */
+  readonly trains?: boolean
+  /** Called after each run. */
+  readonly onRun?: (program: string, figures: Figures) => void
+}
+
+/** Throughput of one message class at one message size. */
+export interface WorkloadResult extends Shape, Way {
+  readonly workload: 'W1' | 'W2' | 'one to one'
+  /** @deprecated The listener that received the messages. */
+  readonly api: Api
+  /** Medians of all runs. */
+  readonly tutti: Figures
+  readonly ceiling: Figures
+  /** Messages per second relative to the ceiling. */
+  readonly ratio: number
+  /** CPU time for one delivery relative to the ceiling. */
+  readonly cpuRatio: number
+  /** Messages per second relative to plain FIFO order in the same rounds. */
+  readonly ofFifo: number
+  readonly runs: { readonly tutti: readonly Figures[]; readonly ceiling: readonly Figures[] }
+  /** Counters of every member in the last run. */
+  readonly stats: readonly Stats[]
+}
+
+/** Hosts of the members, where they do not use this machine's loopback interface. */
+export interface Hosts {
+  readonly interface: string
+  /** Program and arguments that start a command on host `i`. */
+  launcher(i: number): readonly string[]
+}
+
+export const nameOf = ({ order, safe, api }: Way): string =>
+  `${order}${safe ? ', safe' : ''}${api === 'message' ? ', message listener' : ''}`
+
+/**
+ * Runs the ceiling and all `ways` in turn. The speed of a shared machine changes from minute to minute, so that only
+ * ratios between neighbouring runs are stable.
+ */
+export async function runInTurn(
+  workload: WorkloadResult['workload'],
+  shape: Omit<Shape, 'trains'>,
+  ways: readonly Way[],
+  options: ThroughputOptions,
+): Promise<WorkloadResult[]> {
+  const { seconds = 5, warmUpSeconds = 3, repetitions = 3, trains = true, onRun } = options
+  const ceilings: Figures[] = []
+  const runs = ways.map((): (Figures & { readonly stats: readonly Stats[] })[] => [])
+  for (let i = 0; i < repetitions; i++) {
+    ceilings.push(figuresOf(await runCeiling({ ...shape, trains, seconds, warmUpSeconds })))
+    onRun?.('ceiling', ceilings[i])
+    for (const [w, way] of ways.entries()) {
+      runs[w].push(await runTutti({ ...shape, trains }, way, { seconds, warmUpSeconds }))
+      onRun?.(nameOf(way), runs[w][i])
+    }
+  }
+  const ceiling = mediansOf(ceilings)
+  return ways.map((way, w) => {
+    const fifo = mediansOf(runs[ways.findIndex(({ order, safe, api }) => order === 'fifo' && !safe && api === way.api)])
+    const tutti = mediansOf(runs[w])
+    return {
+      workload,
+      ...shape,
+      trains,
+      ...way,
+      api: way.api ?? 'batch',
+      tutti,
+      ceiling,
+      ratio: tutti.messagesPerSecond / ceiling.messagesPerSecond,
+      cpuRatio: tutti.cpuMicrosPerMessage / ceiling.cpuMicrosPerMessage,
+      ofFifo: tutti.messagesPerSecond / fifo.messagesPerSecond,
+      runs: { tutti: runs[w].map(figuresOf), ceiling: ceilings },
+      stats: runs[w][repetitions - 1].stats,
+    }
+  })
+}
+
+/** One run: all senders send as fast as flow control permits. */
+export async function runTutti(
+  shape: Shape,
+  way: Way,
+  { seconds = 5, warmUpSeconds = 3 }: Periods,
+  hosts?: Hosts,
+): Promise<Figures & { readonly stats: readonly Stats[] }> {
+  const settings: RunSettings = { ...shape, ...way, ...freeGroup(), interface: hosts?.interface ?? '127.0.0.1' }
+  const members = Array.from(
+    { length: shape.members },
+    (_, rank) => new Forked<Sample>('member.js', { ...settings, rank }, hosts?.launcher(rank)),
+  )
+  try {
+    await Promise.all(members.map(member => member.next()))
+    for (const member of members) member.tell('send')
+    await sleep(warmUpSeconds * 1000)
+    const before = await Promise.all(members.map(member => member.ask('sample')))
+    await sleep(seconds * 1000)
+    const after = await Promise.all(members.map(member => member.ask('sample')))
+    return { ...rates(shape, before, after), stats: after.map(sample => sample.stats) }
+  } finally {
+    await Promise.all(members.map(member => member.stop()))
+  }
+}
+
+type Counted = Pick<Sample, 'atMs' | 'messages' | 'bytes' | 'cpuMicros'>
+
+/** Figures of the time between two samples of every member. The samples of the senders come first. */
+export function rates(
+  { members, senders }: { readonly members: number; readonly senders: number },
+  before: readonly Counted[],
+  after: readonly Counted[],
+): Figures {
+  // Rates are those of the members that only receive, or of all members if all of them send.
+  const receivers = [...after.keys()].filter(rank => senders === members || rank >= senders)
+  const rate = (counter: (sample: Counted) => number) =>
+    receivers.reduce(
+      (sum, i) => sum + ((counter(after[i]) - counter(before[i])) * 1000) / (after[i].atMs - before[i].atMs),
+      0,
+    ) / receivers.length
+  const total = (counter: (sample: Counted) => number) =>
+    after.reduce((sum, sample, i) => sum + counter(sample) - counter(before[i]), 0)
+  return {
+    messagesPerSecond: rate(sample => sample.messages),
+    megabytesPerSecond: rate(sample => sample.bytes) / 1e6,
+    cpuMicrosPerMessage: total(sample => sample.cpuMicros) / total(sample => sample.messages),
+  }
+}
+
+export function figuresOf({ messagesPerSecond, megabytesPerSecond, cpuMicrosPerMessage }: Figures): Figures {
+  return { messagesPerSecond, megabytesPerSecond, cpuMicrosPerMessage }
+}

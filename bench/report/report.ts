@@ -1,0 +1,23 @@
+import type { WorkloadResult } from '../harness/throughput.js'
+import type { ProgramResult } from '../workloads/api-styles.js'
+import type { FailoverResult } from '../workloads/failover.js'
+import type { LatencyResult } from '../workloads/latency.js'
+import type { LogResult } from '../workloads/logging.js'
+import type { LossResult } from '../workloads/loss.js'
+
+/** Results of the workloads that ran. */
+export interface BenchReport {
+  programs: ProgramResult[]
+  results: WorkloadResult[]
+  latency?: LatencyResult
+  failover?: FailoverResult
+  loss?: LossResult | { readonly skipped: string }
+  logs?: LogResult[]
+}
+
+/** Output of `tutti bench --json`. */
+export interface BenchOutput extends BenchReport {
+  readonly version: string
+  readonly machine: { readonly cpu: string | undefined; readonly cpus: number; readonly node: string }
+  readonly members: number
+}

@@ -1,0 +1,25 @@
+import type { ApiOption, Way } from '../harness/settings.js'
+import { runInTurn, type ThroughputOptions, type WorkloadResult } from '../harness/throughput.js'
+
+export interface W1Options extends ThroughputOptions, ApiOption {
+  /** Size of a message. */
+  readonly bytes: number
+}
+
+/** FIFO order. All members send as fast as flow control permits. */
+export function runW1(options: W1Options & { readonly members?: number }): Promise<WorkloadResult[]> {
+  const { members = 4, bytes } = options
+  return runInTurn('W1', { members, senders: members, bytes }, waysOf(options), options)
+}
+
+/** One sender and one receiver. The figures are those of the receiver. */
+export function runOneToOne(options: W1Options): Promise<WorkloadResult[]> {
+  const shape = { members: 2, senders: 1, bytes: options.bytes }
+  return runInTurn('one to one', shape, waysOf(options), options)
+}
+
+/** An explicit `batch` is measured beside `message`. */
+function waysOf({ api }: ApiOption): Way[] {
+  const way: Way = { order: 'fifo', safe: false, api }
+  return api === 'batch' ? [way, { ...way, api: 'message' }] : [way]
+}

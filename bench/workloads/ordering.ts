@@ -1,0 +1,22 @@
+import type { ApiOption, Way } from '../harness/settings.js'
+import { runInTurn, type ThroughputOptions, type WorkloadResult } from '../harness/throughput.js'
+
+export interface W2Options extends ThroughputOptions, ApiOption {
+  /** Size of a message. */
+  readonly bytes: number
+  readonly members?: number
+}
+
+const WAYS: readonly Way[] = [
+  { order: 'fifo', safe: false },
+  { order: 'causal', safe: false },
+  { order: 'total', safe: false },
+  { order: 'total', safe: true },
+]
+
+/** As W1 in FIFO, causal, total and safe total order. */
+export function runW2(options: W2Options): Promise<WorkloadResult[]> {
+  const { members = 4, bytes, api } = options
+  const ways = WAYS.map(way => ({ ...way, api }))
+  return runInTurn('W2', { members, senders: members, bytes }, ways, options)
+}

@@ -1,0 +1,227 @@
+import { randomInt } from 'node:crypto'
+import { EventEmitter, once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
+import { Command, InvalidArgumentError } from 'commander'
+import type { Order } from 'tutti'
+import { endWithReader, FAILED } from '../exit.js'
+import { positiveNumber } from '../member-options.js'
+import { DemoDisplay, type DemoFlags } from './display.js'
+import { DemoMember } from './member.js'
+import { type Proof, prove } from './proof.js'
+
+const NAMES = [
+  ...['violin', 'viola', 'cello', 'flute', 'oboe', 'clarinet', 'bassoon', 'horn'],
+  ...['trumpet', 'trombone', 'tuba', 'timpani', 'harp', 'celesta', 'piano', 'piccolo'],
+]
+/** The strongest order: all members deliver the messages of all senders in one sequence. */
+const ORDER: Order = 'total'
+const MEMBERS_MIN = 3
+/** The members send for an equal time before, between and after the four events. */
+const PARTS = 5
+const TICK_MS = 20
+const MESSAGES_PER_TICK = 20
+const STATS_EVERY_TICKS = 25
+/** How long the demo waits for the members at each step. */
+const SETTLE_MS_MAX = 30_000
+
+export function demoCommand(): Command {
+  return new Command('demo')
+    .description('five processes on this machine send messages to each other; packets are lost, one process is killed')
+    .option('--members <n>', `member processes, ${MEMBERS_MIN} to ${NAMES.length}`, membersOf, 5)
+    .option('--seconds <s>', 'how long they send', positiveNumber, 8)
+    .option('--loss <share>', 'share of packets that each member loses, 0 to 0.5', lossOf, 0.1)
+    .option('--json', 'print only one JSON object, at the end')
+    .addHelpText(
+      'after',
+      `
+One member joins late, one is killed (kill -9) and started again, and one leaves
+in order. Each one keeps a message log in a temporary directory, so the killed
+one returns with all messages. At the end, the demo compares digests of the
+messages that each member delivered. The exit code is 1 if they differ.
+
+Example:
+  tutti demo --members 4 --seconds 3 --loss 0.2`,
+    )
+    .action(async (flags: DemoFlags) => {
+      // The members then leave, because their standard input ends.
+      endWithReader()
+      process.exitCode = await new Demo(flags).run()
+    })
+}
+
+class Demo {
+  readonly #flags: DemoFlags
+  readonly #members: DemoMember[] = []
+  readonly #changes = new EventEmitter()
+  readonly #stopped = new AbortController()
+  readonly #display: DemoDisplay
+  readonly #pipeArguments: readonly string[]
+  /** The logs of all members. */
+  readonly #dir = mkdtempSync(join(tmpdir(), 'tutti-demo-'))
+
+  constructor(flags: DemoFlags) {
+    this.#flags = flags
+    this.#display = new DemoDisplay(flags, this.#members)
+    this.#pipeArguments = [
+      `demo-${process.pid}-${randomInt(2 ** 32)}`,
+      ...['--interface', '127.0.0.1', '--port', String(randomInt(20_000, 60_000))],
+      ...['--faults', `loss=${flags.loss}`, '--order', ORDER],
+    ]
+  }
+
+  async run(): Promise<number> {
+    // Also if the reader of the output has gone.
+    process.once('exit', () => {
+      for (const member of this.#members) member.kill()
+      rmSync(this.#dir, { recursive: true, force: true, maxRetries: 5 })
+    })
+    const interrupt = () => this.#stop(new Error('interrupted'))
+    process.once('SIGINT', interrupt)
+    process.once('SIGTERM', interrupt)
+    try {
+      const proof = await this.#perform()
+      this.#display.end(proof)
+      return proof.faults.length === 0 ? 0 : FAILED
+    } catch (error) {
+      // The first failure is the cause; `error` may only be its consequence.
+      throw this.#stopped.signal.aborted ? this.#stopped.signal.reason : error
+    } finally {
+      this.#display.stop()
+      this.#stop(new Error('the demo is over'))
+      process.off('SIGINT', interrupt)
+      process.off('SIGTERM', interrupt)
+      await Promise.allSettled(this.#members.map(member => member.exited))
+    }
+  }
+
+  /** Runs the demo: one member joins late, one is killed and started again, and one leaves. */
+  async #perform(): Promise<Proof> {
+    const { members: count, seconds } = this.#flags
+    const part = (seconds * 1000) / PARTS
+    const names = NAMES.slice(0, count)
+    for (const name of names.slice(0, -1)) this.#start(name, count - 1)
+    const [witness, leaver] = this.#members
+    this.#display.start()
+    this.#display.event(`${count - 1} processes start`)
+    await this.#until('joined the group', () => this.#members.every(member => member.view !== undefined))
+    await this.#sendFor(part)
+
+    this.#display.event(`${names[count - 1]} joins`)
+    await this.#join(names[count - 1])
+    await this.#sendFor(part)
+
+    const victim = this.#members.find(({ name }) => name === names[2])!
+    this.#display.event(`${victim.name} is killed (kill -9)`)
+    victim.kill()
+    await victim.exited
+    await this.#sendFor(part)
+    await this.#until(`excluded ${victim.name}`, () => isWithout(witness, victim.name))
+
+    this.#display.event(`${victim.name} starts again, and reads its log`)
+    await this.#join(victim.name)
+    await this.#sendFor(part)
+
+    this.#display.event(`${leaver.name} leaves`)
+    const leaving = leaver.leave()
+    await this.#sendFor(part)
+    await leaving
+    await this.#until('delivered all messages', () => this.#hasSettled(witness))
+    await this.#takeStats()
+    for (const member of this.#present.reverse()) await member.leave()
+    return prove(this.#members, witness)
+  }
+
+  /** Starts a member while the others send. Resolves when all members have a vote, so that the next one may fail. */
+  async #join(name: string): Promise<void> {
+    const joiner = this.#start(name, 1)
+    const haveAllVotes = () => joiner.view?.members.every(({ voter }) => voter) ?? false
+    const endMs = performance.now() + SETTLE_MS_MAX
+    while (!haveAllVotes()) {
+      if (performance.now() > endMs) throw notInTime(`${name} did not join the group`)
+      await this.#sendFor(TICK_MS)
+      // A busy machine needs time for the joiner, which reads all earlier messages.
+      await delay(3 * TICK_MS, undefined, { signal: this.#stopped.signal })
+    }
+  }
+
+  #start(name: string, expect: number): DemoMember {
+    const options = [...this.#pipeArguments, '--log', join(this.#dir, name), '--expect', String(expect)]
+    const member = new DemoMember(name, options, () => this.#changes.emit('change'))
+    member.exited.catch(error => this.#stop(error))
+    this.#members.push(member)
+    return member
+  }
+
+  /** Ends the demo and all its processes. */
+  #stop(reason: Error): void {
+    this.#stopped.abort(reason)
+    for (const member of this.#members) member.kill()
+  }
+
+  get #present(): DemoMember[] {
+    return this.#members.filter(member => member.isPresent)
+  }
+
+  async #sendFor(durationMs: number): Promise<void> {
+    const endMs = performance.now() + durationMs
+    for (let tick = 0; performance.now() < endMs; tick++) {
+      for (const member of this.#present) {
+        member.send(MESSAGES_PER_TICK)
+        if (tick % STATS_EVERY_TICKS === 0) member.requestStats()
+      }
+      await delay(TICK_MS, undefined, { signal: this.#stopped.signal })
+    }
+  }
+
+  /** Whether every message has been delivered by every member that is still in the group. */
+  #hasSettled(witness: DemoMember): boolean {
+    const whole = this.#members.filter(member => member.unfinished.size === 0)
+    if (!whole.every(member => witness.deliveredFrom(member) === member.sent)) return false
+    return this.#present.every(member =>
+      member.views.every(({ id }) => member.unfinished.has(id) || member.deliveredIn(id) === witness.deliveredIn(id)),
+    )
+  }
+
+  async #takeStats(): Promise<void> {
+    const present = this.#present
+    const before = present.map(member => member.stats)
+    for (const member of present) member.requestStats()
+    await this.#until('reported their counters', () => present.every((member, i) => member.stats !== before[i]))
+  }
+
+  /** @param step  the result of the condition, for the error */
+  async #until(step: string, condition: () => boolean): Promise<void> {
+    const timeout = AbortSignal.timeout(SETTLE_MS_MAX)
+    const signal = AbortSignal.any([timeout, this.#stopped.signal])
+    try {
+      while (!condition()) await once(this.#changes, 'change', { signal })
+    } catch (error) {
+      if (timeout.aborted) throw notInTime(`not all members ${step}`)
+      throw error
+    }
+  }
+}
+
+function notInTime(failure: string): Error {
+  const remedy = 'If this machine is busy, try fewer `--members`; else check `tutti probe --interface 127.0.0.1`.'
+  return new Error(`${failure} within ${SETTLE_MS_MAX / 1000} s. ${remedy}`)
+}
+
+function isWithout({ view }: DemoMember, name: string): boolean {
+  return view?.members.every(member => member.name !== name) ?? false
+}
+
+function membersOf(text: string): number {
+  const members = Number(text)
+  if (Number.isInteger(members) && members >= MEMBERS_MIN && members <= NAMES.length) return members
+  throw new InvalidArgumentError(`It must be a whole number from ${MEMBERS_MIN} to ${NAMES.length}.`)
+}
+
+function lossOf(text: string): number {
+  const loss = Number(text)
+  if (text.trim() !== '' && loss >= 0 && loss <= 0.5) return loss
+  throw new InvalidArgumentError('It must be a number from 0 to 0.5.')
+}

@@ -1,0 +1,208 @@
+import type { WriteStream } from 'node:tty'
+import type { Stats } from 'tutti'
+import { columns, shortened, thousands, wrapped } from '../columns.js'
+import { LiveBlock, type Style, styler } from '../terminal.js'
+import type { DemoMember, ViewLine } from './member.js'
+import type { Account, Proof } from './proof.js'
+
+export interface DemoFlags {
+  readonly members: number
+  readonly seconds: number
+  readonly loss: number
+  readonly json?: boolean
+}
+
+const TERMINAL_PERIOD_MS = 200
+const PLAIN_PERIOD_MS = 1000
+const NAME_CHARS_MAX = 16
+const DIGEST_CHARS = 12
+
+/**
+ * The output of the demo, in lines of at most 80 characters: on a terminal a table that is drawn again in place,
+ * elsewhere a line a second, and with --json only one object at the end.
+ */
+export class DemoDisplay {
+  readonly #members: readonly DemoMember[]
+  readonly #flags: DemoFlags
+  readonly #stream: WriteStream
+  readonly #style: (style: Style, text: string) => string
+  readonly #block: LiveBlock | null
+  readonly #startedAtMs = performance.now()
+  #timer: NodeJS.Timeout | undefined
+  #shownView = 0
+  /** Lines that are not written yet. */
+  #news: string[] = []
+
+  constructor(flags: DemoFlags, members: readonly DemoMember[], stream: WriteStream = process.stdout) {
+    this.#flags = flags
+    this.#members = members
+    this.#stream = stream
+    this.#style = styler(stream)
+    this.#block = stream.isTTY ? new LiveBlock(stream) : null
+  }
+
+  start(): void {
+    if (this.#flags.json) return
+    const { members, loss } = this.#flags
+    this.#write([
+      ...wrapped(
+        `${members} processes on this machine form a group, and each one sends messages to all. ` +
+          `Each process loses ${percent(loss)} of the packets that it receives. ` +
+          'All members must still deliver the same messages in the same order. Each one logs them to disk.',
+      ),
+      '',
+      ...wrapped('A view is the current list of members. A member in brackets is new and cannot vote on views yet.'),
+      '',
+    ])
+    this.#timer = setInterval(() => this.#tick(), this.#block === null ? PLAIN_PERIOD_MS : TERMINAL_PERIOD_MS)
+  }
+
+  /** Adds a line about something that the demo does to a member, behind the views before it. */
+  event(sentence: string): void {
+    this.#news.push(...this.#newViews(), ...this.#coloured('yellow', wrapped(sentence, `${this.#time}  `)))
+  }
+
+  stop(): void {
+    clearInterval(this.#timer)
+  }
+
+  end(proof: Proof): void {
+    this.stop()
+    if (this.#flags.json) {
+      this.#write([JSON.stringify(this.#result(proof))])
+      return
+    }
+    this.#tick()
+    this.#write(['', ...this.#table(proof), '', ...this.#verdict(proof)])
+  }
+
+  #write(lines: readonly string[]): void {
+    this.#stream.write(lines.map(line => `${line}\n`).join(''))
+  }
+
+  #tick(): void {
+    const news = [...this.#news.splice(0), ...this.#newViews()]
+    if (this.#block !== null) this.#block.draw(this.#rows(), news)
+    else this.#write([...news, ...this.#statusLine()])
+  }
+
+  /** A line for each view that is not shown yet; the first member that installs a view brings it. */
+  #newViews(): string[] {
+    const views = new Map(this.#members.flatMap(member => member.views).map(view => [view.id, view]))
+    const fresh = [...views.values()].filter(view => view.id > this.#shownView).sort((a, b) => a.id - b.id)
+    this.#shownView = fresh.at(-1)?.id ?? this.#shownView
+    return fresh.flatMap(view => this.#viewLines(view))
+  }
+
+  #viewLines({ id, members }: ViewLine): string[] {
+    const label = `view ${id}`
+    const names = members.map(({ name, voter }) => (voter ? name : `(${name})`)).join(' ')
+    const [first, ...rest] = wrapped(names, `${this.#time}  ${label}: `)
+    return [first.replace(label, this.#style('cyan', label)), ...rest]
+  }
+
+  get #time(): string {
+    return `${((performance.now() - this.#startedAtMs) / 1000).toFixed(1).padStart(5)} s`
+  }
+
+  #statusLine(): string[] {
+    const { sent, delivered, repairs } = this.#sums()
+    if (sent === 0) return []
+    const counts = `sent ${thousands(sent)}, delivered ${thousands(delivered)}, packets resent ${thousands(repairs)}`
+    return wrapped(counts, `${this.#time}  `)
+  }
+
+  #rows(): string[] {
+    const cells = this.#members.map(member => {
+      const { name, view, sent, deliveredCount, stats } = member
+      const place = view === undefined ? 'joining' : `view ${view.id}`
+      const state = member.isKilled ? 'killed' : member.hasLeft ? 'left' : place
+      const counts = [sent, deliveredCount, stats?.nacksSent ?? 0, stats?.repairsSent ?? 0]
+      return [shortened(name, NAME_CHARS_MAX), state, ...counts.map(thousands)]
+    })
+    const [head, ...rows] = columns([[this.#time, '', 'sent', 'delivered', 'NACKs', 'resent'], ...cells])
+    return ['', this.#style('dim', head), ...rows, this.#style('dim', 'NACKs: requests for lost packets')]
+  }
+
+  /** A row for each view, and one more for each further digest, which must not be. */
+  #table({ views }: Proof): string[] {
+    const rows = [...views].flatMap(([id, accounts]) =>
+      [...byDigest(accounts)].map(([digest, members]) => ({
+        cells: [id, thousands(accounts.get(members[0])!.count), digest.slice(0, DIGEST_CHARS)],
+        // A member that was killed and has returned is there once.
+        names: [...new Set(members.map(({ name }) => name))].join(' '),
+      })),
+    )
+    const [head, ...lines] = columns([['view', 'messages', 'digest'], ...rows.map(({ cells }) => cells)])
+    return [
+      ...wrapped('The digest of the messages that each member delivered in a view, in their order:'),
+      this.#style('bold', `${head}  members with this digest`),
+      ...lines.flatMap((line, i) => wrapped(rows[i].names, `${line}  `)),
+    ]
+  }
+
+  #verdict({ sent, lost, faults }: Proof): string[] {
+    if (faults.length > 0)
+      return this.#coloured(
+        'red',
+        [...faults, 'FAILED'].flatMap(line => wrapped(line)),
+      )
+    const { nacks, repairs } = this.#sums()
+    const loss =
+      `${percent(this.#flags.loss)} of all packets were lost on purpose. The members sent ${thousands(nacks)} ` +
+      `requests for lost packets (NACKs) and resent ${thousands(repairs)} packets.`
+    const died = `${thousands(lost)} messages were lost with their sender when it failed: no member delivered them.`
+    const delivered =
+      `Digests are equal: all members delivered the same ${thousands(sent - lost)} messages in the same order, ` +
+      'each message once, until they left.'
+    return [
+      ...wrapped(loss),
+      ...(lost > 0 ? wrapped(died) : []),
+      ...this.#returned(),
+      ...this.#coloured('green', wrapped(delivered)),
+    ]
+  }
+
+  /** A sentence for each member that was killed and has returned. */
+  #returned(): string[] {
+    const killed = new Set(this.#members.filter(({ isKilled }) => isKilled).map(({ name }) => name))
+    const returned = this.#members.filter(({ name, isKilled }) => !isKilled && killed.has(name))
+    return returned.flatMap(({ name, recovered }) =>
+      wrapped(`${name} was killed, and has all ${thousands(recovered)} earlier messages again from its log.`),
+    )
+  }
+
+  #coloured(style: Style, lines: readonly string[]): string[] {
+    return lines.map(line => this.#style(style, line))
+  }
+
+  #result({ views, sequences, sent, lost, faults }: Proof): object {
+    const accounts = [...views].map(([id, members]) => ({
+      id,
+      members: Object.fromEntries([...members].map(([{ name }, account]) => [name, account])),
+    }))
+    const total = [...sequences].map(([{ name }, stretch]) => ({ name, ...stretch }))
+    return { equal: faults.length === 0, faults, ...this.#sums(), sent, lost, views: accounts, total }
+  }
+
+  #sums() {
+    const sum = (count: (member: DemoMember) => number) => this.#members.reduce((n, member) => n + count(member), 0)
+    const stat = (count: (stats: Stats) => number) => sum(({ stats }) => (stats === null ? 0 : count(stats)))
+    return {
+      sent: sum(member => member.sent),
+      delivered: sum(member => member.deliveredCount),
+      nacks: stat(stats => stats.nacksSent),
+      repairs: stat(stats => stats.repairsSent),
+    }
+  }
+}
+
+function byDigest(accounts: ReadonlyMap<DemoMember, Account>): Map<string, DemoMember[]> {
+  const members = new Map<string, DemoMember[]>()
+  for (const [member, { digest }] of accounts) members.set(digest, [...(members.get(digest) ?? []), member])
+  return members
+}
+
+function percent(share: number): string {
+  return `${Number((share * 100).toFixed(1))} %`
+}

@@ -1,0 +1,160 @@
+import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
+import { createHash, type Hash } from 'node:crypto'
+import { once } from 'node:events'
+import { fileURLToPath } from 'node:url'
+import type { Stats } from 'tutti'
+import { DemoSequence } from './sequence.js'
+
+/** The messages that one member delivered from one sender in one view, as a count and a hash over them in order. */
+interface Sequence {
+  readonly from: string
+  count: number
+  readonly hash: Hash
+}
+
+export interface ViewLine {
+  readonly id: number
+  readonly members: readonly { readonly name: string; readonly voter: boolean }[]
+}
+
+/** A member of the demo: a `tutti pipe` process, from its start to its end. */
+export class DemoMember {
+  readonly name: string
+  /** Resolves when the member has left in order or was killed; rejects if it failed. */
+  readonly exited: Promise<void>
+  readonly views: ViewLine[] = []
+  /** Ids of the views in which this member was killed or excluded, so that it may lack their last messages. */
+  readonly unfinished = new Set<number>()
+  /** Keys: the id of the view, then the incarnation of the sender. */
+  readonly delivered = new Map<number, Map<string, Sequence>>()
+  total = new DemoSequence()
+  sent = 0
+  deliveredCount = 0
+  /** Number of messages that the member has read from its log. */
+  recovered = 0
+  stats: Stats | null = null
+  hasLeft = false
+  isLeaving = false
+  isKilled = false
+  /** The member has a new incarnation each time that it was excluded. */
+  readonly #incarnations: string[] = []
+  readonly #child: ChildProcessWithoutNullStreams
+  readonly #onChange: () => void
+  #line = ''
+  #failure = ''
+
+  /** @param onChange  called after every output of the member */
+  constructor(name: string, pipeArguments: readonly string[], onChange: () => void) {
+    this.name = name
+    this.#onChange = onChange
+    const main = fileURLToPath(new URL('../main.js', import.meta.url))
+    this.#child = spawn(process.execPath, [main, 'pipe', ...pipeArguments, '--name', name], { stdio: 'pipe' })
+    this.#child.stderr.setEncoding('utf8').on('data', (text: string) => {
+      this.#failure = (this.#failure + text).slice(-500)
+    })
+    this.#child.stdout.setEncoding('utf8').on('data', (text: string) => this.#read(text))
+    // A failed member is reported by `exited`.
+    this.#child.stdin.on('error', () => {})
+    this.exited = this.#exit()
+  }
+
+  get view(): ViewLine | undefined {
+    return this.views.at(-1)
+  }
+
+  /** Whether the member is in the group and is not leaving it. */
+  get isPresent(): boolean {
+    return this.view !== undefined && !this.isLeaving && !this.isKilled
+  }
+
+  /** Sends `count` messages, or none if the member has not read the earlier ones yet. */
+  send(count: number): void {
+    if (this.#child.stdin.writableNeedDrain) return
+    let lines = ''
+    for (let i = 0; i < count; i++) {
+      lines += `{"op":"send","data":"${this.name} ${++this.sent} ${'.'.repeat(64)}"}\n`
+    }
+    this.#child.stdin.write(lines)
+  }
+
+  requestStats(): void {
+    this.#command('stats')
+  }
+
+  leave(): Promise<void> {
+    this.isLeaving = true
+    this.#command('leave')
+    return this.exited
+  }
+
+  kill(): void {
+    this.isKilled = true
+    this.#child.kill('SIGKILL')
+  }
+
+  deliveredFrom(sender: DemoMember): number {
+    let count = 0
+    for (const sequences of this.delivered.values()) {
+      for (const incarnation of sender.#incarnations) count += sequences.get(incarnation)?.count ?? 0
+    }
+    return count
+  }
+
+  deliveredIn(view: number): number {
+    let count = 0
+    for (const sequence of this.delivered.get(view)?.values() ?? []) count += sequence.count
+    return count
+  }
+
+  #command(op: string): void {
+    if (this.#child.stdin.writable) this.#child.stdin.write(`{"op":"${op}"}\n`)
+  }
+
+  async #exit(): Promise<void> {
+    const [code, signal] = await once(this.#child, 'close')
+    if (this.isKilled && this.view !== undefined) this.unfinished.add(this.view.id)
+    if (this.isKilled || (code === 0 && this.hasLeft)) return
+    throw new Error(`member ${this.name} failed (${signal ?? `exit code ${code}`}): ${this.#failure.trim()}`)
+  }
+
+  #read(text: string): void {
+    const lines = (this.#line + text).split('\n')
+    this.#line = lines.pop()!
+    for (const line of lines) this.#take(JSON.parse(line))
+    this.#onChange()
+  }
+
+  /** One event of `tutti pipe`. */
+  #take(line: ReturnType<typeof JSON.parse>): void {
+    if (line.event === 'message') this.#deliver(line.view, line.from, line.incarnation, line.data, line.index)
+    else if (line.event === 'view') this.views.push(line)
+    else if (line.event === 'ready') this.#incarnations.push(line.incarnation)
+    else if (line.event === 'recovered') this.recovered += line.replayed
+    else if (line.event === 'excluded') this.#exclude(line.incarnation)
+    else if (line.event === 'stats') this.stats = line
+    else if (line.event === 'left') this.hasLeft = true
+    else if (line.event === 'error') this.#failure = line.message
+  }
+
+  #exclude(incarnation: string): void {
+    if (this.view !== undefined) this.unfinished.add(this.view.id)
+    this.#incarnations.push(incarnation)
+    this.total.interrupt()
+  }
+
+  #deliver(view: number, from: string, incarnation: string, data: string, index: number | undefined): void {
+    // A member that has received messages which the group has not begins again.
+    if (index === 1) {
+      this.total = new DemoSequence()
+      this.delivered.clear()
+      this.deliveredCount = 0
+    }
+    const sequences = this.delivered.get(view) ?? new Map<string, Sequence>()
+    const sequence = sequences.get(incarnation) ?? { from, count: 0, hash: createHash('sha256') }
+    if (sequence.count === 0) this.delivered.set(view, sequences.set(incarnation, sequence))
+    sequence.count++
+    sequence.hash.update(data).update('\n')
+    this.deliveredCount++
+    if (index !== undefined) this.total.add(view, index, from, data)
+  }
+}

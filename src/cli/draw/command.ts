@@ -1,0 +1,104 @@
+import { hostname } from 'node:os'
+import { Command } from 'commander'
+import { type Group, join, TuttiError } from 'tutti'
+import { addMemberOptions, joinOptionsOf, type MemberFlags, wholeNumber } from '../member-options.js'
+import { printable, styler } from '../terminal.js'
+import { Board, NAME_CHARS_MAX } from './board.js'
+import { Site } from './site.js'
+
+interface DrawFlags extends MemberFlags {
+  readonly listen: string
+  readonly httpPort?: number
+}
+
+/** Tried first, because a browser keeps the settings of a page only as long as the port is the same. */
+const HTTP_PORT = 7475
+const PORT_MAX = 65_535
+const EVERY_ADDRESS: readonly string[] = ['0.0.0.0', '::']
+const LOOPBACK = /^(127\.|::1$|localhost$)/
+
+export function drawCommand(): Command {
+  const command = new Command('draw')
+    .description('a whiteboard in the browser, shared by all members on the local network')
+    .argument('<group>', 'name of the group')
+    .addHelpText(
+      'after',
+      `
+Example:
+  tutti draw party --name alice
+
+Each person runs the command and opens the address that it prints. The drawing
+lives as long as one member runs. With --listen 0.0.0.0, phones can open the
+page too. There is no password: everyone who can reach the page can draw.`,
+    )
+  return addMemberOptions(command)
+    .option('--listen <address>', 'address of this machine at which the page is served', '127.0.0.1')
+    .option('--http-port <port>', `port of the page (default: ${HTTP_PORT}, or a free one)`, wholeNumber)
+    .action(draw)
+}
+
+async function draw(groupName: string, flags: DrawFlags): Promise<void> {
+  const { name = hostname(), httpPort, listen } = flags
+  if (httpPort !== undefined && httpPort > PORT_MAX)
+    throw new TuttiError('ERR_TUTTI_OPTION', `--http-port must be at most ${PORT_MAX}, not ${httpPort}`)
+  const stop = new AbortController()
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => stop.abort())
+  const stopped = new Promise<void>(resolve => stop.signal.addEventListener('abort', () => resolve()))
+  // The page works without a terminal.
+  process.stdout.on('error', () => {})
+  const waiting = ({ remedy }: { readonly remedy: string }) => print(style('dim', `waiting: ${printable(remedy)}`))
+  let group: Group
+  try {
+    // A whiteboard is of use to each side of a cut network, and `Board` merges the drawings later.
+    const options = { ...joinOptionsOf(flags), partition: 'continue', signal: stop.signal, waiting } as const
+    group = await join(groupName, options)
+  } catch (error) {
+    if (stop.signal.aborted) return
+    throw error
+  }
+  let failure: Error | undefined
+  group.on('error', error => {
+    failure = error
+    print(style('red', printable(error.message)))
+  })
+  // Other programs may use the group too.
+  group.on('message', () => {})
+  const left = new Promise<void>(resolve => group.once('left', resolve))
+  let site: Site | undefined
+  try {
+    const board = await Promise.race([Board.open(group), stopped])
+    if (board === undefined) return
+    site = new Site(board, name.slice(0, NAME_CHARS_MAX))
+    const port = await listenAt(site, listen, httpPort)
+    print(greeting(group, listen, port))
+    await Promise.race([stopped, left])
+    if (!stop.signal.aborted) throw failure ?? new TuttiError('ERR_TUTTI_LEFT', 'this member has left the group')
+  } finally {
+    site?.close()
+    await group.leave()
+  }
+}
+
+async function listenAt(site: Site, host: string, port: number | undefined): Promise<number> {
+  try {
+    return await site.listen(host, port ?? HTTP_PORT)
+  } catch (error) {
+    if (port !== undefined || (error as NodeJS.ErrnoException).code !== 'EADDRINUSE') throw error
+    return site.listen(host, 0)
+  }
+}
+
+/** The address to open, and how others join. */
+function greeting(group: Group, listen: string, port: number): string {
+  const { address } = group.self.endpoint
+  const host = EVERY_ADDRESS.includes(listen) ? address : listen
+  const url = `http://${host.includes(':') ? `[${host}]` : host}:${port}`
+  const lines = ['', `The whiteboard is open at ${style('bold', url)}`, '']
+  lines.push(`On other machines of this network:  tutti draw ${printable(group.name)}`)
+  if (!LOOPBACK.test(host)) lines.push('On phones: type the address above. Everyone who can reach it can draw.')
+  else if (!LOOPBACK.test(address)) lines.push(`For phones, start it with:           --listen ${address}`)
+  return [...lines, style('dim', 'Ctrl-C leaves.'), ''].join('\n')
+}
+
+const style = styler(process.stdout)
+const print = (text: string): void => void process.stdout.write(`${text}\n`)

@@ -1,0 +1,91 @@
+import { Command } from 'commander'
+import pino from 'pino'
+import { type JoinOptions, type LogOptions, type Order, TuttiError, type Waiting } from 'tutti'
+import { report } from '../exit.js'
+import { addMemberOptions, joinOptionsOf, type MemberFlags, wholeNumber } from '../member-options.js'
+import { EventOutput } from './event-output.js'
+import { PipeMember } from './member.js'
+import { PipeState } from './state.js'
+
+interface PipeFlags extends MemberFlags {
+  readonly order?: Order
+  readonly expect?: number
+  readonly partition?: 'majority' | 'continue'
+  readonly faults?: string
+  readonly seed?: number
+  readonly stay?: boolean
+  readonly log?: string
+  readonly sync?: string
+  readonly state?: boolean
+  readonly secretFile?: string
+}
+
+/** How long the process waits for a reader that reads nothing, after this member has left. */
+const READ_MS_MAX = 4_500
+
+/** Options that are specified, but not in this release. They are refused with their own error. */
+const LATER_FLAGS = { secretFile: '--secret-file' } as const
+
+export function pipeCommand(): Command {
+  const command = new Command('pipe')
+    .description('be a member for another program: reads commands and writes events, as JSON lines')
+    .argument('<group>', 'name of the group')
+    .addHelpText(
+      'after',
+      `
+Example:
+  echo '{"op":"send","data":"hello","id":"1"}' | tutti pipe orders --name alice
+
+Commands: send, tell, snapshot, checkpoint, stats, reform, leave. The member
+also leaves at the end of its standard input, unless --stay is given.
+docs/pipe.md describes every field.`,
+    )
+  return addMemberOptions(command)
+    .option('--order <order>', 'default order of messages: fifo (the default), causal or total')
+    .option('--expect <n>', 'wait with the first view until the group has n members', wholeNumber)
+    .option('--partition <choice>', 'which sides of a partition continue: majority or continue')
+    .option('--log <dir>', 'keep all messages in this directory, and read them after a restart')
+    .option('--sync <when>', 'with --log: always, interval (the default) or never')
+    .option('--state', 'the program has a state, which joiners receive: events snapshot and restore')
+    .option('--stay', 'stay in the group after the end of standard input')
+    .option('--faults <spec>', 'injected faults for received packets: loss=0.1,duplicate=0.01,delay=5..20ms')
+    .option('--seed <n>', 'seed from which the faults are drawn', wholeNumber)
+    .addOption(command.createOption('--secret-file <file>').hideHelp())
+    .action(runPipe)
+}
+
+async function runPipe(group: string, flags: PipeFlags): Promise<never> {
+  const output = new EventOutput(process.stdout)
+  const member = new PipeMember(output)
+  try {
+    const state = flags.state || flags.log ? new PipeState(output) : undefined
+    await member.run(group, pipeOptionsOf(flags, output), state, flags.stay ?? false)
+    output.event('left')
+    // An explicit exit: a write to a pipe without a reader never ends, and a late signal would kill the process.
+    if (await output.flushed(READ_MS_MAX)) process.exit(0)
+    const message = 'this member has left, but its last events were not read from standard output'
+    process.exit(report(new TuttiError('ERR_TUTTI_LEAVE_TIMEOUT', message)))
+  } catch (error) {
+    await member.fail(error)
+    // An explicit exit, because the failure may keep a socket or a pipe open for ever.
+    process.exit(report(output.error === null ? error : unwritten(output.error)))
+  }
+}
+
+function unwritten(error: NodeJS.ErrnoException): TuttiError {
+  const reason = error.code === 'EPIPE' ? 'its reader has closed it' : error.message
+  return new TuttiError('ERR_TUTTI_LEFT', `this member stops, because it cannot write to standard output: ${reason}`)
+}
+
+function pipeOptionsOf(flags: PipeFlags, output: EventOutput): JoinOptions {
+  for (const [key, flag] of Object.entries(LATER_FLAGS)) {
+    if (key in flags) throw new TuttiError('ERR_TUTTI_UNSUPPORTED', `this release does not have the option ${flag} yet`)
+  }
+  const { order, expect, partition, faults, seed, log: dir, sync } = flags
+  if (sync !== undefined && dir === undefined) throw new TuttiError('ERR_TUTTI_OPTION', '--sync needs --log')
+  // `join` checks the level.
+  const log = dir === undefined ? undefined : ({ dir, sync } as LogOptions)
+  const logger = pino({ level: 'warn' }, pino.destination({ fd: 2, sync: true }))
+  const waiting = (event: Waiting) => output.event('waiting', event)
+  return { ...joinOptionsOf(flags), order, expect, partition, faults, seed, log, logger, waiting }
+}

@@ -1,0 +1,140 @@
+import { once } from 'node:events'
+import type { Writable } from 'node:stream'
+import type { Member, Message } from 'tutti'
+import { eventLine, messageLine, senderFields, toldLine } from './codec.js'
+import { IndexMap } from './index-map.js'
+
+/** The lines of one turn of the event loop are written together, but at most this many characters. */
+const BATCH_CHARS_MAX = 65_536
+/** How often `flushed` checks whether the reader still reads. */
+const CHECK_MS = 100
+
+/** Writes events as JSON lines, numbered from 1, in the order of the calls. */
+export class EventOutput {
+  /** Rejects when the output cannot be written any more, for example because its reader has closed it. */
+  readonly readerGone: Promise<never>
+  readonly #stream: Writable
+  #n = 0
+  /** Number of the last message. */
+  messageN = 0
+  readonly indexes = new IndexMap()
+  #batch = ''
+  #batchAtMs = 0
+  #isScheduled = false
+  #error: Error | null = null
+  /** When the reader last read a batch, or had nothing left to read. */
+  #readAtMs = 0
+  #senders = new Map<Member, string>()
+  #sendersView = 0
+  readonly #flush = () => this.#write()
+  readonly #onRead = () => {
+    this.#readAtMs = performance.now()
+  }
+
+  constructor(stream: Writable) {
+    this.#stream = stream
+    this.readerGone = new Promise((_, reject) => {
+      stream.on('error', error => {
+        this.#error = error
+        reject(error)
+      })
+    })
+    this.readerGone.catch(() => {})
+  }
+
+  /** Number of the last event. */
+  get n(): number {
+    return this.#n
+  }
+
+  event(event: string, fields: object = {}): void {
+    this.#add(eventLine(event, ++this.#n, this.#time(), fields))
+  }
+
+  /** An event that replaces the state of the program by that after message `index`. */
+  replacement(event: 'restore' | 'reset', index: number, fields?: object): void {
+    this.event(event, fields)
+    this.indexes.replace(this.#n, index)
+  }
+
+  message(message: Message): void {
+    const { type, view } = message
+    if (view !== this.#sendersView) {
+      this.#sendersView = view
+      this.#senders.clear()
+    }
+    const sender = this.#senders.get(message.from) ?? this.#meet(message.from)
+    const n = ++this.#n
+    this.messageN = n
+    if (message.index !== undefined) this.indexes.add(n, message.index)
+    const t = this.#time()
+    this.#add(type === 'told' ? toldLine(n, t, sender, message.data) : messageLine(n, t, sender, message))
+  }
+
+  /** The error after which nothing can be written any more. */
+  get error(): Error | null {
+    return this.#error
+  }
+
+  /** Whether the reader is behind. Then the caller should await `drained` before it writes more. */
+  get isFull(): boolean {
+    return this.#error !== null || this.#stream.writableNeedDrain
+  }
+
+  /** Resolves when the reader has caught up; rejects if the output is closed. */
+  async drained(): Promise<void> {
+    if (this.#error !== null) throw this.#error
+    if (this.#stream.writableNeedDrain) await once(this.#stream, 'drain')
+  }
+
+  /**
+   * Resolves to true when the reader has read everything, or has closed the output. Resolves to false when it has read
+   * nothing for `standstillMs`, counted from its last read, or has not read everything within `limitMs`.
+   */
+  flushed(standstillMs: number, limitMs = Number.POSITIVE_INFINITY): Promise<boolean> {
+    this.#write()
+    return new Promise(resolve => {
+      const startMs = performance.now()
+      const watch = setInterval(() => {
+        const nowMs = performance.now()
+        if (nowMs - this.#readAtMs >= standstillMs || nowMs - startMs >= limitMs) settle(false)
+      }, CHECK_MS)
+      const settle = (isRead: boolean) => {
+        clearInterval(watch)
+        resolve(isRead)
+      }
+      this.#stream.write('', () => settle(true))
+    })
+  }
+
+  #meet(from: Member): string {
+    const sender = senderFields(from, this.#sendersView)
+    this.#senders.set(from, sender)
+    return sender
+  }
+
+  /** Milliseconds since this process started. The clock is read once for each batch, not for each line. */
+  #time(): number {
+    if (this.#batch === '') this.#batchAtMs = Math.round(performance.now() * 1000) / 1000
+    return this.#batchAtMs
+  }
+
+  #add(line: string): void {
+    this.#batch += line
+    if (this.#batch.length >= BATCH_CHARS_MAX) this.#write()
+    else if (!this.#isScheduled) {
+      this.#isScheduled = true
+      setImmediate(this.#flush)
+    }
+  }
+
+  #write(): void {
+    this.#isScheduled = false
+    if (this.#batch === '') return
+    const batch = this.#batch
+    this.#batch = ''
+    if (this.#error !== null) return
+    if (this.#stream.writableLength === 0) this.#onRead()
+    this.#stream.write(batch, this.#onRead)
+  }
+}

@@ -1,0 +1,177 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises'
+import { type Group, type JoinOptions, join, TuttiError } from 'tutti'
+import { EarlyInput } from './early-input.js'
+import type { EventOutput } from './event-output.js'
+import { type Line, LineSplitter } from './line-splitter.js'
+import { PipeSession } from './session.js'
+import type { PipeState } from './state.js'
+
+/** Room for the largest message in base64, or with some of its characters escaped. */
+const LINE_BYTES_MAX = 33_554_432
+/** How long the process may live after a request to leave. */
+const LEAVE_MS_MAX = 5_000
+/** How long the remaining messages may wait for flow control then. The rest of LEAVE_MS_MAX is for leaving in order. */
+const SEND_MS_MAX = 2_000
+/** How long a failed member waits until the group lets it leave. */
+const FAILED_LEAVE_MS_MAX = 500
+/** How long a failed member waits for a reader that reads nothing. A slow reader has LEAVE_MS_MAX. */
+const STANDSTILL_MS = 2_000
+
+const LEFT_CODES = ['ERR_TUTTI_LEFT', 'ERR_TUTTI_ABORTED']
+
+/** The process around a session: it joins the group, reads standard input, handles signals, and leaves in time. */
+export class PipeMember {
+  readonly #output: EventOutput
+  readonly #input = process.stdin
+  readonly #splitter = new LineSplitter(LINE_BYTES_MAX)
+  readonly #early = new EarlyInput()
+  readonly #stopJoining = new AbortController()
+  #session: PipeSession | null = null
+  #isLeaving = false
+  #isWaitingForReader = false
+  #sendTimer: NodeJS.Timeout | undefined
+  #leaveTimer: NodeJS.Timeout | undefined
+  #reject!: (error: Error) => void
+  readonly #failed = new Promise<never>((_, reject) => {
+    this.#reject = reject
+  })
+
+  constructor(output: EventOutput) {
+    this.#output = output
+  }
+
+  /** Resolves when this member has left in order. @param state  of the program, if it has one @param stays  after the end of standard input */
+  async run(group: string, options: JoinOptions, state: PipeState | undefined, stays: boolean): Promise<void> {
+    const meet = (message: unknown) => this.#meet((message as { group: Group }).group, state)
+    // With `expect`, the first view can come long before `join` resolves, and the session begins with that view.
+    subscribe('tutti:view', meet)
+    subscribe('tutti:excluded', this.#excluded)
+    // A second signal changes nothing: the member still leaves in order.
+    process.on('SIGTERM', this.#stop)
+    process.on('SIGINT', this.#stop)
+    process.on('SIGHUP', this.#stop)
+    this.#input.on('data', (chunk: Buffer) => this.#read(this.#splitter.push(chunk)))
+    this.#input.on('end', () => {
+      this.#read(this.#splitter.end())
+      if (!stays) this.#leave()
+    })
+    this.#input.on('error', error => this.#reject(error))
+    try {
+      await Promise.race([this.#live(group, { ...options, state }), this.#failed, this.#output.readerGone])
+    } finally {
+      unsubscribe('tutti:view', meet)
+      unsubscribe('tutti:excluded', this.#excluded)
+      clearTimeout(this.#sendTimer)
+      clearTimeout(this.#leaveTimer)
+      this.#input.destroy()
+    }
+    this.#early.refuse(
+      this.#output,
+      new TuttiError('ERR_TUTTI_LEFT', 'this member left before it had joined the group, so nothing was sent'),
+    )
+    const shortfall = this.#session?.shortfall
+    if (shortfall) throw shortfall
+  }
+
+  /** Writes an error for each open message and for the failure itself, and leaves in order if that is still possible. */
+  async fail(error: unknown): Promise<void> {
+    const reason = error instanceof TuttiError ? error : new TuttiError('ERR_TUTTI_LEFT', String(error))
+    const { code, message } = reason
+    this.#session?.giveUp(reason)
+    this.#early.refuse(this.#output, reason)
+    // Cancelled messages reject in this turn, and write their own errors first.
+    await nextTurn()
+    this.#session?.abandon()
+    this.#output.event('error', { code, message })
+    const left = this.#session?.hasLeft.catch(() => {})
+    if (this.#output.error !== null) return Promise.race([left, delay(LEAVE_MS_MAX)])
+    await Promise.all([
+      this.#output.flushed(STANDSTILL_MS, LEAVE_MS_MAX),
+      Promise.race([left, delay(FAILED_LEAVE_MS_MAX)]),
+    ])
+  }
+
+  async #live(group: string, options: JoinOptions): Promise<void> {
+    try {
+      await join(group, { ...options, signal: this.#stopJoining.signal })
+    } catch (error) {
+      // A request to leave cancels joining, and the member has then left.
+      if (!this.#isLeaving || !(error instanceof TuttiError) || !LEFT_CODES.includes(error.code)) throw error
+      return this.#session?.hasLeft
+    }
+    await this.#session!.follow()
+    await this.#session!.hasLeft
+  }
+
+  #meet(group: Group, state: PipeState | undefined): void {
+    if (this.#session !== null) return
+    this.#session = new PipeSession(group, this.#output, state, () => this.#readOn())
+    this.#early.handTo(this.#session)
+    if (this.#isLeaving) this.#session.leave()
+    this.#readOn()
+  }
+
+  /** A group has no event for an exclusion before `join` resolves. But `ready` has named the old incarnation. */
+  readonly #excluded = async (message: unknown): Promise<void> => {
+    const { incarnation, reason } = message as { incarnation: string; reason: string }
+    // `join` may have resolved in this turn.
+    await nextTurn()
+    if (this.#session?.hasBegun === false) this.#output.event('excluded', { incarnation, reason })
+  }
+
+  #read(lines: Line[]): void {
+    const session = this.#session
+    if (session === null) {
+      this.#early.add(lines, this.#output)
+      if (this.#early.isLeaving) this.#leave()
+      if (this.#early.isFull) this.#input.pause()
+      return
+    }
+    for (const line of lines) session.read(line)
+    if (session.isLeaving) this.#leave()
+    if (!session.isBusy) return
+    this.#input.pause()
+    this.#readOn()
+  }
+
+  #readOn(): void {
+    if (!this.#input.isPaused() || this.#isWaitingForReader) return
+    if (this.#output.isFull) {
+      this.#isWaitingForReader = true
+      this.#output.drained().then(
+        () => {
+          this.#isWaitingForReader = false
+          this.#readOn()
+        },
+        // The output is closed: `follow` rejects with the same error.
+        () => {},
+      )
+    } else if (!this.#session!.isBusy) this.#input.resume()
+  }
+
+  /** Handles a signal. A member that has not joined yet stops joining, even if commands wait to be sent. */
+  readonly #stop = (): void => {
+    this.#leave()
+    if (this.#session === null) this.#stopJoining.abort()
+  }
+
+  #leave(): void {
+    if (this.#isLeaving) return
+    this.#isLeaving = true
+    const limitMs = LEAVE_MS_MAX - FAILED_LEAVE_MS_MAX
+    this.#sendTimer = setTimeout(() => this.#giveUp(), SEND_MS_MAX)
+    this.#leaveTimer = setTimeout(() => {
+      const step = this.#session === null ? 'join the group' : 'leave the group in order'
+      const message = `this member could not ${step} within ${limitMs / 1000} s after the request to leave`
+      this.#reject(new TuttiError('ERR_TUTTI_LEAVE_TIMEOUT', message))
+    }, limitMs)
+    this.#session?.leave()
+  }
+
+  #giveUp(): void {
+    const cause = this.#session?.hasBegun ? 'flow control held the message back' : 'this member had no view yet'
+    const message = `not sent before this member left: ${cause} for ${SEND_MS_MAX / 1000} s`
+    this.#session?.giveUp(new TuttiError('ERR_TUTTI_LEAVE_TIMEOUT', message))
+  }
+}

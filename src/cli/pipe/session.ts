@@ -1,0 +1,343 @@
+import type { EventEmitter } from 'node:events'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import {
+  type BlockReason,
+  type Group,
+  type GroupEvent,
+  type GroupEvents,
+  type Member,
+  type Sent,
+  TuttiError,
+  type View,
+  type ViewChange,
+} from 'tutti'
+import { version } from '../version.js'
+import { PipeAsides } from './asides.js'
+import {
+  type Command,
+  idOf,
+  parseCommand,
+  type Queued,
+  type Refusal,
+  type SendCommand,
+  sizeOf,
+  type TellCommand,
+  viewFields,
+} from './codec.js'
+import type { EventOutput } from './event-output.js'
+import type { Line } from './line-splitter.js'
+import { reform, writeCheckpoint } from './requests.js'
+import { answerTo, type PipeState } from './state.js'
+
+/** The part of a group that a session uses. */
+export type PipeGroup = Pick<Group, 'self' | 'view' | 'send' | 'tell' | 'leave' | 'reform' | 'stats' | 'checkpoint'> &
+  Pick<EventEmitter<GroupEvents>, 'on'> &
+  AsyncIterable<GroupEvent>
+
+/** Bounds on the commands held before the first view. Further ones are refused. */
+export const HELD_COMMANDS_MAX = 10_000
+export const HELD_BYTES_MAX = 64 * 1_048_576
+/** Bounds on the messages that were passed to the group and not accepted yet. */
+const OUTSTANDING_MAX = 1_024
+const OUTSTANDING_BYTES_MAX = 1_048_576
+
+type Transmission = SendCommand | TellCommand
+
+/**
+ * Connects a member to a pipe: passes commands to the group and writes the group's events. All queues are bounded. While
+ * `isBusy`, the caller reads no more input. Messages that the reader has not read yet stay in the group, where flow
+ * control then slows the senders.
+ */
+export class PipeSession {
+  readonly #group: PipeGroup
+  readonly #output: EventOutput
+  readonly #state: PipeState | undefined
+  readonly #onIdle: () => void
+  /** Whether this member has its first view. */
+  hasBegun = false
+  #queue: Queued[] = []
+  #queueAt = 0
+  #queueBytes = 0
+  readonly #outstanding = new Set<Transmission>()
+  #outstandingBytes = 0
+  /** Cancels the messages that wait for flow control. */
+  readonly #patience = new AbortController()
+  /** The reason why an accepted message was not sent. */
+  shortfall: TuttiError | null = null
+  #isLeaving = false
+  #resolveLeft!: (left: Promise<void>) => void
+  #hasLeft = new Promise<void>(resolve => {
+    this.#resolveLeft = resolve
+  })
+  /** Whether the first view is written. */
+  #hasView = false
+  #leader: Member | undefined
+  // The group is ahead of a slow reader, so a `sent` event waits here until the view that it names is written.
+  #heldSent: { readonly command: Transmission; readonly sent: Sent }[] = []
+  readonly #ids = new WeakMap<Sent, string>()
+  readonly #asides: PipeAsides
+
+  /**
+   * @param group  may still wait for its first view
+   * @param state  of the program, if it has one
+   * @param onIdle  called when the caller may read more input
+   */
+  constructor(group: PipeGroup, output: EventOutput, state: PipeState | undefined, onIdle: () => void) {
+    this.#group = group
+    this.#state = state
+    this.#asides = new PipeAsides(group)
+    this.#output = output
+    this.#onIdle = onIdle
+    // The caller awaits `hasLeft` only after all events are written. An earlier rejection must not end the process.
+    this.#hasLeft.catch(() => {})
+    const { name, incarnation } = group.self
+    output.event('ready', { version, name, incarnation })
+    group.on('blocked', (reason: BlockReason, waiting: readonly string[]) => {
+      this.#asides.add(() => output.event('blocked', { reason, waiting }))
+    })
+    group.on('unblocked', (reason: BlockReason) => this.#asides.add(() => output.event('unblocked', { reason })))
+    group.on('leader', (leader: Member | undefined) => {
+      this.#leader = leader
+      if (this.#hasView) this.#asides.add(() => this.#writeLeader(leader))
+    })
+    group.on('reset', () => output.replacement('reset', 0))
+    group.on('lost', (sent: Sent, error: TuttiError) => this.#asides.add(() => this.#lost(sent, error)))
+    group.on('error', ({ code, message }: TuttiError) =>
+      this.#asides.add(() => output.event('error', { code, message })),
+    )
+  }
+
+  get isBusy(): boolean {
+    return this.#output.isFull || (this.hasBegun && this.#queueAt < this.#queue.length)
+  }
+
+  get isLeaving(): boolean {
+    return this.#isLeaving
+  }
+
+  /** Resolves when this member has left in order; rejects if it could not. */
+  get hasLeft(): Promise<void> {
+    return this.#hasLeft
+  }
+
+  read(line: Line): void {
+    if ('text' in line) this.#execute(parseCommand(line.text))
+    else this.#refuse({ op: 'refused', code: 'ERR_TUTTI_COMMAND', message: line.fault })
+  }
+
+  /** Writes the group's events, from the first view until this member has left. Rejects if the output is closed. */
+  async follow(): Promise<void> {
+    this.hasBegun = true
+    this.#asides.isUpToDate = false
+    this.#pump()
+    const events = this.#group[Symbol.asyncIterator]()
+    for (;;) {
+      const next = events.next()
+      if (this.#asides.isWaiting && (await isPending(next))) this.#asides.writeAll()
+      this.#asides.isUpToDate = true
+      const { done, value: event } = await next
+      this.#asides.isUpToDate = false
+      if (done) break
+      await this.#state?.answered()
+      this.#write(event)
+      this.#asides.writeDue()
+      if (this.#output.isFull) await this.#output.drained()
+    }
+    this.#asides.writeAll()
+    this.#asides.isUpToDate = true
+    if (this.#isLeaving) return
+    // `leave` rejects with the reason for which the group closed this member.
+    await this.#group.leave()
+    throw new TuttiError('ERR_TUTTI_LEFT', 'this member is closed: start it again to rejoin the group')
+  }
+
+  #write(event: GroupEvent): void {
+    if (event.type === 'view') return this.#install(event.view, event.change)
+    this.#asides.wroteEvent()
+    if (event.type === 'merged') this.#output.event('merged', { lineage: event.lineage, won: event.won })
+    else if (event.type === 'excluded')
+      this.#output.event('excluded', { incarnation: event.incarnation, reason: event.reason })
+    else if (event.type === 'recovered') this.#output.event('recovered', { replayed: event.replayed })
+    else this.#output.message(event)
+  }
+
+  #lost(sent: Sent, { code, message }: TuttiError): void {
+    this.#refuse({ op: 'refused', code, message, id: this.#ids.get(sent) })
+    // The message had its last event, so its `sent` is dropped.
+    const held = this.#heldSent.find(held => held.sent === sent)
+    if (held === undefined) return
+    this.#heldSent = this.#heldSent.filter(other => other !== held)
+    this.#settle(held.command)
+  }
+
+  /** Leaves after the group has accepted all messages from earlier commands. */
+  leave(): void {
+    if (this.#isLeaving) return
+    this.#isLeaving = true
+    this.#state?.leave()
+    this.#leaveIfDrained()
+  }
+
+  /** Leaves at once. Messages that the group has not accepted yet are not sent, and fail with `reason`. */
+  giveUp(reason: TuttiError): void {
+    if (this.#patience.signal.aborted) return
+    this.#patience.abort(reason)
+    const rest = this.#queue.slice(this.#queueAt)
+    this.#queue = []
+    this.#queueAt = 0
+    for (const command of rest) {
+      if (command.op === 'stats') this.#output.event('stats', this.#group.stats())
+      else this.#unsent(command, reason)
+    }
+    this.#isLeaving = true
+    this.#resolveLeft(this.#group.leave())
+  }
+
+  /** Writes an error for each message whose result is still open, because this process ends before it is known. */
+  abandon(): void {
+    const message = 'this member ended before the result was known; the message may have been delivered'
+    const error = new TuttiError('ERR_TUTTI_FATE_UNKNOWN', message)
+    this.#asides.writeAll()
+    this.#heldSent = []
+    for (const command of this.#outstanding) this.#refused(command, error)
+    this.#outstanding.clear()
+  }
+
+  #execute(command: Command): void {
+    if (command.op === 'refused') return this.#refuse(command)
+    if (command.op === 'leave') return this.leave()
+    if (command.op === 'reform') return void reform(this.#group, this.#output)
+    if (command.op === 'snapshot') {
+      const fault = answerTo(this.#state, command)
+      return fault && this.#refuse(fault)
+    }
+    if (command.op === 'checkpoint') return void writeCheckpoint(this.#group, this.#output, command)
+    if (this.#isLeaving) {
+      return this.#refuse({
+        op: 'refused',
+        code: 'ERR_TUTTI_LEFT',
+        message: 'this member is leaving the group and accepts no more commands',
+        id: idOf(command),
+      })
+    }
+    const bytes = sizeOf(command)
+    if (!this.hasBegun && (this.#queue.length >= HELD_COMMANDS_MAX || this.#queueBytes + bytes > HELD_BYTES_MAX)) {
+      const bounds = `${HELD_COMMANDS_MAX} commands or ${HELD_BYTES_MAX} bytes`
+      const message = `more than ${bounds} before the first view: wait for the \`view\` event before sending more`
+      return this.#refuse({ op: 'refused', code: 'ERR_TUTTI_OVERFLOW', message, id: idOf(command) })
+    }
+    this.#queue.push(command)
+    this.#queueBytes += bytes
+    this.#pump()
+  }
+
+  #pump(): void {
+    if (!this.hasBegun) return
+    while (this.#queueAt < this.#queue.length) {
+      if (this.#outstanding.size >= OUTSTANDING_MAX || this.#outstandingBytes >= OUTSTANDING_BYTES_MAX) return
+      const command = this.#queue[this.#queueAt++]
+      this.#queueBytes -= sizeOf(command)
+      if (command.op === 'stats') this.#output.event('stats', this.#group.stats())
+      else this.#transmit(command)
+    }
+    if (this.#queueAt > 0) {
+      this.#queue = []
+      this.#queueAt = 0
+      this.#onIdle()
+    }
+    this.#leaveIfDrained()
+  }
+
+  #transmit(command: Transmission): void {
+    this.#outstanding.add(command)
+    this.#outstandingBytes += sizeOf(command)
+    const { data } = command
+    const { signal } = this.#patience
+    const sending =
+      command.op === 'tell'
+        ? this.#group.tell(command.to, data, { signal })
+        : this.#group.send(data, { order: command.order, safe: command.safe, durable: command.durable, signal })
+    sending.then(
+      sent => this.#sent(command, sent),
+      (error: TuttiError) => this.#failed(command, error),
+    )
+  }
+
+  #sent(command: Transmission, sent: Sent): void {
+    if (!this.#outstanding.has(command)) return
+    if (command.id !== undefined) this.#ids.set(sent, command.id)
+    if (!this.#asides.hasWritten(sent)) {
+      this.#heldSent.push({ command, sent })
+      return
+    }
+    if (command.id !== undefined) this.#output.event('sent', { id: command.id, view: sent.view })
+    this.#settle(command)
+  }
+
+  #failed(command: Transmission, error: TuttiError): void {
+    const isGivenUp = error.code === 'ERR_TUTTI_ABORTED'
+    const write = () => {
+      if (!this.#outstanding.has(command)) return
+      if (isGivenUp) this.#unsent(command, this.#patience.signal.reason)
+      else this.#refused(command, error)
+      this.#settle(command)
+    }
+    // The cause is written first, for example the view without the receiver, or the exclusion of this member.
+    if (isGivenUp) write()
+    else this.#asides.add(write)
+  }
+
+  #settle(command: Transmission): void {
+    this.#outstanding.delete(command)
+    this.#outstandingBytes -= sizeOf(command)
+    this.#pump()
+  }
+
+  #install(view: View, { stayed }: ViewChange): void {
+    // This member came from another lineage to an existing group, so its earlier messages may not be the group's.
+    const isReset = this.#hasView && stayed.length === 0 && view.members.length > 1 && !this.#state?.hasRestored
+    if (this.#state !== undefined) this.#state.hasRestored = false
+    const isFirst = !this.#hasView
+    this.#hasView = true
+    this.#asides.wroteView(view)
+    this.#output.event(
+      'view',
+      viewFields(
+        view,
+        stayed.map(({ name }) => name),
+        isReset,
+      ),
+    )
+    if (isFirst && this.#leader !== undefined) this.#writeLeader(this.#leader)
+    const held = this.#heldSent
+    this.#heldSent = []
+    for (const { command, sent } of held) this.#sent(command, sent)
+  }
+
+  /** Without fields if there is no leader, as far as this member knows. */
+  #writeLeader(leader: Member | undefined): void {
+    this.#output.event('leader', { name: leader?.name, incarnation: leader?.incarnation })
+  }
+
+  #leaveIfDrained(): void {
+    if (!this.#isLeaving || this.#queueAt < this.#queue.length || this.#outstanding.size > 0) return
+    this.#resolveLeft(this.#group.leave())
+  }
+
+  #unsent(command: Transmission, reason: TuttiError): void {
+    this.shortfall = reason
+    this.#refused(command, reason)
+  }
+
+  #refused({ id }: Transmission, { code, message }: TuttiError): void {
+    this.#refuse({ op: 'refused', code, message, id })
+  }
+
+  #refuse({ code, message, id }: Refusal): void {
+    this.#output.event('error', { code, message, id })
+  }
+}
+
+/** Whether the promise is still open after a turn of the event loop. */
+const isPending = (promise: Promise<unknown>): Promise<boolean> =>
+  Promise.race([promise.then(() => false), nextTurn().then(() => true)])

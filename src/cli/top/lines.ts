@@ -1,0 +1,57 @@
+import type { ReportedCounter } from 'tutti'
+import type { MemberOverview, Overview, Wait } from 'tutti/observe'
+import { columns, shortened, thousands, wrapped } from '../columns.js'
+import { printable, styler } from '../terminal.js'
+
+/** The columns of rates, with their headings. */
+const RATES: readonly (readonly [ReportedCounter, string])[] = [
+  ['messagesOut', 'sent'],
+  ['messagesIn', 'delivered'],
+  ['nacksSent', 'NACKs'],
+  ['nacksSuppressed', 'suppr.'],
+  ['windowClosings', 'closings'],
+]
+/** The rest of the line is for the rates. */
+const NAME_CHARS_MAX = 34
+
+const list = (names: readonly string[]): string => names.map(printable).join(', ')
+
+/** An overview as lines for a terminal. */
+export function linesOf({ group, views, outside, waits }: Overview): string[] {
+  if (views.length + outside.length === 0) {
+    return wrapped(`No member of ${printable(group)} answers. \`tutti probe\` tests the network.`)
+  }
+  const sizes = views.map(({ id, members }) => `${members.length} member${members.length > 1 ? 's' : ''} in view ${id}`)
+  const heading = `${printable(group)}: ${[...sizes, 'rates per second'].join(', ')}`
+  const tables = [...views.map(({ members }) => members), outside].filter(({ length }) => length > 0)
+  return [heading, ...waits.flatMap(noticeOf), ...tables.flatMap(members => ['', ...tableOf(members)])]
+}
+
+function noticeOf({ members, waiting, problem, remedy }: Wait): string[] {
+  const style = styler(process.stdout)
+  const others = waiting.filter(name => !members.includes(name))
+  const consequence = others.length > 0 ? `Waiting: ${list(others)}. ` : ''
+  const [first, ...more] = wrapped(`${list(members)} ${problem}.`)
+  return ['', ...[first, ...more].map(line => style('red', line)), ...wrapped(consequence + remedy)]
+}
+
+function tableOf(members: readonly MemberOverview[]): string[] {
+  const style = styler(process.stdout)
+  const rows = members.map(member => [titleOf(member), ...RATES.map(([counter]) => figure(member.rates?.[counter]))])
+  const [head, ...lines] = columns([['  member by rank', ...RATES.map(([, label]) => label)], ...rows])
+  return [
+    style('dim', head),
+    ...lines.map((line, i) => (members[i].waitedForBy.length > 0 ? style('red', line) : line)),
+  ].map(line => line.trimEnd())
+}
+
+/** The name of a member, marked if others wait for it, and its part in the group. */
+function titleOf({ name, rank, isLeader, waitedForBy, report }: MemberOverview): string {
+  const notes = [isLeader && 'leader', rank === 0 && 'sequencer', !report && 'no answer'].filter(Boolean)
+  const text = notes.length > 0 ? ` (${notes.join(', ')})` : ''
+  const mark = waitedForBy.length > 0 ? '! ' : '  '
+  return mark + shortened(printable(name), NAME_CHARS_MAX - text.length) + text
+}
+
+const figure = (rate: number | undefined): string =>
+  rate === undefined ? '-' : rate > 0 && rate < 10 ? rate.toFixed(1) : thousands(rate)

@@ -1,0 +1,114 @@
+import type { JoinBlockerReason } from '../membership/join-blockers.js'
+import type { Membership } from '../membership/membership.js'
+import type { Member } from '../types.js'
+import type { BlockReason, EngineEvent } from '../view/outbox.js'
+import type { AgreedView } from '../wire/view-codec.js'
+import { reasonOf } from './block-watch.js'
+import type { Views } from './views.js'
+
+/** Why a member has no view, or cannot send or leave now. */
+export interface Blocker {
+  readonly reason: BlockReason | JoinBlockerReason
+  /** Names of the members for which this one waits. */
+  readonly members: readonly string[]
+}
+
+/** How often the leader is determined again. */
+const LOOK_MS = 50
+/** A working member sends several status messages in this time. */
+const QUIET_MS = 1_000
+
+/** The place of a member in its group, as the application sees it: quorum, leader, and the members for which it waits. */
+export class MemberStatus {
+  readonly #membership: Membership
+  readonly #views: Views
+  /** When the engine last ran. */
+  #nowMs = 0
+  #lookAtMs = 0
+  #leader: Member | undefined
+  #hadQuorum = false
+  /** When this member looks again, because its lease may have ended. */
+  deadlineMs = Number.POSITIVE_INFINITY
+  /** The view at the last look. */
+  #view: AgreedView | undefined
+
+  constructor(membership: Membership, views: Views) {
+    this.#membership = membership
+    this.#views = views
+  }
+
+  get hasView(): boolean {
+    return this.#views.current !== null
+  }
+
+  /** Why this member has no view, or cannot send or leave now; null: it can. */
+  blocker(nowMs: number): Blocker | null {
+    const { current } = this.#views
+    if (current === null) return this.#membership.joinBlocker(nowMs)
+    const reason = reasonOf(this.#membership.hasQuorum, current.out)
+    return reason === null ? null : { reason, members: this.waitingFor(reason, nowMs) }
+  }
+
+  /** Names of the members for which this one waits. */
+  waitingFor(reason: BlockReason, nowMs: number): readonly string[] {
+    const { current } = this.#views
+    if (reason !== 'window' || current === null) return this.#membership.watch?.waiting(nowMs) ?? []
+    return current.out.waitingFor.map(rank => current.view.members[rank].name)
+  }
+
+  /** Names of the members whose answers to this member's packets, or to a ballot, are outstanding. */
+  unanswered(nowMs: number): readonly string[] {
+    const { current } = this.#views
+    if (current === null) return []
+    const { view, rank, contacts, out } = current
+    // The others wait for a quiet member too, so they are not the cause.
+    const quiet = view.members.filter((_, each) => each !== rank && nowMs - contacts.receivedAtMs[each] >= QUIET_MS)
+    if (quiet.length > 0) return quiet.map(({ name }) => name)
+    if (out.isWedged) return this.waitingFor('view-change', nowMs)
+    return out.isDrained ? [] : out.received.lowest.map(each => view.members[each].name)
+  }
+
+  /** Whether this member and a quorum of its view receive each other. */
+  hasQuorum(nowMs: number): boolean {
+    return this.#receivesQuorum(nowMs) && nowMs < this.#membership.watch!.leadership.leaseEndMs(nowMs)
+  }
+
+  /** Whether this member receives a quorum of its view. A process that has just stood still cannot know that. */
+  #receivesQuorum(nowMs: number): boolean {
+    const { current } = this.#views
+    if (current === null || nowMs - this.#nowMs >= current.view.failureTimeoutMs) return false
+    const { watch } = this.#membership
+    return watch?.hasQuorum === true && !watch.isWaking
+  }
+
+  /** The leader of the group, as far as this member knows. */
+  leader(nowMs: number): Member | undefined {
+    if (!this.#receivesQuorum(nowMs)) return undefined
+    const { leadership, hasQuorum } = this.#membership.watch!
+    const rank = leadership.at(nowMs, hasQuorum)
+    return rank === undefined ? undefined : this.#views.current?.published.members[rank]
+  }
+
+  /** When the leases of all members end that are not in the view; infinite: this member has no view. */
+  get formerLeasesEndMs(): number {
+    return this.#membership.watch?.leadership.former.allMs ?? Number.POSITIVE_INFINITY
+  }
+
+  /** The engine runs. Returns events if the leader has changed, or if this member has lost or found the quorum. */
+  look(nowMs: number): EngineEvent[] {
+    this.#nowMs = nowMs
+    const view = this.#views.current?.view
+    if (nowMs < this.#lookAtMs && view === this.#view) return []
+    this.#view = view
+    const leader = this.leader(nowMs)
+    const hasQuorum = this.hasQuorum(nowMs)
+    this.deadlineMs = hasQuorum ? this.#membership.watch!.leadership.leaseEndMs(nowMs) : Number.POSITIVE_INFINITY
+    this.#lookAtMs = Math.min(nowMs + LOOK_MS, this.deadlineMs)
+    const events: EngineEvent[] = []
+    if (hasQuorum !== this.#hadQuorum) events.push({ type: 'quorum', hasQuorum })
+    if (leader?.incarnation !== this.#leader?.incarnation) events.push({ type: 'leader', leader })
+    this.#leader = leader
+    this.#hadQuorum = hasQuorum
+    return events
+  }
+}

@@ -1,0 +1,140 @@
+import { channel } from 'node:diagnostics_channel'
+import { emitWarning } from 'node:process'
+import type { EngineEvent } from '../engine/engine.js'
+import { TuttiError } from '../errors.js'
+import type { ClockPort } from '../ports.js'
+import type { Lost } from '../runtime/in-flight.js'
+import type { CheckedOptions } from '../runtime/options.js'
+import type { Waiting } from '../runtime/wait-monitor.js'
+import type { Endpoint, ExclusionReason, View, ViewChange } from '../types.js'
+import type { Group } from './group.js'
+import type { Listeners } from './listeners.js'
+
+const viewChannel = channel('tutti:view')
+const blockedChannel = channel('tutti:blocked')
+const waitingChannel = channel('tutti:waiting')
+const lostChannel = channel('tutti:lost')
+const excludedChannel = channel('tutti:excluded')
+
+/** Reports the state of a group to its listeners, its logger, and diagnostics channels. Views and messages take their own way (EventQueue). */
+export class Diagnostics {
+  readonly #group: Group
+  readonly #options: CheckedOptions
+  readonly #listeners: Listeners
+  #hasQuorum = false
+
+  constructor(group: Group, options: CheckedOptions, listeners: Listeners) {
+    this.#group = group
+    this.#options = options
+    this.#listeners = listeners
+  }
+
+  /** This member has a new view, which the application has not received yet. */
+  view(view: View, change: ViewChange): void {
+    viewChannel.publish({ group: this.#group, view, change })
+    const { address, port } = this.#group.self.endpoint
+    const names = view.members.map(({ name }) => name)
+    this.#options.logger?.info({ view: view.id, members: names.length, names, endpoint: `${address} ${port}` }, 'view')
+  }
+
+  /** An event of the engine. */
+  handle(event: EngineEvent): void {
+    const group = this.#group
+    if (event.type === 'quorum') this.#quorum(event.hasQuorum)
+    else if (event.type === 'leader') this.#listeners.safely(() => group.emit('leader', event.leader))
+    else if (event.type === 'conflict') this.#conflict(event.at)
+    else if (event.type === 'outdated') this.#outdated(event.at)
+    else if (event.type === 'report') this.#listeners.safely(() => group.emit('report', event.report))
+    else if (event.type === 'unblocked') this.#listeners.safely(() => group.emit('unblocked', event.reason))
+    else if (event.type === 'blocked') {
+      const { reason, waiting } = event
+      blockedChannel.publish({ group, reason, waiting })
+      this.#listeners.safely(() => group.emit('blocked', reason, waiting))
+    }
+  }
+
+  /** The disk of the log is full, or has room again. */
+  diskFull(isFull: boolean): void {
+    this.handle({ type: isFull ? 'blocked' : 'unblocked', reason: 'log', waiting: [this.#group.self.name] })
+  }
+
+  lost(sends: readonly Lost[], clock: ClockPort): void {
+    for (const { sent, error } of sends) {
+      lostChannel.publish({ group: this.#group, sent, error })
+      // A turn later, so that code that awaits this very `send` goes on before its loss is reported.
+      clock.defer(() => this.#listeners.safely(() => this.#group.emit('lost', sent, error)))
+    }
+  }
+
+  excluded(incarnation: string, reason: ExclusionReason): void {
+    excludedChannel.publish({ group: this.#group, incarnation, reason })
+    this.#quorum(false)
+    this.#options.logger?.warn({ incarnation, reason }, 'excluded; rejoining')
+  }
+
+  /** An excluded member may not have lost its quorum before. */
+  #quorum(hasQuorum: boolean): void {
+    if (hasQuorum === this.#hasQuorum) return
+    this.#hasQuorum = hasQuorum
+    this.#listeners.safely(() => this.#group.emit('quorum', hasQuorum))
+  }
+
+  #outdated({ address, port }: Endpoint): void {
+    const problem = `another group of this name, with a member at ${address}:${port}, runs a release without quorumMin`
+    this.warn('TUTTI_OUTDATED', `${problem} and cannot join: upgrade its members`)
+  }
+
+  #conflict({ address, port }: Endpoint): void {
+    const remedy = 'stop the members of one, run `tutti log DIR --adopt` for their logs, and start them again'
+    const problem = `another group named ${this.#group.name}, with a member at ${address}:${port}, has a log of its own`
+    this.alert(new TuttiError('ERR_TUTTI_LINEAGE', `${problem}, and neither can join the other: ${remedy}`))
+  }
+
+  /** A call does not finish. If nobody listens, the process prints a warning. */
+  waiting(waiting: Waiting): void {
+    const { logger, waiting: listener } = this.#options
+    const group = this.#group
+    const { call, reason, members, remedy } = waiting
+    const text = `${call} waits: ${remedy}`
+    logger?.warn({ call, reason, members }, text)
+    if (listener !== undefined) this.#listeners.safely(() => listener(waiting))
+    if (group.listenerCount('waiting') > 0) this.#listeners.safely(() => group.emit('waiting', waiting))
+    waitingChannel.publish({ group, waiting })
+    const isHeard = call === 'send' && group.listenerCount('blocked') > 0
+    if (isHeard || logger || listener || group.listenerCount('waiting') > 0 || waitingChannel.hasSubscribers) return
+    // The names in the text are from the network, and must not control the terminal.
+    const warning = `group ${group.name}: ${text}`.replace(/\p{Cc}/gu, '')
+    emitWarning(warning, { type: 'TuttiWarning', code: 'TUTTI_WAITING' })
+  }
+
+  /** Returns whether a listener has emptied the application's state. */
+  reset(): boolean {
+    let isReset = false
+    this.#listeners.safely(() => {
+      isReset = this.#group.emit('reset')
+    })
+    return isReset
+  }
+
+  /** A failure that the application must not miss. If nobody listens, the process prints a warning. */
+  alert(error: TuttiError): void {
+    const isHeard = this.#options.logger !== undefined || this.#group.listenerCount('error') > 0
+    if (isHeard) this.failed(error)
+    else emitWarning(`group ${this.#group.name}: ${error.message}`, { type: 'TuttiWarning', code: error.code })
+  }
+
+  /** Something that the operator should know. Without a logger, the process prints a warning. */
+  warn(code: string, text: string): void {
+    const { logger } = this.#options
+    if (logger !== undefined) logger.warn({ code }, text)
+    else emitWarning(`group ${this.#group.name}: ${text}`.replace(/\p{Cc}/gu, ''), { type: 'TuttiWarning', code })
+  }
+
+  /** A failure that does not end the membership. */
+  failed(error: Error): void {
+    this.#options.logger?.warn(error)
+    const wrapped =
+      error instanceof TuttiError ? error : new TuttiError('ERR_TUTTI_NETWORK', error.message, { cause: error })
+    if (this.#group.listenerCount('error') > 0) this.#listeners.safely(() => this.#group.emit('error', wrapped))
+  }
+}

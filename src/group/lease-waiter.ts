@@ -1,0 +1,56 @@
+import { type Deferred, deferred } from '../async.js'
+import type { Engine } from '../engine/engine.js'
+import type { TuttiError } from '../errors.js'
+import type { ClockPort } from '../ports.js'
+import type { Driver } from '../runtime/driver.js'
+import type { View } from '../types.js'
+
+export interface PartingsHost {
+  readonly driver: Driver
+  readonly clock: ClockPort
+  /** This member's engine; another one after it was excluded. */
+  engine(): Engine
+  view(): View | null
+}
+
+/** Reports when members that are not in the view can no longer act for the group. */
+export class LeaseWaiter {
+  readonly #host: PartingsHost
+  /** By incarnation: the calls that wait for the end of that member. */
+  readonly #waiting = new Map<string, Deferred<void>>()
+  #error: TuttiError | undefined
+
+  constructor(host: PartingsHost) {
+    this.#host = host
+  }
+
+  /** Resolves when the leases of all members have ended that are not in the view, and the member with that incarnation is one of them. */
+  async gone(incarnation: string): Promise<void> {
+    if (this.#error !== undefined) throw this.#error
+    const waiting = this.#waiting.get(incarnation) ?? deferred<void>()
+    this.#waiting.set(incarnation, waiting)
+    this.look()
+    return waiting.promise
+  }
+
+  /** There is a new view, or time has passed. */
+  look(): void {
+    const members = new Set(this.#host.view()?.members.map(({ incarnation }) => incarnation))
+    const absent = [...this.#waiting].filter(([incarnation]) => !members.has(incarnation))
+    const { driver, clock, engine } = this.#host
+    const leaseMs = engine().status.formerLeasesEndMs - clock.now()
+    if (absent.length === 0 || leaseMs === Number.POSITIVE_INFINITY) return
+    if (leaseMs > 0) return driver.after(leaseMs, () => this.look())
+    for (const [incarnation, { resolve }] of absent) {
+      this.#waiting.delete(incarnation)
+      resolve()
+    }
+  }
+
+  /** This member has left, and learns nothing more of the others. */
+  end(error: TuttiError): void {
+    this.#error = error
+    for (const { reject } of this.#waiting.values()) reject(error)
+    this.#waiting.clear()
+  }
+}

@@ -1,0 +1,62 @@
+import type { TopicBus } from './index.js'
+
+/** The interface `Transport` of `@boringnode/bus`, through which `bentocache` sends and receives invalidations. */
+export interface Transport {
+  setId(id: string): Transport
+  onReconnect(callback: () => void): void
+  publish(topic: string, payload: unknown): Promise<void>
+  subscribe<T>(topic: string, handler: (payload: T) => void | Promise<void>): Promise<void>
+  unsubscribe(topic: string): Promise<void>
+  disconnect(): Promise<void>
+}
+
+export interface BentocacheBus {
+  readonly options: Record<string, never>
+  readonly factory: () => Transport
+}
+
+interface Envelope<T> {
+  /** Of the transport that has sent the payload. */
+  readonly busId: string
+  readonly payload: T
+}
+
+export const bentocacheBus = (bus: TopicBus): BentocacheBus => ({ options: {}, factory: () => new BusTransport(bus) })
+
+class BusTransport implements Transport {
+  readonly #bus: TopicBus
+  readonly #subscriptions = new Map<string, () => void>()
+  #id = ''
+
+  constructor(bus: TopicBus) {
+    this.#bus = bus
+  }
+
+  setId(id: string): this {
+    this.#id = id
+    return this
+  }
+
+  /** The bus publishes lost messages again itself. */
+  onReconnect(): void {}
+
+  publish(topic: string, payload: unknown): Promise<void> {
+    return this.#bus.publish(topic, { busId: this.#id, payload })
+  }
+
+  async subscribe<T>(topic: string, handler: (payload: T) => void | Promise<void>): Promise<void> {
+    await this.unsubscribe(topic)
+    // A cache that receives its own invalidation would drop the value that it has just written.
+    const subscriber = ({ busId, payload }: Envelope<T>) => (busId === this.#id ? undefined : handler(payload))
+    this.#subscriptions.set(topic, this.#bus.subscribe(topic, subscriber))
+  }
+
+  async unsubscribe(topic: string): Promise<void> {
+    this.#subscriptions.get(topic)?.()
+    this.#subscriptions.delete(topic)
+  }
+
+  async disconnect(): Promise<void> {
+    for (const topic of this.#subscriptions.keys()) await this.unsubscribe(topic)
+  }
+}

@@ -1,0 +1,68 @@
+import type { TopicBus } from './index.js'
+
+/** A change of a cache: a key has another value, or none any longer. */
+interface Change {
+  readonly id: string
+  readonly data: { readonly key: string; readonly value?: unknown; readonly ttl?: number; readonly cacheId?: string }
+}
+
+interface Handler {
+  readonly id?: string
+  readonly handler: (change: Change & { readonly providerId: string }) => Promise<void>
+}
+
+/** The interface `MessageProvider` of `qified`, through which `cacheable` sends and receives changes. */
+export interface CacheableSync {
+  id: string
+  subscriptions: Map<string, Handler[]>
+  publish(topic: string, change: Change): Promise<void>
+  subscribe(topic: string, handler: Handler): Promise<void>
+  unsubscribe(topic: string, id?: string): Promise<void>
+  disconnect(): Promise<void>
+}
+
+const ID = 'tutti'
+
+export function cacheableSync(bus: TopicBus): CacheableSync {
+  const subscriptions = new Map<string, (Handler & { end(): void })[]>()
+  /** Resolves when the store has all changes so far. It gets one at a time, because it may need longer for one than for the next. */
+  let stored = Promise.resolve()
+
+  async function publish(topic: string, { id, data }: Change): Promise<void> {
+    // A cache skips changes with its own id. Without one, it applies its own changes at their place in the common order, as the others do.
+    const { cacheId, ...change } = data
+    // When a late change arrives, the others may have a newer value. So it only drops theirs.
+    const drop = () => publish(topic.replace(/:set$/, ':delete'), { id, data: { key: data.key } })
+    if (topic.endsWith(':set') && !bus.hasQuorum) return drop()
+    await bus.publish(topic, { id, data: change }, drop)
+    await stored
+  }
+
+  async function unsubscribe(topic: string, id?: string): Promise<void> {
+    const handlers = subscriptions.get(topic) ?? []
+    const isOver = (handler: Handler) => id === undefined || handler.id === id
+    for (const handler of handlers.filter(isOver)) handler.end()
+    subscriptions.set(
+      topic,
+      handlers.filter(handler => !isOver(handler)),
+    )
+  }
+
+  return {
+    id: ID,
+    subscriptions,
+    publish,
+    async subscribe(topic, handler) {
+      const end = bus.subscribe<Change>(topic, change => {
+        const storing = stored.then(() => handler.handler({ ...change, providerId: ID }))
+        stored = storing.catch(() => {})
+        return storing
+      })
+      subscriptions.set(topic, [...(subscriptions.get(topic) ?? []), { ...handler, end }])
+    },
+    unsubscribe,
+    async disconnect() {
+      for (const topic of subscriptions.keys()) await unsubscribe(topic)
+    },
+  }
+}

@@ -1,0 +1,195 @@
+import { EventEmitter, once } from 'node:events'
+import { emitWarning } from 'node:process'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { type Channel, type Group, type Message, type Replica, TuttiError } from 'tutti'
+import { Backlog, type Exported } from './backlog.js'
+import type { ExportStream } from './stream.js'
+
+export { type JetStreamClient, jetStream } from './jet-stream.js'
+export { type RedisClient, redisStream } from './redis-stream.js'
+export type { Exported, ExportStream }
+
+export interface ExportOptions {
+  /** Bytes of messages that each member keeps while the stream does not accept them. Beyond that, the oldest messages are dropped. Default: 32 MiB. */
+  readonly backlogBytesMax?: number | undefined
+}
+
+interface ExportEvents {
+  /** Every message up to the one with this token is in the stream. */
+  stored: [token: bigint]
+  /** The stream does not accept messages, or some were dropped. The export goes on by itself. Without a listener, the process prints a warning. */
+  failed: [error: Error]
+}
+
+/** Number and size of the messages that the exporter writes at a time. */
+const BATCH_MESSAGES = 256
+const BATCH_BYTES = 1_048_576
+const RETRY_MS = 1_000
+
+/**
+ * Writes the safe messages in total order of a group, or of a channel, to a stream: each of them once, and in this order. Call it at every member. The
+ * leader writes, and all others keep the messages until the stream has them. If the leader fails, the next one goes on.
+ */
+export function exportTo(
+  source: Group | Channel | Promise<Group | Channel>,
+  stream: ExportStream,
+  options: ExportOptions = {},
+): Export {
+  return new Export(source, stream, options)
+}
+
+/** This member's part in an export; `exportTo` creates it. */
+export class Export extends EventEmitter<ExportEvents> {
+  /**
+   * Resolves when this member has all messages that the stream lacks, and can go on with the export. Wait for it before you stop another member. Rejects if the
+   * group cannot be joined, or if this member has such an export already.
+   */
+  readonly ready: Promise<void>
+  readonly #stream: ExportStream
+  readonly #backlog: Backlog
+  #group: Group | undefined
+  /** The backlog as a state of the group. A change is the token up to which the stream has the messages. */
+  #progress: Replica<Backlog, bigint> | undefined
+  #close = (): void => {}
+  #isClosed = false
+  #isWriting = false
+  /** The exporter knows the last message in the stream. */
+  #isPositioned = false
+  /** The present failure, which has been reported. */
+  #failure: string | undefined
+
+  /** @internal Use `exportTo`. */
+  constructor(source: Group | Channel | Promise<Group | Channel>, stream: ExportStream, options: ExportOptions) {
+    super()
+    this.#stream = stream
+    this.#backlog = new Backlog(options.backlogBytesMax ?? 33_554_432)
+    // A group that exists already has its listener at once, so that no message is missed.
+    this.ready = source instanceof Promise ? source.then(opened => this.#open(opened)) : this.#open(source)
+    this.ready.catch(error => {
+      this.close()
+      this.#failed(error)
+    })
+  }
+
+  /** Resolves when the stream has every message that this member has received so far. Rejects if `signal` is aborted first. */
+  async flush(options: { readonly signal?: AbortSignal } = {}): Promise<void> {
+    await this.ready
+    const { newest } = this.#backlog
+    while (this.#backlog.stored < newest) await once(this, 'stored', options)
+  }
+
+  /** Ends this member's part in the export. The other members go on. */
+  close(): void {
+    this.#isClosed = true
+    this.#close()
+  }
+
+  async #open(source: Group | Channel): Promise<void> {
+    const group = 'group' in source ? source.group : source
+    const receive = (message: Message<'message'>) => this.#received(message)
+    const lead = () => {
+      this.#isPositioned = false
+      void this.#write()
+    }
+    this.#group = group
+    source.on('message', receive)
+    group.on('leader', lead)
+    this.#close = () => {
+      source.off('message', receive)
+      group.off('leader', lead)
+      this.#progress?.close()
+    }
+    if (this.#isClosed) return this.#close()
+    const backlog = this.#backlog
+    this.#progress = await group.replicate<Backlog, bigint>(`export ${this.#stream.name}`, {
+      initial: () => backlog,
+      apply(_, stored, { token }) {
+        // Tokens rise. A stream that is ahead of this message has others than those of the group.
+        if (stored < token) backlog.store(stored)
+        return undefined
+      },
+      snapshot: () => backlog.snapshot(),
+      restore(parts) {
+        backlog.restore(Buffer.concat(parts))
+        return backlog
+      },
+    })
+    for (const event of ['change', 'replaced'] as const)
+      this.#progress.on(event, () => this.emit('stored', backlog.stored))
+    if (this.#isClosed) return this.#close()
+    void this.#write()
+  }
+
+  #received({ token, safe, from, data }: Message<'message'>): void {
+    // Another message can take the place of one that is not safe.
+    if (token === undefined || safe === false) return
+    this.#backlog.add({ token, from: from.name, data })
+    void this.#write()
+  }
+
+  get #leads(): boolean {
+    const leader = this.#group?.leader
+    return !this.#isClosed && leader !== undefined && leader.incarnation === this.#group?.self.incarnation
+  }
+
+  /** Writes messages to the stream as long as this member leads and has any. */
+  async #write(): Promise<void> {
+    if (this.#progress === undefined) return
+    // After a restart, a member with a log receives old messages again, and may drop those that the stream has.
+    if (this.#backlog.dropped > this.#backlog.stored) this.#failed(overflow(this.#stream.name))
+    if (this.#isWriting) return
+    this.#isWriting = true
+    while (this.#leads) {
+      try {
+        if (!(await this.#writeSome())) break
+        this.#failure = undefined
+      } catch (error) {
+        this.#isPositioned = false
+        // Another member leads, and writes the messages.
+        if (!this.#leads) break
+        this.#failed(error as Error)
+        await sleep(RETRY_MS, undefined, { ref: false })
+      }
+    }
+    this.#isWriting = false
+  }
+
+  /** Returns whether there may be more messages. */
+  async #writeSome(): Promise<boolean> {
+    if (!this.#isPositioned) {
+      this.#isPositioned = true
+      await this.#store(await this.#stream.last())
+    }
+    const messages = this.#backlog.first(BATCH_MESSAGES, BATCH_BYTES)
+    if (messages.length === 0) return false
+    const appended = await this.#stream.append(messages)
+    if (appended < messages.length) this.#isPositioned = false
+    if (appended > 0) await this.#store(messages[appended - 1].token)
+    return true
+  }
+
+  /** Informs all members that the stream has the messages up to that token. Waits until this member has the backlog of the others, if it needs that. */
+  async #store(token: bigint): Promise<void> {
+    await this.#progress!.send(token)
+    if (this.#backlog.stored < token) throw ahead(this.#stream.name)
+  }
+
+  /** Reports a failure once, until the export goes on. */
+  #failed(error: Error): void {
+    if (this.#failure === error.message) return
+    this.#failure = error.message
+    if (!this.emit('failed', error)) emitWarning(`export to ${this.#stream.name}: ${error.message}`, 'TuttiWarning')
+  }
+}
+
+const overflow = (name: string) =>
+  new TuttiError(
+    'ERR_TUTTI_OVERFLOW',
+    `${name} has accepted no messages for so long that the oldest ones are dropped (backlogBytesMax)`,
+  )
+
+const ahead = (name: string) =>
+  new TuttiError(
+    'ERR_TUTTI_STATE',
+    `${name} has a later message than the group: another group writes to it, or all clocks were set back. Use another stream`,
+  )

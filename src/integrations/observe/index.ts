@@ -1,0 +1,66 @@
+import type { Group } from 'tutti'
+import { LivePage } from './live-page.js'
+import { metricsText, watchBlocks } from './metrics.js'
+import { type Listener, listener, type Responses, respond, respondJson, respondText } from './responses.js'
+import type { Surveyed } from './watch.js'
+
+export { registerOpenTelemetry, registerPrometheus } from './metrics.js'
+export type { MemberOverview, Overview, ViewOverview, Wait } from './overview.js'
+export type { Listener } from './responses.js'
+export { type Surveyed, watch } from './watch.js'
+
+/**
+ * Serves the state of a group to people and to monitoring, for `http.createServer` or Express. Nothing can be changed through it. There is no
+ * authentication, so listen on 127.0.0.1, or behind a proxy.
+ *
+ * | path | answer |
+ * | --- | --- |
+ * | `/` | a page with all members, live |
+ * | `/view` | the view, as JSON |
+ * | `/stats` | the counters of this member, as JSON |
+ * | `/healthz` | status 200 with a quorum, 503 without |
+ * | `/metrics` | metrics for Prometheus |
+ * | `/events` | server-sent events, each with an `Overview` |
+ */
+export function observe(group: Group | Promise<Group>): Listener {
+  let responses = unavailable('this member has not joined the group yet')
+  const begin = (member: Group) => {
+    watchBlocks(member)
+    const page = new LivePage(member)
+    responses = { ...page.responses, ...responsesOf(member) }
+    member.once('left', () => {
+      page.close()
+      responses = unavailable('this member has left the group')
+    })
+  }
+  if ('then' in group) {
+    group.then(begin, (error: Error) => {
+      responses = unavailable(`this member could not join the group: ${error.message}`)
+    })
+  } else begin(group)
+  return listener(() => responses)
+}
+
+/** Serves the page alone, also for an `Observer`. */
+export function observePage(group: Surveyed): Listener {
+  const { responses } = new LivePage(group)
+  return listener(() => responses)
+}
+
+function responsesOf(group: Group): Responses {
+  return {
+    '/view': response => {
+      const { view, self, leader, hasQuorum } = group
+      respondJson(response, { group: group.name, ...view, self: self.name, leader: leader?.name ?? null, hasQuorum })
+    },
+    '/stats': response => respondJson(response, group.stats()),
+    '/healthz': response =>
+      group.hasQuorum ? respondText(response, 200, 'ok') : respondText(response, 503, 'this member has no quorum'),
+    '/metrics': response => respond(response, 200, 'text/plain; version=0.0.4; charset=utf-8', metricsText(group)),
+  }
+}
+
+function unavailable(reason: string): Responses {
+  const answer: Responses[string] = response => respondText(response, 503, reason)
+  return Object.fromEntries(['/', '/view', '/stats', '/healthz', '/metrics', '/events'].map(path => [path, answer]))
+}

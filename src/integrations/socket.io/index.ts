@@ -1,0 +1,48 @@
+import type { Adapter } from 'socket.io-adapter'
+import { type Group, TuttiError } from 'tutti'
+import { TuttiAdapter } from './adapter.js'
+import { Cluster } from './cluster.js'
+import type { SocketNamespace } from './sessions.js'
+
+/** Options of `createAdapter`. */
+export interface AdapterOptions {
+  /** Servers with the same name in one group work together. Default: 'main' */
+  readonly name?: string | undefined
+  /**
+   * The fate of broadcasts while this server cannot reach a majority of the group. 'wait' (default): they arrive when it can, in one order for all clients. 'local':
+   * the clients of this server receive them at once, and those of the others never do.
+   */
+  readonly whenBlocked?: 'wait' | 'local' | undefined
+}
+
+/** How long a server can be separated from the others without a loss for its clients. */
+const ABSENCE_MS = 10_000
+/** How long a server may take to notice that a client has lost its connection: `pingInterval` and `pingTimeout` of Socket.IO, and some more. */
+const UNNOTICED_MS = 60_000
+
+/**
+ * Connects a Socket.IO server with the other servers whose processes are members of the group: `new Server(http, { adapter: createAdapter(join('chat')) })`.
+ * All clients of all servers receive broadcasts in one order. Clients connect once this server has joined the group; if it cannot join, they receive the error.
+ */
+export function createAdapter(group: Group | Promise<Group>, options: AdapterOptions = {}): (nsp: object) => Adapter {
+  const { name = 'main', whenBlocked = 'wait' } = options
+  if (whenBlocked !== 'wait' && whenBlocked !== 'local')
+    throw new TuttiError('ERR_TUTTI_OPTION', `whenBlocked is 'wait' or 'local', not ${whenBlocked}`)
+  const joining = Promise.resolve(group)
+  // The cluster reports the error.
+  joining.catch(() => {})
+  let server: object | undefined
+  let cluster: Cluster | undefined
+  // Socket.IO calls the result with `new`, so it must not be an arrow function.
+  function adapterOf(nsp: object): Adapter {
+    const namespace = nsp as SocketNamespace
+    const { connectionStateRecovery: recovery } = namespace.server.opts
+    const keepMs = recovery ? recovery.maxDisconnectionDuration + UNNOTICED_MS : ABSENCE_MS
+    if (cluster === undefined || server !== namespace.server) {
+      server = namespace.server
+      cluster = new Cluster(joining, { name, whenBlocked, isSafe: recovery !== undefined, keepMs })
+    }
+    return new TuttiAdapter(namespace, cluster)
+  }
+  return adapterOf
+}

@@ -1,0 +1,104 @@
+import { type Disk, isFullError, naming, type Timer } from './disk.js'
+
+export const RESERVE_NAME = 'reserve'
+const ZEROS = new Uint8Array(65_536)
+const RETRY_MS = 1_000
+/** Number of attempts, one each RETRY_MS, to write to a disk that is full although the reserve has been given up. */
+const ATTEMPTS_MAX = 30
+
+/** Handles a full disk: gives up the reserve, tries again, and recreates the reserve once there is room. */
+export class DiskReserve {
+  readonly #disk: Disk
+  readonly #timer: Timer
+  readonly #reserveBytes: number
+  readonly #onChange: (isFull: boolean) => void
+  #isFull = false
+  #hasReserve = false
+  /** A write waits for room, which must not go to the reserve. */
+  #isWaiting = false
+  #isClosed = false
+  /** Cancels the next attempt to recreate the reserve. */
+  #cancel = () => {}
+  #refilling = Promise.resolve()
+
+  /** @param reserveBytes  a multiple of 64 KiB */
+  constructor(disk: Disk, timer: Timer, reserveBytes: number, onChange: (isFull: boolean) => void) {
+    this.#disk = disk
+    this.#timer = timer
+    this.#reserveBytes = reserveBytes
+    this.#onChange = onChange
+  }
+
+  /** Creates the reserve, or uses the one that exists. */
+  async start(): Promise<void> {
+    const entries = await this.#disk.list()
+    this.#hasReserve = entries.some(({ name, bytes }) => name === RESERVE_NAME && bytes === this.#reserveBytes)
+    if (!this.#hasReserve) await this.#refill()
+    if (!this.#hasReserve) this.#becomeFull()
+  }
+
+  /** Repeats `write` until it finds room. Rejects with its error if that takes too long, and at once with any other error. */
+  async fit(write: () => Promise<void>): Promise<void> {
+    for (let attempts = 0; ; ) {
+      try {
+        await write()
+        this.#isWaiting = false
+        return
+      } catch (error) {
+        if (!isFullError(error)) throw error
+        this.#isWaiting = true
+        this.#becomeFull()
+        await this.#refilling
+        if (this.#hasReserve) {
+          this.#hasReserve = false
+          await this.#disk.remove(RESERVE_NAME)
+          continue
+        }
+        if (++attempts > ATTEMPTS_MAX || this.#isClosed) throw error
+        await new Promise<void>(resolve => {
+          this.#timer(RETRY_MS, resolve)
+        })
+      }
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true
+    this.#cancel()
+    await this.#refilling
+  }
+
+  #becomeFull(): void {
+    if (this.#isFull || this.#isClosed) return
+    this.#isFull = true
+    this.#onChange(true)
+    this.#refillLater()
+  }
+
+  #refillLater(): void {
+    this.#cancel = this.#timer(RETRY_MS, () => {
+      this.#refilling = this.#isWaiting ? Promise.resolve() : this.#refill()
+      void this.#refilling.then(() => {
+        if (this.#isClosed) return
+        if (!this.#hasReserve) return this.#refillLater()
+        this.#isFull = false
+        this.#onChange(false)
+      })
+    })
+  }
+
+  async #refill(): Promise<void> {
+    try {
+      const file = await this.#disk.open(RESERVE_NAME, 0)
+      try {
+        await file.write(Array(this.#reserveBytes / ZEROS.length).fill(ZEROS), 0)
+        this.#hasReserve = true
+      } finally {
+        await file.close()
+      }
+    } catch {
+      // The disk is still full, or has a fault that the next write of a record will report.
+      await naming(this.#disk, RESERVE_NAME, () => this.#disk.remove(RESERVE_NAME)).catch(() => {})
+    }
+  }
+}

@@ -1,0 +1,160 @@
+import type { LogRecord } from '../ports.js'
+import { toHex } from '../wire/bytes.js'
+import type { tutti } from '../wire/generated/control.js'
+import { type AgreedView, compareVotes, decodeView } from '../wire/view-codec.js'
+import { messagesHead } from './messages-record.js'
+import { decodeRecord, typeOf } from './record.js'
+import { RecordIndex } from './record-index.js'
+
+/** Views that stay in memory after their records are gone. They tell a member that returns that its messages were no orphans. */
+const TRIMMED_VIEWS_MAX = 256
+
+/** A view in the log. */
+export interface LoggedView {
+  readonly view: AgreedView
+  /** Index of the last message before the view. */
+  readonly index: number
+  /** Number of its record. */
+  readonly number: number
+}
+
+/** Messages before record `number` with an index above `index` do not count. */
+export interface Cut {
+  readonly number: number
+  readonly index: number
+}
+
+/** The knowledge of a member that its log has: the last view, the last message, and its vote on the next view. */
+export class PersistentState {
+  /** From the oldest to the newest. */
+  readonly views: LoggedView[] = []
+  readonly cuts: Cut[] = []
+  /** The incarnations of this member in its last view, and later ones that have voted. It answers for all of them. */
+  readonly lives = new Set<string>()
+  /** The log has every message with a higher index. Older ones may be gone, and then a checkpoint replaces them. */
+  from = 0
+  /** Index of the last message that is part of the newest checkpoint. If the group does not have that message, the whole log is void. */
+  saved = 0
+  /** No message to the group itself, as opposed to a channel, has a higher index in this log. */
+  applicationIndex = 0
+  readonly records = new RecordIndex()
+  /** The log may lack messages and votes, so it does not count in its group. It can only begin a new history. */
+  isSalvaged = false
+  /** The highest ballot of a restart that this member has promised. */
+  promised = 0
+  /** Its vote for the newest view; null: none. */
+  vote: { readonly ballot: number; readonly value: AgreedView } | null = null
+
+  #index = 0
+  /** Number of the record of the last view that this member has installed itself. */
+  #installedAt = 0
+
+  /** Index of the last message. */
+  get index(): number {
+    return Math.max(this.#index, this.from)
+  }
+
+  /** The views since the log was last void. The log has no gap between them. */
+  get validViews(): LoggedView[] {
+    const voidUpTo = this.cuts.findLast(({ index }) => index === 0)?.number ?? 0
+    return this.views.filter(({ number }) => number >= voidUpTo)
+  }
+
+  /** Whether the group does not have the message `index` of that record. @param upTo  later cuts than this record do not count */
+  isCut(number: number, index: number, upTo = Number.POSITIVE_INFINITY): boolean {
+    return this.cuts.some(cut => cut.number > number && cut.number <= upTo && cut.index < index)
+  }
+
+  get last(): LoggedView | undefined {
+    return this.views.at(-1)
+  }
+
+  takeAll(records: readonly LogRecord[]): void {
+    for (const record of records) this.take(record)
+  }
+
+  /** The next record of the log. @param bodyBytes  its size, if `record` has only the beginning of the body */
+  take(record: LogRecord, bodyBytes = record.body.length): void {
+    this.#apply(record)
+    this.records.add(record.number, this.index, bodyBytes)
+  }
+
+  /** A checkpoint has replaced the records up to number `upTo`, and the messages up to index `from`. */
+  trim(upTo: number, from: number): void {
+    this.from = from
+    const first = this.views.findLastIndex(({ number, index }) => number <= upTo && index <= from)
+    this.views.splice(0, Math.max(0, first - TRIMMED_VIEWS_MAX))
+  }
+
+  #apply(record: LogRecord): void {
+    this.isSalvaged = typeOf(record) === 'lost'
+    if (typeOf(record) === 'messages') {
+      const { index, count, channel } = messagesHead(record)
+      this.#index = index + count - 1
+      if (channel === 0) this.applicationIndex = this.#index
+      return
+    }
+    const decoded = decodeRecord(record)
+    if (decoded?.type === 'view') this.#installed(decoded.body, decoded.number)
+    else if (decoded?.type === 'vote') this.voted(decoded.body)
+    else if (decoded?.type === 'cut') {
+      this.#index = decoded.body.index ?? 0
+      if (this.#index === 0) this.from = this.saved = 0
+      this.applicationIndex = Math.min(this.applicationIndex, this.#index)
+      this.cuts.push({ number: decoded.number, index: this.#index })
+    }
+  }
+
+  voted({ promised, ballot, next, incarnation }: tutti.VoteRecord.$Properties): void {
+    // The view for which the member votes may contain this incarnation. It must answer for that view after a crash.
+    if (incarnation?.length === 8) this.lives.add(toHex(incarnation))
+    this.promised = Math.max(this.promised, promised ?? 0)
+    const value = decodeView(next)
+    if (value === undefined) return
+    const vote = { ballot: ballot ?? 0, value }
+    if (this.vote === null || compareVotes(vote, this.vote) >= 0) this.vote = vote
+  }
+
+  /** The part of the log before a checkpoint may be gone. @param upTo  the last record that the checkpoint covers */
+  begin(header: tutti.CheckpointHeader.$Properties, upTo: number): void {
+    const { index, lag, view, vote, lives } = header
+    this.from = (index ?? 0) - (lag ?? 0)
+    this.saved = lastIndexIn(header)
+    const isNewer = this.#installedAt <= upTo
+    if (isNewer) for (const life of lives ?? []) this.lives.add(toHex(life))
+    this.voted({ ...vote, next: isNewer || this.#isOfLastLineage(vote?.next) ? vote?.next : null })
+    // The first messages of the log belong to this view.
+    const isKnown = this.views.some(({ number, index }) => number <= upTo && index <= this.from)
+    const first = view == null || isKnown ? undefined : loggedView(view, 0)
+    if (first !== undefined) this.views.unshift(first)
+  }
+
+  #isOfLastLineage(view: tutti.View.$Properties | null | undefined): boolean {
+    return decodeView(view)?.lineage === this.last?.view.lineage
+  }
+
+  #installed(record: tutti.ViewRecord.$Properties, number: number): void {
+    const { incarnation } = record
+    const installed = loggedView(record, number)
+    if (installed === undefined) return
+    this.views.push(installed)
+    // Only views of one lineage can be compared. An old vote would otherwise hide those in a lineage that the group has founded anew.
+    if (this.vote?.value.lineage !== installed.view.lineage) this.vote = null
+    this.#index = installed.index
+    // The view comes from the log of another member.
+    if (incarnation?.length !== 8) return
+    this.#installedAt = number
+    const { members } = installed.view
+    for (const life of this.lives) if (!members.some(member => member.incarnation === life)) this.lives.delete(life)
+    this.lives.add(toHex(incarnation))
+  }
+}
+
+/** Index of the last message that is part of any state in a checkpoint. */
+export const lastIndexIn = ({ index, replicas }: tutti.CheckpointHeader.$Properties): number =>
+  Math.max(index ?? 0, ...(replicas ?? []).map(replica => replica.index ?? 0))
+
+function loggedView({ view, index }: tutti.ViewRecord.$Properties, number: number): LoggedView | undefined {
+  const agreed = decodeView(view)
+  return agreed && { view: agreed, index: index ?? 0, number }
+}

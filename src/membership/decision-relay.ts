@@ -1,0 +1,119 @@
+import type { Endpoint } from '../types.js'
+import type { ControlBody } from '../wire/control-codec.js'
+import type { ViewDecision } from '../wire/view-codec.js'
+import { type DecisionLog, decideFrame, type PastRank } from './decision-log.js'
+import { ResendTimer } from './resend-timer.js'
+import type { ViewWatch } from './view-watch.js'
+
+const DECISION_MS_MIN = 15
+const DECISION_MS_MAX = 240
+/** How long a proposer resends its decision at most. */
+const DECISION_MS_TOTAL = 1_000
+/** How often a member that remains alone resends the decision, so that the others can leave. */
+const FAREWELLS = 4
+
+/** How long a leaver waits until the others can do without it. */
+export const LINGER_MS = 2_000
+const REQUEST_MS = 40
+
+type Send = (to: Endpoint | null, viewTag: number, rank: number, body: ControlBody) => void
+
+/**
+ * The duties of a member after a view has closed, so that its decision never disappears (C4): the proposer resends the decision, a leaver
+ * stays until a quorum has installed the next view, and each member sends the decision to those that do not know it.
+ */
+export class DecisionRelay {
+  readonly #decisions: DecisionLog
+  readonly #send: Send
+  #resend: DecisionResend | null = null
+  #lingering: Lingering | null = null
+
+  constructor(decisions: DecisionLog, send: Send) {
+    this.#decisions = decisions
+    this.#send = send
+  }
+
+  get deadlineMs(): number {
+    const resendAtMs = this.#resend?.timer.atMs ?? Number.POSITIVE_INFINITY
+    return Math.min(resendAtMs, this.#lingering?.requestAtMs ?? Number.POSITIVE_INFINITY)
+  }
+
+  /** This member resends a decision. */
+  get isResending(): boolean {
+    return this.#resend !== null
+  }
+
+  /** This member has left its view, and waits until the others can do without it. */
+  get isLingering(): boolean {
+    return this.#lingering !== null
+  }
+
+  lingersFor(viewTag: number): boolean {
+    return this.#lingering?.tag === viewTag
+  }
+
+  linger({ tag, rank }: PastRank, nowMs: number): void {
+    this.#lingering = { tag, rank, requestAtMs: nowMs, untilMs: nowMs + LINGER_MS }
+  }
+
+  /** Sends `decision` about the view `closed` until every member of the next view has been received in it. */
+  resend(closed: PastRank, decision: ViewDecision, nowMs: number): void {
+    const timer = new ResendTimer(nowMs, DECISION_MS_MIN, DECISION_MS_MAX)
+    this.#resend = { ...closed, decision, timer, untilMs: nowMs + DECISION_MS_TOTAL, times: 0 }
+  }
+
+  stopResending(): void {
+    this.#resend = null
+  }
+
+  /** @param watch  over the current view, or null  @returns whether this member, which lingered, may go */
+  due(watch: ViewWatch | null, nowMs: number): boolean {
+    if (this.#resend?.timer.due(nowMs)) this.#resendDue(this.#resend, watch, nowMs)
+    const lingering = this.#lingering
+    if (lingering === null) return false
+    if (nowMs >= lingering.untilMs) return true
+    if (nowMs >= lingering.requestAtMs) {
+      lingering.requestAtMs = nowMs + REQUEST_MS
+      this.#send(null, lingering.tag, lingering.rank, { wish: { leave: true } })
+    }
+    return false
+  }
+
+  /** Sends the decision about the view with that tag to its member `rank`, unless it is unknown or was sent there just before. */
+  answer(viewTag: number, rank: number, watch: ViewWatch | null, nowMs: number): void {
+    const answer = this.#decisions.answer(viewTag, rank, nowMs)
+    if (answer === undefined) return
+    this.#send(answer.to, viewTag, answer.rank, decideFrame(answer, isSettled(answer.decision, watch)))
+  }
+
+  #resendDue(resend: DecisionResend, watch: ViewWatch | null, nowMs: number): void {
+    const { tag, rank, decision } = resend
+    resend.times++
+    const isInstalled = watch !== null && watch.view.tag === decision.next?.tag && watch.isInstalledByAll
+    const isAlone = watch?.view.members.length === 1
+    if (nowMs >= resend.untilMs || (isAlone ? resend.times >= FAREWELLS : isInstalled)) this.#resend = null
+    else {
+      const frame = decideFrame({ decision, index: this.#decisions.indexOf(tag) }, isSettled(decision, watch))
+      this.#send(null, tag, rank, frame)
+    }
+  }
+}
+
+interface DecisionResend extends PastRank {
+  readonly decision: ViewDecision
+  readonly timer: ResendTimer
+  readonly untilMs: number
+  times: number
+}
+
+/** A closed view that this member has left, and for which it still answers. */
+interface Lingering extends PastRank {
+  /** When to request again to leave. */
+  requestAtMs: number
+  readonly untilMs: number
+}
+
+/** Whether members that are not in the decided view need not answer for the closed one any longer. */
+function isSettled({ next }: ViewDecision, watch: ViewWatch | null): boolean {
+  return watch !== null && (next?.tag !== watch.view.tag || watch.isSettled)
+}

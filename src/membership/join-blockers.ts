@@ -1,0 +1,62 @@
+/**
+ * Why a request to join is not fulfilled yet:
+ * - 'no-quorum': the group has lost its quorum, and waits for `members`.
+ * - 'view-change': the next view waits for `members`.
+ * - 'name': a member of the same name seems to be alive.
+ * - 'refused': a process that was not in the last view of this member has refused it.
+ * - 'answers': packets of the group arrive, but no answer to the request does.
+ * - 'multicast': the group excluded this member because it received no multicast, and it still receives none.
+ * - 'packet-size': small answers arrive, and the full-size invitation does not.
+ * - 'excluded': the group excluded this member more than once, so it waits longer each time.
+ * - 'search': no packet of a group has arrived.
+ */
+export type JoinBlockerReason =
+  | 'no-quorum'
+  | 'view-change'
+  | 'name'
+  | 'refused'
+  | 'answers'
+  | 'multicast'
+  | 'packet-size'
+  | 'excluded'
+  | 'search'
+
+export interface JoinBlocker {
+  readonly reason: JoinBlockerReason
+  /** Names of the members for which the group waits, if that is the reason. */
+  readonly members: readonly string[]
+}
+
+/** The signs of a group that a joiner has received. */
+export interface Signs {
+  /** A frame of an established group has arrived. */
+  group: boolean
+  /** When the last answer to this member's own request arrived. */
+  answerAtMs: number
+  /** When the last invitation arrived. */
+  invitedAtMs: number
+  /** When the last refusal arrived. */
+  refusedAtMs: number
+  /** The last answer that was no invitation. */
+  wait: { readonly reason: string; readonly members: readonly string[]; readonly atMs: number } | null
+}
+
+/** The reason in the Wait with which a coordinator accompanies each invitation. */
+export const INVITED = 'invited'
+/** How long an answer counts. A joiner repeats its request about every 400 ms. */
+const ANSWER_MS = 2_000
+
+/** @param fromMs  when the member begins to request  @param deafUntilMs  until when it waits for multicast */
+export function obstacleOf(signs: Signs, fromMs: number, deafUntilMs: number, nowMs: number): JoinBlocker {
+  const { group, answerAtMs, invitedAtMs, refusedAtMs, wait } = signs
+  if (nowMs < deafUntilMs && !group) return { reason: 'multicast', members: [] }
+  if (nowMs < fromMs) return { reason: 'excluded', members: [] }
+  if (nowMs - refusedAtMs < ANSWER_MS) return { reason: 'refused', members: [] }
+  if (wait !== null && nowMs - wait.atMs < ANSWER_MS) {
+    const { reason, members } = wait
+    if (reason === 'no-quorum' || reason === 'view-change' || reason === 'name') return { reason, members }
+    if (reason === INVITED)
+      return { reason: nowMs - invitedAtMs < ANSWER_MS ? 'view-change' : 'packet-size', members: [] }
+  }
+  return { reason: group && nowMs - answerAtMs >= ANSWER_MS ? 'answers' : 'search', members: [] }
+}

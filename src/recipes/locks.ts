@@ -1,0 +1,240 @@
+import { type Group, type Replica, TuttiError } from 'tutti'
+import { onAbort } from '../async.js'
+import {
+  LOCK_MACHINE,
+  LOCK_STATE,
+  type LockChange,
+  type LockClaim,
+  type LockQueues,
+} from '../services/machines/lock.js'
+import { isConfirmed, oncePerGroup, report } from './shared-state.js'
+
+/** The right to do some work alone in the group. */
+export interface Lease {
+  /** Aborts when the work has to stop: the member has lost its quorum, is excluded or leaves, or the signal of the call has aborted. */
+  readonly signal: AbortSignal
+  /** Higher than that of each earlier holder of the name. With it, a database can refuse the writes of an earlier holder. */
+  readonly token: bigint
+}
+
+/** A call that does not hold its lock yet. */
+interface Waiting {
+  readonly name: string
+  /** The life of this member in which the group confirmed the claim. In a later life, the copy that shows the claim may be stale. */
+  confirmedIn?: AbortSignal | undefined
+  isClaiming?: boolean
+  /** The claim was repeated because the quorum was missing at its turn. */
+  hasProbed?: boolean
+  start(token: bigint): void
+  fail(error: unknown): void
+}
+
+export const locksOf = oncePerGroup(async group => new Locks(group, await group.replicate(LOCK_STATE, LOCK_MACHINE)))
+
+/** All locks of a group, at one member. */
+export class Locks {
+  readonly #group: Group
+  readonly #replica: Replica<LockQueues, LockChange>
+  /** By id of the claim. */
+  readonly #waiting = new Map<string, Waiting>()
+  readonly #held = new Map<string, { readonly name: string; readonly lease: AbortController }>()
+  readonly #releasing = new Set<string>()
+  /** Incarnations of the members with claims. */
+  readonly #watched = new Set<string>()
+  #life: AbortSignal | undefined
+  #calls = 0
+
+  constructor(group: Group, replica: Replica<LockQueues, LockChange>) {
+    this.#group = group
+    this.#replica = replica
+    replica.on('change', change => {
+      if ('gone' in change) this.#review()
+      else for (const name of spellingsOf(change.name)) this.#grant(name)
+    })
+    replica.on('replaced', () => this.#replaced())
+    group.on('quorum', hasQuorum => (hasQuorum ? this.#review() : this.#endLeases()))
+    group.on('left', () => this.#left())
+    this.#review()
+  }
+
+  /** Whether any member holds the lock or waits for it. */
+  isClaimed(name: string): boolean {
+    return this.#replica.state.has(name)
+  }
+
+  call<T>(name: string, work: (lease: Lease) => T | Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+    const id = `${this.#group.self.incarnation} ${++this.#calls}`
+    return new Promise((resolve, reject) => {
+      const cancelled = () => {
+        const why = `the call that waits for the lock ${name} was cancelled by its AbortSignal`
+        return new TuttiError('ERR_TUTTI_ABORTED', why, { cause: signal?.reason })
+      }
+      if (signal?.aborted) throw cancelled()
+      const forget = onAbort(signal, () => fail(cancelled()))
+      const fail = (error: unknown) => {
+        if (!this.#waiting.delete(id)) return
+        forget()
+        // These errors mean that the name cannot be sent, so there is no claim.
+        const code = error instanceof TuttiError ? error.code : undefined
+        if (code !== 'ERR_TUTTI_OPTION' && code !== 'ERR_TUTTI_MESSAGE_SIZE') void this.#release(name, id)
+        reject(error)
+      }
+      const start = (token: bigint) => {
+        this.#waiting.delete(id)
+        forget()
+        // Without a delay: the lease may end before the next turn, and a signal that has aborted before emits no event.
+        resolve(this.#hold(name, id, token, work, signal))
+      }
+      const waiting = { name, start, fail }
+      this.#waiting.set(id, waiting)
+      void this.#claim(id, waiting)
+    })
+  }
+
+  async #hold<T>(
+    name: string,
+    id: string,
+    token: bigint,
+    work: (lease: Lease) => T | Promise<T>,
+    signal: AbortSignal | undefined,
+  ): Promise<T> {
+    // Not AbortSignal.any: its result lives as long as its sources if it has a listener, and it lets a timeout be collected.
+    const lease = new AbortController()
+    const forget = onAbort(signal, () => lease.abort(signal?.reason))
+    this.#held.set(id, { name, lease })
+    try {
+      return await work({ token, signal: lease.signal })
+    } finally {
+      forget()
+      this.#held.delete(id)
+      void this.#release(name, id)
+    }
+  }
+
+  /** Puts a waiting call into the queue, and again after an exclusion or a merge. A repeated claim keeps its place. */
+  async #claim(id: string, waiting: Waiting): Promise<void> {
+    const { name } = waiting
+    const isQueued = () => this.#replica.state.get(name)?.claims.some(claim => claim.id === id && this.#isOwn(claim))
+    const isDue = () => this.#waiting.has(id) && !(waiting.confirmedIn === this.#group.signal && isQueued())
+    if (waiting.isClaiming || !isDue()) return
+    waiting.isClaiming = true
+    try {
+      while (isDue()) {
+        const life = this.#watchLife()
+        waiting.confirmedIn = (await isConfirmed(this.#replica.send({ name, id, isFree: false }))) ? life : undefined
+      }
+    } catch (error) {
+      return waiting.fail(error)
+    }
+    waiting.isClaiming = false
+    this.#grant(name)
+  }
+
+  /** Removes a claim from the queue. After an error, the others remove it with this member, or `#grant` tries again. */
+  async #release(name: string, id: string): Promise<void> {
+    if (this.#releasing.has(id)) return
+    this.#releasing.add(id)
+    try {
+      while (!(await isConfirmed(this.#replica.send({ name, id, isFree: true }))) && !this.#group.signal.aborted);
+    } catch (error) {
+      report(this.#group, `cannot release the lock ${JSON.stringify(String(name))}`, error)
+    }
+    this.#releasing.delete(id)
+  }
+
+  #isOwn({ by }: LockClaim): boolean {
+    return by === this.#group.self.incarnation
+  }
+
+  /** Starts the first call in the queue if it belongs to this member and may run now. */
+  #grant(name: string): void {
+    const queues = this.#replica.state
+    const queue = queues.get(name)
+    if (queue === undefined) return
+    for (const { by } of queue.claims) if (!this.#watched.has(by)) void this.#watch(by)
+    const [first] = queue.claims
+    if (!this.#isOwn(first) || this.#group.signal.aborted || this.#held.has(first.id)) return
+    const waiting = this.#waiting.get(first.id)
+    if (waiting === undefined) return void this.#release(name, first.id)
+    if (waiting.isClaiming || waiting.confirmedIn !== this.#group.signal) return
+    const rivals = spellingsOf(name)
+      .flatMap(other => queues.get(other) ?? [])
+      .filter(other => other !== queue)
+    if (rivals.some(({ token }) => token < queue.token)) return
+    // The end of one member can advance two queues. Another claim brings a new token.
+    const isTied = rivals.some(({ token }) => token === queue.token)
+    if (!isTied && this.#group.hasQuorum) return waiting.start(queue.token)
+    // After a pause the quorum may be back before an event has reported its loss. One round trip later, it is back or its loss has been reported.
+    if (!isTied && waiting.hasProbed) return
+    waiting.hasProbed = !isTied
+    waiting.confirmedIn = undefined
+    void this.#claim(first.id, waiting)
+  }
+
+  /** All queues may have changed. */
+  #review(): void {
+    for (const [id, waiting] of this.#waiting) {
+      waiting.hasProbed = false
+      void this.#claim(id, waiting)
+    }
+    for (const name of this.#replica.state.keys()) this.#grant(name)
+  }
+
+  #replaced(): void {
+    for (const [id, { name, lease }] of this.#held)
+      if (this.#replica.state.get(name)?.claims[0].id !== id) lease.abort()
+    this.#review()
+  }
+
+  /** Returns the signal of this member's current life, whose end also ends its leases. */
+  #watchLife(): AbortSignal {
+    const life = this.#group.signal
+    if (life === this.#life) return life
+    this.#life = life
+    onAbort(life, () => {
+      this.#endLeases()
+      // The next life begins after this event.
+      void Promise.resolve().then(() => this.#review())
+    })
+    return life
+  }
+
+  /** Frees the locks of a member once it can no longer act for the group. */
+  async #watch(incarnation: string): Promise<void> {
+    const hasClaims = () =>
+      [...this.#replica.state.values()].some(({ claims }) => claims.some(({ by }) => by === incarnation))
+    this.#watched.add(incarnation)
+    try {
+      do {
+        await this.#group.gone({ incarnation })
+        // Conditional: in the lineage that this member moves to, the other one may be alive.
+        if (hasClaims()) await isConfirmed(this.#replica.send({ gone: incarnation }, { conditional: true }))
+      } while (hasClaims() && !this.#group.signal.aborted)
+    } catch (error) {
+      report(this.#group, 'cannot release the locks of a former member', error)
+    }
+    this.#watched.delete(incarnation)
+  }
+
+  #endLeases(): void {
+    for (const { lease } of this.#held.values()) lease.abort()
+  }
+
+  #left(): void {
+    for (const { name, fail } of this.#waiting.values())
+      fail(new TuttiError('ERR_TUTTI_LEFT', `this member has left the group while it waited for the lock ${name}`))
+  }
+}
+
+/**
+ * The names of one lock: '42', 42 and 42n. Each has its own queue, and the queue with the lowest token goes first. Sending the text alone would be simpler,
+ * but a member of release 0.1 would then hold 42 while this one holds '42'.
+ */
+function spellingsOf(name: string): string[] {
+  if (typeof name === 'object' || typeof name === 'boolean') return [name]
+  const text = String(name)
+  const spellings: unknown[] = [text]
+  if (String(Number(text)) === text) spellings.push(Number(text))
+  if (/^(0|-?[1-9]\d*)$/.test(text)) spellings.push(BigInt(text))
+  return spellings as string[]
+}

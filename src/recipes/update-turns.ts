@@ -1,0 +1,67 @@
+import type { Group } from 'tutti'
+import { abortable, deferred } from '../async.js'
+import { type Locks, locksOf } from './locks.js'
+import { report } from './shared-state.js'
+
+/** Attempts that an update may lose before it asks for a turn. */
+const OPTIMISTIC_ATTEMPTS = 3
+
+/**
+ * Schedules the updates of a map, so that the work is linear and none starves.
+ *
+ * At one member, the updates of a key run one after the other. Between members they race, and the member nearest to the sequencer could win every time. So an
+ * update that keeps losing claims a lock for its key, and while that lock is claimed, all updates of the key queue for it. The lock only provides fairness:
+ * every write remains conditional.
+ */
+export class UpdateTurns {
+  readonly #group: Group
+  readonly #state: string
+  /** By key: the calls in their order, each as the function that starts it. The first one is running. */
+  readonly #queues = new Map<string, Set<() => void>>()
+  #locks: Locks | undefined
+  #hasSeenConflict = false
+
+  constructor(group: Group, state: string) {
+    this.#group = group
+    this.#state = state
+  }
+
+  /** Repeats `attempt` until it returns true. Without competition, the first attempt begins within this call. */
+  async run(key: string, attempt: () => Promise<boolean>, signal: AbortSignal | undefined): Promise<void> {
+    const queue = this.#queues.get(key) ?? new Set()
+    const turn = deferred<void>()
+    this.#queues.set(key, queue.add(turn.resolve))
+    try {
+      if (queue.size > 1) await abortable(turn.promise, signal)
+      await this.#compete(`tutti/${this.#state}/${key}`, attempt, signal)
+    } finally {
+      queue.delete(turn.resolve)
+      const [next] = queue
+      if (next === undefined) this.#queues.delete(key)
+      else next()
+    }
+  }
+
+  /** A conditional write of another member has failed, so that member may ask for a turn. */
+  conflict(): void {
+    this.#hasSeenConflict = true
+  }
+
+  async #compete(lock: string, attempt: () => Promise<boolean>, signal: AbortSignal | undefined): Promise<void> {
+    if (this.#hasSeenConflict && this.#locks === undefined) {
+      this.#hasSeenConflict = false
+      this.#openLocks().catch(error => report(this.#group, 'cannot open the locks', error))
+    }
+    for (let i = 0; i < OPTIMISTIC_ATTEMPTS && !this.#locks?.isClaimed(lock); i++) if (await attempt()) return
+    const locks = await abortable(this.#openLocks(), signal)
+    const repeat = async () => {
+      while (!(await attempt()));
+    }
+    await locks.call(lock, repeat, signal)
+  }
+
+  async #openLocks(): Promise<Locks> {
+    this.#locks = await locksOf(this.#group)
+    return this.#locks
+  }
+}

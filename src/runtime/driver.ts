@@ -1,0 +1,314 @@
+import type { DeliveredEvent, Delivery, StateEvent } from '../delivery.js'
+import type { Blocker, Engine, EngineEvent } from '../engine/engine.js'
+import { TuttiError } from '../errors.js'
+import type { PersistentState } from '../log/persistent-state.js'
+import type { Ports } from '../ports.js'
+import type { Slab } from '../slab.js'
+import type { Endpoint, MemberReport, Stats } from '../types.js'
+import { isSame } from '../wire/endpoints.js'
+import { lengthOf } from '../wire/header.js'
+import { Journal } from './journal.js'
+
+/** A shorter suspension of the host does not matter: every timeout is longer. */
+const SUSPENDED_MS = 50
+/** How long a refusal counts as the answer to a probe. */
+const PROBE_MS = 2_000
+
+/** Receives deliveries and events: the group, or a test. */
+export interface DriverSink {
+  /** Views and messages in sequence. The sink can keep the array. */
+  deliver(batch: (DeliveredEvent | StateEvent)[], hasView: boolean): void
+  event(event: EngineEvent): void
+  /** A port reports a failure. */
+  failed(error: Error): void
+  /** The disk of the log is full, or has room again. */
+  diskFull(isFull: boolean): void
+  /** The log cannot be written any more. A member that forgets its votes can harm the group, so it ends now. */
+  logFailed(error: TuttiError): void
+}
+
+/**
+ * Connects the engine to its ports. Inputs are collected until the turn of the event loop ends. Then the effects leave in the order that
+ * `Outbox` defines.
+ */
+export class Driver {
+  #engine: Engine
+  readonly #ports: Ports
+  readonly #journal: Journal | undefined
+  readonly #sink: DriverSink
+  #isAwake = false
+  #isClosed = false
+  /** Messages have waited for so long that the engine has reported it. */
+  #isBlocked = false
+  #armedAtMs = Number.POSITIVE_INFINITY
+  /** How far the time of day was from the clock at the last turn. */
+  #offsetMs = Number.POSITIVE_INFINITY
+  #alarms: { readonly atMs: number; readonly fire: () => void }[] = []
+  readonly #probes = new Set<{ readonly endpoint: Endpoint; readonly refused: () => void }>()
+  readonly #turn = () => {
+    this.#isAwake = false
+    this.#endTurn()
+  }
+
+  /** @param persisted  read from the log, if there is one  @param heldBytesMax  see Journal */
+  constructor(engine: Engine, ports: Ports, sink: DriverSink, heldBytesMax: number, persisted?: PersistentState) {
+    this.#engine = engine
+    this.#ports = ports
+    this.#sink = sink
+    if (ports.log === undefined || persisted === undefined) return
+    this.#journal = new Journal(ports.log, persisted, heldBytesMax, {
+      progressed: () => this.#wake(),
+      full: isFull => {
+        sink.diskFull(isFull)
+        this.#wake()
+      },
+      failed: error => sink.logFailed(error),
+    })
+  }
+
+  get journal(): Journal | undefined {
+    return this.#journal
+  }
+
+  /** Why nothing is sent or received, or null. The window of a fast sender is often closed, but not for long. */
+  get blocker(): Blocker | null {
+    const { status, self } = this.#engine
+    const blocker = status.blocker(this.#ports.clock.now())
+    if (blocker?.reason !== 'window') return blocker
+    if (!this.#isBlocked) return null
+    return this.#journal?.isFull ? { reason: 'log', members: [self.name] } : blocker
+  }
+
+  /** See PersistentState. */
+  get unanswered(): readonly string[] {
+    return this.#engine.status.unanswered(this.#ports.clock.now())
+  }
+
+  start(): void {
+    const last = this.#journal?.persisted.last?.view
+    if (last !== undefined) {
+      // A restarted member has lost its view, whose members may be no peers of it.
+      this.#ports.network.reach(last.members.map(({ endpoint }) => endpoint))
+      this.#ports.network.reach([])
+    }
+    this.#ports.network.start({
+      datagram: (bytes, from, _multicast, slab) => this.#receive(bytes, from, slab),
+      failed: error => this.#sink.failed(error),
+      overflowed: datagrams => this.#engine.overflowed(datagrams),
+      refused: endpoint => this.#refused(endpoint),
+      moved: endpoint => this.#moved(endpoint),
+    })
+    this.#wake()
+  }
+
+  /** Continues with the engine of the next incarnation. */
+  restart(engine: Engine): void {
+    this.#engine = engine
+    this.#ports.network.reach([])
+    this.#wake()
+  }
+
+  /** Submits a message for the group or for one member; see Engine. */
+  submit(data: Uint8Array, to: string | null, messageClass: number): number {
+    const fate = this.#engine.submit(data, to, messageClass)
+    // Full trains leave before the end of the turn, so that receivers can begin to read them.
+    if (this.#engine.outbox.mayLeaveEarly) this.#sendDatagrams()
+    this.#wake()
+    return fate
+  }
+
+  /** The application has read these messages. Their window opens once they are in the log too, so that a slow or full disk slows the senders. */
+  consume(delivery: Delivery): void {
+    if (this.#journal === undefined) this.#consume(delivery)
+    else this.#journal.whenKept(delivery, () => this.#consume(delivery))
+  }
+
+  #consume(delivery: Delivery): void {
+    this.#engine.consume(delivery)
+    this.#wake()
+  }
+
+  stateReceived(): void {
+    this.#engine.stateReceived(this.#ports.clock.now())
+    this.#wake()
+  }
+
+  /** The answers of `EngineConfig.mayVote` may have changed. */
+  reviewVotes(): void {
+    this.#engine.reviewVotes(this.#ports.clock.now())
+    this.#wake()
+  }
+
+  /** Sends one probe to an endpoint outside the view, and calls `refused` if its host reports that no process listens there. */
+  probe(endpoint: Endpoint, refused: () => void): void {
+    const probe = { endpoint, refused }
+    this.#probes.add(probe)
+    this.#engine.probe(endpoint)
+    this.after(PROBE_MS, () => this.#probes.delete(probe))
+  }
+
+  /** @throws TuttiError if a quorum is alive, or this member never votes */
+  reform(): void {
+    if (this.#engine.self.role === 'non-voter') {
+      throw new TuttiError(
+        'ERR_TUTTI_OPTION',
+        'a member with voter: false cannot re-form the group: call reform() at a voter',
+      )
+    }
+    if (!this.#engine.isStranded) {
+      throw new TuttiError('ERR_TUTTI_QUORUM', 'a quorum of the view is alive, so the group continues by itself')
+    }
+    this.#engine.reform(this.#ports.clock.now())
+    this.#wake()
+  }
+
+  /** See Engine. */
+  leave(doSendsWait?: () => boolean, isGiving?: () => boolean): void {
+    this.#engine.leave(this.#ports.clock.now(), doSendsWait, isGiving)
+    this.#wake()
+  }
+
+  /** Calls `fire` in `ms`, at the beginning of a turn; never after the ports are closed. */
+  after(ms: number, fire: () => void): void {
+    this.#alarms.push({ atMs: this.#ports.clock.now() + ms, fire })
+    this.#wake()
+  }
+
+  stats(): Stats {
+    const { counters } = this.#engine
+    const { dropped, droppedFrom } = counters
+    return { ...counters, dropped: { ...dropped }, droppedFrom: { ...droppedFrom }, path: this.#ports.network.path }
+  }
+
+  /** Returns this member's report, and requests those of the others. */
+  survey(): MemberReport {
+    const { surveys } = this.#engine
+    surveys.begin()
+    this.#wake()
+    return surveys.report(this.#ports.clock.now())
+  }
+
+  /** Closes the ports. Resolves when all datagrams have been sent. @param logIdle  resolves when no checkpoint is under way */
+  async close(logIdle?: Promise<void>): Promise<void> {
+    this.#isClosed = true
+    this.#ports.clock.disarm()
+    await this.#ports.network.close()
+    await logIdle
+    await this.#ports.log?.close()
+  }
+
+  #receive(bytes: Uint8Array, from: Endpoint, slab: Slab | undefined): void {
+    if (this.#isClosed) return
+    this.#engine.receive(bytes, from, this.#ports.clock.now(), slab)
+    if (this.#engine.isTurnDue) this.#endTurn()
+    else this.#wake()
+  }
+
+  #refused(endpoint: Endpoint): void {
+    if (this.#isClosed) return
+    this.#engine.refused(endpoint, this.#ports.clock.now())
+    for (const probe of [...this.#probes]) {
+      if (!isSame(probe.endpoint, endpoint)) continue
+      this.#probes.delete(probe)
+      probe.refused()
+    }
+    this.#wake()
+  }
+
+  #moved(endpoint: Endpoint): void {
+    if (this.#isClosed) return
+    this.#engine.moved(endpoint, this.#ports.clock.now())
+    this.#wake()
+  }
+
+  #wake(): void {
+    if (this.#isAwake || this.#isClosed) return
+    this.#isAwake = true
+    this.#ports.clock.defer(this.#turn)
+  }
+
+  #endTurn(): void {
+    if (this.#isClosed) return
+    const { clock } = this.#ports
+    const { outbox } = this.#engine
+    this.#noteSuspension()
+    if (this.#alarms.length > 0) this.#ring(clock.now())
+    this.#engine.endTurn(clock.now())
+    this.#log()
+    this.#sendDatagrams()
+    if (outbox.deliveries.length > 0 || outbox.events.length > 0) {
+      const { hasView } = outbox
+      this.#sink.deliver(outbox.takeDeliveries(), hasView)
+      for (const event of outbox.events.splice(0)) this.#handle(event)
+      if (this.#isClosed) return
+      // The listeners may have sent messages and consumed others. Both are sent now, not one turn later.
+      this.#engine.endTurn(clock.now())
+      this.#log()
+      this.#sendDatagrams()
+      if (!outbox.isEmpty) this.#wake()
+    }
+    this.#arm()
+  }
+
+  /** Records come before the datagrams that depend on them, and before the deliveries that they contain. */
+  #log(): void {
+    const { outbox, self } = this.#engine
+    if (this.#journal === undefined) return
+    const { deliveries } = outbox
+    this.#journal.take(deliveries.slice(outbox.logged), outbox.pendingVotes.splice(0), self.incarnation)
+    outbox.logged = deliveries.length
+  }
+
+  /** The clock stands still while the host is suspended; the time of day does not. Someone may also have set the time of day. */
+  #noteSuspension(): void {
+    const nowMs = this.#ports.clock.now()
+    const offsetMs = this.#ports.clock.timeOfDay() - nowMs
+    if (offsetMs - this.#offsetMs > SUSPENDED_MS) this.#engine.resumed(nowMs)
+    this.#offsetMs = offsetMs
+  }
+
+  #ring(nowMs: number): void {
+    const due = this.#alarms.filter(({ atMs }) => atMs <= nowMs)
+    if (due.length === 0) return
+    this.#alarms = this.#alarms.filter(({ atMs }) => atMs > nowMs)
+    for (const { fire } of due) fire()
+  }
+
+  #handle(event: EngineEvent): void {
+    if (event.type === 'reach') return this.#ports.network.reach(event.endpoints)
+    if (event.type === 'blocked' || event.type === 'unblocked') this.#isBlocked = event.type === 'blocked'
+    this.#sink.event(event)
+  }
+
+  #sendDatagrams(): void {
+    const { bytes, offsets, lengths, to, probes } = this.#engine.outbox
+    if (bytes.length + probes.length === 0) return
+    const { network } = this.#ports
+    let packets = 0
+    for (let i = 0; i < bytes.length; i++) {
+      const endpoint = to[i]
+      // All packets of a train but the last are as long as the first.
+      const packetBytes = lengthOf(bytes[i], offsets[i])
+      packets += Math.ceil(lengths[i] / packetBytes)
+      if (endpoint === null) network.multicast(bytes[i], offsets[i], lengths[i], packetBytes)
+      else network.unicast(endpoint, bytes[i], offsets[i], lengths[i], packetBytes)
+    }
+    for (const { to, bytes } of probes.splice(0)) network.probe(to, bytes)
+    const { counters } = this.#engine
+    counters.datagramsOut += bytes.length
+    counters.packetsOut += packets
+    this.#engine.outbox.clearDatagrams()
+  }
+
+  /** Arms the timer again only if the next deadline is earlier than the armed one, or the timer has fired. Most turns leave it alone. */
+  #arm(): void {
+    let atMs = this.#engine.deadlineMs
+    for (const alarm of this.#alarms) atMs = Math.min(atMs, alarm.atMs)
+    if (atMs >= this.#armedAtMs) return
+    this.#armedAtMs = atMs
+    this.#ports.clock.arm(atMs, () => {
+      this.#armedAtMs = Number.POSITIVE_INFINITY
+      this.#wake()
+    })
+  }
+}

@@ -1,0 +1,54 @@
+import type { LogEntry } from '../ports.js'
+import { CatchUpThrottle } from './catch-up-throttle.js'
+
+export interface HeldRecord {
+  readonly entry: LogEntry
+  /** Index of the last message that precedes it, or that it contains. */
+  readonly index: number
+  /** Size of the messages; 0: the record has none. */
+  readonly bytes: number
+}
+
+/**
+ * The records of a joiner since its first view, while the log of another member arrives. Beyond a limit their messages are dropped, and the
+ * joiner requests them from the log too. So it needs little memory, and the group continues.
+ */
+export class HeldRecords {
+  /** Index of the last message that was dropped and not requested; 0: none. */
+  missing = 0
+  readonly throttle: CatchUpThrottle
+  readonly #bytesMax: number
+  #records: HeldRecord[] = []
+  #bytes = 0
+
+  /** @param bytesMax  size of the messages that are kept in memory */
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax
+    this.throttle = new CatchUpThrottle(bytesMax)
+  }
+
+  /** Returns whether all messages were dropped. */
+  add(records: readonly HeldRecord[]): boolean {
+    for (const record of records) {
+      this.#records.push(record)
+      this.#bytes += record.bytes
+    }
+    if (this.#bytes <= this.#bytesMax) return false
+    this.missing = this.#records.findLast(({ bytes }) => bytes > 0)!.index
+    this.#records = this.#records.filter(({ bytes }) => bytes === 0)
+    this.#bytes = 0
+    return true
+  }
+
+  /** Removes and returns the views that come before the message `index`. */
+  takeViews(index: number): LogEntry[] {
+    const end = this.#records.findIndex(record => record.bytes > 0 || record.index >= index)
+    return this.#records.splice(0, end < 0 ? this.#records.length : end).map(({ entry }) => entry)
+  }
+
+  /** Ends this. Returns the records that are left, without messages up to `index`. */
+  end(index: number): LogEntry[] {
+    this.throttle.end()
+    return this.#records.filter(record => record.bytes === 0 || record.index > index).map(({ entry }) => entry)
+  }
+}

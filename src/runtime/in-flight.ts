@@ -1,0 +1,235 @@
+import type { DeliveredEvent, StateEvent } from '../delivery.js'
+import type { Progress } from '../engine/engine.js'
+import { TuttiError } from '../errors.js'
+import type { Order, View } from '../types.js'
+import { distance } from '../wire/seqno.js'
+import { isSafeClass, orderNameOf } from './send-options.js'
+import type { PendingSend, Sent } from './send-queue.js'
+
+const PRUNE_MIN = 1_024
+/** No window holds so many packets, so sends that are further behind are delivered. The comparison of numbers would fail much further behind. */
+const PACKETS_MAX = 2 ** 24
+
+interface SendEntry {
+  readonly sent: Sent
+  /** Number of the packet in which the message ends. */
+  readonly seq: number
+  readonly order: Order
+}
+
+interface PlainEntry extends SendEntry {
+  /** Further messages that end in the same packet. */
+  readonly more: Sent[]
+}
+
+interface SafeEntry extends SendEntry {
+  /** The send, which is settled once the message is delivered as safe. */
+  readonly waiting: PendingSend
+}
+
+/** Safe sends of one order. Their packet numbers rise, so those that a delivery settles stand at the front. */
+interface SafeQueue {
+  entries: SafeEntry[]
+  head: number
+}
+
+/** A send that was resolved and came to nothing, or of which nobody knows whether it was delivered. */
+export interface Lost {
+  readonly sent: Sent
+  readonly error: TuttiError
+}
+
+/** The end of this member's part in a view. */
+export interface ViewOutcome {
+  /** null: of any lineage. */
+  readonly lineage: string | null
+  /** The last packet that counts. */
+  readonly upTo: number
+  /** Later packets have certainly not been delivered. */
+  readonly isKnown: boolean
+  /** Causal messages up to `upTo` depend on nothing that the other members lack. */
+  readonly isCausalKnown: boolean
+}
+
+/**
+ * Sends to one destination (the group in its current view, or one member) that are not known to have reached every
+ * receiver. If this member or the receiver is excluded, the application learns what became of each of them. A safe send
+ * stays pending here until its message is safe.
+ */
+export class InFlight {
+  /** Read only when a view ends and when they have doubled in number: no delivery settles a plain send. */
+  #plain: PlainEntry[] = []
+  #pruneAt = PRUNE_MIN
+  readonly #safe = new Map<Order, SafeQueue>()
+  /** The last view that was given to the application, and whether this member came to it from the view before. */
+  #view: View | null = null
+  #hasStayed = false
+  /** By order: the packet of that view up to which this member has delivered its own safe messages. */
+  readonly #delivered = new Map<Order, number>()
+
+  /** The engine has accepted a message. That settles a plain send; a safe one is settled by its delivery. */
+  add(waiting: PendingSend, { lineage, view, takenUpTo: seq, stable }: Progress): Sent {
+    const sent = { lineage, view }
+    const order = orderNameOf(waiting.class)
+    this.#forget(seq)
+    if (isSafeClass(waiting.class)) {
+      this.#addSafe({ sent, seq, order, waiting })
+      return sent
+    }
+    waiting.resolve(sent)
+    const last = this.#plain.at(-1)
+    if (last?.seq === seq && last.order === order && last.sent.view === view && last.sent.lineage === lineage) {
+      last.more.push(sent)
+      return sent
+    }
+    this.#plain.push({ sent, seq, order, more: [] })
+    if (this.#plain.length >= this.#pruneAt) this.#keepPlain(({ seq }) => distance(seq, stable) > 0)
+    return sent
+  }
+
+  /** `batch` goes to the application next; `incarnation` is this member's. */
+  settle(batch: readonly (DeliveredEvent | StateEvent)[], incarnation: string): void {
+    for (const event of batch) {
+      if (event.type === 'view') {
+        this.#settleAll()
+        this.#view = event.view
+        this.#hasStayed = event.change.stayed.length > 0
+        this.#delivered.clear()
+        this.#settleAll()
+      } else if (
+        event.type === 'messages' &&
+        (event.safe !== false || this.#remembers) &&
+        event.from.incarnation === incarnation
+      ) {
+        this.#forget(event.last)
+        if (event.safe !== false) this.#settleUpTo(event.order, event.last)
+      }
+    }
+  }
+
+  /**
+   * This member's part in its view has ended. Returns the plain sends that are lost, or of which nobody knows whether
+   * they were delivered. Sends in a later lineage are not judged.
+   */
+  lost({ lineage, upTo, isKnown, isCausalKnown }: ViewOutcome): Lost[] {
+    const lost: Lost[] = []
+    const isOver = ({ sent }: SendEntry) => lineage === null || sent.lineage === lineage
+    const errorOf = ({ seq, order }: SendEntry, isSafe: boolean) => {
+      const isBeyond = distance(seq, upTo) > 0
+      const isDoubtful = order === 'causal' && !isCausalKnown
+      // A safe message that was not delivered here must lie within the decided cut: that every member holds it is not enough.
+      if (!isBeyond && !isDoubtful && (!isSafe || isKnown)) return null
+      return isBeyond && isKnown ? notDelivered() : unknown()
+    }
+    this.#settleAll()
+    this.#keepPlain(entry => {
+      if (!isOver(entry)) return true
+      const error = errorOf(entry, false)
+      if (error !== null) for (const sent of [entry.sent, ...entry.more]) lost.push({ sent, error })
+      return false
+    })
+    this.#keepSafe(entry => {
+      if (!isOver(entry)) return true
+      const error = errorOf(entry, true)
+      if (error === null) entry.waiting.resolve(entry.sent)
+      else entry.waiting.reject(error)
+      return false
+    })
+    return lost
+  }
+
+  /** Rejects the safe sends that wait, because nobody can tell in time whether their messages are delivered. */
+  abandon(cause?: TuttiError): void {
+    this.#keepSafe(({ waiting }) => {
+      waiting.reject(unknown(cause))
+      return false
+    })
+  }
+
+  /** A safe send waits for its delivery. */
+  get isWaiting(): boolean {
+    return this.#safe.size > 0
+  }
+
+  /** The first safe send of the order in which sends have waited for the longest time. */
+  get firstWaiting(): Sent | undefined {
+    const [queue] = this.#safe.values()
+    return queue?.entries[queue.head].sent
+  }
+
+  get #remembers(): boolean {
+    return this.#plain.length > 0 || this.#safe.size > 0 || this.#delivered.size > 0
+  }
+
+  /** The stream has reached packet `seq`: forgets what lies far behind. */
+  #forget(seq: number): void {
+    if (this.#delivered.size > 0)
+      for (const [order, last] of this.#delivered) if (distance(seq, last) >= PACKETS_MAX) this.#delivered.delete(order)
+    if (this.#plain.length > 0 && distance(seq, this.#plain[0].seq) >= PACKETS_MAX)
+      this.#keepPlain(entry => distance(seq, entry.seq) < PACKETS_MAX)
+  }
+
+  #addSafe(entry: SafeEntry): void {
+    // The end of a message of several packets may be reported after its delivery.
+    if (this.#isDelivered(entry)) return entry.waiting.resolve(entry.sent)
+    const queue = this.#safe.get(entry.order)
+    if (queue === undefined) this.#safe.set(entry.order, { entries: [entry], head: 0 })
+    else queue.entries.push(entry)
+  }
+
+  /** This member has delivered its own safe messages of that order up to packet `last` of the view. */
+  #settleUpTo(order: Order, last: number): void {
+    this.#delivered.set(order, last)
+    const queue = this.#safe.get(order)
+    if (queue === undefined) return
+    const { entries } = queue
+    while (queue.head < entries.length && this.#isDelivered(entries[queue.head])) {
+      const { waiting, sent } = entries[queue.head++]
+      waiting.resolve(sent)
+    }
+    if (queue.head === entries.length) this.#safe.delete(order)
+    else if (queue.head > entries.length / 2) {
+      queue.entries = entries.slice(queue.head)
+      queue.head = 0
+    }
+  }
+
+  #settleAll(): void {
+    this.#keepPlain(entry => !this.#isDelivered(entry))
+    this.#keepSafe(entry => {
+      if (!this.#isDelivered(entry)) return true
+      entry.waiting.resolve(entry.sent)
+      return false
+    })
+  }
+
+  /** Every member has a message that was delivered as safe, and all that its sender sent before it in that order. */
+  #isDelivered({ sent, order, seq }: SendEntry): boolean {
+    const view = this.#view
+    if (sent.lineage !== view?.lineage) return false
+    if (sent.view !== view.id) return this.#hasStayed && sent.view < view.id
+    const last = this.#delivered.get(order)
+    return last !== undefined && distance(seq, last) <= 0
+  }
+
+  #keepPlain(isKept: (entry: PlainEntry) => boolean): void {
+    this.#plain = this.#plain.filter(isKept)
+    this.#pruneAt = Math.max(PRUNE_MIN, 2 * this.#plain.length)
+  }
+
+  #keepSafe(isKept: (entry: SafeEntry) => boolean): void {
+    for (const [order, queue] of this.#safe) {
+      const entries = queue.entries.slice(queue.head).filter(isKept)
+      if (entries.length > 0) this.#safe.set(order, { entries, head: 0 })
+      else this.#safe.delete(order)
+    }
+  }
+}
+
+const notDelivered = () =>
+  new TuttiError('ERR_TUTTI_EXCLUDED', 'the group excluded this member, and did not deliver the message')
+
+const unknown = (cause?: TuttiError) => {
+  const why = cause === undefined ? 'this member or the receiver has left the group' : 'the send was given up'
+  return new TuttiError('ERR_TUTTI_FATE_UNKNOWN', `${why}; whether the message was delivered is unknown`, { cause })
+}

@@ -1,0 +1,113 @@
+import type { Logger } from 'pino'
+import type { GroupState } from '../services/transfer/snapshot-transfer.js'
+import type { Endpoint, Order } from '../types.js'
+import type { Waiting } from './wait-monitor.js'
+
+/** Bounds on what one member holds in memory. */
+export interface Limits {
+  /** The largest message in bytes. The founder's value applies to the whole group. Default 16 MiB. */
+  messageBytesMax?: number | undefined
+  /** How many bytes this sender can be ahead of the slowest member. Default 4 MiB, or less with small receive buffers. */
+  windowBytesMax?: number | undefined
+  /** How many sends can wait at one time for the window or for the first view. Default 10,000. */
+  waitingSendsMax?: number | undefined
+  /** Bytes of messages that a joiner keeps while it receives the state. Beyond that the senders wait. A joiner with a log keeps at most 16 MiB, and requests the others again. Default 64 MiB. */
+  heldBytesMax?: number | undefined
+}
+
+/** Where and how a member keeps its message log. */
+export interface LogOptions {
+  /** A directory on a local disk, which is created if necessary. */
+  dir: string
+  /**
+   * When the log is synced besides the cases in which others rely on it: after each write ('always'), every 200 ms ('interval', the default), or when the
+   * system does it ('never'). docs/recovery.md has the consequences.
+   */
+  sync?: 'always' | 'interval' | 'never' | undefined
+  /** How many bytes the log grows between automatic checkpoints. Infinity: there are none. */
+  checkpointBytes?: number | undefined
+}
+
+/** How a member joins. Every option has a default. */
+export interface JoinOptions {
+  /** Name of this member, unique in the group; 1 to 255 bytes of UTF-8. Default: host name and a random number. */
+  name?: string | undefined
+  /**
+   * Network interface, by name or address. Default: the interface of the default route, or another one that carries multicast, or loopback. A
+   * member that is alone moves to the interface from which it receives its group.
+   */
+  interface?: string | undefined
+  /**
+   * Multicast address of the group. Default: an address in 239.192.0.0/14 (RFC 2365), derived from the group's name; on hosts with IPv6 alone, an
+   * IPv6 address.
+   */
+  address?: string | undefined
+  /** UDP port of the group; with `peers`, the port of this member. Default 7475. */
+  port?: number | undefined
+  /** Time to live of multicast packets, 0 to 255. Default 1: this network only. */
+  ttl?: number | undefined
+  /** Endpoints of the members, as 'host:port' or objects, for networks without multicast. A name stands for all its addresses, and is
+   * looked up again while the member is alone. One running member among them is enough. */
+  peers?: readonly (string | Endpoint)[] | undefined
+  /** Default order of this member's messages. Default 'fifo'. */
+  order?: Order | undefined
+  /** Whether this member's messages are safe by default. Default false. */
+  safe?: boolean | undefined
+  /** `join` resolves, and messages are sent, once the group has this many members. Default 1. */
+  expect?: number | undefined
+  /**
+   * A view with fewer voters has no leader, grants no lock and confirms no write to a replicated state. Set it to a majority of all servers
+   * and witnesses. The highest value among the current members applies. Default: the group's value, which is 1 at first.
+   */
+  quorumMin?: number | undefined
+  /** true: this member votes and keeps the shared states, but never founds a fresh group and never leads. Default false. */
+  witness?: boolean | undefined
+  /** false: this member never votes, never founds a group, and does not count for `expect`. For tools that come and go. Default true. */
+  voter?: boolean | undefined
+  /**
+   * Shortest silence after which the others suspect a member, in milliseconds: 400 to 60,000, default 600. Raise it if event loops stand still
+   * for longer. The founder's value applies to the whole group.
+   */
+  failureTimeoutMs?: number | undefined
+  /**
+   * An application that does not read makes the senders wait. 'wait', the default: for as long as it takes. Otherwise the group excludes that
+   * member after some time. The founder's value applies to the whole group.
+   */
+  slowMember?: 'wait' | { afterMs: number; then: 'exclude' } | undefined
+  /** false: this member receives no messages to the group, so it holds no sender up. Default true. */
+  receive?: boolean | undefined
+  /**
+   * Which sides of a cut network continue. 'majority', the default: the one with a quorum. 'continue': each of them. When they meet again, the
+   * history of the side that had the quorum wins, and the members of the other one join it ('merged'). The founder's value applies to the whole group.
+   */
+  partition?: 'majority' | 'continue' | undefined
+  /**
+   * The largest UDP payload that this member sends: the MTU of the path minus 28 (IPv4) or 48 (IPv6). 512 to 65,507, default 1,400, or less if
+   * the interface's MTU is smaller. The group uses the smallest value of its members.
+   */
+  packetBytes?: number | undefined
+  /** Adds a checksum to the body of every packet, for networks that corrupt data in spite of UDP's checksum. If one member sets it, all use it. */
+  payloadChecksum?: boolean | undefined
+  /** false: sends one packet with each system call, even if the system supports trains. Default true. */
+  trains?: boolean | undefined
+  /** Faults for the packets that this member receives, for tests: 'loss=0.1,duplicate=0.01,reorder=0.05,corrupt=0.001,delay=5..20ms'. */
+  faults?: string | undefined
+  /** Seed of the random faults. Default: random. */
+  seed?: number | undefined
+  /** Called if `join`, `send` or `leave` takes more than two seconds, with the reason and the remedy; like the event 'waiting'. */
+  waiting?: ((waiting: Waiting) => void) | undefined
+  limits?: Limits | undefined
+  /**
+   * Keeps all messages in a directory of this member alone, so that they survive a crash of every member. The founder's choice applies to the group: in a group
+   * with logs every message is safe and in total order, and members without a log do not vote. Default: no log.
+   */
+  log?: LogOptions | undefined
+  /** The state of the application, which joiners receive before their first view. Default: none. */
+  state?: GroupState | undefined
+  /** Signals after which this member leaves in order; then the signal ends the process, unless the application handles it too. Default: none. */
+  leaveOn?: readonly ('SIGINT' | 'SIGTERM' | 'SIGHUP' | 'SIGBREAK' | 'SIGUSR2' | 'SIGQUIT')[] | undefined
+  /** A pino logger. Default: no log. */
+  logger?: Logger | undefined
+  /** Cancels `join`. */
+  signal?: AbortSignal | undefined
+}

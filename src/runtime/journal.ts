@@ -1,0 +1,340 @@
+import { type DeliveredEvent, Delivery, type StateEvent } from '../delivery.js'
+import type { TuttiError } from '../errors.js'
+import { messagesHead, messagesRecord } from '../log/messages-record.js'
+import type { PersistentState } from '../log/persistent-state.js'
+import { encodeRecord, RECORD_TYPES } from '../log/record.js'
+import type { LogEntry, LogPort } from '../ports.js'
+import type { Slab } from '../slab.js'
+import type { PendingVote } from '../view/outbox.js'
+import { fromHex } from '../wire/bytes.js'
+import { encodeView } from '../wire/view-codec.js'
+import { type HeldRecord, HeldRecords } from './held-records.js'
+import { LogMemory } from './log-memory.js'
+
+/** A joiner can request messages again that came during the transfer, so it keeps few of them. */
+const HELD_BYTES_MAX = 16 << 20
+
+type Retained = 'all' | 'records'
+
+interface Awaited {
+  readonly number: number
+  readonly act: () => void
+  readonly fail?: (error: TuttiError) => void
+}
+
+export interface JournalHost {
+  /** Records that something waits for are written or on disk. */
+  progressed(): void
+  /** The disk is full, or has room again. */
+  full(isFull: boolean): void
+  /** The log cannot be written any more. */
+  failed(error: TuttiError): void
+}
+
+/** Writes what a member delivers, installs and votes for to its log, and tells when it is on disk. */
+export class Journal {
+  readonly persisted: PersistentState
+  readonly #port: LogPort
+  readonly #host: JournalHost
+  /** The last record that the operating system has, and the last one that is on disk. */
+  #written: number
+  #synced: number
+  readonly #unwritten: Awaited[] = []
+  readonly #unsynced: Awaited[] = []
+  /** Wait until the disk has room; null: it has. */
+  #unroomed: (() => void)[] | null = null
+  /** By index of a message, in ascending order. */
+  readonly #undelivered: Awaited[] = []
+  /** Records that follow the log of another member, which has not arrived completely; null: there is no such log. */
+  #held: HeldRecords | null = null
+  readonly #heldBytesMax: number
+  #provider: string | null = null
+  #failure: TuttiError | undefined
+  /** See `retain`. */
+  readonly #readers = new Set<{ readonly needs: Retained }>()
+  /** A call of `trim` that waits for the readers, with the size of the log when it began to wait. */
+  #dueTrim: { readonly upTo: number; readonly from: number; readonly bytes: number } | undefined
+  #appended = (): void => {}
+  readonly #memory = new LogMemory()
+
+  /** @param heldBytesMax  size of the messages that are kept in memory while the log of another member arrives */
+  constructor(port: LogPort, persisted: PersistentState, heldBytesMax: number, host: JournalHost) {
+    this.#port = port
+    this.#heldBytesMax = Math.min(heldBytesMax, HELD_BYTES_MAX)
+    this.persisted = persisted
+    this.#host = host
+    this.#written = this.#synced = port.last
+    persisted.records.mark()
+    port.start({
+      written: upTo => {
+        this.#written = upTo
+        this.#settle(this.#unwritten, upTo)
+      },
+      synced: upTo => {
+        this.#synced = upTo
+        this.#settle(this.#unsynced, upTo)
+      },
+      full: isFull => {
+        const acts = this.#unroomed ?? []
+        this.#unroomed = isFull ? acts : null
+        host.full(isFull)
+        if (!isFull) for (const act of acts) act()
+      },
+      failed: error => {
+        this.#failure = error
+        for (const { fail } of this.#unwritten) fail?.(error)
+        host.failed(error)
+      },
+    })
+  }
+
+  get port(): LogPort {
+    return this.#port
+  }
+
+  /** The disk has no room, and the application's messages wait. */
+  get isFull(): boolean {
+    return this.#unroomed !== null
+  }
+
+  /** Incarnation of the member that sends its log to this one, or that has sent it. History learns of a new one a little later. */
+  get provider(): string | null {
+    return this.#provider
+  }
+
+  /** The log of another member has not arrived completely. */
+  get isIncomplete(): boolean {
+    return this.#held !== null
+  }
+
+  /** Number of the last record. */
+  get last(): number {
+    return this.#port.last
+  }
+
+  /** A reader needs the checkpoints as they are. */
+  get isCheckpointRetained(): boolean {
+    return [...this.#readers].some(({ needs }) => needs === 'all')
+  }
+
+  /** By how much the log has grown while readers have kept it from being trimmed. */
+  get overdueBytes(): number {
+    return this.#dueTrim === undefined ? 0 : this.persisted.records.bytes - this.#dueTrim.bytes
+  }
+
+  /** No record or checkpoint is deleted or replaced until the result is called. @param needs  'records': a checkpoint may be replaced */
+  retain(needs: Retained = 'all'): () => void {
+    const reader = { needs }
+    this.#readers.add(reader)
+    return () => {
+      this.#readers.delete(reader)
+      this.#trimIfUnread()
+    }
+  }
+
+  /** Deletes the records up to number `upTo` as soon as no reader needs them. A checkpoint has the messages up to index `from`. */
+  trim(upTo: number, from: number): void {
+    this.#dueTrim = { upTo, from, bytes: this.#dueTrim?.bytes ?? this.persisted.records.bytes }
+    this.#trimIfUnread()
+  }
+
+  #trimIfUnread(): void {
+    if (this.#dueTrim === undefined || this.#readers.size > 0) return
+    const { upTo, from } = this.#dueTrim
+    this.#dueTrim = undefined
+    this.persisted.trim(upTo, from)
+    this.#port.release(upTo)
+  }
+
+  /** Sets the function that is called after each append. */
+  onAppend(appended: () => void): void {
+    this.#appended = appended
+  }
+
+  /**
+   * Appends the effects of a turn: first its messages and views, then its votes, because a vote is about the view after the last one.
+   * @param incarnation  of this member
+   */
+  take(
+    events: readonly (DeliveredEvent | StateEvent)[],
+    pendingVotes: readonly PendingVote[],
+    incarnation: string,
+  ): void {
+    const records: HeldRecord[] = []
+    for (const event of events) {
+      if (event instanceof Delivery) {
+        const { index, count, bytes } = event
+        if (index !== undefined) records.push({ entry: this.#entryOf(event), index: index + count - 1, bytes })
+      } else if (event.type === 'state') {
+        const { view, index, provider, isFirst } = event
+        // The others can agree on a view before they learn that this member has the log.
+        if (isFirst || (this.#held !== null && provider !== null && provider !== this.#provider)) {
+          this.#add(records.splice(0))
+          this.#beginWith(provider)
+        }
+        const entry = encodeRecord('view', { view: encodeView(view), index, incarnation: fromHex(incarnation) })
+        records.push({ entry, index, bytes: 0 })
+      }
+    }
+    this.#add(records)
+    // Votes do not wait for the log of another member, which may never arrive.
+    this.append(
+      pendingVotes.map(vote => voteRecord(vote, incarnation)),
+      true,
+    )
+    for (const { act } of pendingVotes) this.whenSynced(act)
+  }
+
+  #add(records: readonly HeldRecord[]): void {
+    if (this.#held === null)
+      this.append(
+        records.map(({ entry }) => entry),
+        false,
+      )
+    else if (this.#held.add(records)) this.#releaseDropped()
+  }
+
+  /** The records that wait for an earlier provider are void. @param provider  has everything before the next view; null: this member has */
+  #beginWith(provider: string | null): void {
+    this.#provider = provider
+    this.#held?.end(0)
+    this.#held = provider === null ? null : new HeldRecords(this.#heldBytesMax)
+    this.#releaseDropped()
+  }
+
+  append(entries: readonly LogEntry[], sync: boolean): void {
+    if (entries.length === 0) return
+    const last = this.#port.append(entries, sync)
+    if (this.#held === null) this.#releaseWith(last, this.#memory.takeUsed())
+    const first = last - entries.length + 1
+    for (const [i, { type, body }] of entries.entries()) {
+      let bytes = 0
+      for (const piece of body) bytes += piece.length
+      this.persisted.take({ number: first + i, type, body: body[0] }, bytes)
+    }
+    this.#appended()
+    this.#settleDelivered()
+  }
+
+  #settleDelivered(): void {
+    while (this.#undelivered.length > 0 && this.#has(this.#undelivered[0].number)) this.#undelivered.shift()!.act()
+  }
+
+  #has(index: number): boolean {
+    return this.#held === null && index <= this.persisted.index
+  }
+
+  /** Appends records from the log of another member. This member's own views come between them. */
+  receive(entries: readonly LogEntry[]): void {
+    const held = this.#held
+    const viewsBefore = ({ type, body }: LogEntry) =>
+      (type === RECORD_TYPES.messages && held?.takeViews(messagesHead({ body: body[0] }).index)) || []
+    this.append(
+      entries.flatMap(entry => [...viewsBefore(entry), entry]),
+      false,
+    )
+  }
+
+  /** A part of the log of another member has arrived, so the others may send more. */
+  arrived(bytes: number): void {
+    this.#held?.throttle.advance(bytes)
+  }
+
+  /** The messages of this log with an index above `index` do not count any longer. */
+  cut(index: number): void {
+    this.append([encodeRecord('cut', { index })], false)
+    this.persisted.records.mark()
+    this.#dueTrim = undefined
+  }
+
+  /** Index of the last message that this member has dropped since the last call, because it kept too many; 0: none. They are in the log of the other member. */
+  takeMissing(): number {
+    if (this.#held === null) return 0
+    const { missing } = this.#held
+    this.#held.missing = 0
+    return missing
+  }
+
+  /** The log of another member has arrived. Its records are followed by those since then. */
+  release(): void {
+    const held = this.#held?.end(this.persisted.index) ?? []
+    this.#held = null
+    this.append(held, true)
+    this.#settleDelivered()
+  }
+
+  /** A record before which there is no message with an index above `index`. */
+  recordOf(index: number): number {
+    return this.persisted.records.recordOf(index)
+  }
+
+  /** Calls `act` when all messages of the group up to that index have been appended. */
+  whenDelivered(index: number, act: () => void): void {
+    if (this.#has(index)) return act()
+    this.#undelivered.push({ number: index, act })
+    this.#undelivered.sort((a, b) => a.number - b.number)
+  }
+
+  /** Calls `act` when everything that has been appended is on disk. */
+  whenSynced(act: () => void): void {
+    if (this.#synced >= this.last) return act()
+    this.#unsynced.push({ number: this.last, act })
+  }
+
+  /** Resolves when the operating system has every record up to that number. Rejects if the log fails. */
+  whenWritten(number: number): Promise<void> {
+    if (this.#written >= number) return Promise.resolve()
+    if (this.#failure !== undefined) return Promise.reject(this.#failure)
+    return new Promise((act, fail) => this.#unwritten.push({ number, act, fail }))
+  }
+
+  /** Calls `act` when the log has room for more messages than these. */
+  whenKept({ index, bytes }: Delivery, act: () => void): void {
+    if (this.#held === null || index === undefined) this.whenReady(act)
+    else this.#held.throttle.consume(bytes, () => this.whenReady(act))
+  }
+
+  /** Calls `act` when the operating system has every record so far, and the disk has room for more. */
+  whenReady(act: () => void): void {
+    const write = () => (this.#unroomed === null ? act() : void this.#unroomed.push(act))
+    if (this.#written < this.last) this.#unwritten.push({ number: this.last, act: write })
+    else write()
+  }
+
+  /** Syncs everything that has been appended, and then calls `act`. */
+  sync(act: () => void): void {
+    if (this.#synced < this.last) this.#port.append([], true)
+    this.whenSynced(act)
+  }
+
+  #entryOf(delivery: Delivery): LogEntry {
+    const { rank, channel, count, index, safe } = delivery
+    const head = { rank, channel, count, index: index!, safe: safe === 'close' ? safe : true } as const
+    return messagesRecord(head, this.#memory.copy(delivery))
+  }
+
+  /** No record has the messages that were copied since the last append. */
+  #releaseDropped(): void {
+    for (const slab of this.#memory.takeUsed()) slab.release()
+  }
+
+  /** The slabs have the messages of the records up to `number`. */
+  #releaseWith(number: number, slabs: readonly Slab[]): void {
+    if (slabs.length === 0) return
+    const act = () => {
+      for (const slab of slabs) slab.release()
+    }
+    this.#unwritten.push({ number, act })
+  }
+
+  #settle(awaited: Awaited[], upTo: number): void {
+    if (awaited.length === 0 || awaited[0].number > upTo) return
+    while (awaited.length > 0 && awaited[0].number <= upTo) awaited.shift()!.act()
+    this.#host.progressed()
+  }
+}
+
+function voteRecord({ promised, vote }: PendingVote, incarnation: string): LogEntry {
+  const next = vote?.value ? encodeView(vote.value) : undefined
+  return encodeRecord('vote', { promised, ballot: vote?.ballot, next, incarnation: fromHex(incarnation) })
+}

@@ -1,0 +1,329 @@
+import type { Logger } from 'pino'
+import type { EngineConfig, Memory } from '../engine/engine.js'
+import { TuttiError } from '../errors.js'
+import type { Ports } from '../ports.js'
+import type { GroupState } from '../services/transfer/snapshot-transfer.js'
+import type { Endpoint, Order } from '../types.js'
+import { hash32 } from '../wire/checksum.js'
+import { FEATURES } from '../wire/features.js'
+import {
+  FAILURE_TIMEOUT_MS_MIN,
+  MEMBERS_MAX,
+  NAME_BYTES_MAX,
+  PACKET_BYTES_MIN,
+  TRAIN_BYTES_MAX,
+} from '../wire/limits.js'
+import { ORDERS } from '../wire/order.js'
+import type { Role } from '../wire/profile.js'
+import type { GroupRules } from '../wire/view-codec.js'
+import type { JoinOptions, LogOptions } from './join-options.js'
+import type { Waiting } from './wait-monitor.js'
+
+type CheckedLogOptions = LogOptions & Required<Pick<LogOptions, 'sync'>>
+
+/** Complete and valid options. */
+export interface CheckedOptions {
+  readonly group: string
+  readonly name: string
+  readonly interface: string | undefined
+  readonly address: string
+  readonly port: number
+  readonly ttl: number
+  readonly order: Order
+  readonly safe: boolean
+  readonly peers: readonly Endpoint[] | undefined
+  readonly expect: number
+  readonly quorumMin: number | undefined
+  readonly witness: boolean
+  readonly voter: boolean
+  readonly receive: boolean
+  readonly rules: GroupRules
+  readonly packetBytes: number
+  readonly payloadChecksum: boolean
+  readonly trains: boolean
+  readonly faults: string | undefined
+  readonly seed: number | undefined
+  readonly messageBytesMax: number
+  readonly windowBytesMax: number
+  readonly waitingSendsMax: number
+  readonly heldBytesMax: number
+  readonly state: GroupState | undefined
+  readonly log: CheckedLogOptions | undefined
+  readonly waiting: ((waiting: Waiting) => void) | undefined
+  readonly logger: Logger | undefined
+  readonly signal: AbortSignal | undefined
+}
+
+const DEFAULT_PORT = 7475
+const MIB = 1_048_576
+const KNOWN = new Set([
+  ...['name', 'interface', 'address', 'port', 'ttl', 'peers', 'order', 'safe', 'expect', 'partition', 'packetBytes'],
+  ...[
+    'failureTimeoutMs',
+    'slowMember',
+    'receive',
+    'log',
+    'state',
+    'waiting',
+    'leaveOn',
+    'quorumMin',
+    'witness',
+    'voter',
+  ],
+  ...['payloadChecksum', 'trains', 'faults', 'seed', 'limits', 'logger', 'signal'],
+])
+const KNOWN_LIMITS = new Set(['messageBytesMax', 'windowBytesMax', 'waitingSendsMax', 'heldBytesMax'])
+const LATER = new Set(['secret'])
+
+/**
+ * Checks the options, and reads each one once.
+ *
+ * @param defaultName  the member's name if `options` has none
+ * @param defaultAddress  returns the multicast address of a group if `options` has none
+ * @throws TuttiError that names the invalid option
+ */
+export function checkOptions(
+  group: string,
+  options: JoinOptions,
+  defaultName = 'member',
+  defaultAddress = addressOf,
+): CheckedOptions {
+  checkName('the group name', group)
+  checkKeys('options', options, KNOWN)
+  const { name = defaultName, order = 'fifo', partition = 'majority', limits = {} } = options
+  checkName('name', name)
+  checkKeys('limits', limits, KNOWN_LIMITS)
+  if (partition !== 'majority' && partition !== 'continue')
+    throw wrong(`partition is 'majority' or 'continue', not ${show(partition)}`)
+  return {
+    group,
+    name,
+    interface: text('interface', options.interface),
+    address: text('address', options.address) ?? defaultAddress(group),
+    port: whole('port', options.port ?? DEFAULT_PORT, 1, 65_535),
+    ttl: whole('ttl', options.ttl ?? 1, 0, 255),
+    peers: endpoints(options.peers),
+    order: checkOrder('order', order),
+    safe: checkFlag('safe', options.safe ?? false),
+    expect: whole('expect', options.expect ?? 1, 1, 4_096),
+    ...votingOf(options),
+    receive: checkFlag('receive', options.receive ?? true),
+    rules: {
+      failureTimeoutMs: whole('failureTimeoutMs', options.failureTimeoutMs ?? 600, FAILURE_TIMEOUT_MS_MIN, 60_000),
+      slowMs: slowMsOf(options.slowMember ?? 'wait'),
+      continues: partition === 'continue',
+      logged: false,
+    },
+    packetBytes: whole('packetBytes', options.packetBytes ?? 1_400, PACKET_BYTES_MIN, TRAIN_BYTES_MAX),
+    // The port injects corruption after the system has checked UDP's checksum, so only the packet's own one can detect it.
+    payloadChecksum: checkFlag('payloadChecksum', options.payloadChecksum ?? /\bcorrupt=/.test(options.faults ?? '')),
+    trains: checkFlag('trains', options.trains ?? true),
+    faults: text('faults', options.faults),
+    seed: options.seed === undefined ? undefined : whole('seed', options.seed, 0, 0xffffffff),
+    messageBytesMax: whole('limits.messageBytesMax', limits.messageBytesMax ?? 16 * MIB, 1, 1_024 * MIB),
+    windowBytesMax: whole('limits.windowBytesMax', limits.windowBytesMax ?? 4 * MIB, 16_384, 256 * MIB),
+    waitingSendsMax: whole('limits.waitingSendsMax', limits.waitingSendsMax ?? 10_000, 1, 10_000_000),
+    heldBytesMax: whole('limits.heldBytesMax', limits.heldBytesMax ?? 64 * MIB, 0, 1_048_576 * MIB),
+    state: stateOf(options),
+    log: logOf(options),
+    waiting: listener('waiting', options.waiting),
+    logger: logger(options.logger),
+    signal: signal(options.signal),
+  }
+}
+
+/** The configuration of the engine, from a member's options and its ports. */
+export function engineConfigOf(
+  options: CheckedOptions,
+  { network, random, clock, log }: Ports,
+  memory?: Memory,
+): EngineConfig {
+  const { group, name, payloadChecksum, messageBytesMax, windowBytesMax } = options
+  const { endpoint, receiveBufferBytes } = network
+  return {
+    group,
+    name,
+    endpoint,
+    packetBytes: Math.min(options.packetBytes, network.packetBytes),
+    receiveBufferBytes,
+    checkBodies: payloadChecksum,
+    messageBytesMax,
+    windowBytesMax,
+    rules: { ...options.rules, logged: log !== undefined },
+    profile: { features: FEATURES, role: roleOf(options), quorumMin: options.quorumMin },
+    expect: options.expect,
+    hasState: options.state !== undefined || log !== undefined,
+    hasLog: log !== undefined,
+    memory,
+    // Multicast does not pass an address translator.
+    hasPeers: options.peers !== undefined,
+    timeOfDayMs: () => clock.timeOfDay(),
+    random: () => random.next(),
+  }
+}
+
+const KNOWN_OF_SEND = new Set(['order', 'safe', 'durable', 'signal'])
+const KNOWN_OF_TELL = new Set(['signal'])
+
+/** Checks the options of one message. @throws TuttiError if one is invalid */
+export function checkSendOptions(options: { readonly signal?: unknown }, isTell = false): void {
+  checkKeys('options', options, isTell ? KNOWN_OF_TELL : KNOWN_OF_SEND)
+  signal(options.signal)
+}
+
+/** @throws TuttiError if `value` is no order */
+export function checkOrder(what: string, value: unknown): Order {
+  if (ORDERS.includes(value as Order)) return value as Order
+  throw wrong(`${what} is 'fifo', 'causal' or 'total', not ${show(value)}`)
+}
+
+function votingOf({
+  quorumMin,
+  witness = false,
+  voter = true,
+  log,
+}: JoinOptions): Pick<CheckedOptions, 'quorumMin' | 'witness' | 'voter'> {
+  checkFlag('witness', witness)
+  checkFlag('voter', voter)
+  if (quorumMin !== undefined) whole('quorumMin', quorumMin, 1, MEMBERS_MAX)
+  if (!voter && witness) throw wrong('a witness votes, so voter: false is not possible')
+  if (!voter && log !== undefined) throw wrong('a member with voter: false cannot keep a log')
+  // A non-voter may share its options with the servers, but has no say in the rules of the group.
+  return { quorumMin: voter ? quorumMin : undefined, witness, voter }
+}
+
+function roleOf({ witness, voter }: CheckedOptions): Role | undefined {
+  if (witness) return 'witness'
+  return voter ? undefined : 'non-voter'
+}
+
+function slowMsOf(slowMember: unknown): number {
+  if (slowMember === 'wait') return 0
+  const { afterMs, then } = (slowMember ?? {}) as { afterMs?: unknown; then?: unknown }
+  if (then === 'exclude') return whole('slowMember.afterMs', afterMs, 100, 3_600_000)
+  throw wrong(`slowMember is 'wait' or { afterMs, then: 'exclude' }, not ${show(slowMember)}`)
+}
+
+/** An address in the organization-local scope (RFC 2365). Groups with different names rarely have the same one. */
+export function addressOf(group: string): string {
+  const hash = hash32(new TextEncoder().encode(group))
+  return `239.${192 + ((hash >>> 16) & 3)}.${(hash >>> 8) & 255}.${1 + ((hash & 255) % 254)}`
+}
+
+/** The same for IPv6: a site-local address that is not permanent (RFC 4291, section 2.7). */
+export function address6Of(group: string): string {
+  const hash = hash32(new TextEncoder().encode(group))
+  return `ff15::7475:${(hash >>> 16).toString(16)}:${(hash & 0xffff).toString(16)}`
+}
+
+function checkKeys(what: string, given: unknown, known: ReadonlySet<string>): void {
+  if (typeof given !== 'object' || given === null || Array.isArray(given))
+    throw wrong(`${what} must be an object, not ${show(given)}`)
+  const prefix = what === 'options' ? '' : `${what}.`
+  // Without `Object.keys`, which would allocate an array for each message.
+  for (const key in given) {
+    if (LATER.has(key)) throw unsupported(`the option ${key}`)
+    if (!known.has(key)) throw wrong(`unknown option ${prefix}${key}; known are ${[...known].join(', ')}`)
+  }
+}
+
+export function checkName(what: string, name: unknown): void {
+  const bytes = typeof name === 'string' ? new TextEncoder().encode(name).length : 0
+  if (bytes < 1 || bytes > NAME_BYTES_MAX)
+    throw wrong(`${what} must be a string of 1 to ${NAME_BYTES_MAX} bytes, not ${show(name)}`)
+  if (/\p{Surrogate}/u.test(name as string))
+    throw wrong(`${what} has an incomplete character, which UTF-8 cannot encode: ${JSON.stringify(name)}`)
+}
+
+function endpoints(peers: unknown): Endpoint[] | undefined {
+  if (peers === undefined) return undefined
+  if (!Array.isArray(peers)) throw wrong(`peers must be an array of 'host:port' or endpoints, not ${show(peers)}`)
+  return peers.map(endpointOf)
+}
+
+function endpointOf(peer: unknown): Endpoint {
+  if (typeof peer === 'object' && peer !== null) {
+    const { address, port } = peer as Partial<Endpoint>
+    if (typeof address !== 'string' || address === '')
+      throw wrong(`peers[].address must be a string, not ${show(address)}`)
+    return { address, port: whole('peers[].port', port, 1, 65_535) }
+  }
+  const match = /^(?:\[([^\]]+)\]|([^:]+)):(\d+)$/.exec(String(peer))
+  if (match === null) throw wrong(`peers are 'host:port' or '[address]:port', not ${show(peer)}`)
+  return { address: match[1] ?? match[2], port: whole('a port in peers', Number(match[3]), 1, 65_535) }
+}
+
+const SYNC_LEVELS = ['always', 'interval', 'never'] as const
+
+function logOf({ log, receive, partition }: JoinOptions): CheckedLogOptions | undefined {
+  if (log === undefined) return undefined
+  checkKeys('log', log, new Set(['dir', 'sync', 'checkpointBytes']))
+  const { dir, sync = 'interval', checkpointBytes } = log
+  if (typeof dir !== 'string' || dir === '') throw wrong(`log.dir must be the path of a directory, not ${show(dir)}`)
+  if (!SYNC_LEVELS.includes(sync)) throw wrong(`log.sync is 'always', 'interval' or 'never', not ${show(sync)}`)
+  if (receive === false) throw wrong('a member with receive: false cannot keep a log')
+  if (partition === 'continue')
+    throw wrong("a group with logs has one history, so partition: 'continue' is not possible")
+  if (checkpointBytes !== undefined && checkpointBytes !== Number.POSITIVE_INFINITY)
+    whole('log.checkpointBytes', checkpointBytes, 1, Number.MAX_SAFE_INTEGER)
+  return { dir, sync, checkpointBytes }
+}
+
+function stateOf({ state, receive }: JoinOptions): GroupState | undefined {
+  if (state === undefined) return undefined
+  if (typeof state?.snapshot !== 'function' || typeof state.restore !== 'function')
+    throw wrong(`state must be an object with the functions snapshot and restore, not ${show(state)}`)
+  if (receive === false) throw wrong('a member with receive: false cannot have the state of the group')
+  return state
+}
+
+function logger(value: Logger | undefined): Logger | undefined {
+  if (value === undefined || (typeof value?.info === 'function' && typeof value.warn === 'function')) return value
+  throw wrong(`logger must be a pino logger, not ${show(value)}`)
+}
+
+function listener<T>(what: string, value: T): T {
+  if (value === undefined || typeof value === 'function') return value
+  throw wrong(`${what} must be a function, not ${show(value)}`)
+}
+
+function signal(value: unknown): AbortSignal | undefined {
+  if (value === undefined || value instanceof AbortSignal) return value
+  throw wrong(`signal must be an AbortSignal, not ${show(value)}`)
+}
+
+function whole(what: string, value: unknown, min: number, max: number): number {
+  if (Number.isInteger(value) && (value as number) >= min && (value as number) <= max) return value as number
+  throw wrong(`${what} must be a whole number from ${min} to ${max}, not ${show(value)}`)
+}
+
+export function checkFlag(what: string, value: unknown): boolean {
+  if (typeof value === 'boolean') return value
+  throw wrong(`${what} must be true or false, not ${show(value)}`)
+}
+
+function text(what: string, value: unknown): string | undefined {
+  if (value === undefined || (typeof value === 'string' && value !== '')) return value as string | undefined
+  throw wrong(`${what} must be a string that is not empty, not ${show(value)}`)
+}
+
+function show(value: unknown): string {
+  const isObject = typeof value === 'object' && value !== null
+  const shown =
+    typeof value === 'string'
+      ? `'${value}'`
+      : isObject
+        ? Array.isArray(value)
+          ? 'an array'
+          : 'an object'
+        : String(value)
+  return shown.length > 60 ? `${shown.slice(0, 57)}...` : shown
+}
+
+function wrong(message: string): TuttiError {
+  return new TuttiError('ERR_TUTTI_OPTION', message)
+}
+
+export function unsupported(what: string): TuttiError {
+  return new TuttiError('ERR_TUTTI_UNSUPPORTED', `this release does not have ${what} yet`)
+}

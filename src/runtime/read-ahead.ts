@@ -1,0 +1,162 @@
+import { type DeliveredEvent, Delivery } from '../delivery.js'
+import type { Engine } from '../engine/engine.js'
+import { TuttiError } from '../errors.js'
+import { windowOf } from '../multicast/flow-control.js'
+import type { Driver } from './driver.js'
+import type { EventQueue } from './event-queue.js'
+import type { SendManager } from './send-manager.js'
+
+/** Number of this member's largest windows that may count as consumed in the end; own messages may fill as many again. */
+const WINDOWS_MAX = 4
+/** After how long without progress more bytes may count. Progress is an event that was read, or a message that was accepted. */
+const STALL_MS = 100
+/** After how long without progress, with no more bytes allowed, the sends that wait are rejected. */
+const READER_STUCK_MS = 5_000
+
+/** Memory that a delivery needs besides its messages, which may be empty. */
+const DELIVERY_BYTES = 512
+
+/** The parts of a group with which reading ahead works. */
+export interface ReadAheadHost {
+  readonly driver: Driver
+  /** This member's engine; another one after it was excluded. */
+  engine(): Engine
+  /** The events that the application has not received, by sequence. */
+  sequences(): Iterable<EventQueue>
+  readonly sends: SendManager
+  /** An offer was refused, and code of the application waits for 'drain'. */
+  isDrainAwaited(): boolean
+}
+
+/**
+ * Lets a loop that reads the group wait for its own `send`. The window opens when every member has consumed what this
+ * one sent, and this one consumes nothing while its loop waits. So its unread messages count as consumed, up to a bound,
+ * which also frees other members whose loops wait for this one. They are copied, because the engine uses their memory
+ * again.
+ *
+ * The bound begins with the size of all senders' windows and doubles while nothing gets on, so that a reader that is
+ * merely slow still holds the senders back.
+ */
+export class ReadAhead {
+  readonly #host: ReadAheadHost
+  readonly #windowBytesMax: number
+  /** Unread deliveries that count as consumed, with their bytes. */
+  readonly #ahead = new Map<Delivery, number>()
+  #bytes = 0
+  #allowedBytes = 0
+  /** Something is unread that would count if more bytes were allowed. */
+  #isFull = false
+  #isWatching = false
+  #progress = 0
+  #stalledMs = 0
+
+  constructor(host: ReadAheadHost, windowBytesMax: number) {
+    this.#host = host
+    this.#windowBytesMax = windowBytesMax
+  }
+
+  /** A send has to wait: for its window, or until its message is safe. */
+  begin(): void {
+    // Without a quorum nothing is sent, however much counts as consumed.
+    if (this.#isWatching || this.#host.engine().isStranded) return
+    this.#stalledMs = 0
+    this.#progress = this.#progressNow
+    if (this.#bytes === 0) this.#allowedBytes = this.#windowsBytes
+    this.#watch()
+  }
+
+  /** These events have come for a sequence, and the application has not read them. */
+  add(batch: readonly DeliveredEvent[], sequence: EventQueue): void {
+    if (!this.#isWatching || !sequence.isHolding) return
+    for (const event of batch) if (event instanceof Delivery) this.#count(event)
+  }
+
+  /** Counts the messages to the group as read, and returns the other events. */
+  discard(batch: readonly DeliveredEvent[]): DeliveredEvent[] {
+    return batch.filter(event => {
+      if (event.type === 'messages') this.consume(event)
+      return event.type !== 'messages'
+    })
+  }
+
+  /** The application has read these messages. */
+  consume(delivery: Delivery): void {
+    const bytes = this.#ahead.get(delivery)
+    if (bytes === undefined) return this.#host.driver.consume(delivery)
+    this.#ahead.delete(delivery)
+    this.#bytes -= bytes
+    if (this.#isFull && this.#bytes < this.#allowedBytes / 2) this.#countAll()
+  }
+
+  #watch(): void {
+    this.#isWatching = true
+    this.#countAll()
+    this.#host.driver.after(STALL_MS, () => this.#look())
+  }
+
+  #look(): void {
+    this.#isWatching = false
+    const { sends, engine, isDrainAwaited } = this.#host
+    if (engine().isStranded || !(sends.isWaiting || isDrainAwaited())) return
+    const progress = this.#progressNow
+    if (progress !== this.#progress || !this.#isFull) this.#stalledMs = 0
+    else {
+      this.#stalledMs += STALL_MS
+      if (this.#stalledMs >= READER_STUCK_MS) return sends.reject(stuck(this.#bytes))
+      const bytesMax = Math.max(WINDOWS_MAX * this.#windowBytesMax, this.#windowsBytes)
+      this.#allowedBytes = Math.min(2 * this.#allowedBytes, bytesMax)
+    }
+    this.#progress = progress
+    this.#watch()
+  }
+
+  /** Changes whenever the application reads an event, or a message that waits gets on. */
+  get #progressNow(): number {
+    let taken = 0
+    for (const sequence of this.#host.sequences()) taken += sequence.taken
+    return taken + this.#host.sends.progress
+  }
+
+  /** Size of the windows of all senders together. */
+  get #windowsBytes(): number {
+    const { view } = this.#host.engine()
+    return view.members.length * windowOf(view, this.#windowBytesMax).windowBytes
+  }
+
+  #countAll(): void {
+    this.#isFull = false
+    for (const sequence of this.#host.sequences()) {
+      for (const delivery of sequence.unread(delivery => this.#ahead.has(delivery))) this.#count(delivery)
+    }
+  }
+
+  /** Counts an unread delivery as consumed, if that is allowed. */
+  #count(delivery: Delivery): void {
+    const engine = this.#host.engine()
+    // No window waits for messages of a view that has ended.
+    if (delivery.type === 'messages' && delivery.view !== engine.progress(null)?.view) return
+    // This member's own messages keep its window closed for certain: those of others must not take their place.
+    const isOwn = delivery.from.incarnation === engine.self.incarnation
+    if (this.#bytes >= (isOwn ? 2 : 1) * this.#allowedBytes) {
+      this.#isFull = true
+      return
+    }
+    this.setAside(delivery)
+  }
+
+  /** Copies unread messages, and counts them as consumed. Returns their bytes. */
+  setAside(delivery: Delivery): number {
+    const bytes = delivery.moveOut() + DELIVERY_BYTES
+    this.#ahead.set(delivery, bytes)
+    this.#bytes += bytes
+    this.#host.driver.consume(delivery)
+    return bytes
+  }
+}
+
+const stuck = (bytes: number) =>
+  new TuttiError(
+    'ERR_TUTTI_UNREAD',
+    `this send waits for the window while ${bytes} bytes that came for this member are not read: read in one loop and ` +
+      'send in another, or do not await `send` in the loop that reads',
+  )

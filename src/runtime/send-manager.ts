@@ -1,0 +1,240 @@
+import type { DeliveredEvent, StateEvent } from '../delivery.js'
+import { type Engine, type EngineEvent, PENDING, type Progress, REFUSED } from '../engine/engine.js'
+import { TuttiError } from '../errors.js'
+import type { View } from '../types.js'
+import { orderOfClass } from '../wire/order.js'
+import type { Driver } from './driver.js'
+import { InFlight, type Lost, type ViewOutcome } from './in-flight.js'
+import { isSafeClass, tooLarge } from './send-options.js'
+import { type PendingSend, SendQueue, type Sent } from './send-queue.js'
+
+const TO_GROUP = ''
+
+/** The parts of a group with which its sends work. */
+export interface SendsHost {
+  readonly driver: Driver
+  /** This member's engine; another one after it was excluded. */
+  engine(): Engine
+  /** Whether this member accepts messages. */
+  isOpen(): boolean
+  /** A send has to wait: for its window, or until its message is safe. */
+  held(): void
+  /** The window is open again after a refused offer. */
+  drained(): void
+  /** An offered message can never be sent. */
+  failed(error: TuttiError): void
+}
+
+/** The sends of one member by destination: the whole group, or one other member. */
+export class SendManager {
+  readonly toGroup: SendQueue
+  readonly #host: SendsHost
+  readonly #waitingMax: number
+  /** By destination: TO_GROUP, or a member's incarnation. */
+  readonly #queues = new Map<string, SendQueue>()
+  readonly #unconfirmed = new Map<string, InFlight>()
+  /** Classes of messages whose loss does not matter to the application. */
+  readonly unreported = new Set<number>()
+  /** An offer was refused, and the application waits for 'drain'. */
+  isOfferRefused = false
+  /** 'drain' is due as soon as no send waits. */
+  #isDrainDue = false
+
+  /** @param waitingMax  number of sends that may wait for one destination */
+  constructor(host: SendsHost, waitingMax: number) {
+    this.#host = host
+    this.#waitingMax = waitingMax
+    this.toGroup = this.to(TO_GROUP)
+  }
+
+  /** The queue of sends to the member with that incarnation. */
+  to(incarnation: string): SendQueue {
+    let queue = this.#queues.get(incarnation)
+    if (queue === undefined) {
+      queue = this.#open(incarnation)
+      this.#queues.set(incarnation, queue)
+    }
+    return queue
+  }
+
+  /** Sends a message to the group without a promise. Returns false if the window is closed; `drained` follows. */
+  offer(data: Uint8Array, messageClass: number): boolean {
+    if (this.toGroup.length > 0) {
+      this.isOfferRefused = this.#isDrainDue = true
+      return false
+    }
+    if (!this.#host.isOpen()) return false
+    const fate = this.#host.driver.submit(data, null, messageClass)
+    if (fate === PENDING) this.toGroup.offered()
+    if (fate === REFUSED) this.isOfferRefused = true
+    return fate !== REFUSED
+  }
+
+  /** Sends a part of a state. Unlike a message of the application, it is not reported if it is lost. */
+  async transfer(incarnation: string, data: Uint8Array, messageClass: number): Promise<unknown> {
+    this.unreported.add(messageClass)
+    return this.to(incarnation).send(data, messageClass, undefined)
+  }
+
+  /** An event of the engine. Returns the sends that are lost. */
+  handle(event: EngineEvent): readonly Lost[] {
+    switch (event.type) {
+      case 'drain':
+        this.#opened()
+        return []
+      case 'sealed':
+        this.#sealed(event.to, event.progress)
+        return []
+      case 'unfit': {
+        const error = tooLarge(event.bytes, this.#host.engine().messageBytesMax)
+        if (!this.toGroup.unfit(error)) this.#host.failed(error)
+        return []
+      }
+      case 'abandoned':
+        return this.#lost({ ...event, upTo: event.stable, isKnown: false, isCausalKnown: true })
+      case 'excluded':
+        return this.#lost({ ...event, isKnown: true })
+      case 'parted':
+        return this.#parted(event.incarnation, event.stable)
+      default:
+        return []
+    }
+  }
+
+  /** The window to the group is open again. */
+  #opened(): void {
+    this.#isDrainDue = this.isOfferRefused
+    this.pump()
+  }
+
+  /** Some send waits for its window, or until its message is safe. */
+  get isWaiting(): boolean {
+    for (const queue of this.#queues.values()) if (queue.isWaiting) return true
+    return this.#unconfirmed.get(TO_GROUP)?.isWaiting ?? false
+  }
+
+  /** A send that waits until its message is safe. It stays the same one until then. */
+  get unsafe(): Sent | undefined {
+    return this.#unconfirmed.get(TO_GROUP)?.firstWaiting
+  }
+
+  /** The send of the application that waits for the window to the member with that incarnation. */
+  heldFor(incarnation: string): PendingSend | undefined {
+    const first = this.#queues.get(incarnation)?.first
+    return first === undefined || this.#isUnreported(first.class) ? undefined : first
+  }
+
+  /** Changes whenever a message that waits for its window gets on. */
+  get progress(): number {
+    const engine = this.#host.engine()
+    let sum = engine.counters.messagesOut
+    for (const [to, queue] of this.#queues) {
+      if (queue.isWaiting) sum += engine.progress(to === TO_GROUP ? null : to)?.takenUpTo ?? 0
+    }
+    return sum
+  }
+
+  /** A message that was sent in parts is complete. @param to  null: it went to the group */
+  #sealed(to: string | null, progress: Progress): void {
+    this.#queues.get(to ?? TO_GROUP)?.sealed(progress)
+    this.pump()
+  }
+
+  /** Submits the sends that wait, until the windows close. If none waits any longer, offers can follow. */
+  pump(): void {
+    for (const queue of this.#queues.values()) queue.pump()
+    if (this.#isDrainDue && this.toGroup.length === 0) this.#drain()
+  }
+
+  #drain(): void {
+    this.isOfferRefused = this.#isDrainDue = false
+    this.#host.drained()
+  }
+
+  /** The events go to the application next; `incarnation` is this member's. */
+  settle(batch: readonly (DeliveredEvent | StateEvent)[], incarnation: string): void {
+    this.#unconfirmedOf(TO_GROUP).settle(batch, incarnation)
+  }
+
+  /** See InFlight. @param to  the member that is gone; undefined: this member's part in the view has ended */
+  #lost(outcome: ViewOutcome, to = TO_GROUP): Lost[] {
+    return this.#unconfirmed.get(to)?.lost(outcome) ?? []
+  }
+
+  /** The link to that member has ended. */
+  #parted(incarnation: string, stable: number): Lost[] {
+    this.#queues.get(incarnation)?.parted()
+    const lost = this.#lost({ lineage: null, upTo: stable, isKnown: false, isCausalKnown: true }, incarnation)
+    this.#unconfirmed.delete(incarnation)
+    return lost
+  }
+
+  /** Fails the sends to members that are not in `view`. */
+  install(view: View): void {
+    for (const [to, queue] of this.#queues) {
+      if (to === TO_GROUP || view.members.some(member => member.incarnation === to)) continue
+      queue.fail(new TuttiError('ERR_TUTTI_NOT_MEMBER', 'the member has left the group'))
+      this.#queues.delete(to)
+    }
+  }
+
+  /** Rejects the sends that wait now. */
+  reject(error: TuttiError): void {
+    for (const queue of this.#queues.values()) queue.reject(error)
+    this.#unconfirmed.get(TO_GROUP)?.abandon(error)
+  }
+
+  /** This member leaves once its messages are sent. @param isGiving  see Engine */
+  leave(isGiving: () => boolean): void {
+    this.#host.driver.leave(() => this.toGroup.length > 0, isGiving)
+  }
+
+  /** This member closes. */
+  close(error: TuttiError): void {
+    for (const queue of this.#queues.values()) queue.fail(error)
+    this.#unconfirmed.get(TO_GROUP)?.abandon()
+  }
+
+  /** This member has closed. The application may still wait for 'drain'. */
+  end(): void {
+    if (this.isOfferRefused) this.#drain()
+  }
+
+  #open(incarnation: string): SendQueue {
+    const to = incarnation === TO_GROUP ? null : incarnation
+    const submit = (data: Uint8Array, messageClass: number) => {
+      const { driver } = this.#host
+      if (!this.#host.isOpen()) return 'refused'
+      // The message may have been accepted for another lineage, or for none.
+      const { messageBytesMax } = this.#host.engine()
+      if (data.length > messageBytesMax) return tooLarge(data.length, messageBytesMax)
+      const fate = driver.submit(data, to, messageClass)
+      if (fate === REFUSED || fate === PENDING) this.#host.held()
+      return fate === REFUSED ? 'refused' : fate === PENDING ? 'pending' : 'taken'
+    }
+    // The engine may be a view ahead of the events that the application has seen.
+    const sent = (waiting: PendingSend, progress = this.#host.engine().progress(to)): Sent => {
+      if (isSafeClass(waiting.class)) this.#host.held()
+      if (progress !== undefined && !this.#isUnreported(waiting.class))
+        return this.#unconfirmedOf(incarnation).add(waiting, progress)
+      const { lineage, id: view } = this.#host.engine().view
+      const sent = { lineage, view }
+      waiting.resolve(sent)
+      return sent
+    }
+    // The messages of tutti itself to one member have bounds of their own. The other member waits for each of them.
+    const waitingMaxOf = (messageClass: number) =>
+      to !== null && this.#isUnreported(messageClass) ? Number.POSITIVE_INFINITY : this.#waitingMax
+    return new SendQueue(submit, sent, waitingMaxOf)
+  }
+
+  #isUnreported(messageClass: number): boolean {
+    return this.unreported.has(messageClass - orderOfClass(messageClass))
+  }
+
+  #unconfirmedOf(to: string): InFlight {
+    const unconfirmed = this.#unconfirmed.get(to) ?? new InFlight()
+    this.#unconfirmed.set(to, unconfirmed)
+    return unconfirmed
+  }
+}

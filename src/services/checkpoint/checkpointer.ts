@@ -1,0 +1,285 @@
+import { type Deferred, deferred } from '../../async.js'
+import { TuttiError } from '../../errors.js'
+import {
+  applicationChunks,
+  type LoadedState,
+  lastState,
+  type SavedStates,
+  stateChunks,
+  withHeader,
+} from '../../log/checkpoint-state.js'
+import { lastIndexIn } from '../../log/persistent-state.js'
+import type { Journal } from '../../runtime/journal.js'
+import type { CheckedOptions } from '../../runtime/options.js'
+import { fromHex } from '../../wire/bytes.js'
+import type { tutti } from '../../wire/generated/control.js'
+import { encodeView } from '../../wire/view-codec.js'
+import { chunksOf } from '../chunks.js'
+import { SNAPSHOT_PARTS_PER_TURN, type Snapshot } from '../transfer/snapshot-transfer.js'
+import type { CollectedStates, SnapshotSource } from './snapshot-source.js'
+import type { LogWarnings } from './warnings.js'
+
+/** A state of the application that is not that after the last message it has received. */
+export interface Checkpoint {
+  readonly data: Snapshot
+  /** Index of the last message that is part of it. */
+  readonly index: number
+}
+
+export interface CheckpointHost {
+  /** Index of the last message that the application's state can contain now. */
+  position(): number
+  /** Whether that state may contain messages that the group has lost, or is being replaced. */
+  isUnsettled(): boolean
+  /** Index of the last message that this member has delivered. */
+  index(): number
+  /** Calls `reached` between two events, when the application has processed those so far. */
+  betweenEvents(reached: (position: number) => void): void
+  replicas(): SnapshotSource
+  nextTurn(): Promise<void>
+}
+
+/** The result of an automatic checkpoint, or the reason why there is none. */
+export type Outcome = 'saved' | 'later' | 'stateless' | 'explicit' | Pick<CollectedStates, 'pinning'>
+
+/** The application's part of a new checkpoint. */
+interface Draft {
+  readonly index: number
+  /** Undefined: the state in the last checkpoint, if it has one, because no message to the application has followed. */
+  readonly data?: Snapshot | undefined
+  readonly fromSnapshot?: boolean
+}
+
+/** Writes the application's state, and the replicated states, to the log. */
+export class Checkpointer {
+  isClosed = false
+  readonly #journal: Journal
+  readonly #options: CheckedOptions
+  readonly #warnings: LogWarnings
+  readonly #host: CheckpointHost
+  #idle: Promise<unknown> = Promise.resolve()
+  /** The application has passed a state to `checkpoint`. Its `snapshot` may lag behind the messages that it has received. */
+  #isExplicit: boolean
+  /** The application's state for an automatic checkpoint, while it is awaited. */
+  #draft: Deferred<Draft | undefined> | undefined
+  #lastBytes: number | undefined
+  /** Ends the wait for the next turn, which never comes once the member has closed. */
+  #resume = (): void => {}
+
+  constructor(journal: Journal, options: CheckedOptions, warnings: LogWarnings, host: CheckpointHost) {
+    this.#journal = journal
+    this.#options = options
+    this.#warnings = warnings
+    this.#host = host
+    this.#isExplicit = options.state?.manualCheckpoints === true
+  }
+
+  /** Resolves when the checkpoints so far are written, or have failed. */
+  get idle(): Promise<unknown> {
+    return this.#idle
+  }
+
+  /** An automatic checkpoint waits for the application's state. */
+  get awaitsApplication(): boolean {
+    return this.#draft !== undefined
+  }
+
+  /** This member has lost its view. The event queue may drop the place at which a snapshot was due. */
+  abandon(): void {
+    this.#draft?.resolve(undefined)
+  }
+
+  /** Resolves when no checkpoint is under way. */
+  close(): Promise<unknown> {
+    this.isClosed = true
+    this.#resume()
+    return this.#idle
+  }
+
+  /** Size of the states in the newest checkpoint. */
+  lastBytes(): Promise<number> {
+    return this.#inTurn(async () => {
+      if (this.#lastBytes !== undefined) return this.#lastBytes
+      let bytes = 0
+      for await (const chunk of (await this.#last())?.chunks ?? []) bytes += chunk.length
+      this.#lastBytes = bytes
+      return bytes
+    })
+  }
+
+  /** Resolves with the index of the newest checkpoint on disk. @param given  Default: the result of `state.snapshot` */
+  async save(given?: Checkpoint): Promise<{ readonly index: number }> {
+    const { persisted, isIncomplete } = this.#journal
+    const { state } = this.#options
+    const isStateless = given === undefined && state === undefined
+    this.#isExplicit ||= given !== undefined
+    // A checkpoint without the application's state would take its messages away.
+    if (isStateless && persisted.applicationIndex > 0) throw needsState()
+    if (isIncomplete || this.#host.isUnsettled())
+      return this.#inTurn(async () => ({ index: (await this.#last())?.states.index ?? 0 }))
+    if (given !== undefined) checkIndex(given.index, persisted.index)
+    const index = given?.index ?? (isStateless ? this.#deliveredIndex : this.#host.position())
+    const data = Promise.resolve(given?.data ?? (isStateless ? undefined : this.#snapshot()))
+    // The promise may reject while an earlier checkpoint is written.
+    data.catch(() => {})
+    return this.#inTurn(async () => {
+      const draft = { index, data: await data, fromSnapshot: given === undefined }
+      if (persisted.last === undefined) throw new TuttiError('ERR_TUTTI_LOG', 'the log has no view yet')
+      const before = await this.#last()
+      // The new file would replace one that is being read.
+      const isInUse = !this.#advances(index, before) && this.#journal.isCheckpointRetained
+      if (before !== undefined && (before.states.index > index || isInUse)) return { index: before.states.index }
+      const replicas = await this.#host.replicas().collect()
+      for (const name of replicas.pinning) this.#warnings.pinned(name)
+      await this.#write(draft, replicas, before)
+      return { index }
+    })
+  }
+
+  /** Writes a checkpoint if that loses nothing and lets the log be trimmed. Calls `state.snapshot` only if it must. */
+  async saveAutomatically(): Promise<Outcome> {
+    if (this.isClosed) return 'later'
+    const { persisted } = this.#journal
+    const hasState = this.#options.state !== undefined
+    const cuts = persisted.cuts.length
+    persisted.records.mark()
+    const outcome = await this.#inTurn(async () => {
+      // Messages are logged up to a turn before they are delivered.
+      await this.#nextTurn()
+      const before = await this.#last()
+      const wasExplicit = before !== undefined && !before.states.stateless && !before.states.fromSnapshot
+      if (this.#isExplicit || (hasState && wasExplicit)) return 'explicit'
+      if (persisted.applicationIndex > (before?.states.index ?? 0)) return hasState ? undefined : 'stateless'
+      return this.#writeIfUseful({ index: this.#deliveredIndex }, before)
+    })
+    if (outcome !== undefined) return outcome
+    // Outside the queue: an application that does not read must not hold up `checkpoint`, `leave` or a transfer.
+    const draft = await this.#draftBetweenEvents()
+    if (draft === undefined || this.isClosed) return 'later'
+    return this.#inTurn(async () => {
+      const before = await this.#last()
+      return this.#isExplicit || persisted.cuts.length > cuts ? 'later' : this.#writeIfUseful(draft, before)
+    })
+  }
+
+  /** Writes the states of another member, which replace all records of this log. */
+  receive(states: SavedStates, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    const { persisted, last } = this.#journal
+    const { state, witness } = this.#options
+    return this.#inTurn(async () => {
+      await this.#store(states, last, chunks)
+      persisted.saved = lastIndexIn(states)
+      persisted.from = states.index - states.lag
+      if (!states.stateless && state === undefined && !witness) this.#warnings.skipped(states.index)
+    })
+  }
+
+  get #deliveredIndex(): number {
+    return Math.min(this.#journal.persisted.index, this.#host.index())
+  }
+
+  #last(): Promise<LoadedState | undefined> {
+    return lastState(this.#journal.port, this.#journal.persisted)
+  }
+
+  #inTurn<T>(act: () => Promise<T>): Promise<T> {
+    const done = this.#idle.then(act)
+    this.#idle = done.catch(() => {})
+    return done
+  }
+
+  async #nextTurn(): Promise<void> {
+    if (this.isClosed) return
+    await new Promise<void>(resolve => {
+      this.#resume = resolve
+      void this.#host.nextTurn().then(resolve)
+    })
+  }
+
+  async #snapshot(): Promise<Snapshot> {
+    const data = await this.#options.state!.snapshot()
+    if (data == null) throw new TuttiError('ERR_TUTTI_STATE', `state.snapshot returned ${data}`)
+    return data
+  }
+
+  /** The body of a `for await` loop may not have applied the message that it has received, so the snapshot waits for it. */
+  #draftBetweenEvents(): Promise<Draft | undefined> {
+    const draft = deferred<Draft | undefined>()
+    this.#draft = draft
+    this.#host.betweenEvents(index => {
+      const isWanted = this.#draft === draft && !this.isClosed && !this.#isExplicit
+      // At index 0 the application has not begun to read the log.
+      if (!isWanted || index === 0 || this.#host.isUnsettled()) return draft.resolve(undefined)
+      this.#snapshot().then(data => draft.resolve({ index, data, fromSnapshot: true }), draft.reject)
+    })
+    return draft.promise.finally(() => {
+      this.#draft = undefined
+    })
+  }
+
+  /** Whether a checkpoint at that index covers more records than the last one. */
+  #advances(index: number, before: LoadedState | undefined): boolean {
+    return this.#journal.recordOf(index) > (before?.number ?? 0)
+  }
+
+  async #writeIfUseful(draft: Draft, before: LoadedState | undefined): Promise<Outcome> {
+    const { isIncomplete, persisted } = this.#journal
+    const isNewer = draft.index >= (before?.states.index ?? 0) && this.#advances(draft.index, before)
+    if (this.isClosed || isIncomplete || persisted.last === undefined || !isNewer) return 'later'
+    const replicas = await this.#host.replicas().collect()
+    if (replicas.pinning.length > 0) return replicas
+    await this.#write(draft, replicas, before)
+    return 'saved'
+  }
+
+  async #write(draft: Draft, { snapshots, pinning }: CollectedStates, before: LoadedState | undefined): Promise<void> {
+    const { persisted } = this.#journal
+    const { index } = draft
+    const isCarriedOver = draft.data === undefined && before?.states.stateless === false
+    const { data, fromSnapshot = false } = isCarriedOver ? { ...before.states, data: applicationChunks(before) } : draft
+    const upTo = Math.max(this.#journal.recordOf(index), before?.number ?? 0)
+    const nextTurn = () => this.#nextTurn()
+    const replicas = snapshots.map(replica => ({ ...replica, chunks: chunksOf(replica.chunks, { nextTurn }) }))
+    const application = chunksOf(data ?? [], { nextTurn, partsPerTurn: SNAPSHOT_PARTS_PER_TURN })
+    const from = before === undefined ? 0 : before.states.index - before.states.lag
+    const lag = pinning.length === 0 ? 0 : index - from
+    const states = { index, replicas, stateless: data === undefined, fromSnapshot, lag }
+    persisted.saved = Math.max(persisted.saved, lastIndexIn(states))
+    await this.#store(states, upTo, stateChunks(replicas, application))
+    // The log since the checkpoint before stays, because other members may lack these messages.
+    if (before?.states.lag === 0) this.#journal.trim(before.number, from)
+  }
+
+  async #store(states: SavedStates, upTo: number, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    let bytes = 0
+    async function* counted(): AsyncGenerator<Uint8Array> {
+      for await (const chunk of chunks) {
+        bytes += chunk.length
+        yield chunk
+      }
+    }
+    await this.#journal.port.save(upTo, withHeader(this.#headerOf(states, upTo), counted()))
+    this.#lastBytes = bytes
+  }
+
+  /** The knowledge of this member, as far as the log may lose it with its records up to number `upTo`. */
+  #headerOf(states: SavedStates, upTo: number): tutti.CheckpointHeader.$Properties {
+    const { views, promised, vote, lives } = this.#journal.persisted
+    const last = views.findLast(({ number, index }) => number <= upTo && index <= states.index - states.lag)
+    return {
+      ...states,
+      view: last && { view: encodeView(last.view), index: last.index },
+      vote: { promised, ballot: vote?.ballot, next: vote?.value && encodeView(vote.value) },
+      lives: [...lives].map(fromHex),
+    }
+  }
+}
+
+function checkIndex(index: number, last: number): void {
+  if (Number.isInteger(index) && index >= 0 && index <= last) return
+  const wanted = `that of a message that this member has received, from 0 to ${last}`
+  throw new TuttiError('ERR_TUTTI_OPTION', `the index of a checkpoint must be ${wanted}, not ${index}`)
+}
+
+const needsState = () =>
+  new TuttiError('ERR_TUTTI_OPTION', 'checkpoint needs the option `state` of join, or the state as an argument')

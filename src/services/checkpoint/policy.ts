@@ -1,0 +1,90 @@
+import type { Journal } from '../../runtime/journal.js'
+import type { Checkpointer } from './checkpointer.js'
+import type { GrowthReason, LogWarnings } from './warnings.js'
+
+const CHECKPOINT_BYTES = 16 << 20
+/** A log is reported as large after this many intervals without a checkpoint. */
+const LARGE_INTERVALS = 8
+/** After an attempt without a result, the log grows by this much before the next one; then by four times as much, and so on. */
+const RETRY_BYTES = 64
+/** A state that is not open is reported only after this many attempts. */
+const QUIET_ATTEMPTS = 4
+
+/**
+ * Decides when to write an automatic checkpoint: when the log has grown by `checkpointBytes` since the last one, or by
+ * the size of that checkpoint if it is larger. So a large state is not rewritten for a few changes. Both sizes come
+ * from the disk, so a restart does not reset them.
+ */
+export class CheckpointPolicy {
+  readonly #journal: Journal
+  readonly #checkpoints: Checkpointer
+  readonly #warnings: LogWarnings
+  readonly #checkpointBytes: number
+  #intervalBytes: number
+  /** The value of `RecordIndex.bytes` at which the next attempt is due. */
+  #dueBytes: number
+  /** Attempts since the last checkpoint. */
+  #attempts = 0
+  #isBusy = false
+
+  constructor(journal: Journal, checkpoints: Checkpointer, warnings: LogWarnings, checkpointBytes = CHECKPOINT_BYTES) {
+    this.#journal = journal
+    this.#checkpoints = checkpoints
+    this.#warnings = warnings
+    this.#checkpointBytes = this.#intervalBytes = checkpointBytes
+    this.#dueBytes = this.#coveredBytes + checkpointBytes
+  }
+
+  /** The log has grown. */
+  poll(): void {
+    const { persisted, isIncomplete } = this.#journal
+    const { bytes } = persisted.records
+    if (bytes < this.#dueBytes || isIncomplete) return
+    if (this.#isBusy) {
+      if (this.#checkpoints.awaitsApplication) this.#reportIfLarge('unread', bytes - this.#dueBytes)
+      return
+    }
+    this.#isBusy = true
+    this.#dueBytes = bytes
+    this.#attempt()
+      .catch(error => {
+        this.#dueBytes += this.#intervalBytes
+        if (!this.#checkpoints.isClosed) this.#warnings.checkpointFailed(error)
+      })
+      .finally(() => {
+        this.#isBusy = false
+      })
+  }
+
+  get #coveredBytes(): number {
+    const { persisted, port } = this.#journal
+    return persisted.records.bytesAt(port.checkpoints.at(-1) ?? 0)
+  }
+
+  async #attempt(): Promise<void> {
+    this.#intervalBytes = Math.max(this.#checkpointBytes, await this.#checkpoints.lastBytes())
+    const grownBytes = this.#dueBytes - this.#coveredBytes
+    if (grownBytes < this.#intervalBytes) return this.#schedule()
+    this.#reportIfLarge('retained', this.#journal.overdueBytes)
+    const outcome = await this.#checkpoints.saveAutomatically()
+    if (outcome === 'saved') {
+      this.#warnings.checkpointSucceeded()
+      return this.#schedule()
+    }
+    // Soon at first: a process that has just started may be about to open its states, and may not run for long.
+    this.#dueBytes += Math.min(this.#intervalBytes, RETRY_BYTES * 4 ** this.#attempts++)
+    if (outcome === 'later') return
+    if (typeof outcome === 'string') this.#reportIfLarge(outcome, grownBytes)
+    else if (this.#attempts > QUIET_ATTEMPTS && grownBytes >= 2 * this.#intervalBytes)
+      for (const name of outcome.pinning) this.#warnings.pinned(name)
+  }
+
+  #schedule(): void {
+    this.#attempts = 0
+    this.#dueBytes = this.#coveredBytes + this.#intervalBytes
+  }
+
+  #reportIfLarge(reason: GrowthReason, bytes: number): void {
+    if (bytes >= LARGE_INTERVALS * this.#intervalBytes) this.#warnings.large(bytes, reason)
+  }
+}

@@ -1,0 +1,60 @@
+import { Reader } from './reader.js'
+import { DEPTH_MAX } from './types.js'
+import { type Dialect, Writer } from './writer.js'
+
+export interface PackOptions {
+  /** Members of release 0.1 have to decode the bytes. */
+  readonly forOldMembers: boolean
+}
+
+/** The sender of a message does not know the releases of its receivers, so `undefined` in a list remains null. */
+const MESSAGE: Dialect = { depthMax: DEPTH_MAX, hasTags: true, keepsUndefined: false }
+export const STATE: Dialect = { ...MESSAGE, keepsUndefined: true }
+const OLD_STATE: Dialect = { ...MESSAGE, hasTags: false }
+/** A state nests the values of its changes more deeply. */
+const CHANGE: Dialect = { ...STATE, depthMax: DEPTH_MAX / 2 }
+/** Release 0.1 encodes 100 levels, and the snapshot of a map adds two. */
+const OLD_CHANGE: Dialect = { ...OLD_STATE, depthMax: 98 }
+
+/** Undefined while in use: a getter or `toJSON` may call `pack` too. */
+let idle: Writer | undefined
+
+function encode(value: unknown, dialect: Dialect): Uint8Array {
+  const writer = idle ?? new Writer()
+  idle = undefined
+  try {
+    writer.write(value, dialect)
+    return writer.bytes()
+  } finally {
+    writer.reset()
+    idle = writer
+  }
+}
+
+/**
+ * Encodes a value as the data of a message. It may consist of primitives, objects, arrays, maps, sets, dates, buffers and typed arrays. An instance of a class
+ * becomes its fields or, if it hides its contents, the result of its `toJSON`. As in JSON, `undefined` is omitted in an object and becomes null elsewhere.
+ * @throws ERR_TUTTI_OPTION, with the path of the part that cannot be encoded
+ */
+export const pack = (value: unknown): Uint8Array => encode(value, MESSAGE)
+
+/** The value that `pack` has encoded. It shares no memory with `bytes`. @throws Error if the bytes are malformed */
+export const unpack = <T>(bytes: Uint8Array): T =>
+  new Reader(bytes, Buffer.isBuffer(bytes) ? 'buffer' : 'exact').readAll() as T
+
+/** Like `unpack`, but byte arrays are views of `bytes`. For envelopes, whose contents are not kept. */
+export const unpackInPlace = <T>(bytes: Uint8Array): T => new Reader(bytes, 'view').readAll() as T
+
+/** Encodes a change of a replicated state. Whatever it accepts also fits into a snapshot. */
+export const packChange = (change: unknown, { forOldMembers }: PackOptions): Uint8Array =>
+  encode(change, forOldMembers ? OLD_CHANGE : CHANGE)
+
+export const packState = (state: unknown, options?: PackOptions): Uint8Array =>
+  encode(state, options?.forOldMembers ? OLD_STATE : STATE)
+
+/** Decodes a change or a state. The result is the same at every member, whether it has the bytes in a Buffer or not. */
+export const unpackState = <T>(bytes: Uint8Array): T => new Reader(bytes, 'exact').readAll() as T
+
+/** A deep copy, as another member would receive it. */
+export const copyValue = <T>(value: T): T =>
+  typeof value === 'object' && value !== null ? unpackState(packState(value)) : value

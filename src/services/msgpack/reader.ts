@@ -1,0 +1,200 @@
+import { decode, decodeTimestampExtension, ExtData } from '@msgpack/msgpack'
+import { DEPTH_MAX, EXACT_TEXT_BYTES_MAX, Extension, Tag, VIEWS } from './types.js'
+
+/** The bytes end within a value. */
+export class Truncated extends RangeError {}
+
+/** How a Uint8Array is returned: as a copy of that type, as a copy in a Buffer, or as a view of the input. */
+type Binaries = 'exact' | 'buffer' | 'view'
+
+/** Recent short keys of objects, by hash. Most objects repeat the same few. */
+const KEYS = new Array<string>(1_024).fill('')
+
+/** Decodes what `Writer` encodes. Bytes of release 0.1 keep their meaning, because logs contain them. */
+export class Reader {
+  readonly #buffer: Buffer
+  readonly #binaries: Binaries
+  #at = 0
+
+  constructor(bytes: Uint8Array, binaries: Binaries) {
+    this.#buffer = Buffer.isBuffer(bytes) ? bytes : bufferOf(bytes)
+    this.#binaries = binaries
+  }
+
+  get offset(): number {
+    return this.#at
+  }
+
+  /** The only value of the input. */
+  readAll(): unknown {
+    const value = this.read()
+    if (this.#at < this.#buffer.length) throw malformed('bytes follow the value')
+    return value
+  }
+
+  /** The next value. */
+  read(depth = 0): unknown {
+    if (depth >= DEPTH_MAX) throw malformed('it is nested too deeply')
+    const buffer = this.#buffer
+    const start = this.#advance(1)
+    const code = buffer[start]
+    if (code < 0x80) return code
+    if (code < 0x90) return this.#object(code - 0x80, depth)
+    if (code < 0xa0) return this.#array(code - 0x90, depth)
+    if (code < 0xc0) return this.#string(start, code - 0xa0)
+    if (code === 0xc0) return null
+    if (code === 0xc1) throw malformed('it has a reserved type')
+    if (code <= 0xc3) return code === 0xc3
+    if (code <= 0xc6) return this.#binary(this.#unsigned(code - 0xc4), this.#binaries === 'buffer')
+    if (code <= 0xc9) return this.#extension(this.#extensionSize(code), depth)
+    if (code === 0xca) return buffer.readFloatBE(this.#advance(4))
+    if (code === 0xcb) return buffer.readDoubleBE(this.#advance(8))
+    if (code <= 0xce) return this.#unsigned(code - 0xcc)
+    if (code === 0xcf) return buffer.readBigUInt64BE(this.#advance(8))
+    if (code <= 0xd2) return buffer.readIntBE(this.#advance(1 << (code - 0xd0)), 1 << (code - 0xd0))
+    if (code === 0xd3) return buffer.readBigInt64BE(this.#advance(8))
+    if (code <= 0xd8) return this.#extension(this.#extensionSize(code), depth)
+    if (code <= 0xdb) return this.#string(start, this.#unsigned(code - 0xd9))
+    if (code <= 0xdd) return this.#array(this.#unsigned(code - 0xdb), depth)
+    if (code <= 0xdf) return this.#object(this.#unsigned(code - 0xdd), depth)
+    return code - 0x100
+  }
+
+  /** Reads the beginning of a Map. `count` pairs follow, up to the offset `end`. */
+  mapHeader(): { count: number; end: number } {
+    const size = this.#extensionSize(this.#byte())
+    if (this.#byte() !== Extension.map) throw malformed('it is not a Map')
+    const end = this.#at + size
+    return { count: this.#arrayLength(), end }
+  }
+
+  #arrayLength(): number {
+    const code = this.#byte()
+    if (code >= 0x90 && code < 0xa0) return code - 0x90
+    if (code === 0xdc || code === 0xdd) return this.#unsigned(code - 0xdb)
+    throw malformed('an array was expected')
+  }
+
+  #array(length: number, depth: number): unknown[] {
+    // A long array grows as it is read, so that a false length allocates nothing.
+    const items = length < 0x100 ? new Array<unknown>(length) : []
+    for (let i = 0; i < length; i++) items[i] = this.read(depth + 1)
+    return items
+  }
+
+  #object(count: number, depth: number): unknown {
+    if (count === 1 && this.#buffer[this.#at] === 0xd4) return this.#tagged()
+    const object: Record<string, unknown> = {}
+    for (let i = 0; i < count; i++) {
+      const isTagged = this.#buffer[this.#at] === 0x81
+      const key = this.#key(depth + 1)
+      const value = this.read(depth + 1)
+      if (key !== '__proto__') object[key] = value
+      else if (isTagged)
+        Object.defineProperty(object, key, { value, writable: true, enumerable: true, configurable: true })
+      // All members of release 0.1 have skipped such a change, and their later conditional writes rely on that.
+      else throw malformed('it has an untagged key __proto__')
+    }
+    return object
+  }
+
+  #key(depth: number): string {
+    const buffer = this.#buffer
+    const start = this.#at + 1
+    const size = buffer[this.#at] - 0xa0
+    const isShort = size > 0 && size < 32 && start + size <= buffer.length
+    let slot = 0
+    if (isShort) {
+      for (let i = 0; i < size; i++) slot = (31 * slot + buffer[start + i]) & (KEYS.length - 1)
+      const known = KEYS[slot]
+      let isSame = known.length === size
+      for (let i = 0; isSame && i < size; i++)
+        isSame = buffer[start + i] < 0x80 && known.charCodeAt(i) === buffer[start + i]
+      if (isSame) {
+        this.#at = start + size
+        return known
+      }
+    }
+    const key = this.read(depth)
+    if (typeof key === 'number') return String(key)
+    if (typeof key !== 'string') throw malformed('a key is neither a string nor a number')
+    if (isShort) KEYS[slot] = key
+    return key
+  }
+
+  /** @param start  offset of the string's header */
+  #string(start: number, size: number): string {
+    const text = this.#buffer.toString(undefined, this.#advance(size), this.#at)
+    if (size > EXACT_TEXT_BYTES_MAX) return text.startsWith('\ufeff') ? text.slice(1) : text
+    // Node.js replaces a lone surrogate, and the library keeps it.
+    return text.includes('\ufffd') ? (decode(this.#buffer.subarray(start, this.#at)) as string) : text
+  }
+
+  #binary(size: number, isBuffer: boolean): Uint8Array {
+    const view = this.#slice(size)
+    if (this.#binaries === 'view') return view
+    if (!isBuffer) return new Uint8Array(view)
+    // A small Buffer from the pool would keep the pool's whole block in memory.
+    const copy = Buffer.allocUnsafeSlow(size)
+    copy.set(view)
+    return copy
+  }
+
+  #extensionSize(code: number): number {
+    if (code >= 0xc7 && code <= 0xc9) return this.#unsigned(code - 0xc7)
+    if (code >= 0xd4 && code <= 0xd8) return 1 << (code - 0xd4)
+    throw malformed('an extension type was expected')
+  }
+
+  #extension(size: number, depth: number): unknown {
+    const type = this.#buffer.readInt8(this.#advance(1))
+    if (type === Extension.date) return decodeTimestampExtension(this.#slice(size))
+    if (type === Extension.buffer) return this.#binary(size, true)
+    if (type !== Extension.map && type !== Extension.set) return new ExtData(type, this.#binary(size, false))
+    const end = this.#at + size
+    const items = this.#array(this.#arrayLength(), depth)
+    if (this.#at !== end) throw malformed('a Map or Set has a wrong size')
+    return type === Extension.map ? new Map(items as [unknown, unknown][]) : new Set(items)
+  }
+
+  #tagged(): unknown {
+    const [, type, tag, code] = this.#slice(4)
+    if (type !== Extension.tag || code < 0xc4 || code > 0xc6) throw malformed('a tag was expected')
+    const content = this.#slice(this.#unsigned(code - 0xc4))
+    if (tag === Tag.undefined) return undefined
+    if (tag === Tag.text) return content.toString('utf16le')
+    if (tag === Tag.bigint) return BigInt(content.toString())
+    if (tag === Tag.invalidDate) return new Date(Number.NaN)
+    const { buffer } = new Uint8Array(content)
+    if (tag === Tag.arrayBuffer) return buffer
+    const View = VIEWS[tag - Tag.view]
+    if (View === undefined) throw malformed(`it has the unknown tag ${tag}`)
+    return new View(buffer)
+  }
+
+  /** An integer of 2 ** `exponent` bytes. */
+  #unsigned(exponent: number): number {
+    return this.#buffer.readUIntBE(this.#advance(1 << exponent), 1 << exponent)
+  }
+
+  #byte(): number {
+    return this.#buffer[this.#advance(1)]
+  }
+
+  #slice(size: number): Buffer {
+    return this.#buffer.subarray(this.#advance(size), this.#at)
+  }
+
+  #advance(size: number): number {
+    const at = this.#at
+    if (at + size > this.#buffer.length) throw new Truncated('cannot decode the value: it is incomplete')
+    this.#at += size
+    return at
+  }
+}
+
+/** Programs in JavaScript also pass an ArrayBuffer, or an array of numbers. */
+const bufferOf = (bytes: Uint8Array): Buffer =>
+  ArrayBuffer.isView(bytes) ? Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength) : Buffer.from(bytes)
+
+const malformed = (why: string): Error => new Error(`cannot decode the value: ${why}`)

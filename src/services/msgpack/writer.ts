@@ -1,0 +1,300 @@
+import { types } from 'node:util'
+import { ExtData, encode, encodeDateToTimeSpec, encodeTimeSpecToTimestamp } from '@msgpack/msgpack'
+import { TuttiError } from '../../errors.js'
+import { hidesContents } from './instances.js'
+import { EXACT_TEXT_BYTES_MAX, Extension, Tag, VIEWS } from './types.js'
+
+/** What the readers of a value understand. */
+export interface Dialect {
+  readonly depthMax: number
+  /** False: a part that needs a tag is refused. */
+  readonly hasTags: boolean
+  /** False: `undefined` becomes null. Objects omit such fields in every dialect. */
+  readonly keepsUndefined: boolean
+}
+
+const INITIAL_BYTES = 2_048
+const IDLE_BYTES_MAX = 1 << 20
+const PATH_LENGTH_MAX = 200
+/** Up to this length, release 0.1 encodes lone surrogates. */
+const EXACT_TEXT_LENGTH_MAX = 50
+const LONE_SURROGATE = /\p{Surrogate}/u
+const FIXED_EXTENSION_SIZES = [1, 2, 4, 8, 16]
+const EXTENSION_HEADER_BYTES_MAX = 6
+
+/** Checks and encodes values in one pass, so it reads each getter once. A general encoder would silently alter the values that MessagePack lacks. */
+export class Writer {
+  #buffer = Buffer.allocUnsafeSlow(INITIAL_BYTES)
+  #at = 0
+  #dialect!: Dialect
+  /** The containers around the current part, and the keys that lead to it. After an error they still describe that part. */
+  readonly #parents: object[] = []
+  readonly #path: (string | number)[] = []
+
+  get length(): number {
+    return this.#at
+  }
+
+  /** A copy of all that was written. */
+  bytes(): Uint8Array {
+    const bytes = new Uint8Array(this.#at)
+    this.#buffer.copy(bytes, 0, 0, this.#at)
+    return bytes
+  }
+
+  reset(): void {
+    this.#at = 0
+    if (this.#parents.length > 0) this.#parents.length = this.#path.length = 0
+    if (this.#buffer.length > IDLE_BYTES_MAX) this.#buffer = Buffer.allocUnsafeSlow(INITIAL_BYTES)
+  }
+
+  /** Appends a value. After an error, call `reset`. */
+  write(value: unknown, dialect: Dialect): void {
+    this.#dialect = dialect
+    try {
+      this.#value(value)
+    } catch (cause) {
+      const why = cause instanceof Error ? cause.message : String(cause)
+      throw new TuttiError('ERR_TUTTI_OPTION', `cannot encode ${describe(this.#path)}: ${why}`, { cause })
+    }
+  }
+
+  arrayHeader(length: number): void {
+    this.#count(0x90, 0xdc, length)
+  }
+
+  extensionHeader(type: number, size: number): void {
+    const fixed = FIXED_EXTENSION_SIZES.indexOf(size)
+    if (fixed === -1) this.#unsigned(0xc7, size)
+    else this.#byte(0xd4 + fixed)
+    this.#byte(type)
+  }
+
+  #value(value: unknown): void {
+    const { depthMax, keepsUndefined } = this.#dialect
+    if (this.#parents.length >= depthMax) throw new RangeError(`it is nested more than ${depthMax} levels deep`)
+    if (typeof value === 'string') this.#string(value)
+    else if (typeof value === 'number') this.#number(value)
+    else if (typeof value === 'boolean') this.#byte(value ? 0xc3 : 0xc2)
+    else if (value === undefined && keepsUndefined) this.#tagged(Tag.undefined, null, 'undefined')
+    else if (value === null || value === undefined) this.#byte(0xc0)
+    else if (typeof value === 'object') this.#object(value)
+    else if (typeof value === 'bigint') this.#bigint(value)
+    else throw new TypeError(`a ${typeof value} is not data`)
+  }
+
+  #object(value: object): void {
+    if (this.#parents.includes(value)) throw new TypeError('it is a circular reference')
+    this.#parents.push(value)
+    if (Array.isArray(value)) this.#array(value)
+    else if (Object.getPrototypeOf(value) === Object.prototype) this.#fields(value)
+    else if (ArrayBuffer.isView(value)) this.#view(value)
+    else if (value instanceof Date || types.isDate(value)) this.#date(value)
+    else if (value instanceof Map || types.isMap(value)) this.#collection(Extension.map, [...value])
+    else if (value instanceof Set || types.isSet(value)) this.#collection(Extension.set, [...value])
+    else if (types.isArrayBuffer(value)) this.#tagged(Tag.arrayBuffer, new Uint8Array(value), 'an ArrayBuffer')
+    else if (isForeignExtension(value)) this.#raw(encode(value))
+    else if (!hidesContents(value)) this.#fields(value)
+    else if ('toJSON' in value && typeof value.toJSON === 'function') this.#value(value.toJSON())
+    else if (types.isPromise(value)) throw new TypeError('it is a promise: await it first')
+    else {
+      const type = value.constructor?.name || 'object'
+      throw new TypeError(`this ${type} has hidden contents: convert it to plain data, or give it a toJSON method`)
+    }
+    this.#parents.pop()
+  }
+
+  #array(items: readonly unknown[]): void {
+    const { length } = items
+    this.arrayHeader(length)
+    for (let i = 0; i < length; i++) {
+      this.#path.push(i)
+      this.#value(items[i])
+      this.#path.pop()
+    }
+  }
+
+  #fields(object: object): void {
+    const keys = Object.keys(object)
+    const start = this.#at
+    this.#count(0x80, 0xde, keys.length)
+    const body = this.#at
+    let count = 0
+    for (const key of keys) {
+      this.#path.push(key)
+      const value = (object as Record<string, unknown>)[key]
+      if (value !== undefined) {
+        if (key === '__proto__') this.#text(key, 'the key __proto__')
+        else this.#string(key)
+        this.#value(value)
+        count++
+      }
+      this.#path.pop()
+    }
+    if (count < keys.length) this.#replaceHeader(start, body, () => this.#count(0x80, 0xde, count))
+  }
+
+  #collection(type: number, items: readonly unknown[]): void {
+    const start = this.#advance(EXTENSION_HEADER_BYTES_MAX)
+    const body = this.#at
+    this.#array(items)
+    const size = this.#at - body
+    this.#replaceHeader(start, body, () => this.extensionHeader(type, size))
+  }
+
+  /** The new header may be shorter than the room between `start` and `body`. */
+  #replaceHeader(start: number, body: number, write: () => void): void {
+    const end = this.#at
+    this.#at = start
+    write()
+    this.#buffer.copyWithin(this.#at, body, end)
+    this.#at += end - body
+  }
+
+  #view(view: ArrayBufferView): void {
+    if (Buffer.isBuffer(view)) this.#extension(Extension.buffer, view)
+    else if (types.isUint8Array(view)) this.#binary(view)
+    else {
+      const type = Reflect.get(view, Symbol.toStringTag)
+      const index = VIEWS.findIndex(({ name }) => name === type)
+      if (index === -1) throw new TypeError(`the type ${type} is not supported`)
+      this.#tagged(Tag.view + index, new Uint8Array(view.buffer, view.byteOffset, view.byteLength), `the type ${type}`)
+    }
+  }
+
+  #date(date: Date): void {
+    if (Number.isNaN(date.getTime())) this.#tagged(Tag.invalidDate, null, 'an invalid date')
+    else this.#extension(Extension.date, encodeTimeSpecToTimestamp(encodeDateToTimeSpec(date)))
+  }
+
+  #string(text: string): void {
+    if (text.length < 32 && this.#shortAscii(text)) return
+    const size = Buffer.byteLength(text)
+    if (size !== text.length && LONE_SURROGATE.test(text)) {
+      if (text.length <= EXACT_TEXT_LENGTH_MAX) this.#raw(encode(text))
+      else this.#text(text, 'a long string with a lone surrogate')
+    } else if (size > EXACT_TEXT_BYTES_MAX && text.startsWith('\ufeff')) {
+      this.#text(text, 'a long string with a byte order mark')
+    } else {
+      if (size < 32) this.#byte(0xa0 + size)
+      else this.#unsigned(0xd9, size)
+      const at = this.#advance(size)
+      this.#buffer.write(text, at)
+    }
+  }
+
+  /** Faster than two calls of native code. Returns false, and appends nothing, if the text is not ASCII. */
+  #shortAscii(text: string): boolean {
+    const start = this.#advance(1 + text.length)
+    const buffer = this.#buffer
+    buffer[start] = 0xa0 + text.length
+    let bits = 0
+    for (let i = 0; i < text.length; i++) {
+      const code = text.charCodeAt(i)
+      buffer[start + 1 + i] = code
+      bits |= code
+    }
+    if (bits >= 0x80) this.#at = start
+    return bits < 0x80
+  }
+
+  #text(text: string, what: string): void {
+    this.#tagged(Tag.text, Buffer.from(text, 'utf16le'), what)
+  }
+
+  /** The 64-bit integers of MessagePack stand for bigints, so a number beyond 32 bits is a float. */
+  #number(value: number): void {
+    if (!Number.isInteger(value) || value >= 2 ** 32 || value < -(2 ** 31) || Object.is(value, -0)) {
+      this.#byte(0xcb)
+      const at = this.#advance(8)
+      this.#buffer.writeDoubleBE(value, at)
+    } else if (value >= 0x80) this.#unsigned(0xcc, value)
+    else if (value >= -0x20) this.#byte(value)
+    else if (value >= -0x80) this.#integer(0xd0, value, 1)
+    else if (value >= -0x8000) this.#integer(0xd1, value, 2)
+    else this.#integer(0xd2, value, 4)
+  }
+
+  #bigint(value: bigint): void {
+    if (value >= 2n ** 64n || value < -(2n ** 63n)) {
+      this.#tagged(Tag.bigint, Buffer.from(String(value)), 'a bigint of more than 64 bits')
+    } else {
+      this.#byte(value < 0n ? 0xd3 : 0xcf)
+      const at = this.#advance(8)
+      this.#buffer.writeBigUInt64BE(BigInt.asUintN(64, value), at)
+    }
+  }
+
+  #tagged(tag: number, content: Uint8Array | null, what: string): void {
+    if (!this.#dialect.hasTags)
+      throw new TypeError(`a member of release 0.1 cannot decode ${what}: upgrade all members`)
+    this.#byte(0x81)
+    this.extensionHeader(Extension.tag, 1)
+    this.#byte(tag)
+    this.#binary(content ?? new Uint8Array())
+  }
+
+  #extension(type: number, bytes: Uint8Array): void {
+    this.extensionHeader(type, bytes.length)
+    this.#raw(bytes)
+  }
+
+  #binary(bytes: Uint8Array): void {
+    this.#unsigned(0xc4, bytes.length)
+    this.#raw(bytes)
+  }
+
+  #count(fixedCode: number, code16: number, count: number): void {
+    if (count < 16) this.#byte(fixedCode + count)
+    else if (count < 0x10000) this.#integer(code16, count, 2)
+    else this.#integer(code16 + 1, count, 4)
+  }
+
+  /** The codes for 16 and 32 bits follow `code8`. */
+  #unsigned(code8: number, value: number): void {
+    if (value < 0x100) this.#integer(code8, value, 1)
+    else if (value < 0x10000) this.#integer(code8 + 1, value, 2)
+    else this.#integer(code8 + 2, value, 4)
+  }
+
+  #integer(code: number, value: number, size: number): void {
+    const at = this.#advance(1 + size)
+    this.#buffer[at] = code
+    for (let i = 0; i < size; i++) this.#buffer[at + size - i] = value >> (8 * i)
+  }
+
+  #byte(byte: number): void {
+    const at = this.#advance(1)
+    this.#buffer[at] = byte
+  }
+
+  #raw(bytes: Uint8Array): void {
+    const at = this.#advance(bytes.length)
+    this.#buffer.set(bytes, at)
+  }
+
+  /** Returns the offset of `size` more bytes. It may replace `#buffer`, so read that afterwards. */
+  #advance(size: number): number {
+    const at = this.#at
+    this.#at += size
+    if (this.#at > this.#buffer.length) {
+      const larger = Buffer.allocUnsafeSlow(Math.max(this.#at + INITIAL_BYTES, 2 * this.#buffer.length))
+      this.#buffer.copy(larger, 0, 0, at)
+      this.#buffer = larger
+    }
+    return at
+  }
+}
+
+/** An extension type of the application, which the reader returns as it is. */
+function isForeignExtension(value: object): boolean {
+  return value instanceof ExtData && value.type >= 0 && value.type < 0x80 && !OWN_EXTENSIONS.includes(value.type)
+}
+
+const OWN_EXTENSIONS: readonly number[] = [Extension.map, Extension.set, Extension.buffer]
+
+function describe(path: readonly (string | number)[]): string {
+  const steps = path.map(key => (/^[a-z_$][\w$]*$/i.test(String(key)) ? `.${key}` : `[${JSON.stringify(key)}]`))
+  const text = steps.join('').replace(/^\./, '') || 'the value'
+  return text.length > PATH_LENGTH_MAX ? `${text.slice(0, PATH_LENGTH_MAX)}…` : text
+}

@@ -1,0 +1,49 @@
+import type { Member } from '../../types.js'
+import { pack, unpack } from '../msgpack/index.js'
+
+/** The message that carried a change. */
+export interface ChangeOrigin {
+  readonly from: Member
+  /** See `message.index` and `message.token`. */
+  readonly index: number
+  readonly token: bigint
+  /** The version of the state after this change. Unlike `index`, it keeps rising when the state moves to another lineage. */
+  readonly version: number
+}
+
+/** A state with a copy at each member, which only messages in total order change. */
+export interface ReplicaOptions<State, Change> {
+  /** Returns the state before the first change. */
+  initial(): State
+  /**
+   * Applies a change, at every member in the same order. It changes `state` in place and returns undefined, or it returns the new state. The result must depend
+   * on the arguments alone: not on a clock or on random numbers.
+   */
+  apply(state: State, change: Change, origin: ChangeOrigin): State | undefined
+  /** Returns the state as bytes, in parts, for a member that has none. They must not change with later changes. Default: MessagePack. */
+  snapshot?: ((state: State) => Iterable<Uint8Array>) | undefined
+  /** The reverse of `snapshot`. */
+  restore?: ((parts: readonly Uint8Array[]) => State) | undefined
+  /** Replaces `restore` for a large state: the decoder receives each part as it arrives, so that no call takes long. */
+  decoder?: (() => SnapshotDecoder<State>) | undefined
+  /** Ends the wait for the state. It has no effect once the state is open. */
+  signal?: AbortSignal | undefined
+}
+
+/** Builds a state from the bytes of its snapshot, which may be split anywhere. */
+export interface SnapshotDecoder<State> {
+  write(part: Uint8Array): void
+  end(): State
+}
+
+export interface ChangeOptions {
+  /** False: the change arrives sooner, and the call resolves when it is on its way. It may be lost if the group excludes this member. */
+  readonly safe?: boolean | undefined
+  /** Ends the wait. A change that is already on its way may still be applied. */
+  readonly signal?: AbortSignal | undefined
+  /** The change was computed from this copy. If the copy is replaced before the change is sent, the call rejects with ERR_TUTTI_EXCLUDED. */
+  readonly conditional?: boolean | undefined
+}
+
+export const snapshotWhole = (state: unknown): Uint8Array[] => [pack(state)]
+export const restoreWhole = <State>(parts: readonly Uint8Array[]): State => unpack(Buffer.concat(parts))

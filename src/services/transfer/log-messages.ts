@@ -1,0 +1,48 @@
+import type { SavedStates } from '../../log/checkpoint-state.js'
+import { channelTag, classOfChannel } from '../../wire/channel-tags.js'
+import { bytes, flag, listOf, MessageFormat, number, objectOf, text, tupleOf } from '../formats.js'
+
+/** Messages of the transfer have this tag. */
+export const TAG = channelTag('tutti:history')
+export const CLASS = classOfChannel(TAG)
+
+/** From a joiner. */
+export type Request =
+  /** It needs the log after the last view and message of its own. Its newest checkpoint ends with message `saved`. */
+  | ['after', lineage: string, view: number, index: number, saved: number]
+  /** It has dropped messages that came while it received the log: those after index `after`, up to `upTo`. */
+  | ['more', after: number, upTo: number]
+
+/** A message between a joiner and the member that sends it the log. */
+export type Message =
+  | Request
+  /** The messages of the joiner up to index `common` are those of the group. Its log keeps those up to `kept`. */
+  | ['begin', common: number, kept: number]
+  /** The sender has no record of the next messages any more, but the state after message `index`. Its parts follow, and an 'end' of their own. */
+  | ['state', states: SavedStates]
+  | ['part', part: Uint8Array]
+  | ['records', records: readonly [type: number, body: Uint8Array][]]
+  | ['end']
+  /** A piece of an encoded message that exceeds the group's limit; an empty one follows the last. Only in views with SHARED_STATE. */
+  | ['fragment', piece: Uint8Array]
+  /** The sender cannot send its log. */
+  | ['failed', why: string]
+
+export const FORMAT = new MessageFormat<Message>({
+  after: [text, number, number, number],
+  more: [number, number],
+  begin: [number, number],
+  state: [
+    objectOf({
+      index: number,
+      lag: number,
+      stateless: flag,
+      replicas: listOf(objectOf({ name: text, index: number })),
+    }),
+  ],
+  part: [bytes],
+  records: [listOf(tupleOf(number, bytes))],
+  end: [],
+  fragment: [bytes],
+  failed: [text],
+})

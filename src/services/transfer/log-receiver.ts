@@ -1,0 +1,115 @@
+import type { Delivery } from '../../delivery.js'
+import { TuttiError } from '../../errors.js'
+import { foreignView, RECORD_TYPES } from '../../log/record.js'
+import type { LogEntry } from '../../ports.js'
+import type { Journal } from '../../runtime/journal.js'
+import type { Member } from '../../types.js'
+import type { Checkpointer } from '../checkpoint/checkpointer.js'
+import { Inbox } from '../inbox.js'
+import { FORMAT, type Message, type Request } from './log-messages.js'
+
+export interface LogReceiverHost {
+  readonly journal: Journal
+  readonly checkpoints: Checkpointer
+  request(request: Request): Promise<unknown>
+  consume(delivery: Delivery): void
+  /** Messages with a higher index are not those of the group. */
+  cut(index: number): void
+  /** The log has everything before this member's first view. */
+  completed(): void
+  failed(error: unknown): void
+}
+
+/** A message of the provider, with its size. */
+export type Arrival = readonly [message: Message, bytes: number]
+
+/** Receives the log of one provider. Messages keep the provider's window closed until they are written, so a transfer needs little memory. */
+export class LogReceiver {
+  readonly provider: Member
+  receivedBytes = 0
+  readonly #host: LogReceiverHost
+  readonly #inbox = new Inbox<Arrival>()
+  #isStopped = false
+
+  /** @param index  of the last message before this member's first view */
+  constructor(provider: Member, index: number, host: LogReceiverHost) {
+    this.provider = provider
+    this.#host = host
+    this.#run(index).catch(error => this.#isOver || host.failed(error))
+  }
+
+  add(arrivals: readonly Arrival[], delivery: Delivery): void {
+    this.#inbox.add(arrivals, () => this.#host.consume(delivery))
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#inbox.abort(this.#failure('the transfer has ended'))
+  }
+
+  /** The journal learns of another provider a turn earlier. */
+  get #isOver(): boolean {
+    return this.#isStopped || this.#host.journal.provider !== this.provider.incarnation
+  }
+
+  async #run(index: number): Promise<void> {
+    const host = this.#host
+    const { journal, checkpoints } = host
+    const { persisted } = journal
+    // A checkpoint that is under way changes the part of the log that this member can keep.
+    await checkpoints.idle
+    if (this.#isOver) return
+    const last = persisted.last?.view
+    await host.request(['after', last?.lineage ?? '', last?.id ?? 0, persisted.index, persisted.saved])
+    for (let expected = index; ; ) {
+      const message = await this.#next()
+      if (message[0] === 'begin') {
+        const [, common, kept] = message
+        if (kept < persisted.index || kept === 0) journal.cut(kept)
+        host.cut(common)
+        // The records wait for the state. After a crash they would be useless without it.
+      } else if (message[0] === 'state') await checkpoints.receive(message[1], this.#parts())
+      else if (message[0] === 'records') journal.receive(message[1].map(entryOf))
+      else if (message[0] === 'end') {
+        if (persisted.index < expected)
+          throw this.#failure(`it ends at message ${persisted.index} instead of ${expected}`)
+        const missing = journal.takeMissing()
+        if (missing === 0) return host.completed()
+        expected = missing
+        await host.request(['more', persisted.index, missing])
+      }
+    }
+  }
+
+  /** The parts of a state, up to its 'end'. */
+  async *#parts(): AsyncGenerator<Uint8Array> {
+    for (let message = await this.#next(); message[0] === 'part'; message = await this.#next()) yield message[1]
+  }
+
+  /** The next message, which may come in fragments. */
+  async #next(): Promise<Message> {
+    const pieces: Uint8Array[] = []
+    for await (const [message, bytes] of this.#inbox) {
+      if (this.#isOver) break
+      this.receivedBytes += bytes
+      this.#host.journal.arrived(bytes)
+      if (message[0] === 'failed') throw this.#failure(message[1].replace(/\p{Cc}/gu, ''))
+      if (message[0] !== 'fragment') return message
+      pieces.push(message[1])
+      if (message[1].length > 0) continue
+      const whole = FORMAT.read(Buffer.concat(pieces))
+      if (whole === null) throw this.#failure('a part of it is malformed')
+      return whole
+    }
+    throw this.#failure('the transfer has ended')
+  }
+
+  #failure(why: string): TuttiError {
+    return new TuttiError('ERR_TUTTI_STATE', `${this.provider.name} could not send the log: ${why}`)
+  }
+}
+
+const entryOf = ([type, body]: readonly [number, Uint8Array]): LogEntry => ({
+  type,
+  body: [type === RECORD_TYPES.view ? foreignView(body) : body],
+})

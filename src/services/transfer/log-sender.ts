@@ -1,0 +1,160 @@
+import { lastState } from '../../log/checkpoint-state.js'
+import { messagesHead } from '../../log/messages-record.js'
+import type { LoggedView } from '../../log/persistent-state.js'
+import { encodeRecord, typeOf } from '../../log/record.js'
+import type { LogRecord } from '../../ports.js'
+import type { Journal } from '../../runtime/journal.js'
+import { encodeView } from '../../wire/view-codec.js'
+import type { Checkpointer } from '../checkpoint/checkpointer.js'
+import type { LogLink } from './log-link.js'
+import type { Request } from './log-messages.js'
+
+interface Joiner {
+  /** Number of the record of its first view. */
+  readonly boundary: number
+  /** Lets the log be trimmed again. */
+  readonly release: () => void
+}
+
+export interface LogSenderHost {
+  /** @param isWanted  whether the joiner still needs this member's log */
+  link(to: string, isWanted: () => boolean): LogLink
+  /** Resolves to true when a quorum has the current view on disk, and the messages before it; to false if this member has left the view. */
+  confirm(): Promise<boolean>
+  failed(error: unknown): void
+}
+
+/** Sends this member's log to joiners. */
+export class LogSender {
+  readonly #journal: Journal
+  readonly #checkpoints: Checkpointer
+  readonly #host: LogSenderHost
+  /** By incarnation. */
+  readonly #joiners = new Map<string, Joiner>()
+  /** Requests of joiners whose first view has not been installed here. */
+  readonly #early = new Map<string, Request>()
+  /** Number of requests that are not answered completely. */
+  #giving = 0
+
+  constructor(journal: Journal, checkpoints: Checkpointer, host: LogSenderHost) {
+    this.#journal = journal
+    this.#checkpoints = checkpoints
+    this.#host = host
+  }
+
+  get isGiving(): boolean {
+    return this.#giving > 0
+  }
+
+  /** There is a new view. @param joiners  incarnations of the members to which this one sends its log  @param boundary  number of the record of that view */
+  installed(joiners: readonly string[], boundary: number): void {
+    for (const [gone, { release }] of this.#joiners) {
+      if (joiners.includes(gone)) continue
+      this.#joiners.delete(gone)
+      release()
+    }
+    for (const joiner of joiners) {
+      if (this.#joiners.has(joiner)) continue
+      this.#joiners.set(joiner, { boundary, release: this.#journal.retain('records') })
+      const early = this.#early.get(joiner)
+      this.#early.delete(joiner)
+      if (early !== undefined) this.requested(joiner, early)
+    }
+  }
+
+  requested(by: string, request: Request): void {
+    const joiner = this.#joiners.get(by)
+    if (joiner === undefined) {
+      if (request[0] === 'after') this.#early.set(by, request)
+      return
+    }
+    const link = this.#host.link(by, () => this.#joiners.get(by) === joiner)
+    const given = request[0] === 'after' ? this.#give(link, joiner.boundary, request) : this.#giveMore(link, request)
+    this.#giving++
+    given.catch(this.#host.failed).finally(() => this.#giving--)
+  }
+
+  /** Sends the records between the last message of the joiner and its first view. */
+  async #give(
+    to: LogLink,
+    boundary: number,
+    [, lineage, id, index, saved]: Extract<Request, ['after', ...unknown[]]>,
+  ): Promise<void> {
+    const { persisted } = this.#journal
+    const views = persisted.validViews
+    const at = views.findIndex(({ view }) => view.lineage === lineage && view.id === id)
+    // The joiner may have messages at the end of its last view that the group has not.
+    const common = at < 0 ? 0 : Math.min(index, views[at + 1]?.index ?? persisted.index)
+    // Its log is void if its checkpoint has such messages, or if the next ones are gone here.
+    const kept = common < saved || common < persisted.from ? 0 : common
+    // Until a quorum has the new view, a restart of the group may depend on the messages that the joiner removes.
+    if (kept < index && !(await this.#host.confirm())) return
+    await to.send(['begin', common, kept])
+    const begin = kept < persisted.from ? await this.#giveState(to) : kept
+    await this.#journal.whenWritten(boundary)
+    const first = views.findLastIndex(({ index, number }) => index <= begin && number < boundary)
+    // A checkpoint may have replaced the records of these views.
+    for (const view of views.slice(kept > 0 ? at + 1 : Math.max(first, 0), first + 1))
+      await to.sendRecord(...viewRecord(view))
+    const isMissing = (record: LogRecord) => typeOf(record) === 'view' || this.#hasAfter(record, begin)
+    await this.#giveRecords(to, (views[first]?.number ?? boundary) + 1, boundary - 1, isMissing)
+  }
+
+  /** Sends messages that were sent since the first view of the joiner. */
+  async #giveMore(to: LogLink, [, after, upTo]: Extract<Request, ['more', ...unknown[]]>): Promise<void> {
+    const journal = this.#journal
+    await new Promise<void>(resolve => journal.whenDelivered(upTo, resolve))
+    const last = journal.last
+    await journal.whenWritten(last)
+    const isMissing = (record: LogRecord) => this.#hasAfter(record, after) && messagesHead(record).index <= upTo
+    await this.#giveRecords(to, journal.recordOf(after) + 1, last, isMissing)
+  }
+
+  /** Whether a record has messages of the group after index `after`. */
+  #hasAfter(record: LogRecord, after: number): boolean {
+    if (typeOf(record) !== 'messages') return false
+    const { index, count } = messagesHead(record)
+    const last = index + count - 1
+    return last > after && !this.#journal.persisted.isCut(record.number, last)
+  }
+
+  /** Sends the records from number `from` up to `upTo` that the joiner lacks. */
+  async #giveRecords(
+    to: LogLink,
+    from: number,
+    upTo: number,
+    isMissing: (record: LogRecord) => boolean,
+  ): Promise<void> {
+    for await (const group of from > upTo ? [] : this.#journal.port.read(from)) {
+      for (const record of group) {
+        if (record.number > upTo) break
+        if (!to.isOpen) return
+        if (isMissing(record)) await to.sendRecord(record.type, record.body)
+      }
+      if (group.at(-1)!.number >= upTo) break
+    }
+    await to.send(['end'])
+  }
+
+  /** Sends the last checkpoint. Returns the index after which messages must follow it. */
+  async #giveState(to: LogLink): Promise<number> {
+    const { port, persisted } = this.#journal
+    const release = this.#journal.retain()
+    try {
+      // A checkpoint that is under way may replace the file of the last one.
+      await this.#checkpoints.idle
+      const { states, chunks } = (await lastState(port, persisted))!
+      await to.send(['state', states])
+      await to.sendParts(chunks)
+      await to.send(['end'])
+      return states.index - states.lag
+    } finally {
+      release()
+    }
+  }
+}
+
+function viewRecord({ view, index }: LoggedView): [type: number, body: Uint8Array] {
+  const { type, body } = encodeRecord('view', { view: encodeView(view), index })
+  return [type, body[0]]
+}

@@ -1,0 +1,251 @@
+import { type DeliveredEvent, Delivery, type StateEvent } from '../../delivery.js'
+import { TuttiError } from '../../errors.js'
+import type { EventQueue } from '../../runtime/event-queue.js'
+import type { Journal } from '../../runtime/journal.js'
+import type { CheckedOptions } from '../../runtime/options.js'
+import type { Transfer } from '../../runtime/transfer.js'
+import type { Member, ViewEvent } from '../../types.js'
+import { viewEvent } from '../../view/published.js'
+import { SHARED_STATE } from '../../wire/features.js'
+import { Checkpointer } from '../checkpoint/checkpointer.js'
+import { CheckpointPolicy } from '../checkpoint/policy.js'
+import type { SnapshotSource } from '../checkpoint/snapshot-source.js'
+import { LogWarnings } from '../checkpoint/warnings.js'
+import { messageOf, type PeerLink, sendToPeer } from '../chunks.js'
+import { pack } from '../msgpack/index.js'
+import { LogLink } from './log-link.js'
+import { CLASS, FORMAT, TAG } from './log-messages.js'
+import { type Arrival, LogReceiver } from './log-receiver.js'
+import { LogSender } from './log-sender.js'
+import { Replay } from './replay.js'
+
+export interface HistoryHost {
+  readonly events: EventQueue
+  /** Sends a message to the member with that incarnation. */
+  send(to: string, data: Uint8Array, messageClass: number): Promise<unknown>
+  /** Size of the largest message that `send` accepts. */
+  payloadBytesMax(): number
+  nextTurn(): Promise<void>
+  member(incarnation: string): Member
+  consume(delivery: Delivery): void
+  after(ms: number, fire: () => void): void
+  replicas(): SnapshotSource
+  /** Index of the last message that this member has delivered. */
+  index(): number
+  /** See `Durability.confirm`. */
+  confirm(): Promise<void>
+  /** See ReplayHost. */
+  reset(): boolean
+  /** A message has a wrong format. */
+  dropped(): void
+  /** This member has the log of the group on disk. */
+  restored(): void
+  failed(error: TuttiError, isOurs: boolean): void
+}
+
+/**
+ * The transfer in a group that keeps logs. A joiner receives the messages that its own log lacks, writes them to it, and then reads its log for the application. So
+ * a restarted member receives only what it has missed. docs/recovery.md has the details.
+ */
+export class LogTransfer implements Transfer {
+  readonly checkpoints: Checkpointer
+  readonly #journal: Journal
+  readonly #host: HistoryHost
+  readonly #replay: Replay
+  readonly #sender: LogSender
+  /** Null: this member receives no log. */
+  #receiver: LogReceiver | null = null
+  /** Number of transfers that have begun or were abandoned. */
+  #transfers = 0
+  /** The application receives events as they come. Otherwise it reads the log. */
+  #isLive = false
+  /** Events besides messages that have come while the application reads the log. */
+  #pending: DeliveredEvent[] = []
+  #view: ViewEvent | null = null
+  #isFounder = false
+  /** The features of the last view. */
+  #features = 0
+
+  constructor(journal: Journal, options: CheckedOptions, host: HistoryHost) {
+    this.#journal = journal
+    this.#host = host
+    const warn = (error: TuttiError) => host.failed(error, true)
+    const failed = (error: unknown) => this.#fail(error)
+    this.#replay = new Replay(journal, options.state, { ...host, warn, failed })
+    const warnings = new LogWarnings(options)
+    this.checkpoints = new Checkpointer(journal, options, warnings, {
+      position: () => this.#position(),
+      isUnsettled: () => this.#replay.isUnsettled,
+      betweenEvents: reached => this.#betweenEvents(reached),
+      index: host.index,
+      replicas: host.replicas,
+      nextTurn: host.nextTurn,
+    })
+    const policy = new CheckpointPolicy(journal, this.checkpoints, warnings, options.log?.checkpointBytes)
+    journal.onAppend(() => policy.poll())
+    this.#sender = new LogSender(journal, this.checkpoints, {
+      link: (to, isWanted) => this.#linkToJoiner(to, isWanted),
+      confirm: () => succeeds(host.confirm()),
+      failed,
+    })
+  }
+
+  get provider(): Member | undefined {
+    return this.#receiver?.provider
+  }
+
+  get receivedBytes(): number {
+    return this.#receiver?.receivedBytes ?? 0
+  }
+
+  /** Index of the last message that the application's state can contain now. */
+  #position(): number {
+    if (this.#isLive) this.#betweenEvents(() => {})
+    return this.#host.events.position
+  }
+
+  #betweenEvents(reached: (position: number) => void): void {
+    const { events } = this.#host
+    // Messages of channels have indexes too, and do not reach the application this way.
+    const index = this.#isLive ? this.#host.index() : 0
+    events.mark(() => {
+      events.position = Math.max(events.position, index)
+      reached(events.position)
+    })
+  }
+
+  exchange({ view, provider, receivers, index, isFirst }: StateEvent): void {
+    this.#features = view.features
+    const boundary = this.#journal.persisted.views.findLast(logged => logged.view.tag === view.tag)?.number ?? 0
+    this.#sender.installed(receivers, boundary)
+    if (provider === null) return this.#complete()
+    // The others can agree on a view before they learn that this member has the log.
+    if (!isFirst && (this.provider?.incarnation ?? provider) === provider) return
+    // Otherwise the application could receive new events before the older ones that this member lacks.
+    this.abandon()
+    this.#receiver = new LogReceiver(this.#host.member(provider), index, {
+      journal: this.#journal,
+      checkpoints: this.checkpoints,
+      request: request => sendToPeer(pack(request), this.#linkTo(provider)),
+      consume: this.#host.consume,
+      cut: index => this.#replay.cut(index),
+      completed: () => {
+        this.#complete()
+        this.#host.events.flush()
+      },
+      failed: error => this.#fail(error),
+    })
+  }
+
+  hold(batch: DeliveredEvent[]): boolean {
+    if (this.#isLive) {
+      this.#replay.passed(batch)
+      return false
+    }
+    for (const event of batch.splice(0)) {
+      if (event instanceof Delivery && event.type === 'messages') this.#replay.postpone(event)
+      else if (event.type === 'view') {
+        this.#view = event
+        this.#isFounder ||= event.change.isFounder
+        // These come before the messages that this member lacks.
+      } else if (event.type === 'excluded' || event.type === 'merged') batch.push(event)
+      else this.#pending.push(event)
+    }
+    return batch.length === 0
+  }
+
+  received(delivery: Delivery): boolean {
+    if (delivery.channel !== TAG) return false
+    const { incarnation } = delivery.from
+    const arrivals: Arrival[] = []
+    for (const { data } of delivery.messages()) {
+      const message = FORMAT.read(data)
+      if (message === null) this.#host.dropped()
+      else if (message[0] === 'after' || message[0] === 'more') this.#sender.requested(incarnation, message)
+      else arrivals.push([message, data.length])
+    }
+    if (this.#receiver?.provider.incarnation === incarnation) this.#receiver.add(arrivals, delivery)
+    else this.#host.consume(delivery)
+    return true
+  }
+
+  get isGiving(): boolean {
+    return this.#sender.isGiving
+  }
+
+  abandon(): void {
+    this.#transfers++
+    this.#isLive = false
+    this.#replay.stop()
+    this.checkpoints.abandon()
+    this.#stopReceiving()
+  }
+
+  /** This member closes. Resolves when no checkpoint is under way. */
+  close(): Promise<unknown> {
+    this.#receiver?.stop()
+    return this.checkpoints.close()
+  }
+
+  end(done: () => void): void {
+    done()
+  }
+
+  #stopReceiving(): void {
+    this.#receiver?.stop()
+    this.#receiver = null
+  }
+
+  /** This member cannot use its log, and leaves. Later events could follow a gap, so the application receives none. */
+  #fail(error: unknown): void {
+    this.#isLive = false
+    this.#receiver?.stop()
+    this.#host.failed(error as TuttiError, false)
+    this.#host.events.close()
+  }
+
+  #linkTo(to: string): PeerLink {
+    return { payloadBytesMax: this.#host.payloadBytesMax(), send: data => this.#host.send(to, data, CLASS) }
+  }
+
+  #linkToJoiner(to: string, isWanted: () => boolean): LogLink {
+    return new LogLink({
+      ...this.#linkTo(to),
+      isWanted,
+      nextTurn: this.#host.nextTurn,
+      canFragment: () => (this.#features & SHARED_STATE) !== 0,
+      failed: cause => {
+        // The send has failed with the error that closed this member, which is reported already.
+        if (this.checkpoints.isClosed) return
+        const problem = `the log could not be sent to a joiner: ${messageOf(cause)}`
+        this.#host.failed(new TuttiError('ERR_TUTTI_STATE', problem, { cause }), true)
+      },
+    })
+  }
+
+  /** This member has the log of the group. */
+  #complete(): void {
+    this.#stopReceiving()
+    const journal = this.#journal
+    journal.release()
+    const transfers = this.#transfers
+    // Also at each later view: without it, a member would wait after a crash for others that have left since then.
+    journal.sync(() => {
+      if (transfers === this.#transfers) this.#host.restored()
+    })
+    if (this.#isLive) return
+    this.#replay.begin(() => {
+      this.#isLive = true
+      const view = this.#view!
+      const { members } = view.view
+      const change = { joined: members, left: [], stayed: [], promoted: [], isFounder: this.#isFounder }
+      return [viewEvent(view.view, change, view.agreed, []), ...this.#pending.splice(0)]
+    })
+  }
+}
+
+const succeeds = (promise: Promise<unknown>): Promise<boolean> =>
+  promise.then(
+    () => true,
+    () => false,
+  )

@@ -1,0 +1,264 @@
+import { type DeliveredEvent, Delivery } from '../../delivery.js'
+import { TuttiError } from '../../errors.js'
+import { applicationChunks, type LoadedState, lastState } from '../../log/checkpoint-state.js'
+import { MESSAGES_HEAD_BYTES, messagesHead, senderIn } from '../../log/messages-record.js'
+import { typeOf } from '../../log/record.js'
+import type { LogRecord } from '../../ports.js'
+import { CatchUpThrottle } from '../../runtime/catch-up-throttle.js'
+import type { EventQueue } from '../../runtime/event-queue.js'
+import type { Journal } from '../../runtime/journal.js'
+import { Slab } from '../../slab.js'
+import type { RecoveredEvent, View } from '../../types.js'
+import { publish } from '../../view/published.js'
+import type { AgreedView } from '../../wire/view-codec.js'
+import type { GroupState } from './snapshot-transfer.js'
+
+/** The application receives events as they come once it is behind by this number of records only. */
+const LAG_MAX = 1_000
+/** How long senders wait for an application that reads nothing more from the log. It may be waiting for a send of its own. */
+const IDLE_MS = 250
+
+export interface ReplayHost {
+  readonly events: EventQueue
+  consume(delivery: Delivery): void
+  after(ms: number, fire: () => void): void
+  /** Emits 'reset'. Returns whether the application listens for it. */
+  reset(): boolean
+  /** The application cannot receive the history of the group. */
+  failed(error: unknown): void
+  /** Reports an error that does not end the membership. */
+  warn(error: TuttiError): void
+}
+
+/** One pass of the application through the log. It begins when the application has processed all earlier events. */
+interface Reading {
+  /** Index of the last message that the application does not need. */
+  position: number
+  /** Number of its last record; infinite while the application has not caught up. */
+  last: number
+  isStopped: boolean
+}
+
+/**
+ * Reads the log for the application: the last checkpoint and the messages since then, or only those that the application has missed. Nothing is read before
+ * the application listens, and nothing is kept in memory.
+ */
+export class Replay {
+  readonly #journal: Journal
+  readonly #state: GroupState | undefined
+  readonly #host: ReplayHost
+  /** Index of the last message that the application has received, or will receive from the queue. */
+  #position = 0
+  /** Index of the last message that the application reads from the log, or has read there. */
+  #readTo = 0
+  /** The group does not have the application's messages above this index. The next reading removes them. */
+  #cutTo = Number.POSITIVE_INFINITY
+  /** Number of such messages since the last `recovered`. */
+  #orphans = 0
+  /** The reading that has not caught up; null: none. An earlier one may still give the application what is left of it. */
+  #reading: Reading | null = null
+  /** Null: the application is not catching up now. */
+  #throttle: CatchUpThrottle | null = null
+  #readBytes = 0
+  #isRewinding = false
+  #hasFailed = false
+  readonly #published = new WeakMap<AgreedView, View>()
+
+  constructor(journal: Journal, state: GroupState | undefined, host: ReplayHost) {
+    this.#journal = journal
+    this.#state = state
+    this.#host = host
+  }
+
+  /** These events go to the application without the log. Removes messages that it reads there, because they were logged a turn before their delivery. */
+  passed(batch: DeliveredEvent[]): void {
+    for (let i = 0; i < batch.length; i++) {
+      const event = batch[i]
+      if (!(event instanceof Delivery) || event.index === undefined) continue
+      if (event.index > this.#readTo) this.#position = event.index + event.count - 1
+      else {
+        batch.splice(i--, 1)
+        this.#host.consume(event)
+      }
+    }
+  }
+
+  /** The application will read these new messages from the log. */
+  postpone(delivery: Delivery): void {
+    const consume = () => this.#host.consume(delivery)
+    if (this.#throttle === null) consume()
+    else this.#throttle.consume(delivery.bytes, consume)
+  }
+
+  /** Messages with a higher index are not those of the group. */
+  cut(index: number): void {
+    this.#cutTo = Math.min(this.#cutTo, index)
+  }
+
+  /** The application's state may contain messages that the group has lost, or is being replaced. */
+  get isUnsettled(): boolean {
+    return this.#isRewinding || this.#host.events.position > this.#cutTo
+  }
+
+  /** @param goLive  called when the application has almost caught up. From then on events go into the queue. Returns those that come first */
+  begin(goLive: () => DeliveredEvent[]): void {
+    if (this.#reading !== null || this.#hasFailed) return
+    this.#reading = { position: 0, last: Number.POSITIVE_INFINITY, isStopped: false }
+    const batches = this.#read(this.#reading, goLive)
+    this.#host.events.source(async () => {
+      try {
+        return (await batches.next()).value ?? null
+      } catch (error) {
+        this.#hasFailed = true
+        this.#host.failed(error)
+        return null
+      }
+    })
+  }
+
+  /** Ends a reading that has not caught up. The next one continues there. */
+  stop(): void {
+    if (this.#reading !== null) this.#reading.isStopped = true
+    this.#reading = null
+  }
+
+  async *#read(reading: Reading, goLive: () => DeliveredEvent[]): AsyncGenerator<DeliveredEvent[], undefined> {
+    if (reading.isStopped) return
+    const release = this.#journal.retain('records')
+    let last: DeliveredEvent[] | undefined
+    try {
+      last = yield* this.#messages(reading, goLive)
+    } finally {
+      release()
+    }
+    if (last !== undefined) yield last
+  }
+
+  /** Yields the messages of the log. Returns the events that follow them, unless the reading was stopped. */
+  async *#messages(
+    reading: Reading,
+    goLive: () => DeliveredEvent[],
+  ): AsyncGenerator<DeliveredEvent[], DeliveredEvent[] | undefined> {
+    const { port, persisted } = this.#journal
+    reading.position = await this.#rewind()
+    // The record of this view may be gone.
+    const begin = persisted.views.findLast(({ index }) => index <= reading.position)
+    let view = begin?.view
+    let next = begin?.number ?? 1
+    let replayed = 0
+    let first: DeliveredEvent[] = []
+    while (next <= reading.last) {
+      if (reading.isStopped) return
+      if (reading === this.#reading && this.#journal.last - next < LAG_MAX) {
+        reading.last = this.#journal.last
+        this.#readTo = persisted.index
+        this.#reading = null
+        this.#endPace()
+        first = goLive()
+      }
+      const upTo = Math.min(reading.last, this.#journal.last)
+      if (upTo >= next) await this.#journal.whenWritten(upTo)
+      for await (const records of port.read(next)) {
+        if (reading.isStopped) return
+        if (reading === this.#reading) this.#advance(records)
+        const batch: DeliveredEvent[] = []
+        for (const record of records) {
+          if (record.number > upTo) break
+          next = record.number + 1
+          if (typeOf(record) === 'view') view = persisted.views.find(({ number }) => number === record.number)?.view
+          else if (typeOf(record) === 'messages') {
+            const delivery = this.#deliveryOf(record, view, reading)
+            if (delivery === null) continue
+            replayed += delivery.count
+            batch.push(delivery)
+          }
+        }
+        if (batch.length > 0) yield batch
+        if (next > upTo) break
+      }
+    }
+    const orphans = this.#orphans
+    this.#orphans = 0
+    const recovered: RecoveredEvent = { type: 'recovered', replayed, orphans, cutBytes: port.cutBytes }
+    return [recovered, ...first]
+  }
+
+  #advance(records: readonly LogRecord[]): void {
+    const bytes = records.reduce((sum, { body }) => sum + body.length, 0)
+    this.#readBytes += bytes
+    if (this.#throttle === null) this.#endPaceIfIdle()
+    this.#throttle ??= new CatchUpThrottle(0)
+    this.#throttle.advance(bytes)
+  }
+
+  #endPaceIfIdle(): void {
+    const before = this.#readBytes
+    this.#host.after(IDLE_MS, () => (this.#readBytes === before ? this.#endPace() : this.#endPaceIfIdle()))
+  }
+
+  #endPace(): void {
+    this.#throttle?.end()
+    this.#throttle = null
+  }
+
+  /** Brings the application to a state that the messages of the log can follow. Returns the index of that state. */
+  async #rewind(): Promise<number> {
+    const { port, persisted } = this.#journal
+    const { events } = this.#host
+    const orphans = Math.max(0, this.#position - this.#cutTo)
+    this.#orphans += orphans
+    this.#cutTo = Number.POSITIVE_INFINITY
+    events.position = this.#position
+    if (orphans === 0 && this.#position > 0 && this.#position >= persisted.from) return this.#position
+    // No checkpoint may be written while the state is replaced.
+    this.#isRewinding = true
+    const checkpoint = await lastState(port, persisted)
+    if (checkpoint?.states.stateless === false && this.#state !== undefined)
+      await this.#restore(checkpoint, this.#state)
+    else if (orphans > 0) this.#reset(orphans)
+    this.#isRewinding = false
+    events.position = Math.max(this.#position, checkpoint?.states.index ?? 0)
+    return events.position
+  }
+
+  async #restore(checkpoint: LoadedState, state: GroupState): Promise<void> {
+    const { index } = checkpoint.states
+    try {
+      await state.restore(applicationChunks(checkpoint), { from: undefined, index })
+    } catch (cause) {
+      if (cause instanceof TuttiError) throw cause
+      const why = cause instanceof Error ? cause.message : String(cause)
+      throw new TuttiError('ERR_TUTTI_STATE', `state.restore failed: ${why}`, { cause })
+    }
+    this.#position = index
+  }
+
+  #reset(orphans: number): void {
+    this.#position = 0
+    if (this.#host.reset()) return
+    const problem = `the application has received up to ${orphans} messages that the group has lost`
+    const remedy = "start the process again, or add a listener for 'reset' that empties its state"
+    const error = new TuttiError('ERR_TUTTI_STATE', `${problem}: ${remedy}`)
+    // Checkpoints would pass a wrong state on to other members.
+    if (this.#state !== undefined) throw error
+    this.#host.warn(error)
+  }
+
+  /** The messages of a record that the application has not received, or null. */
+  #deliveryOf(record: LogRecord, view: AgreedView | undefined, reading: Reading): Delivery | null {
+    const { rank, safe, channel, count, index } = messagesHead(record)
+    const end = index + count - 1
+    if (view === undefined || channel !== 0 || end <= reading.position) return null
+    if (this.#journal.persisted.isCut(record.number, end, reading.last)) return null
+    const { body } = record
+    if (!this.#published.has(view)) this.#published.set(view, publish(view))
+    const from = senderIn(this.#published.get(view)!, rank)
+    const slab = new Slab(body, null)
+    const delivery = new Delivery('messages', from, view, 'total', safe, index, rank, 0, slab, false, 1, 0, true)
+    delivery.add(0, MESSAGES_HEAD_BYTES, body.length, count)
+    if (index <= reading.position) delivery.keepLast(end - reading.position)
+    reading.position = end
+    this.#position = Math.max(this.#position, end)
+    return delivery
+  }
+}

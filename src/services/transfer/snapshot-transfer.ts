@@ -1,0 +1,329 @@
+import { type DeliveredEvent, Delivery, type StateEvent } from '../../delivery.js'
+import { TuttiError } from '../../errors.js'
+import type { EventQueue } from '../../runtime/event-queue.js'
+import type { Transfer } from '../../runtime/transfer.js'
+import type { Member } from '../../types.js'
+import { channelTag, classOfChannel } from '../../wire/channel-tags.js'
+import { limitTooSmall, messageOf, sendChunks, sendToPeer } from '../chunks.js'
+import { Inbox } from '../inbox.js'
+
+/** The state of an application: bytes or text, or parts of it that are produced one after the other. */
+export type Snapshot = Uint8Array | string | Iterable<Uint8Array | string> | AsyncIterable<Uint8Array | string>
+
+/** Where a state comes from. */
+export interface StateOrigin {
+  /** The member that has sent it; undefined: it is a checkpoint in this member's own log. */
+  readonly from: Member | undefined
+  /** Index of the last message in total order that is part of the state. */
+  readonly index: number
+}
+
+/** How an application gives its state to joiners, and receives it. */
+export interface GroupState {
+  /**
+   * Returns the state after all events that the application has received so far. It is called between two events. The result must not change with later
+   * events: an iterable has to work on a copy, which the call makes before it returns.
+   */
+  snapshot(): Snapshot | Promise<Snapshot>
+  /** Replaces the state of the application. The first view and messages follow when the promise resolves. */
+  restore(chunks: AsyncIterable<Buffer>, origin: StateOrigin): unknown
+  /** true: only `group.checkpoint` writes checkpoints. For an application whose state lags behind the messages that it has received. */
+  readonly manualCheckpoints?: boolean | undefined
+}
+
+/** Messages of the transfer have this channel, and begin with a byte that tells what follows. */
+const TAG = channelTag('tutti:state')
+const CLASS = classOfChannel(TAG)
+const PART = 0
+const END = 1
+const FAILED = 2
+/** The kind, and one byte of the state. */
+const PAYLOAD_BYTES_MIN = 2
+/** An application may yield its state row by row, and a turn of the event loop for each would be slow. */
+export const SNAPSHOT_PARTS_PER_TURN = 256
+
+/** The parts of a group with which the transfer works. */
+export interface TransferHost {
+  readonly events: EventQueue
+  /** Sends a message to the member with that incarnation. */
+  send(to: string, data: Uint8Array, messageClass: number): Promise<unknown>
+  /** Size of the largest message that `send` accepts. */
+  payloadBytesMax(): number
+  nextTurn(): Promise<void>
+  member(incarnation: string): Member
+  /** Copies unread messages, and counts them as consumed. Returns their bytes. */
+  setAside(delivery: Delivery): number
+  consume(delivery: Delivery): void
+  /** Gives events to the application. */
+  release(events: DeliveredEvent[]): void
+  /** The application has the group's state. */
+  restored(): void
+  /** The state cannot be given or received. */
+  failed(error: TuttiError, isOurs: boolean): void
+}
+
+/** A state that is sent. Another one may follow for the same receiver, after a change of the lineage. */
+interface Outgoing {
+  isSent: boolean
+}
+
+/** A state that arrives. */
+interface Incoming {
+  readonly event: StateEvent
+  readonly from: Member
+  readonly inbox: Inbox<Buffer>
+  /** The sender is gone, or this member is. */
+  isLost: boolean
+  /** The application has received a part. */
+  isBegun: boolean
+  /** All parts are here, so the sender is not needed any longer. */
+  isWhole: boolean
+}
+
+/**
+ * Gives the application's state to joiners, and receives it as a joiner. The state is that before the first event of a view, because all members that come
+ * from the view before have received the same messages then. If the sender fails, there is another view, and the next sender begins with the state
+ * before that one. docs/state.md has the details.
+ */
+export class SnapshotTransfer implements Transfer {
+  readonly #state: GroupState | undefined
+  readonly #heldBytesMax: number
+  readonly #host: TransferHost
+  /** The members that receive the state from this one, by incarnation. */
+  readonly #receivers = new Map<string, Outgoing>()
+  #incoming: Incoming | null = null
+  /** Parts from a member that sends the state according to a view that this one has not installed yet. */
+  #early: Delivery[] = []
+  /** Events that follow the state, and the places at which this member gives its own state to others. */
+  #held: (DeliveredEvent | (() => void))[] = []
+  #heldBytes = 0
+  /** Settles when the application's last `restore` has. */
+  #restoring: Promise<unknown> = Promise.resolve()
+  /** See `end`. */
+  #ended = (): void => {}
+  /** Bytes of the state that have arrived. */
+  receivedBytes = 0
+
+  /** @param heldBytesMax  size of the messages that are kept in memory while the state arrives */
+  constructor(state: GroupState | undefined, heldBytesMax: number, host: TransferHost) {
+    this.#state = state
+    this.#heldBytesMax = heldBytesMax
+    this.#host = host
+  }
+
+  /** The member from which this one receives the state, or undefined. */
+  get provider(): Member | undefined {
+    return this.#incoming?.from
+  }
+
+  /** Other members have not received the whole state from this one. */
+  get isGiving(): boolean {
+    return [...this.#receivers.values()].some(({ isSent }) => !isSent)
+  }
+
+  /** A view follows, for which members exchange the state. */
+  exchange(event: StateEvent): void {
+    const { provider, receivers, view, isFirst } = event
+    const incoming = this.#incoming
+    if (provider === null) {
+      // The state that this member gives to others contains the messages that it has held.
+      if (!incoming?.isWhole) this.#beginWithOwn(incoming?.event.view.lineage === view.lineage)
+      // The others can agree on a view before they learn that this member has the state.
+    } else if (isFirst || (incoming !== null && !incoming.isWhole && incoming.from.incarnation !== provider)) {
+      this.#drop()
+      this.#await(event, this.#host.member(provider))
+    }
+    this.#giveTo(receivers)
+  }
+
+  #giveTo(receivers: readonly string[]): void {
+    for (const to of this.#receivers.keys()) if (!receivers.includes(to)) this.#receivers.delete(to)
+    for (const to of receivers) {
+      if (this.#receivers.has(to)) continue
+      const transfer = { isSent: false }
+      this.#receivers.set(to, transfer)
+      const isAwaited = () => this.#receivers.get(to) === transfer
+      const give = async (): Promise<void> => {
+        if (isAwaited()) await this.#give(to, isAwaited)
+        transfer.isSent = true
+      }
+      if (this.#incoming === null) this.#host.events.mark(() => void give())
+      else this.#held.push(() => void give())
+    }
+  }
+
+  /** Keeps events that follow a state which has not arrived. Returns false if there is none. */
+  hold(batch: readonly DeliveredEvent[]): boolean {
+    if (this.#incoming === null) return false
+    for (const event of batch) {
+      this.#held.push(event)
+      // Beyond the bound the messages keep the senders' windows closed, because this member could never catch up.
+      if (event instanceof Delivery && this.#heldBytes < this.#heldBytesMax) {
+        this.#heldBytes += this.#host.setAside(event)
+      }
+    }
+    return true
+  }
+
+  /** Takes a message of the transfer. Returns false for other messages. */
+  received(delivery: Delivery): boolean {
+    if (delivery.channel !== TAG) return false
+    const incoming = this.#incoming
+    if (delivery.type !== 'told' || incoming === null || incoming.isWhole) this.#host.consume(delivery)
+    else if (delivery.from.incarnation === incoming.from.incarnation) this.#take(delivery, incoming)
+    else this.#early.push(delivery)
+    return true
+  }
+
+  #take(part: Delivery, incoming: Incoming): void {
+    const messages = part.messages().map(({ data }) => data)
+    incoming.isWhole ||= messages.some(data => data[0] === END)
+    incoming.inbox.add(messages, () => this.#host.consume(part))
+  }
+
+  /** This member has left. Calls `ended` when no events follow any longer: those after a state that has arrived still do. */
+  end(ended: () => void): void {
+    if (!this.#incoming?.isWhole) this.abandon()
+    if (this.#incoming === null) ended()
+    else this.#ended = ended
+  }
+
+  /** This member's part in the group has ended, or the sender's. */
+  abandon(): void {
+    for (const part of this.#early.splice(0)) this.#host.consume(part)
+    this.#drop()
+  }
+
+  /** The state does not come from its sender any longer. */
+  #drop(): void {
+    const incoming = this.#incoming
+    if (incoming === null) return
+    const held = this.#held
+    incoming.isLost = true
+    incoming.inbox.abort(
+      new TuttiError('ERR_TUTTI_STATE', `${incoming.from.name} has left before it had sent the state`),
+    )
+    for (const event of held) if (event instanceof Delivery) this.#host.consume(event)
+    this.#incoming = null
+    this.#held = []
+    this.#heldBytes = 0
+    // The end of a lineage matters to the application also without the messages before it.
+    this.#host.release(held.filter(event => typeof event !== 'function' && event.type === 'merged') as DeliveredEvent[])
+  }
+
+  /** @param isAwaited  whether the receiver still needs this transfer */
+  async #give(to: string, isAwaited: () => boolean): Promise<void> {
+    const host = this.#host
+    const payloadBytesMax = host.payloadBytesMax()
+    // The receiver knows the limit too, and reports it.
+    if (payloadBytesMax < PAYLOAD_BYTES_MIN) return
+    const link = { payloadBytesMax, isWanted: isAwaited, send: (data: Uint8Array) => host.send(to, data, CLASS) }
+    const report = (problem: string, cause: unknown) =>
+      host.failed(new TuttiError('ERR_TUTTI_STATE', `${problem}: ${messageOf(cause)}`, { cause }), true)
+    try {
+      await sendChunks(await this.#state!.snapshot(), {
+        ...link,
+        encode: chunk => withKind(PART, chunk),
+        end: Uint8Array.of(END),
+        nextTurn: host.nextTurn,
+        partsPerTurn: SNAPSHOT_PARTS_PER_TURN,
+      })
+    } catch (error) {
+      // A member that is leaving may decline, and then another one sends the state.
+      if (!isAwaited() || (error instanceof TuttiError && error.code === 'ERR_TUTTI_LEFT')) return
+      report('state.snapshot failed', error)
+      const notice = withKind(FAILED, Buffer.from(messageOf(error))).subarray(0, payloadBytesMax)
+      await sendToPeer(notice, link).catch(cause => report('the joiner could not be told of the failure', cause))
+    }
+  }
+
+  #await(event: StateEvent, from: Member): void {
+    const incoming: Incoming = {
+      event,
+      from,
+      inbox: new Inbox(),
+      isLost: false,
+      isBegun: false,
+      isWhole: false,
+    }
+    this.#incoming = incoming
+    this.receivedBytes = 0
+    const early = this.#early
+    this.#early = []
+    for (const part of early) {
+      if (part.from.incarnation === from.incarnation) this.#take(part, incoming)
+      else this.#early.push(part)
+    }
+    this.#host.events.supersede(() => {
+      this.#restoring = this.#restoring.then(() => this.#restore(incoming))
+    })
+  }
+
+  async #restore(incoming: Incoming): Promise<void> {
+    if (incoming.isLost) return
+    const { event, from } = incoming
+    try {
+      const missingBytes = PAYLOAD_BYTES_MIN - this.#host.payloadBytesMax()
+      if (missingBytes > 0) throw limitTooSmall(missingBytes)
+      await this.#state!.restore(this.#partsFrom(incoming), { from, index: event.index })
+      if (!incoming.isLost) this.#complete()
+    } catch (error) {
+      if (incoming.isLost) return
+      const why = messageOf(error)
+      const cause = { cause: error }
+      const isOurs = !(error instanceof TuttiError)
+      const problem = isOurs ? `state.restore failed: ${why}` : why
+      this.#host.failed(new TuttiError('ERR_TUTTI_STATE', problem, cause), false)
+      this.#ended()
+    }
+  }
+
+  async *#partsFrom(incoming: Incoming): AsyncGenerator<Buffer> {
+    for await (const data of incoming.inbox) {
+      if (data[0] === END) return
+      const part = data.subarray(1)
+      if (data[0] === FAILED)
+        throw new TuttiError('ERR_TUTTI_STATE', `${incoming.from.name} could not give the state: ${part}`)
+      this.receivedBytes += part.length
+      incoming.isBegun = true
+      yield part
+    }
+  }
+
+  /** No member has the state any longer, so the others begin with that of this one. */
+  #beginWithOwn(isSameLineage: boolean): void {
+    const incoming = this.#incoming
+    if (incoming === null) return
+    if (!incoming.isBegun) {
+      // The messages of a lineage of which this member has never had the state mean nothing to it.
+      if (!isSameLineage) this.abandon()
+      return this.#complete()
+    }
+    const why = `${incoming.from.name} has left before it had sent the whole state, and no other member has it`
+    this.abandon()
+    this.#host.failed(new TuttiError('ERR_TUTTI_STATE', why), false)
+  }
+
+  /** The application has the state. The events since then follow. */
+  #complete(): void {
+    const held = this.#held
+    this.#held = []
+    // The application may not have read everything.
+    this.abandon()
+    let events: DeliveredEvent[] = []
+    for (const item of held) {
+      if (typeof item !== 'function') {
+        events.push(item)
+        continue
+      }
+      this.#host.release(events)
+      events = []
+      this.#host.events.mark(item)
+    }
+    this.#host.release(events)
+    this.#host.restored()
+    this.#ended()
+  }
+}
+
+const withKind = (kind: number, data: Uint8Array): Buffer => Buffer.concat([Uint8Array.of(kind), data])

@@ -1,0 +1,215 @@
+import { type GapSource, NackScheduler } from '../multicast/nack-scheduler.js'
+import type { ReceiveWindow } from '../multicast/receive-window.js'
+import { Repair, SENDER_ROUNDS } from '../multicast/repair.js'
+import { RoundTrip } from '../multicast/round-trip.js'
+import type { SendWindow } from '../multicast/send-window.js'
+import type { Slab, SlabPool } from '../slab.js'
+import type { Endpoint } from '../types.js'
+import { gapsOf } from '../wire/control-codec.js'
+import type { tutti } from '../wire/generated/control.js'
+import { lengthOf } from '../wire/header.js'
+import { trainBytes } from '../wire/packer.js'
+import { type Counters, countDrop } from './counters.js'
+import type { Outbox } from './outbox.js'
+
+export interface RecoveryOptions {
+  /** By rank. */
+  readonly endpoints: readonly Endpoint[]
+  /** Where a packet goes that several members miss: null is the whole group. */
+  readonly everyone: Endpoint | null
+  readonly packetBytes: number
+  /** This member's rank. */
+  readonly rank: number
+  readonly counters: Counters
+  readonly outbox: Outbox
+  /** Slabs of one train each, for resent packets. */
+  readonly pool: SlabPool
+  readonly random: () => number
+  /** The packets that this member holds of the stream of `rank`. */
+  readonly windowOf: (rank: number) => ReceiveWindow | SendWindow
+  /** Requests packets from one member, or from the whole group (null). */
+  readonly nack: (to: Endpoint | null, gaps: tutti.Gap.$Properties[]) => void
+}
+
+/** Requests the packets that this member misses, and resends those that others miss: docs/feedback-suppression.md. */
+export class LossRecovery {
+  readonly roundTrip: RoundTrip
+  readonly #nacks: NackScheduler
+  readonly #repair: Repair
+  readonly #trains: RepairTrains
+  readonly #options: RecoveryOptions
+
+  constructor(options: RecoveryOptions) {
+    const { endpoints, packetBytes, rank, random, outbox, pool } = options
+    this.#options = options
+    this.roundTrip = new RoundTrip(endpoints.length, random)
+    this.#nacks = new NackScheduler(this.roundTrip)
+    this.#repair = new Repair(rank, this.roundTrip)
+    this.#trains = new RepairTrains(packetBytes, outbox, pool)
+  }
+
+  get deadlineMs(): number {
+    return Math.min(this.#nacks.deadlineMs, this.#repair.deadlineMs)
+  }
+
+  /** Packets are missing that were requested often, and did not arrive. */
+  get isStuck(): boolean {
+    return this.#nacks.isStuck
+  }
+
+  /** Packets of `rank` are missing in `window`. */
+  gap(rank: number, window: GapSource): void {
+    this.#nacks.gap(rank, window)
+  }
+
+  /** A missing packet arrived. */
+  filled(rank: number, seq: number, nowMs: number): void {
+    this.#nacks.filled(rank, seq, nowMs)
+    this.#repair.seen(rank, seq, nowMs)
+  }
+
+  /** A packet arrived again, so another member has resent it. */
+  seen(rank: number, seq: number, nowMs: number): void {
+    this.#repair.seen(rank, seq, nowMs)
+  }
+
+  /** Member `rank` requests packets. */
+  nacked(rank: number, nack: tutti.Nack.$Properties, nowMs: number): void {
+    const { endpoints, counters, windowOf } = this.#options
+    const gaps = gapsOf(nack)
+    if (gaps === null) return countDrop(counters, 'malformed')
+    for (const { rank: origin, round, ranges } of gaps) {
+      if (origin == null || ranges == null || origin >= endpoints.length) {
+        countDrop(counters, 'malformed')
+        continue
+      }
+      if (this.#nacks.heard(origin, round ?? 0, ranges, nowMs)) counters.nacksSuppressed++
+      if (!this.#leavesToOthers(origin, round ?? 0)) {
+        this.#repair.requested(origin, windowOf(origin), rank, round ?? 0, ranges, nowMs)
+      }
+    }
+  }
+
+  /** The caller calls this at the end of every turn, and when `deadlineMs` has passed. */
+  due(nowMs: number): void {
+    if (nowMs >= this.#nacks.deadlineMs) this.#request(nowMs)
+    if (nowMs >= this.#repair.deadlineMs) this.#resendDue(nowMs)
+    this.#trains.flush()
+  }
+
+  #resendDue(nowMs: number): void {
+    const again: (() => void)[] = []
+    this.#repair.due(nowMs, (origin, seq, to, round) => {
+      this.#resend(origin, seq, to)
+      if (round > 0) again.push(() => this.#resend(origin, seq, to))
+    })
+    // A packet that was lost twice delays everything behind it, in total order the messages of all senders. A second copy of
+    // these few packets costs little, and only a tenth as many are requested again.
+    for (const resend of again) resend()
+  }
+
+  /**
+   * Whether this member leaves a packet of its own to others. If it was requested so often, the requester may be cut off from this
+   * member alone. But other members wait before they resend, and do nothing if somebody was faster, as the sender always is. So
+   * the sender stands back in every second round.
+   */
+  #leavesToOthers(origin: number, round: number): boolean {
+    const { rank, endpoints } = this.#options
+    return origin === rank && endpoints.length > 2 && round >= 2 * SENDER_ROUNDS && round % 2 === 0
+  }
+
+  #request(nowMs: number): void {
+    const toAll: tutti.Gap.$Properties[] = []
+    this.#nacks.due(nowMs, (rank, gaps) => {
+      const toSender: tutti.Gap.$Properties[] = []
+      for (const { round, ranges } of gaps) {
+        // If NACKs do not suppress each other, the first ones concern the sender alone.
+        const isForSender = round < SENDER_ROUNDS && !this.roundTrip.suppresses
+        ;(isForSender ? toSender : toAll).push({ rank, round, ranges })
+      }
+      if (toSender.length > 0) this.#nack(this.#options.endpoints[rank], toSender)
+    })
+    if (toAll.length > 0) this.#nack(this.#options.everyone, toAll)
+  }
+
+  #nack(to: Endpoint | null, gaps: tutti.Gap.$Properties[]): void {
+    this.#options.counters.nacksSent++
+    this.#options.nack(to, gaps)
+  }
+
+  /** @param to  rank of the only member that requested the packet; null: several did */
+  #resend(origin: number, seq: number, to: number | null): void {
+    const { counters, rank, endpoints, everyone, windowOf } = this.#options
+    const window = windowOf(origin)
+    const bytes = window.bytesOf(seq)
+    if (bytes === undefined) return
+    counters.repairsSent++
+    if (origin !== rank) counters.repairsForOthers++
+    this.#trains.add(to === null ? everyone : endpoints[to], bytes, window.offsetOf(seq))
+  }
+}
+
+interface RepairTrain {
+  readonly to: Endpoint | null
+  slab: Slab
+  length: number
+  /** The last packet was a short one, so no other may follow. */
+  isEnded: boolean
+}
+
+/**
+ * Collects the packets that are resent in one turn into one train for each destination. Lost packets lie scattered over many slabs,
+ * and copying one costs a fraction of a system call.
+ */
+class RepairTrains {
+  readonly #packetBytes: number
+  readonly #trainBytes: number
+  readonly #outbox: Outbox
+  readonly #pool: SlabPool
+  readonly #trains = new Map<Endpoint | null, RepairTrain>()
+  /** Slabs that leave with this turn, and those of the turn before, which nothing reads any more. */
+  #leaving: Slab[] = []
+  #left: Slab[] = []
+
+  constructor(packetBytes: number, outbox: Outbox, pool: SlabPool) {
+    this.#packetBytes = packetBytes
+    this.#trainBytes = trainBytes(packetBytes)
+    this.#outbox = outbox
+    this.#pool = pool
+  }
+
+  /** Adds the packet at `at` in `bytes` to the train for `to`. */
+  add(to: Endpoint | null, bytes: Uint8Array, at: number): void {
+    const length = lengthOf(bytes, at)
+    let train = this.#trains.get(to)
+    if (train === undefined) {
+      train = { to, slab: this.#pool.take(), length: 0, isEnded: false }
+      this.#trains.set(to, train)
+    } else if (train.isEnded || train.length + length > this.#trainBytes) {
+      this.#send(train)
+      train.slab = this.#pool.take()
+      train.length = 0
+      train.isEnded = false
+    }
+    train.slab.bytes.set(bytes.subarray(at, at + length), train.length)
+    train.length += length
+    if (length < this.#packetBytes) train.isEnded = true
+  }
+
+  /** The caller calls this at the end of every turn. */
+  flush(): void {
+    if (this.#trains.size + this.#left.length + this.#leaving.length === 0) return
+    for (const slab of this.#left) slab.release()
+    this.#left.length = 0
+    for (const train of this.#trains.values()) this.#send(train)
+    this.#trains.clear()
+    const emptied = this.#left
+    this.#left = this.#leaving
+    this.#leaving = emptied
+  }
+
+  #send({ to, slab, length }: RepairTrain): void {
+    this.#outbox.send(to, slab.bytes, 0, length)
+    this.#leaving.push(slab)
+  }
+}

@@ -1,0 +1,84 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import pino from 'pino'
+import type { Waiting } from 'tutti'
+import { beforeEach, describe, expect, test } from 'vitest'
+import { INVITED, obstacleOf } from '../../src/membership/join-blockers.js'
+import { membersOf, newWorld } from './world.js'
+
+let sim: ReturnType<typeof newWorld>
+let seen: Waiting[]
+const waiting = (report: Waiting) => seen.push(report)
+beforeEach(() => {
+  sim = newWorld()
+  seen = []
+})
+
+describe('a call names a dead member that the group has not excluded yet', () => {
+  async function survivor() {
+    const [, b] = await membersOf(sim, ['a', 'b', 'c'], { failureTimeoutMs: 20_000 })
+    await sim.run(1_000)
+    sim.crash('c', { isSilent: true })
+    return b
+  }
+
+  test('a safe send', async () => {
+    const b = (await survivor()).on('waiting', waiting)
+    b.send('x', { safe: true }).catch(() => {})
+    await sim.run(2_600)
+    expect(seen).toMatchObject([{ call: 'send', reason: 'unanswered', members: ['c'] }])
+  })
+
+  test('leave', async () => {
+    const b = (await survivor()).on('waiting', waiting)
+    b.leave().catch(() => {})
+    await sim.run(2_600)
+    expect(seen).toMatchObject([{ call: 'leave', reason: 'unanswered', members: ['c'] }])
+  })
+
+  test('join', async () => {
+    await survivor()
+    sim.join('orders', { name: 'd', waiting }).catch(() => {})
+    await sim.run(2_600)
+    expect(seen).toMatchObject([{ call: 'join', reason: 'view-change', members: ['c'] }])
+  })
+})
+
+test('safe sends that follow each other without a break are not reported', async () => {
+  const [a, b] = await membersOf(sim, ['a', 'b'], { waiting })
+  sim.impair({ delayMs: [20, 20] })
+  let isOver = false
+  const sending = (async () => {
+    while (!isOver) await a.send('x', { safe: true })
+  })()
+  for (const member of [a, b]) member.on('message', () => {})
+  await sim.run(2_600)
+  isOver = true
+  await sim.until(sending)
+  expect(seen).toEqual([])
+})
+
+test('the logger and the diagnostics channel receive the report too', async () => {
+  const lines: unknown[] = []
+  const logger = pino({ level: 'warn' }, { write: line => lines.push(JSON.parse(line)) })
+  const published = (message: unknown) => waiting((message as { waiting: Waiting }).waiting)
+  subscribe('tutti:waiting', published)
+  sim.join('orders', { name: 'a', expect: 2, logger }).catch(() => {})
+  await sim.run(2_600)
+  unsubscribe('tutti:waiting', published)
+  for (const reports of [seen, lines]) expect(reports).toMatchObject([{ call: 'join', reason: 'members' }])
+})
+
+test('tell names the member that does not read', async () => {
+  const [a] = await membersOf(sim, ['a', 'b'])
+  a.on('waiting', waiting)
+  for (let i = 0; i < 10; i++) void a.tell('b', new Uint8Array(50_000))
+  await sim.run(2_600)
+  expect(seen).toMatchObject([{ call: 'send', reason: 'window', members: ['b'] }])
+})
+
+test('a joiner blames the packet size only if the invitation has not arrived', () => {
+  const wait = { reason: INVITED, members: [], atMs: 5_000 }
+  const reasonOf = (invitedAtMs: number) =>
+    obstacleOf({ group: true, answerAtMs: 5_000, refusedAtMs: 0, invitedAtMs, wait }, 0, 0, 5_010).reason
+  expect([reasonOf(0), reasonOf(5_000)]).toEqual(['packet-size', 'view-change'])
+})

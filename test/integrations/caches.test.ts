@@ -1,0 +1,157 @@
+import { BentoCache, bentostore } from 'bentocache'
+import { memoryDriver } from 'bentocache/drivers/memory'
+import { Cacheable } from 'cacheable'
+import { buildSchema, type ExecutionResult, parse, subscribe } from 'graphql'
+import type { Group } from 'tutti'
+import { TopicBus } from 'tutti/bus'
+import type { Simulation } from 'tutti/sim'
+import { beforeEach, describe, expect, test } from 'vitest'
+import { membersOf, newWorld } from '../group/world.js'
+
+let sim: Simulation
+beforeEach(() => {
+  sim = newWorld()
+})
+
+const KEYS = Array.from({ length: 50 }, (_, i) => `key ${i}`)
+
+describe('cacheable', () => {
+  function cacheOf(group: Group): Cacheable {
+    const bus = new TopicBus(group)
+    const cache = new Cacheable({ ttl: '1h', sync: { qified: bus.cacheable() } })
+    bus.on('missed', () => cache.clear())
+    return cache
+  }
+
+  const valuesOf = (cache: Cacheable) => sim.until(cache.getMany(KEYS))
+
+  test('has the same entries everywhere, although all members change the same keys at once', async () => {
+    const caches = (await membersOf(sim, ['a', 'b', 'c'])).map(cacheOf)
+    const changes = caches.flatMap((cache, member) =>
+      KEYS.flatMap((key, i) => [cache.set(key, { member }), (i + member) % 5 === 0 && cache.delete(key)]),
+    )
+    await sim.until(Promise.all(changes))
+    await sim.run(100)
+    const [first, ...others] = await Promise.all(caches.map(valuesOf))
+    expect(others).toEqual([first, first])
+    expect(first.filter(value => value !== undefined).length).toBeGreaterThan(10)
+  })
+
+  test('returns the value that was set last, also if the others set the key often', async () => {
+    const caches = (await membersOf(sim, ['a', 'b'])).map(cacheOf)
+    for (let i = 0; i < 50; i++) {
+      await sim.until(caches[0].set('mine', i))
+      expect(await caches[0].get('mine')).toBe(i)
+    }
+    await sim.run(10)
+    expect(await caches[1].get('mine')).toBe(49)
+  })
+
+  test('changes its store in order, also if the store needs longer for some changes', async () => {
+    const [group] = await membersOf(sim, ['a'])
+    const sync = new TopicBus(group).cacheable()
+    const log: string[] = []
+    const handler = (topic: string, turns: number) => async () => {
+      for (let i = 0; i < turns; i++) await null
+      log.push(topic)
+    }
+    await sync.subscribe('cache:set', { handler: handler('set', 100) })
+    await sync.subscribe('cache:delete', { id: 'x', handler: handler('delete', 0) })
+    const change = { id: '1', data: { key: 'x' } }
+    const set = sync.publish('cache:set', change).then(() => log.push('published'))
+    await sim.until(Promise.all([set, sync.publish('cache:delete', change)]))
+    expect([log[0], log.length]).toEqual(['set', 3])
+    await sync.unsubscribe('cache:delete', 'x')
+    await sim.until(sync.publish('cache:delete', change))
+    await sync.disconnect()
+    await sim.until(sync.publish('cache:set', change))
+    expect(log).toHaveLength(3)
+  })
+
+  test('has no outdated value after a member was cut off', async () => {
+    const groups = await membersOf(sim, ['a', 'b', 'c'])
+    const caches = groups.map(cacheOf)
+    await sim.until(Promise.all(KEYS.slice(0, 3).map(key => caches[0].set(key, 'old'))))
+    const heal = sim.partition(['c'])
+    // The others do not get this change in time, and one of them has a newer one later.
+    await sim.until(caches[2].set(KEYS[0], 'lost'))
+    await sim.until(caches[2].set(KEYS[2], 'late'))
+    expect(await caches[2].get(KEYS[2])).toBe('late')
+    await sim.until(caches[0].set(KEYS[1], 'new'))
+    heal()
+    await sim.runUntil(() => groups.every(({ view }) => view.members.length === 3))
+    await sim.run(1_000)
+    const [x, y, z] = await Promise.all(caches.map(cache => sim.until(cache.getMany(KEYS.slice(0, 3)))))
+    expect([x, y]).toEqual([
+      [undefined, 'new', undefined],
+      [undefined, 'new', undefined],
+    ])
+    expect(z).toEqual([undefined, undefined, undefined])
+  })
+})
+
+describe('bentocache', () => {
+  function cacheOf(group: Group) {
+    const bus = new TopicBus(group)
+    const cache = new BentoCache({
+      default: 'memory',
+      stores: { memory: bentostore().useL1Layer(memoryDriver()).useBus(bus.bentocache()) },
+    })
+    bus.on('missed', () => cache.clear())
+    return cache
+  }
+
+  test('drops a value at the other members, but not at the one that has written it', async () => {
+    const [a, b] = (await membersOf(sim, ['a', 'b'])).map(cacheOf)
+    await sim.until(a.set({ key: 'price', value: 1 }))
+    await sim.until(b.set({ key: 'price', value: 2 }))
+    await sim.run(10)
+    expect([await a.get({ key: 'price' }), await b.get({ key: 'price' })]).toEqual([undefined, 2])
+    await Promise.all([a, b].map(cache => cache.disconnect()))
+  })
+
+  test('has no outdated value after a member was cut off', async () => {
+    const groups = await membersOf(sim, ['a', 'b', 'c'])
+    const caches = groups.map(cacheOf)
+    await sim.until(caches[2].set({ key: 'price', value: 'old' }))
+    const heal = sim.partition(['c'])
+    await sim.until(caches[0].set({ key: 'price', value: 'new' }))
+    heal()
+    await sim.runUntil(() => groups.every(({ view }) => view.members.length === 3))
+    await sim.run(100)
+    expect(await caches[2].get({ key: 'price' })).toBeUndefined()
+    await Promise.all(caches.map(cache => cache.disconnect()))
+  })
+})
+
+describe('graphql-subscriptions', () => {
+  const schema = buildSchema('type Query { none: Int } type Subscription { price: Int }')
+
+  async function pricesOf(bus: TopicBus): Promise<AsyncGenerator<ExecutionResult>> {
+    const rootValue = { price: () => bus.graphql().asyncIterableIterator('PRICE') }
+    const result = await subscribe({ schema, document: parse('subscription { price }'), rootValue })
+    expect(result).toHaveProperty('next')
+    return result as AsyncGenerator<ExecutionResult>
+  }
+
+  test('a subscription receives what another member publishes, until it ends', async () => {
+    const [a, b] = (await membersOf(sim, ['a', 'b'])).map(group => new TopicBus(group))
+    const prices = await pricesOf(b)
+    for (const price of [1, 2]) await sim.until(a.graphql().publish('PRICE', { price }))
+    const first = [await sim.until(prices.next()), await sim.until(prices.next())]
+    expect(first.map(({ value }) => value.data.price)).toEqual([1, 2])
+    const next = prices.next()
+    await prices.return(undefined)
+    expect(await next).toEqual({ value: undefined, done: true })
+  })
+
+  test('a listener has a number, with which it ends', async () => {
+    const [pubsub] = (await membersOf(sim, ['a'])).map(group => new TopicBus(group).graphql())
+    const log: unknown[] = []
+    const id = await pubsub.subscribe('x', payload => log.push(payload))
+    await sim.until(pubsub.publish('x', 1))
+    pubsub.unsubscribe(id)
+    await sim.until(pubsub.publish('x', 2))
+    expect(log).toEqual([1])
+  })
+})

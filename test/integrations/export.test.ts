@@ -1,0 +1,255 @@
+import type { Group } from 'tutti'
+import { type Export, type Exported, type ExportStream, exportTo } from 'tutti/export'
+import { SeededRandom, type Simulation } from 'tutti/sim'
+import { beforeEach, describe, expect, test } from 'vitest'
+import { listen, membersOf, newWorld } from '../group/world.js'
+
+let sim: Simulation
+let stream: TestStream
+beforeEach(() => {
+  sim = newWorld()
+  stream = new TestStream()
+})
+
+const SAFE = { order: 'total', safe: true } as const
+
+/** Refuses tokens that do not rise, as Redis does. Every call takes some simulated milliseconds, before and after its effect. */
+class TestStream implements ExportStream {
+  readonly name = 'test'
+  readonly messages: Exported[] = []
+  readonly #random = new SeededRandom(3)
+  /** A stream that is down answers no call until it is up again. */
+  isDown = false
+  failure: Error | undefined
+
+  get texts(): string[] {
+    return this.messages.map(({ data }) => Buffer.from(data).toString())
+  }
+
+  async last(): Promise<bigint> {
+    await this.#delay()
+    const last = this.#last
+    await this.#delay()
+    return last
+  }
+
+  async append(messages: readonly Exported[]): Promise<number> {
+    await this.#delay()
+    if (this.failure !== undefined) throw this.failure
+    const later = messages.filter(({ token }) => token > this.#last)
+    this.messages.push(...later)
+    await this.#delay()
+    return later.length === messages.length ? later.length : 0
+  }
+
+  get #last(): bigint {
+    return this.messages.at(-1)?.token ?? 0n
+  }
+
+  async #delay(): Promise<void> {
+    do await sim.sleep(this.#random.next() % 10)
+    while (this.isDown)
+  }
+}
+
+/** The safe messages in total order that a member has received. */
+function received(group: Group): string[] {
+  const texts: string[] = []
+  group.on('message', message => {
+    if (message.order === 'total' && message.safe) texts.push(message.text())
+  })
+  return texts
+}
+
+const openAll = (groups: readonly Group[]): Export[] => groups.map(group => exportTo(group, stream))
+
+describe('an export', () => {
+  test('has each safe message in total order once, with its sender, and no other message', async () => {
+    const groups = await membersOf(sim, ['a', 'b', 'c'])
+    const all = received(groups[1])
+    const exports = openAll(groups)
+    for (let i = 0; i < 50; i++) {
+      for (const group of groups) {
+        void group.send(`${group.self.name}${i}`, SAFE)
+        void group.send('fifo', { safe: true })
+        void group.send('not safe', { order: 'total' })
+      }
+      await sim.run(5)
+    }
+    await sim.runUntil(() => all.length === 150)
+    await sim.until(Promise.all(exports.map(each => each.flush())))
+    expect(stream.texts).toEqual(all)
+    expect(stream.messages.every(({ from, data }) => Buffer.from(data).toString().startsWith(from))).toBe(true)
+  })
+
+  test.each(Array.from({ length: 10 }, (_, i) => i))(
+    'goes on exactly where a crashed exporter has stopped, seed %i',
+    async seed => {
+      const random = new SeededRandom(seed)
+      const groups = await membersOf(sim, ['a', 'b', 'c', 'd', 'e'])
+      const all = received(groups[4])
+      const exports = openAll(groups)
+      for (const crashed of ['a', 'b', '']) {
+        for (let i = 0; i < 40 + (random.next() % 20); i++) {
+          for (const group of groups.slice(2)) void group.send(`${group.self.name} ${crashed} ${i}`, SAFE)
+          await sim.run(random.next() % 5)
+        }
+        if (crashed !== '') sim.crash(crashed, { isSilent: random.next() % 2 === 0 })
+      }
+      await sim.run(2_000)
+      await sim.until(exports[4].flush())
+      expect(all.length).toBeGreaterThan(300)
+      expect(stream.texts).toEqual(all)
+    },
+  )
+
+  test('hands messages that the stream has not accepted to members that join later', async () => {
+    const groups = await membersOf(sim, ['a', 'b'])
+    const all = received(groups[0])
+    openAll(groups)
+    stream.isDown = true
+    for (let i = 0; i < 600; i++) await sim.until(groups[0].send(`early ${i}`, SAFE))
+    const late = await sim.join('orders', { name: 'c', packetBytes: 512 })
+    const last = exportTo(late, stream)
+    await sim.until(groups[1].send('late', SAFE))
+    await sim.until(last.ready)
+    for (const group of groups) await sim.until(group.leave())
+    stream.isDown = false
+    await sim.until(last.flush())
+    expect(all).toHaveLength(601)
+    expect(stream.texts).toEqual(all)
+  })
+
+  test('stays exact if the group excludes the exporter, which returns', async () => {
+    const groups = await membersOf(sim, ['a', 'b', 'c'])
+    const all = received(groups[1])
+    const exports = openAll(groups)
+    await sim.until(groups[0].send('before', SAFE))
+    const heal = sim.partition(['a'], ['b', 'c'])
+    const lost = groups[0].send('lost', SAFE).catch(({ code }) => code)
+    for (let i = 0; i < 100; i++) await sim.until(groups[1].send(`without a ${i}`, SAFE))
+    heal()
+    expect(await sim.until(lost)).toBe('ERR_TUTTI_EXCLUDED')
+    await sim.runUntil(() => groups.every(({ view }) => view.members.length === 3))
+    await sim.until(groups[0].send('again', SAFE))
+    await sim.until(exports[1].flush())
+    for (const group of groups.slice(1)) await sim.until(group.leave())
+    await sim.until(groups[0].send('alone', SAFE))
+    await sim.until(exports[0].flush())
+    expect(stream.texts).toEqual([...all, 'alone'])
+  })
+
+  test('writes nothing without a quorum, and goes on with it', async () => {
+    const groups = await membersOf(sim, ['a', 'b', 'c'])
+    const exports = openAll(groups)
+    await sim.until(groups[0].send('with', SAFE))
+    await sim.until(exports[0].flush())
+    const heal = sim.partition(['a'], ['b'], ['c'])
+    const waiting = groups[0].send('without', SAFE)
+    await sim.run(3_000)
+    expect(stream.texts).toEqual(['with'])
+    heal()
+    await sim.until(waiting)
+    await sim.until(exports[0].flush())
+    expect(stream.texts).toEqual(['with', 'without'])
+  })
+
+  test('goes on after two groups have merged', async () => {
+    const heal = sim.partition(['a'], ['b'])
+    const groups = [await sim.join('orders', { name: 'a' }), await sim.join('orders', { name: 'b' })]
+    const logs = groups.map(listen)
+    const exports = openAll(groups)
+    for (const group of groups) await sim.until(group.send(`${group.self.name} alone`, SAFE))
+    heal()
+    await sim.runUntil(() => logs.some(log => log.includes('merged: lost')))
+    await sim.runUntil(() => groups.every(({ view }) => view.members.length === 2))
+    const all = received(groups[0])
+    await sim.until(Promise.all(exports.map(each => each.ready)))
+    for (let i = 0; i < 20; i++) for (const group of groups) await sim.until(group.send(`${group.self.name}${i}`, SAFE))
+    await sim.until(Promise.all(exports.map(each => each.flush())))
+    expect(all).toHaveLength(40)
+    expect(stream.texts.slice(-40)).toEqual(all)
+    expect(new Set(stream.texts).size).toBe(stream.texts.length)
+  })
+
+  test('of a channel has only its messages, and begins with a promised group', async () => {
+    const [a, b] = await membersOf(sim, ['a', 'b'])
+    listen(a)
+    const exports = [a, b].map(group => exportTo(Promise.resolve(group.channel('sales')), stream))
+    await sim.run(10)
+    await sim.until(a.channel('sales').send('sale', SAFE))
+    await sim.until(a.send('other', SAFE))
+    await sim.until(exports[1].flush())
+    expect(stream.texts).toEqual(['sale'])
+    for (const each of exports) each.close()
+    await sim.until(a.channel('sales').send('after', SAFE))
+    await sim.run(100)
+    expect(stream.texts).toEqual(['sale'])
+  })
+
+  test('survives a crash of all members that keep logs', async () => {
+    const names = ['a', 'b', 'c']
+    const options = (name: string) => ({ name, expect: 3, packetBytes: 512, log: { dir: name } })
+    const start = () => Promise.all(names.map(name => sim.join('orders', options(name))))
+    stream.isDown = true
+    const groups = await start()
+    const all = received(groups[0])
+    openAll(groups)
+    for (let i = 0; i < 20; i++) await sim.until(groups[0].send(`${i}`, { durable: true }))
+    for (const name of names) sim.crash(name, { losesPower: true })
+    stream.isDown = false
+    const exports = openAll(await start())
+    await sim.run(500)
+    await sim.until(exports[0].flush())
+    expect(all).toHaveLength(20)
+    expect(stream.texts).toEqual(all)
+  })
+})
+
+describe('an export that fails', () => {
+  const failuresOf = (each: Export): string[] => {
+    const failures: string[] = []
+    each.on('failed', ({ message }) => failures.push(message))
+    return failures
+  }
+
+  test('reports it once, and tries again', async () => {
+    const [a] = await membersOf(sim, ['a', 'b'])
+    const own = exportTo(a, stream)
+    const failures = failuresOf(own)
+    stream.failure = new Error('read only')
+    for (const text of ['1', '2', '3']) await sim.until(a.send(text, SAFE))
+    await expect.poll(async () => sim.run(10).then(() => failures), { timeout: 5_000 }).toEqual(['read only'])
+    stream.failure = undefined
+    await expect.poll(async () => sim.run(10).then(() => stream.texts), { timeout: 5_000 }).toEqual(['1', '2', '3'])
+    expect(failures).toHaveLength(1)
+  })
+
+  test('drops the oldest messages if the backlog is full', async () => {
+    const [a] = await membersOf(sim, ['a'])
+    const own = exportTo(a, stream, { backlogBytesMax: 10_000 })
+    const failures = failuresOf(own)
+    stream.isDown = true
+    for (let i = 0; i < 100; i++) await sim.until(a.send(`${i}`.padEnd(800), SAFE))
+    stream.isDown = false
+    await sim.until(own.flush())
+    expect(stream.texts.map(Number)).toEqual(Array.from({ length: 10 }, (_, i) => 90 + i))
+    expect(failures).toEqual([expect.stringContaining('oldest ones are dropped')])
+  })
+
+  test('loses no message in silence if the stream is ahead of the group', async () => {
+    const [a] = await membersOf(sim, ['a', 'b'])
+    stream.messages.push({ token: 2n ** 60n, from: 'z', data: Buffer.from('of another group') })
+    const failures = failuresOf(exportTo(a, stream))
+    await sim.until(a.send('mine', SAFE))
+    await sim.runUntil(() => failures.length > 0)
+    expect(failures).toEqual([expect.stringContaining('Use another stream')])
+  })
+
+  test('reports a group that cannot be joined', async () => {
+    const own = exportTo(Promise.reject(new Error('no network')), stream)
+    const failures = failuresOf(own)
+    await expect(own.ready).rejects.toThrow('no network')
+    expect(failures).toEqual(['no network'])
+  })
+})

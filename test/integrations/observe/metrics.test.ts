@@ -1,0 +1,100 @@
+import {
+  AggregationTemporality,
+  InMemoryMetricExporter,
+  MeterProvider,
+  PeriodicExportingMetricReader,
+} from '@opentelemetry/sdk-metrics'
+import { Registry } from 'prom-client'
+import type { Group } from 'tutti'
+import { registerOpenTelemetry, registerPrometheus } from 'tutti/observe'
+import { beforeEach, expect, test } from 'vitest'
+import { METRICS, metricsText } from '../../../src/integrations/observe/metrics.js'
+import { membersOf, newWorld } from '../../group/world.js'
+
+let sim: ReturnType<typeof newWorld>
+let group: Group
+beforeEach(async () => {
+  sim = newWorld()
+  const [a, b] = await membersOf(sim, ['a', 'b'])
+  group = a
+  for (const member of [a, b]) for (let i = 0; i < 20; i++) member.offer('x'.repeat(300))
+  await sim.run(1_000)
+})
+
+/** The counters of the group that are single numbers. */
+const counted = (): number[] => {
+  const { dropped, droppedFrom, droppedPackets, path, ...counters } = group.stats()
+  return Object.values(counters).sort()
+}
+
+test('a registry of prom-client has the same counters as the group', async () => {
+  const registry = new Registry()
+  registerPrometheus(registry, group)
+  const metrics = await registry.getMetricsAsJSON()
+  const valueIn = (name: string) => metrics.find(metric => metric.name === name)?.values[0].value
+  const { messagesIn, messagesOut, views } = group.stats()
+  expect(messagesIn).toBe(40)
+  expect(valueIn('tutti_messages_delivered_total')).toBe(messagesIn)
+  expect(valueIn('tutti_messages_sent_total')).toBe(messagesOut)
+  expect(valueIn('tutti_views_total')).toBe(views)
+  expect(valueIn('tutti_members')).toBe(2)
+  expect(valueIn('tutti_view_id')).toBe(group.view.id)
+  const counters = metrics.filter(({ name }) => name.endsWith('_total') && name !== 'tutti_packets_dropped_total')
+  expect(counters.map(({ values }) => values[0].value).sort()).toEqual(counted())
+})
+
+test('the text of the group is that of prom-client', async () => {
+  const registry = new Registry()
+  registerPrometheus(registry, group)
+  const lines = (text: string) => text.split('\n').filter(Boolean)
+  expect(lines(metricsText(group))).toEqual(lines(await registry.metrics()))
+})
+
+test('groups share a registry, and a member that leaves is no longer in it', async () => {
+  const registry = new Registry()
+  const other = await sim.join('stock', { name: 'a', packetBytes: 512 })
+  for (const each of [group, Promise.resolve(other)]) registerPrometheus(registry, each)
+  await Promise.resolve()
+  const groups = async () => {
+    const [{ values }] = await registry.getMetricsAsJSON()
+    return values.map(({ labels }) => labels.group)
+  }
+  expect(await groups()).toEqual(['orders', 'stock'])
+  await sim.until(group.leave())
+  expect(await groups()).toEqual(['stock'])
+})
+
+test('a registry for OpenMetrics gets the names of that format', async () => {
+  const registry = new Registry<typeof Registry.OPENMETRICS_CONTENT_TYPE>()
+  registry.setContentType(Registry.OPENMETRICS_CONTENT_TYPE)
+  registerPrometheus(registry, group)
+  const text = await registry.metrics()
+  expect(text).toContain('# TYPE tutti_messages_delivered counter\ntutti_messages_delivered_total{group="orders"} 40\n')
+})
+
+test('OpenTelemetry has the same counters as the group', async () => {
+  const exporter = new InMemoryMetricExporter(AggregationTemporality.CUMULATIVE)
+  const reader = new PeriodicExportingMetricReader({ exporter, exportIntervalMillis: 1e9 })
+  const provider = new MeterProvider({ readers: [reader] })
+  registerOpenTelemetry(provider.getMeter('tutti'), group)
+  await provider.forceFlush()
+  const metrics = exporter.getMetrics()[0].scopeMetrics[0].metrics
+  const points = new Map(metrics.map(({ descriptor, dataPoints }) => [descriptor.name, dataPoints[0]]))
+  expect(points.get('tutti_messages_delivered')).toMatchObject({ value: 40, attributes: { group: 'orders' } })
+  expect(points.get('tutti_members')?.value).toBe(2)
+  expect(points.size).toBe(METRICS.filter(({ read }) => read(group).length > 0).length)
+  await provider.shutdown()
+})
+
+test('a group that blocks is reported as blocked', async () => {
+  const registry = new Registry()
+  registerPrometheus(registry, group)
+  const blocked = async () =>
+    (await registry.getMetricsAsJSON()).find(({ name }) => name === 'tutti_blocked')!.values[0].value
+  expect(await blocked()).toBe(0)
+  sim.crash('b', { isSilent: true })
+  sim.partition(['a'], ['b'])
+  while (group.offer('x'.repeat(400)));
+  await sim.run(800)
+  expect(await blocked()).toBe(1)
+})

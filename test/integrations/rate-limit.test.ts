@@ -1,0 +1,104 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { rateLimit } from 'express-rate-limit'
+import { TuttiStore } from 'tutti/rate-limit'
+import type { Simulation } from 'tutti/sim'
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import { membersOf, newWorld } from '../group/world.js'
+
+describe('the store', () => {
+  let sim: Simulation
+  beforeEach(() => {
+    sim = newWorld()
+  })
+  afterEach(() => void vi.useRealTimers())
+
+  /** Servers collect hits in real time, and send them in simulated time. */
+  async function until(condition: () => boolean): Promise<void> {
+    for (let i = 0; i < 1_000 && !condition(); i++) {
+      await sleep(5)
+      await sim.run(5)
+    }
+    expect(condition()).toBe(true)
+  }
+
+  const hit = (store: TuttiStore, times: number) => {
+    for (let i = 0; i < times; i++) store.increment('ann')
+  }
+  const hitsOf = (store: TuttiStore) => store.get('ann')?.totalHits
+
+  test('counts the hits of all servers, and those before a server joined', async () => {
+    const groups = await membersOf(sim, ['a', 'b'])
+    const stores = groups.map(group => new TuttiStore(group))
+    hit(stores[0], 3)
+    hit(stores[1], 4)
+    expect(stores.map(hitsOf)).toEqual([3, 4])
+    await until(() => stores.every(store => hitsOf(store) === 7))
+    stores[0].decrement('ann')
+    stores.push(new TuttiStore(sim.join('orders', { name: 'c', packetBytes: 512 })))
+    await until(() => stores.every(store => hitsOf(store) === 6))
+    const resets = stores.map(store => store.get('ann')?.resetTime.getTime())
+    expect(new Set(resets).size).toBe(1)
+  })
+
+  test('counts alone without a quorum, and adds its hits when it is back', async () => {
+    const groups = await membersOf(sim, ['a', 'b', 'c'])
+    const stores = groups.map(group => new TuttiStore(group))
+    hit(stores[0], 2)
+    await until(() => stores.every(store => hitsOf(store) === 2))
+    const heal = sim.partition(['c'])
+    await sim.runUntil(() => groups[0].view.members.length === 2)
+    hit(stores[2], 3)
+    await until(() => !groups[2].hasQuorum)
+    hit(stores[2], 4)
+    hit(stores[1], 1)
+    await until(() => hitsOf(stores[0]) === 3)
+    expect(hitsOf(stores[2])).toBe(9)
+    heal()
+    await until(() => stores.every(store => hitsOf(store) === 10))
+  })
+
+  test('begins a new window after the time of the old one, and forgets old keys', async () => {
+    vi.useFakeTimers({ toFake: ['Date'], now: 1_000_000 })
+    const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'])
+    const [store, other] = [a, b].map(group => new TuttiStore(group))
+    for (const each of [store, other]) rateLimit({ windowMs: 1_000, store: each })
+    for (let i = 0; i < 50; i++) store.increment(`guest ${i}`)
+    await until(() => other.get('guest 49')?.totalHits === 1)
+    expect(other.get('guest 0')?.resetTime).toEqual(new Date(1_001_000))
+    vi.setSystemTime(1_001_000)
+    expect(other.get('guest 0')).toBeUndefined()
+    hit(other, 2)
+    await until(() => hitsOf(store) === 2)
+    const windows = c.replicate('rate limit default', { initial: () => new Map(), apply: () => undefined })
+    expect([...(await sim.until(windows)).state.keys()]).toEqual(['ann'])
+  })
+
+  test('forgets hits on request', async () => {
+    const stores = (await membersOf(sim, ['a', 'b'])).map(group => new TuttiStore(group))
+    hit(stores[0], 3)
+    await until(() => hitsOf(stores[1]) === 3)
+    await sim.until(stores[1].resetKey('ann'))
+    await until(() => stores.every(store => hitsOf(store) === undefined))
+    hit(stores[0], 1)
+    await until(() => hitsOf(stores[1]) === 1)
+    await sim.until(stores[0].resetAll())
+    await until(() => stores.every(store => hitsOf(store) === undefined))
+  })
+
+  test('counts alone after the member has left, or if it cannot join', async () => {
+    const [a, b] = await membersOf(sim, ['a', 'b'])
+    const other = new TuttiStore(b)
+    const stores = [new TuttiStore(a), new TuttiStore(Promise.reject(new Error('no such interface')))]
+    for (const store of stores) hit(store, 1)
+    await until(() => hitsOf(other) === 1)
+    await sim.until(a.leave())
+    for (const store of stores) hit(store, 2)
+    await sleep(50)
+    for (const store of stores) hit(store, 2)
+    expect(stores.map(hitsOf)).toEqual([5, 5])
+    other.shutdown()
+    hit(other, 1)
+    await sleep(50)
+    expect(hitsOf(other)).toBe(2)
+  })
+})

@@ -1,0 +1,109 @@
+import { existsSync, readFileSync } from 'node:fs'
+import { describe, expect, it } from 'vitest'
+import { ownGroup, type PipeProcess, runTutti } from '../../cli/pipe-process.js'
+import { Troupe } from '../../system/real/troupe.js'
+import { resealed } from '../../wire/reference.js'
+import type { Attack } from './attack.js'
+import { Attacker } from './attacker.js'
+import { floods } from './floods.js'
+import { forgeries } from './forgeries.js'
+import { joiners } from './joiners.js'
+
+const isFull = process.env.FULL === '1'
+const ATTACK_MS = 4_000
+/** A member that has given up its group for one that does not exist waits for that one for 10 s. */
+const RECOVERY_MS_MAX = 15_000
+/**
+ * A process has 90 MB without an attack. The longest control message that it accepts has 400,000 fields, which take 60 MB as objects until V8
+ * collects them, and it can be decoded several times before that.
+ */
+const MEMORY_BYTES_MAX = 400_000_000
+/** How many bytes an address receives for each byte that it has sent, as long as it has echoed no invitation. */
+const RETURN_MAX = 10
+/** These attacks run at the same time. More of them would overload a machine with two cores. */
+const parts = [forgeries.slice(0, 4), forgeries.slice(4), floods, joiners]
+
+describe.skipIf(!isFull)('three members under traffic withstand (FULL=1)', { timeout: 120_000 }, () => {
+  for (const [part, attacks] of parts.entries()) {
+    describe(`part ${part + 1}`, () => {
+      for (const attack of attacks) it.concurrent(attack.name, () => withstand(attack))
+    })
+  }
+})
+
+/** Plays an attack. Afterwards the group must deliver all messages, also those of a new member, and have broken no promise. */
+async function withstand(attack: Attack): Promise<void> {
+  const { lossPercent, isEarly = false, fillsWindows = false } = attack
+  const troupe = new Troupe({ place: 'loopback', size: 3, lossPercent, deliveriesPerSecond: 2_000 })
+  const attacker = await Attacker.open(troupe.address)
+  try {
+    const early = isEarly ? attack.run(attacker, performance.now() + ATTACK_MS) : undefined
+    await troupe.assemble()
+    troupe.send()
+    await attacker.knows(3)
+    await (early ?? attack.run(attacker, performance.now() + ATTACK_MS))
+    if (fillsWindows) await fillWindows(troupe.running)
+    attacker.close()
+    const endMs = performance.now()
+    troupe.stopSending()
+    await troupe.allDeliverAll()
+    const recoveryMs = performance.now() - endMs
+    troupe.start('newcomer')
+    await troupe.allDeliverAll()
+    const peaks = troupe.running.map(peakBytes)
+    expect(recoveryMs).toBeLessThan(RECOVERY_MS_MAX)
+    expect(Math.max(...peaks)).toBeLessThan(MEMORY_BYTES_MAX)
+    expect(Math.max(0, ...attacker.returns)).toBeLessThanOrEqual(RETURN_MAX)
+    expect(await troupe.faults()).toEqual([])
+  } finally {
+    await troupe.remove()
+  }
+}
+
+/** Sends more than a window. The members name the attacker as the one for which they wait. */
+async function fillWindows(members: readonly PipeProcess[]): Promise<void> {
+  const large = 'x'.repeat(60_000)
+  for (const member of members) for (let i = 0; i < 100; i++) member.send(large, `large ${i}`)
+  const isBlocked = (member: PipeProcess) =>
+    member.of('blocked').some(({ reason, waiting }) => reason === 'window' && waiting.includes('mute'))
+  await Promise.all(members.map(member => member.until(() => isBlocked(member))))
+}
+
+/** The most memory that a process has had. Only Linux states it. */
+function peakBytes({ pid }: PipeProcess): number {
+  const file = `/proc/${pid}/status`
+  return existsSync(file) ? 1_024 * Number(/VmHWM:\s*(\d+)/.exec(readFileSync(file, 'utf8'))![1]) : 0
+}
+
+// Only a secret could prove that an answer comes from the group.
+describe.skipIf(!isFull)('a process that joins fails with an error (FULL=1)', { timeout: 60_000 }, () => {
+  it('after a forged refusal, whose text cannot control the terminal', async () => {
+    const reason = 'forged \u001b]0;title\u0007'
+    const { code, stdout, stderr } = await joinUnder((attacker, incarnation) =>
+      attacker.control({ refuse: { incarnation, code: 'ERR_TUTTI_NAME', reason } }),
+    )
+    expect(code).toBe(1)
+    expect(stderr).toContain('forged')
+    expect(stdout + stderr).not.toContain('\u001b')
+  })
+
+  it('after a forged packet of another protocol version', async () => {
+    const { code, stderr } = await joinUnder(attacker => {
+      const [packet] = attacker.write({ hail: {} })
+      packet[2]++
+      attacker.send([resealed(packet)])
+    })
+    expect(code).toBe(1)
+    expect(stderr).toContain('ERR_TUTTI_VERSION')
+  })
+})
+
+/** Starts a process that joins a group, and answers its requests. */
+async function joinUnder(answer: (attacker: Attacker, incarnation: Uint8Array) => void) {
+  const [group, ...where] = ownGroup()
+  const attacker = await Attacker.open({ group, port: Number(where.at(-1)) })
+  attacker.onControl = ({ body: { join } }) => join && answer(attacker, join.member!.incarnation!)
+  const ended = await runTutti(['pipe', group, ...where, '--name', 'joiner'])
+  attacker.close()
+  return ended
+}

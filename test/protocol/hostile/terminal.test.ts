@@ -1,0 +1,25 @@
+import { once } from 'node:events'
+import { expect, test, vi } from 'vitest'
+import { report } from '../../../src/cli/exit.js'
+import { membersOf, newWorld } from '../../group/world.js'
+
+/** Texts from the network must not control the terminal. */
+
+const TITLE = '\u001b]0;title\u0007'
+
+test('the code of a refusal is printed without control characters', () => {
+  const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
+  report(Object.assign(new Error('refused'), { code: TITLE }))
+  const [[line]] = write.mock.calls
+  write.mockRestore()
+  expect(line).toBe('tutti: refused (]0;title)\n')
+})
+
+test('the warning about a call that waits has no control characters of a name', async () => {
+  const sim = newWorld()
+  await membersOf(sim, [TITLE, 'b'])
+  const warned = once(process, 'warning')
+  sim.crash(TITLE, { isSilent: true })
+  await sim.run(6_000)
+  expect((await warned)[0].message).toContain('without ]0;title:')
+})

@@ -1,0 +1,96 @@
+import { describe, expect, test } from 'vitest'
+import { Leadership, unknownLeases } from '../../../src/membership/leadership.js'
+import type { Member } from '../../engine/harness.js'
+import { viewOf } from '../recovery/views.js'
+import { Story } from './story.js'
+
+const TOTAL = 2
+
+const leaderOf = (story: Story, { engine, isClosed }: Member): string | undefined =>
+  isClosed ? undefined : engine.status.leader(story.nowMs)?.name
+
+describe('at any time at most one member leads', () => {
+  test.each([
+    ['is cut off', (story: Story) => story.split('a')],
+    ['cannot send', (story: Story) => story.losing(({ from }) => from === 'a')],
+    ['cannot receive', (story: Story) => story.losing(({ to }) => to === 'a')],
+    ['stands still', (story: Story) => story.sleeps('a', 5_000)],
+  ])('while the leader %s', (_, fault) => {
+    for (let seed = 1; seed <= 5; seed++) {
+      const story = new Story({ seed })
+      const members = story.group('a', 'b', 'c', 'd', 'e')
+      story.run(500 + 37 * seed)
+      expect(members.map(member => leaderOf(story, member))).toEqual(['a', 'a', 'a', 'a', 'a'])
+      fault(story)
+      const leading = () =>
+        members.filter(
+          member => leaderOf(story, member) === member.engine.self.name && story.nowMs >= member.pausedUntilMs,
+        )
+      const startMs = story.nowMs
+      while (story.nowMs < startMs + 8_000) {
+        story.run(1)
+        expect(leading().length).toBeLessThanOrEqual(1)
+      }
+      expect(leading().map(({ engine }) => engine.self.name)).toEqual(['b'])
+    }
+  })
+})
+
+test('a leader that receives the others, but that none of them follows, loses its lease', () => {
+  let reachedMs = 0
+  const following = { self: 0, voters: [0, 1, 2], reachedAtMs: (rank: number) => (rank === 1 ? reachedMs : 0) }
+  const view = viewOf(1, 'a1', 'b1', 'c1')
+  const leadership = new Leadership(view, { ...following, echoedAtMs: [] }, unknownLeases(view, 0), 0)
+  expect(leadership.at(999, true)).toBe(0)
+  expect(leadership.at(1_000, true)).toBeUndefined()
+  reachedMs = 500
+  expect(leadership.at(1_000, true)).toBe(0)
+  expect(leadership.at(1_000, false)).toBeUndefined()
+})
+
+test('the next member leads at once if the leader has left, or its process has died', () => {
+  const story = new Story()
+  const [a, b, c] = story.group('a', 'b', 'c')
+  a.leave(story.nowMs)
+  story.until(() => b.view === 'b c')
+  story.run(2)
+  expect(leaderOf(story, b)).toBe('b')
+  story.crash('b')
+  story.until(() => c.view === 'c')
+  story.run(2)
+  expect(leaderOf(story, c)).toBe('c')
+})
+
+test('a member that stood still delivers nothing in total order before it has received a quorum', () => {
+  for (let seed = 1; seed <= 10; seed++) {
+    const story = new Story({ seed })
+    const [a, b, c] = story.group('a', 'b', 'c')
+    story.run(1_000)
+    // a is the sequencer, and wakes up with messages of others in its socket, which the next view has placed in another order.
+    for (let i = 0; i < 20; i++) story.in(i * 5, () => (i % 2 ? b : c).send(`${i}`, null, TOTAL))
+    a.pausedUntilMs = story.nowMs + 3_000
+    story.run(1_500)
+    for (let i = 20; i < 30; i++) (i % 2 ? b : c).send(`${i}`, null, TOTAL)
+    story.until(() => a.exclusions.length > 0)
+    expect(a.log.filter(line => /^[bc]: /.test(line))).toEqual([])
+    story.untilOne('a', 'b', 'c')
+    expect(story.faults).toEqual([])
+  }
+})
+
+test('the lease of a former leader counts also after a further change of the view', () => {
+  for (let seed = 1; seed <= 5; seed++) {
+    const story = new Story({ seed })
+    const [a, b] = story.group('a', 'b', 'c')
+    story.run(500 + 37 * seed)
+    story.split('a')
+    story.until(() => b.view === 'b c')
+    const [d] = story.start('d')
+    const isLeadingAlone = () => leaderOf(story, a) !== 'a' || leaderOf(story, b) !== 'b'
+    while (leaderOf(story, d) !== 'b') {
+      story.run(1)
+      expect(isLeadingAlone()).toBe(true)
+    }
+    expect(b.view).toBe('b c d')
+  }
+})

@@ -1,0 +1,24 @@
+import { describe, expect, test } from 'vitest'
+import { ERROR_CODES } from '../../../src/errors.js'
+import { filesIn, textOf } from './files.js'
+
+const page = textOf('docs/errors.md')
+const firstColumn = [...page.matchAll(/^\| `([^`]+)` \|/gm)].map(([, entry]) => entry).sort()
+const found = (pattern: RegExp, text: string): string[] => [...text.matchAll(pattern)].map(([, match]) => match).sort()
+
+describe('docs/errors.md', () => {
+  test('has one entry for each error code', () => {
+    expect(firstColumn.filter(entry => entry.startsWith('ERR_'))).toEqual(ERROR_CODES.toSorted())
+  })
+
+  test('has one entry for each reason of `blocked`', () => {
+    const reasons = /type BlockReason = (.*)/.exec(textOf('src/view/outbox.ts'))![1]
+    expect(firstColumn).toEqual(expect.arrayContaining(found(/'([^']+)'/g, reasons)))
+  })
+
+  test('has one entry for each diagnostics channel', () => {
+    const sources = filesIn('src', /\.ts$/).map(textOf).join('\n')
+    const channels = found(/(?<!\.)\bchannel\('([^']+)'\)/g, sources)
+    expect(firstColumn.filter(entry => entry.startsWith('tutti:'))).toEqual(channels)
+  })
+})

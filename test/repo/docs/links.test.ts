@@ -1,0 +1,47 @@
+import { existsSync, statSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { expect, test } from 'vitest'
+import { filesIn, textOf } from './files.js'
+
+const root = fileURLToPath(new URL('../../..', import.meta.url))
+const documents = [
+  ...['README.md', 'ARCHITECTURE.md', 'CHANGELOG.md', 'llms.txt'],
+  ...['docs', 'examples', 'proto', 'bench'].flatMap(folder => filesIn(folder, /\.md$/)),
+]
+
+const withoutCode = (text: string) => text.replace(/^```[\s\S]*?^```/gm, '')
+
+/** The anchors that GitHub gives to the headings of a document. */
+const anchorsOf = (path: string): string[] =>
+  [...withoutCode(textOf(path)).matchAll(/^#+ (.*)$/gm)].map(([, heading]) =>
+    heading
+      .replace(/\[([^\]]*)\]\([^)]*\)/g, '$1')
+      .toLowerCase()
+      .replace(/[^\p{L}\p{N}\s_-]/gu, '')
+      .replace(/\s/g, '-'),
+  )
+
+/** The links from a document to files of the project, as paths from its root. */
+const linksIn = (path: string) =>
+  [...withoutCode(textOf(path)).matchAll(/\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]*))?\)/g)].map(([link, to, anchor]) => ({
+    link: `${path}: ${link.slice(1)}`,
+    to: to === '' ? path : join(dirname(path), to),
+    anchor,
+  }))
+
+test('every link leads to a file, and to a heading in it', () => {
+  const links = documents.flatMap(linksIn)
+  expect(links.length).toBeGreaterThan(200)
+  const broken = links.filter(({ to, anchor }) => {
+    if (!existsSync(join(root, to))) return true
+    return anchor !== undefined && statSync(join(root, to)).isFile() && !anchorsOf(to).includes(anchor)
+  })
+  expect(broken.map(({ link }) => link)).toEqual([])
+})
+
+test('docs/README.md has a link to every document', () => {
+  const map = 'docs/README.md'
+  const linked = new Set(linksIn(map).map(({ to }) => to))
+  expect(filesIn('docs', /\.md$/).filter(path => path !== map && !linked.has(path))).toEqual([])
+})

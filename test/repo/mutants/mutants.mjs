@@ -1,0 +1,230 @@
+import { groupMutants } from './group-mutants.mjs'
+import { logMutants } from './log-mutants.mjs'
+import { orderMutants } from './order-mutants.mjs'
+import { stateMutants } from './state-mutants.mjs'
+import { viewMutants } from './view-mutants.mjs'
+
+/**
+ * Edits that break the protocol, each of them a plausible mistake. `find` must occur exactly once in `file`. `tests` are the test
+ * files that fail soonest. The suite must catch every mutant: see run.mjs.
+ */
+export const mutants = [
+  ...viewMutants,
+  ...groupMutants,
+  ...orderMutants,
+  ...logMutants,
+  ...stateMutants,
+  {
+    name: 'forgets which packets it has received',
+    file: 'src/multicast/receive-window.ts',
+    find: 'if (distance(seq, this.next) < 0) return DUPLICATE',
+    replace: 'if (distance(seq, this.next) < 0) this.next = seq',
+  },
+  {
+    name: 'frees a packet once one receiver has it',
+    file: 'src/view/send-stream.ts',
+    find: 'if (distance(this.received.min, window.released) > 0) {\n      window.release(earlier(this.received.min,',
+    replace: 'if (rank >= 0) {\n      window.release(earlier(this.received.of(rank),',
+  },
+  {
+    name: 'sends NACKs without a random wait',
+    file: 'src/multicast/round-trip.ts',
+    find: 'return (maxMs / this.#lambda) * Math.log1p(uniform * Math.expm1(this.#lambda))',
+    replace: 'return 0 * maxMs * uniform',
+  },
+  {
+    name: 'resends a packet under a new number',
+    file: 'src/view/loss-recovery.ts',
+    find: 'train.length += length\n',
+    replace: 'train.slab.bytes[train.length + 19]++\n    train.length += length\n',
+  },
+  {
+    name: 'is off by one where packet numbers wrap',
+    file: 'src/wire/seqno.ts',
+    find: '(a + n) | 0',
+    replace: '(a + n + (a < 0 && a + n >= 0 ? 1 : 0)) | 0',
+  },
+  {
+    name: 'loses the last byte of a message in several packets',
+    file: 'src/wire/fragments.ts',
+    find: 'const needed = this.#length - this.#filled',
+    replace: 'const needed = this.#length - this.#filled - (this.#filled > 0 ? 1 : 0)',
+  },
+  {
+    name: 'never sends a tail probe',
+    file: 'src/multicast/tail-probe.ts',
+    find: 'this.deadlineMs = nowMs + 1\n',
+    replace: '\n',
+  },
+  {
+    name: 'leaves repairs to the sender alone',
+    file: 'src/multicast/repair.ts',
+    find: 'if (!isSender && round < SENDER_ROUNDS) return',
+    replace: 'if (!isSender) return',
+  },
+  {
+    name: 'installs the next view though packets of this one are missing',
+    file: 'src/view/view-streams.ts',
+    find: 'distance(each.window.received, cut[rank]) >= 0',
+    replace: 'distance(each.window.received, cut[rank]) >= -1_000',
+  },
+  {
+    name: 'sends messages after its promise',
+    file: 'src/view/send-stream.ts',
+    find: 'if (this.isWedged || this.isPaused || this.#pending !== null || !this.#makeRoom(messageClass))',
+    replace: 'if (this.#pending !== null || !this.#makeRoom(messageClass))',
+  },
+  {
+    name: 'opens the window for received packets, not for consumed ones',
+    file: 'src/view/reader.ts',
+    find: 'if (this.#outstanding[next & this.#mask] > 0) break\n',
+    replace: '\n',
+  },
+  {
+    name: 'drops a message that was sent in part when its view closed',
+    file: 'src/engine/views.ts',
+    find: 'this.#resume(before?.out.pending ?? this.#pending, streams)',
+    replace: 'this.#resume(null, streams)',
+  },
+  {
+    name: 'adds messages in other memory to a delivery',
+    file: 'src/delivery.ts',
+    find: 'return isAlike && this.#slab === slab && !this.isAssembled',
+    replace: 'return isAlike && !this.isAssembled',
+    tests: ['test/engine/memory.test.ts', 'test/engine/loss.test.ts', 'test/engine/window.test.ts'],
+  },
+  {
+    name: 'appends a train behind a missing packet',
+    file: 'src/multicast/receive-window.ts',
+    find: 'if (first !== this.next || this.hasGap) return 0',
+    replace: 'if (this.hasGap) return 0',
+    tests: ['test/multicast/windows.test.ts'],
+  },
+  {
+    name: 'appends a train over packets that arrived earlier',
+    file: 'src/multicast/receive-window.ts',
+    find: 'if (first !== this.next || this.hasGap) return 0',
+    replace: 'if (first !== this.next) return 0',
+    tests: ['test/multicast/windows.test.ts'],
+  },
+  {
+    name: 'appends one packet more than the ring can hold',
+    file: 'src/multicast/receive-window.ts',
+    find: 'this.capacity + 1 - distance(first, this.released)',
+    replace: 'this.capacity + 2 - distance(first, this.released)',
+    tests: ['test/multicast/windows.test.ts'],
+  },
+  {
+    name: 'combines packets of two streams into one train',
+    file: 'src/wire/train.ts',
+    find: ' || rank !== this.rank',
+    replace: '',
+    tests: ['test/engine/packet-parser.test.ts'],
+  },
+  {
+    name: 'combines the packets before and after a gap into one train',
+    file: 'src/wire/train.ts',
+    find: 'seq !== plus(this.first, count) || ',
+    replace: '',
+    tests: ['test/engine/packet-parser.test.ts'],
+  },
+  {
+    name: 'passes a control message on before the data in front of it',
+    file: 'src/engine/packet-parser.ts',
+    find: '        this.#flush()\n        if (!this',
+    replace: '        if (!this',
+    tests: ['test/engine/packet-parser.test.ts'],
+  },
+  {
+    name: 'counts all packets as consumed while the application reads one',
+    file: 'src/view/reader.ts',
+    find: 'if (this.#marks === 0)',
+    replace: 'if (this.#marks <= 1)',
+  },
+  {
+    name: 'counts only the last packet of a delivery as consumed',
+    file: 'src/engine/engine.ts',
+    find: 'this.#current.consume(rank, first)',
+    replace: 'this.#current.consume(rank, delivery.last)',
+    tests: ['test/engine/window.test.ts'],
+  },
+  {
+    name: 'piggybacks a status behind a packet that is not full',
+    file: 'src/view/view-streams.ts',
+    find: 'out.seal(hasStatus || sequencer.hasNews',
+    replace: 'out.seal(sequencer.hasNews',
+    tests: ['test/view/reports.test.ts'],
+  },
+  {
+    name: 'requests packets again that have arrived since the last NACK',
+    file: 'src/multicast/nack-scheduler.ts',
+    find: 'stretch.isWaiting || stretch.isToRepeat ? missing(window, first, last, ranges, room) : last',
+    replace:
+      'stretch.isWaiting || stretch.isToRepeat ? missing(stretch.isWaiting ? window : { has: () => false } as never, first, last, ranges, room) : last',
+    tests: ['test/multicast/nack-scheduler.test.ts'],
+  },
+  {
+    name: 'continues a direct stream in another lineage',
+    file: 'src/view/direct-stream.ts',
+    find: 'hash32(fromHex(from + to + lineage))',
+    replace: 'hash32(fromHex(from + to))',
+    tests: ['test/engine/tell.test.ts'],
+  },
+  {
+    name: 'keeps the direct streams of an excluded incarnation',
+    file: 'src/engine/views.ts',
+    find: 'const { lineage } = view\n    this.#direct.close()',
+    replace: 'const { lineage } = view',
+    tests: ['test/group/tells.test.ts'],
+  },
+  {
+    name: 'finds the sender of a direct message by the tag alone',
+    file: 'src/engine/direct-streams.ts',
+    find: '?.find(({ endpoint }) => isSame(endpoint, from))',
+    replace: '?.[from.port * 0]',
+    tests: ['test/engine/tell.test.ts'],
+  },
+  {
+    name: 'leaves before it has sent its direct messages to itself',
+    file: 'src/engine/direct-streams.ts',
+    find: 'return this.#isSelfAwaited',
+    replace: 'return false && this.#isSelfAwaited',
+    tests: ['test/group/tells.test.ts'],
+  },
+  {
+    name: 'delivers its own ordered messages only once a turn, even if it is alone',
+    file: 'src/view/view-streams.ts',
+    find: '        delivery.drain(this.isTotalHeld)\n        last = out.window.last\n        this.#acknowledge(this.rank, last, delivery.readers[this.rank].consumed)\n      }\n',
+    replace:
+      '        last = out.window.last\n        this.#acknowledge(this.rank, last, delivery.readers[this.rank].consumed)\n      }\n      delivery.drain(false)\n',
+    tests: ['test/group/sending.test.ts'],
+  },
+  {
+    name: 'gives listeners the events that belong to an iterator',
+    file: 'src/runtime/event-queue.ts',
+    find: 'while (!this.#isIterated && this.#held[this.#head] === delivery)',
+    replace: 'while (this.#held[this.#head] === delivery)',
+    tests: ['test/group/listening.test.ts'],
+  },
+  {
+    name: 'counts direct messages of an earlier incarnation as consumed in the new stream',
+    file: 'src/engine/direct-streams.ts',
+    find: 'this.#unread.get(delivery)?.incoming',
+    replace: 'this.#streams.get(from.incarnation)?.incoming',
+    tests: ['test/group/tells.test.ts'],
+  },
+  {
+    name: 'resolves a send at the end of a message that was offered later',
+    file: 'src/runtime/send-queue.ts',
+    find: 'const owner = this.#partial.shift()\n    if (owner) this.#sent(owner, progress)',
+    replace: 'const owner = this.#partial.pop()\n    if (owner) this.#sent(owner, progress)',
+    tests: ['test/group/sending.test.ts'],
+  },
+  {
+    name: 'excludes members that return just after the quorum',
+    file: 'src/membership/view-watch.ts',
+    find: 'this.#calmAtMs = nowMs + CALM_MS',
+    replace: 'this.#calmAtMs = nowMs',
+    tests: ['test/protocol/scenarios/decision.test.ts'],
+  },
+]

@@ -1,0 +1,127 @@
+import { expect, test } from 'vitest'
+import { EXCEPTIONS, type Exception } from '../../../src/sim/state/checkers/checker.js'
+import { checkHistory, STATE_CHECKERS } from '../../../src/sim/state/checkers/index.js'
+import { type Entry, History, type Observation, type Operation, type Scope } from '../../../src/sim/state/history.js'
+
+/** Observations of one process at one moment, or milliseconds that pass. */
+type Step = readonly [process: string, ...Observation[]] | number
+
+const state = 'map'
+const view = (lineage: string, voters = 'abc'): Observation => ({
+  type: 'view',
+  lineage,
+  id: 1,
+  voters: [...voters],
+  others: [],
+})
+const copy = (why: Entry<'copy'>['why'], ...writes: number[]): Observation => ({ type: 'copy', state, why, writes })
+const discarded = (...writes: number[]): Observation => ({ type: 'discarded', state, writes })
+const call = (call: number, op: Operation): Observation => ({
+  type: 'call',
+  call,
+  op,
+  key: 'k',
+  ...(op !== 'runOnce' && { state }),
+})
+const apply = (write: number): Observation => ({ type: 'apply', state, write })
+const done = (call: number, won?: boolean): Observation => ({ type: 'return', call, won })
+const reject = (call: number, code: string): Observation => ({
+  type: 'reject',
+  call,
+  code: `ERR_TUTTI_${code}`,
+  message: '',
+})
+const set = (n: number) => [call(n, 'set'), apply(n), done(n)]
+const add = (n: number) => [call(n, 'add'), apply(n), done(n, true)]
+const runOnce = (n: number) => [call(n, 'runOnce'), done(n, true)]
+const grant = (token: bigint): Observation => ({ type: 'grant', name: 'lock', token })
+const lease = (token: bigint): Observation[] => [grant(token), { type: 'release', name: 'lock', token }]
+const STOP: Observation = { type: 'stop', how: 'killed' }
+const PAUSE: Observation = { type: 'pause', ms: 3_000 }
+
+/** a and b begin in the lineage X, and c in Y, each with an empty map. */
+function check(steps: readonly Step[], scope: Partial<Scope> = {}) {
+  const start = ['aX', 'bX', 'cY'].map(([name, lineage]): Step => [name, view(lineage), copy('opened')])
+  let atMs = 0
+  const entries = [...start, ...steps].flatMap(step => {
+    atMs += typeof step === 'number' ? step : 1
+    if (typeof step === 'number') return []
+    const [process, ...observations] = step
+    return observations.map(observation => ({ ...observation, process, atMs }))
+  })
+  return checkHistory(new History({ hosts: 3, hasLogs: false, quorumMin: 1, ...scope }, entries))
+}
+
+const LOSS: Step = ['a', discarded(1), copy('replaced', 2), copy('final', 2)]
+const REFORM: Step = ['a', { type: 'waiting', reason: 'no-quorum', remedy: '' }, { type: 'reform' }]
+const MAJORITY = { quorumMin: 2 }
+
+// biome-ignore format: one history a line
+const BROKEN: [checker: string, title: string, steps: Step[], scope?: Partial<Scope>][] = [
+  ['no-lost-write', 'a silent loss in a merge', [['a', ...set(1)], ['c', ...set(2)], ['a', copy('replaced', 2)]]],
+  ['no-lost-write', 'an event without the lost write', [['a', ...set(1)], ['c', ...set(2)], ['a', discarded(), copy('replaced', 2)]]],
+  ['no-lost-write', 'a loss to an empty state', [['a', ...set(1)], ['a', view('Y'), discarded(1), copy('replaced')]]],
+  ['no-lost-write', 'a loss within a lineage', [['a', ...set(1)], ['b', ...set(2)], LOSS]],
+  ['no-lost-write', 'a loss to a change after the merge', [['a', ...set(1)], ['a', view('Y')], ['c', ...set(2)], LOSS]],
+  ['no-lost-write', 'a loss of a write after acceptLoss', [['b', call(3, 'acceptLoss'), done(3)], ['a', ...set(1)], ['b', ...set(2)], LOSS]],
+  ['no-lost-write', 'an overwritten update', [['a', ...set(1), ...set(2), copy('final', 2)]]],
+  ['no-lost-write', 'a loss despite logs', [['a', ...set(1), STOP], ['b', copy('final')]], { hasLogs: true }],
+  ['no-lost-write', 'a loss despite a witness', [['w', { type: 'start', role: 'witness' }, view('X')], ['a', ...set(1)], 500, ['a', ...set(2), STOP], ['b', copy('final')]]],
+  ['no-stale-open', 'an empty map beside a holder', [['a', ...set(1)], ['d', view('X'), copy('opened')]]],
+  ['at-most-once', 'a repeated change', [['a', ...set(1), apply(1)]]],
+  ['at-most-once', 'a copy with a duplicate', [['a', ...set(1)], ['b', copy('replaced', 1, 1)]]],
+  ['at-most-once', 'an invented write', [['a', copy('final', 7)]]],
+  ['at-most-once', 'a rejected write that counts', [['a', call(1, 'set'), reject(1, 'EXCLUDED'), copy('final', 1)]]],
+  ['at-most-once', 'a losing add that counts', [['a', call(1, 'add'), done(1, false), copy('final', 1)]]],
+  ['read-your-writes', 'a confirmation without effect', [['a', call(1, 'set'), done(1)]]],
+  ['equal-copies', 'two orders', [['a', ...set(1), ...set(2), copy('final', 1, 2)], ['b', copy('final', 2, 1)]]],
+  ['one-winner', 'two winners of add', [['a', ...add(1)], ['b', ...add(2)]]],
+  ['one-winner', 'two winners of runOnce', [['a', ...runOnce(1), STOP], ['b', ...runOnce(2)]]],
+  ['one-winner', 'a key forgotten in a new lineage', [['a', ...runOnce(1)], ['a', view('Y')], ['c', ...runOnce(2)]], MAJORITY],
+  ['one-holder', 'two holders', [['a', grant(1n)], ['b', grant(2n)]]],
+  ['one-holder', 'holders in two lineages', [['a', grant(1n)], ['c', grant(2n)]], MAJORITY],
+  ['one-holder', 'two holders long after a pause', [['a', grant(1n), PAUSE], 5_000, ['b', grant(2n)]]],
+  ['rising-tokens', 'a repeated token', [['a', ...lease(1n)], ['b', grant(1n)]]],
+  ['rising-tokens', 'a lower token in a new lineage', [['a', ...lease(2n)], ['a', view('Y')], ['c', grant(1n)]], MAJORITY],
+  ['quorum-min', 'a lease of a lone member', [['a', view('X', 'a'), grant(1n)]], MAJORITY],
+  ['quorum-min', 'a write of a lone member', [['a', view('X', 'a')], ['a', ...set(1)]], MAJORITY],
+  ['no-silent-wait', 'a long silence', [['a', call(1, 'open')], 9_000, ['a', done(1)]]],
+  ['healing', 'a call that never settles', [['a', call(1, 'lock'), { type: 'end' }]]],
+  ['healing', 'a group that never settles', [['sim', { type: 'unsettled' }]]],
+  ['healing', 'a reform although a quorum is alive', [['b', STOP], REFORM]],
+  ['healing', 'a reform despite logs', [['b', STOP], ['c', STOP], REFORM], { hasLogs: true }],
+  ['no-errors', 'an error event', [['a', { type: 'error', message: 'broken' }]]],
+  ['no-errors', 'an unexplained rejection', [['a', call(1, 'set'), reject(1, 'LEFT')]]],
+]
+
+// biome-ignore format: one history a line
+const EXCUSED: [Exception, steps: Step[], scope?: Partial<Scope>][] = [
+  ['write lost with its last holder', [['a', ...set(1), STOP], ['b', copy('final')]]],
+  ['write lost in a merge', [['a', ...set(1)], ['c', ...set(2)], LOSS]],
+  ['write lost by acceptLoss', [['a', ...set(1)], ['b', call(3, 'acceptLoss'), done(3), ...set(2)], LOSS]],
+  ['second winner in another lineage', [['a', ...add(1)], ['c', ...add(2)]]],
+  ['second winner after a loss', [['a', ...add(1), STOP], ['b', ...add(2)]]],
+  ['reform after a lost quorum', [['b', STOP], ['c', STOP], REFORM]],
+  ['lease in another lineage', [['a', grant(1n)], ['c', grant(2n)]]],
+  ['lease of a paused process', [['a', grant(1n), PAUSE], 2_000, ['b', grant(2n)]]],
+]
+
+test.each(BROKEN)('%s catches %s', (checker, _, steps, scope) => {
+  expect(check(steps, scope).violations.map(violation => violation.checker)).toEqual([checker])
+})
+
+test.each(EXCUSED)('excused and counted: %s', (exception, steps, scope) => {
+  const { violations, exceptions } = check(steps, scope)
+  expect(violations).toEqual([])
+  expect(Object.entries(exceptions).filter(([, count]) => count > 0)).toEqual([[`excused: ${exception}`, 1]])
+})
+
+test('a call may wait for long if the group reports why', () => {
+  const waiting: Observation = { type: 'waiting', reason: 'state', remedy: '' }
+  expect(check([['a', call(1, 'open')], 2_000, ['a', waiting], 9_000, ['a', done(1)]]).violations).toEqual([])
+})
+
+test('every checker and every exception has a history', () => {
+  expect(new Set(BROKEN.map(([checker]) => checker))).toEqual(new Set(Object.keys(STATE_CHECKERS)))
+  expect(new Set(EXCUSED.map(([exception]) => exception))).toEqual(new Set(EXCEPTIONS))
+})

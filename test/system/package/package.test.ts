@@ -1,0 +1,156 @@
+import { execFileSync } from 'node:child_process'
+import { randomUUID } from 'node:crypto'
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+
+/** Installs the package into an empty project with the commands of the README, and uses it there. */
+
+const root = fileURLToPath(new URL('../../..', import.meta.url))
+
+const readme = readFileSync(join(root, 'README.md'), 'utf8')
+
+/** The first example of the README, which must run without changes. */
+function readmeExample(): string {
+  const [, example] = /```js\n([\s\S]*?)```/.exec(readme) ?? []
+  expect(example).toContain("from 'tutti'")
+  return example
+}
+
+const SOURCES = { 'a git URL': /^npm install (git\+\S+)/m, 'a tarball': /^npm install (\S+\.tgz)/m }
+
+/** Commits the working tree, without anything built, to a new repository. Other tests are using the build in `root`. */
+function copyRepository(clone: string): void {
+  const git = (cwd: string, ...args: string[]) => execFileSync('git', args, { cwd, encoding: 'utf8', stdio: 'pipe' })
+  for (const file of git(root, 'ls-files', '-z', '--cached', '--others', '--exclude-standard').split('\0')) {
+    if (file !== '' && existsSync(join(root, file))) cpSync(join(root, file), join(clone, file))
+  }
+  git(clone, 'init')
+  git(clone, 'add', '.')
+  git(clone, '-c', 'user.name=test', '-c', 'user.email=test@example.com', 'commit', '--no-gpg-sign', '-m', 'Copy')
+}
+
+/** Members with default settings need a network namespace, which only root can create. */
+const isRoot = process.getuid?.() === 0
+
+describe.runIf(process.env.FULL === '1' && isRoot).each(Object.entries(SOURCES))(
+  'from %s (FULL=1, root)',
+  (source, line) => {
+    const temporary = join(tmpdir(), `tutti-package-${randomUUID()}`)
+    const clone = join(temporary, 'clone')
+    const folder = join(temporary, 'project')
+    const spec = line.exec(readme)![1].replace('/path/to/tutti', clone)
+    const isTarball = source === 'a tarball'
+    /** A network namespace with only loopback, so that members with default settings reach no other network. */
+    const host = `tutti-package-${process.pid}`
+    const run = (command: string, args: string[], cwd = folder) =>
+      execFileSync(command, args, {
+        cwd,
+        encoding: 'utf8',
+        env: { ...process.env, NO_COLOR: '1' },
+        stdio: 'pipe',
+        timeout: 600_000,
+      })
+
+    const runOnHost = (command: string, args: string[]) => run('ip', ['netns', 'exec', host, command, ...args])
+
+    /** Runs the example in two processes at the same time, as the README says. Returns the messages that both print. */
+    const runTwice = (example: string) =>
+      runOnHost('sh', ['-c', `timeout 40 node ${example} & timeout 40 node ${example}; wait`]).match(/: hello$/gm)
+
+    beforeAll(() => {
+      mkdirSync(folder, { recursive: true })
+      run('ip', ['netns', 'add', host])
+      run('ip', ['-n', host, 'link', 'set', 'lo', 'up'])
+      copyRepository(clone)
+      if (isTarball) {
+        symlinkSync(join(root, 'node_modules'), join(clone, 'node_modules'))
+        run('npm', ['pack'], clone)
+      }
+      writeFileSync(join(folder, 'package.json'), JSON.stringify({ name: 'user', private: true, type: 'module' }))
+      run('npm', ['install', '--no-audit', '--prefer-offline', ...(isTarball ? ['--ignore-scripts'] : []), spec])
+    }, 600_000)
+
+    afterAll(() => {
+      run('ip', ['netns', 'delete', host])
+      rmSync(temporary, { recursive: true, force: true })
+    })
+
+    if (isTarball) {
+      test('is smaller than 700 kB', () => {
+        expect(statSync(spec).size).toBeLessThan(700_000)
+      })
+
+      test('a global install of the clone provides the command', () => {
+        const prefix = join(temporary, 'global')
+        run('npm', ['install', '--global', '--no-audit', '--prefix', prefix, '.'], clone)
+        expect(spec).toContain(`tutti-${run(join(prefix, 'bin/tutti'), ['--version']).trim()}.tgz`)
+      })
+    }
+
+    test('has the built files and the documents, but no sources and no tests', () => {
+      const files = readdirSync(join(folder, 'node_modules/tutti'))
+      expect(files).toEqual(expect.arrayContaining(['dist', 'proto', 'docs', 'README.md', 'LICENSE']))
+      expect(files).not.toContain('test')
+      expect(files).not.toContain('src')
+    })
+
+    test('npx tutti demo ends with equal digests', () => {
+      expect(runOnHost('npx', ['tutti', 'demo', '--seconds', '3'])).toMatch(/equal/i)
+    }, 60_000)
+
+    test('the README example runs from JavaScript', () => {
+      writeFileSync(join(folder, 'example.mjs'), readmeExample())
+      expect(runTwice('example.mjs')).toHaveLength(4)
+    }, 60_000)
+
+    test('the README example compiles and runs from TypeScript', () => {
+      writeFileSync(join(folder, 'example.ts'), readmeExample())
+      const options = '{ name: undefined, limits: { windowBytesMax: undefined }, signal: undefined }'
+      writeFileSync(
+        join(folder, 'options.ts'),
+        `import type { JoinOptions } from 'tutti'\nexport const options: JoinOptions = ${options}\n`,
+      )
+      const compilerOptions = {
+        strict: true,
+        exactOptionalPropertyTypes: true,
+        module: 'nodenext',
+        target: 'es2022',
+        lib: ['es2023', 'esnext.disposable'],
+        outDir: 'out',
+        types: ['node'],
+        typeRoots: [join(root, 'node_modules/@types')],
+      }
+      writeFileSync(
+        join(folder, 'tsconfig.json'),
+        JSON.stringify({ compilerOptions, files: ['example.ts', 'options.ts'] }),
+      )
+      run('node', [join(root, 'node_modules/typescript/bin/tsc'), '-p', folder])
+      expect(runTwice('out/example.js')).toHaveLength(4)
+    }, 60_000)
+
+    test('can be loaded with require() from CommonJS', () => {
+      writeFileSync(join(folder, 'example.cjs'), "console.log(typeof require('tutti').join)")
+      expect(run('node', ['--experimental-require-module', 'example.cjs'])).toContain('function')
+    })
+
+    test('works without koffi', () => {
+      for (const name of ['koffi', '@koromix'])
+        rmSync(join(folder, 'node_modules', name), { recursive: true, force: true })
+      expect(runOnHost('npx', ['tutti', 'demo', '--seconds', '3'])).toMatch(/equal/i)
+      expect(runTwice('example.mjs')).toHaveLength(4)
+    }, 60_000)
+  },
+)

@@ -1,0 +1,265 @@
+import { setTimeout as delay } from 'node:timers/promises'
+import { Namespaces } from '../../../bench/harness/namespaces.js'
+import { checkTrace } from '../../../src/sim/checkers/index.js'
+import type { TraceLine } from '../../../src/sim/trace.js'
+import type { Order } from '../../../src/types.js'
+import { type Line, ownGroup, PipeProcess, traceOf } from '../../cli/pipe-process.js'
+
+export type Place = 'loopback' | 'namespaces'
+
+export interface TroupeOptions {
+  readonly place: Place
+  /** Number of members at the beginning. */
+  readonly size: number
+  readonly lossPercent?: number
+  /** Number of additional hosts for members that join later. */
+  readonly guests?: number
+  /** At all members together. Default: steady traffic that does not overload the machine. */
+  readonly deliveriesPerSecond?: number
+}
+
+const DELIVERIES_PER_SECOND = 10_000
+const TICK_MS = 20
+const UNANSWERED_MAX = 200
+/** One message in this many is larger than a packet. */
+const LARGE_EVERY = 40
+const LARGE = 'x'.repeat(4_000)
+const SMALL = 'x'.repeat(60)
+const POLL_MS = 5
+const ORDERS: readonly Order[] = ['fifo', 'causal', 'total']
+/** One message in this many is safe. Not a multiple of the number of orders, so that each order has safe messages. */
+const SAFE_EVERY = 4
+
+/** The member processes of one scenario, with their traffic and their traces. */
+export class Troupe {
+  /** All processes, including those that have ended. */
+  readonly lives: PipeProcess[] = []
+  readonly hosts: Namespaces | undefined
+  readonly #options: TroupeOptions
+  readonly #running = new Map<string, PipeProcess>()
+  readonly #hostOf = new Map<string, number>()
+  readonly #group = ownGroup()
+  #isSending = false
+  #sent = 0
+
+  constructor(options: TroupeOptions) {
+    const { place, size, lossPercent = 0, guests = 0 } = options
+    this.#options = options
+    this.hosts = place === 'namespaces' ? new Namespaces(size + guests, lossPercent) : undefined
+  }
+
+  /** Starts all members at the same time. Resolves when they share one view. */
+  async assemble(): Promise<void> {
+    const { size } = this.#options
+    for (let i = 0; i < size; i++) this.start(`m${i}`, ['--expect', String(size)])
+    await this.inOneView()
+  }
+
+  start(name: string, more: readonly string[] = []): PipeProcess {
+    const { lossPercent = 0 } = this.#options
+    const [group, , , ...port] = this.#group
+    const host = this.#hostOf.get(name) ?? this.#hostOf.size
+    this.#hostOf.set(name, host)
+    const at = this.hosts === undefined ? '127.0.0.1' : 'eth0'
+    const seed = String(this.lives.length)
+    // Between namespaces, the switch drops the packets instead.
+    const faults = this.hosts === undefined && lossPercent > 0 ? ['--faults', `loss=${lossPercent / 100}`] : []
+    const options = [group, '--interface', at, ...port, ...faults, '--seed', seed, ...more]
+    const life = this.lives.filter(earlier => earlier.name === name).length + 1
+    const member = new PipeProcess(name, options, this.hosts?.launcher(host), life === 1 ? name : `${name} (${life})`)
+    this.lives.push(member)
+    this.#running.set(name, member)
+    if (this.#isSending) this.#sendOn(member)
+    return member
+  }
+
+  /** Name and port of the group. */
+  get address(): { readonly group: string; readonly port: number } {
+    return { group: this.#group[0], port: Number(this.#group.at(-1)) }
+  }
+
+  get running(): PipeProcess[] {
+    return [...this.#running.values()]
+  }
+
+  member(name: string): PipeProcess {
+    return this.#running.get(name)!
+  }
+
+  /** Names in order of seniority, in the newest view that a running member is in. */
+  get seniority(): string[] {
+    const views = this.running.map(viewOf).filter(view => view !== undefined)
+    const newest = views.reduce((a, b) => (b.id > a.id ? b : a))
+    return newest.members.map(({ name }: Line) => name)
+  }
+
+  /** Kills these members at the same time. */
+  crash(...names: string[]): void {
+    for (const name of names) {
+      this.member(name).kill('SIGKILL')
+      this.#running.delete(name)
+    }
+  }
+
+  /** Makes a member leave in order: by a command, or by a signal. */
+  async dismiss(name: string, signal?: NodeJS.Signals): Promise<void> {
+    const member = this.member(name)
+    this.#running.delete(name)
+    const code = await member.leave(signal)
+    if (code !== 0) throw new Error(`${member.id} could not leave: ${member.stderr}`)
+  }
+
+  /** Drops all packets from the first hosts to the second ones. */
+  cut(from: readonly string[], to: readonly string[]): void {
+    this.#cut(from.flatMap(a => to.map(b => [a, b] as const)))
+  }
+
+  /** Drops all packets between the parts. */
+  split(...parts: readonly (readonly string[])[]): void {
+    this.#cut(
+      parts.flatMap(part => {
+        const others = parts.filter(other => other !== part).flat()
+        return part.flatMap(a => others.map(b => [a, b] as const))
+      }),
+    )
+  }
+
+  #cut(ways: readonly (readonly [from: string, to: string])[]): void {
+    this.hosts!.cut(ways.map(([from, to]) => [this.#hostOf.get(from)!, this.#hostOf.get(to)!]))
+  }
+
+  /** Makes all members send, also those that join later. */
+  send(): void {
+    this.#isSending = true
+    for (const member of this.running) this.#sendOn(member)
+  }
+
+  stopSending(): void {
+    this.#isSending = false
+  }
+
+  /** Resolves when all running processes, and no others, are voters in the same view. */
+  async inOneView(seconds = 30): Promise<void> {
+    const names = () => this.running.map(({ name }) => name).join(' ')
+    await this.until(`${names()} in one view`, () => this.#isOneView(), seconds)
+  }
+
+  /**
+   * Sends a last message from each member in each order. Resolves when all members have delivered them, and so all earlier
+   * messages too. An excluded member does not receive the last messages of its old view, so then they are sent again.
+   */
+  async allDeliverAll(seconds = 20): Promise<void> {
+    await this.until('all sends answered', () => this.running.every(member => member.unanswered === 0), seconds)
+    for (let before = Number.NaN; before !== this.exclusions; ) {
+      await this.inOneView()
+      before = this.exclusions
+      const last = this.#sendLast()
+      const isDone = () => this.running.every(member => hasDelivered(member, last)) || this.exclusions !== before
+      await this.until('all members deliver the last messages', isDone, seconds)
+    }
+  }
+
+  /** Number of exclusions at all members. */
+  get exclusions(): number {
+    return this.lives.reduce((sum, member) => sum + member.of('excluded').length, 0)
+  }
+
+  /** The violations that the checkers find in the trace of all processes, as sentences. */
+  async faults(): Promise<string[]> {
+    for (const member of this.lives) if (!this.running.includes(member)) await member.ended
+    return checkTrace(this.trace()).map(({ checker, process, what }) => `${checker}: ${process} ${what}`)
+  }
+
+  trace(): TraceLine[] {
+    return traceOf(this.lives)
+  }
+
+  async leave(): Promise<void> {
+    const members = this.running
+    const codes = await Promise.all(members.map(member => member.leave()))
+    const failed = members.filter((_, i) => codes[i] !== 0)
+    if (failed.length > 0) throw new Error(`could not leave: ${failed.map(({ id, stderr }) => `${id} ${stderr}`)}`)
+  }
+
+  /** Kills the running processes and removes the namespaces. */
+  async remove(): Promise<void> {
+    this.stopSending()
+    for (const member of this.lives) if (!member.hasEnded) member.kill('SIGKILL')
+    await Promise.all(this.lives.map(member => member.ended))
+    this.hosts?.remove()
+  }
+
+  async until(what: string, condition: () => boolean, seconds: number): Promise<void> {
+    const endMs = performance.now() + seconds * 1000
+    while (!condition()) {
+      const dead = this.running.find(member => member.hasEnded)
+      if (dead !== undefined) throw new Error(`${dead.id} has ended: ${dead.stderr}${lastOf(dead)}`)
+      if (performance.now() > endMs) throw new Error(`not within ${seconds} s: ${what}\n${this.#state()}`)
+      await delay(POLL_MS)
+    }
+  }
+
+  #sendLast(): string[] {
+    return this.running.flatMap(member =>
+      ORDERS.map(order => {
+        const data = `${member.id} ${++this.#sent}, the last one in ${order} order`
+        member.send(data, data, { order })
+        return data
+      }),
+    )
+  }
+
+  #isOneView(): boolean {
+    const members = this.running
+    const first = viewOf(members[0])
+    if (first?.members.length !== members.length || !first.members.every(({ voter }: Line) => voter)) return false
+    return members.every(member => {
+      const view = viewOf(member)
+      const isSame = view?.id === first.id && view?.lineage === first.lineage
+      return isSame && first.members.some(({ incarnation }: Line) => incarnation === incarnationOf(member))
+    })
+  }
+
+  async #sendOn(member: PipeProcess): Promise<void> {
+    while (this.#isSending && !member.hasEnded && this.#running.get(member.name) === member) {
+      const size = this.#running.size
+      const { deliveriesPerSecond = DELIVERIES_PER_SECOND } = this.#options
+      const count = Math.ceil((deliveriesPerSecond * TICK_MS) / 1000 / (size * size))
+      for (let i = 0; i < count && member.unanswered < UNANSWERED_MAX; i++) {
+        const n = ++this.#sent
+        const how = { order: ORDERS[n % ORDERS.length], safe: n % SAFE_EVERY === 0 }
+        member.send(`${member.id} ${n} ${n % LARGE_EVERY === 0 ? LARGE : SMALL}`, String(n), how)
+      }
+      await delay(TICK_MS)
+    }
+  }
+
+  #state(): string {
+    const lines = this.running.map(member => {
+      const view = viewOf(member)
+      const names = view?.members.map(({ name, voter }: Line) => (voter ? name : `(${name})`)).join(' ')
+      const where = view === undefined ? 'no view' : `view ${view.lineage.slice(0, 4)} ${view.id}: ${names}`
+      return `  ${member.id}: ${where}; ${member.unanswered} sends unanswered; ${lastOf(member)}`
+    })
+    return lines.join('\n')
+  }
+}
+
+export const viewOf = (member: PipeProcess): Line | undefined => member.of('view').at(-1)
+
+/** The current incarnation of a member. It has a new one after each exclusion. */
+function incarnationOf(member: PipeProcess): string {
+  return (member.of('excluded').at(-1) ?? member.of('ready')[0])?.incarnation
+}
+
+function hasDelivered(member: PipeProcess, messages: readonly string[]): boolean {
+  const recent = member.of('message').slice(-1_000)
+  const delivered = new Set(recent.map(({ data }) => data))
+  return messages.every(data => delivered.has(data))
+}
+
+/** The last events of a member except messages and views, for an error report. */
+function lastOf(member: PipeProcess): string {
+  const events = member.events.filter(({ event }) => !['message', 'sent', 'view'].includes(event)).slice(-3)
+  return events.map(event => JSON.stringify(event).slice(0, 160)).join(' ')
+}
