@@ -77,18 +77,20 @@ export type { StateCallOptions, StateInfo } from './services/replica/administrat
 export type { ChangeOptions, ChangeOrigin, ReplicaOptions, SnapshotDecoder } from './services/replica/options.js'
 export { Replica } from './services/replica/replica.js'
 export type { Reply, Request } from './services/request.js'
-export type { GroupState, Snapshot, StateOrigin } from './services/transfer/snapshot-transfer.js'
 export { Slab, SlabPool } from './slab.js'
 export type {
   Endpoint,
   ExcludedEvent,
   ExclusionReason,
+  GroupState,
   Member,
   MemberReport,
   MergedEvent,
   Order,
   RecoveredEvent,
   ReportedCounter,
+  Snapshot,
+  StateOrigin,
   Stats,
   View,
   ViewChange,

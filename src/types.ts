@@ -173,3 +173,27 @@ export interface Stats {
   /** `trains`: up to 64 KB of packets in one system call; `datagrams`: one packet in each call. */
   path: 'trains' | 'datagrams'
 }
+
+/** The state of an application: bytes or text, or parts of it that are produced one after the other. */
+export type Snapshot = Uint8Array | string | Iterable<Uint8Array | string> | AsyncIterable<Uint8Array | string>
+
+/** Where a state comes from. */
+export interface StateOrigin {
+  /** The member that has sent it; undefined: it is a checkpoint in this member's own log. */
+  readonly from: Member | undefined
+  /** Index of the last message in total order that is part of the state. */
+  readonly index: number
+}
+
+/** How an application gives its state to joiners, and receives it. */
+export interface GroupState {
+  /**
+   * Returns the state after all events that the application has received so far. It is called between two events. The result must not change with later
+   * events: an iterable has to work on a copy, which the call makes before it returns.
+   */
+  snapshot(): Snapshot | Promise<Snapshot>
+  /** Replaces the state of the application. The first view and messages follow when the promise resolves. */
+  restore(chunks: AsyncIterable<Buffer>, origin: StateOrigin): unknown
+  /** true: only `group.checkpoint` writes checkpoints. For an application whose state lags behind the messages that it has received. */
+  readonly manualCheckpoints?: boolean | undefined
+}

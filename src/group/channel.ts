@@ -1,18 +1,9 @@
-import type { Delivery } from '../delivery.js'
 import type { TuttiError } from '../errors.js'
 import { INSPECT, type Inspect, print } from '../inspect.js'
 import type { Member, View } from '../types.js'
+import { channelTag } from '../wire/channel-tags.js'
 import type { Group } from './group.js'
-import { Messenger } from './messenger.js'
-import type { Sender } from './sender.js'
-
-export interface ChannelHost {
-  readonly sender: Sender
-  consume(delivery: Delivery): void
-  after(ms: number, fire: () => void): void
-  closed(channel: Channel): void
-  dropped(): void
-}
+import { type Messaging, Messenger } from './messenger.js'
 
 /**
  * A stream of messages of its own within a group, so that several parts of a program can use one group. All channels share the group's views, its total
@@ -24,14 +15,15 @@ export interface ChannelHost {
 export class Channel extends Messenger {
   readonly name: string
   readonly group: Group
-  readonly #host: ChannelHost
+  readonly #closed: () => void
 
   /** @internal Use `group.channel(name)`. */
-  constructor(name: string, group: Group, host: ChannelHost) {
-    super(`${group.name}, channel ${name}`)
+  constructor(name: string, group: Group, messaging: Messaging, closed: () => void) {
+    super(`${group.name}, channel ${name}`, channelTag(name))
     this.name = name
     this.group = group
-    this.#host = host
+    this.#closed = closed
+    this.connect(messaging)
     this.events.begin()
   }
 
@@ -45,7 +37,7 @@ export class Channel extends Messenger {
 
   /** Ends this member's part in the channel. Its unread messages are dropped, and the member stays in the group. */
   close(): void {
-    this.#host.closed(this)
+    this.#closed()
     this.events.close()
   }
 
@@ -53,25 +45,7 @@ export class Channel extends Messenger {
     return print('Channel', { name: this.name, group: this.group.name }, depth, options, inspect)
   }
 
-  /** @internal A message of the channel has a wrong format, and is dropped. */
-  drop(): void {
-    this.#host.dropped()
-  }
-
-  /** @internal */
-  consume(delivery: Delivery): void {
-    this.#host.consume(delivery)
-  }
-
-  protected get sender(): Sender {
-    return this.#host.sender
-  }
-
-  protected after(ms: number, fire: () => void): void {
-    this.#host.after(ms, fire)
-  }
-
-  /** An application with an 'error' listener at the group need not add one to each channel. */
+  /** @internal An application with an 'error' listener at the group need not add one to each channel. */
   protected override raise(error: TuttiError): void {
     if (this.listenerCount('error') > 0) super.raise(error)
     else this.group.emit('error', error)

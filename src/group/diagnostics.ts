@@ -1,14 +1,18 @@
 import { channel } from 'node:diagnostics_channel'
+import type { EventEmitter } from 'node:events'
 import { emitWarning } from 'node:process'
 import type { EngineEvent } from '../engine/engine.js'
 import { TuttiError } from '../errors.js'
 import type { ClockPort } from '../ports.js'
+import type { Reporter } from '../runtime/context.js'
 import type { Lost } from '../runtime/in-flight.js'
 import type { CheckedOptions } from '../runtime/options.js'
 import type { Waiting } from '../runtime/wait-monitor.js'
-import type { Endpoint, ExclusionReason, View, ViewChange } from '../types.js'
-import type { Group } from './group.js'
-import type { Listeners } from './listeners.js'
+import type { Endpoint, ExclusionReason, Member, View, ViewChange } from '../types.js'
+import type { GroupEvents, Listeners } from './listeners.js'
+
+/** The group whose events these are. */
+type Subject = EventEmitter<GroupEvents> & { readonly name: string; readonly self: Member }
 
 const viewChannel = channel('tutti:view')
 const blockedChannel = channel('tutti:blocked')
@@ -17,13 +21,13 @@ const lostChannel = channel('tutti:lost')
 const excludedChannel = channel('tutti:excluded')
 
 /** Reports the state of a group to its listeners, its logger, and diagnostics channels. Views and messages take their own way (EventQueue). */
-export class Diagnostics {
-  readonly #group: Group
+export class Diagnostics implements Reporter {
+  readonly #group: Subject
   readonly #options: CheckedOptions
   readonly #listeners: Listeners
   #hasQuorum = false
 
-  constructor(group: Group, options: CheckedOptions, listeners: Listeners) {
+  constructor(group: Subject, options: CheckedOptions, listeners: Listeners) {
     this.#group = group
     this.#options = options
     this.#listeners = listeners
@@ -114,6 +118,10 @@ export class Diagnostics {
       isReset = this.#group.emit('reset')
     })
     return isReset
+  }
+
+  listenerFailed(error: unknown): void {
+    this.#listeners.failed(error)
   }
 
   /** A failure that the application must not miss. If nobody listens, the process prints a warning. */

@@ -1,34 +1,43 @@
 import type { Deferred } from '../async.js'
-import type { DeliveredEvent, Delivery, StateEvent } from '../delivery.js'
+import type { DeliveredEvent, StateEvent } from '../delivery.js'
 import { Engine, type EngineConfig, type EngineEvent } from '../engine/engine.js'
-import type { TuttiError } from '../errors.js'
+import { TuttiError } from '../errors.js'
 import { INSPECT, type Inspect, print } from '../inspect.js'
 import type { PersistentState } from '../log/persistent-state.js'
 import type { Ports } from '../ports.js'
+import { MemberContext } from '../runtime/context.js'
 import { Dispatcher } from '../runtime/dispatcher.js'
-import { Driver } from '../runtime/driver.js'
-import { Life } from '../runtime/life.js'
-import { Ending } from '../runtime/lifecycle.js'
-import { type CheckedOptions, engineConfigOf } from '../runtime/options.js'
+import { Driver, type DriverSink } from '../runtime/driver.js'
+import type { EventQueue } from '../runtime/event-queue.js'
+import type { Lifecycle } from '../runtime/lifecycle.js'
+import { type CheckedOptions, checkName, engineConfigOf } from '../runtime/options.js'
+import { ReadAhead } from '../runtime/read-ahead.js'
 import { SendManager } from '../runtime/send-manager.js'
-import { ServiceChannel } from '../runtime/service-channel.js'
-import { WaitMonitor } from '../runtime/wait-monitor.js'
+import { ServiceRegistry } from '../runtime/service-registry.js'
+import type { Transfer, TransferListener } from '../runtime/transfer.js'
 import type { Checkpoint } from '../services/checkpoint/checkpointer.js'
+import { DURABILITY_CHANNEL, Durability } from '../services/durability.js'
 import type { StateCallOptions, StateInfo } from '../services/replica/administration.js'
 import { ReplicaManager } from '../services/replica/manager.js'
 import { REPLICAS_CHANNEL } from '../services/replica/messages.js'
 import type { ReplicaOptions } from '../services/replica/options.js'
 import type { Replica } from '../services/replica/replica.js'
+import { REQUESTS_CHANNEL, Requests } from '../services/requests.js'
+import { LOG_CHANNEL } from '../services/transfer/log-messages.js'
+import { LogTransfer } from '../services/transfer/log-transfer.js'
+import { SNAPSHOT_CHANNEL, SnapshotTransfer } from '../services/transfer/snapshot-transfer.js'
 import type { ExclusionReason, Member, MemberReport, Stats, View, ViewEvent } from '../types.js'
 import { randomId } from '../wire/bytes.js'
+import { channelTag } from '../wire/channel-tags.js'
 import { headcount, lacksVoters } from '../wire/view-codec.js'
-import type { Channel } from './channel.js'
-import { Channels } from './channels.js'
+import { Channel } from './channel.js'
 import { Diagnostics } from './diagnostics.js'
 import { LeaseWaiter } from './lease-waiter.js'
-import { Messenger } from './messenger.js'
-import { type Phase, pendingCall } from './pending-call.js'
-import type { Sender } from './sender.js'
+import { type Messaging, Messenger } from './messenger.js'
+import { pendingCall } from './pending-call.js'
+
+/** The channels of tutti itself have names that begin like this. */
+const RESERVED = 'tutti:'
 
 /**
  * One member of one group, created by `join`.
@@ -39,132 +48,87 @@ import type { Sender } from './sender.js'
 export class Group extends Messenger {
   /** The group's name. */
   readonly name: string
-  readonly #options: CheckedOptions
-  readonly #config: EngineConfig
   readonly #ports: Ports
-  #engine: Engine
-  /** The incarnation that `view` contains. */
-  #incarnation: string
+  readonly #ready: Deferred<Group>
+  readonly #config: EngineConfig
+  readonly #diagnostics: Diagnostics
   readonly #driver: Driver
+  readonly #context: MemberContext
+  readonly #lifecycle: Lifecycle
   readonly #sends: SendManager
-  readonly #reception: Dispatcher
-  readonly #channels: Channels
-  readonly #life = new Life()
+  readonly #services: ServiceRegistry
+  readonly #replicas: ReplicaManager
+  readonly #logTransfer: LogTransfer | undefined
+  readonly #transfer: Transfer
+  readonly #dispatcher: Dispatcher
   readonly #leaseWaiter: LeaseWaiter
-  readonly #notices: Diagnostics
-  readonly #waits: WaitMonitor
-  #view: View | null = null
+  readonly #messaging: Messaging
+  /** The open channels, and the event queues of the group (0) and of these channels. By tag. */
+  readonly #channels = new Map<number, Channel>()
+  readonly #queues = new Map<number, EventQueue>([[0, this.events]])
   /** Number of members in the view that count for `expect`. */
   #headcount = 0
-  #isReady = false
-  readonly #ending: Ending
-  readonly #ready: Deferred<Group>
 
-  /** @param persisted  read from the log, if there is one  @internal Use `join`, or `openGroup` with your own ports. */
+  /** @internal Use `join`, or `openGroup` with your own ports. @param persisted  read from the log, if there is one */
   constructor(options: CheckedOptions, ports: Ports, ready: Deferred<Group>, persisted?: PersistentState) {
-    super(options.group)
+    super(options.group, 0)
     this.name = options.group
-    this.#ending = new Ending(options.group)
-    this.#options = options
     this.#ports = ports
     this.#ready = ready
+    this.#diagnostics = new Diagnostics(this, options, this.outlet)
     this.#config = {
       ...engineConfigOf(options, ports, persisted),
-      mayVote: incarnation => this.#channels.replicas.mayVote(incarnation),
-      hasChanges: () => this.#channels.replicas.hasChanges,
+      mayVote: incarnation => this.#replicas.mayVote(incarnation),
+      hasChanges: () => this.#replicas.hasChanges,
     }
-    this.#engine = new Engine(this.#config, randomId(this.#config.random), ports.clock.now())
-    this.#driver = new Driver(
-      this.#engine,
-      ports,
-      {
-        deliver: (batch, hasView) => this.#deliver(batch, hasView),
-        event: event => this.#handle(event),
-        failed: error => this.#notices.failed(error),
-        diskFull: isFull => this.#notices.diskFull(isFull),
-        logFailed: error => this.#close(error),
+    const engine = new Engine(this.#config, randomId(this.#config.random), ports.clock.now())
+    this.#driver = new Driver(engine, ports, this.#driverSink(), options.heldBytesMax, persisted)
+    const pending = () => pendingCall(this.#context, this.#sends, this.#services, this.#transfer)
+    const context = new MemberContext(options, this.#driver, ports.clock, this.#diagnostics, pending)
+    const sends = new SendManager(context, {
+      held: () => {
+        readAhead.begin()
+        context.waits.begin()
       },
-      options.heldBytesMax,
-      persisted,
+      drained: () => this.outlet.safely(() => this.emit('drain')),
+    })
+    const readAhead: ReadAhead = new ReadAhead(context, sends, this.#queues, () => this.listenerCount('drain') > 0)
+    const services = new ServiceRegistry(context, sends, readAhead)
+    this.#context = context
+    this.#lifecycle = context.lifecycle
+    this.#sends = sends
+    this.#services = services
+
+    const durability = services.register(DURABILITY_CHANNEL, channel => new Durability(channel, context))
+    this.#replicas = services.register(REPLICAS_CHANNEL, channel => new ReplicaManager(channel, context, durability))
+    const requests = services.register(
+      REQUESTS_CHANNEL,
+      channel =>
+        new Requests(channel, context, (tag, request) => this.#messenger(tag)?.outlet.emitRequest(request) ?? false),
     )
-    this.#notices = new Diagnostics(this, options, this.outlet)
-    this.#incarnation = this.#engine.self.incarnation
-    const host = { driver: this.#driver, engine: () => this.#engine, view: () => this.#view }
-    this.#sends = new SendManager(
-      {
-        ...host,
-        isOpen: () => !this.#ending.isClosed,
-        held: () => {
-          this.#reception.readAhead.begin()
-          this.#waits.begin()
-        },
-        drained: () => this.outlet.safely(() => this.emit('drain')),
-        failed: error => this.#notices.failed(error),
-      },
-      options.waitingSendsMax,
-    )
-    const parts = { ...host, options, sends: this.#sends }
-    this.#reception = new Dispatcher(options, {
-      ...parts,
-      events: this.events,
-      channels: () => this.#channels,
-      reset: () => this.#notices.reset(),
-      isDrainAwaited: () => this.#sends.isOfferRefused && this.listenerCount('drain') > 0,
-      stateRestored: () => this.#begin(),
-      stateFailed: (error, isOurs) => this.#stateFailed(error, isOurs),
-    })
-    const replicaChannel = new ServiceChannel(REPLICAS_CHANNEL, {
-      ...parts,
-      checkOpen: () => {
-        if (this.#ending.isClosed) throw this.#ending.error
-      },
-      consume: delivery => this.consume(delivery),
-    })
-    const replicas = new ReplicaManager(replicaChannel, {
-      options,
-      journal: this.#driver.journal,
-      self: () => this.self,
-      viewTag: () => (this.#engine.status.hasView ? this.#engine.view.tag : undefined),
-      deliveredIndex: () => this.#reception.index,
-      whenDurable: () => this.#channels.confirmations.confirm(),
-      after: (ms, fire) => this.#driver.after(ms, fire),
-      nextTurn: () => new Promise(resolve => ports.clock.defer(resolve)),
-      probe: (endpoint, refused) => this.#driver.probe(endpoint, refused),
-      reviewVotes: () => this.#driver.reviewVotes(),
-      watchWaits: () => this.#waits.begin(),
-      listenerFailed: error => this.outlet.failed(error),
-      warn: (code, text) => this.#notices.warn(code, text),
-    })
-    this.#reception.register(replicaChannel, replicas)
-    this.#channels = new Channels(this, this.#reception.channels, replicas, {
-      ...parts,
-      check: signal => this.#ending.check(signal),
-      index: () => this.#reception.index,
-      isInView: () => !this.#ending.isClosed && this.#engine.status.hasView,
-      waits: () => this.#waits.begin(),
-    })
-    this.#leaseWaiter = new LeaseWaiter({ ...host, clock: ports.clock })
-    this.#waits = new WaitMonitor({
-      after: (ms, fire) => this.#driver.after(ms, fire),
-      pending: () =>
-        pendingCall(this.#phase, { ...parts, channels: this.#channels, transfer: this.#reception.transfer }),
-      report: waiting => this.#notices.waiting(waiting),
-    })
-    this.#waits.begin()
+
+    const listener = this.#transferListener()
+    this.#logTransfer =
+      context.journal &&
+      new LogTransfer(services.channel(LOG_CHANNEL), context, this.events, listener, this.#replicas, durability)
+    this.#transfer =
+      this.#logTransfer ?? new SnapshotTransfer(services.channel(SNAPSHOT_CHANNEL), context, this.events, listener)
+    this.#dispatcher = new Dispatcher(context, this.#queues, readAhead, services, this.#transfer)
+    this.#leaseWaiter = new LeaseWaiter(context)
+    this.#messaging = { context, sends, readAhead, requests, durability }
+    this.connect(this.#messaging)
+    context.waits.begin()
     this.#driver.start()
   }
 
   /** This member as `view` has it. After an exclusion it has a new incarnation. */
   get self(): Member {
-    const { name, endpoint } = this.#engine.self
-    const incarnation = this.#incarnation
-    const voter = this.#view?.members.some(member => member.voter && member.incarnation === incarnation) ?? false
-    return { name, incarnation, endpoint, voter }
+    return this.#context.self
   }
 
   /** The current view. */
   get view(): View {
-    return this.#view!
+    return this.#context.view!
   }
 
   /**
@@ -172,18 +136,17 @@ export class Group extends Messenger {
    * former one has noticed that its quorum is gone. Undefined: there is no leader, as far as this member knows.
    */
   get leader(): Member | undefined {
-    const { isLeaving, isClosed } = this.#ending
-    return isLeaving || isClosed ? undefined : this.#engine.status.leader(this.#ports.clock.now())
+    return this.#lifecycle.isLeaving ? undefined : this.#context.engine.status.leader(this.#ports.clock.now())
   }
 
   /** Aborts when this life of the member ends: the group excludes it, its lineage ends, or it begins to leave. The next life has another signal. */
   get signal(): AbortSignal {
-    return this.#life.signal
+    return this.#lifecycle.signal
   }
 
   /** Whether this member and a quorum of its view receive each other. Without one, nothing is sent, and nothing is decided. */
   get hasQuorum(): boolean {
-    return !this.#ending.isClosed && this.#engine.status.hasQuorum(this.#ports.clock.now())
+    return !this.#lifecycle.isClosed && this.#context.engine.status.hasQuorum(this.#ports.clock.now())
   }
 
   /** Resolves when that member can no longer act for the group: it is out of the view, and has noticed that, or its process has ended. */
@@ -193,7 +156,25 @@ export class Group extends Messenger {
 
   /** The channel with that name, which is opened if necessary. See `Channel`. */
   channel(name: string): Channel {
-    return this.#channels.open(name)
+    checkName('the channel name', name)
+    if (name.startsWith(RESERVED))
+      throw new TuttiError('ERR_TUTTI_OPTION', `names of channels must not begin with '${RESERVED}': ${name}`)
+    const tag = channelTag(name)
+    const open = this.#channels.get(tag)
+    if (open?.name === name) return open
+    if (open !== undefined || this.#services.has(tag))
+      throw new TuttiError(
+        'ERR_TUTTI_OPTION',
+        `the channels ${open?.name ?? 'of tutti'} and ${name} have the same tag: rename one of them`,
+      )
+    const channel: Channel = new Channel(name, this, this.#messaging, () => {
+      if (this.#channels.get(tag) !== channel) return
+      this.#channels.delete(tag)
+      this.#queues.delete(tag)
+    })
+    this.#channels.set(tag, channel)
+    this.#queues.set(tag, channel.events)
+    return channel
   }
 
   /**
@@ -201,12 +182,12 @@ export class Group extends Messenger {
    * replicate it, or the initial one if there is none.
    */
   replicate<State, Change>(name: string, options: ReplicaOptions<State, Change>): Promise<Replica<State, Change>> {
-    return this.#channels.replicas.open(name, options)
+    return this.#replicas.open(name, options)
   }
 
   /** Lists the replicated states of the group, whether this member has opened them or not. */
   states(options: StateCallOptions = {}): Promise<StateInfo[]> {
-    return this.#channels.replicas.administration.list(options)
+    return this.#replicas.administration.list(options)
   }
 
   /**
@@ -214,12 +195,12 @@ export class Group extends Messenger {
    * copy in the group, or from `initial()`. Changes that only those holders have are lost.
    */
   acceptLoss(name: string, options: StateCallOptions = {}): Promise<void> {
-    return this.#channels.replicas.administration.acceptLoss(name, options)
+    return this.#replicas.administration.acceptLoss(name, options)
   }
 
   /** Deletes a replicated state from the logs and the witnesses. Rejects while an application has it open. */
   dropState(name: string, options: StateCallOptions = {}): Promise<void> {
-    return this.#channels.replicas.administration.drop(name, options)
+    return this.#replicas.administration.drop(name, options)
   }
 
   /** Whether this member keeps a message log. */
@@ -232,8 +213,10 @@ export class Group extends Messenger {
    * A member that is behind the group, or behind its newest checkpoint, keeps that one, and resolves with its index.
    * @param state  Default: the state after the last message that the application has received
    */
-  checkpoint(state?: Checkpoint): Promise<{ readonly index: number }> {
-    return this.#ending.isClosed ? Promise.reject(this.#ending.error) : this.#reception.checkpoint(state)
+  async checkpoint(state?: Checkpoint): Promise<{ readonly index: number }> {
+    this.#lifecycle.checkOpen()
+    if (this.#logTransfer === undefined) throw new TuttiError('ERR_TUTTI_OPTION', 'this member keeps no log')
+    return this.#logTransfer.checkpoints.save(state)
   }
 
   /**
@@ -241,15 +224,12 @@ export class Group extends Messenger {
    * more than 5 s, the member closes all the same, and the promise rejects with ERR_TUTTI_LEAVE_TIMEOUT.
    */
   leave(): Promise<void> {
-    if (!this.#ending.isLeaving) {
-      this.#ending.isLeaving = true
-      this.#life.end()
-      this.#waits.begin()
-      this.#channels.replicas.leave(this.#ending.error, () =>
-        this.#sends.leave(() => this.#reception.transfer.isGiving),
-      )
+    if (!this.#lifecycle.isLeaving) {
+      this.#lifecycle.leave()
+      this.#context.waits.begin()
+      this.#services.leave(() => this.#depart())
     }
-    return this.#ending.left
+    return this.#lifecycle.left
   }
 
   /**
@@ -258,7 +238,7 @@ export class Group extends Messenger {
    * ERR_TUTTI_QUORUM if a quorum is alive.
    */
   reform(): void {
-    if (this.#ending.isClosed) throw this.#ending.error
+    this.#lifecycle.checkOpen()
     this.#driver.reform()
   }
 
@@ -279,123 +259,129 @@ export class Group extends Messenger {
   }
 
   [INSPECT](...how: [depth: number, options: object, inspect: Inspect]): string {
-    const { isLeaving } = this.#ending
-    return print('Group', { name: this.name, self: this.self.name, view: this.#view, isLeaving }, ...how)
-  }
-
-  protected override listenerAdded(name: string | symbol): void {
-    super.listenerAdded(name)
-    if (name === 'drain' && this.#sends.isOfferRefused) this.#reception.readAhead.begin()
+    const { isLeaving } = this.#lifecycle
+    return print('Group', { name: this.name, self: this.self.name, view: this.#context.view, isLeaving }, ...how)
   }
 
   /** @internal */
-  consume(delivery: Delivery): void {
-    this.#reception.readAhead.consume(delivery)
+  protected override listenerAdded(name: string | symbol): void {
+    super.listenerAdded(name)
+    if (name === 'drain' && this.#sends.isOfferRefused) this.#messaging.readAhead.begin()
   }
 
-  protected get sender(): Sender {
-    return this.#channels.sender
+  #messenger(tag: number): Messenger | undefined {
+    return tag === 0 ? this : this.#channels.get(tag)
   }
 
-  protected after(ms: number, fire: () => void): void {
-    this.#driver.after(ms, fire)
+  #driverSink(): DriverSink {
+    return {
+      deliver: (batch, hasView) => this.#deliver(batch, hasView),
+      event: event => this.#handle(event),
+      failed: error => this.#diagnostics.failed(error),
+      diskFull: isFull => this.#diagnostics.diskFull(isFull),
+      logFailed: error => this.#close(error),
+    }
+  }
+
+  #transferListener(): TransferListener {
+    return {
+      restored: () => {
+        this.#driver.stateReceived()
+        this.#begin()
+      },
+      failed: error => {
+        if (this.#lifecycle.hasJoined) this.#diagnostics.alert(error)
+        this.#ready.reject(error)
+        // The application has the error that matters.
+        this.leave().catch(() => {})
+      },
+      reset: () => this.#diagnostics.reset(),
+    }
   }
 
   #deliver(batch: (DeliveredEvent | StateEvent)[], hasView: boolean): void {
-    this.#sends.settle(batch, this.#engine.self.incarnation)
+    this.#sends.settle(batch, this.#context.engine.self.incarnation)
     const views = hasView ? batch.filter(event => event.type === 'view') : []
-    this.#reception.push(batch)
+    this.#dispatcher.push(batch)
     for (const view of views) this.#installed(view)
     this.#begin()
     // Also before: other members need the answers of the replicated states.
-    this.#reception.flush()
+    this.#dispatcher.flush()
     this.#sends.pump()
   }
 
   /** Resolves `join` if nothing is missing any longer. */
   #begin(): void {
     // In a group with logs, a member without one never votes.
-    const neverVotes = !this.#options.voter || (this.#engine.isLogged && !this.hasLog)
-    const hasRights = this.self.voter || (this.#view !== null && neverVotes)
-    const isMissing = this.#reception.transfer.provider !== undefined || !hasRights
-    if (this.#isReady || isMissing || this.#headcount < this.#options.expect) return
-    this.#isReady = true
+    const neverVotes = !this.#context.options.voter || (this.#context.engine.isLogged && !this.hasLog)
+    const hasRights = this.self.voter || (this.#context.view !== null && neverVotes)
+    const isMissing = this.#transfer.provider !== undefined || !hasRights
+    if (this.#lifecycle.hasJoined || isMissing || this.#headcount < this.#context.options.expect) return
+    this.#lifecycle.joined()
     this.events.begin()
     this.#ready.resolve(this)
     // One turn later, the application has added its listeners.
-    this.#ports.clock.defer(() => this.#channels.requests.begin())
-  }
-
-  get #phase(): Phase {
-    const { isClosed, isLeaving } = this.#ending
-    return isClosed ? 'closed' : isLeaving ? 'leaving' : this.#isReady ? 'joined' : 'joining'
+    this.#ports.clock.defer(() => this.#services.joined())
   }
 
   #installed({ view, change, agreed }: ViewEvent): void {
     this.#headcount = headcount(agreed)
-    if (lacksVoters(agreed)) this.#waits.begin()
-    this.#view = view
-    this.#incarnation = this.#engine.self.incarnation
-    this.#notices.view(view, change)
-    this.#leaseWaiter.look()
+    if (lacksVoters(agreed)) this.#context.waits.begin()
+    this.#context.install(view)
+    this.#diagnostics.view(view, change)
+    this.#leaseWaiter.poll()
     this.#sends.install(view)
   }
 
   #handle(event: EngineEvent): void {
-    this.#notices.lost(this.#sends.handle(event), this.#ports.clock)
-    this.#notices.handle(event)
-    if (event.type === 'blocked') this.#waits.begin()
+    this.#diagnostics.lost(this.#sends.handle(event), this.#ports.clock)
+    this.#diagnostics.handle(event)
+    if (event.type === 'blocked') this.#context.waits.begin()
     else if (event.type === 'abandoned') this.#endLife()
     else if (event.type === 'excluded') this.#rejoin(event.reason)
     else if (event.type === 'closed') this.#close(event.error)
   }
 
   #endLife(): void {
-    this.#life.renew()
-    this.#channels.abandon()
+    this.#lifecycle.renew()
+    this.#services.abandon()
   }
 
   /** The group has excluded this member, which rejoins as a new incarnation. Its port may have moved. */
   #rejoin(reason: ExclusionReason): void {
     this.#endLife()
     const incarnation = randomId(this.#config.random)
-    const config = { ...this.#config, ...engineConfigOf(this.#options, this.#ports, this.#config.memory) }
-    this.#engine = new Engine(config, incarnation, this.#ports.clock.now(), this.#engine.pastLife)
-    this.#notices.excluded(incarnation, reason)
-    this.#waits.begin()
-    this.#reception.transfer.abandon()
-    this.#driver.restart(this.#engine)
-    if (this.#ending.isLeaving) this.#sends.leave(() => this.#reception.transfer.isGiving)
+    const config = { ...this.#config, ...engineConfigOf(this.#context.options, this.#ports, this.#config.memory) }
+    this.#driver.restart(new Engine(config, incarnation, this.#ports.clock.now(), this.#context.engine.pastLife))
+    this.#diagnostics.excluded(incarnation, reason)
+    this.#context.waits.begin()
+    this.#transfer.abandon()
+    if (this.#lifecycle.isLeaving) this.#depart()
     this.#deliver([{ type: 'excluded', incarnation, reason }], false)
   }
 
-  /** @param isOurs  this member can continue; otherwise it lacks the state or the log of the group */
-  #stateFailed(error: TuttiError, isOurs: boolean): void {
-    if (isOurs || this.#isReady) this.#notices.alert(error)
-    if (!isOurs) this.#ready.reject(error)
-    if (!isOurs) this.leave().catch(() => {})
+  #depart(): void {
+    this.#sends.leave(() => this.#transfer.isGiving)
   }
 
   #close(error: TuttiError | undefined): void {
-    this.#life.end()
-    this.#channels.abandon()
-    const isUnexpected = this.#isReady && !this.#ending.isLeaving
-    this.#ending.close(error)
-    this.#sends.close(this.#ending.error)
-    this.#channels.replicas.close(this.#ending.error)
-    this.#leaseWaiter.end(this.#ending.error)
+    const isUnexpected = this.#lifecycle.phase === 'joined'
+    this.#lifecycle.close(error)
+    this.#sends.close(this.#lifecycle.error)
+    this.#services.close(this.#lifecycle.error)
+    this.#leaseWaiter.end(this.#lifecycle.error)
     // The 'lost' events come one turn later, and before 'left'.
-    const reported = () => new Promise<void>(resolve => this.#ports.clock.defer(resolve))
+    const { nextTurn } = this.#context
     this.#driver
-      .close(this.#reception.close())
-      .then(reported, reported)
+      .close(this.#logTransfer?.close())
+      .then(nextTurn, nextTurn)
       .then(() => {
-        if (!this.#isReady) this.#ready.reject(error ?? this.#ending.error)
+        if (!this.#lifecycle.hasJoined) this.#ready.reject(error ?? this.#lifecycle.error)
         this.#sends.end()
-        this.#reception.end()
-        if (isUnexpected && error !== undefined) this.#notices.alert(error)
+        this.#dispatcher.end()
+        if (isUnexpected && error !== undefined) this.#diagnostics.alert(error)
         this.outlet.safely(() => this.emit('left'))
-        this.#ending.settle()
+        this.#lifecycle.settle()
       })
   }
 }

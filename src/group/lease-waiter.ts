@@ -1,27 +1,16 @@
 import { type Deferred, deferred } from '../async.js'
-import type { Engine } from '../engine/engine.js'
 import type { TuttiError } from '../errors.js'
-import type { ClockPort } from '../ports.js'
-import type { Driver } from '../runtime/driver.js'
-import type { View } from '../types.js'
-
-export interface PartingsHost {
-  readonly driver: Driver
-  readonly clock: ClockPort
-  /** This member's engine; another one after it was excluded. */
-  engine(): Engine
-  view(): View | null
-}
+import type { MemberContext } from '../runtime/context.js'
 
 /** Reports when members that are not in the view can no longer act for the group. */
 export class LeaseWaiter {
-  readonly #host: PartingsHost
+  readonly #context: MemberContext
   /** By incarnation: the calls that wait for the end of that member. */
   readonly #waiting = new Map<string, Deferred<void>>()
   #error: TuttiError | undefined
 
-  constructor(host: PartingsHost) {
-    this.#host = host
+  constructor(context: MemberContext) {
+    this.#context = context
   }
 
   /** Resolves when the leases of all members have ended that are not in the view, and the member with that incarnation is one of them. */
@@ -29,18 +18,18 @@ export class LeaseWaiter {
     if (this.#error !== undefined) throw this.#error
     const waiting = this.#waiting.get(incarnation) ?? deferred<void>()
     this.#waiting.set(incarnation, waiting)
-    this.look()
+    this.poll()
     return waiting.promise
   }
 
   /** There is a new view, or time has passed. */
-  look(): void {
-    const members = new Set(this.#host.view()?.members.map(({ incarnation }) => incarnation))
+  poll(): void {
+    const members = new Set(this.#context.view?.members.map(({ incarnation }) => incarnation))
     const absent = [...this.#waiting].filter(([incarnation]) => !members.has(incarnation))
-    const { driver, clock, engine } = this.#host
-    const leaseMs = engine().status.formerLeasesEndMs - clock.now()
+    const { driver, clock, engine } = this.#context
+    const leaseMs = engine.status.formerLeasesEndMs - clock.now()
     if (absent.length === 0 || leaseMs === Number.POSITIVE_INFINITY) return
-    if (leaseMs > 0) return driver.after(leaseMs, () => this.look())
+    if (leaseMs > 0) return driver.after(leaseMs, () => this.poll())
     for (const [incarnation, { resolve }] of absent) {
       this.#waiting.delete(incarnation)
       resolve()

@@ -114,6 +114,17 @@ export class Listeners implements EventQueueOutlet {
     }
   }
 
+  /** Returns false if there is no listener for requests. */
+  emitRequest(request: Request): boolean {
+    try {
+      return this.#emitter.emit('request', request)
+    } catch (error) {
+      request.fail(error)
+      this.failed(error)
+      return true
+    }
+  }
+
   /** Calls `emit`, and reports an error of a listener. */
   safely(emit: () => void): void {
     try {

@@ -1,33 +1,84 @@
-import type { SendOptions, TellOptions } from '../runtime/send-options.js'
+import { EventEmitter } from 'node:events'
+import type { Delivery, GroupEvent } from '../delivery.js'
+import { TuttiError } from '../errors.js'
+import type { MemberContext } from '../runtime/context.js'
+import { EventQueue } from '../runtime/event-queue.js'
+import { checkSendOptions } from '../runtime/options.js'
+import type { ReadAhead } from '../runtime/read-ahead.js'
+import type { SendManager } from '../runtime/send-manager.js'
+import { addressee, bytesOf, classOf, classWith, type SendOptions, type TellOptions } from '../runtime/send-options.js'
 import type { Sent } from '../runtime/send-queue.js'
-import type { Reply } from '../services/request.js'
+import type { Durability } from '../services/durability.js'
+import { type Reply, Request } from '../services/request.js'
+import type { Requests } from '../services/requests.js'
 import type { Member } from '../types.js'
-import { GroupEmitter } from './emitter.js'
-import type { Sender } from './sender.js'
+import { classOfChannel, TAG_BYTES } from '../wire/channel-tags.js'
+import { type GroupEvents, Listeners } from './listeners.js'
 
-/** The methods that send messages, of a group and of its channels. Messages to a channel reach the others in the channel of the same name. */
-export abstract class Messenger extends GroupEmitter {
-  protected abstract readonly sender: Sender
+/** @internal The parts of a member that its group and all of its channels use. */
+export interface Messaging {
+  readonly context: MemberContext
+  readonly sends: SendManager
+  readonly readAhead: ReadAhead
+  readonly requests: Requests
+  readonly durability: Durability
+}
+
+/** All messages of a logged group have a final index. Total order is also causal and FIFO. */
+const LOGGED_CLASS = classOf('total', true)
+
+/** What a group and its channels have in common: they send messages, and pass events to listeners or to an iterator. */
+export abstract class Messenger extends EventEmitter<GroupEvents> {
+  /** @internal Views and messages that the application has not received yet. */
+  readonly events: EventQueue
+  /** @internal Calls the listeners. */
+  readonly outlet: Listeners
+  #messaging!: Messaging
+  readonly #tag: number
+  /** The part of the message class that stands for the channel. */
+  readonly #channelClass: number
+  /** Message class of a message without options. */
+  #class = 0
+
+  /** @internal @param name  for warnings  @param tag  of the channel; 0: the group itself */
+  constructor(name: string, tag: number) {
+    super({ captureRejections: true })
+    const consume = (delivery: Delivery) => this.#messaging.readAhead.consume(delivery)
+    const after = (ms: number, fire: () => void) => this.#messaging.context.driver.after(ms, fire)
+    this.#tag = tag
+    this.#channelClass = tag === 0 ? 0 : classOfChannel(tag)
+    this.outlet = new Listeners(name, this, consume, after, error => this.raise(error))
+    this.events = new EventQueue(this.outlet)
+    this.#watchListeners()
+  }
 
   /**
    * Sends without a promise. Returns false if the window is closed and the message was not accepted: wait for 'drain', and offer it again.
    * The caller can change `data` after the call. Throws a TuttiError if the message can never be sent.
    */
   offer(data: Uint8Array | string, options?: SendOptions): boolean {
-    return this.sender.offer(data, options)
+    const messageClass = this.#classOf(options)
+    return this.#messaging.sends.offer(this.#check(data, options?.signal), messageClass)
   }
 
   /**
    * Sends a message to the group. Resolves when the message is on its way; a safe message, when it is delivered here or its delivery is
    * decided. Waits while the window is closed, so do not change `data` before the promise settles.
    */
-  send(data: Uint8Array | string, options?: SendOptions): Promise<Sent> {
-    return this.sender.send(data, options)
+  async send(data: Uint8Array | string, options?: SendOptions): Promise<Sent> {
+    const { sends, durability } = this.#messaging
+    const messageClass = this.#classOf(options)
+    const sent = await sends.toGroup.send(this.#check(data, options?.signal), messageClass, options?.signal)
+    if (options?.durable) await durability.confirm()
+    return sent
   }
 
   /** Sends a message to one member of the view, in the order of the calls. Otherwise like `send`. @param to  its name, or the member */
-  tell(to: string | Member, data: Uint8Array | string, options?: TellOptions): Promise<Sent> {
-    return this.sender.tell(to, data, options)
+  async tell(to: string | Member, data: Uint8Array | string, options?: TellOptions): Promise<Sent> {
+    const { sends, context } = this.#messaging
+    if (options !== undefined) checkSendOptions(options, true)
+    const bytes = this.#check(data, options?.signal)
+    return sends.to(addressee(to, context.view).incarnation).send(bytes, this.#channelClass, options?.signal)
   }
 
   /**
@@ -35,6 +86,68 @@ export abstract class Messenger extends GroupEmitter {
    * or if one of the two leaves the group first. While 256 requests to a member have no reply, further ones wait.
    */
   ask(to: string | Member, data: Uint8Array | string, options?: TellOptions): Promise<Reply> {
-    return this.sender.ask(to, data, options)
+    return this.#messaging.requests.ask(this.#tag, to, data, options)
+  }
+
+  /**
+   * Iterates over views and messages, beginning with those that wait. Listeners receive none meanwhile. There is one iterator at a time. It ends when the
+   * member has left.
+   */
+  [Symbol.asyncIterator](): AsyncIterableIterator<GroupEvent> {
+    return this.events.iterate()
+  }
+
+  /** @internal A listener was added for the event `name`. */
+  protected listenerAdded(name: string | symbol): void {
+    this.events.listenerAdded(name)
+  }
+
+  #watchListeners(): void {
+    const untyped: EventEmitter = this as never
+    untyped.on('newListener', name => this.listenerAdded(name))
+  }
+
+  override [EventEmitter.captureRejectionSymbol](...[error, event, subject]: [Error, ...unknown[]]): void {
+    if (subject instanceof Request) subject.fail(error)
+    if (event !== 'error') return this.outlet.failed(error)
+    // An error of the 'error' listener itself stays uncaught, as with any emitter. Another event would call the same listener again.
+    queueMicrotask(() => {
+      throw error
+    })
+  }
+
+  override removeAllListeners(name?: keyof GroupEvents): this {
+    // `super.removeAllListeners(undefined)` would remove nothing.
+    if (name !== undefined) return super.removeAllListeners(name)
+    super.removeAllListeners()
+    this.#watchListeners()
+    return this
+  }
+
+  /** @internal The runtime needs the event queue of its group, so it is built after this constructor. */
+  protected connect(messaging: Messaging): void {
+    const { order, safe } = messaging.context.options
+    this.#messaging = messaging
+    this.#class = classOf(order, safe)
+  }
+
+  /** @internal A listener threw. */
+  protected raise(error: TuttiError): void {
+    this.emit('error', error)
+  }
+
+  #classOf(options: SendOptions | undefined): number {
+    const { context } = this.#messaging
+    const messageClass = classWith(options, context.options, this.#class)
+    const { isLogged } = context.engine
+    if (options?.durable && !isLogged)
+      throw new TuttiError('ERR_TUTTI_OPTION', 'the group keeps no logs: found it with the option `log`')
+    return this.#channelClass + (isLogged ? LOGGED_CLASS : messageClass)
+  }
+
+  #check(data: Uint8Array | string, signal: AbortSignal | undefined): Uint8Array {
+    const { lifecycle, engine } = this.#messaging.context
+    lifecycle.check(signal)
+    return bytesOf(data, engine.messageBytesMax - (this.#tag === 0 ? 0 : TAG_BYTES))
   }
 }

@@ -1,60 +1,54 @@
 import type { Blocker, Engine } from '../engine/engine.js'
-import type { Driver } from '../runtime/driver.js'
-import type { CheckedOptions } from '../runtime/options.js'
+import type { MemberContext } from '../runtime/context.js'
 import type { SendManager } from '../runtime/send-manager.js'
+import type { ServiceRegistry } from '../runtime/service-registry.js'
 import type { Transfer } from '../runtime/transfer.js'
 import type { Pending, Waiting } from '../runtime/wait-monitor.js'
-import type { View } from '../types.js'
 import { headcount, lacksVoters } from '../wire/view-codec.js'
-import type { Channels } from './channels.js'
-
-export type Phase = 'joining' | 'joined' | 'leaving' | 'closed'
-
-/** The parts of a group in which a call can wait. */
-export interface Parts {
-  readonly options: CheckedOptions
-  readonly driver: Driver
-  readonly sends: SendManager
-  readonly channels: Channels
-  readonly transfer: Transfer
-  engine(): Engine
-  /** The last view, or null. */
-  view(): View | null
-}
 
 /** The call of the application that waits now, or null. An excluded member joins again. */
-export function pendingCall(phase: Phase, parts: Parts): Pending | null {
+export function pendingCall(
+  context: MemberContext,
+  sends: SendManager,
+  services: ServiceRegistry,
+  transfer: Transfer,
+): Pending | null {
+  const { phase } = context.lifecycle
   if (phase === 'closed') return null
-  const { channels, engine } = parts
-  const call = phase === 'leaving' ? 'leave' : phase === 'joined' && engine().status.hasView ? 'send' : 'join'
+  const call = phase === 'leaving' ? 'leave' : phase === 'joined' && context.engine.status.hasView ? 'send' : 'join'
   return (
-    hindered(call, phase, parts) ??
-    tooFewVoters(call, parts) ??
-    channels.pending ??
-    heldTell(parts) ??
-    unanswered(call, parts)
+    blocked(call, context, transfer) ??
+    tooFewVoters(call, context) ??
+    services.pending ??
+    heldTell(context, sends) ??
+    unanswered(call, context, sends)
   )
 }
 
 /** Writes, locks and leaders wait while the view is smaller than `quorumMin`. */
-function tooFewVoters(call: Waiting['call'], { engine }: Parts): Pending | null {
-  if (call !== 'send' || !lacksVoters(engine().view)) return null
-  const remedy = `the group has fewer than ${engine().view.quorumMin} voters (\`quorumMin\`), so it has no leader, and locks and writes wait: start or reconnect the others`
+function tooFewVoters(call: Waiting['call'], { engine }: MemberContext): Pending | null {
+  if (call !== 'send' || !lacksVoters(engine.view)) return null
+  const remedy = `the group has fewer than ${engine.view.quorumMin} voters (\`quorumMin\`), so it has no leader, and locks and writes wait: start or reconnect the others`
   return { call, reason: 'voters', members: [], remedy }
 }
 
 /** This member lacks a view or the state, or can send nothing. */
-function hindered(call: Waiting['call'], phase: Phase, { driver, engine, transfer, options }: Parts): Pending | null {
+function blocked(
+  call: Waiting['call'],
+  { driver, engine, lifecycle, options }: MemberContext,
+  transfer: Transfer,
+): Pending | null {
+  const { phase } = lifecycle
   const { port, expect } = options
-  const joinBlocker = driver.blocker
-  const lacksMembers = phase === 'joining' && (!engine().status.hasView || headcount(engine().view) < expect)
+  const engineBlocker = driver.blocker
+  const lacksMembers = phase === 'joining' && (!engine.status.hasView || headcount(engine.view) < expect)
   const { provider, receivedBytes } = transfer
-  if (joinBlocker === null && provider !== undefined && phase !== 'leaving') {
+  if (engineBlocker === null && provider !== undefined && phase !== 'leaving') {
     const remedy = `${provider.name} sends the state of the group, ${Math.round(receivedBytes / 1e6)} MB so far`
     return { call: 'join', reason: 'state', members: [provider.name], remedy }
   }
-  const blocker = joinBlocker ?? (lacksMembers ? { reason: 'members' as const, members: [] } : null)
-  if (blocker?.reason === 'window' && blocker.members.every(name => isReceiving(name, engine()))) {
+  const blocker = engineBlocker ?? (lacksMembers ? { reason: 'members' as const, members: [] } : null)
+  if (blocker?.reason === 'window' && blocker.members.every(name => isReceiving(name, engine))) {
     const names = blocker.members.join(', ')
     const remedy = `${names} cannot keep more messages while it receives the state of the group: wait, or raise limits.heldBytesMax there`
     return { call, ...blocker, remedy }
@@ -67,18 +61,18 @@ function hindered(call: Waiting['call'], phase: Phase, { driver, engine, transfe
   }
   if (blocker.reason === 'no-quorum' && phase === 'joining' && options.log !== undefined) {
     // This member answers for its earlier incarnation.
-    const members = blocker.members.filter(name => name !== engine().self.name)
+    const members = blocker.members.filter(name => name !== engine.self.name)
     const last = `if none is, stop this one and run \`tutti log ${options.log.dir} --reform\``
     return { call, reason: 'no-quorum', members, remedy: `${remedyFor('no-quorum', members, port, expect)}; ${last}` }
   }
   const remedy = remedyFor(blocker.reason, blocker.members, port, expect)
-  const mayBeDisk = blocker.reason === 'window' && engine().isLogged
+  const mayBeDisk = blocker.reason === 'window' && engine.isLogged
   return { call, ...blocker, remedy: mayBeDisk ? `${remedy}; or the disk of the log there is full or slow` : remedy }
 }
 
 /** A message to one member waits for its window. */
-function heldTell({ sends, view }: Parts): Pending | null {
-  for (const { name, incarnation } of view()?.members ?? []) {
+function heldTell({ view }: MemberContext, sends: SendManager): Pending | null {
+  for (const { name, incarnation } of view?.members ?? []) {
     const subject = sends.heldFor(incarnation)
     if (subject === undefined) continue
     const remedy = `${name} has not read the messages to it: add a listener for 'told' there`
@@ -88,7 +82,7 @@ function heldTell({ sends, view }: Parts): Pending | null {
 }
 
 /** The call only needs answers of other members. */
-function unanswered(call: Waiting['call'], { sends, driver }: Parts): Pending | null {
+function unanswered(call: Waiting['call'], { driver }: MemberContext, sends: SendManager): Pending | null {
   const subject = call === 'send' ? sends.unsafe : undefined
   if (call === 'send' && subject === undefined) return null
   const members = driver.unanswered

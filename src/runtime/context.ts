@@ -1,30 +1,95 @@
-import type { Endpoint, Member } from '../types.js'
+import type { Engine } from '../engine/engine.js'
+import type { TuttiError } from '../errors.js'
+import type { ClockPort } from '../ports.js'
+import type { Member, View } from '../types.js'
+import type { Driver } from './driver.js'
 import type { Journal } from './journal.js'
+import { Lifecycle } from './lifecycle.js'
 import type { CheckedOptions } from './options.js'
+import { type Pending, type Waiting, WaitMonitor } from './wait-monitor.js'
 
-/** What a service can know of its member, and ask of it. */
-export interface MemberContext {
-  readonly options: CheckedOptions
-  /** Undefined: this member keeps no log. */
-  readonly journal: Journal | undefined
-  /** This member as the last installed view has it. */
-  self(): Member
-  /** Tag of the engine's view, which can be ahead of the installed one; undefined while the member has none. */
-  viewTag(): number | undefined
-  /** Index of the last message in total order that this member has delivered. */
-  deliveredIndex(): number
-  /** Resolves when everything that this member has delivered is on the disks of a quorum. */
-  whenDurable(): Promise<void>
-  /** Never fires after the member has closed. */
-  after(ms: number, fire: () => void): void
-  nextTurn(): Promise<void>
-  /** Calls `refused` if the host answers that no process uses the port. */
-  probe(endpoint: Endpoint, refused: () => void): void
-  /** A member that had to wait for its vote may be ready for it. */
-  reviewVotes(): void
-  /** A call may have to wait, so the service's `pending` should be polled. */
-  watchWaits(): void
+/** Tells the application about problems that do not end the membership. */
+export interface Reporter {
+  /** For the logger and 'error' listeners. */
+  failed(error: Error): void
+  /** The same, with a process warning if nobody listens. */
+  alert(error: TuttiError): void
+  /** For the logger, or else a process warning. */
+  warn(code: string, text: string): void
   /** Code of the application threw. */
   listenerFailed(error: unknown): void
-  warn(code: string, text: string): void
+  waiting(waiting: Waiting): void
+}
+
+/** What all parts of one member share. */
+export class MemberContext {
+  readonly options: CheckedOptions
+  readonly driver: Driver
+  readonly clock: ClockPort
+  readonly reporter: Reporter
+  readonly lifecycle: Lifecycle
+  readonly waits: WaitMonitor
+  /** The last installed view. The engine's view can be ahead of it. */
+  view: View | null = null
+  /** Index of the last message in total order that this member has delivered. */
+  deliveredIndex = 0
+  /** The incarnation that `view` contains. */
+  #incarnation: string
+
+  /** @param pending  returns the call that waits now */
+  constructor(
+    options: CheckedOptions,
+    driver: Driver,
+    clock: ClockPort,
+    reporter: Reporter,
+    pending: () => Pending | null,
+  ) {
+    this.options = options
+    this.driver = driver
+    this.clock = clock
+    this.reporter = reporter
+    this.lifecycle = new Lifecycle(options.group)
+    this.waits = new WaitMonitor(driver, pending, waiting => reporter.waiting(waiting))
+    this.#incarnation = driver.engine.self.incarnation
+  }
+
+  /** Each incarnation has an engine of its own. */
+  get engine(): Engine {
+    return this.driver.engine
+  }
+
+  /** Undefined: this member keeps no log. */
+  get journal(): Journal | undefined {
+    return this.driver.journal
+  }
+
+  /** This member as `view` has it. */
+  get self(): Member {
+    const { name, endpoint } = this.engine.self
+    const incarnation = this.#incarnation
+    const voter = this.view?.members.some(member => member.voter && member.incarnation === incarnation) ?? false
+    return { name, incarnation, endpoint, voter }
+  }
+
+  /** Tag of the engine's view; undefined while the member has none. */
+  get viewTag(): number | undefined {
+    return !this.lifecycle.isClosed && this.engine.status.hasView ? this.engine.view.tag : undefined
+  }
+
+  /** The member with that incarnation in the installed view, or in the engine's. */
+  member(incarnation: string): Member | undefined {
+    const isWanted = (member: Member): boolean => member.incarnation === incarnation
+    return (
+      this.view?.members.find(isWanted) ??
+      (this.viewTag === undefined ? undefined : this.engine.view.members.find(isWanted))
+    )
+  }
+
+  install(view: View): void {
+    this.view = view
+    this.#incarnation = this.engine.self.incarnation
+  }
+
+  /** Resolves in a later turn of the event loop, even if the member closes meanwhile. */
+  readonly nextTurn = (): Promise<void> => new Promise(resolve => this.clock.defer(resolve))
 }

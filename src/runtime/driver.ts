@@ -66,6 +66,10 @@ export class Driver {
     })
   }
 
+  get engine(): Engine {
+    return this.#engine
+  }
+
   get journal(): Journal | undefined {
     return this.#journal
   }
@@ -189,7 +193,7 @@ export class Driver {
   }
 
   /** Closes the ports. Resolves when all datagrams have been sent. @param logIdle  resolves when no checkpoint is under way */
-  async close(logIdle?: Promise<void>): Promise<void> {
+  async close(logIdle?: Promise<unknown>): Promise<void> {
     this.#isClosed = true
     this.#ports.clock.disarm()
     await this.#ports.network.close()

@@ -1,7 +1,7 @@
 import { Batch, type DeliveredEvent, Delivery, type GroupEvent, type Message, type MessageReader } from '../delivery.js'
 import { TuttiError } from '../errors.js'
+import type { ViewEvent } from '../types.js'
 import { viewEvent } from '../view/published.js'
-import { keptBefore } from './early-events.js'
 import { iterate } from './event-iterator.js'
 
 /** The events that are delivered in sequence. */
@@ -345,4 +345,18 @@ export class EventQueue {
     for (let i = this.#head; i < to; i++) this.#held[i] = undefined!
     this.#head = to
   }
+}
+
+type Held = DeliveredEvent | { readonly type: 'mark' | 'source' }
+
+/**
+ * A view comes while `join` waits. Returns the earlier events that still matter to the application. Views without messages do not. Nor do
+ * the messages before a gap: a joiner that has lost its group and enters it again lacks those in between.
+ */
+function keptBefore<T extends Held>(next: ViewEvent, held: T[], consume: (delivery: Delivery) => void): T[] {
+  const isOfLineage = (event: Held) => event.type === 'view' && event.view.lineage === next.view.lineage
+  const hasGap = next.change.stayed.length === 0 && held.some(isOfLineage)
+  if (!hasGap && held.some(event => event instanceof Delivery)) return held
+  for (const event of held) if (event instanceof Delivery) consume(event)
+  return held.filter(event => event.type !== 'view' && !(event instanceof Delivery))
 }

@@ -1,6 +1,5 @@
 import type { Logger } from 'pino'
-import type { GroupState } from '../services/transfer/snapshot-transfer.js'
-import type { Endpoint, Order } from '../types.js'
+import type { Endpoint, GroupState, Order } from '../types.js'
 import type { Waiting } from './wait-monitor.js'
 
 /** Bounds on what one member holds in memory. */

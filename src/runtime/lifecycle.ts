@@ -1,20 +1,38 @@
+import { setMaxListeners } from 'node:events'
 import { aborted, deferred } from '../async.js'
 import { TuttiError } from '../errors.js'
 
-/** The end of a member's part in the group. */
-export class Ending {
-  /** The member leaves, or has left. */
-  isLeaving = false
-  /** It is out of the group, and accepts nothing. */
-  isClosed = false
+export type Phase = 'joining' | 'joined' | 'leaving' | 'closed'
+
+/** The phases of a member, and the signal of its current life. */
+export class Lifecycle {
+  phase: Phase = 'joining'
+  /** `join` has resolved. */
+  hasJoined = false
   readonly #group: string
   readonly #left = deferred<void>()
+  #life = newController()
   /** The reason if the member has not left as requested. */
   #cause: TuttiError | undefined
 
   constructor(group: string) {
     this.#group = group
+    // Only a caller of `leave` awaits this. Any other end is reported as an event.
     this.#left.promise.catch(() => {})
+  }
+
+  /** The member is leaving, or has left. */
+  get isLeaving(): boolean {
+    return this.phase === 'leaving' || this.phase === 'closed'
+  }
+
+  get isClosed(): boolean {
+    return this.phase === 'closed'
+  }
+
+  /** Aborts when the group excludes the member, its lineage ends, or it begins to leave. */
+  get signal(): AbortSignal {
+    return this.#life.signal
   }
 
   /** Settles when the member has left. */
@@ -29,15 +47,36 @@ export class Ending {
     })
   }
 
-  /** Throws if the member accepts no messages, or if the signal is aborted. */
+  /** Throws if the member accepts no calls, or if the signal is aborted. */
   check(signal: AbortSignal | undefined): void {
     if (this.isLeaving) throw this.error
     if (signal?.aborted) throw aborted(signal)
   }
 
+  checkOpen(): void {
+    if (this.isClosed) throw this.error
+  }
+
+  joined(): void {
+    this.hasJoined = true
+    if (this.phase === 'joining') this.phase = 'joined'
+  }
+
+  /** Ends this life. Unless the member is leaving, the next one has a new signal. */
+  renew(): void {
+    this.#life.abort()
+    if (!this.isLeaving) this.#life = newController()
+  }
+
+  leave(): void {
+    this.phase = 'leaving'
+    this.#life.abort()
+  }
+
   close(cause: TuttiError | undefined): void {
-    this.isClosed = this.isLeaving = true
+    this.phase = 'closed'
     this.#cause = cause
+    this.#life.abort()
   }
 
   /** The ports are closed, and all events have been emitted. */
@@ -45,4 +84,11 @@ export class Ending {
     if (this.#cause === undefined) this.#left.resolve()
     else this.#left.reject(this.#cause)
   }
+}
+
+function newController(): AbortController {
+  const controller = new AbortController()
+  // Any number of locks and tasks can share the signal, and Node should not warn of a leak.
+  setMaxListeners(0, controller.signal)
+  return controller
 }

@@ -1,8 +1,7 @@
 import { type DeliveredEvent, Delivery } from '../delivery.js'
-import type { Engine } from '../engine/engine.js'
 import { TuttiError } from '../errors.js'
 import { windowOf } from '../multicast/flow-control.js'
-import type { Driver } from './driver.js'
+import type { MemberContext } from './context.js'
 import type { EventQueue } from './event-queue.js'
 import type { SendManager } from './send-manager.js'
 
@@ -16,18 +15,6 @@ const READER_STUCK_MS = 5_000
 /** Memory that a delivery needs besides its messages, which may be empty. */
 const DELIVERY_BYTES = 512
 
-/** The parts of a group with which reading ahead works. */
-export interface ReadAheadHost {
-  readonly driver: Driver
-  /** This member's engine; another one after it was excluded. */
-  engine(): Engine
-  /** The events that the application has not received, by sequence. */
-  sequences(): Iterable<EventQueue>
-  readonly sends: SendManager
-  /** An offer was refused, and code of the application waits for 'drain'. */
-  isDrainAwaited(): boolean
-}
-
 /**
  * Lets a loop that reads the group wait for its own `send`. The window opens when every member has consumed what this
  * one sent, and this one consumes nothing while its loop waits. So its unread messages count as consumed, up to a bound,
@@ -38,8 +25,10 @@ export interface ReadAheadHost {
  * merely slow still holds the senders back.
  */
 export class ReadAhead {
-  readonly #host: ReadAheadHost
-  readonly #windowBytesMax: number
+  readonly #context: MemberContext
+  readonly #sends: SendManager
+  readonly #queues: ReadonlyMap<number, EventQueue>
+  readonly #hasDrainListener: () => boolean
   /** Unread deliveries that count as consumed, with their bytes. */
   readonly #ahead = new Map<Delivery, number>()
   #bytes = 0
@@ -50,15 +39,23 @@ export class ReadAhead {
   #progress = 0
   #stalledMs = 0
 
-  constructor(host: ReadAheadHost, windowBytesMax: number) {
-    this.#host = host
-    this.#windowBytesMax = windowBytesMax
+  /** @param queues  of the group and its open channels */
+  constructor(
+    context: MemberContext,
+    sends: SendManager,
+    queues: ReadonlyMap<number, EventQueue>,
+    hasDrainListener: () => boolean,
+  ) {
+    this.#context = context
+    this.#sends = sends
+    this.#queues = queues
+    this.#hasDrainListener = hasDrainListener
   }
 
   /** A send has to wait: for its window, or until its message is safe. */
   begin(): void {
     // Without a quorum nothing is sent, however much counts as consumed.
-    if (this.#isWatching || this.#host.engine().isStranded) return
+    if (this.#isWatching || this.#context.engine.isStranded) return
     this.#stalledMs = 0
     this.#progress = this.#progressNow
     if (this.#bytes === 0) this.#allowedBytes = this.#windowsBytes
@@ -82,7 +79,7 @@ export class ReadAhead {
   /** The application has read these messages. */
   consume(delivery: Delivery): void {
     const bytes = this.#ahead.get(delivery)
-    if (bytes === undefined) return this.#host.driver.consume(delivery)
+    if (bytes === undefined) return this.#context.driver.consume(delivery)
     this.#ahead.delete(delivery)
     this.#bytes -= bytes
     if (this.#isFull && this.#bytes < this.#allowedBytes / 2) this.#countAll()
@@ -91,19 +88,20 @@ export class ReadAhead {
   #watch(): void {
     this.#isWatching = true
     this.#countAll()
-    this.#host.driver.after(STALL_MS, () => this.#look())
+    this.#context.driver.after(STALL_MS, () => this.#poll())
   }
 
-  #look(): void {
+  #poll(): void {
     this.#isWatching = false
-    const { sends, engine, isDrainAwaited } = this.#host
-    if (engine().isStranded || !(sends.isWaiting || isDrainAwaited())) return
+    const sends = this.#sends
+    const isDrainAwaited = sends.isOfferRefused && this.#hasDrainListener()
+    if (this.#context.engine.isStranded || !(sends.isWaiting || isDrainAwaited)) return
     const progress = this.#progressNow
     if (progress !== this.#progress || !this.#isFull) this.#stalledMs = 0
     else {
       this.#stalledMs += STALL_MS
       if (this.#stalledMs >= READER_STUCK_MS) return sends.reject(stuck(this.#bytes))
-      const bytesMax = Math.max(WINDOWS_MAX * this.#windowBytesMax, this.#windowsBytes)
+      const bytesMax = Math.max(WINDOWS_MAX * this.#context.options.windowBytesMax, this.#windowsBytes)
       this.#allowedBytes = Math.min(2 * this.#allowedBytes, bytesMax)
     }
     this.#progress = progress
@@ -113,26 +111,26 @@ export class ReadAhead {
   /** Changes whenever the application reads an event, or a message that waits gets on. */
   get #progressNow(): number {
     let taken = 0
-    for (const sequence of this.#host.sequences()) taken += sequence.taken
-    return taken + this.#host.sends.progress
+    for (const sequence of this.#queues.values()) taken += sequence.taken
+    return taken + this.#sends.progress
   }
 
   /** Size of the windows of all senders together. */
   get #windowsBytes(): number {
-    const { view } = this.#host.engine()
-    return view.members.length * windowOf(view, this.#windowBytesMax).windowBytes
+    const { view } = this.#context.engine
+    return view.members.length * windowOf(view, this.#context.options.windowBytesMax).windowBytes
   }
 
   #countAll(): void {
     this.#isFull = false
-    for (const sequence of this.#host.sequences()) {
+    for (const sequence of this.#queues.values()) {
       for (const delivery of sequence.unread(delivery => this.#ahead.has(delivery))) this.#count(delivery)
     }
   }
 
   /** Counts an unread delivery as consumed, if that is allowed. */
   #count(delivery: Delivery): void {
-    const engine = this.#host.engine()
+    const engine = this.#context.engine
     // No window waits for messages of a view that has ended.
     if (delivery.type === 'messages' && delivery.view !== engine.progress(null)?.view) return
     // This member's own messages keep its window closed for certain: those of others must not take their place.
@@ -149,7 +147,7 @@ export class ReadAhead {
     const bytes = delivery.moveOut() + DELIVERY_BYTES
     this.#ahead.set(delivery, bytes)
     this.#bytes += bytes
-    this.#host.driver.consume(delivery)
+    this.#context.driver.consume(delivery)
     return bytes
   }
 }

@@ -1,38 +1,30 @@
 import type { DeliveredEvent, StateEvent } from '../delivery.js'
-import { type Engine, type EngineEvent, PENDING, type Progress, REFUSED } from '../engine/engine.js'
+import { type EngineEvent, PENDING, type Progress, REFUSED } from '../engine/engine.js'
 import { TuttiError } from '../errors.js'
 import type { View } from '../types.js'
 import { orderOfClass } from '../wire/order.js'
-import type { Driver } from './driver.js'
+import type { MemberContext } from './context.js'
 import { InFlight, type Lost, type ViewOutcome } from './in-flight.js'
 import { isSafeClass, tooLarge } from './send-options.js'
 import { type PendingSend, SendQueue, type Sent } from './send-queue.js'
 
 const TO_GROUP = ''
 
-/** The parts of a group with which its sends work. */
-export interface SendsHost {
-  readonly driver: Driver
-  /** This member's engine; another one after it was excluded. */
-  engine(): Engine
-  /** Whether this member accepts messages. */
-  isOpen(): boolean
+export interface SendListener {
   /** A send has to wait: for its window, or until its message is safe. */
   held(): void
   /** The window is open again after a refused offer. */
   drained(): void
-  /** An offered message can never be sent. */
-  failed(error: TuttiError): void
 }
 
 /** The sends of one member by destination: the whole group, or one other member. */
 export class SendManager {
   readonly toGroup: SendQueue
-  readonly #host: SendsHost
-  readonly #waitingMax: number
+  readonly #context: MemberContext
+  readonly #listener: SendListener
   /** By destination: TO_GROUP, or a member's incarnation. */
   readonly #queues = new Map<string, SendQueue>()
-  readonly #unconfirmed = new Map<string, InFlight>()
+  readonly #inFlight = new Map<string, InFlight>()
   /** Classes of messages whose loss does not matter to the application. */
   readonly unreported = new Set<number>()
   /** An offer was refused, and the application waits for 'drain'. */
@@ -40,10 +32,9 @@ export class SendManager {
   /** 'drain' is due as soon as no send waits. */
   #isDrainDue = false
 
-  /** @param waitingMax  number of sends that may wait for one destination */
-  constructor(host: SendsHost, waitingMax: number) {
-    this.#host = host
-    this.#waitingMax = waitingMax
+  constructor(context: MemberContext, listener: SendListener) {
+    this.#context = context
+    this.#listener = listener
     this.toGroup = this.to(TO_GROUP)
   }
 
@@ -63,17 +54,11 @@ export class SendManager {
       this.isOfferRefused = this.#isDrainDue = true
       return false
     }
-    if (!this.#host.isOpen()) return false
-    const fate = this.#host.driver.submit(data, null, messageClass)
-    if (fate === PENDING) this.toGroup.offered()
-    if (fate === REFUSED) this.isOfferRefused = true
-    return fate !== REFUSED
-  }
-
-  /** Sends a part of a state. Unlike a message of the application, it is not reported if it is lost. */
-  async transfer(incarnation: string, data: Uint8Array, messageClass: number): Promise<unknown> {
-    this.unreported.add(messageClass)
-    return this.to(incarnation).send(data, messageClass, undefined)
+    if (this.#context.lifecycle.isClosed) return false
+    const result = this.#context.driver.submit(data, null, messageClass)
+    if (result === PENDING) this.toGroup.offered()
+    if (result === REFUSED) this.isOfferRefused = true
+    return result !== REFUSED
   }
 
   /** An event of the engine. Returns the sends that are lost. */
@@ -86,8 +71,8 @@ export class SendManager {
         this.#sealed(event.to, event.progress)
         return []
       case 'unfit': {
-        const error = tooLarge(event.bytes, this.#host.engine().messageBytesMax)
-        if (!this.toGroup.unfit(error)) this.#host.failed(error)
+        const error = tooLarge(event.bytes, this.#context.engine.messageBytesMax)
+        if (!this.toGroup.unfit(error)) this.#context.reporter.failed(error)
         return []
       }
       case 'abandoned':
@@ -110,12 +95,12 @@ export class SendManager {
   /** Some send waits for its window, or until its message is safe. */
   get isWaiting(): boolean {
     for (const queue of this.#queues.values()) if (queue.isWaiting) return true
-    return this.#unconfirmed.get(TO_GROUP)?.isWaiting ?? false
+    return this.#inFlight.get(TO_GROUP)?.isWaiting ?? false
   }
 
   /** A send that waits until its message is safe. It stays the same one until then. */
   get unsafe(): Sent | undefined {
-    return this.#unconfirmed.get(TO_GROUP)?.firstWaiting
+    return this.#inFlight.get(TO_GROUP)?.firstWaiting
   }
 
   /** The send of the application that waits for the window to the member with that incarnation. */
@@ -126,7 +111,7 @@ export class SendManager {
 
   /** Changes whenever a message that waits for its window gets on. */
   get progress(): number {
-    const engine = this.#host.engine()
+    const engine = this.#context.engine
     let sum = engine.counters.messagesOut
     for (const [to, queue] of this.#queues) {
       if (queue.isWaiting) sum += engine.progress(to === TO_GROUP ? null : to)?.takenUpTo ?? 0
@@ -148,24 +133,24 @@ export class SendManager {
 
   #drain(): void {
     this.isOfferRefused = this.#isDrainDue = false
-    this.#host.drained()
+    this.#listener.drained()
   }
 
   /** The events go to the application next; `incarnation` is this member's. */
   settle(batch: readonly (DeliveredEvent | StateEvent)[], incarnation: string): void {
-    this.#unconfirmedOf(TO_GROUP).settle(batch, incarnation)
+    this.#inFlightOf(TO_GROUP).settle(batch, incarnation)
   }
 
   /** See InFlight. @param to  the member that is gone; undefined: this member's part in the view has ended */
   #lost(outcome: ViewOutcome, to = TO_GROUP): Lost[] {
-    return this.#unconfirmed.get(to)?.lost(outcome) ?? []
+    return this.#inFlight.get(to)?.lost(outcome) ?? []
   }
 
   /** The link to that member has ended. */
   #parted(incarnation: string, stable: number): Lost[] {
     this.#queues.get(incarnation)?.parted()
     const lost = this.#lost({ lineage: null, upTo: stable, isKnown: false, isCausalKnown: true }, incarnation)
-    this.#unconfirmed.delete(incarnation)
+    this.#inFlight.delete(incarnation)
     return lost
   }
 
@@ -181,18 +166,18 @@ export class SendManager {
   /** Rejects the sends that wait now. */
   reject(error: TuttiError): void {
     for (const queue of this.#queues.values()) queue.reject(error)
-    this.#unconfirmed.get(TO_GROUP)?.abandon(error)
+    this.#inFlight.get(TO_GROUP)?.abandon(error)
   }
 
   /** This member leaves once its messages are sent. @param isGiving  see Engine */
   leave(isGiving: () => boolean): void {
-    this.#host.driver.leave(() => this.toGroup.length > 0, isGiving)
+    this.#context.driver.leave(() => this.toGroup.length > 0, isGiving)
   }
 
   /** This member closes. */
   close(error: TuttiError): void {
     for (const queue of this.#queues.values()) queue.fail(error)
-    this.#unconfirmed.get(TO_GROUP)?.abandon()
+    this.#inFlight.get(TO_GROUP)?.abandon()
   }
 
   /** This member has closed. The application may still wait for 'drain'. */
@@ -203,28 +188,28 @@ export class SendManager {
   #open(incarnation: string): SendQueue {
     const to = incarnation === TO_GROUP ? null : incarnation
     const submit = (data: Uint8Array, messageClass: number) => {
-      const { driver } = this.#host
-      if (!this.#host.isOpen()) return 'refused'
+      const { driver } = this.#context
+      if (this.#context.lifecycle.isClosed) return 'refused'
       // The message may have been accepted for another lineage, or for none.
-      const { messageBytesMax } = this.#host.engine()
+      const { messageBytesMax } = this.#context.engine
       if (data.length > messageBytesMax) return tooLarge(data.length, messageBytesMax)
-      const fate = driver.submit(data, to, messageClass)
-      if (fate === REFUSED || fate === PENDING) this.#host.held()
-      return fate === REFUSED ? 'refused' : fate === PENDING ? 'pending' : 'taken'
+      const result = driver.submit(data, to, messageClass)
+      if (result === REFUSED || result === PENDING) this.#listener.held()
+      return result === REFUSED ? 'refused' : result === PENDING ? 'pending' : 'taken'
     }
     // The engine may be a view ahead of the events that the application has seen.
-    const sent = (waiting: PendingSend, progress = this.#host.engine().progress(to)): Sent => {
-      if (isSafeClass(waiting.class)) this.#host.held()
+    const sent = (waiting: PendingSend, progress = this.#context.engine.progress(to)): Sent => {
+      if (isSafeClass(waiting.class)) this.#listener.held()
       if (progress !== undefined && !this.#isUnreported(waiting.class))
-        return this.#unconfirmedOf(incarnation).add(waiting, progress)
-      const { lineage, id: view } = this.#host.engine().view
+        return this.#inFlightOf(incarnation).add(waiting, progress)
+      const { lineage, id: view } = this.#context.engine.view
       const sent = { lineage, view }
       waiting.resolve(sent)
       return sent
     }
     // The messages of tutti itself to one member have bounds of their own. The other member waits for each of them.
     const waitingMaxOf = (messageClass: number) =>
-      to !== null && this.#isUnreported(messageClass) ? Number.POSITIVE_INFINITY : this.#waitingMax
+      to !== null && this.#isUnreported(messageClass) ? Number.POSITIVE_INFINITY : this.#context.options.waitingSendsMax
     return new SendQueue(submit, sent, waitingMaxOf)
   }
 
@@ -232,9 +217,9 @@ export class SendManager {
     return this.unreported.has(messageClass - orderOfClass(messageClass))
   }
 
-  #unconfirmedOf(to: string): InFlight {
-    const unconfirmed = this.#unconfirmed.get(to) ?? new InFlight()
-    this.#unconfirmed.set(to, unconfirmed)
-    return unconfirmed
+  #inFlightOf(to: string): InFlight {
+    const inFlight = this.#inFlight.get(to) ?? new InFlight()
+    this.#inFlight.set(to, inFlight)
+    return inFlight
   }
 }

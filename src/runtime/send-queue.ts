@@ -72,10 +72,10 @@ export class SendQueue {
   ): Sent | Promise<Sent> {
     // Usually the window is open and no other send waits. A second promise would then cost as much as the message itself.
     if (!isSafeClass(messageClass) && this.length === 0 && this.#partial.length === 0) {
-      const fate = this.#submit(data, messageClass)
-      if (fate instanceof TuttiError) throw fate
-      if (fate === 'taken') return this.#sent({ data, class: messageClass, resolve: NOTHING, reject: NOTHING })
-      if (fate === 'pending') {
+      const result = this.#submit(data, messageClass)
+      if (result instanceof TuttiError) throw result
+      if (result === 'taken') return this.#sent({ data, class: messageClass, resolve: NOTHING, reject: NOTHING })
+      if (result === 'pending') {
         return new Promise((resolve, reject) => {
           this.#partial.push({ data, class: messageClass, resolve, reject, detach: NOTHING })
         })
@@ -99,13 +99,13 @@ export class SendQueue {
     // The promise of a message that is sent in parts settles before those of later messages.
     while (!this.#partial.some(owner => owner !== null) && this.#head < this.#waiting.length) {
       const waiting = this.#waiting[this.#head]!
-      const fate = this.#submit(waiting.data, waiting.class)
-      if (fate === 'refused') break
+      const result = this.#submit(waiting.data, waiting.class)
+      if (result === 'refused') break
       waiting.detach()
       this.#waiting[this.#head++] = undefined
-      if (fate === 'taken') this.#sent(waiting)
-      else if (fate === 'pending') this.#partial.push(waiting)
-      else waiting.reject(fate)
+      if (result === 'taken') this.#sent(waiting)
+      else if (result === 'pending') this.#partial.push(waiting)
+      else waiting.reject(result)
     }
     // If some send always waits, the queue is never empty. So the front has to be removed in between.
     if (this.#head <= this.#waiting.length / 2) return

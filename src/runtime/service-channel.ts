@@ -1,21 +1,11 @@
-import { type DeliveredEvent, Delivery } from '../delivery.js'
-import type { Engine } from '../engine/engine.js'
+import type { Delivery } from '../delivery.js'
 import { TuttiError } from '../errors.js'
-import type { View } from '../types.js'
 import { countDrop } from '../view/counters.js'
 import { channelTag, classOfChannel, TAG_BYTES } from '../wire/channel-tags.js'
+import type { MemberContext } from './context.js'
+import type { ReadAhead } from './read-ahead.js'
 import type { SendManager } from './send-manager.js'
 import { bytesOf, classOf } from './send-options.js'
-import type { Service } from './service.js'
-
-export interface ServiceChannelHost {
-  readonly sends: SendManager
-  engine(): Engine
-  view(): View | null
-  /** Throws once the member has closed. */
-  checkOpen(): void
-  consume(delivery: Delivery): void
-}
 
 export interface MulticastOptions {
   readonly safe: boolean
@@ -29,56 +19,49 @@ export interface MulticastOptions {
 export class ServiceChannel {
   readonly tag: number
   readonly #class: number
-  readonly #host: ServiceChannelHost
-  #events: DeliveredEvent[] = []
+  readonly #context: MemberContext
+  readonly #sends: SendManager
+  readonly #readAhead: ReadAhead
 
-  constructor(name: string, host: ServiceChannelHost) {
+  constructor(name: string, context: MemberContext, sends: SendManager, readAhead: ReadAhead) {
     this.tag = channelTag(name)
     this.#class = classOfChannel(this.tag)
-    this.#host = host
-    host.sends.unreported.add(this.#class)
+    this.#context = context
+    this.#sends = sends
+    this.#readAhead = readAhead
+    sends.unreported.add(this.#class)
   }
 
   get payloadBytesMax(): number {
-    return this.#host.engine().messageBytesMax - TAG_BYTES
+    return this.#context.engine.messageBytesMax - TAG_BYTES
   }
 
   /** Sends to all members in total order. Settles as `group.send` does. */
   async multicast(data: Uint8Array, { safe, signal, isControl }: MulticastOptions): Promise<unknown> {
-    const { sends, engine, checkOpen } = this.#host
-    checkOpen()
-    const messageClass = this.#class + classOf('total', safe || engine().isLogged)
-    return sends.toGroup.send(bytesOf(data, this.payloadBytesMax), messageClass, signal, isControl)
+    const { engine, lifecycle } = this.#context
+    lifecycle.checkOpen()
+    const messageClass = this.#class + classOf('total', safe || engine.isLogged)
+    return this.#sends.toGroup.send(bytesOf(data, this.payloadBytesMax), messageClass, signal, isControl)
   }
 
-  async tell(incarnation: string, data: Uint8Array): Promise<unknown> {
-    const { sends, view, checkOpen } = this.#host
-    checkOpen()
-    if (!view()?.members.some(member => member.incarnation === incarnation))
+  async tell(incarnation: string, data: Uint8Array, signal?: AbortSignal): Promise<unknown> {
+    this.#context.lifecycle.checkOpen()
+    if (this.#context.member(incarnation) === undefined)
       throw new TuttiError('ERR_TUTTI_NOT_MEMBER', 'the member has left the group')
-    return sends.to(incarnation).send(bytesOf(data, this.payloadBytesMax), this.#class, undefined)
+    return this.#sends.to(incarnation).send(bytesOf(data, this.payloadBytesMax), this.#class, signal)
+  }
+
+  /** These messages are processed, so their sender's window can open. */
+  consume(delivery: Delivery): void {
+    this.#readAhead.consume(delivery)
+  }
+
+  /** Copies unread messages, and counts them as consumed. Returns their bytes. */
+  setAside(delivery: Delivery): number {
+    return this.#readAhead.setAside(delivery)
   }
 
   countMalformed(): void {
-    countDrop(this.#host.engine().counters, 'message')
-  }
-
-  push(event: DeliveredEvent): void {
-    this.#events.push(event)
-  }
-
-  /** Passes the events that were pushed to the service. */
-  flush(service: Service): void {
-    if (this.#events.length === 0) return
-    for (const event of this.#events.splice(0)) {
-      if (event.type === 'view') service.onView(event)
-      if (!(event instanceof Delivery)) continue
-      const reader = event.reader()
-      for (let message = reader.next(); message !== null; message = reader.next()) {
-        if (message.type === 'told') service.onTold(message)
-        else service.onMessage(message)
-      }
-      this.#host.consume(event)
-    }
+    countDrop(this.#context.engine.counters, 'message')
   }
 }

@@ -6,12 +6,17 @@ import type { Pending } from './wait-monitor.js'
 /** A protocol on a reserved channel. It receives views and the channel's messages in their order of delivery. */
 export interface Service {
   onView(event: ViewEvent): void
-  onMessage(message: Message<'message'>): void
+  /** A multicast. Without this method, it counts as malformed. */
+  onMessage?(message: Message<'message'>): void
   onTold(message: Message<'told'>): void
+  /** `join` has resolved, and the application has had a turn to add its listeners. */
+  onJoined?(): void
   /** The call that waits for this service, or null. */
-  readonly pending: Pending | null
-  /** The member was excluded, or its lineage ended. The first view of the next life may have come just before. */
+  readonly pending?: Pending | null
+  /** The member was excluded, its lineage ended, or it has closed. The first view of its next life may have come just before. */
   abandon(): void
+  /** The member wants to leave, and does so when each service has called `done`. */
+  leave?(done: () => void): void
   /** The member has left. */
-  close(error: TuttiError): void
+  close?(error: TuttiError): void
 }

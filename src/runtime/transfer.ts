@@ -1,4 +1,5 @@
 import type { DeliveredEvent, Delivery, StateEvent } from '../delivery.js'
+import type { TuttiError } from '../errors.js'
 import type { Member } from '../types.js'
 
 /** How a joiner receives what the group had before it: the application's state, or the message log. */
@@ -19,4 +20,14 @@ export interface Transfer {
   abandon(): void
   /** This member has left. Calls `done` when the application has, or will not get, the events that were kept for it. */
   end(done: () => void): void
+}
+
+/** Learns how a transfer ends. */
+export interface TransferListener {
+  /** This member has the state of the group, or its log on disk. */
+  restored(): void
+  /** This member cannot get it, and leaves. */
+  failed(error: TuttiError): void
+  /** The group has lost messages that the application has received. Returns whether a listener has emptied its state. */
+  reset(): boolean
 }

@@ -1,4 +1,5 @@
 import type { Blocker } from '../engine/engine.js'
+import type { Driver } from './driver.js'
 
 /** A call that has not finished after two seconds. */
 export interface Waiting {
@@ -13,44 +14,41 @@ export interface Waiting {
 
 /** How long a call may take before it is reported. */
 const REPORT_AFTER_MS = 2_000
-const LOOK_MS = 500
+const POLL_MS = 500
 
 export interface Pending extends Waiting {
   /** Distinguishes one send from the next, where sends wait one after the other. */
   readonly subject?: object | undefined
 }
 
-/** The parts of a group that the watch uses. */
-export interface WaitHost {
-  after(ms: number, fire: () => void): void
-  /** The call that waits now; null: none does. */
-  pending(): Pending | null
-  report(waiting: Waiting): void
-}
-
 /** Reports why a call does not finish, and reports again when the reason changes. */
 export class WaitMonitor {
-  readonly #host: WaitHost
+  readonly #driver: Driver
+  readonly #pending: () => Pending | null
+  readonly #report: (waiting: Waiting) => void
   #call: Waiting['call'] | null = null
   #subject: object | undefined
   #waitedMs = 0
   #isRunning = false
   #reported = ''
 
-  constructor(host: WaitHost) {
-    this.#host = host
+  /** @param pending  returns the call that waits now; null: none does */
+  constructor(driver: Driver, pending: () => Pending | null, report: (waiting: Waiting) => void) {
+    this.#driver = driver
+    this.#pending = pending
+    this.#report = report
   }
 
   /** A call may have to wait. */
   begin(): void {
     if (this.#isRunning) return
     this.#isRunning = true
-    this.#host.after(LOOK_MS, () => this.#look())
+    this.#driver.after(POLL_MS, () => this.#poll())
   }
 
-  #look(): void {
+  #poll(): void {
     this.#isRunning = false
-    const pending = this.#host.pending()
+    const pending = this.#pending()
     if (pending?.call !== this.#call || (pending.subject !== undefined && pending.subject !== this.#subject)) {
       this.#call = pending?.call ?? null
       this.#waitedMs = 0
@@ -59,13 +57,13 @@ export class WaitMonitor {
     if (pending === null) return
     const { subject, ...waiting } = pending
     this.#subject = subject
-    this.#waitedMs += LOOK_MS
+    this.#waitedMs += POLL_MS
     const hasCause = waiting.reason !== 'unanswered' || waiting.members.length > 0
     if (hasCause && this.#waitedMs >= REPORT_AFTER_MS && waiting.remedy !== this.#reported) {
       this.#reported = waiting.remedy
-      // The progress of a transfer would otherwise be reported at each look.
+      // The progress of a transfer would otherwise be reported at each poll.
       if (waiting.reason === 'state') this.#waitedMs = 0
-      this.#host.report(waiting)
+      this.#report(waiting)
     }
     this.begin()
   }

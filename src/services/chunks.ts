@@ -9,6 +9,9 @@ const TURN_BYTES_MAX = 1 << 20
 /** An envelope may need a second byte for the length of a full chunk. */
 const LENGTH_BYTES = 1
 
+/** An application may yield its state row by row, and a turn of the event loop for each would be slow. */
+export const SNAPSHOT_PARTS_PER_TURN = 256
+
 export interface Pacing {
   /** Resolves in a later turn of the event loop. Awaiting a send is not enough: with an open window it resolves at once. */
   nextTurn(): Promise<void>

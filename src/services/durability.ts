@@ -1,26 +1,21 @@
+import type { Message } from '../delivery.js'
 import { TuttiError } from '../errors.js'
-import type { Channel } from '../group/channel.js'
 import { isQuorum } from '../paxos/quorum.js'
-import type { Journal } from '../runtime/journal.js'
+import type { MemberContext } from '../runtime/context.js'
+import type { Service } from '../runtime/service.js'
+import type { ServiceChannel } from '../runtime/service-channel.js'
 import type { Pending } from '../runtime/wait-monitor.js'
-import type { View } from '../types.js'
+import type { View, ViewEvent } from '../types.js'
+import { isGone } from './chunks.js'
 import { MessageFormat, number, text } from './formats.js'
 import { pack } from './msgpack/index.js'
 
+export const DURABILITY_CHANNEL = 'tutti:durable'
+
 /** Messages between a sender and the voters. `index`: of the last message that the log must have, or has, on disk. */
-type Message = ['need' | 'has', tag: string, index: number]
+type SyncMessage = ['need' | 'has', tag: string, index: number]
 
-const FORMAT = new MessageFormat<Message>({ need: [text, number], has: [text, number] })
-
-export interface ConfirmationsHost {
-  /** Undefined: this member keeps no log, and so has no vote. */
-  readonly journal: Journal | undefined
-  /** Index of the last message that this member has delivered. Its log may be behind. */
-  index(): number
-  isInView(): boolean
-  /** A call may have to wait. */
-  waits(): void
-}
+const FORMAT = new MessageFormat<SyncMessage>({ need: [text, number], has: [text, number] })
 
 interface Unconfirmed {
   readonly index: number
@@ -30,37 +25,43 @@ interface Unconfirmed {
 
 /**
  * Confirms that messages are durable: a quorum of the current view has them on disk, together with that view. Any quorum with which the group could continue
- * after a crash then has a member whose log has them (revival.ts).
+ * after a crash then has a member whose log has them (group-restart.ts).
  */
-export class Durability {
-  readonly #channel: Channel
-  readonly #host: ConfirmationsHost
+export class Durability implements Service {
+  readonly #channel: ServiceChannel
+  readonly #context: MemberContext
   #waiting: Unconfirmed[] = []
   /** By rank: the last message that the voter has on disk; -1: it may not have the view there. */
   #stored: number[] = []
   #view: View | null = null
   #isAsking = false
 
-  constructor(channel: Channel, host: ConfirmationsHost) {
+  constructor(channel: ServiceChannel, context: MemberContext) {
     this.#channel = channel
-    this.#host = host
-    channel.on('view', view => this.#installed(view))
-    channel.on('told', ({ from, data }) => {
-      const message = FORMAT.read(data)
-      if (message === null) return channel.drop()
-      const [kind, view, index] = message
-      if (view !== this.#name) return
-      if (kind === 'need') this.#store(index, () => this.#tell(from.incarnation, ['has', view, index]))
-      else this.#has(from.incarnation, index)
-    })
+    this.#context = context
+  }
+
+  onView({ view }: ViewEvent): void {
+    this.#view = view
+    this.#stored = view.members.map(() => -1)
+    this.#ask()
+  }
+
+  onTold({ from, data }: Message<'told'>): void {
+    const message = FORMAT.read(data)
+    if (message === null) return this.#channel.countMalformed()
+    const [kind, view, index] = message
+    if (view !== this.#name) return
+    if (kind === 'need') this.#store(index, () => this.#tell(from.incarnation, ['has', view, index]))
+    else this.#has(from.incarnation, index)
   }
 
   /** Resolves when everything that this member has delivered so far is durable. */
   confirm(): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.#waiting.push({ index: this.#host.index(), resolve, reject })
-      if (!this.#host.isInView()) return this.abandon()
-      this.#host.waits()
+      this.#waiting.push({ index: this.#context.deliveredIndex, resolve, reject })
+      if (this.#context.viewTag === undefined) return this.abandon()
+      this.#context.waits.begin()
       // All sends of one turn are confirmed together.
       if (this.#isAsking) return
       this.#isAsking = true
@@ -89,17 +90,11 @@ export class Durability {
     return `${this.#view?.lineage} ${this.#view?.id}`
   }
 
-  #installed(view: View): void {
-    this.#view = view
-    this.#stored = view.members.map(() => -1)
-    this.#ask()
-  }
-
   #ask(): void {
     this.#isAsking = false
     const last = this.#waiting.at(-1)
     if (last === undefined || this.#view === null) return
-    const { incarnation } = this.#channel.self
+    const { incarnation } = this.#context.self
     const name = this.#name
     for (const member of this.#view.members) {
       if (!member.voter) continue
@@ -109,14 +104,13 @@ export class Durability {
   }
 
   #store(index: number, act: () => void): void {
-    const { journal } = this.#host
+    const { journal } = this.#context
     journal?.whenDelivered(index, () => journal.sync(act))
   }
 
-  #tell(to: string, message: Message): void {
-    const member = this.#view?.members.find(({ incarnation }) => incarnation === to)
+  #tell(to: string, message: SyncMessage): void {
     // A member that has left needs no answer, and the next view asks again.
-    if (member !== undefined) this.#channel.tell(member, pack(message)).catch(() => {})
+    this.#channel.tell(to, pack(message)).catch(error => isGone(error) || this.#context.reporter.alert(error))
   }
 
   #has(incarnation: string, index: number): void {

@@ -1,13 +1,16 @@
 import { aborted, type Deferred, deferred, onAbort } from '../async.js'
 import type { Message } from '../delivery.js'
 import { TuttiError } from '../errors.js'
-import type { Channel } from '../group/channel.js'
-import type { GroupEmitter } from '../group/emitter.js'
+import type { MemberContext } from '../runtime/context.js'
 import { checkSendOptions } from '../runtime/options.js'
 import { addressee, bytesOf, type TellOptions } from '../runtime/send-options.js'
-import type { Member } from '../types.js'
+import type { Service } from '../runtime/service.js'
+import type { ServiceChannel } from '../runtime/service-channel.js'
+import type { Member, ViewEvent } from '../types.js'
 import { readU32, writeU32 } from '../wire/header.js'
 import { Reply, Request } from './request.js'
+
+export const REQUESTS_CHANNEL = 'tutti:requests'
 
 /** The kind of a message: a request, or the end of one. The text of an error follows FAILED. */
 const REQUEST = 0
@@ -42,32 +45,43 @@ class Peer {
 }
 
 /** Requests to single members, and their replies. They are direct messages in a channel of their own. */
-export class Requests {
-  readonly #channel: Channel
-  readonly #listenersOf: (tag: number) => GroupEmitter | undefined
+export class Requests implements Service {
+  readonly #channel: ServiceChannel
+  readonly #context: MemberContext
+  readonly #emit: (tag: number, request: Request) => boolean
   /** By incarnation. */
   readonly #peers = new Map<string, Peer>()
   #lastId = 0
   /** Requests that have come before `join` has resolved; null: it has. */
   #early: (() => void)[] | null = []
 
-  /** @param channel  of the requests alone  @param listenersOf  the group (0) or the open channel with that tag */
-  constructor(channel: Channel, listenersOf: (tag: number) => GroupEmitter | undefined) {
+  /** @param emit  passes a request to the listeners of the group (0) or of the channel with that tag. Returns false if there is none */
+  constructor(channel: ServiceChannel, context: MemberContext, emit: (tag: number, request: Request) => boolean) {
     this.#channel = channel
-    this.#listenersOf = listenersOf
-    channel.on('told', message => this.#received(message))
-    channel.on('view', ({ members }) => {
-      for (const incarnation of this.#peers.keys())
-        if (!members.some(member => member.incarnation === incarnation)) this.#fail(incarnation, 'the member')
-    })
+    this.#context = context
+    this.#emit = emit
+  }
+
+  onView({ view: { members } }: ViewEvent): void {
+    for (const incarnation of this.#peers.keys())
+      if (!members.some(member => member.incarnation === incarnation)) this.#fail(incarnation, 'the member')
+  }
+
+  onTold({ from, data }: Message<'told'>): void {
+    if (data.length < HEADER_BYTES) return this.#channel.countMalformed()
+    const [kind, id, tag, content] = [data[0], readU32(data, 1), readU32(data, 5), data.subarray(HEADER_BYTES)]
+    if (kind !== REQUEST) return this.#ended(from, kind, id, content)
+    const answer = () => this.#answer(from, id, tag, content)
+    if (this.#early === null) answer()
+    else this.#early.push(answer)
   }
 
   /** See `Group.ask`. @param tag  of the channel; 0: none */
   async ask(tag: number, to: string | Member, data: Uint8Array | string, options: TellOptions = {}): Promise<Reply> {
     checkSendOptions(options, true)
     const { signal } = options
-    if (signal?.aborted) throw aborted(signal)
-    const member = addressee(to, this.#channel.view)
+    this.#context.lifecycle.check(signal)
+    const member = addressee(to, this.#context.view)
     const id = ++this.#lastId % 2 ** 32
     const asked = { id, to: member, bytes: frame(REQUEST, id, tag, data), signal, reply: deferred<Reply>() }
     const peer = this.#peers.get(member.incarnation) ?? new Peer()
@@ -78,8 +92,7 @@ export class Requests {
     return asked.reply.promise.finally(detach)
   }
 
-  /** `join` has resolved, and the application has added its listeners. */
-  begin(): void {
+  onJoined(): void {
     const early = this.#early ?? []
     this.#early = null
     for (const answer of early) answer()
@@ -96,7 +109,7 @@ export class Requests {
       peer.waiting.delete(asked)
       peer.unanswered.set(asked.id, asked)
       const { to, bytes, signal } = asked
-      this.#channel.tell(to, bytes, { signal }).catch(error => this.#reject(peer, asked, error))
+      this.#channel.tell(to.incarnation, bytes, signal).catch(error => this.#reject(peer, asked, error))
     }
   }
 
@@ -110,30 +123,15 @@ export class Requests {
     for (const { reply } of waiting) reply.reject(new TuttiError('ERR_TUTTI_NOT_MEMBER', notSent))
   }
 
-  #received({ from, data }: Message<'told'>): void {
-    if (data.length < HEADER_BYTES) return this.#channel.drop()
-    const [kind, id, tag, content] = [data[0], readU32(data, 1), readU32(data, 5), data.subarray(HEADER_BYTES)]
-    if (kind !== REQUEST) return this.#ended(from, kind, id, content)
-    const answer = () => this.#answer(from, id, tag, content)
-    if (this.#early === null) answer()
-    else this.#early.push(answer)
-  }
-
   /** Gives a request to the application. */
   #answer(from: Member, id: number, tag: number, data: Buffer): void {
-    const end = (kind: number, content: Uint8Array | string) => this.#channel.tell(from, frame(kind, id, 0, content))
+    const end = (kind: number, content: Uint8Array | string) =>
+      this.#channel.tell(from.incarnation, frame(kind, id, 0, content))
     // If the other member has left, it needs no answer.
     const fail = (kind: number, why: string) => void end(kind, why).catch(() => {})
     const failed = (error: unknown) => fail(FAILED, String(error).slice(0, REASON_CHARACTERS_MAX))
-    const listeners = this.#listenersOf(tag)
-    if (listeners === undefined || listeners.listenerCount('request') === 0) return fail(NO_LISTENER, '')
     const request = new Request(from, data, { reply: content => void end(REPLY, content).catch(failed), failed })
-    try {
-      listeners.emit('request', request)
-    } catch (error) {
-      request.fail(error)
-      listeners.outlet.failed(error)
-    }
+    if (!this.#emit(tag, request)) fail(NO_LISTENER, '')
   }
 
   /** A request of this member has ended. */

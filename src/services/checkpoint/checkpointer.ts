@@ -9,13 +9,14 @@ import {
   withHeader,
 } from '../../log/checkpoint-state.js'
 import { lastIndexIn } from '../../log/persistent-state.js'
+import type { MemberContext } from '../../runtime/context.js'
 import type { Journal } from '../../runtime/journal.js'
 import type { CheckedOptions } from '../../runtime/options.js'
+import type { Snapshot } from '../../types.js'
 import { fromHex } from '../../wire/bytes.js'
 import type { tutti } from '../../wire/generated/control.js'
 import { encodeView } from '../../wire/view-codec.js'
-import { chunksOf } from '../chunks.js'
-import { SNAPSHOT_PARTS_PER_TURN, type Snapshot } from '../transfer/snapshot-transfer.js'
+import { chunksOf, SNAPSHOT_PARTS_PER_TURN } from '../chunks.js'
 import type { CollectedStates, SnapshotSource } from './snapshot-source.js'
 import type { LogWarnings } from './warnings.js'
 
@@ -26,17 +27,14 @@ export interface Checkpoint {
   readonly index: number
 }
 
-export interface CheckpointHost {
+/** How far the application has got. */
+export interface ApplicationProgress {
   /** Index of the last message that the application's state can contain now. */
   position(): number
   /** Whether that state may contain messages that the group has lost, or is being replaced. */
   isUnsettled(): boolean
-  /** Index of the last message that this member has delivered. */
-  index(): number
   /** Calls `reached` between two events, when the application has processed those so far. */
   betweenEvents(reached: (position: number) => void): void
-  replicas(): SnapshotSource
-  nextTurn(): Promise<void>
 }
 
 /** The result of an automatic checkpoint, or the reason why there is none. */
@@ -53,24 +51,32 @@ interface Draft {
 /** Writes the application's state, and the replicated states, to the log. */
 export class Checkpointer {
   isClosed = false
+  readonly #context: MemberContext
+  readonly #replicas: SnapshotSource
   readonly #journal: Journal
   readonly #options: CheckedOptions
   readonly #warnings: LogWarnings
-  readonly #host: CheckpointHost
+  readonly #application: ApplicationProgress
   #idle: Promise<unknown> = Promise.resolve()
   /** The application has passed a state to `checkpoint`. Its `snapshot` may lag behind the messages that it has received. */
   #isExplicit: boolean
   /** The application's state for an automatic checkpoint, while it is awaited. */
   #draft: Deferred<Draft | undefined> | undefined
   #lastBytes: number | undefined
-  /** Ends the wait for the next turn, which never comes once the member has closed. */
-  #resume = (): void => {}
 
-  constructor(journal: Journal, options: CheckedOptions, warnings: LogWarnings, host: CheckpointHost) {
-    this.#journal = journal
+  constructor(
+    context: MemberContext,
+    replicas: SnapshotSource,
+    warnings: LogWarnings,
+    application: ApplicationProgress,
+  ) {
+    const { options } = context
+    this.#context = context
+    this.#replicas = replicas
+    this.#journal = context.journal!
     this.#options = options
     this.#warnings = warnings
-    this.#host = host
+    this.#application = application
     this.#isExplicit = options.state?.manualCheckpoints === true
   }
 
@@ -92,7 +98,6 @@ export class Checkpointer {
   /** Resolves when no checkpoint is under way. */
   close(): Promise<unknown> {
     this.isClosed = true
-    this.#resume()
     return this.#idle
   }
 
@@ -115,10 +120,10 @@ export class Checkpointer {
     this.#isExplicit ||= given !== undefined
     // A checkpoint without the application's state would take its messages away.
     if (isStateless && persisted.applicationIndex > 0) throw needsState()
-    if (isIncomplete || this.#host.isUnsettled())
+    if (isIncomplete || this.#application.isUnsettled())
       return this.#inTurn(async () => ({ index: (await this.#last())?.states.index ?? 0 }))
     if (given !== undefined) checkIndex(given.index, persisted.index)
-    const index = given?.index ?? (isStateless ? this.#deliveredIndex : this.#host.position())
+    const index = given?.index ?? (isStateless ? this.#deliveredIndex : this.#application.position())
     const data = Promise.resolve(given?.data ?? (isStateless ? undefined : this.#snapshot()))
     // The promise may reject while an earlier checkpoint is written.
     data.catch(() => {})
@@ -129,7 +134,7 @@ export class Checkpointer {
       // The new file would replace one that is being read.
       const isInUse = !this.#advances(index, before) && this.#journal.isCheckpointRetained
       if (before !== undefined && (before.states.index > index || isInUse)) return { index: before.states.index }
-      const replicas = await this.#host.replicas().collect()
+      const replicas = await this.#replicas.collect()
       for (const name of replicas.pinning) this.#warnings.pinned(name)
       await this.#write(draft, replicas, before)
       return { index }
@@ -145,7 +150,7 @@ export class Checkpointer {
     persisted.records.mark()
     const outcome = await this.#inTurn(async () => {
       // Messages are logged up to a turn before they are delivered.
-      await this.#nextTurn()
+      await this.#context.nextTurn()
       const before = await this.#last()
       const wasExplicit = before !== undefined && !before.states.stateless && !before.states.fromSnapshot
       if (this.#isExplicit || (hasState && wasExplicit)) return 'explicit'
@@ -175,7 +180,7 @@ export class Checkpointer {
   }
 
   get #deliveredIndex(): number {
-    return Math.min(this.#journal.persisted.index, this.#host.index())
+    return Math.min(this.#journal.persisted.index, this.#context.deliveredIndex)
   }
 
   #last(): Promise<LoadedState | undefined> {
@@ -188,14 +193,6 @@ export class Checkpointer {
     return done
   }
 
-  async #nextTurn(): Promise<void> {
-    if (this.isClosed) return
-    await new Promise<void>(resolve => {
-      this.#resume = resolve
-      void this.#host.nextTurn().then(resolve)
-    })
-  }
-
   async #snapshot(): Promise<Snapshot> {
     const data = await this.#options.state!.snapshot()
     if (data == null) throw new TuttiError('ERR_TUTTI_STATE', `state.snapshot returned ${data}`)
@@ -206,10 +203,10 @@ export class Checkpointer {
   #draftBetweenEvents(): Promise<Draft | undefined> {
     const draft = deferred<Draft | undefined>()
     this.#draft = draft
-    this.#host.betweenEvents(index => {
+    this.#application.betweenEvents(index => {
       const isWanted = this.#draft === draft && !this.isClosed && !this.#isExplicit
       // At index 0 the application has not begun to read the log.
-      if (!isWanted || index === 0 || this.#host.isUnsettled()) return draft.resolve(undefined)
+      if (!isWanted || index === 0 || this.#application.isUnsettled()) return draft.resolve(undefined)
       this.#snapshot().then(data => draft.resolve({ index, data, fromSnapshot: true }), draft.reject)
     })
     return draft.promise.finally(() => {
@@ -226,7 +223,7 @@ export class Checkpointer {
     const { isIncomplete, persisted } = this.#journal
     const isNewer = draft.index >= (before?.states.index ?? 0) && this.#advances(draft.index, before)
     if (this.isClosed || isIncomplete || persisted.last === undefined || !isNewer) return 'later'
-    const replicas = await this.#host.replicas().collect()
+    const replicas = await this.#replicas.collect()
     if (replicas.pinning.length > 0) return replicas
     await this.#write(draft, replicas, before)
     return 'saved'
@@ -238,7 +235,7 @@ export class Checkpointer {
     const isCarriedOver = draft.data === undefined && before?.states.stateless === false
     const { data, fromSnapshot = false } = isCarriedOver ? { ...before.states, data: applicationChunks(before) } : draft
     const upTo = Math.max(this.#journal.recordOf(index), before?.number ?? 0)
-    const nextTurn = () => this.#nextTurn()
+    const { nextTurn } = this.#context
     const replicas = snapshots.map(replica => ({ ...replica, chunks: chunksOf(replica.chunks, { nextTurn }) }))
     const application = chunksOf(data ?? [], { nextTurn, partsPerTurn: SNAPSHOT_PARTS_PER_TURN })
     const from = before === undefined ? 0 : before.states.index - before.states.lag

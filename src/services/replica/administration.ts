@@ -1,12 +1,12 @@
 import { aborted, onAbort } from '../../async.js'
 import { TuttiError } from '../../errors.js'
 import type { Member } from '../../types.js'
+import { messageOf } from '../chunks.js'
 import { pack } from '../msgpack/index.js'
 import { TABLES } from './built-in.js'
 import type { Directory } from './directory.js'
 import type { DirectoryLocator, Round } from './directory-locator.js'
 import type { LocalStates } from './locator.js'
-import { messageOf } from './machine.js'
 import type { Notice, StoredState, ToAll } from './messages.js'
 import type { NoticeStream } from './notice-stream.js'
 import type { ReplicaLog } from './replica-log.js'
@@ -96,9 +96,9 @@ export class StateAdministration {
         `the replicated state ${name} is open at ${names}: close it there before you drop it`,
       )
     }
-    const { channel, position, context } = this.#states
+    const { channel, position, durability } = this.#states
     await channel.multicast(pack(['drop', name] satisfies ToAll), { safe: true, signal: options.signal })
-    if (position.view.logged) await context.whenDurable()
+    if (position.view.logged) await durability.confirm()
   }
 
   /** A notice of the current round, which the directory has processed. */
@@ -147,7 +147,7 @@ export class StateAdministration {
         }
       const call: Call = { ...steps(ending(resolve)), round: undefined, fail: ending(reject) }
       this.#calls.add(call)
-      this.#states.context.watchWaits()
+      this.#states.context.waits.begin()
       this.resume()
     })
   }
@@ -168,7 +168,7 @@ export class StateAdministration {
   async #sendStored({ id }: Round): Promise<void> {
     if (this.#log === undefined) return
     const stored = await this.#log.list().catch(error => {
-      this.#states.context.warn('ERR_TUTTI_LOG', `the states in the log cannot be listed: ${messageOf(error)}`)
+      this.#states.context.reporter.warn('ERR_TUTTI_LOG', `the states in the log cannot be listed: ${messageOf(error)}`)
       return []
     })
     if (this.#locator.round?.id === id) this.#notices.send(['stored', id, stored])

@@ -1,14 +1,16 @@
 import { TuttiError } from '../../errors.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { Member } from '../../types.js'
+import { hasFeature, SHARED_STATE } from '../../wire/features.js'
 import type { AgreedView } from '../../wire/view-codec.js'
+import { messageOf } from '../chunks.js'
+import { pack, packState } from '../msgpack/index.js'
 import {
   applyChange,
   type ChangeFaults,
   type EncodedChange,
   type IndexedState,
   type Machine,
-  messageOf,
   restore,
   SKIPPED,
   snapshotOf,
@@ -97,7 +99,7 @@ export class Copy {
     const warn =
       (what: string) =>
       (error: unknown, { index, from }: ChangeOrigin) =>
-        context.warn(
+        context.reporter.warn(
           'TUTTI_BAD_CHANGE',
           `replicated state ${name}: change ${index} from ${from.name} ${what}: ${messageOf(error)}`,
         )
@@ -115,7 +117,9 @@ export class Copy {
   }
 
   snapshot(): { name: string; index: number; chunks: Iterable<Uint8Array> } {
-    return { name: this.name, index: this.#data.index, chunks: snapshotOf(this.machine, this.state) }
+    // Members of 0.1 cannot decode `undefined` in a list, which `pack` turns into null as they do.
+    const encode = hasFeature(this.#position.view, SHARED_STATE) ? packState : pack
+    return { name: this.name, index: this.#data.index, chunks: snapshotOf(this.machine, this.state, encode) }
   }
 
   /** A change that counts. @param version  after it */

@@ -47,7 +47,7 @@ export class DirectoryLocator implements Locator {
   constructor(states: LocalStates, notices: NoticeStream) {
     this.#states = states
     this.#notices = notices
-    this.#process = states.context.self().incarnation
+    this.#process = states.context.self.incarnation
   }
 
   /** Ends the round, and keeps what it knew. */
@@ -213,7 +213,7 @@ export class DirectoryLocator implements Locator {
   #beginRound(view: View, index: number, known: readonly KnownState[]): void {
     const { position, context } = this.#states
     const id = `${position.view.tag.toString(36)} ${index}`
-    const self = context.self().incarnation
+    const self = context.self.incarnation
     this.#last = { ...this.#last, known }
     this.round = { id, view, self, reports: new Map(), hasReported: false, directory: undefined, announcing: new Set() }
     const copies = this.#states.copies()
@@ -284,7 +284,7 @@ export class DirectoryLocator implements Locator {
     for (const { incarnation, voter } of view.members) {
       if (this.#briefed.has(incarnation) || !tables.every(name => directory!.holds(name, incarnation))) continue
       this.#briefed.add(incarnation)
-      if (!voter) this.#states.context.reviewVotes()
+      if (!voter) this.#states.context.driver.reviewVotes()
     }
   }
 
@@ -296,7 +296,7 @@ export class DirectoryLocator implements Locator {
     if (role === 'holding' && !position.view.logged) {
       const { version, lostCount } = directory.entries.get(name)!
       if (lostCount > 0)
-        context.warn(
+        context.reporter.warn(
           'TUTTI_STATE_LOST',
           `replicated state ${name} continues without its last ${lostCount} changes, because no member that had them is left`,
         )
@@ -327,9 +327,9 @@ export class DirectoryLocator implements Locator {
       : this.#states.copies().flatMap(({ name }) => round?.directory?.awaited(name) ?? [])
     if (awaited.length === 0) return
     for (const [process, endpoint] of new Map(awaited.map(({ process, endpoint }) => [process, endpoint])))
-      context.probe(endpoint, () => this.round === round && this.#notices.send(['dead', round!.id, process]))
+      context.driver.probe(endpoint, () => this.round === round && this.#notices.send(['dead', round!.id, process]))
     this.#isProbing = true
-    context.after(PROBE_MS, () => {
+    context.driver.after(PROBE_MS, () => {
       this.#isProbing = false
       this.#probe()
     })

@@ -1,6 +1,7 @@
 import type { MemberContext } from '../../runtime/context.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
 import type { Member } from '../../types.js'
+import type { Durability } from '../durability.js'
 import type { Copy, Position } from './copy.js'
 import type { SnapshotSender } from './snapshot-exchange.js'
 import type { Version } from './version.js'
@@ -26,6 +27,7 @@ export interface Locator {
 export interface LocalStates {
   readonly context: MemberContext
   readonly channel: ServiceChannel
+  readonly durability: Durability
   readonly sender: SnapshotSender
   readonly position: Position
   copies(): Copy[]

@@ -53,8 +53,12 @@ export function applyChange(
   return change
 }
 
-export const snapshotOf = ({ snapshot }: Machine, state: unknown): Iterable<Uint8Array> =>
-  snapshot === undefined ? [packState(state)] : snapshot(state)
+/** @param encode  for a machine without `snapshot` */
+export const snapshotOf = (
+  { snapshot }: Machine,
+  state: unknown,
+  encode: (state: unknown) => Uint8Array = packState,
+): Iterable<Uint8Array> => (snapshot === undefined ? [encode(state)] : snapshot(state))
 
 export async function restore(
   machine: Machine,
@@ -90,5 +94,3 @@ export class TurnBudget {
     return true
   }
 }
-
-export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))

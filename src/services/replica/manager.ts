@@ -9,6 +9,7 @@ import type { ViewEvent } from '../../types.js'
 import { hasFeature, SHARED_STATE } from '../../wire/features.js'
 import { type AgreedView, lacksVoters } from '../../wire/view-codec.js'
 import type { CollectedStates, SnapshotSource } from '../checkpoint/snapshot-source.js'
+import type { Durability } from '../durability.js'
 import { StateAdministration } from './administration.js'
 import { builtInMachine, isKept } from './built-in.js'
 import type { Copy } from './copy.js'
@@ -32,6 +33,7 @@ const HANDOVER_STALL_MS = 2_500
 export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
   readonly context: MemberContext
   readonly channel: ServiceChannel
+  readonly durability: Durability
   readonly sender: SnapshotSender
   readonly log: ReplicaLog | undefined
   readonly administration: StateAdministration
@@ -39,7 +41,6 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
   readonly position = { view: undefined as unknown as AgreedView, index: 0 }
   locator: Locator | undefined
   hasEnoughVoters = true
-  refusal: TuttiError | undefined
   readonly #open = new Map<string, OpenState>()
   /** Names of the states that this member has failed to keep. */
   readonly #broken = new Set<string>()
@@ -49,7 +50,8 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
   #incarnation = ''
   #lastId = 0
 
-  constructor(channel: ServiceChannel, context: MemberContext) {
+  constructor(channel: ServiceChannel, context: MemberContext, durability: Durability) {
+    this.durability = durability
     this.channel = channel
     this.context = context
     this.sender = new SnapshotSender(channel, context)
@@ -68,7 +70,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
         `the replicated state ${name} needs the functions \`initial\` and \`apply\``,
       )
     checkSignal(options.signal)
-    if (this.refusal !== undefined) throw this.refusal
+    this.context.lifecycle.check(options.signal)
     const kept = this.#open.get(name)
     if (kept !== undefined && (kept.isUsed || kept.copy.machine.apply !== options.apply))
       throw new TuttiError('ERR_TUTTI_OPTION', `this member replicates ${name} already`)
@@ -78,9 +80,8 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
   }
 
   /** Calls `done` when this member's changes are sent and no member needs its copies, or when that has stalled. */
-  leave(refusal: TuttiError, done: () => void): void {
-    this.refusal = refusal
-    for (const state of this.#open.values()) if (state.isOpening) state.close(refusal)
+  leave(done: () => void): void {
+    for (const state of this.#open.values()) if (state.isOpening) state.close(this.context.lifecycle.error)
     let { progress } = this.sender
     let stalledMs = 0
     const poll = (): void => {
@@ -89,7 +90,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
       const isWriting =
         this.hasEnoughVoters && [...this.#open.values()].some(({ copy, writes }) => copy.isCurrent && !writes.isDrained)
       const isBusy = isWriting || this.sender.isSending || this.#directory.isNeeded
-      if (isBusy && stalledMs < HANDOVER_STALL_MS) this.context.after(HANDOVER_POLL_MS, poll)
+      if (isBusy && stalledMs < HANDOVER_STALL_MS) this.context.driver.after(HANDOVER_POLL_MS, poll)
       else done()
     }
     poll()
@@ -127,7 +128,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     const hasStayed = change.stayed.length > 0 && this.locator !== undefined
     if (!hasStayed) this.#endLife()
     const locator = hasFeature(agreed, SHARED_STATE) ? this.#directory : this.#search
-    this.#incarnation = this.context.self().incarnation
+    this.#incarnation = this.context.self.incarnation
     for (const copy of this.copies()) {
       const { incoming } = copy
       const isCutOff =
@@ -192,12 +193,10 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
   }
 
   abandon(): void {
-    if (this.locator !== undefined && this.context.viewTag() !== this.position.view.tag) this.#endLife()
+    if (this.locator !== undefined && this.context.viewTag !== this.position.view.tag) this.#endLife()
   }
 
   close(error: TuttiError): void {
-    this.refusal = error
-    this.#endLife()
     this.#failAll(error)
   }
 

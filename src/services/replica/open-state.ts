@@ -3,13 +3,13 @@ import { TuttiError } from '../../errors.js'
 import { checkFlag } from '../../runtime/options.js'
 import { tooLarge } from '../../runtime/send-options.js'
 import { hasFeature, SHARED_STATE } from '../../wire/features.js'
-import { isGone } from '../chunks.js'
+import { isGone, messageOf } from '../chunks.js'
 import { LOCK_STATE } from '../machines/lock.js'
 import { RUN_ONCE_STATE } from '../machines/run-once.js'
 import { pack, packChange } from '../msgpack/index.js'
 import { Copy, type CopyListener } from './copy.js'
 import type { LocalStates, Locator } from './locator.js'
-import { type Machine, messageOf } from './machine.js'
+import type { Machine } from './machine.js'
 import type { ToAll } from './messages.js'
 import type { ChangeOptions, ChangeOrigin } from './options.js'
 import { Replica } from './replica.js'
@@ -22,8 +22,6 @@ export interface StateRegistry extends LocalStates {
   /** Undefined: this member has no view. */
   readonly locator: Locator | undefined
   readonly hasEnoughVoters: boolean
-  /** Why this member accepts no more calls. */
-  readonly refusal: TuttiError | undefined
   /** Whether this member holds the copy even if the application does not use it. */
   keeps(copy: Copy): boolean
   remove(state: OpenState, isBroken: boolean): void
@@ -91,7 +89,7 @@ export class OpenState implements CopyListener, WriteTarget {
   isWritable(): boolean {
     const { locator, hasEnoughVoters, context, position } = this.#registry
     // The engine may be in a view that this member's copy knows nothing of.
-    const isInView = context.viewTag() === position.view.tag
+    const isInView = context.viewTag === position.view.tag
     return this.copy.isCurrent && hasEnoughVoters && isInView && locator?.isWritable(this.copy.name) === true
   }
 
@@ -100,13 +98,13 @@ export class OpenState implements CopyListener, WriteTarget {
   }
 
   multicast(message: Uint8Array, safe: boolean, signal: AbortSignal | undefined): Promise<unknown> {
-    const { channel, position, context } = this.#registry
+    const { channel, position, durability } = this.#registry
     const sent = channel.multicast(message, { safe, signal })
-    return safe && position.view.logged ? sent.then(context.whenDurable) : sent
+    return safe && position.view.logged ? sent.then(() => durability.confirm()) : sent
   }
 
   watchWaits(): void {
-    this.#registry.context.watchWaits()
+    this.#registry.context.waits.begin()
   }
 
   changed(change: unknown, origin: ChangeOrigin): void {
@@ -114,7 +112,7 @@ export class OpenState implements CopyListener, WriteTarget {
   }
 
   applyFailed(error: unknown): void {
-    if (this.isUsed) this.#registry.context.listenerFailed(error)
+    if (this.isUsed) this.#registry.context.reporter.listenerFailed(error)
     else this.copy.fail('a change does not fit it', error)
   }
 
@@ -130,7 +128,10 @@ export class OpenState implements CopyListener, WriteTarget {
     if (name === RUN_ONCE_STATE) return this.#restoreKeys(state as ReadonlyMap<unknown, string>)
     if (this.#handle?.replica.listenerCount('discarded')) return this.#emit(replica => replica.emit('discarded', state))
     const problem = `this member's copy of the replicated state ${name} had changes that the group lacks, and was replaced`
-    this.#registry.context.warn('TUTTI_STATE_DISCARDED', `${problem}: listen for 'discarded' to receive such a copy`)
+    this.#registry.context.reporter.warn(
+      'TUTTI_STATE_DISCARDED',
+      `${problem}: listen for 'discarded' to receive such a copy`,
+    )
   }
 
   ready(): void {
@@ -150,14 +151,14 @@ export class OpenState implements CopyListener, WriteTarget {
 
   failed(error: TuttiError): void {
     const { context } = this.#registry
-    if (!this.isUsed) context.warn(error.code, `${error.message}; this member does not keep it`)
-    else if (!this.isOpening) context.listenerFailed(error)
+    if (!this.isUsed) context.reporter.warn(error.code, `${error.message}; this member does not keep it`)
+    else if (!this.isOpening) context.reporter.listenerFailed(error)
     this.close(error, true)
   }
 
   #send(change: unknown, options: ChangeOptions): Promise<void> {
-    const { refusal, position, channel } = this.#registry
-    if (refusal !== undefined) throw refusal
+    const { context, position, channel } = this.#registry
+    context.lifecycle.check(options.signal)
     checkFlag('safe', options.safe ?? true)
     checkSignal(options.signal)
     const bytes = packChange(change, { forOldMembers: !hasFeature(position.view, SHARED_STATE) })
@@ -174,7 +175,10 @@ export class OpenState implements CopyListener, WriteTarget {
       .map(async ([key, id]) => this.#send({ key, id }, {}))
     Promise.all(claims).catch(error => {
       const why = isGone(error) ? 'this member left the group again' : messageOf(error)
-      this.#registry.context.warn('TUTTI_STATE_DISCARDED', `run-once keys may have been lost in a merge: ${why}`)
+      this.#registry.context.reporter.warn(
+        'TUTTI_STATE_DISCARDED',
+        `run-once keys may have been lost in a merge: ${why}`,
+      )
     })
   }
 
@@ -195,7 +199,7 @@ export class OpenState implements CopyListener, WriteTarget {
     try {
       if (this.#handle !== undefined) emit(this.#handle.replica)
     } catch (error) {
-      this.#registry.context.listenerFailed(error)
+      this.#registry.context.reporter.listenerFailed(error)
     }
   }
 }
@@ -203,5 +207,4 @@ export class OpenState implements CopyListener, WriteTarget {
 export function checkSignal(signal: AbortSignal | undefined): void {
   if (signal !== undefined && typeof signal?.addEventListener !== 'function')
     throw new TuttiError('ERR_TUTTI_OPTION', 'signal must be an AbortSignal')
-  if (signal?.aborted) throw aborted(signal)
 }

@@ -105,8 +105,8 @@ export class ReplicaLog {
       await this.#context.nextTurn()
       await journal.whenWritten(journal.last)
       const events = this.#lastEvents
-      if (!this.#isScanned || this.#context.deliveredIndex() < index) {
-        const isFinal = !journal.isIncomplete && this.#context.viewTag() !== undefined
+      if (!this.#isScanned || this.#context.deliveredIndex < index) {
+        const isFinal = !journal.isIncomplete && this.#context.viewTag !== undefined
         await this.#scan(firstRecordAfter(checkpoint), journal.persisted.index, (name, index, change) => {
           if (index > (events.get(name)?.index ?? 0)) events.set(name, { index, isDrop: change === null })
         })

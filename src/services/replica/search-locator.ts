@@ -92,7 +92,7 @@ export class SearchLocator implements Locator {
   searched({ incarnation }: Member, name: string, id: number): void {
     const { context, position, sender } = this.#states
     const search = this.#searches.get(name)
-    if (incarnation === context.self().incarnation) {
+    if (incarnation === context.self.incarnation) {
       if (search?.id !== id) return
       search.place = position.index
       search.asked = position.view.members.filter(member => member.incarnation !== incarnation)

@@ -2,9 +2,8 @@ import { deferred } from '../../async.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
 import type { Member } from '../../types.js'
-import { isGone, sendChunks } from '../chunks.js'
+import { isGone, messageOf, sendChunks } from '../chunks.js'
 import { pack } from '../msgpack/index.js'
-import { messageOf } from './machine.js'
 import type { ToOne } from './messages.js'
 
 /** A snapshot on its way to this member. */
@@ -91,7 +90,7 @@ export class SnapshotSender {
         nextTurn: () => this.#step(this.#context.nextTurn()),
       })
     } catch (error) {
-      this.#context.listenerFailed(error)
+      this.#context.reporter.listenerFailed(error)
       const room = payloadBytesMax - pack(['failed', name, transfer, '']).length
       // A character takes up to three bytes, and a longer text a longer length.
       this.tell(to, ['failed', name, transfer, messageOf(error).slice(0, Math.max(0, room >> 2))])
@@ -109,7 +108,9 @@ export class SnapshotSender {
   }
 
   tell(to: string, message: ToOne): void {
-    this.#channel.tell(to, pack(message)).catch(error => isGone(error) || this.#context.warn(error.code, error.message))
+    this.#channel
+      .tell(to, pack(message))
+      .catch(error => isGone(error) || this.#context.reporter.warn(error.code, error.message))
   }
 
   #step<T>(step: Promise<T>): Promise<T> {

@@ -1,10 +1,7 @@
 import type { SavedStates } from '../../log/checkpoint-state.js'
-import { channelTag, classOfChannel } from '../../wire/channel-tags.js'
 import { bytes, flag, listOf, MessageFormat, number, objectOf, text, tupleOf } from '../formats.js'
 
-/** Messages of the transfer have this tag. */
-export const TAG = channelTag('tutti:history')
-export const CLASS = classOfChannel(TAG)
+export const LOG_CHANNEL = 'tutti:history'
 
 /** From a joiner. */
 export type Request =

@@ -1,9 +1,10 @@
 import { type DeliveredEvent, Delivery, type StateEvent } from '../../delivery.js'
 import { TuttiError } from '../../errors.js'
+import type { MemberContext } from '../../runtime/context.js'
 import type { EventQueue } from '../../runtime/event-queue.js'
 import type { Journal } from '../../runtime/journal.js'
-import type { CheckedOptions } from '../../runtime/options.js'
-import type { Transfer } from '../../runtime/transfer.js'
+import type { ServiceChannel } from '../../runtime/service-channel.js'
+import type { Transfer, TransferListener } from '../../runtime/transfer.js'
 import type { Member, ViewEvent } from '../../types.js'
 import { viewEvent } from '../../view/published.js'
 import { SHARED_STATE } from '../../wire/features.js'
@@ -12,36 +13,13 @@ import { CheckpointPolicy } from '../checkpoint/policy.js'
 import type { SnapshotSource } from '../checkpoint/snapshot-source.js'
 import { LogWarnings } from '../checkpoint/warnings.js'
 import { messageOf, type PeerLink, sendToPeer } from '../chunks.js'
+import type { Durability } from '../durability.js'
 import { pack } from '../msgpack/index.js'
 import { LogLink } from './log-link.js'
-import { CLASS, FORMAT, TAG } from './log-messages.js'
+import { FORMAT } from './log-messages.js'
 import { type Arrival, LogReceiver } from './log-receiver.js'
 import { LogSender } from './log-sender.js'
 import { Replay } from './replay.js'
-
-export interface HistoryHost {
-  readonly events: EventQueue
-  /** Sends a message to the member with that incarnation. */
-  send(to: string, data: Uint8Array, messageClass: number): Promise<unknown>
-  /** Size of the largest message that `send` accepts. */
-  payloadBytesMax(): number
-  nextTurn(): Promise<void>
-  member(incarnation: string): Member
-  consume(delivery: Delivery): void
-  after(ms: number, fire: () => void): void
-  replicas(): SnapshotSource
-  /** Index of the last message that this member has delivered. */
-  index(): number
-  /** See `Durability.confirm`. */
-  confirm(): Promise<void>
-  /** See ReplayHost. */
-  reset(): boolean
-  /** A message has a wrong format. */
-  dropped(): void
-  /** This member has the log of the group on disk. */
-  restored(): void
-  failed(error: TuttiError, isOurs: boolean): void
-}
 
 /**
  * The transfer in a group that keeps logs. A joiner receives the messages that its own log lacks, writes them to it, and then reads its log for the application. So
@@ -50,7 +28,10 @@ export interface HistoryHost {
 export class LogTransfer implements Transfer {
   readonly checkpoints: Checkpointer
   readonly #journal: Journal
-  readonly #host: HistoryHost
+  readonly #channel: ServiceChannel
+  readonly #context: MemberContext
+  readonly #events: EventQueue
+  readonly #listener: TransferListener
   readonly #replay: Replay
   readonly #sender: LogSender
   /** Null: this member receives no log. */
@@ -66,26 +47,34 @@ export class LogTransfer implements Transfer {
   /** The features of the last view. */
   #features = 0
 
-  constructor(journal: Journal, options: CheckedOptions, host: HistoryHost) {
+  constructor(
+    channel: ServiceChannel,
+    context: MemberContext,
+    events: EventQueue,
+    listener: TransferListener,
+    replicas: SnapshotSource,
+    durability: Durability,
+  ) {
+    const { options } = context
+    const journal = context.journal!
     this.#journal = journal
-    this.#host = host
-    const warn = (error: TuttiError) => host.failed(error, true)
+    this.#channel = channel
+    this.#context = context
+    this.#events = events
+    this.#listener = listener
     const failed = (error: unknown) => this.#fail(error)
-    this.#replay = new Replay(journal, options.state, { ...host, warn, failed })
+    this.#replay = new Replay(channel, context, events, { reset: listener.reset, failed })
     const warnings = new LogWarnings(options)
-    this.checkpoints = new Checkpointer(journal, options, warnings, {
+    this.checkpoints = new Checkpointer(context, replicas, warnings, {
       position: () => this.#position(),
       isUnsettled: () => this.#replay.isUnsettled,
       betweenEvents: reached => this.#betweenEvents(reached),
-      index: host.index,
-      replicas: host.replicas,
-      nextTurn: host.nextTurn,
     })
     const policy = new CheckpointPolicy(journal, this.checkpoints, warnings, options.log?.checkpointBytes)
     journal.onAppend(() => policy.poll())
     this.#sender = new LogSender(journal, this.checkpoints, {
       link: (to, isWanted) => this.#linkToJoiner(to, isWanted),
-      confirm: () => succeeds(host.confirm()),
+      confirm: () => succeeds(durability.confirm()),
       failed,
     })
   }
@@ -101,13 +90,13 @@ export class LogTransfer implements Transfer {
   /** Index of the last message that the application's state can contain now. */
   #position(): number {
     if (this.#isLive) this.#betweenEvents(() => {})
-    return this.#host.events.position
+    return this.#events.position
   }
 
   #betweenEvents(reached: (position: number) => void): void {
-    const { events } = this.#host
+    const events = this.#events
     // Messages of channels have indexes too, and do not reach the application this way.
-    const index = this.#isLive ? this.#host.index() : 0
+    const index = this.#isLive ? this.#context.deliveredIndex : 0
     events.mark(() => {
       events.position = Math.max(events.position, index)
       reached(events.position)
@@ -123,15 +112,15 @@ export class LogTransfer implements Transfer {
     if (!isFirst && (this.provider?.incarnation ?? provider) === provider) return
     // Otherwise the application could receive new events before the older ones that this member lacks.
     this.abandon()
-    this.#receiver = new LogReceiver(this.#host.member(provider), index, {
+    this.#receiver = new LogReceiver(this.#context.member(provider)!, index, {
       journal: this.#journal,
       checkpoints: this.checkpoints,
       request: request => sendToPeer(pack(request), this.#linkTo(provider)),
-      consume: this.#host.consume,
+      consume: delivery => this.#channel.consume(delivery),
       cut: index => this.#replay.cut(index),
       completed: () => {
         this.#complete()
-        this.#host.events.flush()
+        this.#events.flush()
       },
       failed: error => this.#fail(error),
     })
@@ -155,17 +144,17 @@ export class LogTransfer implements Transfer {
   }
 
   received(delivery: Delivery): boolean {
-    if (delivery.channel !== TAG) return false
+    if (delivery.channel !== this.#channel.tag) return false
     const { incarnation } = delivery.from
     const arrivals: Arrival[] = []
     for (const { data } of delivery.messages()) {
       const message = FORMAT.read(data)
-      if (message === null) this.#host.dropped()
+      if (message === null) this.#channel.countMalformed()
       else if (message[0] === 'after' || message[0] === 'more') this.#sender.requested(incarnation, message)
       else arrivals.push([message, data.length])
     }
     if (this.#receiver?.provider.incarnation === incarnation) this.#receiver.add(arrivals, delivery)
-    else this.#host.consume(delivery)
+    else this.#channel.consume(delivery)
     return true
   }
 
@@ -200,25 +189,25 @@ export class LogTransfer implements Transfer {
   #fail(error: unknown): void {
     this.#isLive = false
     this.#receiver?.stop()
-    this.#host.failed(error as TuttiError, false)
-    this.#host.events.close()
+    this.#listener.failed(error as TuttiError)
+    this.#events.close()
   }
 
   #linkTo(to: string): PeerLink {
-    return { payloadBytesMax: this.#host.payloadBytesMax(), send: data => this.#host.send(to, data, CLASS) }
+    return { payloadBytesMax: this.#channel.payloadBytesMax, send: data => this.#channel.tell(to, data) }
   }
 
   #linkToJoiner(to: string, isWanted: () => boolean): LogLink {
     return new LogLink({
       ...this.#linkTo(to),
       isWanted,
-      nextTurn: this.#host.nextTurn,
+      nextTurn: this.#context.nextTurn,
       canFragment: () => (this.#features & SHARED_STATE) !== 0,
       failed: cause => {
         // The send has failed with the error that closed this member, which is reported already.
         if (this.checkpoints.isClosed) return
         const problem = `the log could not be sent to a joiner: ${messageOf(cause)}`
-        this.#host.failed(new TuttiError('ERR_TUTTI_STATE', problem, { cause }), true)
+        this.#context.reporter.alert(new TuttiError('ERR_TUTTI_STATE', problem, { cause }))
       },
     })
   }
@@ -231,7 +220,7 @@ export class LogTransfer implements Transfer {
     const transfers = this.#transfers
     // Also at each later view: without it, a member would wait after a crash for others that have left since then.
     journal.sync(() => {
-      if (transfers === this.#transfers) this.#host.restored()
+      if (transfers === this.#transfers) this.#listener.restored()
     })
     if (this.#isLive) return
     this.#replay.begin(() => {

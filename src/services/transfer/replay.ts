@@ -5,30 +5,20 @@ import { MESSAGES_HEAD_BYTES, messagesHead, senderIn } from '../../log/messages-
 import { typeOf } from '../../log/record.js'
 import type { LogRecord } from '../../ports.js'
 import { CatchUpThrottle } from '../../runtime/catch-up-throttle.js'
+import type { MemberContext } from '../../runtime/context.js'
 import type { EventQueue } from '../../runtime/event-queue.js'
 import type { Journal } from '../../runtime/journal.js'
+import type { ServiceChannel } from '../../runtime/service-channel.js'
+import type { TransferListener } from '../../runtime/transfer.js'
 import { Slab } from '../../slab.js'
-import type { RecoveredEvent, View } from '../../types.js'
+import type { GroupState, RecoveredEvent, View } from '../../types.js'
 import { publish } from '../../view/published.js'
 import type { AgreedView } from '../../wire/view-codec.js'
-import type { GroupState } from './snapshot-transfer.js'
 
 /** The application receives events as they come once it is behind by this number of records only. */
 const LAG_MAX = 1_000
 /** How long senders wait for an application that reads nothing more from the log. It may be waiting for a send of its own. */
 const IDLE_MS = 250
-
-export interface ReplayHost {
-  readonly events: EventQueue
-  consume(delivery: Delivery): void
-  after(ms: number, fire: () => void): void
-  /** Emits 'reset'. Returns whether the application listens for it. */
-  reset(): boolean
-  /** The application cannot receive the history of the group. */
-  failed(error: unknown): void
-  /** Reports an error that does not end the membership. */
-  warn(error: TuttiError): void
-}
 
 /** One pass of the application through the log. It begins when the application has processed all earlier events. */
 interface Reading {
@@ -46,7 +36,10 @@ interface Reading {
 export class Replay {
   readonly #journal: Journal
   readonly #state: GroupState | undefined
-  readonly #host: ReplayHost
+  readonly #channel: ServiceChannel
+  readonly #context: MemberContext
+  readonly #events: EventQueue
+  readonly #listener: Omit<TransferListener, 'restored'>
   /** Index of the last message that the application has received, or will receive from the queue. */
   #position = 0
   /** Index of the last message that the application reads from the log, or has read there. */
@@ -64,10 +57,18 @@ export class Replay {
   #hasFailed = false
   readonly #published = new WeakMap<AgreedView, View>()
 
-  constructor(journal: Journal, state: GroupState | undefined, host: ReplayHost) {
-    this.#journal = journal
-    this.#state = state
-    this.#host = host
+  constructor(
+    channel: ServiceChannel,
+    context: MemberContext,
+    events: EventQueue,
+    listener: Omit<TransferListener, 'restored'>,
+  ) {
+    this.#journal = context.journal!
+    this.#state = context.options.state
+    this.#channel = channel
+    this.#context = context
+    this.#events = events
+    this.#listener = listener
   }
 
   /** These events go to the application without the log. Removes messages that it reads there, because they were logged a turn before their delivery. */
@@ -78,14 +79,14 @@ export class Replay {
       if (event.index > this.#readTo) this.#position = event.index + event.count - 1
       else {
         batch.splice(i--, 1)
-        this.#host.consume(event)
+        this.#channel.consume(event)
       }
     }
   }
 
   /** The application will read these new messages from the log. */
   postpone(delivery: Delivery): void {
-    const consume = () => this.#host.consume(delivery)
+    const consume = () => this.#channel.consume(delivery)
     if (this.#throttle === null) consume()
     else this.#throttle.consume(delivery.bytes, consume)
   }
@@ -97,7 +98,7 @@ export class Replay {
 
   /** The application's state may contain messages that the group has lost, or is being replaced. */
   get isUnsettled(): boolean {
-    return this.#isRewinding || this.#host.events.position > this.#cutTo
+    return this.#isRewinding || this.#events.position > this.#cutTo
   }
 
   /** @param goLive  called when the application has almost caught up. From then on events go into the queue. Returns those that come first */
@@ -105,12 +106,12 @@ export class Replay {
     if (this.#reading !== null || this.#hasFailed) return
     this.#reading = { position: 0, last: Number.POSITIVE_INFINITY, isStopped: false }
     const batches = this.#read(this.#reading, goLive)
-    this.#host.events.source(async () => {
+    this.#events.source(async () => {
       try {
         return (await batches.next()).value ?? null
       } catch (error) {
         this.#hasFailed = true
-        this.#host.failed(error)
+        this.#listener.failed(error as TuttiError)
         return null
       }
     })
@@ -153,7 +154,7 @@ export class Replay {
         reading.last = this.#journal.last
         this.#readTo = persisted.index
         this.#reading = null
-        this.#endPace()
+        this.#endThrottle()
         first = goLive()
       }
       const upTo = Math.min(reading.last, this.#journal.last)
@@ -186,17 +187,19 @@ export class Replay {
   #advance(records: readonly LogRecord[]): void {
     const bytes = records.reduce((sum, { body }) => sum + body.length, 0)
     this.#readBytes += bytes
-    if (this.#throttle === null) this.#endPaceIfIdle()
+    if (this.#throttle === null) this.#endThrottleIfIdle()
     this.#throttle ??= new CatchUpThrottle(0)
     this.#throttle.advance(bytes)
   }
 
-  #endPaceIfIdle(): void {
+  #endThrottleIfIdle(): void {
     const before = this.#readBytes
-    this.#host.after(IDLE_MS, () => (this.#readBytes === before ? this.#endPace() : this.#endPaceIfIdle()))
+    this.#context.driver.after(IDLE_MS, () =>
+      this.#readBytes === before ? this.#endThrottle() : this.#endThrottleIfIdle(),
+    )
   }
 
-  #endPace(): void {
+  #endThrottle(): void {
     this.#throttle?.end()
     this.#throttle = null
   }
@@ -204,7 +207,7 @@ export class Replay {
   /** Brings the application to a state that the messages of the log can follow. Returns the index of that state. */
   async #rewind(): Promise<number> {
     const { port, persisted } = this.#journal
-    const { events } = this.#host
+    const events = this.#events
     const orphans = Math.max(0, this.#position - this.#cutTo)
     this.#orphans += orphans
     this.#cutTo = Number.POSITIVE_INFINITY
@@ -235,13 +238,13 @@ export class Replay {
 
   #reset(orphans: number): void {
     this.#position = 0
-    if (this.#host.reset()) return
+    if (this.#listener.reset()) return
     const problem = `the application has received up to ${orphans} messages that the group has lost`
     const remedy = "start the process again, or add a listener for 'reset' that empties its state"
     const error = new TuttiError('ERR_TUTTI_STATE', `${problem}: ${remedy}`)
     // Checkpoints would pass a wrong state on to other members.
     if (this.#state !== undefined) throw error
-    this.#host.warn(error)
+    this.#context.reporter.alert(error)
   }
 
   /** The messages of a record that the application has not received, or null. */

@@ -1,66 +1,20 @@
 import { type DeliveredEvent, Delivery, type StateEvent } from '../../delivery.js'
 import { TuttiError } from '../../errors.js'
+import type { MemberContext } from '../../runtime/context.js'
 import type { EventQueue } from '../../runtime/event-queue.js'
-import type { Transfer } from '../../runtime/transfer.js'
-import type { Member } from '../../types.js'
-import { channelTag, classOfChannel } from '../../wire/channel-tags.js'
-import { limitTooSmall, messageOf, sendChunks, sendToPeer } from '../chunks.js'
+import type { ServiceChannel } from '../../runtime/service-channel.js'
+import type { Transfer, TransferListener } from '../../runtime/transfer.js'
+import type { GroupState, Member } from '../../types.js'
+import { limitTooSmall, messageOf, SNAPSHOT_PARTS_PER_TURN, sendChunks, sendToPeer } from '../chunks.js'
 import { Inbox } from '../inbox.js'
 
-/** The state of an application: bytes or text, or parts of it that are produced one after the other. */
-export type Snapshot = Uint8Array | string | Iterable<Uint8Array | string> | AsyncIterable<Uint8Array | string>
-
-/** Where a state comes from. */
-export interface StateOrigin {
-  /** The member that has sent it; undefined: it is a checkpoint in this member's own log. */
-  readonly from: Member | undefined
-  /** Index of the last message in total order that is part of the state. */
-  readonly index: number
-}
-
-/** How an application gives its state to joiners, and receives it. */
-export interface GroupState {
-  /**
-   * Returns the state after all events that the application has received so far. It is called between two events. The result must not change with later
-   * events: an iterable has to work on a copy, which the call makes before it returns.
-   */
-  snapshot(): Snapshot | Promise<Snapshot>
-  /** Replaces the state of the application. The first view and messages follow when the promise resolves. */
-  restore(chunks: AsyncIterable<Buffer>, origin: StateOrigin): unknown
-  /** true: only `group.checkpoint` writes checkpoints. For an application whose state lags behind the messages that it has received. */
-  readonly manualCheckpoints?: boolean | undefined
-}
-
 /** Messages of the transfer have this channel, and begin with a byte that tells what follows. */
-const TAG = channelTag('tutti:state')
-const CLASS = classOfChannel(TAG)
+export const SNAPSHOT_CHANNEL = 'tutti:state'
 const PART = 0
 const END = 1
 const FAILED = 2
 /** The kind, and one byte of the state. */
 const PAYLOAD_BYTES_MIN = 2
-/** An application may yield its state row by row, and a turn of the event loop for each would be slow. */
-export const SNAPSHOT_PARTS_PER_TURN = 256
-
-/** The parts of a group with which the transfer works. */
-export interface TransferHost {
-  readonly events: EventQueue
-  /** Sends a message to the member with that incarnation. */
-  send(to: string, data: Uint8Array, messageClass: number): Promise<unknown>
-  /** Size of the largest message that `send` accepts. */
-  payloadBytesMax(): number
-  nextTurn(): Promise<void>
-  member(incarnation: string): Member
-  /** Copies unread messages, and counts them as consumed. Returns their bytes. */
-  setAside(delivery: Delivery): number
-  consume(delivery: Delivery): void
-  /** Gives events to the application. */
-  release(events: DeliveredEvent[]): void
-  /** The application has the group's state. */
-  restored(): void
-  /** The state cannot be given or received. */
-  failed(error: TuttiError, isOurs: boolean): void
-}
 
 /** A state that is sent. Another one may follow for the same receiver, after a change of the lineage. */
 interface Outgoing {
@@ -87,8 +41,10 @@ interface Incoming {
  */
 export class SnapshotTransfer implements Transfer {
   readonly #state: GroupState | undefined
-  readonly #heldBytesMax: number
-  readonly #host: TransferHost
+  readonly #channel: ServiceChannel
+  readonly #context: MemberContext
+  readonly #events: EventQueue
+  readonly #listener: TransferListener
   /** The members that receive the state from this one, by incarnation. */
   readonly #receivers = new Map<string, Outgoing>()
   #incoming: Incoming | null = null
@@ -104,11 +60,12 @@ export class SnapshotTransfer implements Transfer {
   /** Bytes of the state that have arrived. */
   receivedBytes = 0
 
-  /** @param heldBytesMax  size of the messages that are kept in memory while the state arrives */
-  constructor(state: GroupState | undefined, heldBytesMax: number, host: TransferHost) {
-    this.#state = state
-    this.#heldBytesMax = heldBytesMax
-    this.#host = host
+  constructor(channel: ServiceChannel, context: MemberContext, events: EventQueue, listener: TransferListener) {
+    this.#state = context.options.state
+    this.#channel = channel
+    this.#context = context
+    this.#events = events
+    this.#listener = listener
   }
 
   /** The member from which this one receives the state, or undefined. */
@@ -131,24 +88,24 @@ export class SnapshotTransfer implements Transfer {
       // The others can agree on a view before they learn that this member has the state.
     } else if (isFirst || (incoming !== null && !incoming.isWhole && incoming.from.incarnation !== provider)) {
       this.#drop()
-      this.#await(event, this.#host.member(provider))
+      this.#await(event, this.#context.member(provider)!)
     }
-    this.#giveTo(receivers)
+    this.#sendTo(receivers)
   }
 
-  #giveTo(receivers: readonly string[]): void {
+  #sendTo(receivers: readonly string[]): void {
     for (const to of this.#receivers.keys()) if (!receivers.includes(to)) this.#receivers.delete(to)
     for (const to of receivers) {
       if (this.#receivers.has(to)) continue
       const transfer = { isSent: false }
       this.#receivers.set(to, transfer)
       const isAwaited = () => this.#receivers.get(to) === transfer
-      const give = async (): Promise<void> => {
-        if (isAwaited()) await this.#give(to, isAwaited)
+      const send = async (): Promise<void> => {
+        if (isAwaited()) await this.#send(to, isAwaited)
         transfer.isSent = true
       }
-      if (this.#incoming === null) this.#host.events.mark(() => void give())
-      else this.#held.push(() => void give())
+      if (this.#incoming === null) this.#events.mark(() => void send())
+      else this.#held.push(() => void send())
     }
   }
 
@@ -158,8 +115,8 @@ export class SnapshotTransfer implements Transfer {
     for (const event of batch) {
       this.#held.push(event)
       // Beyond the bound the messages keep the senders' windows closed, because this member could never catch up.
-      if (event instanceof Delivery && this.#heldBytes < this.#heldBytesMax) {
-        this.#heldBytes += this.#host.setAside(event)
+      if (event instanceof Delivery && this.#heldBytes < this.#context.options.heldBytesMax) {
+        this.#heldBytes += this.#channel.setAside(event)
       }
     }
     return true
@@ -167,18 +124,24 @@ export class SnapshotTransfer implements Transfer {
 
   /** Takes a message of the transfer. Returns false for other messages. */
   received(delivery: Delivery): boolean {
-    if (delivery.channel !== TAG) return false
+    if (delivery.channel !== this.#channel.tag) return false
     const incoming = this.#incoming
-    if (delivery.type !== 'told' || incoming === null || incoming.isWhole) this.#host.consume(delivery)
+    if (delivery.type !== 'told' || incoming === null || incoming.isWhole) this.#channel.consume(delivery)
     else if (delivery.from.incarnation === incoming.from.incarnation) this.#take(delivery, incoming)
     else this.#early.push(delivery)
     return true
   }
 
+  /** Gives events to the application. */
+  #release(events: DeliveredEvent[]): void {
+    this.#events.push(events)
+    this.#events.flush()
+  }
+
   #take(part: Delivery, incoming: Incoming): void {
     const messages = part.messages().map(({ data }) => data)
     incoming.isWhole ||= messages.some(data => data[0] === END)
-    incoming.inbox.add(messages, () => this.#host.consume(part))
+    incoming.inbox.add(messages, () => this.#channel.consume(part))
   }
 
   /** This member has left. Calls `ended` when no events follow any longer: those after a state that has arrived still do. */
@@ -190,7 +153,7 @@ export class SnapshotTransfer implements Transfer {
 
   /** This member's part in the group has ended, or the sender's. */
   abandon(): void {
-    for (const part of this.#early.splice(0)) this.#host.consume(part)
+    for (const part of this.#early.splice(0)) this.#channel.consume(part)
     this.#drop()
   }
 
@@ -203,29 +166,28 @@ export class SnapshotTransfer implements Transfer {
     incoming.inbox.abort(
       new TuttiError('ERR_TUTTI_STATE', `${incoming.from.name} has left before it had sent the state`),
     )
-    for (const event of held) if (event instanceof Delivery) this.#host.consume(event)
+    for (const event of held) if (event instanceof Delivery) this.#channel.consume(event)
     this.#incoming = null
     this.#held = []
     this.#heldBytes = 0
     // The end of a lineage matters to the application also without the messages before it.
-    this.#host.release(held.filter(event => typeof event !== 'function' && event.type === 'merged') as DeliveredEvent[])
+    this.#release(held.filter(event => typeof event !== 'function' && event.type === 'merged') as DeliveredEvent[])
   }
 
   /** @param isAwaited  whether the receiver still needs this transfer */
-  async #give(to: string, isAwaited: () => boolean): Promise<void> {
-    const host = this.#host
-    const payloadBytesMax = host.payloadBytesMax()
+  async #send(to: string, isAwaited: () => boolean): Promise<void> {
+    const payloadBytesMax = this.#channel.payloadBytesMax
     // The receiver knows the limit too, and reports it.
     if (payloadBytesMax < PAYLOAD_BYTES_MIN) return
-    const link = { payloadBytesMax, isWanted: isAwaited, send: (data: Uint8Array) => host.send(to, data, CLASS) }
+    const link = { payloadBytesMax, isWanted: isAwaited, send: (data: Uint8Array) => this.#channel.tell(to, data) }
     const report = (problem: string, cause: unknown) =>
-      host.failed(new TuttiError('ERR_TUTTI_STATE', `${problem}: ${messageOf(cause)}`, { cause }), true)
+      this.#context.reporter.alert(new TuttiError('ERR_TUTTI_STATE', `${problem}: ${messageOf(cause)}`, { cause }))
     try {
       await sendChunks(await this.#state!.snapshot(), {
         ...link,
         encode: chunk => withKind(PART, chunk),
         end: Uint8Array.of(END),
-        nextTurn: host.nextTurn,
+        nextTurn: this.#context.nextTurn,
         partsPerTurn: SNAPSHOT_PARTS_PER_TURN,
       })
     } catch (error) {
@@ -254,7 +216,7 @@ export class SnapshotTransfer implements Transfer {
       if (part.from.incarnation === from.incarnation) this.#take(part, incoming)
       else this.#early.push(part)
     }
-    this.#host.events.supersede(() => {
+    this.#events.supersede(() => {
       this.#restoring = this.#restoring.then(() => this.#restore(incoming))
     })
   }
@@ -263,7 +225,7 @@ export class SnapshotTransfer implements Transfer {
     if (incoming.isLost) return
     const { event, from } = incoming
     try {
-      const missingBytes = PAYLOAD_BYTES_MIN - this.#host.payloadBytesMax()
+      const missingBytes = PAYLOAD_BYTES_MIN - this.#channel.payloadBytesMax
       if (missingBytes > 0) throw limitTooSmall(missingBytes)
       await this.#state!.restore(this.#partsFrom(incoming), { from, index: event.index })
       if (!incoming.isLost) this.#complete()
@@ -273,7 +235,7 @@ export class SnapshotTransfer implements Transfer {
       const cause = { cause: error }
       const isOurs = !(error instanceof TuttiError)
       const problem = isOurs ? `state.restore failed: ${why}` : why
-      this.#host.failed(new TuttiError('ERR_TUTTI_STATE', problem, cause), false)
+      this.#listener.failed(new TuttiError('ERR_TUTTI_STATE', problem, cause))
       this.#ended()
     }
   }
@@ -301,7 +263,7 @@ export class SnapshotTransfer implements Transfer {
     }
     const why = `${incoming.from.name} has left before it had sent the whole state, and no other member has it`
     this.abandon()
-    this.#host.failed(new TuttiError('ERR_TUTTI_STATE', why), false)
+    this.#listener.failed(new TuttiError('ERR_TUTTI_STATE', why))
   }
 
   /** The application has the state. The events since then follow. */
@@ -316,12 +278,12 @@ export class SnapshotTransfer implements Transfer {
         events.push(item)
         continue
       }
-      this.#host.release(events)
+      this.#release(events)
       events = []
-      this.#host.events.mark(item)
+      this.#events.mark(item)
     }
-    this.#host.release(events)
-    this.#host.restored()
+    this.#release(events)
+    this.#listener.restored()
     this.#ended()
   }
 }

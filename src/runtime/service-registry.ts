@@ -1,0 +1,97 @@
+import { Delivery } from '../delivery.js'
+import type { TuttiError } from '../errors.js'
+import type { ViewEvent } from '../types.js'
+import type { MemberContext } from './context.js'
+import type { ReadAhead } from './read-ahead.js'
+import type { SendManager } from './send-manager.js'
+import type { Service } from './service.js'
+import { ServiceChannel } from './service-channel.js'
+import type { Pending } from './wait-monitor.js'
+
+/** The services of a member. It passes them their events, in the order of delivery across all reserved channels. */
+export class ServiceRegistry {
+  readonly #context: MemberContext
+  readonly #sends: SendManager
+  readonly #readAhead: ReadAhead
+  /** By tag. */
+  readonly #services = new Map<number, { readonly service: Service; readonly channel: ServiceChannel }>()
+  readonly #events: (ViewEvent | Delivery)[] = []
+
+  constructor(context: MemberContext, sends: SendManager, readAhead: ReadAhead) {
+    this.#context = context
+    this.#sends = sends
+    this.#readAhead = readAhead
+  }
+
+  /** @param name  begins with 'tutti:' */
+  channel(name: string): ServiceChannel {
+    return new ServiceChannel(name, this.#context, this.#sends, this.#readAhead)
+  }
+
+  register<S extends Service>(name: string, create: (channel: ServiceChannel) => S): S {
+    const channel = this.channel(name)
+    const service = create(channel)
+    this.#services.set(channel.tag, { service, channel })
+    return service
+  }
+
+  has(tag: number): boolean {
+    return this.#services.has(tag)
+  }
+
+  get pending(): Pending | null {
+    for (const { service } of this.#services.values()) {
+      const { pending } = service
+      if (pending) return pending
+    }
+    return null
+  }
+
+  push(event: ViewEvent | Delivery): void {
+    this.#events.push(event)
+  }
+
+  flush(): void {
+    if (this.#events.length === 0) return
+    for (const event of this.#events.splice(0)) {
+      if (event instanceof Delivery) this.#deliver(event)
+      else for (const { service } of this.#services.values()) service.onView(event)
+    }
+  }
+
+  joined(): void {
+    for (const { service } of this.#services.values()) service.onJoined?.()
+  }
+
+  abandon(): void {
+    for (const { service } of this.#services.values()) service.abandon()
+  }
+
+  /** Calls `done` when every service is ready for the member to leave. */
+  leave(done: () => void): void {
+    let remaining = this.#services.size
+    const ready = (): void => {
+      if (--remaining === 0) done()
+    }
+    for (const { service } of this.#services.values()) {
+      if (service.leave === undefined) ready()
+      else service.leave(ready)
+    }
+  }
+
+  close(error: TuttiError): void {
+    this.abandon()
+    for (const { service } of this.#services.values()) service.close?.(error)
+  }
+
+  #deliver(delivery: Delivery): void {
+    const { service, channel } = this.#services.get(delivery.channel)!
+    const reader = delivery.reader()
+    for (let message = reader.next(); message !== null; message = reader.next()) {
+      if (message.type === 'told') service.onTold(message)
+      else if (service.onMessage === undefined) channel.countMalformed()
+      else service.onMessage(message)
+    }
+    channel.consume(delivery)
+  }
+}
