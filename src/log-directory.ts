@@ -1,5 +1,5 @@
 /**
- * `tutti/log`: tools for the directory in which a member keeps its message log. docs/log-format.md describes the files.
+ * `tutti/log`: tools for the directory in which a member keeps its message log. docs/internals/log-format.md describes the files.
  */
 import { TuttiError } from './errors.js'
 import { type Disk, naming } from './log/disk.js'

@@ -106,7 +106,7 @@ export interface MemberReport {
     /** Rank of the leader; null: there is none, as far as the member knows. */
     readonly leader: number | null
   } | null
-  /** Why the member has not been able to send for half a second, or has no view (docs/errors.md), and the names of the members for which it waits. */
+  /** Why the member has not been able to send for half a second, or has no view (docs/reference/errors.md), and the names of the members for which it waits. */
   readonly waiting: { readonly reason: string; readonly members: readonly string[] } | null
   readonly counters: Pick<Stats, ReportedCounter>
 }

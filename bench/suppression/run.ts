@@ -14,7 +14,7 @@ import {
 import { curve } from './svg.js'
 
 /**
- * Prints the tables and draws the curve of docs/feedback-suppression.md. After `npm run build`:
+ * Prints the tables and draws the curve of docs/internals/feedback-suppression.md. After `npm run build`:
  *
  *     node dist/bench/suppression/run.js [FILE.svg]
  */

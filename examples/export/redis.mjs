@@ -1,4 +1,4 @@
-/** Sends each line that you type to the group, and exports all lines to the Redis stream `orders`. docs/guides/export.md explains it. */
+/** Sends each line that you type to the group, and exports all lines to the Redis stream `orders`. docs/integrations/export.md explains it. */
 import { createInterface } from 'node:readline/promises'
 import { Redis } from 'ioredis'
 import { join } from 'tutti'

@@ -80,7 +80,7 @@ Examples:
   tutti sim --workload recovery --seeds 100    logs, power cuts and failing disks
   tutti sim --check trace.jsonl                check a recorded trace
 
-docs/simulator.md describes the guarantees and the format of a trace.
+docs/reference/simulator.md describes the guarantees and the format of a trace.
 
 Exit codes: 0 all guarantees held, 1 one was broken, 2 wrong usage.`,
     )

@@ -48,7 +48,7 @@ interface OwnBallot {
 }
 
 /**
- * Agrees on the successor of one view: single-decree Paxos among its voters, with a fill between the phases. docs/view-agreement.md has the
+ * Agrees on the successor of one view: single-decree Paxos among its voters, with a fill between the phases. docs/internals/view-agreement.md has the
  * steps and their reasons.
  *
  *      proposer                              every member

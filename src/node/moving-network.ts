@@ -11,7 +11,7 @@ const HESITATION_MS_MAX = 2_000
 /** Number of looks without an address of this host after which the port reports that. */
 const LOST_LOOKS = 5
 
-/** Opens the port of a member, which follows its host and its group: docs/network.md, "Moving". */
+/** Opens the port of a member, which follows its host and its group: docs/internals/network.md, "Moving". */
 export async function openMovingNetwork(options: UdpNetworkOptions): Promise<NetworkPort> {
   return new MovingNetwork(options, await openUdpNetwork(options))
 }

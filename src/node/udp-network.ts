@@ -35,7 +35,7 @@ const OVERFLOW_CHECK_MS = 250
 /** How long `close` waits for datagrams that are not sent yet. */
 const CLOSE_MS_MAX = 1000
 
-/** Opens the sockets of one member. docs/network.md describes them. */
+/** Opens the sockets of one member. docs/internals/network.md describes them. */
 export async function openUdpNetwork(wanted: UdpNetworkOptions): Promise<UdpNetwork> {
   checkUdpOptions(wanted)
   const peers = wanted.peers && (await resolvePeers(wanted.peers, wanted.interface))

@@ -20,7 +20,7 @@ export interface LogOptions {
   dir: string
   /**
    * When the log is synced besides the cases in which others rely on it: after each write ('always'), every 200 ms ('interval', the default), or when the
-   * system does it ('never'). docs/recovery.md has the consequences.
+   * system does it ('never'). docs/internals/recovery.md has the consequences.
    */
   sync?: 'always' | 'interval' | 'never' | undefined
   /** How many bytes the log grows between automatic checkpoints. Infinity: there are none. */

@@ -31,7 +31,7 @@ export interface RecoveryOptions {
   readonly nack: (to: Endpoint | null, gaps: tutti.Gap.$Properties[]) => void
 }
 
-/** Requests the packets that this member misses, and resends those that others miss: docs/feedback-suppression.md. */
+/** Requests the packets that this member misses, and resends those that others miss: docs/internals/feedback-suppression.md. */
 export class LossRecovery {
   readonly roundTrip: RoundTrip
   readonly #nacks: NackScheduler

@@ -9,7 +9,7 @@ export const PREFIX_BYTES = 4
 export const PADDING = -1
 /**
  * A message that fits into a packet of its own is not split to use the last third of a packet. Splitting a message
- * costs both ends more than sending that much unused space (figures: docs/reliable-multicast.md).
+ * costs both ends more than sending that much unused space (figures: docs/internals/reliable-multicast.md).
  */
 const PADDED_SHARE_MAX = 1 / 3
 

@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer'
 import type { ErrorCode, Member, Message, Order, View } from 'tutti'
 
 /**
- * The lines of `tutti pipe`: commands from its standard input, events to its standard output. docs/pipe.md specifies
+ * The lines of `tutti pipe`: commands from its standard input, events to its standard output. docs/reference/pipe.md specifies
  * them. Other programs rely on it, so fields may be added, but never renamed or removed.
  */
 export interface SendCommand {

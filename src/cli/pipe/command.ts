@@ -38,7 +38,7 @@ Example:
 
 Commands: send, tell, snapshot, checkpoint, stats, reform, leave. The member
 also leaves at the end of its standard input, unless --stay is given.
-docs/pipe.md describes every field.`,
+docs/reference/pipe.md describes every field.`,
     )
   return addMemberOptions(command)
     .option('--order <order>', 'default order of messages: fifo (the default), causal or total')

@@ -35,7 +35,7 @@ export interface Wait {
   /** Names of the members that do not go on, and of those that wait for them. */
   readonly members: readonly string[]
   readonly waiting: readonly string[]
-  /** docs/errors.md lists the reasons. */
+  /** docs/reference/errors.md lists the reasons. */
   readonly reason: string
   /** The reason as the rest of a sentence about the members, and a remedy. */
   readonly problem: string

@@ -2,11 +2,11 @@ import { describe, expect, test } from 'vitest'
 import { ERROR_CODES } from '../../../src/errors.js'
 import { filesIn, textOf } from './files.js'
 
-const page = textOf('docs/errors.md')
+const page = textOf('docs/reference/errors.md')
 const firstColumn = [...page.matchAll(/^\| `([^`]+)` \|/gm)].map(([, entry]) => entry).sort()
 const found = (pattern: RegExp, text: string): string[] => [...text.matchAll(pattern)].map(([, match]) => match).sort()
 
-describe('docs/errors.md', () => {
+describe('docs/reference/errors.md', () => {
   test('has one entry for each error code', () => {
     expect(firstColumn.filter(entry => entry.startsWith('ERR_'))).toEqual(ERROR_CODES.toSorted())
   })

@@ -28,7 +28,7 @@ describe('docs/reference', () => {
   })
 
   test('has a row for each public member of the types that have a section', () => {
-    const sections = sectionsOf(textOf('docs/reference/api.md'))
+    const sections = sectionsOf(textOf('docs/reference/api/tutti.md'))
     const checked = ofReference.flatMap(({ path, exports }) =>
       exports
         .map(name => ({ name, members: membersOf(path, name), section: sections.get(name) }))

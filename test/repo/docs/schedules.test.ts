@@ -5,7 +5,7 @@ import { filesIn, textOf } from './files.js'
 const citedIn = (text: string): string[] =>
   [...text.matchAll(/\(C\d+[^)]*\)/g)].flatMap(([citation]) => citation.match(/C\d+/g)!)
 
-const page = textOf('docs/schedules.md')
+const page = textOf('docs/internals/schedules.md')
 const sections = page.split(/^(?=## )/m)
 const codeOf = (section: string): string | undefined => /^## (C\d+)\. /.exec(section)?.[1]
 
@@ -23,7 +23,7 @@ const updated = sections.map(section => {
   return section.replace(/(?<=^- \*\*Tests:\*\*\n)( {2}- .*\n)*/m, () => lines.join(''))
 })
 
-describe('docs/schedules.md', () => {
+describe('docs/internals/schedules.md', () => {
   test('has every schedule that is cited', () => {
     const known = new Set(sections.map(codeOf))
     const texts = ['src', 'test', 'bench', 'proto', 'docs'].flatMap(folder => filesIn(folder, /\.(ts|mjs|proto|md)$/))
@@ -36,7 +36,7 @@ describe('docs/schedules.md', () => {
   })
 
   test('names the tests that play each schedule', async () => {
-    await expect(updated.join('')).toMatchFileSnapshot('../../../docs/schedules.md')
+    await expect(updated.join('')).toMatchFileSnapshot('../../../docs/internals/schedules.md')
   })
 
   test('has a test for every schedule that is not planned', () => {
