@@ -35,6 +35,8 @@ export class Durability implements Service {
   #stored: number[] = []
   #view: View | null = null
   #isAsking = false
+  /** By incarnation: the sender's latest request, if it was for another view than this member's. */
+  readonly #early = new Map<string, { readonly view: string; readonly index: number }>()
 
   constructor(channel: ServiceChannel, context: MemberContext) {
     this.#channel = channel
@@ -44,6 +46,10 @@ export class Durability implements Service {
   onView({ view }: ViewEvent): void {
     this.#view = view
     this.#stored = view.members.map(() => -1)
+    for (const [from, request] of [...this.#early]) {
+      this.#early.delete(from)
+      if (view.members.some(({ incarnation }) => incarnation === from)) this.#need(from, request.view, request.index)
+    }
     this.#ask()
   }
 
@@ -51,9 +57,8 @@ export class Durability implements Service {
     const message = FORMAT.read(data)
     if (message === null) return this.#channel.countMalformed()
     const [kind, view, index] = message
-    if (view !== this.#name) return
-    if (kind === 'need') this.#store(index, () => this.#tell(from.incarnation, ['has', view, index]))
-    else this.#has(from.incarnation, index)
+    if (kind === 'need') this.#need(from.incarnation, view, index)
+    else if (view === this.#name) this.#has(from.incarnation, index)
   }
 
   /** Resolves when everything that this member has delivered so far is durable. */
@@ -101,6 +106,12 @@ export class Durability implements Service {
       if (member.incarnation !== incarnation) this.#tell(member.incarnation, ['need', name, last.index])
       else this.#store(last.index, () => name === this.#name && this.#has(incarnation, last.index))
     }
+  }
+
+  /** A request can overtake the decision of its view, and the sender does not repeat it. */
+  #need(from: string, view: string, index: number): void {
+    if (view === this.#name) this.#store(index, () => this.#tell(from, ['has', view, index]))
+    else this.#early.set(from, { view, index })
   }
 
   #store(index: number, act: () => void): void {
