@@ -45,6 +45,8 @@ export class Application {
   #isLeaving = false
   isStopped = false
   isLeader = false
+  /** When this member installed its latest view. */
+  viewAtMs = 0
   /** The latest report about a call that is still pending. */
   #waiting: Waiting | undefined
 
@@ -223,6 +225,7 @@ export class Application {
   }
 
   #view({ lineage, id, members }: View): void {
+    this.viewAtMs = this.#stage.sim.nowMs
     const names = (votes: boolean) => members.filter(({ voter }) => voter === votes).map(({ name }) => name)
     this.#note({ type: 'view', lineage, id, voters: names(true), others: names(false) })
   }

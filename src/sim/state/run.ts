@@ -230,7 +230,7 @@ class StateRun {
       const survivors = [...this.#running.values()].filter(({ isActive }) => isActive)
       if (this.#sim.nowMs > reformMs && !survivors.some(({ hasQuorum }) => hasQuorum)) {
         reformMs = Infinity
-        survivors[0]?.reform()
+        survivors.sort((a, b) => b.viewAtMs - a.viewAtMs)[0]?.reform()
       }
       this.#start(this.#hosts)
       await this.#sim.run(100)
