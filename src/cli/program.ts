@@ -57,6 +57,8 @@ Exit codes: 0 done, 1 failed, 2 wrong usage.`,
   const load = COMMANDS.get(wanted ?? '')
   for (const command of await Promise.all((load ? [load] : [...COMMANDS.values()]).map(load => load()))) {
     program.addCommand(command.copyInheritedSettings(program))
+    // An option after the name of a demo belongs to that demo, even if plain `demo` has one of the same name.
+    if (command.name() === 'demo') command.enablePositionalOptions()
   }
   return program
 }

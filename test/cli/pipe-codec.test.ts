@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { dataJson, eventLine, messageLine, parseCommand, senderFields, viewFields } from '../../src/cli/pipe/codec.js'
+import { eventLine, messageLine, parseCommand, senderFields, viewFields } from '../../src/cli/pipe/codec.js'
+import { dataJson } from '../../src/cli/pipe/fields.js'
 
 const bytes = (...values: number[]) => new Uint8Array(values)
 const member = (name: string, incarnation = '00000000000000aa') => ({

@@ -10,6 +10,7 @@ import { endWithReader, FAILED } from '../exit.js'
 import { positiveNumber } from '../member-options.js'
 import { DemoDisplay, type DemoFlags } from './display.js'
 import { DemoMember } from './member.js'
+import { NAMED_DEMOS } from './named.js'
 import { type Proof, prove } from './proof.js'
 
 const NAMES = [
@@ -28,7 +29,7 @@ const STATS_EVERY_TICKS = 25
 const SETTLE_MS_MAX = 30_000
 
 export function demoCommand(): Command {
-  return new Command('demo')
+  const command = new Command('demo')
     .description('five processes on this machine send messages to each other; packets are lost, one process is killed')
     .option('--members <n>', `member processes, ${MEMBERS_MIN} to ${NAMES.length}`, membersOf, 5)
     .option('--seconds <s>', 'how long they send', positiveNumber, 8)
@@ -50,6 +51,8 @@ Example:
       endWithReader()
       process.exitCode = await new Demo(flags).run()
     })
+  for (const demo of NAMED_DEMOS) command.addCommand(demo().exitOverride())
+  return command
 }
 
 class Demo {

@@ -1,5 +1,7 @@
-import { isUtf8 } from 'node:buffer'
 import type { ErrorCode, Member, Message, Order, View } from 'tutti'
+import type { Fields } from './extension.js'
+import { EXTENSIONS } from './extensions.js'
+import { DATA_EXPECTED, dataJson, parseData } from './fields.js'
 
 /**
  * The lines of `tutti pipe`: commands from its standard input, events to its standard output. docs/reference/pipe.md specifies
@@ -37,6 +39,15 @@ export interface CheckpointCommand {
   readonly id?: string
 }
 
+/** A command of an extension, which checks the fields itself. */
+export interface ExtensionCommand {
+  readonly op: 'extension'
+  readonly name: string
+  readonly fields: Fields
+  readonly bytes: number
+  readonly id?: string
+}
+
 export interface Refusal {
   readonly op: 'refused'
   readonly code: ErrorCode
@@ -49,23 +60,23 @@ export type Command =
   | TellCommand
   | SnapshotCommand
   | CheckpointCommand
+  | ExtensionCommand
   | { readonly op: 'stats' }
   | { readonly op: 'leave' }
   | { readonly op: 'reform' }
   | Refusal
 
 /** A command that waits for the group. */
-export type Queued = SendCommand | TellCommand | { readonly op: 'stats' }
+export type Queued = SendCommand | TellCommand | ExtensionCommand | { readonly op: 'stats' }
 
 export function sizeOf(command: Queued): number {
+  if (command.op === 'extension') return command.bytes
   return command.op === 'stats' ? 0 : Buffer.byteLength(command.data)
 }
 
 export function idOf(command: Queued): string | undefined {
   return command.op === 'stats' ? undefined : command.id
 }
-
-type Fields = Record<string, unknown>
 
 const ORDERS = ['fifo', 'causal', 'total']
 
@@ -98,7 +109,7 @@ export function parseCommand(line: string): Command {
     case 'reform':
       return { op: fields.op }
     default:
-      return parseOther(fields.op, id)
+      return parseOther(fields, id, line.length)
   }
 }
 
@@ -136,8 +147,11 @@ function parseTell(fields: Fields, id: string | undefined): TellCommand | Refusa
   return { op: 'tell', to: fields.to, data, id }
 }
 
-function parseOther(op: unknown, id: string | undefined): Refusal {
+function parseOther(fields: Fields, id: string | undefined, bytes: number): ExtensionCommand | Refusal {
+  const { op } = fields
   if (typeof op !== 'string') return refusal('`op` is missing: use "send", "tell", "stats", "reform" or "leave"', id)
+  if (EXTENSIONS.some(({ ops }) => ops.includes(op)))
+    return fields.id === id ? { op: 'extension', name: op, fields, bytes, id } : refusal('`id` must be a string')
   return refusal(
     `there is no command ${JSON.stringify(op.slice(0, 40))}: use "send", "tell", "stats", "reform" or "leave"`,
     id,
@@ -145,29 +159,6 @@ function parseOther(op: unknown, id: string | undefined): Refusal {
 }
 
 const refusal = (message: string, id?: string): Refusal => ({ op: 'refused', code: 'ERR_TUTTI_COMMAND', message, id })
-
-const DATA_EXPECTED = '`data` must be a string of valid Unicode, or {"base64":"..."}'
-
-function parseData(data: unknown): Uint8Array | string | undefined {
-  // Half a surrogate pair has no UTF-8 form, so encoding it would silently change the message.
-  if (typeof data === 'string') return /\p{Surrogate}/u.test(data) ? undefined : data
-  const base64 = typeof data === 'object' && data !== null && (data as Fields).base64
-  if (typeof base64 !== 'string') return undefined
-  const bytes = Buffer.from(base64, 'base64')
-  // Buffer ignores characters that are not base64, so the result is too short if there are any.
-  const digits = base64.replace(/={1,2}$/, '').length
-  return digits % 4 !== 1 && bytes.length === Math.floor((digits * 3) / 4) ? bytes : undefined
-}
-
-const utf8 = new TextDecoder('utf-8', { ignoreBOM: true })
-
-/** The JSON form of a message's data: a string if it is valid UTF-8, else an object with `base64`. */
-export const dataJson = (data: Uint8Array): string => JSON.stringify(dataField(data))
-
-export function dataField(data: Uint8Array): string | { readonly base64: string } {
-  if (isUtf8(data)) return utf8.decode(data)
-  return { base64: Buffer.from(data.buffer, data.byteOffset, data.byteLength).toString('base64') }
-}
 
 export function eventLine(event: string, n: number, t: number, fields: object): string {
   return `${JSON.stringify({ event, n, t, ...fields })}\n`

@@ -4,6 +4,7 @@ import { type JoinOptions, type LogOptions, type Order, TuttiError, type Waiting
 import { report } from '../exit.js'
 import { addMemberOptions, joinOptionsOf, type MemberFlags, wholeNumber } from '../member-options.js'
 import { EventOutput } from './event-output.js'
+import { EXTENSIONS } from './extensions.js'
 import { PipeMember } from './member.js'
 import { PipeState } from './state.js'
 
@@ -36,11 +37,12 @@ export function pipeCommand(): Command {
 Example:
   echo '{"op":"send","data":"hello","id":"1"}' | tutti pipe orders --name alice
 
-Commands: send, tell, snapshot, checkpoint, stats, reform, leave. The member
-also leaves at the end of its standard input, unless --stay is given.
+Commands: send, tell, snapshot, checkpoint, stats, reform, leave,
+${EXTENSIONS.flatMap(({ ops }) => ops).join(', ')}.
+The member also leaves at the end of its standard input, unless --stay is given.
 docs/reference/pipe.md describes every field.`,
     )
-  return addMemberOptions(command)
+  addMemberOptions(command)
     .option('--order <order>', 'default order of messages: fifo (the default), causal or total')
     .option('--expect <n>', 'wait with the first view until the group has n members', wholeNumber)
     .option('--partition <choice>', 'which sides of a partition continue: majority or continue')
@@ -51,12 +53,13 @@ docs/reference/pipe.md describes every field.`,
     .option('--faults <spec>', 'injected faults for received packets: loss=0.1,duplicate=0.01,delay=5..20ms')
     .option('--seed <n>', 'seed from which the faults are drawn', wholeNumber)
     .addOption(command.createOption('--secret-file <file>').hideHelp())
-    .action(runPipe)
+  for (const extension of EXTENSIONS) extension.addOptions?.(command)
+  return command.action(runPipe)
 }
 
 async function runPipe(group: string, flags: PipeFlags): Promise<never> {
   const output = new EventOutput(process.stdout)
-  const member = new PipeMember(output)
+  const member = new PipeMember(output, flags)
   try {
     const state = flags.state || flags.log ? new PipeState(output) : undefined
     await member.run(group, pipeOptionsOf(flags, output), state, flags.stay ?? false)
@@ -87,5 +90,6 @@ function pipeOptionsOf(flags: PipeFlags, output: EventOutput): JoinOptions {
   const log = dir === undefined ? undefined : ({ dir, sync } as LogOptions)
   const logger = pino({ level: 'warn' }, pino.destination({ fd: 2, sync: true }))
   const waiting = (event: Waiting) => output.event('waiting', event)
-  return { ...joinOptionsOf(flags), order, expect, partition, faults, seed, log, logger, waiting }
+  const options = { ...joinOptionsOf(flags), order, expect, partition, faults, seed, log, logger, waiting }
+  return Object.assign(options, ...EXTENSIONS.map(extension => extension.joinOptions?.(flags)))
 }

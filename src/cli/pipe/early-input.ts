@@ -37,7 +37,8 @@ export class EarlyInput {
   refuse(output: EventOutput, { code, message }: TuttiError): void {
     for (const line of this.#lines.splice(0)) {
       const command = 'text' in line ? parseCommand(line.text) : null
-      if (command?.op === 'send' || command?.op === 'tell') output.event('error', { code, message, id: command.id })
+      if (command?.op === 'send' || command?.op === 'tell' || command?.op === 'extension')
+        output.event('error', { code, message, id: command.id })
     }
   }
 }

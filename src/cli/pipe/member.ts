@@ -3,6 +3,7 @@ import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promi
 import { type Group, type JoinOptions, join, TuttiError } from 'tutti'
 import { EarlyInput } from './early-input.js'
 import type { EventOutput } from './event-output.js'
+import { EXTENSIONS } from './extensions.js'
 import { type Line, LineSplitter } from './line-splitter.js'
 import { PipeSession } from './session.js'
 import type { PipeState } from './state.js'
@@ -23,6 +24,7 @@ const LEFT_CODES = ['ERR_TUTTI_LEFT', 'ERR_TUTTI_ABORTED']
 /** The process around a session: it joins the group, reads standard input, handles signals, and leaves in time. */
 export class PipeMember {
   readonly #output: EventOutput
+  readonly #flags: object
   readonly #input = process.stdin
   readonly #splitter = new LineSplitter(LINE_BYTES_MAX)
   readonly #early = new EarlyInput()
@@ -37,7 +39,9 @@ export class PipeMember {
     this.#reject = reject
   })
 
-  constructor(output: EventOutput) {
+  /** @param flags  of the command line, for the extensions */
+  constructor(output: EventOutput, flags: object) {
+    this.#flags = flags
     this.#output = output
   }
 
@@ -92,9 +96,10 @@ export class PipeMember {
     ])
   }
 
-  async #live(group: string, options: JoinOptions): Promise<void> {
+  async #live(name: string, options: JoinOptions): Promise<void> {
     try {
-      await join(group, { ...options, signal: this.#stopJoining.signal })
+      const group = await join(name, { ...options, signal: this.#stopJoining.signal })
+      this.#session!.extend(pipe => EXTENSIONS.map(extension => extension.open({ ...pipe, group }, this.#flags)))
     } catch (error) {
       // A request to leave cancels joining, and the member has then left.
       if (!this.#isLeaving || !(error instanceof TuttiError) || !LEFT_CODES.includes(error.code)) throw error

@@ -15,6 +15,7 @@ import { version } from '../version.js'
 import { PipeAsides } from './asides.js'
 import {
   type Command,
+  type ExtensionCommand,
   idOf,
   parseCommand,
   type Queued,
@@ -25,6 +26,7 @@ import {
   viewFields,
 } from './codec.js'
 import type { EventOutput } from './event-output.js'
+import { ExtensionHost, type OpenExtensions } from './extension-host.js'
 import type { Line } from './line-splitter.js'
 import { reform, writeCheckpoint } from './requests.js'
 import { answerTo, type PipeState } from './state.js'
@@ -64,7 +66,8 @@ export class PipeSession {
   readonly #patience = new AbortController()
   /** The reason why an accepted message was not sent. */
   shortfall: TuttiError | null = null
-  #isLeaving = false
+  readonly #leaving = new AbortController()
+  #extensions: ExtensionHost | undefined
   #resolveLeft!: (left: Promise<void>) => void
   #hasLeft = new Promise<void>(resolve => {
     this.#resolveLeft = resolve
@@ -112,7 +115,7 @@ export class PipeSession {
   }
 
   get isLeaving(): boolean {
-    return this.#isLeaving
+    return this.#leaving.signal.aborted
   }
 
   /** Resolves when this member has left in order; rejects if it could not. */
@@ -123,6 +126,13 @@ export class PipeSession {
   read(line: Line): void {
     if ('text' in line) this.#execute(parseCommand(line.text))
     else this.#refuse({ op: 'refused', code: 'ERR_TUTTI_COMMAND', message: line.fault })
+  }
+
+  /** Call it when `join` has resolved, before `follow`. */
+  extend(open: OpenExtensions): void {
+    const eventNow = (name: string, fields?: object): void => this.#output.event(name, fields)
+    const event = (name: string, fields?: object): void => this.#asides.add(() => eventNow(name, fields))
+    this.#extensions = new ExtensionHost({ event, eventNow, leaving: this.#leaving.signal }, open)
   }
 
   /** Writes the group's events, from the first view until this member has left. Rejects if the output is closed. */
@@ -145,7 +155,7 @@ export class PipeSession {
     }
     this.#asides.writeAll()
     this.#asides.isUpToDate = true
-    if (this.#isLeaving) return
+    if (this.isLeaving) return
     // `leave` rejects with the reason for which the group closed this member.
     await this.#group.leave()
     throw new TuttiError('ERR_TUTTI_LEFT', 'this member is closed: start it again to rejoin the group')
@@ -172,8 +182,8 @@ export class PipeSession {
 
   /** Leaves after the group has accepted all messages from earlier commands. */
   leave(): void {
-    if (this.#isLeaving) return
-    this.#isLeaving = true
+    if (this.isLeaving) return
+    this.#leaving.abort()
     this.#state?.leave()
     this.#leaveIfDrained()
   }
@@ -181,6 +191,7 @@ export class PipeSession {
   /** Leaves at once. Messages that the group has not accepted yet are not sent, and fail with `reason`. */
   giveUp(reason: TuttiError): void {
     if (this.#patience.signal.aborted) return
+    if (this.#extensions?.running.size) this.shortfall = reason
     this.#patience.abort(reason)
     const rest = this.#queue.slice(this.#queueAt)
     this.#queue = []
@@ -189,7 +200,7 @@ export class PipeSession {
       if (command.op === 'stats') this.#output.event('stats', this.#group.stats())
       else this.#unsent(command, reason)
     }
-    this.#isLeaving = true
+    this.#leaving.abort()
     this.#resolveLeft(this.#group.leave())
   }
 
@@ -197,6 +208,7 @@ export class PipeSession {
   abandon(): void {
     const message = 'this member ended before the result was known; the message may have been delivered'
     const error = new TuttiError('ERR_TUTTI_FATE_UNKNOWN', message)
+    this.#extensions?.abandon()
     this.#asides.writeAll()
     this.#heldSent = []
     for (const command of this.#outstanding) this.#refused(command, error)
@@ -211,8 +223,9 @@ export class PipeSession {
       const fault = answerTo(this.#state, command)
       return fault && this.#refuse(fault)
     }
+    if (command.op === 'extension' && this.#extensions?.respond(command)) return
     if (command.op === 'checkpoint') return void writeCheckpoint(this.#group, this.#output, command)
-    if (this.#isLeaving) {
+    if (this.isLeaving) {
       return this.#refuse({
         op: 'refused',
         code: 'ERR_TUTTI_LEFT',
@@ -238,6 +251,8 @@ export class PipeSession {
       const command = this.#queue[this.#queueAt++]
       this.#queueBytes -= sizeOf(command)
       if (command.op === 'stats') this.#output.event('stats', this.#group.stats())
+      else if (command.op === 'extension')
+        this.#extensions!.run(command, this.#patience.signal).then(() => this.#leaveIfDrained())
       else this.#transmit(command)
     }
     if (this.#queueAt > 0) {
@@ -320,16 +335,17 @@ export class PipeSession {
   }
 
   #leaveIfDrained(): void {
-    if (!this.#isLeaving || this.#queueAt < this.#queue.length || this.#outstanding.size > 0) return
+    if (!this.isLeaving || this.#queueAt < this.#queue.length || this.#outstanding.size > 0) return
+    if (this.#extensions?.running.size) return
     this.#resolveLeft(this.#group.leave())
   }
 
-  #unsent(command: Transmission, reason: TuttiError): void {
+  #unsent(command: Transmission | ExtensionCommand, reason: TuttiError): void {
     this.shortfall = reason
     this.#refused(command, reason)
   }
 
-  #refused({ id }: Transmission, { code, message }: TuttiError): void {
+  #refused({ id }: Transmission | ExtensionCommand, { code, message }: TuttiError): void {
     this.#refuse({ op: 'refused', code, message, id })
   }
 

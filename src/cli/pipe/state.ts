@@ -1,6 +1,7 @@
 import { type GroupState, type StateOrigin, TuttiError } from 'tutti'
-import { dataField, type Refusal, type SnapshotCommand } from './codec.js'
+import type { Refusal, SnapshotCommand } from './codec.js'
 import type { EventOutput } from './event-output.js'
+import { dataField } from './fields.js'
 
 /** A request for the state, which the program has not answered. */
 interface Request {

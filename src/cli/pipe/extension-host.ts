@@ -1,0 +1,75 @@
+import { TuttiError } from 'tutti'
+import type { ExtensionCommand } from './codec.js'
+import type { Pipe, PipeCommands } from './extension.js'
+
+/** Bounds on the running operations. Further ones are refused: pausing the input would also hold back responses. */
+const RUNNING_MAX = 10_000
+const RUNNING_BYTES_MAX = 64 * 1_048_576
+
+export type OpenExtensions = (pipe: Omit<Pipe, 'group'>) => readonly PipeCommands[]
+
+/** Runs the commands of the extensions of one pipe, and writes their results. */
+export class ExtensionHost {
+  readonly #pipe: Omit<Pipe, 'group'>
+  readonly #commands: readonly PipeCommands[]
+  readonly #running = new Set<ExtensionCommand>()
+  #runningBytes = 0
+
+  constructor(pipe: Omit<Pipe, 'group'>, open: OpenExtensions) {
+    this.#pipe = pipe
+    this.#commands = open(pipe)
+  }
+
+  /** The operations without a result. */
+  get running(): ReadonlySet<ExtensionCommand> {
+    return this.#running
+  }
+
+  /** Returns false if the command is not a response. */
+  respond({ name, fields, id }: ExtensionCommand): boolean {
+    const respond = this.#commands.find(({ responses }) => responses?.[name])?.responses?.[name]
+    try {
+      respond?.(fields)
+    } catch (error) {
+      this.#fail(error, id)
+    }
+    return respond !== undefined
+  }
+
+  /** Resolves when the command has its result. */
+  async run(command: ExtensionCommand, signal: AbortSignal): Promise<void> {
+    if (this.respond(command)) return
+    const { name, fields, id, bytes } = command
+    if (this.#running.size >= RUNNING_MAX || this.#runningBytes >= RUNNING_BYTES_MAX) {
+      const message = `${RUNNING_MAX} commands or ${RUNNING_BYTES_MAX} bytes have no result yet: wait for some of them`
+      return this.#fail(new TuttiError('ERR_TUTTI_OVERFLOW', message), id)
+    }
+    this.#running.add(command)
+    this.#runningBytes += bytes
+    try {
+      const operation = this.#commands.find(({ operations }) => operations?.[name])?.operations?.[name]
+      if (operation === undefined) throw new Error(`"${name}" needs an option: see \`tutti pipe --help\``)
+      const { event, ...result } = await operation(fields, signal)
+      if (this.#running.has(command)) this.#pipe.event(event, { id, ...result })
+    } catch (error) {
+      const isGivenUp = signal.aborted && (error as Error).name === 'AbortError'
+      if (this.#running.has(command)) this.#fail(isGivenUp ? unfinished() : error, id)
+    }
+    this.#running.delete(command)
+    this.#runningBytes -= bytes
+  }
+
+  /** The process ends. */
+  abandon(): void {
+    for (const { id } of this.#running) this.#fail(unfinished(), id)
+    this.#running.clear()
+  }
+
+  #fail(error: unknown, id: string | undefined): void {
+    const code = error instanceof TuttiError ? error.code : 'ERR_TUTTI_COMMAND'
+    this.#pipe.event('error', { code, message: (error as Error).message, id })
+  }
+}
+
+const unfinished = (): TuttiError =>
+  new TuttiError('ERR_TUTTI_FATE_UNKNOWN', 'this member left before the result came; the command may have taken effect')

@@ -1,0 +1,40 @@
+import type { Command } from 'commander'
+import type { Group, JoinOptions } from 'tutti'
+
+/** The fields of a command line, not checked yet. */
+export type Fields = Readonly<Record<string, unknown>>
+
+/** What an extension can do with its pipe. */
+export interface Pipe {
+  readonly group: Group
+  /** Writes an event after the messages and views that the group has delivered so far. */
+  event(name: string, fields?: object): void
+  /** Writes an event at once. */
+  eventNow(name: string, fields?: object): void
+  /** Aborts when the program has asked to leave, so that no response can be expected of it any more. */
+  readonly leaving: AbortSignal
+}
+
+/** The event that ends a command. The pipe adds the command's `id`. */
+export interface Outcome extends Fields {
+  readonly event: string
+}
+
+/** The commands of an extension, by `op`. Whatever one throws becomes an `error` event with the command's `id`. */
+export interface PipeCommands {
+  /** They start in the order of the input, after the first view. `leave` waits for them, and then aborts `signal`. */
+  readonly operations?: Readonly<Record<string, (fields: Fields, signal: AbortSignal) => Promise<Outcome>>>
+  /** The program's responses to events. They run at once, even while the member leaves. */
+  readonly responses?: Readonly<Record<string, (fields: Fields) => void>>
+}
+
+/** A feature of `tutti pipe` with options, commands and events of its own. `extensions.ts` lists them. */
+export interface PipeExtension<Flags = object> {
+  /** The `op` of each of its commands. */
+  readonly ops: readonly string[]
+  addOptions?(command: Command): void
+  /** Further options for `join`. Throws ERR_TUTTI_OPTION for wrong usage. */
+  joinOptions?(flags: Flags): JoinOptions
+  /** Called when `join` has resolved. */
+  open(pipe: Pipe, flags: Flags): PipeCommands
+}

@@ -1,0 +1,3 @@
+import type { PipeExtension } from './extension.js'
+
+export const EXTENSIONS: readonly PipeExtension[] = []

@@ -1,0 +1,35 @@
+import { isUtf8 } from 'node:buffer'
+import { TuttiError } from 'tutti'
+import type { Fields } from './extension.js'
+
+export const badCommand = (message: string): TuttiError => new TuttiError('ERR_TUTTI_COMMAND', message)
+
+/** The field `data` of a command. @throws TuttiError if it is malformed */
+export function dataOf(fields: Fields): Uint8Array | string {
+  const data = parseData(fields.data)
+  if (data === undefined) throw badCommand(DATA_EXPECTED)
+  return data
+}
+
+export const DATA_EXPECTED = '`data` must be a string of valid Unicode, or {"base64":"..."}'
+
+export function parseData(data: unknown): Uint8Array | string | undefined {
+  // Half a surrogate pair has no UTF-8 form, so encoding it would silently change the message.
+  if (typeof data === 'string') return /\p{Surrogate}/u.test(data) ? undefined : data
+  const base64 = typeof data === 'object' && data !== null && (data as Fields).base64
+  if (typeof base64 !== 'string') return undefined
+  const bytes = Buffer.from(base64, 'base64')
+  // Buffer ignores characters that are not base64, so the result is too short if there are any.
+  const digits = base64.replace(/={1,2}$/, '').length
+  return digits % 4 !== 1 && bytes.length === Math.floor((digits * 3) / 4) ? bytes : undefined
+}
+
+const utf8 = new TextDecoder('utf-8', { ignoreBOM: true })
+
+/** The JSON form of a message's data: a string if it is valid UTF-8, else an object with `base64`. */
+export const dataJson = (data: Uint8Array): string => JSON.stringify(dataField(data))
+
+export function dataField(data: Uint8Array): string | { readonly base64: string } {
+  if (isUtf8(data)) return utf8.decode(data)
+  return { base64: Buffer.from(data.buffer, data.byteOffset, data.byteLength).toString('base64') }
+}
