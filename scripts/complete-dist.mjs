@@ -1,5 +1,10 @@
-// Completes the output of tsc, which copies only TypeScript.
-import { chmodSync, cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+// Completes the output of tsc, which copies only TypeScript and never removes a file.
+import { chmodSync, cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+
+for (const name of readdirSync('dist', { recursive: true })) {
+  const hasSource = existsSync(name) || existsSync(name.replace(/\.(d\.ts|js)$/, '.ts'))
+  if (!hasSource && name !== '.tsbuildinfo') rmSync(`dist/${name}`, { recursive: true, force: true })
+}
 
 for (const path of ['src/wire/generated', 'src/cli/draw/page', 'src/integrations/observe/page.html'])
   cpSync(path, `dist/${path}`, { recursive: true })

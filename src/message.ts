@@ -1,5 +1,4 @@
 import { copy, type Memory, NO_MEMORY } from './copies.js'
-import type { Delivery } from './delivery.js'
 import { INSPECT, type Inspect, print } from './inspect.js'
 import type { Member, Order } from './types.js'
 
@@ -9,6 +8,20 @@ export const PREFIX_BYTES = 4
 /** Whether a message was delivered as safe. `true`: every member of its view holds it. 'close': every member of the next view does. */
 export type Safe = boolean | 'close'
 
+/** What the messages of one delivery have in common. */
+interface DeliveryHeader {
+  readonly type: 'messages' | 'told'
+  readonly from: Member
+  readonly view: number
+  readonly order: Order
+  readonly safe: Safe
+  readonly replay: boolean
+  readonly tokenBase: number
+  readonly count: number
+  /** Index of the first message. */
+  readonly index: number | undefined
+}
+
 /**
  * Creates the message objects of a delivery one at a time, so that the garbage collector finds few of them alive. Their
  * bytes are copies: the engine may still send the packets to members that missed them.
@@ -16,7 +29,7 @@ export type Safe = boolean | 'close'
 export class MessageReader {
   /** Number of messages that are not read. */
   left: number
-  readonly #delivery: Delivery
+  readonly #delivery: DeliveryHeader
   #index: number | undefined
   readonly #bytes: Uint8Array
   readonly #spans: readonly number[]
@@ -27,7 +40,7 @@ export class MessageReader {
   /** Distance from a message to its copy. */
   #shift = 0
 
-  constructor(delivery: Delivery, bytes: Uint8Array, spans: readonly number[]) {
+  constructor(delivery: DeliveryHeader, bytes: Uint8Array, spans: readonly number[]) {
     this.left = delivery.count
     this.#delivery = delivery
     this.#index = delivery.index
@@ -81,7 +94,7 @@ export class Message<Type extends 'message' | 'told' = 'message' | 'told'> {
   #data: Buffer | undefined
 
   /** @internal */
-  constructor(delivery: Delivery, index: number | undefined, memory: Memory, offset: number, length: number) {
+  constructor(delivery: DeliveryHeader, index: number | undefined, memory: Memory, offset: number, length: number) {
     this.type = (delivery.type === 'told' ? 'told' : 'message') as Type
     this.from = delivery.from
     this.view = delivery.view

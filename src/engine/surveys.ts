@@ -1,10 +1,22 @@
-import type { Endpoint, MemberReport } from '../types.js'
+import type { Endpoint, MemberReport, View } from '../types.js'
+import type { Counters } from '../view/counters.js'
+import type { Outbox } from '../view/outbox.js'
 import type { tutti } from '../wire/generated/control.js'
 import { NO_RANK } from '../wire/header.js'
 import { encodeReport, reportedCounters, Surveyor } from '../wire/survey.js'
+import type { Peer } from '../wire/view-codec.js'
 import type { BlockWatch } from './block-watch.js'
 import type { ControlSender } from './control-sender.js'
-import type { Engine } from './engine.js'
+import type { MemberStatus } from './member-status.js'
+
+/** The parts of the engine that surveys use. */
+interface SurveyedEngine {
+  readonly self: Peer
+  readonly view: View
+  readonly status: MemberStatus
+  readonly counters: Counters
+  readonly outbox: Outbox
+}
 
 /** Shortest time between two answers to one endpoint. */
 const ANSWER_MS = 1_000
@@ -13,14 +25,14 @@ const OBSERVERS_MAX = 8
 
 /** Reports the state of this member to observers, and requests that of the others. */
 export class Surveys {
-  readonly #engine: Engine
+  readonly #engine: SurveyedEngine
   readonly #blocks: BlockWatch
   readonly #sender: ControlSender
   readonly #surveyor: Surveyor
   /** By endpoint. */
   readonly #answeredAtMs = new Map<string, number>()
 
-  constructor(engine: Engine, blocks: BlockWatch, sender: ControlSender, random: () => number) {
+  constructor(engine: SurveyedEngine, blocks: BlockWatch, sender: ControlSender, random: () => number) {
     this.#engine = engine
     this.#blocks = blocks
     this.#sender = sender

@@ -289,7 +289,8 @@ export class Journal {
   }
 
   /** Calls `act` when the log has room for more messages than these. */
-  whenKept({ index, bytes }: Delivery, act: () => void): void {
+  whenKept(delivery: Delivery, act: () => void): void {
+    const { index, bytes } = delivery
     if (this.#held === null || index === undefined) this.whenReady(act)
     else this.#held.throttle.consume(bytes, () => this.whenReady(act))
   }

@@ -1,3 +1,4 @@
+import type { Endpoint } from '../types.js'
 import { ControlReader } from '../wire/control-codec.js'
 import {
   CONTROL,
@@ -14,7 +15,11 @@ import {
   viewTagOf,
 } from '../wire/header.js'
 import { CAUSAL, ORDER_RUNS, TOTAL } from '../wire/order.js'
-import type { SimNetworkPort } from './sim-network.js'
+
+interface SendingPort {
+  readonly endpoint: Endpoint
+  readonly process: { readonly name: string; readonly stopped: boolean }
+}
 
 interface Watch {
   readonly step: string
@@ -29,7 +34,7 @@ export class StepWatches {
   readonly #watches = new Set<Watch>()
   readonly #reader = new ControlReader()
   /** Ports by view and rank. Repairs carry the rank of the first sender, not of the member that resends them. */
-  readonly #ports = new Map<number, SimNetworkPort>()
+  readonly #ports = new Map<number, SendingPort>()
 
   /** Calls `act` with the name of each member that takes the step. */
   add(step: string, act: (name: string) => void): () => void {
@@ -41,7 +46,7 @@ export class StepWatches {
   }
 
   /** Examines a packet or a train. Returns whether each receiver should miss it with probability one half. */
-  see(from: SimNetworkPort, bytes: Uint8Array): boolean {
+  see(from: SendingPort, bytes: Uint8Array): boolean {
     this.#meet(from, bytes)
     if (this.#watches.size === 0) return false
     const steps = this.#stepsOf(from, bytes)
@@ -51,15 +56,15 @@ export class StepWatches {
     return !RECEIVED.has(watch.step)
   }
 
-  #meet(from: SimNetworkPort, bytes: Uint8Array): void {
+  #meet(from: SendingPort, bytes: Uint8Array): void {
     if (bytes.length < HEADER_BYTES || kindOf(bytes, 0) === TELL || rankOf(bytes, 0) === NO_RANK) return
     const key = keyOf(viewTagOf(bytes, 0), rankOf(bytes, 0))
     if (!this.#ports.has(key)) this.#ports.set(key, from)
   }
 
   /** By step, the port of the member that takes it. */
-  #stepsOf(from: SimNetworkPort, bytes: Uint8Array): Map<string, SimNetworkPort> {
-    const steps = new Map<string, SimNetworkPort>()
+  #stepsOf(from: SendingPort, bytes: Uint8Array): Map<string, SendingPort> {
+    const steps = new Map<string, SendingPort>()
     const control = kindOf(bytes, 0) === CONTROL ? this.#reader.read(bytes, 0, from.endpoint) : null
     if (control?.body) steps.set(control.body, from)
     for (let at = 0; at + HEADER_BYTES <= bytes.length; at += Math.max(HEADER_BYTES, lengthOf(bytes, at))) {

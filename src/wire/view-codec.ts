@@ -1,4 +1,3 @@
-import type { Member, View } from '../types.js'
 import { fromHex, toHex } from './bytes.js'
 import { tutti } from './generated/control.js'
 import { VERSION } from './header.js'
@@ -10,6 +9,7 @@ import {
   PACKET_BYTES_MIN,
   TRAIN_BYTES_MAX,
 } from './limits.js'
+import type { Member, View } from './members.js'
 import { decodeRole, encodeRole, type Role } from './profile.js'
 import { serial } from './seqno.js'
 

@@ -1,4 +1,4 @@
-import type { TopicBus } from './index.js'
+import type { Topics } from './topics.js'
 
 /** The interface `Transport` of `@boringnode/bus`, through which `bentocache` sends and receives invalidations. */
 export interface Transport {
@@ -21,14 +21,14 @@ interface Envelope<T> {
   readonly payload: T
 }
 
-export const bentocacheBus = (bus: TopicBus): BentocacheBus => ({ options: {}, factory: () => new BusTransport(bus) })
+export const bentocacheBus = (bus: Topics): BentocacheBus => ({ options: {}, factory: () => new BusTransport(bus) })
 
 class BusTransport implements Transport {
-  readonly #bus: TopicBus
+  readonly #bus: Topics
   readonly #subscriptions = new Map<string, () => void>()
   #id = ''
 
-  constructor(bus: TopicBus) {
+  constructor(bus: Topics) {
     this.#bus = bus
   }
 

@@ -1,4 +1,4 @@
-import type { TopicBus } from './index.js'
+import type { Topics } from './topics.js'
 
 /** A change of a cache: a key has another value, or none any longer. */
 interface Change {
@@ -23,7 +23,7 @@ export interface CacheableSync {
 
 const ID = 'tutti'
 
-export function cacheableSync(bus: TopicBus): CacheableSync {
+export function cacheableSync(bus: Topics): CacheableSync {
   const subscriptions = new Map<string, (Handler & { end(): void })[]>()
   /** Resolves when the store has all changes so far. It gets one at a time, because it may need longer for one than for the next. */
   let stored = Promise.resolve()

@@ -1,5 +1,5 @@
 import { EventEmitter, on } from 'node:events'
-import type { TopicBus } from './index.js'
+import type { Topics } from './topics.js'
 
 /** The methods of a `PubSubEngine` of `graphql-subscriptions`. */
 export interface PubSub {
@@ -10,7 +10,7 @@ export interface PubSub {
   asyncIterableIterator<T>(triggers: string | readonly string[]): AsyncIterableIterator<T>
 }
 
-export function pubSub(bus: TopicBus): PubSub {
+export function pubSub(bus: Topics): PubSub {
   const subscriptions = new Map<number, () => void>()
   let lastId = 0
   return {
@@ -33,7 +33,7 @@ export function pubSub(bus: TopicBus): PubSub {
 }
 
 /** The messages of several topics, from this call on. They wait until `next` is called. */
-function iterate<T>(bus: TopicBus, topics: readonly string[]): AsyncIterableIterator<T> {
+function iterate<T>(bus: Topics, topics: readonly string[]): AsyncIterableIterator<T> {
   const emitter = new EventEmitter()
   const messages = on(emitter, 'message')
   const subscriptions = topics.map(topic => bus.subscribe(topic, data => emitter.emit('message', data)))

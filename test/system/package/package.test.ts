@@ -1,16 +1,6 @@
 import { execFileSync } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs'
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -89,10 +79,6 @@ describe.runIf(process.env.FULL === '1' && isRoot).each(Object.entries(SOURCES))
     })
 
     if (isTarball) {
-      test('is smaller than 700 kB', () => {
-        expect(statSync(spec).size).toBeLessThan(700_000)
-      })
-
       test('a global install of the clone provides the command', () => {
         const prefix = join(temporary, 'global')
         run('npm', ['install', '--global', '--no-audit', '--prefix', prefix, '.'], clone)

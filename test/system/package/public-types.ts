@@ -1,9 +1,9 @@
 import type { Group, GroupEvent, JoinOptions, Message, View } from 'tutti'
-import { expect, expectTypeOf, test } from 'vitest'
+import { expectTypeOf } from 'vitest'
 
-/** The public types. `npm run typecheck` checks them; only the last test runs. */
+/** declarations.test.ts compiles this file against the build. It never runs. */
 
-function narrow(event: GroupEvent): void {
+export function narrow(event: GroupEvent): void {
   switch (event.type) {
     case 'view':
       expectTypeOf(event.view).toEqualTypeOf<View>()
@@ -28,7 +28,7 @@ function narrow(event: GroupEvent): void {
   }
 }
 
-function listen(group: Group): void {
+export function listen(group: Group): void {
   group.on('message', message => {
     expectTypeOf(message).toEqualTypeOf<Message<'message'>>()
     expectTypeOf(message.data).toEqualTypeOf<Buffer>()
@@ -39,8 +39,5 @@ function listen(group: Group): void {
   })
 }
 
-test('each kind of event has a type of its own', () => {
-  expectTypeOf<Extract<GroupEvent, { type: 'message' }>>().toEqualTypeOf<Message<'message'>>()
-  expectTypeOf<{ name: undefined; limits: { windowBytesMax: undefined } }>().toExtend<JoinOptions>()
-  expect([narrow, listen]).toHaveLength(2)
-})
+expectTypeOf<Extract<GroupEvent, { type: 'message' }>>().toEqualTypeOf<Message<'message'>>()
+expectTypeOf<{ name: undefined; limits: { windowBytesMax: undefined } }>().toExtend<JoinOptions>()

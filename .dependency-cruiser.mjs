@@ -1,0 +1,119 @@
+// The import rules of the architecture. `npm run lint` checks them. Imports of types count like all others.
+import { commands, entryPoints, manifest } from './scripts/entry-points.mjs'
+
+const BASICS = ['types', 'errors', 'inspect', 'slab', 'delivery', 'wire']
+const BELOW_RUNTIME = [...BASICS, 'async', 'ports', 'log', 'view']
+
+/**
+ * A layer is a folder of src/, or a file beside the folders. Besides its own files it may import:
+ * - `layers`: these other layers
+ * - `api`: the package's entry points, as its users do
+ * - `node`: these modules of Node.js, or all of them
+ * - `packages`: these dependencies
+ */
+const LAYERS = {
+  errors: {},
+  inspect: {},
+  copies: { node: true },
+  async: { layers: ['errors'], node: true },
+  slab: { layers: ['errors'] },
+  types: { layers: ['wire'] },
+  message: { layers: ['types', 'inspect', 'copies'] },
+  delivery: { layers: ['types', 'message', 'inspect', 'slab', 'wire'] },
+  ports: { layers: ['types', 'errors', 'slab'] },
+  wire: { layers: ['types', 'slab'], packages: ['lru-cache', 'protobufjs'] },
+
+  multicast: { layers: ['types', 'slab', 'wire'], packages: ['lru-cache'] },
+  ordering: { layers: ['wire'] },
+  paxos: { layers: ['errors'] },
+  commit: { layers: ['types', 'errors', 'wire', 'paxos'] },
+  membership: { layers: ['types', 'wire', 'paxos'], packages: ['lru-cache'] },
+  log: { layers: ['types', 'errors', 'ports', 'wire'], node: ['zlib'] },
+  view: { layers: [...BASICS, 'multicast', 'ordering', 'membership'] },
+  engine: { layers: [...BASICS, 'membership', 'view'] },
+  byzantine: { layers: [...BASICS, 'ports'], node: ['crypto'] },
+
+  runtime: { layers: [...BELOW_RUNTIME, 'multicast', 'engine', 'byzantine'], node: true, packages: ['pino'] },
+  services: { layers: [...BELOW_RUNTIME, 'runtime', 'paxos', 'commit'], node: true, packages: ['@msgpack/msgpack'] },
+  group: { layers: [...BELOW_RUNTIME, 'engine', 'runtime', 'services'], node: true },
+
+  node: {
+    layers: ['types', 'errors', 'slab', 'ports', 'wire', 'log'],
+    node: true,
+    packages: ['dgram-as-promised', 'koffi'],
+  },
+  sim: {
+    layers: [...BELOW_RUNTIME, 'paxos', 'commit', 'byzantine', 'runtime', 'services', 'group', 'recipes'],
+    node: true,
+    packages: ['pino'],
+  },
+  index: { layers: [...BELOW_RUNTIME, 'byzantine', 'runtime', 'services', 'group', 'node'], node: true },
+  'log-directory': { layers: ['errors', 'ports', 'log', 'node'] },
+  recipes: { layers: ['async', 'services', 'commit'], api: true, node: true },
+  integrations: { api: true, node: true, packages: ['@msgpack/msgpack', ...Object.keys(manifest.peerDependencies)] },
+  cli: { layers: ['services/machines'], api: true, node: true, packages: ['commander', 'pino'] },
+}
+
+const exactly = path => `^${path.replaceAll('.', '\\.')}$`
+const inLayers = names => `^src/(${names.join('|')})(/|\\.ts$)`
+
+const [GROUP, CHANNEL] = ['src/group/group.ts', 'src/group/channel.ts'].map(exactly)
+
+const layerRules = Object.entries(LAYERS).map(([name, { layers = [], api, node = [], packages = [] }]) => ({
+  name: `layer-${name}`,
+  from: { path: inLayers([name]) },
+  to: {
+    pathNot: [
+      inLayers([name, ...layers]),
+      ...(api ? entryPoints.map(exactly) : []),
+      ...(node === true ? [] : node.map(exactly)),
+      ...packages.map(name => `node_modules/${name}/`),
+    ],
+    ...(node === true && { dependencyTypesNot: ['core'] }),
+  },
+}))
+
+const rules = [
+  ...layerRules,
+  {
+    name: 'unknown-layer',
+    from: { path: '^src/', pathNot: inLayers(Object.keys(LAYERS)) },
+    to: {},
+  },
+  {
+    name: 'multicast-sibling',
+    comment: 'Only the view layer connects the parts of reliable multicast.',
+    from: { path: '^src/multicast/' },
+    to: { path: '^src/multicast/' },
+  },
+  {
+    name: 'cycle',
+    from: { pathNot: [GROUP, CHANNEL] },
+    to: { circular: true },
+  },
+  {
+    name: 'cycle-of-group',
+    comment: 'The type of `channel.group` closes the only cycle.',
+    from: { path: CHANNEL },
+    to: { path: GROUP, dependencyTypesNot: ['type-only'] },
+  },
+  {
+    name: 'orphan',
+    comment: 'No entry point or command leads to this file.',
+    from: { path: [...entryPoints, ...commands].map(exactly) },
+    to: { path: '^src/.*\\.ts$', pathNot: [...entryPoints, ...commands].map(exactly), reachable: false },
+  },
+  { name: 'unresolved', from: { path: '\\.ts$' }, to: { couldNotResolve: true } },
+]
+
+export default {
+  forbidden: rules.map(rule => ({ severity: 'error', ...rule })),
+  options: {
+    tsPreCompilationDeps: true,
+    skipAnalysisNotInRules: true,
+    doNotFollow: { path: 'node_modules' },
+    exclude: { path: '^dist/|^src/wire/generated/|^\\..*/generated/|^src/cli/draw/page/' },
+    webpackConfig: { fileName: 'scripts/entry-points.mjs' },
+    enhancedResolveOptions: { exportsFields: ['exports'], conditionNames: ['import', 'require', 'node', 'default'] },
+  },
+}

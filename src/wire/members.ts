@@ -1,0 +1,25 @@
+/** Address and port of a member's unicast socket. */
+export interface Endpoint {
+  readonly address: string
+  readonly port: number
+}
+
+/** One incarnation of a process in a group. After a restart or an exclusion the name can be the same; the incarnation is always new. */
+export interface Member {
+  readonly name: string
+  /** 64 random bits, as 16 hex digits. */
+  readonly incarnation: string
+  readonly endpoint: Endpoint
+  readonly voter: boolean
+}
+
+/** An agreed list of members, in order of seniority. */
+export interface View {
+  /** 64 random bits as 16 hex digits, the same in all views since the founder's first one. */
+  readonly lineage: string
+  /** 1 in the founder's first view, then one more in each view. */
+  readonly id: number
+  readonly members: readonly Member[]
+  /** False: this lineage continued without a quorum (`partition: 'continue'`), and there may be another one that had it. */
+  readonly primary: boolean
+}

@@ -1,0 +1,48 @@
+import { spawnSync } from 'node:child_process'
+import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+
+const root = join(import.meta.dirname, '../../..')
+
+/** An invented source tree: the modules from which each file imports a type. */
+const TREE = {
+  index: ['./group/group.js', './log/block.js'],
+  'group/group': ['./channel.js', '../services/a.js', '../runtime/a.js'],
+  'group/channel': ['./group.js'],
+  'group/leaf': [],
+  'services/a': ['../group/leaf.js'],
+  'runtime/a': ['../services/a.js', '../multicast/a.js'],
+  'multicast/a': ['./b.js'],
+  'multicast/b': [],
+  'log/block': ['node:zlib', 'node:fs', 'pino', './scan.js'],
+  'log/scan': ['./block.js'],
+  'cli/main': ['tutti'],
+  'unknown/a': ['node:fs'],
+}
+
+test.runIf(process.env.FULL === '1')('the import rules find each kind of violation (FULL=1)', () => {
+  const cwd = mkdtempSync(join(tmpdir(), 'tutti-imports-'))
+  onTestFinished(() => rmSync(cwd, { recursive: true }))
+  for (const name of ['.dependency-cruiser.mjs', 'package.json', 'scripts'])
+    cpSync(join(root, name), join(cwd, name), { recursive: true })
+  symlinkSync(join(root, 'node_modules'), join(cwd, 'node_modules'))
+  for (const [name, imports] of Object.entries(TREE)) {
+    const path = join(cwd, `src/${name}.ts`)
+    mkdirSync(dirname(path), { recursive: true })
+    writeFileSync(path, imports.map((from, i) => `import type { T${i} } from '${from}'\n`).join(''))
+  }
+  const { stdout } = spawnSync('node_modules/.bin/depcruise', ['src', '--output-type=json'], { cwd, encoding: 'utf8' })
+  const violations: { rule: { name: string }; from: string }[] = JSON.parse(stdout).summary.violations
+  expect(violations.map(({ rule, from }) => `${rule.name} ${from}`).sort()).toEqual([
+    'cycle src/log/block.ts',
+    'layer-log src/log/block.ts',
+    'layer-log src/log/block.ts',
+    'layer-runtime src/runtime/a.ts',
+    'layer-services src/services/a.ts',
+    'multicast-sibling src/multicast/a.ts',
+    'orphan src/unknown/a.ts',
+    'unknown-layer src/unknown/a.ts',
+  ])
+})
