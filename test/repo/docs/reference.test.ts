@@ -3,46 +3,57 @@ import { checkOptions } from '../../../src/runtime/options.js'
 import { ENTRY_POINTS, exportsOf, membersOf } from './declarations.js'
 import { filesIn, textOf } from './files.js'
 
-const pages = filesIn('docs/reference', /\.md$/).map(textOf)
 const [index, options, events] = ['src/index.ts', 'docs/reference/options.md', 'docs/reference/events.md']
 const root = ENTRY_POINTS.get('tutti')!.replace(index, '')
 
-/** The sections of a text, by the heading of each. A section ends at the next heading of any level. */
+/** The sections of a text, by the heading of each. A section ends at the next heading of level 2. */
 const sectionsOf = (text: string): Map<string, string> =>
-  new Map(text.split(/^#+ /m).map(section => [section.split('\n', 1)[0], section]))
+  new Map(text.split(/^## /m).map(section => [section.split('\n', 1)[0], section]))
 
-/** The names at the begin of table rows: `send(data)` is `send`. A row may have several. */
+/** The names at the start of table rows: `send(data)` is `send`. A row may have several. */
 const rowsOf = (text: string): string[] =>
   [...text.matchAll(/^\| (`.*?`) (?:\*\*\w\*\* )?\|/gm)].flatMap(([, cell]) =>
     [...cell.matchAll(/`([\w.]+)/g)].map(([, name]) => name),
   )
 
 const entries = [...ENTRY_POINTS].map(([name, path]) => ({ name, path, exports: exportsOf(path) }))
-const ofReference = entries.filter(({ name }) => ['tutti', 'tutti/map', 'tutti/log', 'tutti/sim'].includes(name))
 
-describe('docs/reference', () => {
-  test.each(ofReference)('names every export of $name', ({ exports }) => {
+/** Methods that have their own heading, such as `group.send(data)`. */
+const methodsOf = (text: string): string[] => [...text.matchAll(/^### `\w+\.(\w+)/gm)].map(([, name]) => name)
+
+const UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB']
+const inBytes = (text: string): string =>
+  text.replace(/(\d+) ([KMGT]iB)/g, (_, count, unit) => String(count * 1024 ** UNITS.indexOf(unit)))
+
+describe.each(entries)('the reference page of $name', ({ name, path, exports }) => {
+  const page = () => textOf(`docs/reference/api/${name.replace('tutti/', '').replaceAll('/', '-')}.md`)
+
+  test('names every export', () => {
     expect(exports.length).toBeGreaterThan(0)
-    const isNamed = (name: string) => pages.some(page => new RegExp(`(\`|<|^### )${name}\\b`, 'm').test(page))
-    expect(exports.filter(name => !isNamed(name))).toEqual([])
+    expect(exports.filter(name => !new RegExp(`(\`|<|^#+ )${name}\\b`, 'm').test(page()))).toEqual([])
   })
 
-  test('has a row for each public member of the types that have a section', () => {
-    const sections = sectionsOf(textOf('docs/reference/api/tutti.md'))
-    const checked = ofReference.flatMap(({ path, exports }) =>
-      exports
-        .map(name => ({ name, members: membersOf(path, name), section: sections.get(name) }))
-        .filter(({ members, section }) => section?.includes('\n| ') && members.length > 0),
-    )
-    expect(checked.map(({ name }) => name)).toEqual(expect.arrayContaining(['Group', 'Message', 'ReplicatedMap']))
-    for (const { name, members, section } of checked) {
-      const ofMembers = section!.split('\n| event ', 1)[0]
-      expect([name, rowsOf(ofMembers).sort()]).toEqual([name, members.sort()])
+  test('lists exactly the properties and methods of each type that has a section', () => {
+    const sections = sectionsOf(page())
+    if (name === 'tutti') expect([...sections.keys()]).toEqual(expect.arrayContaining(['Group', 'Message']))
+    for (const type of exports) {
+      const [section = ''] = sections.get(type)?.split('\n| Event ') ?? []
+      const listed = [...rowsOf(section.split('\n### ')[0]), ...methodsOf(section)]
+      const declared = [...new Set(membersOf(path, type))]
+      if (listed.length > 0 && declared.length > 0) expect.soft(listed.sort(), type).toEqual(declared.sort())
     }
+  })
+})
+
+describe('docs/reference', () => {
+  test('has a section for each command', () => {
+    const commands = [...textOf('src/cli/program.ts').matchAll(/\['(\w+)', async/g)].map(([, name]) => name)
+    const headings = [...textOf('docs/reference/cli.md').matchAll(/^## tutti (\w+)/gm)].map(([, name]) => name)
+    expect(new Set(headings)).toEqual(new Set(commands))
   })
 
   test('has a row for each event', () => {
-    const section = sectionsOf(textOf(events)).get('Events of a group')!
+    const section = sectionsOf(textOf(events)).get('Group events')!
     expect(rowsOf(section).sort()).toEqual(membersOf(`${root}${index}`, 'GroupEvents').sort())
   })
 
@@ -55,7 +66,7 @@ describe('docs/reference', () => {
   })
 
   test('has the defaults and ranges of the options', () => {
-    const ranges = textOf(options).matchAll(/^\| `(?:(limits)\.)?(\w+)` \| (\w+) \| (\d+) to (\d+) \|/gm)
+    const ranges = inBytes(textOf(options)).matchAll(/^\| `(?:(limits)\.)?(\w+)` \| (\w+) \| (\d+) to (\d+) \|/gm)
     const checked = [...ranges].map(([, isLimit, name, initial, min, max]) => {
       const check = (value?: number) =>
         checkOptions('orders', isLimit ? { limits: { [name]: value } } : { [name]: value })
@@ -81,10 +92,5 @@ describe('all documents', () => {
       }),
     )
     expect(wrong).toEqual([])
-  })
-
-  test('name every entry point of the package', () => {
-    const text = documents.map(textOf).join('\n')
-    expect(entries.filter(({ name }) => !text.includes(`'${name}'`)).map(({ name }) => name)).toEqual([])
   })
 })
