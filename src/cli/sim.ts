@@ -77,7 +77,7 @@ Examples:
   tutti sim --seeds 100                        a hundred runs
   tutti sim --seed 7 --faults loss,partition   one run with these two faults
   tutti sim --workload state --seeds 100       maps, locks, leaders and runOnce
-  tutti sim --workload recovery --seeds 100    logs, power cuts and failing disks
+  tutti sim --workload recovery --seeds 100    logs, power cuts, failing disks
   tutti sim --check trace.jsonl                check a recorded trace
 
 docs/reference/simulator.md describes the guarantees and the format of a trace.

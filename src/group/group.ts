@@ -349,10 +349,11 @@ export class Group extends Messenger {
 
   /** The group has excluded this member, which rejoins as a new incarnation. Its port may have moved. */
   #rejoin(reason: ExclusionReason): void {
-    this.#endLife()
     const incarnation = randomId(this.#config.random)
     const config = { ...this.#config, ...engineConfigOf(this.#context.options, this.#ports, this.#config.memory) }
     this.#driver.restart(new Engine(config, incarnation, this.#ports.clock.now(), this.#context.engine.pastLife))
+    // After the restart, so that services see that this member has no view.
+    this.#endLife()
     this.#diagnostics.excluded(incarnation, reason)
     this.#context.waits.begin()
     this.#transfer.abandon()

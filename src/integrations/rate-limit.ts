@@ -95,6 +95,7 @@ export class TuttiStore {
   async #open(group: Group | Promise<Group>): Promise<Replica<Windows, Change>> {
     const joined = await group
     this.#common = await joined.replicate<Windows, Change>(`rate limit ${this.prefix}`, {
+      expendable: true,
       initial: () => new Map(),
       apply: (windows, change) => this.#apply(windows, change),
     })

@@ -1,3 +1,4 @@
+import { aborted } from '../async.js'
 import type { Delivery } from '../delivery.js'
 import { TuttiError } from '../errors.js'
 import { countDrop } from '../view/counters.js'
@@ -40,12 +41,14 @@ export class ServiceChannel {
   async multicast(data: Uint8Array, { safe, signal, isControl }: MulticastOptions): Promise<unknown> {
     const { engine, lifecycle } = this.#context
     lifecycle.checkOpen()
+    if (signal?.aborted) throw aborted(signal)
     const messageClass = this.#class + classOf('total', safe || engine.isLogged)
     return this.#sends.toGroup.send(bytesOf(data, this.payloadBytesMax), messageClass, signal, isControl)
   }
 
   async tell(incarnation: string, data: Uint8Array, signal?: AbortSignal): Promise<unknown> {
     this.#context.lifecycle.checkOpen()
+    if (signal?.aborted) throw aborted(signal)
     if (this.#context.member(incarnation) === undefined)
       throw new TuttiError('ERR_TUTTI_NOT_MEMBER', 'the member has left the group')
     return this.#sends.to(incarnation).send(bytesOf(data, this.payloadBytesMax), this.#class, signal)

@@ -109,8 +109,13 @@ export class Requests implements Service {
       peer.waiting.delete(asked)
       peer.unanswered.set(asked.id, asked)
       const { to, bytes, signal } = asked
-      this.#channel.tell(to.incarnation, bytes, signal).catch(error => this.#reject(peer, asked, error))
+      this.#tell(to, bytes, signal).catch(error => this.#reject(peer, asked, error))
     }
+  }
+
+  async #tell(to: Member, bytes: Uint8Array, signal?: AbortSignal): Promise<unknown> {
+    this.#context.lifecycle.check(signal)
+    return this.#channel.tell(to.incarnation, bytes, signal)
   }
 
   /** Rejects all requests to that member. @param leaver  the member that has left */
@@ -125,8 +130,7 @@ export class Requests implements Service {
 
   /** Gives a request to the application. */
   #answer(from: Member, id: number, tag: number, data: Buffer): void {
-    const end = (kind: number, content: Uint8Array | string) =>
-      this.#channel.tell(from.incarnation, frame(kind, id, 0, content))
+    const end = (kind: number, content: Uint8Array | string) => this.#tell(from, frame(kind, id, 0, content))
     // If the other member has left, it needs no answer.
     const fail = (kind: number, why: string) => void end(kind, why).catch(() => {})
     const failed = (error: unknown) => fail(FAILED, String(error).slice(0, REASON_CHARACTERS_MAX))

@@ -76,12 +76,12 @@ export class SimDisk {
     for (const file of this.#files.values()) file.cut(random)
   }
 
-  /** @internal */
+  /** The files, by name. */
   get files(): Files {
     return this.#files
   }
 
-  /** @internal Changes the directory. */
+  /** Changes the directory. */
   link(change: (files: Map<string, SimFile>) => void): void {
     const files = new Map(this.#files)
     change(files)
@@ -89,13 +89,13 @@ export class SimDisk {
     this.#directories.push(files)
   }
 
-  /** @internal The first `changes` changes of the directory are on disk. */
+  /** The first `changes` changes of the directory are on disk. */
   sync(changes: number): void {
     this.#directories.splice(0, Math.max(0, changes - this.#synced))
     this.#synced = Math.max(this.#synced, changes)
   }
 
-  /** @internal Number of all changes of the directory so far. */
+  /** Number of all changes of the directory so far. */
   get changes(): number {
     return this.#synced + this.#directories.length - 1
   }

@@ -31,11 +31,11 @@ export class Wiretap {
   /** Listens to the member with that name until the test ends. */
   async listen(name: string): Promise<void> {
     const { channelTag } = await internal('wire/channel-tags.js')
-    const { SnapshotTransfer } = await internal('group/state-transfer.js')
+    const { StateTransfer } = await internal('group/state-transfer.js')
     const { History } = await internal('group/history.js')
     const { LogGiver } = await internal('group/log-giver.js')
     // Every delivery of a channel is offered to the transfer first.
-    for (const { prototype } of [SnapshotTransfer, History]) {
+    for (const { prototype } of [StateTransfer, History]) {
       intercept(prototype, 'received', (proceed, delivery: Delivery & { channel: number }) => {
         const channel = CHANNELS.find(each => channelTag(each) === delivery.channel)
         if (channel && delivery.from.name === name)

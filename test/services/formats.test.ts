@@ -11,7 +11,7 @@ const format = new MessageFormat<Message>({
 })
 
 test('messages of the format are read', () => {
-  const records: Message = ['records', [[2 ** 40, new Uint8Array([1])]]]
+  const records: Message = ['records', [[2 ** 40, Buffer.of(1)]]]
   for (const message of [['part', 'a', null], records] satisfies Message[])
     expect(format.read(pack(message))).toEqual(message)
 })

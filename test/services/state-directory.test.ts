@@ -84,6 +84,14 @@ describe('a state whose only holder is outside the group', () => {
     expect([...map]).toEqual([['tea', 3]])
   })
 
+  test('begins afresh at once if it is expendable', async () => {
+    const [, a, b] = [await start('third'), await start('a'), await start('b')]
+    await sim.until((await listAt(a)).send(1))
+    sim.crash('a', { isSilent: true })
+    const replica = await sim.until(b.replicate('list', { ...list, expendable: true }))
+    expect([replica.state, warnings]).toEqual([[], []])
+  })
+
   test('lets a signal end the wait of open, and can be opened again', async () => {
     const { b } = await absentHolder()
     const stop = new AbortController()

@@ -73,6 +73,7 @@ export class Board extends EventEmitter<{ news: [news: News] }> {
   /** Opens the whiteboard of a group. Resolves when this member has the drawing. */
   static async open(group: Group): Promise<Board> {
     const replica = await group.replicate<Drawing, BoardChange>('drawing', {
+      expendable: true,
       initial: emptyDrawing,
       apply(drawing, change) {
         if (isUpdate(change)) apply(drawing, change)

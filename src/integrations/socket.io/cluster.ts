@@ -179,6 +179,7 @@ export class Cluster {
     channel.on('view', (_, { stayed }) => this.#viewed(stayed.length === 0))
     this.#channel = channel
     const replica = await group.replicate<History, Change>(`socket.io ${name}`, {
+      expendable: true,
       initial: () => new History(keepMs),
       apply: (history, change, { from, token }) => {
         this.#received = this.#add(history, change, from.incarnation, Number(token))

@@ -10,11 +10,10 @@ export interface PackOptions {
 /** The sender of a message does not know the releases of its receivers, so `undefined` in a list remains null. */
 const MESSAGE: Dialect = { depthMax: DEPTH_MAX, hasTags: true, keepsUndefined: false }
 export const STATE: Dialect = { ...MESSAGE, keepsUndefined: true }
-const OLD_STATE: Dialect = { ...MESSAGE, hasTags: false }
 /** A state nests the values of its changes more deeply. */
 const CHANGE: Dialect = { ...STATE, depthMax: DEPTH_MAX / 2 }
 /** Release 0.1 encodes 100 levels, and the snapshot of a map adds two. */
-const OLD_CHANGE: Dialect = { ...OLD_STATE, depthMax: 98 }
+const OLD_CHANGE: Dialect = { ...MESSAGE, hasTags: false, depthMax: 98 }
 
 /** Undefined while in use: a getter or `toJSON` may call `pack` too. */
 let idle: Writer | undefined
@@ -49,8 +48,7 @@ export const unpackInPlace = <T>(bytes: Uint8Array): T => new Reader(bytes, 'vie
 export const packChange = (change: unknown, { forOldMembers }: PackOptions): Uint8Array =>
   encode(change, forOldMembers ? OLD_CHANGE : CHANGE)
 
-export const packState = (state: unknown, options?: PackOptions): Uint8Array =>
-  encode(state, options?.forOldMembers ? OLD_STATE : STATE)
+export const packState = (state: unknown): Uint8Array => encode(state, STATE)
 
 /** Decodes a change or a state. The result is the same at every member, whether it has the bytes in a Buffer or not. */
 export const unpackState = <T>(bytes: Uint8Array): T => new Reader(bytes, 'exact').readAll() as T

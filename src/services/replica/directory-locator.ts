@@ -295,7 +295,7 @@ export class DirectoryLocator implements Locator {
     const role = status?.copy === copy.id && isSameVersion(status.version, copy.version) ? status.role : undefined
     if (role === 'holding' && !position.view.logged) {
       const { version, lostCount } = directory.entries.get(name)!
-      if (lostCount > 0)
+      if (lostCount > 0 && !copy.machine.expendable)
         context.reporter.warn(
           'TUTTI_STATE_LOST',
           `replicated state ${name} continues without its last ${lostCount} changes, because no member that had them is left`,
@@ -311,6 +311,7 @@ export class DirectoryLocator implements Locator {
       copy.expect(provider, transfer)
       this.#announce(name, ['fetch', id, statusOf(copy), provider.incarnation, transfer])
     } else if (role !== 'seeking') this.#announce(name, ['status', id, statusOf(copy)])
+    else if (copy.machine.expendable && directory.awaited(name).length > 0) this.#notices.send(['accept', id, name])
     else if (!position.view.logged) this.#probe()
     else if (context.journal !== undefined) {
       copy.beginBacklog(UNCHANGED)

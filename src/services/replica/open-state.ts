@@ -127,6 +127,7 @@ export class OpenState implements CopyListener, WriteTarget {
     if (name === LOCK_STATE) return
     if (name === RUN_ONCE_STATE) return this.#restoreKeys(state as ReadonlyMap<unknown, string>)
     if (this.#handle?.replica.listenerCount('discarded')) return this.#emit(replica => replica.emit('discarded', state))
+    if (this.copy.machine.expendable) return
     const problem = `this member's copy of the replicated state ${name} had changes that the group lacks, and was replaced`
     this.#registry.context.reporter.warn(
       'TUTTI_STATE_DISCARDED',

@@ -26,6 +26,8 @@ export interface ReplicaOptions<State, Change> {
   restore?: ((parts: readonly Uint8Array[]) => State) | undefined
   /** Replaces `restore` for a large state: the decoder receives each part as it arrives, so that no call takes long. */
   decoder?: (() => SnapshotDecoder<State>) | undefined
+  /** True for a cache or another state that is cheaper to lose than to wait for: no waiting for absent holders, and no warning of a loss. */
+  expendable?: boolean | undefined
   /** Ends the wait for the state. It has no effect once the state is open. */
   signal?: AbortSignal | undefined
 }

@@ -21,7 +21,7 @@ function start(life: string, log: LogEntry[]) {
       memory: standingOf(...log),
       random: () => 7,
       send: (_, { revive }) => sent.push(revive!),
-      pledge: (_, __, act) => act(),
+      persistVote: (_, __, act) => act(),
     },
     0,
   )
