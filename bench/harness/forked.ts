@@ -11,13 +11,16 @@ export class Forked<Answer> {
   readonly #process: ChildProcess
 
   /**
-   * @param file  path of the compiled file inside dist/bench/harness
+   * @param file  path of the compiled file inside dist/bench/harness, or the URL of a file elsewhere
    * @param settings  the only argument of the process, as JSON
    * @param launcher  program and arguments that start the process, for example in a network namespace
    */
-  constructor(file: string, settings: unknown, launcher: readonly string[] = []) {
+  constructor(file: string | URL, settings: unknown, launcher: readonly string[] = []) {
     const [execPath, ...execArgv] = [...launcher, process.execPath]
-    this.#process = fork(compiled(file), [JSON.stringify(settings)], { execPath, execArgv })
+    this.#process = fork(typeof file === 'string' ? compiled(file) : file, [JSON.stringify(settings)], {
+      execPath,
+      execArgv,
+    })
   }
 
   /** The next message from the process. Rejects if the process ends, or does not answer within `ANSWER_MS_MAX`. */

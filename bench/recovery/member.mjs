@@ -1,4 +1,4 @@
-// A member process of run.mjs. It answers each command with a sample of its counters.
+// A member process of workloads.mjs. It answers each command with a sample of its counters.
 import { once } from 'node:events'
 import { join } from 'tutti'
 

@@ -1,4 +1,4 @@
-// A member process of run.mjs. It answers each command with the command's result.
+// A member process of join-map.mjs. It answers each command with the command's result.
 import { createHash } from 'node:crypto'
 import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises'
 import { join } from 'tutti'

@@ -38,7 +38,8 @@ export function picture({ title, programs = [], throughput = [], latency, loss }
     return panel
   }
   if (programs.length > 0) drawThroughput(next('Throughput by API'), programs)
-  if (throughput.length > 0) drawThroughput(next('Throughput by size'), throughput)
+  if (throughput.length > 0)
+    drawThroughput(next(throughput.length > 1 ? 'Throughput by size' : 'Throughput'), throughput)
   if (latency !== undefined) drawLatency(next('Latency in total order'), latency)
   if (loss !== undefined && loss.series.length > 0) drawLoss(next('Goodput under loss'), loss.series, loss.members)
   const width = LEFT - 44 + Math.min(panels.length, COLUMNS) * COLUMN_WIDTH

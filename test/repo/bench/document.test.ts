@@ -1,51 +1,68 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { pageWith } from '../../../bench/report/document-tables.js'
-import type { BenchReport } from '../../../bench/report/report.js'
+import { documents, readResults, SECTIONS } from '../../../bench/docs/documents.mjs'
+import { measureSections } from '../../../bench/docs/measure.mjs'
+import { conditionList, sectionTable } from '../../../bench/docs/tables.mjs'
 
-const page = readFileSync(new URL('../../../docs/performance.md', import.meta.url), 'utf8')
-const tutti = { messagesPerSecond: 123_456, megabytesPerSecond: 12.3, cpuMicrosPerMessage: 1.234 }
-const spread = { median: 12, worst: 34 }
-
-const shape = { members: 4, senders: 4, bytes: 1000, trains: true }
-const way = { order: 'fifo', safe: false, api: 'batch' } as const
-const rates = { tutti, ceiling: tutti, ratio: 0.5, cpuRatio: 2, ofFifo: 1, runs: { tutti: [], ceiling: [] }, stats: [] }
-const latency = { p50Ms: 0.123, p99Ms: 4.567, samples: 5000 }
-const point = { ...latency, load: 0, offeredPerSecond: 0, deliveredPerSecond: 0, runs: [] }
-const loss = { ...way, tutti, lossPercent: 5, ofLossless: 0.9, dropped: { packets: 1, bytesMean: 1 }, runs: [] }
-
-const REPORT: BenchReport = {
-  programs: [{ ...shape, program: 'message', tutti, ofBatch: 0.6, runs: [] }],
-  results: [
-    { ...shape, ...way, ...rates, workload: 'W1' },
-    { ...shape, ...way, ...rates, workload: 'W2' },
-  ],
-  latency: { members: 4, bytes: 1000, messagesPerSecondMax: 1, echo: latency, points: [point], ofEcho: 3 },
-  failover: {
-    members: 4,
-    repetitions: 10,
-    quietGapMs: spread,
-    failovers: [{ event: 'one joins', viewMs: spread, gapMs: spread, views: spread, runs: [] }],
-    falseExclusions: 0,
-  },
-  loss: { members: 4, bytes: 1000, points: [loss] },
+const latency = {
+  version: '1.0.0',
+  date: '2030-01-01',
+  machine: 'a laptop',
+  method: 'Timed.',
+  rounds: 3,
+  failedRounds: 1,
+  columns: { p50Ms: 'p50', p99Ms: 'p99' },
+  rows: { echo: { p50Ms: [1, null, 1] }, 'no load': { p50Ms: [0.9, 0.1234, 0.2], p99Ms: [12_345, 12_346, 12_347] } },
 }
 
-describe('the tables of docs/performance.md', () => {
-  it('have a row for each result', () => {
-    const filled = pageWith(page, REPORT)
-    const rows = [
-      '| `message` listener, 1,000 B | 123,000 | 60 % | 1.23 |',
-      '| four to four, 1,000 B | 123,000 | 12.3 | 123,000 | 50 % | 1.23 | 2.0 |',
-      '| 1,000 B | 123,000 (100 %) |',
-      '| no load | 0.12 | 4.57 |',
-      '| one joins | 12 (34) |  | 12 (34) |',
-      '| fifo | 123,000 (90 %) |',
-    ]
-    expect(rows.filter(row => !filled.includes(`${row}\n`))).toEqual([])
+describe('the published figures', () => {
+  it('match the results file (npm run bench:docs -- --render)', () => {
+    const results = readResults()
+    for (const [url, text] of documents(results)) expect(readFileSync(url, 'utf8')).toBe(text)
+    expect([...SECTIONS.keys()]).toEqual(expect.arrayContaining(Object.keys(results)))
   })
 
-  it('stay as they are for workloads that were not measured', () => {
-    expect(pageWith(page, { programs: [], results: [] })).toBe(page)
+  it('differ in the page, the picture and the README once a result differs', () => {
+    const changed = [...documents({ ...readResults(), latency })]
+    expect(changed.map(([url, text]) => readFileSync(url, 'utf8') === text)).toEqual([false, false, false])
+  })
+
+  it('show median, range, method and failures', () => {
+    expect(sectionTable('latency', latency).split('\n').slice(2, -1)).toEqual([
+      '| echo | 1, 1 failed |  |',
+      '| no load | 0.2 (0.123–0.9) | 12,300 |',
+      '',
+      'Timed.',
+      '3 rounds of `npm run bench:docs -- latency`; 1 more did not finish.',
+    ])
+  })
+
+  it('say which section ran on which machine', () => {
+    const list = conditionList({ latency, state: { ...latency, machine: 'a server' } })
+    expect(list).toMatch(/a laptop: latency\..*a server: state\./s)
+  })
+})
+
+describe('measuring sections', () => {
+  async function measure(bodies: Record<string, string>, minutes: number) {
+    const modules = Object.entries(bodies).map(([name, body]) => {
+      const source = `export default { roundSeconds: 1, columns: { n: 'n' }, method: () => '', async *round() { ${body} } }`
+      return [name, new URL(`data:text/javascript,${encodeURIComponent(source)}`)]
+    })
+    const saved: unknown[] = []
+    const save = (name: string, { rows }: { rows: unknown }) => saved.push([name, rows])
+    return { saved, problems: await measureSections(modules, { rounds: 2, minutes }, save, () => {}) }
+  }
+
+  it('carries on after a section that does not load or that crashes', async () => {
+    expect(await measure({ broken: '(', crash: 'process.exit(1)', good: "yield ['row', { n: 7 }]" }, 5)).toEqual({
+      saved: [['good', { row: { n: [7, 7] } }]],
+      problems: [expect.stringMatching(/^broken: /), 'crash: 0 of 2 rounds completed'],
+    })
+  })
+
+  it('ends a hung round at the time limit', async () => {
+    const hung = 'await new Promise(() => setInterval(() => {}, 1000))'
+    expect(await measure({ hung }, 0.005)).toEqual({ saved: [], problems: ['hung: 0 of 2 rounds completed'] })
   })
 })

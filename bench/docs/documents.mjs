@@ -1,0 +1,34 @@
+import { readdirSync, readFileSync } from 'node:fs'
+import { basename } from 'node:path'
+import { pictureOf } from './picture.mjs'
+import { conditionList, headlineTable, sectionTable } from './tables.mjs'
+
+const at = path => new URL(path, import.meta.url)
+
+export const RESULTS = at('results.json')
+/** The URL of each section's module, by name. */
+export const SECTIONS = new Map(
+  readdirSync(at('sections')).map(file => [basename(file, '.mjs'), at(`sections/${file}`)]),
+)
+
+export const readResults = () => JSON.parse(readFileSync(RESULTS, 'utf8'))
+
+/** Yields the URL of each document, and the text that it has with `results`. */
+export function* documents(results) {
+  const tables = [...SECTIONS.keys()].map(name => [name, sectionTable(name, results[name])])
+  yield filled('docs/performance.md', [['conditions', conditionList(results)], ...tables])
+  yield [at('../../docs/performance.svg'), pictureOf(results)]
+  yield filled('README.md', [['headline', headlineTable(results)]])
+}
+
+function filled(path, blocks) {
+  const url = at(`../../${path}`)
+  let text = readFileSync(url, 'utf8')
+  for (const [name, content] of blocks) {
+    const [open, close] = [`<!-- ${name} -->`, `<!-- /${name} -->`]
+    const [from, to] = [text.indexOf(open), text.indexOf(close)]
+    if (from < 0 || to < from) throw new Error(`${path} needs the lines ${open} and ${close}`)
+    text = `${text.slice(0, from)}${open}\n${content}${text.slice(to)}`
+  }
+  return [url, text]
+}

@@ -1,0 +1,57 @@
+import { median } from '../../dist/bench/harness/figures.js'
+import { picture } from '../../dist/bench/report/picture/picture.js'
+
+/** Names of the bars, and their rows in the throughput table. */
+const APIS = {
+  'message listener': 'FIFO',
+  'batch listener': 'FIFO, `batch` listener',
+  'awaited sends': 'FIFO, `await send`',
+}
+const ORDERS = {
+  FIFO: 'FIFO',
+  causal: 'causal',
+  total: 'total',
+  'safe total': 'safe total',
+  'safe total with logs': "safe total, log with `sync: 'interval'`",
+}
+
+/** Draws the medians of the sections that have results. */
+export function pictureOf({ throughput, latency, peers }) {
+  return picture({
+    title: 'Four members on one machine: medians of the tables in docs/performance.md',
+    programs: throughput && [100, 1_000].map(bytes => bars(throughput.rows, APIS, bytes)),
+    throughput: throughput && [bars(throughput.rows, ORDERS, 1_000)],
+    latency: latency && latencies(latency.rows),
+    loss: peers && { members: 4, series: goodputs(peers.rows) },
+  })
+}
+
+function bars(rows, labels, bytes) {
+  const kinds = Object.entries(labels).flatMap(([name, label]) => {
+    const row = rows[`${label}, ${bytes.toLocaleString('en-US')} B`]
+    return row === undefined ? [] : [{ name, ...medians(row) }]
+  })
+  return { bytes, kinds }
+}
+
+function latencies(rows) {
+  const [echo, ...points] = Object.entries(rows).map(([label, row]) => ({
+    load: percentIn(label) / 100,
+    ...medians(row),
+  }))
+  return { echo, points }
+}
+
+function goodputs(rows) {
+  const point = ([key, messagesPerSecond]) => ({ lossPercent: percentIn(key), messagesPerSecond })
+  return Object.entries(rows)
+    .map(([label, row]) => ({ name: label.replace(/ \d[^,]*/, ''), points: Object.entries(medians(row)).map(point) }))
+    .filter(({ points }) => points.length > 0)
+}
+
+const percentIn = text => Number(/\d+/.exec(text) ?? 0)
+
+function medians(row) {
+  const all = Object.entries(row).map(([key, runs]) => [key, median(runs.filter(value => value !== null))])
+  return Object.fromEntries(all.filter(([, value]) => Number.isFinite(value)))
+}

@@ -1,0 +1,59 @@
+import { median } from '../../dist/bench/harness/figures.js'
+
+/** The README's figures: description, section, row and column. */
+const HEADLINE = [
+  ['FIFO order, 100 B: messages/s at each of four members', 'throughput', 'FIFO, 100 B', 'messagesPerSecond'],
+  ['FIFO order, 1,000 B: messages/s', 'throughput', 'FIFO, 1,000 B', 'messagesPerSecond'],
+  ['Total order, 1,000 B: messages/s', 'throughput', 'total, 1,000 B', 'messagesPerSecond'],
+  ['Latency in total order without load: p50, ms', 'latency', 'no load', 'p50Ms'],
+  ['Latency in total order without load: p99, ms', 'latency', 'no load', 'p99Ms'],
+  ['New view after `kill -9` of a member, ms', 'failover', 'kill -9 of a member', 'viewMs'],
+]
+
+export function sectionTable(name, result) {
+  const command = `\`npm run bench:docs -- ${name}\``
+  if (result === undefined) return `No results: run ${command}.\n`
+  const { columns, rows, method, rounds, failedRounds } = result
+  const lines = Object.entries(rows).map(([label, row]) => [label, ...Object.keys(columns).map(key => cell(row[key]))])
+  const count = `${rounds} ${rounds === 1 ? 'round' : 'rounds'} of ${command}`
+  const failed = failedRounds > 0 ? `; ${failedRounds} more did not finish` : ''
+  return `${table(['', ...Object.values(columns)], lines)}\n${wrapped(method)}${count}${failed}.\n`
+}
+
+export function headlineTable(results) {
+  const measured = HEADLINE.filter(([, name]) => name in results)
+  if (measured.length === 0) return 'No results: run `npm run bench:docs`.\n'
+  const lines = measured.map(([text, name, row, key]) => [text, cell(results[name].rows[row][key])])
+  const machines = [...new Set(measured.map(([, name]) => results[name].machine))].join('; ')
+  return `${table(['', 'median (range)'], lines)}\n${wrapped(`Four processes over loopback multicast on ${machines}.`)}`
+}
+
+/** Where and when the sections were measured. They are named only if their conditions differ. */
+export function conditionList(results) {
+  const sections = new Map()
+  for (const [name, { version, date, machine }] of Object.entries(results)) {
+    const text = `tutti ${version}, measured on ${date} on ${machine}`
+    sections.set(text, [...(sections.get(text) ?? []), name])
+  }
+  return [...sections]
+    .map(([text, names]) => wrapped(`${text}${sections.size > 1 ? `: ${names.join(', ')}` : ''}.`))
+    .join('\n')
+}
+
+/** Median and range. `null` stands for a run that failed. */
+function cell(runs) {
+  if (runs === undefined) return ''
+  const values = runs.filter(value => value !== null)
+  if (values.length === 0) return 'failed'
+  const [middle, low, high] = [median(values), Math.min(...values), Math.max(...values)].map(rounded)
+  const failed = runs.length - values.length
+  return `${middle}${low === high ? '' : ` (${low}–${high})`}${failed > 0 ? `, ${failed} failed` : ''}`
+}
+
+function table(head, rows) {
+  const lines = [head, head.map((_, i) => (i === 0 ? '---' : '---:')), ...rows]
+  return lines.map(cells => `| ${cells.join(' | ')} |\n`).join('')
+}
+
+const rounded = value => value.toLocaleString('en-US', { maximumSignificantDigits: 3 })
+const wrapped = text => text.replace(/\s+/g, ' ').replace(/(.{1,120})(?: |$)/g, '$1\n')
