@@ -1,0 +1,275 @@
+import type { SignaturePort } from '../ports.js'
+import { Backoff } from './backoff.js'
+import { CatchUp, certifiedCheckpoints, type Offered } from './catch-up.js'
+import { ClaimPool } from './claim-pool.js'
+import { Consensus, type ConsensusHost } from './consensus.js'
+import type { ContentStore } from './content-store.js'
+import type { ContentId } from './download.js'
+import type { ByzantineJournal } from './journal.js'
+import { type Checkpoint, Ledger, type ParsedEntry, readCheckpoint, weightOf } from './ledger.js'
+import type { Batch, CheckpointId, Claim, Frame, VoterRecord } from './messages.js'
+import { Pacemaker } from './pacemaker.js'
+import type { Peer, Peers } from './peers.js'
+import { digestOf, type Roster } from './roster.js'
+import { Notary, votesOf } from './statements.js'
+import type { FaultSink, Tally } from './tally.js'
+import { blankRecord } from './voter.js'
+
+const EARLY_FRAMES_MAX = 12
+/** Votes that arrive after their decision can still prove a fault. */
+const PAST_TALLIES = 4
+/** The part of the round timeout after which a member passes on a claim that the primary may lack. */
+const RELAY_SHARE = 0.2
+
+export interface Membership {
+  readonly roster: Roster
+  readonly signatures: SignaturePort
+  readonly journal: ByzantineJournal | undefined
+  readonly roundTimeoutMs: number
+}
+
+export interface AgreementHost extends FaultSink {
+  readonly rank: number
+  readonly session: string
+  readonly peers: Peers
+  readonly content: ContentStore
+  /** @param to  null: all members */
+  send(to: Peer | null, frame: Frame): void
+  isConvicted(rank: number): boolean
+  /** How much data a member sends or requests at once. */
+  windowBytes(): number
+}
+
+/** Extends the ledger height by height: by consensus, by the decisions of others, or by their checkpoint. */
+export class Agreement {
+  readonly ledger: Ledger
+  notary: Notary
+  isVoter: boolean
+  readonly #membership: Membership
+  readonly #host: AgreementHost
+  readonly #pool: ClaimPool
+  readonly #catchUp = new CatchUp()
+  readonly #pacemaker: Pacemaker
+  readonly #resend = new Backoff()
+  readonly #relay = new Backoff()
+  readonly #consensusHost: ConsensusHost
+  #consensus: Consensus
+  readonly #tallies = new Map<number, Tally>()
+  /** The blocks for which this member has voted at this height. Others may depend on it for them. */
+  #promised: ContentId[] = []
+  #checkpoint: Offered<CheckpointId> | undefined
+  #voterSinceMs: number
+
+  constructor(membership: Membership, host: AgreementHost, nowMs: number) {
+    const { roster, journal, roundTimeoutMs } = membership
+    this.#membership = membership
+    this.#host = host
+    this.#pool = new ClaimPool(host)
+    this.#pacemaker = new Pacemaker(roundTimeoutMs)
+    this.#voterSinceMs = nowMs
+    this.ledger = journal?.ledger ?? new Ledger(roster)
+    this.isVoter = journal?.voter != null && journal.voter.height <= this.ledger.height
+    for (const [digest, block] of journal?.blocks ?? []) {
+      host.content.put(digest, block)
+      this.#promised.push({ digest, length: block.length })
+    }
+    this.#consensusHost = {
+      reject: host.reject,
+      accuse: host.accuse,
+      multicast: frame => host.send(null, frame),
+      store: (record, stored) => this.#store(record, stored),
+      compose: isRequired => this.#compose(isRequired),
+      isValid: batch => this.#pool.isValid(batch, this.ledger.position, this.notary),
+      holds: (batch, provider) => host.content.want(batch.claims, provider),
+    }
+    this.notary = this.#newNotary()
+    this.#consensus = this.#newConsensus()
+  }
+
+  get deadlineMs(): number {
+    return Math.min(
+      this.#pacemaker.deadlineMs,
+      this.#resend.deadlineMs,
+      this.#relay.deadlineMs,
+      this.#catchUp.timer.deadlineMs,
+    )
+  }
+
+  get primary(): number {
+    return this.#consensus.primary
+  }
+
+  /** A checkpoint is being downloaded. */
+  get isSkipping(): boolean {
+    return this.#checkpoint !== undefined
+  }
+
+  /** Stops the round timer until the next `step`. */
+  pause(): void {
+    this.#pacemaker.stop()
+  }
+
+  /** This member votes from its current height on. */
+  admit(nowMs: number): void {
+    this.isVoter = true
+    this.#voterSinceMs = nowMs
+    this.#store(blankRecord(this.ledger.height), () => {})
+  }
+
+  claim(claim: Claim, from: number): void {
+    if (this.ledger.height === 1 || !this.#pool.add(claim, from, this.ledger.position, this.notary)) return
+    this.#host.content.want([claim], from, from === claim.sender ? this.#host.windowBytes() : 0)
+    this.#release()
+  }
+
+  /** Takes a proposal, a vote, a round change or a decision. */
+  receive(frame: Frame, peer: Peer): void {
+    const { height } = this.ledger
+    if (frame.decision) {
+      if (!this.#catchUp.add(frame.decision, peer.rank, height, this.notary)) this.#host.reject(peer.rank)
+      return
+    }
+    const vote = frame.proposal?.vote ?? frame.vote
+    const signed = vote ?? frame.change
+    if (signed?.signer !== peer.rank) return this.#host.reject(peer.rank)
+    peer.height = Math.max(peer.height, signed.height)
+    if (signed.height === height) this.#consensus.receive(frame)
+    else if (signed.height > height) peer.early = [...peer.early, frame].slice(-EARLY_FRAMES_MAX)
+    else if (vote) this.#tallies.get(signed.height)?.add(vote, false)
+  }
+
+  /** Casts the votes that are due. Returns the next entry of the ledger if it is decided and complete. */
+  step(nowMs: number): ParsedEntry | null {
+    const { height, position } = this.ledger
+    const { decisions } = this.#catchUp
+    this.#pool.update(position, this.#host.content, nowMs)
+    this.#pacemaker.stop()
+    if (!decisions.has(height)) {
+      if (this.isVoter) this.#vote(nowMs)
+      const value = this.#consensus.decision()
+      if (value === null) return null
+      decisions.set(height, { value, provider: this.primary })
+    }
+    if (!this.#download()) return null
+    const decision = decisions.get(height)!.value
+    for (const vote of votesOf(decision, true)) this.#consensus.tally.add(vote, true)
+    const entry = this.ledger.append(decision, this.#blocksOf(decision.batch))
+    this.#membership.journal?.decide(entry)
+    this.#enter(nowMs)
+    return entry
+  }
+
+  /**
+   * Skips to a certified checkpoint once it has arrived, if the next batch may be gone at all honest members.
+   * @param isForced  skip even if they have it
+   */
+  skip(reachable: readonly Peer[], isForced: boolean, nowMs: number): Checkpoint | null {
+    const { height } = this.ledger
+    const { faultsMax } = this.#membership.roster
+    const { content } = this.#host
+    const keepers = reachable.filter(peer => peer.status!.oldest <= height && peer.height > height)
+    const isNeeded = isForced || (keepers.length <= faultsMax && reachable.some(peer => peer.status!.oldest > height))
+    const offers = isNeeded ? certifiedCheckpoints(reachable, height, faultsMax) : []
+    const before = this.#checkpoint?.value.digest
+    const offer = offers.find(({ value }) => value.digest === before) ?? offers.at(0)
+    this.#checkpoint = offer
+    if (offer?.value.digest !== before) this.#release()
+    if (offer === undefined || !content.want([offer.value], offer.provider)) return null
+    const checkpoint = readCheckpoint(content.get(offer.value.digest)!)
+    this.ledger.install(checkpoint)
+    this.#membership.journal?.install(checkpoint)
+    this.#enter(nowMs)
+    return checkpoint
+  }
+
+  /** Repeats what may have been lost. */
+  repair(reachable: readonly Peer[], nowMs: number): void {
+    const { roster, roundTimeoutMs } = this.#membership
+    const { height } = this.ledger
+    const { isActive } = this.#consensus
+    const { oldest } = this.#pool
+    if (this.#resend.poll(isActive, nowMs)) this.#consensus.resend()
+    const isRelayDue = this.#relay.poll(oldest !== undefined, nowMs)
+    if (isRelayDue && nowMs - oldest!.sinceMs >= RELAY_SHARE * roundTimeoutMs)
+      this.#host.send(null, { claim: oldest!.claim })
+    const source = this.#catchUp.poll(height, isActive || oldest !== undefined, reachable, roster.faultsMax, nowMs)
+    if (source !== undefined) this.#host.send(source, { sync: { height } })
+  }
+
+  #vote(nowMs: number): void {
+    const consensus = this.#consensus
+    const claimedMs = consensus.height === 1 ? this.#voterSinceMs : this.#pool.oldest?.sinceMs
+    const sinceMs = Math.max(claimedMs ?? Number.POSITIVE_INFINITY, this.#voterSinceMs)
+    // The timeout comes first, or a primary that censors would get this member's vote at every new height.
+    for (let round = -1; round !== consensus.round; ) {
+      round = consensus.round
+      if (this.#pacemaker.isDue(consensus, sinceMs, this.#host.isConvicted(consensus.primary), nowMs)) consensus.timeOut()
+      else consensus.vote()
+    }
+  }
+
+  /** Requests the blocks of the next decisions. Returns whether those of the first one are here. */
+  #download(): boolean {
+    const { content } = this.#host
+    const { decisions } = this.#catchUp
+    const { height } = this.ledger
+    for (let next = height, bytes = 0; decisions.has(next) && bytes < this.#host.windowBytes(); next++) {
+      const { value, provider } = decisions.get(next)!
+      if (content.want(value.batch.claims, provider) && next === height) return true
+      bytes += weightOf(value.batch)
+    }
+    return false
+  }
+
+  #compose(isRequired: boolean): Batch | null {
+    const { height, position } = this.ledger
+    const { rank, session } = this.#host
+    const claims = this.#pool.ready.sort((a, b) => a.sender - b.sender)
+    if (claims.length === 0 && height > 1 && !isRequired) return null
+    return { height, previous: position.digest || digestOf(session), author: rank, claims }
+  }
+
+  #store(record: VoterRecord, stored: () => void): void {
+    const { journal } = this.#membership
+    this.#promised.push(...(record.batch?.claims ?? []))
+    this.#resend.stop()
+    if (journal === undefined) stored()
+    else journal.vote(record, this.#blocksOf(record.batch), stored)
+  }
+
+  #blocksOf(batch: Batch | null): Uint8Array[] {
+    return (batch?.claims ?? []).map(({ digest }) => this.#host.content.get(digest)!)
+  }
+
+  #enter(nowMs: number): void {
+    const { height, position } = this.ledger
+    this.#tallies.set(this.#consensus.height, this.#consensus.tally)
+    for (const past of this.#tallies.keys()) if (past < height - PAST_TALLIES) this.#tallies.delete(past)
+    if (this.#consensus.height === 1) this.notary = this.#newNotary()
+    this.#consensus = this.#newConsensus()
+    this.#promised = []
+    this.#resend.stop()
+    this.#catchUp.enter(height)
+    this.#pool.update(position, this.#host.content, nowMs)
+    for (const peer of this.#host.peers.all) for (const frame of peer.early.splice(0)) this.receive(frame, peer)
+    this.#release()
+  }
+
+  /** Frees the content that nothing refers to any longer. */
+  #release(): void {
+    const decided = Array.from(this.#catchUp.decisions.values(), ({ value }) => value.batch)
+    const proposed = [...this.#consensus.candidates, ...decided].flatMap(({ claims }) => claims)
+    const checkpoints = this.#checkpoint === undefined ? [] : [this.#checkpoint.value]
+    this.#host.content.retain([...this.#pool.all, ...this.#promised, ...proposed, ...checkpoints])
+  }
+
+  #newNotary(): Notary {
+    const { roster, signatures } = this.#membership
+    return new Notary(roster, this.#host.rank, signatures, this.ledger.position.lineage)
+  }
+
+  #newConsensus(): Consensus {
+    const { height, primary } = this.ledger
+    return new Consensus(height, primary, this.notary, this.#consensusHost, this.#membership.journal?.voter ?? null)
+  }
+}

@@ -1,0 +1,38 @@
+import type { Blocker } from '../engine/member-status.js'
+import type { Peer } from './peers.js'
+import type { Roster } from './roster.js'
+
+export interface Situation {
+  readonly roster: Roster
+  readonly reachable: readonly Peer[]
+  readonly self: { readonly name: string; readonly isVoter: boolean; readonly isStalled: boolean }
+  /** The number of members for which `join` still waits; 0 afterwards. */
+  readonly expect: number
+  readonly primary: number
+}
+
+/** Why a member that waits for a decision gets none. */
+export function blockerOf({ roster, reachable, self, expect, primary }: Situation): Blocker {
+  const { names, quorum, size } = roster
+  const present = [self, ...reachable.map(({ name, status }) => ({ ...status!, name }))]
+  const lacking = (members: typeof present): string[] => names.filter(name => !members.some(each => each.name === name))
+  const needed = Math.max(quorum, expect)
+  if (present.length < needed) {
+    const members = lacking(present)
+    const remedy = `${needed} of the ${size} members must be in reach: start ${members.join(', ')}, or check the keys and the network there`
+    return { reason: 'no-quorum', members, remedy }
+  }
+  const voters = present.filter(({ isVoter }) => isVoter)
+  if (voters.length < quorum) {
+    const members = lacking(voters)
+    const remedy = `${members.join(', ')} cannot vote, and a member that starts without its log needs ${quorum} voters to admit it: reconnect them, or stop all members and start a new group`
+    return { reason: 'no-quorum', members, remedy }
+  }
+  if (self.isStalled || voters.filter(({ isStalled }) => !isStalled).length < quorum) {
+    const members = present.filter(({ isStalled }) => isStalled).map(({ name }) => name)
+    const remedy = `the application or the disk of ${members.join(', ')} is behind: read the messages there, or free space`
+    return { reason: 'window', members, remedy }
+  }
+  const remedy = `this member is catching up, or the primary ${names[primary]} is being replaced: if this lasts, check the network with \`tutti probe\``
+  return { reason: 'view-change', members: [names[primary]], remedy }
+}

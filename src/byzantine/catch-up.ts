@@ -1,0 +1,67 @@
+import { Backoff } from './backoff.js'
+import type { Certified, CheckpointId } from './messages.js'
+import { nextAfter, type Peer } from './peers.js'
+import type { Notary } from './statements.js'
+
+/** The most decisions in one answer, and the most that a member keeps ahead of its height. */
+export const SYNC_HEIGHTS_MAX = 32
+
+export interface Offered<T> {
+  readonly value: T
+  readonly provider: number
+}
+
+/** The decisions whose blocks a member still awaits, and its requests for those that it has missed. */
+export class CatchUp {
+  readonly timer = new Backoff()
+  /** By height. */
+  readonly decisions = new Map<number, Offered<Certified>>()
+  #asked = -1
+  #wasAnswered = false
+
+  /** Takes a decision from another member. Returns false if it is forged. */
+  add(decision: Certified, provider: number, height: number, notary: Notary): boolean {
+    const ahead = decision.batch.height - height
+    // Later heights are signed with the lineage, which height 1 decides.
+    if (ahead < 0 || ahead >= (height === 1 ? 1 : SYNC_HEIGHTS_MAX) || this.decisions.has(height + ahead)) return true
+    // B12
+    if (!notary.certifies(decision, true)) return false
+    this.decisions.set(height + ahead, { value: decision, provider })
+    this.#wasAnswered = true
+    return true
+  }
+
+  enter(height: number): void {
+    for (const decided of this.decisions.keys()) if (decided < height) this.decisions.delete(decided)
+    this.timer.stop()
+  }
+
+  /** The member to ask for the decisions from `height` on, if a request is due. @param isWaiting  for a decision */
+  poll(height: number, isWaiting: boolean, peers: readonly Peer[], faultsMax: number, nowMs: number): Peer | undefined {
+    const ahead = peers.filter(peer => peer.height > height)
+    const isNeeded = !this.decisions.has(height) && (isWaiting || ahead.length > 0)
+    const isBehind = ahead.length > faultsMax
+    const isDue = this.timer.poll(isNeeded, nowMs) || (isNeeded && isBehind && this.#wasAnswered)
+    if (!this.decisions.has(height)) this.#wasAnswered = false
+    if (!isDue) return undefined
+    const peer = nextAfter(isBehind ? ahead : peers, this.#asked)
+    this.#asked = peer?.rank ?? -1
+    return peer
+  }
+}
+
+/** B13: the checkpoints that k + 1 members have signed and that would bring this member forward, newest first. */
+export function certifiedCheckpoints(
+  peers: readonly Pick<Peer, 'rank' | 'status'>[],
+  height: number,
+  faultsMax: number,
+): Offered<CheckpointId>[] {
+  const signers = ({ height, digest, length }: CheckpointId): number =>
+    peers.filter(({ status }) =>
+      status?.checkpoints.some(each => each.height === height && each.digest === digest && each.length === length),
+    ).length
+  return peers
+    .flatMap(({ rank, status }) => (status?.checkpoints ?? []).map(value => ({ value, provider: rank })))
+    .filter(({ value }) => value.height >= height && signers(value) > faultsMax)
+    .sort((a, b) => b.value.height - a.value.height)
+}

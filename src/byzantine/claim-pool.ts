@@ -1,0 +1,109 @@
+import { blockBytesMax } from './block.js'
+import type { ContentId } from './download.js'
+import type { Batch, Claim, Position } from './messages.js'
+import type { Notary } from './statements.js'
+import type { FaultSink } from './tally.js'
+
+/** A sender has one open claim, but this member may be a few heights behind it. */
+const CLAIMS_PER_SENDER_MAX = 4
+
+const isSame = (a: Claim, b: Claim): boolean =>
+  a.sender === b.sender &&
+  a.number === b.number &&
+  a.session === b.session &&
+  a.digest === b.digest &&
+  a.length === b.length &&
+  Buffer.compare(a.signature, b.signature) === 0
+
+/** A claim that can be proposed: it is its sender's next one, and this member has its block. */
+export interface ReadyClaim {
+  readonly claim: Claim
+  sinceMs: number
+  /** The last decided height when it became ready; undefined once another one is decided. */
+  height: number | undefined
+}
+
+/** The undecided claims. Each member fills only slots of its own, so it can displace nothing of the others. */
+export class ClaimPool {
+  readonly #faults: FaultSink
+  /** By sender. */
+  readonly #sent = new Map<number, Claim[]>()
+  /** By the member that has passed the claim on. */
+  readonly #relayed = new Map<number, Claim>()
+  /** By sender, oldest first. A claim stays until its number is decided. */
+  readonly #ready = new Map<number, ReadyClaim>()
+
+  constructor(faults: FaultSink) {
+    this.#faults = faults
+  }
+
+  get all(): Claim[] {
+    const all = this.ready
+    for (const claims of this.#sent.values()) all.push(...claims)
+    all.push(...this.#relayed.values())
+    return all
+  }
+
+  get ready(): Claim[] {
+    return Array.from(this.#ready.values(), ({ claim }) => claim)
+  }
+
+  get oldest(): ReadyClaim | undefined {
+    return this.#ready.values().next().value
+  }
+
+  /** Returns whether the claim is new and valid. */
+  add(claim: Claim, from: number, { numbers }: Position, notary: Notary): boolean {
+    const { sender, number } = claim
+    if (number <= numbers[sender]) return false
+    const slots = from === sender ? (this.#sent.get(sender) ?? []) : [this.#relayed.get(from)]
+    if (slots.some(each => each !== undefined && isSame(each, claim))) return false
+    if (from !== notary.rank && !this.#isAuthentic(claim, notary)) {
+      this.#faults.reject(from)
+      return false
+    }
+    if (from === sender) this.#sent.set(sender, [...(slots as Claim[]), claim].slice(-CLAIMS_PER_SENDER_MAX))
+    else this.#relayed.set(from, claim)
+    return true
+  }
+
+  /** Whether the batch can follow that position. */
+  isValid({ previous, claims }: Batch, position: Position, notary: Notary): boolean {
+    if (position.height === 0) return claims.length === 0
+    const follows = (claim: Claim, i: number): boolean =>
+      claim.sender > (claims[i - 1]?.sender ?? -1) && claim.number === position.numbers[claim.sender] + 1
+    return (
+      previous === position.digest && claims.every(follows) && claims.every(claim => this.#isAuthentic(claim, notary))
+    )
+  }
+
+  /** Drops the decided claims, and finds those that have become ready. */
+  update({ numbers, height }: Position, content: { has(id: ContentId): boolean }, nowMs: number): void {
+    const isOpen = ({ sender, number }: Claim): boolean => number > numbers[sender]
+    for (const [sender, claims] of this.#sent) if (!claims.every(isOpen)) this.#sent.set(sender, claims.filter(isOpen))
+    for (const [from, claim] of this.#relayed) if (!isOpen(claim)) this.#relayed.delete(from)
+    for (const [sender, ready] of this.#ready) {
+      if (!isOpen(ready.claim)) this.#ready.delete(sender)
+      // The batch that was under way could not contain the claim, so the primary's time starts again, once.
+      else if (height > (ready.height ?? height)) Object.assign(ready, { sinceMs: nowMs, height: undefined })
+    }
+    for (const claim of this.all) {
+      if (claim.number === numbers[claim.sender] + 1 && !this.#ready.has(claim.sender) && content.has(claim))
+        this.#ready.set(claim.sender, { claim, sinceMs: nowMs, height })
+    }
+  }
+
+  #isAuthentic(claim: Claim, notary: Notary): boolean {
+    const { sender, number, session, digest, length, signature } = claim
+    const rivals = this.all.filter(each => each.sender === sender && each.number === number)
+    if (rivals.some(each => isSame(each, claim))) return true
+    if (length > blockBytesMax(notary.roster.settings.messageBytesMax)) return false
+    if (!notary.verify(sender, notary.claimText(claim), signature)) return false
+    const rival = rivals.find(each => each.session === session && each.digest !== digest)
+    if (rival !== undefined) {
+      const statements = [rival, claim].map(each => ({ text: notary.claimText(each), signature: each.signature }))
+      this.#faults.accuse({ member: sender, statements })
+    }
+    return true
+  }
+}

@@ -1,0 +1,64 @@
+import { Backoff } from './backoff.js'
+import { BlockWriter } from './block.js'
+import type { Claim, Position } from './messages.js'
+import { digestOf } from './roster.js'
+import type { Notary } from './statements.js'
+
+const PAUSE_MS_MAX = 100
+
+interface OpenBlock {
+  readonly claim: Claim
+  readonly bytes: Uint8Array
+  readonly sinceMs: number
+}
+
+/**
+ * This member as a sender. One block awaits its decision while the next one fills. The first block is empty: its
+ * decision shows that the member has caught up.
+ */
+export class Claimant {
+  readonly writer = new BlockWriter()
+  readonly timer = new Backoff()
+  open: OpenBlock | null = null
+  /** Number of this session's blocks that are decided. */
+  decided = 0
+  /** Until when the next block waits for members that lag. At most half of the time, because they may be faulty. */
+  pauseEndMs = 0
+  readonly #session: string
+
+  constructor(session: string) {
+    this.#session = session
+  }
+
+  /** The ordinal of the block that is being filled. */
+  get filling(): number {
+    return this.decided + (this.open === null ? 1 : 2)
+  }
+
+  get hasMessages(): boolean {
+    return this.writer.length > 0 || (this.open !== null && this.open.bytes.length > 0)
+  }
+
+  /** Returns whether the open block is decided at that position. */
+  settle({ numbers, sessions }: Position, nowMs: number): boolean {
+    if (this.open === null) return false
+    const { claim, sinceMs } = this.open
+    if (numbers[claim.sender] < claim.number || sessions[claim.sender] !== this.#session) return false
+    this.open = null
+    this.decided++
+    this.pauseEndMs = nowMs + Math.min(nowMs - sinceMs, PAUSE_MS_MAX)
+    return true
+  }
+
+  /** Claims the next block, or the open one again if an earlier session has taken its number. Null: nothing is due. */
+  claim({ numbers }: Position, notary: Notary, nowMs: number): OpenBlock | null {
+    const number = numbers[notary.rank] + 1
+    const isDue = this.open === null ? this.writer.length > 0 || this.decided === 0 : this.open.claim.number < number
+    if (!isDue) return null
+    const bytes = this.open?.bytes ?? this.writer.take()
+    const claim = { sender: notary.rank, session: this.#session, number, digest: digestOf(bytes), length: bytes.length }
+    this.open = { claim: { ...claim, signature: notary.sign(notary.claimText(claim)) }, bytes, sinceMs: nowMs }
+    this.timer.restart(nowMs)
+    return this.open
+  }
+}

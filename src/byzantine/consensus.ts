@@ -1,0 +1,217 @@
+// PBFT for one height. The primary proposes a batch; 2k + 1 prepares lock it; 2k + 1 commits decide it. If a round
+// fails, the next primary collects 2k + 1 round changes and must propose the latest lock among them.
+import type { Batch, Certified, Frame, Proposal, RoundChange, Vote, VoterRecord } from './messages.js'
+import { batchDigest, type Notary } from './statements.js'
+import { type FaultSink, Tally } from './tally.js'
+import { blankRecord, changeRound, commit, hasCommitted, prepare, votesIn } from './voter.js'
+
+export interface ConsensusHost extends FaultSink {
+  multicast(frame: Frame): void
+  /** Calls `stored` when the record and the data of its batch are on disk. Calls keep their order. */
+  store(record: VoterRecord, stored: () => void): void
+  /** A new batch by this member; null if it has nothing to propose and need not. */
+  compose(isRequired: boolean): Batch | null
+  isValid(batch: Batch): boolean
+  /** Whether this member has the data of the batch. If not, it fetches them, first from `provider`. */
+  holds(batch: Batch, provider: number): boolean
+}
+
+type Justification = Omit<Proposal, 'vote' | 'batch'>
+
+export class Consensus {
+  readonly height: number
+  readonly tally: Tally
+  readonly #notary: Notary
+  readonly #host: ConsensusHost
+  readonly #firstPrimary: number
+  #record: VoterRecord
+  /** The valid proposal of the latest round. */
+  #proposal: Proposal | null = null
+  /** By signer: its change to the highest round. */
+  readonly #changes = new Map<number, RoundChange>()
+  /** What this member has sent in its round. */
+  #frames: Frame[] = []
+  #votes: Vote[] = []
+
+  /** @param record  the last one that this member has stored */
+  constructor(height: number, firstPrimary: number, notary: Notary, host: ConsensusHost, record: VoterRecord | null) {
+    this.height = height
+    this.tally = new Tally(notary, host)
+    this.#notary = notary
+    this.#host = host
+    this.#firstPrimary = firstPrimary
+    this.#record = record?.height === height ? record : blankRecord(height)
+    this.#publish(this.#record)
+  }
+
+  get round(): number {
+    return this.#record.round
+  }
+
+  get primary(): number {
+    return this.#primaryOf(this.round)
+  }
+
+  get isActive(): boolean {
+    return this.#proposal !== null || this.#frames.length > 0
+  }
+
+  /** B14: members in later rounds count too, because they never return to this one. */
+  get isRoundAttended(): boolean {
+    const attending = [...this.#changes.values()].filter(change => change.round >= this.round)
+    return attending.length >= this.#notary.roster.quorum
+  }
+
+  /** The batches whose data this member may need. */
+  get candidates(): Batch[] {
+    const locks = this.primary === this.#notary.rank ? [...this.#changes.values()].map(({ lock }) => lock?.batch) : []
+    return [this.#proposal?.batch, ...locks].filter(batch => batch !== undefined)
+  }
+
+  /** Takes a proposal, vote or round change of this height from its signer. */
+  receive({ proposal, vote, change }: Frame): void {
+    if (proposal) this.#consider(proposal)
+    else if (vote) this.tally.add(vote, false)
+    else if (change) this.#hear(change)
+  }
+
+  /** Casts the votes that are due. A member that must not vote never calls this or `timeOut`. */
+  vote(): void {
+    this.#follow()
+    if (this.primary === this.#notary.rank) this.#propose()
+    else if (this.#proposal !== null) this.#prepare(this.#proposal.vote, this.#proposal.batch)
+    const { batch, round } = this.#record
+    const [own] = this.#votes
+    if (batch === null || own?.round !== round || hasCommitted(this.#record)) return
+    const certificate = this.tally.certificate(false, round, own.digest)
+    if (certificate !== null) this.#advance(commit(this.#record, { batch, certificate }))
+  }
+
+  timeOut(): void {
+    this.#enter(this.round + 1)
+  }
+
+  resend(): void {
+    for (const frame of this.#frames) this.#host.multicast(frame)
+  }
+
+  decision(): Certified | null {
+    if (this.#proposal === null) return null
+    const { vote, batch } = this.#proposal
+    const certificate = this.tally.certificate(true, vote.round, vote.digest)
+    return certificate && { batch, certificate }
+  }
+
+  #primaryOf(round: number): number {
+    return (this.#firstPrimary + round) % this.#notary.roster.size
+  }
+
+  #consider(proposal: Proposal): void {
+    const { vote, batch } = proposal
+    if (vote.round <= (this.#proposal?.vote.round ?? -1)) return this.tally.add(vote, false)
+    const isSound =
+      vote.signer === this.#primaryOf(vote.round) &&
+      !vote.isCommit &&
+      batch.height === this.height &&
+      vote.digest === batchDigest(batch) &&
+      this.#notary.verify(vote.signer, this.#notary.voteText(vote), vote.signature) &&
+      this.#isJustified(proposal) &&
+      this.#host.isValid(batch)
+    if (!isSound) return this.#host.reject(vote.signer)
+    this.tally.add(vote, true)
+    this.#proposal = proposal
+  }
+
+  #isJustified({ vote, batch, changes, certificate }: Proposal): boolean {
+    if (vote.round === 0) return batch.author === vote.signer
+    // B4
+    if (!this.#notary.isQuorum(changes)) return false
+    // B6
+    if (!changes.every(change => change.round === vote.round && this.#isSigned(change))) return false
+    const latest = Math.max(0, ...changes.map(({ locked }) => locked))
+    if (latest === 0) return batch.author === vote.signer
+    // B5
+    return certificate?.round === latest - 1 && this.#notary.certifies({ batch, certificate }, false)
+  }
+
+  #isSigned(change: RoundChange): boolean {
+    const { signer, height, round, locked, signature } = change
+    if (height !== this.height || locked > round) return false
+    return this.#notary.verify(signer, this.#notary.changeText(change), signature)
+  }
+
+  #hear(change: RoundChange): void {
+    const { signer, round, locked, lock } = change
+    if (round <= (this.#changes.get(signer)?.round ?? 0)) return
+    const isBacked =
+      lock === null
+        ? locked === 0
+        : lock.batch.height === this.height &&
+          lock.certificate.round === locked - 1 &&
+          this.#notary.certifies(lock, false)
+    if (isBacked && this.#isSigned(change)) this.#changes.set(signer, change)
+    else this.#host.reject(signer)
+  }
+
+  #follow(): void {
+    // B16: one of k + 1 members is honest.
+    const rounds = [...this.#changes.values()].map(({ round }) => round).sort((a, b) => b - a)
+    this.#enter(rounds[this.#notary.roster.faultsMax] ?? 0)
+    // B15: without this member's round change, the timers of the others might never run.
+    this.#enter(this.#proposal?.vote.round ?? 0)
+  }
+
+  #enter(round: number): void {
+    this.#advance(changeRound(this.#record, round, this.#notary))
+  }
+
+  #propose(): void {
+    if (this.#record.batch !== null) return
+    const { round } = this
+    const { quorum } = this.#notary.roster
+    const changes = [...this.#changes.values()].filter(change => change.round === round).slice(0, quorum)
+    if (round > 0 && changes.length < quorum) return
+    const latest = changes.sort((a, b) => b.locked - a.locked).at(0)
+    const batch = latest?.lock?.batch ?? this.#host.compose(round > 0)
+    if (batch === null) return
+    this.#prepare({ round, signer: latest?.signer ?? this.#notary.rank }, batch, {
+      changes: changes.map(change => ({ ...change, lock: null })),
+      certificate: latest?.lock?.certificate ?? null,
+    })
+  }
+
+  #prepare({ round, signer }: Pick<Vote, 'round' | 'signer'>, batch: Batch, justification?: Justification): void {
+    const next = prepare(this.#record, round, batch)
+    // B11: k + 1 honest members have the data of a decided batch.
+    if (next !== null && this.#host.holds(batch, signer)) this.#advance(next, justification)
+  }
+
+  #advance(record: VoterRecord | null, justification?: Justification): void {
+    if (record === null) return
+    this.#record = record
+    this.#host.store(record, () => this.#publish(record, justification))
+  }
+
+  /** Only now do the votes count for this member too: it could pass them on in a certificate. */
+  #publish(record: VoterRecord, justification?: Justification): void {
+    const { change, batch } = record
+    if (change !== null && change !== this.#changes.get(change.signer)) {
+      this.#changes.set(change.signer, change)
+      this.#frames = []
+      this.#send({ change })
+    }
+    const sent = this.#votes
+    this.#votes = votesIn(record, this.#notary, sent)
+    for (const vote of this.#votes.filter(each => !sent.includes(each))) {
+      this.tally.add(vote, true)
+      const proposal = justification && { vote, batch: batch!, ...justification }
+      if (proposal && vote.round > (this.#proposal?.vote.round ?? -1)) this.#proposal = proposal
+      this.#send(proposal ? { proposal } : { vote })
+    }
+  }
+
+  #send(frame: Frame): void {
+    this.#frames.push(frame)
+    this.#host.multicast(frame)
+  }
+}

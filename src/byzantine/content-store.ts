@@ -1,0 +1,97 @@
+import { type Counters, countDrop } from '../view/counters.js'
+import { HEADER_BYTES, lengthOf, seqOf, signedViewTagOf, stableOf } from '../wire/header.js'
+import { type ContentId, Download } from './download.js'
+import type { Fetch } from './messages.js'
+import { digestOf } from './roster.js'
+
+const EMPTY = new Uint8Array(0)
+const EMPTY_DIGEST = digestOf(EMPTY)
+
+const isSame = (a: ContentId, b: ContentId): boolean => a.digest === b.digest && a.length === b.length
+
+export interface Providers {
+  /** The next member in reach after that rank. */
+  after(rank: number): number
+  request(rank: number, fetch: Fetch): void
+}
+
+/** The undecided blocks that a member holds or downloads, by digest. */
+export class ContentStore {
+  readonly #counters: Counters
+  readonly #complete = new Map<string, Uint8Array>()
+  #downloads: Download[] = []
+
+  constructor(counters: Counters) {
+    this.#counters = counters
+  }
+
+  get deadlineMs(): number {
+    return Math.min(...this.#downloads.map(({ timer }) => timer.deadlineMs))
+  }
+
+  get(digest: string): Uint8Array | undefined {
+    return digest === EMPTY_DIGEST ? EMPTY : this.#complete.get(digest)
+  }
+
+  has({ digest, length }: ContentId): boolean {
+    return this.get(digest)?.length === length
+  }
+
+  put(digest: string, bytes: Uint8Array): void {
+    this.#complete.set(digest, bytes)
+  }
+
+  /** Returns whether all of the content is here, and downloads the rest. @param pushedBytes  are on their way */
+  want(ids: readonly ContentId[], provider: number, pushedBytes = 0): boolean {
+    const missing = ids.filter(id => !this.has(id))
+    for (const id of missing) {
+      if (id.length === 0 || this.#downloads.some(download => isSame(download.id, id))) continue
+      this.#downloads.push(new Download(id, provider, Math.min(id.length, pushedBytes)))
+    }
+    return missing.length === 0
+  }
+
+  /** Forgets everything else. */
+  retain(ids: readonly ContentId[]): void {
+    this.#downloads = this.#downloads.filter(download => ids.some(id => isSame(download.id, id)))
+    for (const digest of this.#complete.keys()) if (!ids.some(id => id.digest === digest)) this.#complete.delete(digest)
+  }
+
+  /** Takes the DATA packet at `at`. Returns whether it has completed some content. */
+  receive(from: number, bytes: Uint8Array, at: number): boolean {
+    const high = signedViewTagOf(bytes, at)
+    const low = stableOf(bytes, at)
+    let isUsed = false
+    let hasCompleted = false
+    // A faulty member can announce a digest that begins like another one, so every match gets the packet.
+    for (const download of this.#downloads) {
+      if (download.high !== high || download.low !== low) continue
+      if (!download.add(from, seqOf(bytes, at), bytes.subarray(at + HEADER_BYTES, at + lengthOf(bytes, at)))) continue
+      isUsed = true
+      if (download.isComplete && this.#finish(download)) hasCompleted = true
+    }
+    if (!isUsed) this.#counters.duplicates++
+    return hasCompleted
+  }
+
+  /** Sends the requests that are due, each for at most `bytesMax`. */
+  poll(nowMs: number, bytesMax: number, providers: Providers): void {
+    for (const download of this.#downloads) {
+      const ranges = download.poll(nowMs, bytesMax, providers.after)
+      if (ranges === null) continue
+      this.#counters.nacksSent++
+      providers.request(download.provider, { digest: download.id.digest, ranges })
+    }
+  }
+
+  #finish(download: Download): boolean {
+    const content = download.verify()
+    if (content === null) {
+      countDrop(this.#counters, 'digest')
+      return false
+    }
+    this.put(download.id.digest, content)
+    this.#downloads = this.#downloads.filter(each => each !== download)
+    return true
+  }
+}

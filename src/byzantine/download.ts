@@ -1,0 +1,144 @@
+import { Backoff } from './backoff.js'
+import { allocate } from './block.js'
+import { FETCH_RANGES_MAX } from './messages.js'
+import { tagOf, UNIT_BYTES } from './packets.js'
+import { digestOf } from './roster.js'
+
+/** A provider that sends this much between two timeouts is not interrupted. */
+const STREAMING_UNITS = 512
+/** Changing a sole provider discards its data, so a few lost packets must not cause that. */
+const SOLE_MISSES_MAX = 5
+
+/** Identifies a block or a checkpoint. */
+export interface ContentId {
+  readonly digest: string
+  readonly length: number
+}
+
+/**
+ * Receives content whose digest is known. Providers take turns until it is complete. If the result is wrong, one of
+ * them has lied, and from then on each has to supply the whole content alone.
+ */
+export class Download {
+  readonly id: ContentId
+  readonly high: number
+  readonly low: number
+  readonly timer = new Backoff()
+  provider: number
+  readonly #first: number
+  #other: number
+  readonly #bytes: Uint8Array
+  /** By unit: 1 if it has arrived. */
+  readonly #arrived: Uint8Array
+  #missing: number
+  /** One bit for each rank whose packets are accepted. */
+  #accepted: number
+  #isSole = false
+  #misses = 0
+  /** The current request, in units. */
+  #requested: number
+  #requestEnd: number
+  #received = 0
+  #receivedAtTimeout = 0
+  #isAnswered: boolean
+
+  /** @param pushedBytes  how much the provider sends without a request */
+  constructor(id: ContentId, provider: number, pushedBytes: number) {
+    this.id = id
+    this.high = tagOf(id.digest, 0)
+    this.low = tagOf(id.digest, 1)
+    this.provider = this.#first = this.#other = provider
+    this.#accepted = 1 << provider
+    this.#bytes = allocate(id.length)
+    this.#missing = Math.ceil(id.length / UNIT_BYTES)
+    this.#arrived = new Uint8Array(this.#missing)
+    this.#requested = this.#requestEnd = Math.ceil(pushedBytes / UNIT_BYTES)
+    this.#isAnswered = pushedBytes === 0
+  }
+
+  get isComplete(): boolean {
+    return this.#missing === 0
+  }
+
+  /** Returns whether the packet brought anything new. */
+  add(from: number, unit: number, body: Uint8Array): boolean {
+    const endByte = unit * UNIT_BYTES + body.length
+    const fits = endByte === this.id.length || (endByte < this.id.length && body.length % UNIT_BYTES === 0)
+    if ((this.#accepted & (1 << from)) === 0 || unit < 0 || !fits) return false
+    const arrived = this.#arrived
+    const end = Math.ceil(endByte / UNIT_BYTES)
+    let fresh = 0
+    for (let i = unit; i < end; i++) {
+      fresh += 1 - arrived[i]
+      arrived[i] = 1
+    }
+    if (fresh === 0) return false
+    this.#bytes.set(body, unit * UNIT_BYTES)
+    this.#missing -= fresh
+    this.#received += fresh
+    if (end >= this.#requestEnd && this.#isServed) this.#isAnswered = true
+    return true
+  }
+
+  /** Returns the complete content. If its digest is wrong, returns null and starts again. */
+  verify(): Uint8Array | null {
+    if (digestOf(this.#bytes) === this.id.digest) return this.#bytes
+    this.#isSole = true
+    this.#misses = SOLE_MISSES_MAX
+    this.#received = this.#receivedAtTimeout = 0
+    this.#isAnswered = false
+    this.#discard()
+    return null
+  }
+
+  /** The ranges to request from `provider` now, or null. */
+  poll(nowMs: number, bytesMax: number, nextProvider: (after: number) => number): number[] | null {
+    if (!this.#isAnswered) {
+      if (!this.timer.poll(true, nowMs)) return null
+      const isStreaming = this.#received - this.#receivedAtTimeout >= STREAMING_UNITS
+      this.#receivedAtTimeout = this.#received
+      if (isStreaming) {
+        this.timer.restart(nowMs)
+        return null
+      }
+    }
+    if (this.#isServed) {
+      this.#misses = 0
+      this.timer.restart(nowMs)
+    } else if (!this.#isSole || ++this.#misses >= SOLE_MISSES_MAX) {
+      if (this.#isSole) this.#discard()
+      this.#misses = 0
+      // The first provider may be the only one that has the content, so it gets every other turn.
+      if (this.provider === this.#first) this.provider = this.#other = nextProvider(this.#other)
+      else this.provider = this.#first
+    }
+    this.#accepted |= 1 << this.provider
+    return this.#request(Math.ceil(bytesMax / UNIT_BYTES))
+  }
+
+  get #isServed(): boolean {
+    return 2 * this.#received >= this.#requested
+  }
+
+  #discard(): void {
+    this.#arrived.fill(0)
+    this.#missing = this.#arrived.length
+    this.#accepted = 0
+  }
+
+  #request(unitsMax: number): number[] {
+    const arrived = this.#arrived
+    const ranges: number[] = []
+    this.#requested = this.#received = this.#receivedAtTimeout = 0
+    this.#isAnswered = false
+    let unit = arrived.indexOf(0)
+    while (unit >= 0 && this.#requested < unitsMax && ranges.length < 2 * FETCH_RANGES_MAX) {
+      const begin = unit
+      for (; arrived[unit] === 0 && this.#requested < unitsMax; unit++) this.#requested++
+      ranges.push(begin, unit)
+      this.#requestEnd = unit
+      unit = arrived.indexOf(0, unit)
+    }
+    return ranges
+  }
+}

@@ -1,0 +1,480 @@
+import type { Delivery } from '../delivery.js'
+import { BlockWatch } from '../engine/block-watch.js'
+import { LEAVE_MS_MAX } from '../engine/departure.js'
+import type { MemberEngine } from '../engine/member-engine.js'
+import type { Blocker } from '../engine/member-status.js'
+import { TuttiError } from '../errors.js'
+import type { Endpoint } from '../types.js'
+import { countDrop, newCounters, noteSource } from '../view/counters.js'
+import type { EngineConfig } from '../view/environment.js'
+import { type BlockReason, Outbox, type Progress } from '../view/outbox.js'
+import { REFUSED, TAKEN } from '../view/send-stream.js'
+import { randomId } from '../wire/bytes.js'
+import { tagOfClass } from '../wire/channel-tags.js'
+import { CONTROL, DATA, DROP_CAUSES, judge, kindOf, lengthOf, OK } from '../wire/header.js'
+import type { AgreedView } from '../wire/view-codec.js'
+import { Agreement, type Membership } from './agreement.js'
+import { BLOCK_BYTES } from './block.js'
+import { blockerOf } from './blockers.js'
+import { Claimant } from './claimant.js'
+import { ContentStore } from './content-store.js'
+import { type Ledger, type ParsedEntry, writeCheckpoint } from './ledger.js'
+import type { Accusation, Frame, Position, SignedStatus } from './messages.js'
+import { FrameReader, groupTagOf, PacketWriter, UNIT_BYTES } from './packets.js'
+import { nextAfter, type Peer, Peers, signStatus } from './peers.js'
+import { Publisher } from './publisher.js'
+import { proofOf } from './statements.js'
+import { Supplier } from './supplier.js'
+
+const STATUS_MS = 250
+/** News is announced sooner, but at most this often. */
+const STATUS_MS_MIN = 10
+/** How long a quorum waits for the other members before it founds the group without them. */
+const FOUNDING_MS = 500
+/** How long a member that leaves stays for others that lack its last decisions. */
+const LINGER_MS = 500
+/** A block that waits longer for its decision is reported. */
+const OVERDUE_MS = 500
+const WINDOW_BYTES_MIN = 8_192
+/** A joiner makes no checkpoints. With this much more history than the others keep, it takes one of theirs. */
+const BACKLOG_BYTES_MAX = 67_108_864
+
+/**
+ * A member of a Byzantine group, as a function of its inputs, like the crash-tolerant `Engine`. This file has the
+ * control flow; docs/internals/byzantine.md describes the protocol.
+ */
+export class ByzantineEngine implements MemberEngine {
+  readonly outbox = new Outbox()
+  readonly counters = newCounters()
+  readonly self: { readonly name: string; readonly incarnation: string; endpoint: Endpoint }
+  readonly status = {
+    hasView: false,
+    formerLeasesEndMs: Number.POSITIVE_INFINITY,
+    hasQuorum: () => this.#hasQuorum,
+    leader: () => undefined,
+    unanswered: () => [],
+    blocker: (nowMs: number) => this.#blocker(nowMs),
+  }
+  readonly messageBytesMax: number
+  readonly isLogged: boolean
+  /** Votes wait for a block that has just arrived. */
+  isTurnDue = false
+  readonly #config: EngineConfig
+  readonly #membership: Membership
+  readonly #rank: number
+  readonly #session: string
+  readonly #groupTag: number
+  readonly #writer: PacketWriter
+  /** For endpoints that no status has bound to a member yet. */
+  readonly #reader = new FrameReader()
+  readonly #peers: Peers
+  readonly #content = new ContentStore(this.counters)
+  readonly #agreement: Agreement
+  readonly #ledger: Ledger
+  readonly #claimant: Claimant
+  readonly #supplier: Supplier
+  readonly #publisher: Publisher
+  readonly #blocks = new BlockWatch()
+  /** By rank. */
+  readonly #convictions = new Map<number, Accusation>()
+  /** The position that this member has read from its log. */
+  readonly #recovered: Position
+  #nowMs: number
+  #windowBytes: number
+  #statusSentMs = Number.NEGATIVE_INFINITY
+  #statusDueMs: number
+  #foundingMs = Number.POSITIVE_INFINITY
+  #hasQuorum = false
+  #isRefusing = false
+  #isPausing = false
+  #hasDiverged = false
+  #departure: { readonly sinceMs: number; readonly doSendsWait: () => boolean; height?: number } | undefined
+  #isClosed = false
+
+  constructor(config: EngineConfig, membership: Membership, nowMs: number) {
+    const { group, name, endpoint } = config
+    const { roster, signatures } = membership
+    const rank = roster.names.indexOf(name)
+    this.messageBytesMax = config.messageBytesMax
+    this.isLogged = config.hasLog
+    this.#config = config
+    this.#membership = membership
+    this.#rank = rank
+    this.#session = randomId(config.random)
+    this.#nowMs = this.#statusDueMs = nowMs
+    this.#groupTag = groupTagOf(group)
+    this.#writer = new PacketWriter(this.outbox, group, config.packetBytes, config.checkBodies)
+    this.#peers = new Peers(roster, rank, signatures)
+    this.#windowBytes = this.#window()
+    this.#claimant = new Claimant(this.#session)
+    this.#agreement = new Agreement(
+      membership,
+      {
+        rank,
+        session: this.#session,
+        peers: this.#peers,
+        content: this.#content,
+        send: (to, frame) => this.#send(to, frame),
+        reject: signer => this.#reject(signer),
+        accuse: accusation => this.#convict(accusation, accusation.member),
+        isConvicted: member => this.#convictions.has(member),
+        windowBytes: () => this.#windowBytes,
+      },
+      nowMs,
+    )
+    this.#ledger = this.#agreement.ledger
+    this.#recovered = this.#ledger.position
+    this.#supplier = new Supplier(this.#ledger, this.#content, this.#writer, this.counters)
+    this.#publisher = new Publisher(roster, config, this.outbox, this.counters, member =>
+      member === rank ? this.self.endpoint : this.#peers.ofRank(member)!.endpoints[0],
+    )
+    this.self = { name, endpoint, incarnation: this.#publisher.members[rank].incarnation }
+  }
+
+  get view(): AgreedView {
+    return this.#publisher.view!
+  }
+
+  get isStranded(): boolean {
+    return !this.#hasQuorum
+  }
+
+  get deadlineMs(): number {
+    if (this.#isClosed) return Number.POSITIVE_INFINITY
+    return Math.min(
+      this.#statusDueMs,
+      this.#agreement.deadlineMs,
+      this.#content.deadlineMs,
+      this.#isPausing ? this.#claimant.pauseEndMs : this.#claimant.timer.deadlineMs,
+      this.#blocks.deadlineMs,
+    )
+  }
+
+  receive(datagram: Uint8Array, from: Endpoint, nowMs: number): void {
+    const { counters } = this
+    const { droppedPackets } = counters
+    this.#nowMs = nowMs
+    counters.datagramsIn++
+    if (!this.#isClosed) this.#read(datagram, from)
+    if (counters.droppedPackets > droppedPackets) noteSource(counters, from, counters.droppedPackets - droppedPackets)
+  }
+
+  submit(data: Uint8Array, _to: string | null, messageClass: number): number {
+    if (this.#claimant.writer.add(data, tagOfClass(messageClass), this.#windowBytes)) {
+      this.counters.messagesOut++
+      return TAKEN
+    }
+    if (!this.#isRefusing) this.counters.windowClosings++
+    this.#isRefusing = true
+    return REFUSED
+  }
+
+  progress(): Progress {
+    const { filling, decided } = this.#claimant
+    return { lineage: this.view.lineage, view: this.view.id, takenUpTo: filling | 0, stable: decided | 0 }
+  }
+
+  consume(delivery: Delivery): void {
+    this.#publisher.consume(delivery)
+  }
+
+  moved(endpoint: Endpoint): void {
+    this.self.endpoint = endpoint
+    this.#announce()
+  }
+
+  overflowed(datagrams: number): void {
+    countDrop(this.counters, 'overflow', datagrams)
+  }
+
+  leave(nowMs: number, doSendsWait = () => false): void {
+    this.#departure ??= { sinceMs: nowMs, doSendsWait }
+    this.#announce()
+  }
+
+  endTurn(nowMs: number): void {
+    this.isTurnDue = false
+    if (this.#isClosed) return
+    this.#nowMs = nowMs
+    const reachable = this.#peers.inReach(nowMs)
+    this.#skip(reachable)
+    this.#advance(reachable)
+    this.#join(reachable)
+    this.#repair(reachable)
+    if (nowMs >= this.#statusDueMs) this.#sendStatus(reachable)
+    if (this.status.hasView) this.#report(reachable)
+    this.#depart(reachable)
+  }
+
+  #read(bytes: Uint8Array, from: Endpoint): void {
+    const { counters } = this
+    const peer = this.#peers.at(from)
+    const member = peer?.mismatch === undefined ? peer : undefined
+    if (member !== undefined) member.heardAtMs = this.#nowMs
+    for (let at = 0; at < bytes.length; at += lengthOf(bytes, at)) {
+      if (peer !== undefined && this.#nowMs < peer.ignoredUntilMs) return countDrop(counters, 'source')
+      const verdict = judge(bytes, at, bytes.length, this.#groupTag)
+      if (verdict !== OK) return countDrop(counters, DROP_CAUSES[verdict])
+      counters.packetsIn++
+      const kind = kindOf(bytes, at)
+      if (kind === CONTROL) this.#route((peer?.reader ?? this.#reader).read(bytes, at), member, from)
+      else if (kind !== DATA || member === undefined) countDrop(counters, 'source')
+      else if (this.#content.receive(member.rank, bytes, at)) this.isTurnDue = true
+    }
+  }
+
+  #route(frame: Frame | null | undefined, peer: Peer | undefined, from: Endpoint): void {
+    if (frame === undefined) return
+    if (frame === null) countDrop(this.counters, 'control')
+    else if (frame.status) this.#hear(frame.status, from)
+    else if (peer === undefined) countDrop(this.counters, 'source')
+    else if (frame.claim) this.#agreement.claim(frame.claim, peer.rank)
+    else if (frame.fetch) this.#supplier.data(frame.fetch, peer, from, this.#nowMs)
+    else if (frame.sync) this.#supplier.decisions(frame.sync.height, peer, from, this.#nowMs)
+    else if (frame.accusation) this.#convict(frame.accusation, peer.rank)
+    else this.#agreement.receive(frame, peer)
+  }
+
+  #hear(status: SignedStatus, from: Endpoint): void {
+    const heard = this.#peers.hear(status, from, this.#ledger.position.lineage, this.#nowMs)
+    if (heard === undefined) return countDrop(this.counters, 'signature')
+    if (heard.peer.mismatch !== undefined) this.#checkDissent()
+    if (!heard.isNew) return
+    this.#windowBytes = this.#window()
+    this.outbox.events.push({ type: 'reach', endpoints: this.#peers.all.flatMap(({ endpoints }) => endpoints) })
+    this.#announce()
+  }
+
+  #checkDissent(): void {
+    const strangers = this.status.hasView ? undefined : this.#peers.dissenters('roster', this.#nowMs)
+    const refounders = this.#peers.dissenters('lineage', this.#nowMs)
+    if (strangers !== undefined) {
+      const shared = 'byzantine.members, byzantine.checkpointBytes, limits.messageBytesMax, and the use of `state` and `log`'
+      this.#close(new TuttiError('ERR_TUTTI_MEMBERS', `${strangers.join(', ')} have other options: ${shared} must be equal`))
+    } else if (refounders !== undefined) {
+      const remedy = this.isLogged ? 'join with an empty log directory' : 'join again'
+      this.#close(new TuttiError('ERR_TUTTI_LINEAGE', `${refounders.join(', ')} have begun another history: ${remedy}`))
+    }
+  }
+
+  #reject(rank: number): void {
+    countDrop(this.counters, 'signature')
+    this.#peers.ofRank(rank)?.penalize(this.#nowMs)
+  }
+
+  /** @param source  the member that is at fault if the accusation proves nothing */
+  #convict(accusation: Accusation, source: number): void {
+    if (this.#convictions.has(accusation.member) || this.#ledger.height === 1) return
+    if (!this.#agreement.notary.proves(accusation)) return this.#reject(source)
+    this.#convictions.set(accusation.member, accusation)
+    const member = this.#publisher.members[accusation.member]
+    this.outbox.events.push({ type: 'faulty', fault: { member, proof: proofOf(member.name, accusation) } })
+    this.#send(null, { accusation })
+  }
+
+  /** The application or the disk is behind, so this member takes no further batch. */
+  get #isBusy(): boolean {
+    return this.#publisher.unreadBytes > 4 * this.#config.windowBytesMax || this.#membership.journal?.isBehind === true
+  }
+
+  get #isBacklogFull(): boolean {
+    const bytesMax = 2 * this.#membership.roster.settings.checkpointBytes + BACKLOG_BYTES_MAX
+    return !this.status.hasView && this.#ledger.weight > bytesMax
+  }
+
+  #skip(reachable: readonly Peer[]): void {
+    const checkpoint = this.#isBusy ? null : this.#agreement.skip(reachable, this.#isBacklogFull, this.#nowMs)
+    if (checkpoint === null) return
+    const { position, state } = checkpoint
+    this.#claimant.settle(position, this.#nowMs)
+    if (this.status.hasView) this.#publisher.skip(this.#rank, this.#claimant.decided | 0, state, position.index)
+  }
+
+  #advance(reachable: readonly Peer[]): void {
+    for (;;) {
+      if (!this.#agreement.isVoter && this.#mayVote(reachable)) {
+        this.#agreement.admit(this.#nowMs)
+        this.#announce()
+      }
+      this.#claim(reachable)
+      const isStalled = this.#isBusy || (this.#isBacklogFull && this.#agreement.isSkipping)
+      const entry = isStalled ? null : this.#agreement.step(this.#nowMs)
+      if (isStalled) this.#agreement.pause()
+      if (entry === null) return
+      this.#claimant.settle(entry.position, this.#nowMs)
+      if (this.status.hasView) this.#deliver(entry, 'live')
+    }
+  }
+
+  /**
+   * B17: a member without a record of its votes must not vote where an earlier session may have. A batch with a claim of
+   * this session was decided after that one ended, so later heights are safe. Before there is a quorum to decide such a
+   * batch, 2k others vouch that they heard this session while nothing was decided.
+   */
+  #mayVote(reachable: readonly Peer[]): boolean {
+    if (this.#claimant.decided > 0) return true
+    const { quorum, size } = this.#membership.roster
+    const founders = 1 + reachable.filter(({ status }) => status!.founders.includes(this.#session)).length
+    if (founders < quorum) return false
+    this.#foundingMs = Math.min(this.#foundingMs, this.#nowMs + FOUNDING_MS)
+    const hasWaited = this.#nowMs >= this.#foundingMs && 1 + reachable.length >= (this.#config.expect ?? 1)
+    return founders === size || hasWaited || this.#ledger.height > 1
+  }
+
+  #claim(reachable: readonly Peer[]): void {
+    const { height, position } = this.#ledger
+    const claimant = this.#claimant
+    const isLarge = claimant.open === null && claimant.writer.length > this.#windowBytes / 8
+    this.#isPausing = isLarge && this.#nowMs < claimant.pauseEndMs && reachable.some(peer => peer.height < height - 2)
+    const open = height === 1 || this.#isPausing ? null : claimant.claim(position, this.#agreement.notary, this.#nowMs)
+    if (open === null) return
+    const { claim, bytes } = open
+    this.#content.put(claim.digest, bytes)
+    this.#agreement.claim(claim, this.#rank)
+    this.#send(null, { claim })
+    // A member that misses the claim drops the whole block.
+    if (bytes.length > WINDOW_BYTES_MIN) this.#send(null, { claim })
+    this.#writer.data(null, claim.digest, bytes, 0, Math.min(bytes.length, this.#windowBytes))
+    if (this.#isRefusing) this.outbox.events.push({ type: 'drain' })
+    this.#isRefusing = false
+  }
+
+  /** Once this member has caught up, gives the application the last checkpoint and all messages since. */
+  #join(reachable: readonly Peer[]): void {
+    if (this.status.hasView || this.#claimant.decided === 0 || 1 + reachable.length < (this.#config.expect ?? 1)) return
+    const { journal } = this.#membership
+    const ledger = this.#ledger
+    const checkpoint = ledger.checkpoints.at(-1)
+    const index = checkpoint?.position.index ?? 0
+    this.status.hasView = true
+    this.#publisher.begin(ledger.position.lineage, checkpoint?.state, index)
+    for (let height = (checkpoint?.height ?? 0) + 1; height < ledger.height; height++) {
+      const entry = ledger.at(height)!
+      this.#deliver({ ...entry, runs: ledger.runsOf(entry.blocks) }, height > this.#recovered.height ? 'backlog' : 'log')
+    }
+    if (journal === undefined) return
+    const replayed = Math.max(0, this.#recovered.index - index)
+    this.outbox.deliveries.push({ type: 'recovered', replayed, orphans: 0, cutBytes: journal.cutBytes })
+  }
+
+  #deliver(entry: ParsedEntry, source: 'live' | 'backlog' | 'log'): void {
+    const { position } = entry
+    this.#publisher.deliver(entry, this.#claimant.decided | 0, source)
+    if (position.weight === 0) this.#publisher.checkpoint({ save: state => this.#save(position, state) }, position.index)
+  }
+
+  #save(position: Position, state: readonly Uint8Array[] | null): void {
+    const checkpoint = state && writeCheckpoint(position, state)
+    if (!this.#ledger.addCheckpoint(position.height, checkpoint)) return
+    if (checkpoint !== null) this.#membership.journal?.save(checkpoint)
+    this.#announce()
+  }
+
+  #repair(reachable: readonly Peer[]): void {
+    const { open, timer } = this.#claimant
+    if (timer.poll(open !== null, this.#nowMs)) this.#send(null, { claim: open!.claim })
+    this.#agreement.repair(reachable, this.#nowMs)
+    this.#content.poll(this.#nowMs, this.#windowBytes, {
+      after: rank => nextAfter(reachable, rank)?.rank ?? rank,
+      request: (rank, fetch) => this.#send(this.#peers.ofRank(rank), { fetch }),
+    })
+  }
+
+  #announce(): void {
+    this.#statusDueMs = Math.max(this.#nowMs, this.#statusSentMs + STATUS_MS_MIN)
+  }
+
+  #sendStatus(reachable: readonly Peer[]): void {
+    const { roster, signatures } = this.#membership
+    const { position, height, oldest, checkpoints } = this.#ledger
+    const status = {
+      ...this.self.endpoint,
+      roster: roster.digest,
+      session: this.#session,
+      receiveBufferBytes: this.#config.receiveBufferBytes,
+      lineage: position.lineage,
+      height,
+      oldest,
+      founders: this.#peers.all.flatMap(({ founder }) => founder ?? []),
+      checkpoints,
+      convicted: [...this.#convictions.keys()],
+      isVoter: this.#agreement.isVoter,
+      isStalled: this.#isBusy,
+    }
+    this.#send(null, { status: signStatus(this.self.name, status, signatures) })
+    this.#statusSentMs = this.#nowMs
+    this.#statusDueMs = this.#nowMs + STATUS_MS
+    for (const [member, accusation] of this.#convictions)
+      if (reachable.some(peer => !peer.status!.convicted.includes(member))) this.#send(null, { accusation })
+    this.#compareCheckpoints(reachable)
+  }
+
+  #compareCheckpoints(reachable: readonly Peer[]): void {
+    for (const { height, digest, position } of this.#ledger.checkpoints) {
+      const others = reachable.filter(({ status }) =>
+        status!.checkpoints.some(each => each.height === height && each.digest !== digest),
+      )
+      if (this.#hasDiverged || others.length <= this.#membership.roster.faultsMax) continue
+      this.#hasDiverged = true
+      this.outbox.events.push({ type: 'diverged', index: position.index, members: others.map(({ name }) => name) })
+    }
+  }
+
+  #report(reachable: readonly Peer[]): void {
+    const { events } = this.outbox
+    const hasQuorum = 1 + reachable.length >= this.#membership.roster.quorum
+    if (hasQuorum !== this.#hasQuorum) events.push({ type: 'quorum', hasQuorum })
+    this.#hasQuorum = hasQuorum
+    const blocker = this.#blocker(this.#nowMs)
+    const reason = (blocker?.reason as BlockReason | undefined) ?? null
+    const event = this.#blocks.look(reason, 0, this.#nowMs, () => blocker!.members)
+    if (event?.type === 'blocked') this.counters.blocks++
+    if (event !== null) events.push(event)
+  }
+
+  #blocker(nowMs: number): Blocker | null {
+    if (this.#hasQuorum && nowMs - (this.#claimant.open?.sinceMs ?? nowMs) < OVERDUE_MS) return null
+    const { isVoter, primary } = this.#agreement
+    return blockerOf({
+      roster: this.#membership.roster,
+      reachable: this.#peers.inReach(nowMs),
+      self: { name: this.self.name, isVoter, isStalled: this.#isBusy },
+      expect: this.status.hasView ? 0 : (this.#config.expect ?? 1),
+      primary,
+    })
+  }
+
+  #depart(reachable: readonly Peer[]): void {
+    const departure = this.#departure
+    if (departure === undefined) return
+    const waitedMs = this.#nowMs - departure.sinceMs
+    if (this.#claimant.hasMessages || departure.doSendsWait()) {
+      const reason = `the group did not decide this member's last messages in ${LEAVE_MS_MAX} ms; it has left anyway`
+      if (waitedMs >= LEAVE_MS_MAX) this.#close(new TuttiError('ERR_TUTTI_LEAVE_TIMEOUT', reason))
+      return
+    }
+    departure.height ??= this.#ledger.height
+    if (waitedMs >= LINGER_MS || reachable.every(({ height }) => height >= departure.height!)) this.#close()
+  }
+
+  #close(error?: TuttiError): void {
+    if (this.#isClosed) return
+    this.#isClosed = true
+    this.#sendStatus([])
+    this.outbox.events.push({ type: 'closed', error })
+  }
+
+  /** All members can send a block at once without overflowing the receive buffers. */
+  #window(): number {
+    const { receiveBufferBytes, windowBytesMax } = this.#config
+    const share = this.#peers.bufferBytes(receiveBufferBytes) / this.#membership.roster.size
+    const bytes = Math.max(WINDOW_BYTES_MIN, Math.min(share, windowBytesMax / 2, BLOCK_BYTES))
+    return Math.floor(bytes / UNIT_BYTES) * UNIT_BYTES
+  }
+
+  /** @param to  null: all members */
+  #send(to: Peer | null | undefined, frame: Frame): void {
+    const endpoint = to === null ? null : to?.endpoints[0]
+    if (endpoint !== undefined) this.#writer.frame(endpoint, frame)
+  }
+}

@@ -1,0 +1,193 @@
+import { TuttiError } from '../errors.js'
+import { RECORD_TYPES } from '../log/record.js'
+import type { LogEntry, LogPort } from '../ports.js'
+import { type Checkpoint, type Entry, Ledger, readCheckpoint } from './ledger.js'
+import { type Batch, type Certified, JOURNAL_RECORD, type VoterRecord } from './messages.js'
+import { digestOf, type Roster } from './roster.js'
+
+const CHUNK_BYTES = 1_048_576
+/** A member that does not vote never waits for a sync, and could outrun its disk. */
+const UNWRITTEN_RECORDS_MAX = 64
+
+export interface JournalSink {
+  /** Something that the engine may wait for has happened. */
+  progressed(): void
+  full(isFull: boolean): void
+  /** A checkpoint could not be written. The log keeps the records that it would have replaced. */
+  checkpointFailed(error: TuttiError): void
+  failed(error: TuttiError): void
+}
+
+/** The log of a Byzantine member: its votes, the decisions, the blocks of both, and two checkpoints. */
+export class ByzantineJournal {
+  readonly ledger: Ledger
+  /** The last record of the voter. Null: the log does not show that this member may vote. */
+  voter: VoterRecord | null = null
+  /** By digest: the blocks that were written since the last decision. */
+  readonly blocks = new Map<string, Uint8Array>()
+  readonly #port: LogPort
+  readonly #roster: Roster
+  #sink!: JournalSink
+  /** By height at which a checkpoint is due: the number of the decision's record. */
+  readonly #boundaries = new Map<number, number>()
+  #unsynced: { readonly number: number; readonly stored: () => void }[] = []
+  #written: number
+  #isFull = false
+  #isInstalling = false
+  #saves = 0
+  #saving = Promise.resolve()
+
+  /** @throws TuttiError if the log belongs to another list of members, or to a crash-tolerant group */
+  static async open(port: LogPort, roster: Roster): Promise<ByzantineJournal> {
+    const journal = new ByzantineJournal(port, roster)
+    await journal.#recover()
+    return journal
+  }
+
+  private constructor(port: LogPort, roster: Roster) {
+    this.#port = port
+    this.#roster = roster
+    this.#written = port.last
+    this.ledger = new Ledger(roster)
+  }
+
+  get cutBytes(): number {
+    return this.#port.cutBytes
+  }
+
+  /** The member must wait for its disk. */
+  get isBehind(): boolean {
+    const unwritten = this.#port.last - this.#written
+    return this.#isFull || this.#isInstalling || this.#saves > 1 || unwritten > UNWRITTEN_RECORDS_MAX
+  }
+
+  /** Resolves when no checkpoint is being written. */
+  get idle(): Promise<void> {
+    return this.#saving
+  }
+
+  start(sink: JournalSink): void {
+    this.#sink = sink
+    this.#port.start({
+      written: upTo => {
+        if (this.isBehind) sink.progressed()
+        this.#written = upTo
+      },
+      synced: upTo => {
+        while (this.#unsynced.length > 0 && this.#unsynced[0].number <= upTo) this.#unsynced.shift()!.stored()
+        sink.progressed()
+      },
+      full: isFull => {
+        this.#isFull = isFull
+        sink.full(isFull)
+        sink.progressed()
+      },
+      failed: error => sink.failed(error),
+    })
+  }
+
+  /** @param blocks  of the record's batch */
+  vote(voter: VoterRecord, blocks: readonly Uint8Array[], stored: () => void): void {
+    this.voter = voter
+    const number = this.#port.append([...this.#newBlocks(voter.batch, blocks), this.#record(voter, null)], true)
+    this.#unsynced.push({ number, stored })
+  }
+
+  /** Needs no sync: a quorum has the lock on disk, so the height can only be decided in the same way again. */
+  decide({ decision, blocks, position }: Entry): void {
+    const number = this.#port.append([...this.#newBlocks(decision.batch, blocks), this.#record(null, decision)], false)
+    this.blocks.clear()
+    if (position.weight === 0) this.#boundaries.set(position.height, number)
+  }
+
+  /** Saves a checkpoint that this member has made. */
+  save(checkpoint: Checkpoint): void {
+    this.#save(checkpoint, this.#boundaries.get(checkpoint.height)!, error => this.#sink.checkpointFailed(error))
+  }
+
+  /** Saves a checkpoint of the others. Later records are useless without it, so the member waits. */
+  install(checkpoint: Checkpoint): void {
+    this.#isInstalling = true
+    this.blocks.clear()
+    this.#save(checkpoint, this.#port.append([this.#record(null, null)], false), error => this.#sink.failed(error))
+  }
+
+  #save({ height, bytes }: Checkpoint, upTo: number, failed: (error: TuttiError) => void): void {
+    for (const due of this.#boundaries.keys()) if (due <= height) this.#boundaries.delete(due)
+    // The voter's last record may be among those that the checkpoint replaces.
+    this.#port.append([this.#record(this.voter, null)], false)
+    this.#saves++
+    this.#saving = this.#saving
+      .then(() => this.#port.save(upTo, chunksOf(bytes)))
+      .then(() => this.#port.release(this.#port.checkpoints.at(-2) ?? 0), failed)
+      .then(() => {
+        if (--this.#saves === 0) this.#isInstalling = false
+        this.#sink.progressed()
+      })
+  }
+
+  #newBlocks(batch: Batch | null, blocks: readonly Uint8Array[]): LogEntry[] {
+    return (batch?.claims ?? []).flatMap(({ digest }, i) => {
+      if (this.blocks.has(digest)) return []
+      this.blocks.set(digest, blocks[i])
+      return { type: RECORD_TYPES.block, body: [blocks[i]] }
+    })
+  }
+
+  #record(voter: VoterRecord | null, decision: Certified | null): LogEntry {
+    const body = JOURNAL_RECORD.encode({ roster: this.#roster.digest, voter, decision })
+    return { type: RECORD_TYPES.byzantine, body: [body] }
+  }
+
+  async #recover(): Promise<void> {
+    const saved = this.#port.checkpoints.slice(-2)
+    const first = saved.length === 2 ? saved[0] : 1
+    for await (const records of this.#port.read(first)) {
+      for (const { number, type, body } of records) {
+        if (type === RECORD_TYPES.block) this.blocks.set(digestOf(body), new Uint8Array(body))
+        else {
+          const decision = this.#read(type, body)
+          while (saved[0] < number) await this.#load(saved.shift()!)
+          if (decision !== null) this.#replay(decision, number)
+        }
+      }
+    }
+    if (saved.length > 0) throw foreign('a crash-tolerant group')
+  }
+
+  #read(type: number, body: Uint8Array): Certified | null {
+    if (type === RECORD_TYPES.lost)
+      throw new TuttiError('ERR_TUTTI_LOG_CORRUPT', 'a salvaged log may lack votes: start with an empty directory')
+    const record = type === RECORD_TYPES.byzantine ? JOURNAL_RECORD.decode(body) : null
+    if (record === null) throw foreign('a crash-tolerant group')
+    if (record.roster !== this.#roster.digest) throw foreign('a Byzantine group with other members, keys or settings')
+    // An empty record marks the place of an installed checkpoint.
+    if (record.voter === null && record.decision === null) this.blocks.clear()
+    this.voter = record.voter ?? this.voter
+    return record.decision
+  }
+
+  #replay(decision: Certified, number: number): void {
+    if (decision.batch.height === this.ledger.height) {
+      const blocks = decision.batch.claims.map(({ digest }) => this.blocks.get(digest)!)
+      const { position } = this.ledger.append(decision, blocks)
+      if (position.weight === 0) this.#boundaries.set(position.height, number)
+    }
+    this.blocks.clear()
+  }
+
+  async #load(number: number): Promise<void> {
+    const chunks: Uint8Array[] = []
+    for await (const chunk of this.#port.load(number)) chunks.push(new Uint8Array(chunk))
+    const checkpoint = readCheckpoint(Buffer.concat(chunks))
+    if (checkpoint.height < this.ledger.height) this.ledger.addCheckpoint(checkpoint.height, checkpoint)
+    else this.ledger.install(checkpoint)
+  }
+}
+
+async function* chunksOf(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
+  for (let at = 0; at < bytes.length; at += CHUNK_BYTES) yield bytes.subarray(at, at + CHUNK_BYTES)
+}
+
+const foreign = (owner: string): TuttiError =>
+  new TuttiError('ERR_TUTTI_OPTION', `the log belongs to ${owner}: restore those options, or use another log.dir`)

@@ -1,0 +1,44 @@
+import { createPrivateKey, createPublicKey, KeyObject } from 'node:crypto'
+import { TuttiError } from '../errors.js'
+import { digestOf } from './roster.js'
+
+/** A P-256 key: PEM text, the bytes of a PEM file, or a `KeyObject`. */
+export type Key = string | Uint8Array | KeyObject
+
+/** @param option  names the key in errors, which never contain the key itself */
+export function parseKey(option: string, key: Key, type: 'private' | 'public'): KeyObject {
+  const expected = `${option} must be a ${type} P-256 key, as PEM or KeyObject (\`tutti key\` creates a pair)`
+  let parsed: KeyObject
+  try {
+    parsed = key instanceof KeyObject ? key : parsePem(Buffer.from(key).toString())
+  } catch (cause) {
+    throw new TuttiError('ERR_TUTTI_OPTION', expected, { cause })
+  }
+  const kind = parsed.asymmetricKeyDetails?.namedCurve ?? parsed.asymmetricKeyType ?? 'symmetric'
+  if (parsed.type === type && kind === 'prime256v1') return parsed
+  throw new TuttiError('ERR_TUTTI_OPTION', `${expected}, but it is a ${parsed.type} ${kind} key`)
+}
+
+const parsePem = (pem: string): KeyObject =>
+  pem.includes('PRIVATE KEY') ? createPrivateKey(pem) : createPublicKey(pem)
+
+/** The JWK thumbprint (RFC 7638) in hexadecimal. Both keys of a pair have the same one. */
+export function fingerprintOf(key: KeyObject): string {
+  const { crv, kty, x, y } = key.export({ format: 'jwk' })
+  return digestOf(JSON.stringify({ crv, kty, x, y }))
+}
+
+/** @throws TuttiError unless `own` is the fingerprint of `name`, and no two members share a key */
+export function checkFingerprints(name: string, own: string, fingerprints: ReadonlyMap<string, string>): void {
+  const owners = new Map<string, string>()
+  for (const [member, fingerprint] of fingerprints) {
+    const other = owners.get(fingerprint)
+    if (other !== undefined)
+      throw new TuttiError('ERR_TUTTI_OPTION', `${other} and ${member} have the same key in byzantine.members`)
+    owners.set(fingerprint, member)
+  }
+  const owner = owners.get(own)
+  if (owner === name) return
+  const actual = owner === undefined ? 'no key in byzantine.members' : `the public key of ${owner}`
+  throw new TuttiError('ERR_TUTTI_OPTION', `byzantine.key must be the private key of ${name}, but matches ${actual}`)
+}

@@ -1,0 +1,158 @@
+import { invariant } from '../errors.js'
+import { readU32 } from '../wire/header.js'
+import { type Run, readBlock } from './block.js'
+import { type Batch, type Certified, type CheckpointId, POSITION, type Position } from './messages.js'
+import { digestOf, type Roster } from './roster.js'
+import { batchDigest } from './statements.js'
+
+/** What a batch weighs besides its blocks. It bounds the number of certificates that a joiner verifies. */
+const HEIGHT_BYTES = 16_384
+/** The primary changes this often, which bounds the harm of one that is slow on purpose. */
+const TERM_HEIGHTS = 1_024
+
+export const weightOf = ({ claims }: Batch): number => claims.reduce((sum, { length }) => sum + length, HEIGHT_BYTES)
+
+export interface Entry {
+  readonly decision: Certified
+  /** By claim. */
+  readonly blocks: readonly Uint8Array[]
+  /** After the batch. A checkpoint is due if its weight is 0. */
+  readonly position: Position
+}
+
+/** An entry with the runs of each block; null for a malformed block. */
+export interface ParsedEntry extends Entry {
+  readonly runs: readonly (readonly Run[] | null)[]
+}
+
+/** The size of the position, the position, and the state of the services and the application. */
+export interface Checkpoint extends CheckpointId {
+  readonly bytes: Uint8Array
+  readonly position: Position
+  readonly state: Uint8Array
+}
+
+export function writeCheckpoint(position: Position, state: readonly Uint8Array[]): Checkpoint {
+  const head = POSITION.encode(position)
+  const size = Buffer.alloc(4)
+  size.writeUInt32BE(head.length)
+  return readCheckpoint(Buffer.concat([size, head, ...state]))
+}
+
+export function readCheckpoint(bytes: Uint8Array): Checkpoint {
+  const end = 4 + readU32(bytes, 0)
+  const position = POSITION.decode(bytes.subarray(4, end))
+  invariant(position !== null, 'a checkpoint comes from an honest member')
+  const { length } = bytes
+  return { height: position.height, digest: digestOf(bytes), length, bytes, position, state: bytes.subarray(end) }
+}
+
+/** The decided history that a member keeps for others: two checkpoints, and the batches since the older one. */
+export class Ledger {
+  position: Position
+  /** Oldest first. */
+  checkpoints: Checkpoint[] = []
+  /** Of all entries. */
+  weight = 0
+  readonly #roster: Roster
+  #entries: Entry[] = []
+  readonly #blocks = new Map<string, Uint8Array>()
+  #lastCheckpoint = 0
+
+  constructor(roster: Roster) {
+    const [numbers, sessions] = [roster.names.map(() => 0), roster.names.map(() => '')]
+    this.#roster = roster
+    this.position = { height: 0, digest: '', lineage: '', author: 0, index: 0, weight: 0, numbers, sessions }
+  }
+
+  /** The first undecided height. */
+  get height(): number {
+    return this.position.height + 1
+  }
+
+  /** The height of the first entry. */
+  get oldest(): number {
+    return this.height - this.#entries.length
+  }
+
+  /** The primary of round 0. */
+  get primary(): number {
+    return (this.position.author + (this.height % TERM_HEIGHTS === 0 ? 1 : 0)) % this.#roster.size
+  }
+
+  at(height: number): Entry | undefined {
+    return this.#entries[height - this.oldest]
+  }
+
+  content(digest: string): Uint8Array | undefined {
+    return this.#blocks.get(digest) ?? this.checkpoints.find(each => each.digest === digest)?.bytes
+  }
+
+  runsOf(blocks: readonly Uint8Array[]): ParsedEntry['runs'] {
+    return blocks.map(block => readBlock(block, this.#roster.settings.messageBytesMax))
+  }
+
+  append(decision: Certified, blocks: readonly Uint8Array[]): ParsedEntry {
+    const { batch } = decision
+    const before = this.position
+    invariant(batch.height === this.height, 'batches are appended in order')
+    const digest = batchDigest(batch)
+    const runs = this.runsOf(blocks)
+    const weight = before.weight + weightOf(batch)
+    const [numbers, sessions] = [[...before.numbers], [...before.sessions]]
+    for (const { sender, number, session } of batch.claims) {
+      numbers[sender] = number
+      sessions[sender] = session
+    }
+    this.position = {
+      height: batch.height,
+      digest,
+      lineage: before.lineage || digest.slice(0, 16),
+      author: batch.author,
+      index: runs.flat().reduce((index, run) => index + (run?.count ?? 0), before.index),
+      weight: weight < this.#roster.settings.checkpointBytes ? weight : 0,
+      numbers,
+      sessions,
+    }
+    const entry = { decision, blocks, position: this.position }
+    this.#keep(entry)
+    return { ...entry, runs }
+  }
+
+  /**
+   * Adds the checkpoint of a height; null if it could not be made. Forgets what precedes the previous one either way.
+   * Returns false if there is a newer one already.
+   */
+  addCheckpoint(height: number, checkpoint: Checkpoint | null): boolean {
+    const previous = this.#lastCheckpoint
+    if (height <= previous) return false
+    this.#lastCheckpoint = height
+    this.#trim(previous)
+    if (checkpoint !== null) this.checkpoints.push(checkpoint)
+    return true
+  }
+
+  /** Skips to a checkpoint. */
+  install(checkpoint: Checkpoint): void {
+    this.#trim(checkpoint.height)
+    this.#lastCheckpoint = checkpoint.height
+    this.checkpoints = [checkpoint]
+    this.position = checkpoint.position
+  }
+
+  #trim(height: number): void {
+    const kept = this.#entries.filter(({ position }) => position.height > height)
+    this.checkpoints = this.checkpoints.filter(checkpoint => checkpoint.height >= height)
+    this.#entries = []
+    this.#blocks.clear()
+    this.weight = 0
+    for (const entry of kept) this.#keep(entry)
+  }
+
+  #keep(entry: Entry): void {
+    const { batch } = entry.decision
+    this.#entries.push(entry)
+    this.weight += weightOf(batch)
+    for (const [i, { digest }] of batch.claims.entries()) this.#blocks.set(digest, entry.blocks[i])
+  }
+}

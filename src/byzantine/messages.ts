@@ -1,0 +1,140 @@
+// The messages of proto/byzantine.proto, which describes their fields. Decoding checks and copies every field, so a
+// faulty member cannot pad a message that honest members pass on.
+import { tutti } from '../wire/generated/control.js'
+import { MEMBERS_MAX } from './roster.js'
+
+export const SIGNATURE_BYTES = 64
+export const FETCH_RANGES_MAX = 128
+
+type Parser<T> = (value: unknown) => T
+type Parsed<Fields> = { readonly [Name in keyof Fields]: Fields[Name] extends Parser<infer T> ? T : never }
+
+function checked<T>(isValid: (value: T) => boolean): Parser<T> {
+  return value => {
+    if (!isValid(value as T)) throw new RangeError('malformed field')
+    return value as T
+  }
+}
+
+function struct<Fields extends Record<string, Parser<unknown>>>(fields: Fields): Parser<Parsed<Fields>> {
+  const entries = Object.entries(fields)
+  return value => {
+    const copy: Record<string, unknown> = {}
+    for (const [name, parse] of entries) copy[name] = parse((value as Record<string, unknown>)[name])
+    return copy as Parsed<Fields>
+  }
+}
+
+function list<T>(parse: Parser<T>, lengthMax = MEMBERS_MAX): Parser<readonly T[]> {
+  const bounded = checked<unknown[]>(({ length }) => length <= lengthMax)
+  return value => bounded(value).map(parse)
+}
+
+function optional<T>(parse: Parser<T>): Parser<T | null> {
+  return value => (value == null ? null : parse(value))
+}
+
+const count = checked<number>(value => Number.isSafeInteger(value) && value >= 0)
+const text = checked<string>(({ length }) => length <= 512)
+const digest = checked<string>(value => /^[0-9a-f]{64}$/.test(value))
+const id = checked<string>(value => /^([0-9a-f]{16})?$/.test(value))
+const flag: Parser<boolean> = Boolean
+const bytes: Parser<Uint8Array> = value => new Uint8Array(value as Uint8Array)
+const signatureSized = checked<Uint8Array>(({ length }) => length === SIGNATURE_BYTES)
+const signature: Parser<Uint8Array> = value => bytes(signatureSized(value))
+
+const checkpoint = struct({ height: count, digest, length: count })
+const signedStatus = struct({ name: text, status: bytes, signature })
+const status = struct({
+  roster: digest,
+  session: id,
+  address: text,
+  port: count,
+  receiveBufferBytes: count,
+  lineage: id,
+  height: count,
+  oldest: count,
+  founders: list(id),
+  checkpoints: list(checkpoint, 2),
+  convicted: list(count),
+  isVoter: flag,
+  isStalled: flag,
+})
+const claim = struct({ sender: count, session: id, number: count, digest, length: count, signature })
+const batch = struct({ height: count, previous: digest, author: count, claims: list(claim) })
+const vote = struct({ signer: count, height: count, round: count, isCommit: flag, digest, signature })
+const certificate = struct({ round: count, votes: list(struct({ signer: count, signature })) })
+const certified = struct({ batch, certificate })
+const lock = optional(certified)
+const change = struct({ signer: count, height: count, round: count, locked: count, signature, lock })
+const proposal = struct({ vote, batch, changes: list(change), certificate: optional(certificate) })
+const fetch = struct({ digest, ranges: list(count, 2 * FETCH_RANGES_MAX) })
+const accusation = struct({ member: count, statements: list(struct({ text, signature }), 2) })
+const frame = struct({
+  status: optional(signedStatus),
+  claim: optional(claim),
+  proposal: optional(proposal),
+  vote: optional(vote),
+  change: optional(change),
+  decision: optional(certified),
+  sync: optional(struct({ height: count })),
+  fetch: optional(fetch),
+  accusation: optional(accusation),
+})
+const position = struct({
+  height: count,
+  digest,
+  lineage: id,
+  author: count,
+  index: count,
+  weight: count,
+  numbers: list(count),
+  sessions: list(id),
+})
+const voterRecord = struct({ height: count, round: count, change: optional(change), batch: optional(batch), lock })
+const journalRecord = struct({ roster: digest, voter: optional(voterRecord), decision: optional(certified) })
+
+export type CheckpointId = ReturnType<typeof checkpoint>
+export type SignedStatus = ReturnType<typeof signedStatus>
+export type Status = ReturnType<typeof status>
+export type Claim = ReturnType<typeof claim>
+export type Batch = ReturnType<typeof batch>
+export type Vote = ReturnType<typeof vote>
+export type Certificate = ReturnType<typeof certificate>
+export type Certified = ReturnType<typeof certified>
+export type RoundChange = ReturnType<typeof change>
+export type Proposal = ReturnType<typeof proposal>
+export type Fetch = ReturnType<typeof fetch>
+export type Accusation = ReturnType<typeof accusation>
+export type Frame = Partial<ReturnType<typeof frame>>
+export type Position = ReturnType<typeof position>
+export type VoterRecord = ReturnType<typeof voterRecord>
+
+export interface Codec<T> {
+  encode(value: T): Uint8Array
+  /** Returns null if the bytes are malformed. */
+  decode(bytes: Uint8Array): T | null
+}
+
+interface Generated {
+  encode(value: never): { finish(): Uint8Array }
+  decode(bytes: Uint8Array): unknown
+}
+
+function codec<T>(type: Generated, parse: Parser<T>): Codec<T> {
+  return {
+    encode: value => type.encode(value as never).finish(),
+    decode(encoded) {
+      try {
+        return parse(type.decode(encoded))
+      } catch {
+        return null
+      }
+    },
+  }
+}
+
+export const FRAME = codec<Frame>(tutti.byzantine.Frame, frame)
+export const STATUS = codec(tutti.byzantine.Status, status)
+export const POSITION = codec(tutti.byzantine.Position, position)
+export const JOURNAL_RECORD = codec(tutti.byzantine.JournalRecord, journalRecord)

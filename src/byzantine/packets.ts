@@ -1,0 +1,132 @@
+// Frames travel in CONTROL packets, blocks and checkpoints in DATA packets. Both have the usual header, with a group tag
+// of their own, so that a crash-tolerant group of the same name ignores them.
+import type { Endpoint } from '../types.js'
+import type { Outbox } from '../view/outbox.js'
+import { hash32 } from '../wire/checksum.js'
+import {
+  BODY_CHECKED,
+  CONTROL,
+  DATA,
+  HEADER_BYTES,
+  lengthOf,
+  NO_FIRST,
+  NO_RANK,
+  seal,
+  seqOf,
+  stableOf,
+  writeHeader,
+} from '../wire/header.js'
+import { CONTROL_BYTES_MAX, TRAIN_BYTES_MAX } from '../wire/limits.js'
+import { trainBytes } from '../wire/packer.js'
+import { allocate } from './block.js'
+import { FRAME, type Frame } from './messages.js'
+
+/** Data is addressed in units, so that members with different packet sizes can supply parts of one block. */
+export const UNIT_BYTES = 64
+/** Enough for the largest proposal in the smallest packets. */
+const FRAGMENTS_MAX = 32
+const PARTIALS_MAX = 8
+const SPARE_TRAINS_MAX = 64
+
+export const groupTagOf = (group: string): number => hash32(Buffer.from(`tutti:byzantine ${group}`)) | 0
+
+/** The two words of a digest by which DATA packets name their block. */
+export const tagOf = (digest: string, word: 0 | 1): number =>
+  Number.parseInt(digest.slice(8 * word, 8 * word + 8), 16) | 0
+
+export class PacketWriter {
+  readonly #outbox: Outbox
+  readonly #groupTag: number
+  readonly #frameBytes: number
+  readonly #dataBytes: number
+  readonly #dataFlags: number
+  /** Memory for trains. It is used again once the outbox is empty. */
+  readonly #trains: Uint8Array[] = []
+  #train = 0
+  #at = 0
+
+  constructor(outbox: Outbox, group: string, packetBytes: number, checkBodies: boolean) {
+    this.#outbox = outbox
+    this.#groupTag = groupTagOf(group)
+    this.#frameBytes = Math.min(packetBytes, CONTROL_BYTES_MAX) - HEADER_BYTES
+    this.#dataBytes = Math.floor((packetBytes - HEADER_BYTES) / UNIT_BYTES) * UNIT_BYTES
+    this.#dataFlags = checkBodies ? BODY_CHECKED : 0
+  }
+
+  /** @param to  null: all members */
+  frame(to: Endpoint | null, frame: Frame): void {
+    const bytes = FRAME.encode(frame)
+    const count = Math.ceil(bytes.length / this.#frameBytes)
+    const id = count === 1 ? 0 : hash32(bytes)
+    for (let i = 0; i < count; i++) {
+      const body = bytes.subarray(i * this.#frameBytes, (i + 1) * this.#frameBytes)
+      const length = HEADER_BYTES + body.length
+      const train = this.#reserve(length)
+      const at = this.#at
+      writeHeader(train, at, CONTROL, this.#groupTag, 0, NO_RANK, id, (i << 16) | count, NO_FIRST, 0, BODY_CHECKED)
+      this.#finish(train, body)
+      this.#outbox.send(to, train, at, length)
+    }
+  }
+
+  /** Sends the bytes from `begin`, a multiple of UNIT_BYTES, up to `end`. */
+  data(to: Endpoint | null, digest: string, bytes: Uint8Array, begin: number, end: number): void {
+    const [high, low] = [tagOf(digest, 0), tagOf(digest, 1)]
+    const packetBytes = HEADER_BYTES + this.#dataBytes
+    const packetsMax = trainBytes(packetBytes) / packetBytes
+    for (let offset = begin; offset < end; ) {
+      const packets = Math.min(packetsMax, Math.ceil((end - offset) / this.#dataBytes))
+      const train = this.#reserve(packets * packetBytes)
+      const at = this.#at
+      for (let i = 0; i < packets; i++, offset += this.#dataBytes) {
+        const unit = offset / UNIT_BYTES
+        writeHeader(train, this.#at, DATA, this.#groupTag, high, NO_RANK, unit, low, NO_FIRST, 0, this.#dataFlags)
+        this.#finish(train, bytes.subarray(offset, Math.min(end, offset + this.#dataBytes)))
+      }
+      this.#outbox.send(to, train, at, this.#at - at)
+    }
+  }
+
+  #reserve(length: number): Uint8Array {
+    if (this.#outbox.bytes.length === 0) {
+      this.#train = this.#at = 0
+      if (this.#trains.length > SPARE_TRAINS_MAX) this.#trains.length = SPARE_TRAINS_MAX
+    }
+    if (this.#at + length > TRAIN_BYTES_MAX) {
+      this.#train++
+      this.#at = 0
+    }
+    this.#trains[this.#train] ??= allocate(TRAIN_BYTES_MAX)
+    return this.#trains[this.#train]
+  }
+
+  #finish(train: Uint8Array, body: Uint8Array): void {
+    train.set(body, this.#at + HEADER_BYTES)
+    seal(train, this.#at, HEADER_BYTES + body.length)
+    this.#at += HEADER_BYTES + body.length
+  }
+}
+
+/** Assembles the frames of one sender. Fragments of a resent frame complete those that arrived before. */
+export class FrameReader {
+  readonly #partials = new Map<number, (Uint8Array | null)[]>()
+
+  /** Returns undefined while fragments are missing, and null for a malformed frame. */
+  read(bytes: Uint8Array, at: number): Frame | null | undefined {
+    const index = stableOf(bytes, at) >>> 16
+    const count = stableOf(bytes, at) & 0xffff
+    const length = lengthOf(bytes, at)
+    if (index >= count || count > FRAGMENTS_MAX || length > CONTROL_BYTES_MAX) return null
+    const body = Buffer.from(bytes.buffer, bytes.byteOffset + at + HEADER_BYTES, length - HEADER_BYTES)
+    if (count === 1) return FRAME.decode(body)
+    const id = seqOf(bytes, at)
+    const parts = this.#partials.get(id) ?? new Array<Uint8Array | null>(count).fill(null)
+    this.#partials.delete(id)
+    if (parts.length !== count) return null
+    parts[index] = new Uint8Array(body)
+    if (parts.every(part => part !== null)) return FRAME.decode(Buffer.concat(parts))
+    this.#partials.set(id, parts)
+    if (this.#partials.size > PARTIALS_MAX) this.#partials.delete(this.#partials.keys().next().value!)
+    return undefined
+  }
+}

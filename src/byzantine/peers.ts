@@ -1,0 +1,120 @@
+import type { SignaturePort } from '../ports.js'
+import type { Endpoint } from '../types.js'
+import { isSame } from '../wire/endpoints.js'
+import { type Frame, type SignedStatus, STATUS, type Status } from './messages.js'
+import { FrameReader } from './packets.js'
+import { digestOf, type Roster } from './roster.js'
+import { PURPOSE } from './statements.js'
+
+const SILENCE_MS = 1_500
+/** For this long, a member that has sent an invalid signature or proposal costs the others no CPU time. */
+const PENALTY_MS = 1_000
+/** Two processes with one key are both heard, so that their contradictions are found. */
+const ENDPOINTS_MAX = 2
+/** The rate at which one member is sent what it has missed, and the largest burst. */
+const REPAIR_BYTES_PER_MS = 200_000
+const REPAIR_BURST_BYTES = 8_388_608
+
+const statusText = (status: Uint8Array): string => `${PURPOSE} status ${digestOf(status)}`
+
+export function signStatus(name: string, status: Status, signatures: SignaturePort): SignedStatus {
+  const bytes = STATUS.encode(status)
+  return { name, status: bytes, signature: signatures.sign(statusText(bytes)) }
+}
+
+/** Another member. Everything here is its own report, and may be a lie. */
+export class Peer {
+  readonly rank: number
+  readonly name: string
+  readonly reader = new FrameReader()
+  /** The latest first. */
+  endpoints: Endpoint[] = []
+  status: Status | undefined
+  height = 0
+  heardAtMs = Number.NEGATIVE_INFINITY
+  ignoredUntilMs = Number.NEGATIVE_INFINITY
+  /** The last session that this member heard from while it was at height 1 itself. */
+  founder: string | undefined
+  /** How the peer's group differs from this member's. */
+  mismatch: 'roster' | 'lineage' | undefined
+  /** Its latest frames for heights that this member has not reached. */
+  early: Frame[] = []
+  #repairedUntilMs = Number.NEGATIVE_INFINITY
+
+  constructor(rank: number, name: string) {
+    this.rank = rank
+    this.name = name
+  }
+
+  penalize(nowMs: number): void {
+    this.ignoredUntilMs = nowMs + PENALTY_MS
+  }
+
+  /** Charges the peer for an answer. Returns false if it has requested too much lately. */
+  charge(bytes: number, nowMs: number): boolean {
+    if (this.#repairedUntilMs > nowMs) return false
+    const fromMs = Math.max(this.#repairedUntilMs, nowMs - REPAIR_BURST_BYTES / REPAIR_BYTES_PER_MS)
+    this.#repairedUntilMs = fromMs + bytes / REPAIR_BYTES_PER_MS
+    return true
+  }
+}
+
+/** The other members. A signed status binds a member to the endpoint from which its other packets are accepted. */
+export class Peers {
+  readonly all: readonly Peer[]
+  readonly #roster: Roster
+  readonly #signatures: SignaturePort
+
+  constructor(roster: Roster, self: number, signatures: SignaturePort) {
+    this.all = roster.names.map((name, rank) => new Peer(rank, name)).filter(({ rank }) => rank !== self)
+    this.#roster = roster
+    this.#signatures = signatures
+  }
+
+  ofRank(rank: number): Peer | undefined {
+    return this.all.find(peer => peer.rank === rank)
+  }
+
+  at(from: Endpoint): Peer | undefined {
+    return this.all.find(({ endpoints }) => endpoints.some(endpoint => isSame(endpoint, from)))
+  }
+
+  inReach(nowMs: number): Peer[] {
+    return this.all.filter(peer => peer.mismatch === undefined && nowMs - peer.heardAtMs < SILENCE_MS)
+  }
+
+  /** The members whose group differs in that way, if one of them must be honest. */
+  dissenters(mismatch: Peer['mismatch'], nowMs: number): string[] | undefined {
+    const peers = this.all.filter(peer => peer.mismatch === mismatch && nowMs - peer.heardAtMs < SILENCE_MS)
+    return peers.length > this.#roster.faultsMax ? peers.map(({ name }) => name) : undefined
+  }
+
+  /** The receive buffer that a quorum has. The smallest one would let a faulty member throttle the group. */
+  bufferBytes(own: number): number {
+    const sizes = this.all.map(({ status }) => status?.receiveBufferBytes ?? own)
+    return [own, ...sizes].sort((a, b) => a - b)[this.#roster.faultsMax]
+  }
+
+  /** Takes a status. Returns undefined if it is forged, or replayed from another endpoint. */
+  hear(signed: SignedStatus, from: Endpoint, lineage: string, nowMs: number): { peer: Peer; isNew: boolean } | undefined {
+    const peer = this.all.find(({ name }) => name === signed.name)
+    const status = STATUS.decode(signed.status)
+    if (peer === undefined || status === null || !isSame(status, from)) return undefined
+    if (!this.#signatures.verify(peer.name, statusText(signed.status), signed.signature)) return undefined
+    const isNew = status.session !== peer.status?.session || this.at(from) !== peer
+    for (const each of this.all) each.endpoints = each.endpoints.filter(endpoint => !isSame(endpoint, from))
+    peer.endpoints = [{ address: from.address, port: from.port }, ...peer.endpoints].slice(0, ENDPOINTS_MAX)
+    peer.status = status
+    peer.height = status.height
+    peer.heardAtMs = nowMs
+    peer.mismatch = undefined
+    if (status.roster !== this.#roster.digest) peer.mismatch = 'roster'
+    else if (lineage === '') peer.founder = status.session
+    else if (status.lineage !== '' && status.lineage !== lineage) peer.mismatch = 'lineage'
+    return { peer, isNew }
+  }
+}
+
+/** The first of the peers after that rank, in a circle. */
+export const nextAfter = (peers: readonly Peer[], rank: number): Peer | undefined =>
+  peers.find(peer => peer.rank > rank) ?? peers[0]

@@ -1,0 +1,100 @@
+// Everything that a member signs is one line of text, so a proof can be read, and checked with any ECDSA tool.
+import type { SignaturePort } from '../ports.js'
+import type { FaultProof } from '../types.js'
+import type { Accusation, Batch, Certified, Claim, RoundChange, Vote } from './messages.js'
+import { digestOf, type Roster } from './roster.js'
+
+export const PURPOSE = 'tutti-byzantine-1'
+/** A founder that restarts without a log may vote again at these heights, so two votes there prove nothing. */
+export const FOUNDING_HEIGHTS = 2
+
+type Unsigned<T> = Omit<T, 'signature' | 'signer' | 'lock'>
+
+export function batchDigest({ height, previous, author, claims }: Batch): string {
+  const lines = claims.map(
+    claim => `${claim.sender} ${claimFields(claim)} ${Buffer.from(claim.signature).toString('hex')}`,
+  )
+  return digestOf([`${height} ${previous} ${author}`, ...lines].join('\n'))
+}
+
+const claimFields = ({ session, number, digest, length }: Unsigned<Claim>): string =>
+  `${session} ${number} ${digest}:${length}`
+
+/** Whether no honest member signs both: two batches in one round, or two blocks under one number. */
+export function contradict(first: string, second: string): boolean {
+  const [a, b] = [first, second].map(subjectOf)
+  return a !== null && b !== null && a.subject === b.subject && a.value !== b.value
+}
+
+function subjectOf(statement: string): { subject: string; value: string } | null {
+  const [purpose, roster, lineage, kind, major, minor, value, ...rest] = statement.split(' ')
+  const isVote = (kind === 'prepare' || kind === 'commit') && Number(major) > FOUNDING_HEIGHTS
+  if (purpose !== PURPOSE || value === undefined || rest.length > 0 || !(isVote || kind === 'claim')) return null
+  return { subject: [roster, lineage, isVote, major, minor].join(' '), value }
+}
+
+/** Writes, signs and verifies the statements of one lineage. */
+export class Notary {
+  readonly roster: Roster
+  readonly rank: number
+  readonly #signatures: SignaturePort
+  readonly #prefix: string
+
+  /** @param lineage  empty at height 1, which decides it */
+  constructor(roster: Roster, rank: number, signatures: SignaturePort, lineage: string) {
+    this.roster = roster
+    this.rank = rank
+    this.#signatures = signatures
+    this.#prefix = `${PURPOSE} ${roster.digest} ${lineage || '-'}`
+  }
+
+  /** B8: a vote names its height and round, so it counts in no other. */
+  voteText({ isCommit, height, round, digest }: Unsigned<Vote>): string {
+    return `${this.#prefix} ${isCommit ? 'commit' : 'prepare'} ${height} ${round} ${digest}`
+  }
+
+  changeText({ height, round, locked }: Unsigned<RoundChange>): string {
+    return `${this.#prefix} change ${height} ${round} ${locked}`
+  }
+
+  claimText(claim: Unsigned<Claim>): string {
+    return `${this.#prefix} claim ${claimFields(claim)}`
+  }
+
+  sign(text: string): Uint8Array {
+    return this.#signatures.sign(text)
+  }
+
+  verify(signer: number, text: string, signature: Uint8Array): boolean {
+    return signer < this.roster.size && this.#signatures.verify(this.roster.names[signer], text, signature)
+  }
+
+  /** B7: each signer counts once. */
+  isQuorum(signed: readonly { readonly signer: number }[]): boolean {
+    const signers = new Set(signed.map(({ signer }) => signer))
+    return signed.length === this.roster.quorum && signers.size === signed.length
+  }
+
+  certifies(certified: Certified, isCommit: boolean): boolean {
+    const votes = votesOf(certified, isCommit)
+    return this.isQuorum(votes) && votes.every(vote => this.verify(vote.signer, this.voteText(vote), vote.signature))
+  }
+
+  proves({ member, statements }: Accusation): boolean {
+    return (
+      statements.length === 2 &&
+      contradict(statements[0].text, statements[1].text) &&
+      statements.every(({ text, signature }) => text.startsWith(this.#prefix) && this.verify(member, text, signature))
+    )
+  }
+}
+
+export function votesOf({ batch, certificate: { round, votes } }: Certified, isCommit: boolean): Vote[] {
+  const digest = batchDigest(batch)
+  return votes.map(({ signer, signature }) => ({ signer, height: batch.height, round, isCommit, digest, signature }))
+}
+
+export const proofOf = (member: string, { statements }: Accusation): FaultProof => ({
+  member,
+  statements: statements.map(({ text, signature }) => ({ text, signature: Buffer.from(signature).toString('base64') })),
+})

@@ -1,0 +1,14 @@
+import type { Peer } from '../wire/view-codec.js'
+import type { Engine } from './engine.js'
+import type { MemberStatus } from './member-status.js'
+
+type State = 'outbox' | 'counters' | 'view' | 'deadlineMs' | 'messageBytesMax' | 'isTurnDue' | 'isStranded' | 'isLogged'
+type Inputs = 'receive' | 'submit' | 'progress' | 'consume' | 'moved' | 'overflowed' | 'leave' | 'endTurn'
+/** What only an engine with changing views has. */
+type ViewChanges = 'refused' | 'resumed' | 'probe' | 'reform' | 'stateReceived' | 'reviewVotes' | 'surveys' | 'pastLife'
+
+/** What the runtime drives: the crash-tolerant `Engine`, which documents each part, or the Byzantine one. */
+export interface MemberEngine extends Pick<Engine, State | Inputs>, Partial<Pick<Engine, ViewChanges>> {
+  readonly self: Pick<Peer, 'name' | 'incarnation' | 'endpoint' | 'role'>
+  readonly status: Pick<MemberStatus, 'hasView' | 'hasQuorum' | 'leader' | 'blocker' | 'unanswered' | 'formerLeasesEndMs'>
+}

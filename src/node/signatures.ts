@@ -1,0 +1,42 @@
+import { type KeyObject, sign, verify } from 'node:crypto'
+import { checkFingerprints, fingerprintOf, type Key, parseKey } from '../byzantine/keys.js'
+import { contradict } from '../byzantine/statements.js'
+import type { SignaturePort } from '../ports.js'
+import type { FaultProof } from '../types.js'
+
+const dsaEncoding = 'ieee-p1363'
+
+const isSigned = (key: KeyObject, text: string, signature: Uint8Array): boolean =>
+  verify('sha256', Buffer.from(text), { key, dsaEncoding }, signature)
+
+/** ECDSA with P-256 and SHA-256. @throws TuttiError if a key is invalid, or `key` is not that of `name` */
+export function openSignatures(name: string, key: Key, members: Readonly<Record<string, Key>>): SignaturePort {
+  const own = parseKey('byzantine.key', key, 'private')
+  const keys = new Map(
+    Object.entries(members).map(([member, each]) => [member, parseKey(`byzantine.members.${member}`, each, 'public')]),
+  )
+  const fingerprints = new Map([...keys].map(([member, each]) => [member, fingerprintOf(each)]))
+  checkFingerprints(name, fingerprintOf(own), fingerprints)
+  return {
+    fingerprints,
+    sign: text => sign('sha256', Buffer.from(text), { key: own, dsaEncoding }),
+    verify: (member, text, signature) => isSigned(keys.get(member)!, text, signature),
+  }
+}
+
+/**
+ * Whether the proof of a 'faulty' event shows that the owner of `publicKey` has contradicted itself. It needs no group,
+ * and returns false for anything that is not such a proof.
+ * @throws TuttiError if the key is invalid
+ */
+export function verifyProof(proof: FaultProof, publicKey: Key): boolean {
+  const key = parseKey('publicKey', publicKey, 'public')
+  const statements = proof?.statements
+  return (
+    Array.isArray(statements) &&
+    statements.length === 2 &&
+    statements.every(each => typeof each?.text === 'string' && typeof each.signature === 'string') &&
+    contradict(statements[0].text, statements[1].text) &&
+    statements.every(({ text, signature }) => isSigned(key, text, Buffer.from(signature, 'base64')))
+  )
+}

@@ -1,0 +1,141 @@
+// Every member keeps every replicated state as bytes: a base snapshot and the changes since. The table depends on the
+// total order alone, not on the application's code or on which states a member has opened. So it is equal at all
+// members, can be part of a checkpoint, and a state is opened without asking anyone.
+//
+// When the changes outweigh the base, the table asks for a snapshot at that version. Members that have the state open
+// attest its digest, and one of them publishes the bytes. With k + 1 equal attestations they become the new base.
+import { digestOf, type Roster } from '../../byzantine/roster.js'
+import { NAME_BYTES_MAX } from '../../wire/limits.js'
+import { bytes, MessageFormat, number } from '../formats.js'
+import { packState, unpackState } from '../msgpack/index.js'
+
+/** Memory of a change, and of a state, besides their bytes. */
+const CHANGE_BYTES = 256
+const STATE_BYTES = 2_048
+const COMPACT_BYTES_MIN = 65_536
+/** How many bytes of one sender's changes can await a snapshot, plus four times the size of all bases. */
+const QUOTA_BYTES = 33_554_432
+
+export type StateMessage =
+  | readonly ['change', name: string, id: number, change: Uint8Array]
+  | readonly ['attest', name: string, version: number, digest: string, length: number]
+  | readonly ['part', name: string, version: number, offset: number, part: Uint8Array]
+
+const short = (value: unknown): boolean =>
+  typeof value === 'string' && value.length <= NAME_BYTES_MAX && !/\p{Surrogate}/u.test(value)
+
+export const STATE_MESSAGE = new MessageFormat<StateMessage>({
+  change: [short, number, bytes],
+  attest: [short, number, short, Number.isSafeInteger],
+  part: [short, number, number, bytes],
+})
+
+export type StoredChange = readonly [sender: number, index: number, bytes: Uint8Array]
+
+export interface Attestation {
+  readonly member: number
+  readonly digest: string
+  readonly length: number
+  /** The snapshot, of which the member has published the first `received` bytes. */
+  snapshot: Uint8Array | null
+  received: number
+}
+
+export interface StoredState {
+  /** Null: the initial state. */
+  base: Uint8Array | null
+  baseVersion: number
+  readonly changes: StoredChange[]
+  changeBytes: number
+  /** The version of the next base; 0: none is due. */
+  target: number
+  attestations: Attestation[]
+}
+
+export const versionOf = ({ baseVersion, changes }: StoredState): number => baseVersion + changes.length
+
+const costOf = ([, , { length }]: StoredChange, version: number): number =>
+  length + CHANGE_BYTES + (version === 1 ? STATE_BYTES : 0)
+
+export class StateTable {
+  readonly #faultsMax: number
+  #states = new Map<string, StoredState>()
+  /** By sender: the cost of its changes in the table. */
+  #used: number[]
+  #baseBytes = 0
+
+  constructor({ size, faultsMax }: Pick<Roster, 'size' | 'faultsMax'>) {
+    this.#faultsMax = faultsMax
+    this.#used = new Array(size).fill(0)
+  }
+
+  get(name: string): StoredState | undefined {
+    return this.#states.get(name)
+  }
+
+  encode(): Uint8Array {
+    return packState([this.#states, this.#used, this.#baseBytes])
+  }
+
+  restore(encoded: Uint8Array): void {
+    ;[this.#states, this.#used, this.#baseBytes] = unpackState<[Map<string, StoredState>, number[], number]>(encoded)
+  }
+
+  /** Returns false if the sender has used up its quota. The change is then void. */
+  change(name: string, sender: number, index: number, encoded: Uint8Array): boolean {
+    if (this.#used[sender] >= QUOTA_BYTES + 4 * this.#baseBytes) return false
+    const state = this.get(name) ?? { base: null, baseVersion: 0, changes: [], changeBytes: 0, target: 0, attestations: [] }
+    const change: StoredChange = [sender, index, new Uint8Array(encoded)]
+    this.#states.set(name, state)
+    state.changes.push(change)
+    this.#account(state, sender, costOf(change, versionOf(state)))
+    this.#plan(state)
+    return true
+  }
+
+  attest(name: string, member: number, version: number, digest: string, length: number): void {
+    const state = this.get(name)
+    if (version === 0 || state?.target !== version) return
+    // A member attests again after a restart, perhaps with a corrected `snapshot`.
+    state.attestations = state.attestations.filter(each => each.member !== member)
+    state.attestations.push({ member, digest, length, snapshot: null, received: 0 })
+  }
+
+  /** The attestations that equal the member's, if one of them must be honest; otherwise none. */
+  certifiers({ attestations }: StoredState, member: number): Attestation[] {
+    const own = attestations.find(each => each.member === member)
+    const equal = attestations.filter(({ digest, length }) => digest === own?.digest && length === own.length)
+    return equal.length > this.#faultsMax ? equal : []
+  }
+
+  part(name: string, member: number, version: number, offset: number, part: Uint8Array): void {
+    const state = this.get(name)
+    if (state?.target !== version) return
+    const own = this.certifiers(state, member).find(each => each.member === member)
+    if (own?.received !== offset || part.length === 0 || offset + part.length > own.length) return
+    own.snapshot ??= new Uint8Array(own.length)
+    own.snapshot.set(part, offset)
+    own.received += part.length
+    if (own.received === own.length && digestOf(own.snapshot) === own.digest) this.#compact(state, own.snapshot)
+  }
+
+  #compact(state: StoredState, base: Uint8Array): void {
+    for (const change of state.changes.splice(0, state.target - state.baseVersion))
+      this.#account(state, change[0], -costOf(change, ++state.baseVersion))
+    this.#baseBytes += base.length - (state.base?.length ?? 0)
+    state.base = base
+    state.target = 0
+    state.attestations = []
+    this.#plan(state)
+  }
+
+  #account(state: StoredState, sender: number, cost: number): void {
+    state.changeBytes += cost
+    this.#used[sender] += cost
+  }
+
+  #plan(state: StoredState): void {
+    const isDue = state.changeBytes >= Math.max(COMPACT_BYTES_MIN, 2 * (state.base?.length ?? 0))
+    if (isDue && state.target === 0) state.target = versionOf(state)
+  }
+}

@@ -1,0 +1,34 @@
+import { hash } from 'node:crypto'
+import { checkFingerprints, fingerprintOf, type Key, parseKey } from '../byzantine/keys.js'
+import type { SignaturePort } from '../ports.js'
+import type { ByzantineOptions } from '../runtime/byzantine-options.js'
+
+const signatureOf = (fingerprint: string, text: string): Buffer => hash('sha512', `${fingerprint} ${text}`, 'buffer')
+
+/**
+ * Simulated signatures: ECDSA is slow, and random, so equal seeds would not give equal runs. A port signs only with the
+ * key that it was opened with. Besides real keys, any text that is not PEM stands for both keys of a pair.
+ */
+export class SimSignatures {
+  /** Keys are numbered as they appear, so a test may generate new ones for each run. */
+  readonly #numbers = new Map<string, string>()
+
+  open(name: string, { key, members }: ByzantineOptions): SignaturePort {
+    const fingerprints = new Map<string, string>()
+    for (const [member, each] of Object.entries(members))
+      fingerprints.set(member, this.#number(`byzantine.members.${member}`, each, 'public'))
+    const own = this.#number('byzantine.key', key, 'private')
+    checkFingerprints(name, own, fingerprints)
+    return {
+      fingerprints,
+      sign: text => signatureOf(own, text),
+      verify: (member, text, signature) => signatureOf(fingerprints.get(member)!, text).equals(signature),
+    }
+  }
+
+  #number(option: string, key: Key, type: 'private' | 'public'): string {
+    const id = typeof key === 'string' && !key.includes('-----BEGIN') ? key : fingerprintOf(parseKey(option, key, type))
+    if (!this.#numbers.has(id)) this.#numbers.set(id, String(this.#numbers.size))
+    return this.#numbers.get(id)!
+  }
+}
