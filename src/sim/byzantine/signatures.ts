@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto'
-import { checkFingerprints, fingerprintOf, type Key, parseKey } from '../byzantine/keys.js'
-import type { SignaturePort } from '../ports.js'
-import type { ByzantineOptions } from '../runtime/byzantine-options.js'
+import { checkFingerprints, fingerprintOf, type Key, parseKey } from '../../byzantine/keys.js'
+import type { SignaturePort } from '../../ports.js'
+import type { ByzantineOptions } from '../../runtime/byzantine-options.js'
 
 const signatureOf = (fingerprint: string, text: string): Buffer => hash('sha512', `${fingerprint} ${text}`, 'buffer')
 

@@ -1,0 +1,136 @@
+import type { Frame } from '../../byzantine/messages.js'
+import { FOUNDING_HEIGHTS } from '../../byzantine/statements.js'
+import type { Violation } from '../checkers/index.js'
+
+export interface Delivered {
+  readonly index: number
+  readonly from: string
+  readonly data: string
+  /** The index of the message before it; undefined after a start, or a skip to a checkpoint. */
+  readonly after: number | undefined
+}
+
+/** One process of an honest member. */
+export interface HonestLife {
+  readonly process: string
+  readonly name: string
+  readonly isAlive: boolean
+  readonly sent: readonly string[]
+  /** Number of sends that have neither resolved nor rejected. */
+  readonly unanswered: number
+  readonly delivered: readonly Delivered[]
+  /** The last index that it has delivered; undefined if it has delivered none since a start or a skip. */
+  readonly position: number | undefined
+  readonly states: readonly { readonly at: string; readonly state: string }[]
+  /** Its proposals, votes and round changes as they left its port. */
+  readonly frames: readonly Frame[]
+  readonly accused: readonly string[]
+}
+
+/** One lineage of a Byzantine group. */
+export interface ByzantineHistory {
+  /** In the order in which they started. */
+  readonly lives: readonly HonestLife[]
+  readonly faulty: ReadonlySet<string>
+  /** The network is healed, and a quorum of members is running. */
+  readonly mustProgress: boolean
+}
+
+type Finding = readonly [life: HonestLife, what: string]
+
+function* totalOrder({ lives }: ByzantineHistory): Generator<Finding> {
+  const sequence = new Map(lives.flatMap(({ delivered }) => delivered.map(each => [each.index, each] as const)))
+  const indexes = [...sequence.keys()].sort((a, b) => a - b)
+  const predecessors = new Map(indexes.map((index, i) => [index, indexes[i - 1]]))
+  for (const life of lives) {
+    let last = 0
+    for (const { index, from, data, after } of life.delivered) {
+      const other = sequence.get(index)!
+      if (other.from !== from || other.data !== data) yield [life, `delivered another message at index ${index}`]
+      if (index <= last || (after !== undefined && after !== predecessors.get(index)))
+        yield [life, `delivered index ${index} after ${last}`]
+      last = index
+    }
+  }
+}
+
+/** Each message of an honest sender, with how often it was sent, and delivered up to there. */
+function* counted({ lives, faulty }: ByzantineHistory): Generator<[HonestLife, Delivered, sent: number, nth: number]> {
+  const add = (counts: Map<string, number>, key: string): number => counts.set(key, (counts.get(key) ?? 0) + 1).get(key)!
+  const sent = new Map<string, number>()
+  for (const life of lives) for (const data of life.sent) add(sent, `${life.name} ${data}`)
+  for (const life of lives) {
+    const seen = new Map<string, number>()
+    for (const message of life.delivered.filter(({ from }) => !faulty.has(from))) {
+      const key = `${message.from} ${message.data}`
+      yield [life, message, sent.get(key) ?? 0, add(seen, key)]
+    }
+  }
+}
+
+function* integrity(history: ByzantineHistory): Generator<Finding> {
+  for (const [life, { index, from }, sent] of counted(history))
+    if (sent === 0) yield [life, `delivered a message at index ${index} that ${from} never sent`]
+}
+
+function* noDuplication(history: ByzantineHistory): Generator<Finding> {
+  for (const [life, { index, from }, sent, nth] of counted(history))
+    if (sent > 0 && nth > sent) yield [life, `delivered a message of ${from} again at index ${index}`]
+}
+
+/** Across all of its restarts, a member votes for one batch in a round, and its round changes hide no commit. */
+function* oneVote({ lives }: ByzantineHistory): Generator<Finding> {
+  const digests = new Map<string, string>()
+  const commits = new Map<string, number>()
+  for (const life of lives) {
+    for (const { proposal, vote: plain, change } of life.frames) {
+      const vote = proposal?.vote ?? plain
+      const { height, round } = (vote ?? change)!
+      if (height <= FOUNDING_HEIGHTS) continue
+      const place = `${life.name} ${height}`
+      const committed = commits.get(place) ?? -1
+      if (change && committed < round && change.locked <= committed) yield [life, `hid its commit at height ${height}`]
+      if (!vote) continue
+      if ((digests.get(`${place} ${round}`) ?? vote.digest) !== vote.digest)
+        yield [life, `voted for two batches at height ${height}, round ${round}`]
+      digests.set(`${place} ${round}`, vote.digest)
+      if (vote.isCommit) commits.set(place, round)
+    }
+  }
+}
+
+function* justAccusation({ lives, faulty }: ByzantineHistory): Generator<Finding> {
+  for (const life of lives)
+    for (const name of life.accused) if (!faulty.has(name)) yield [life, `accused ${name}, which is honest`]
+}
+
+function* equalStates({ lives }: ByzantineHistory): Generator<Finding> {
+  const states = new Map(lives.flatMap(life => life.states.map(({ at, state }) => [at, state] as const)))
+  for (const life of lives)
+    for (const { at, state } of life.states) if (states.get(at) !== state) yield [life, `has another state at ${at}`]
+}
+
+function* termination({ lives, mustProgress }: ByzantineHistory): Generator<Finding> {
+  const last = Math.max(0, ...lives.map(({ position }) => position ?? 0))
+  for (const life of lives.filter(({ isAlive }) => isAlive && mustProgress)) {
+    if (life.unanswered > 0) yield [life, `has ${life.unanswered} sends that never ended`]
+    if ((life.position ?? last) < last) yield [life, `stopped at index ${life.position} of ${last}`]
+  }
+}
+
+const CHECKERS = {
+  'total-order': totalOrder,
+  integrity,
+  'no-duplication': noDuplication,
+  'one-vote': oneVote,
+  'just-accusation': justAccusation,
+  state: equalStates,
+  termination,
+}
+
+export const BYZANTINE_GUARANTEES: readonly string[] = Object.keys(CHECKERS)
+
+export const checkByzantine = (history: ByzantineHistory): Violation[] =>
+  Object.entries(CHECKERS).flatMap(([checker, check]) =>
+    Array.from(check(history), ([{ process }, what]) => ({ checker, process, what })),
+  )
