@@ -31,14 +31,18 @@ const LAYERS = {
   log: { layers: ['types', 'errors', 'ports', 'wire'], node: ['zlib'] },
   view: { layers: [...BASICS, 'multicast', 'ordering', 'membership'] },
   engine: { layers: [...BASICS, 'membership', 'view'] },
-  byzantine: { layers: [...BASICS, 'ports'], node: ['crypto'] },
+  byzantine: { layers: [...BASICS, 'message', 'ports', 'log', 'view', 'engine'], node: ['crypto'] },
 
   runtime: { layers: [...BELOW_RUNTIME, 'multicast', 'engine', 'byzantine'], node: true, packages: ['pino'] },
-  services: { layers: [...BELOW_RUNTIME, 'runtime', 'paxos', 'commit'], node: true, packages: ['@msgpack/msgpack'] },
-  group: { layers: [...BELOW_RUNTIME, 'engine', 'runtime', 'services'], node: true },
+  services: {
+    layers: [...BELOW_RUNTIME, 'runtime', 'paxos', 'commit', 'byzantine'],
+    node: true,
+    packages: ['@msgpack/msgpack'],
+  },
+  group: { layers: [...BELOW_RUNTIME, 'engine', 'byzantine', 'runtime', 'services'], node: true },
 
   node: {
-    layers: ['types', 'errors', 'slab', 'ports', 'wire', 'log'],
+    layers: ['types', 'errors', 'slab', 'ports', 'wire', 'log', 'byzantine'],
     node: true,
     packages: ['dgram-as-promised', 'koffi'],
   },

@@ -12,5 +12,5 @@ execFileSync(process.execPath, [
   ...['--no-verify', '--no-convert', '--no-delimited', '--no-typeurl', '--no-service'],
   // protobuf.js shares a root by name within a process, where another release of tutti would replace these classes.
   ...['-r', `tutti-${version}`],
-  ...['-o', 'src/wire/generated/control.js', 'proto/control.proto', 'proto/log.proto'],
+  ...['-o', 'src/wire/generated/control.js', 'proto/control.proto', 'proto/log.proto', 'proto/byzantine.proto'],
 ])

@@ -5,7 +5,7 @@
 export const ERROR_CODES = [
   /** An option or an argument has a wrong type, unit or range, or does not fit the options of the group. */
   'ERR_TUTTI_OPTION',
-  /** This release does not have the option or the command yet. */
+  /** This release does not have the option or the command yet, or a Byzantine group refuses it. */
   'ERR_TUTTI_UNSUPPORTED',
   /** This host has no network interface with that name or address. */
   'ERR_TUTTI_INTERFACE',
@@ -19,6 +19,8 @@ export const ERROR_CODES = [
   'ERR_TUTTI_MESSAGE_SIZE',
   /** The group already has a live member with that name. */
   'ERR_TUTTI_NAME',
+  /** The others in a Byzantine group have another list of members, or other shared options. */
+  'ERR_TUTTI_MEMBERS',
   /** The group uses another version of the protocol. */
   'ERR_TUTTI_VERSION',
   /** The member that the message is for is not in the view. */

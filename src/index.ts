@@ -11,6 +11,7 @@ import { checkSignals, leaveOn } from './node/leave-on.js'
 import { openMovingNetwork } from './node/moving-network.js'
 import { NodeClock } from './node/node-clock.js'
 import { NodeRandom } from './node/node-random.js'
+import { openSignatures } from './node/signatures.js'
 import { openUdpNetwork } from './node/udp-network.js'
 import type { NetworkPort } from './ports.js'
 import type { JoinOptions } from './runtime/join-options.js'
@@ -28,13 +29,14 @@ export async function join(group: string, options: JoinOptions = {}): Promise<Gr
   const clock = new NodeClock()
   const random = new NodeRandom()
   const signals = checkSignals(options.leaveOn)
+  const signatures = checked.byzantine && openSignatures(checked.name, checked.byzantine.key, checked.byzantine.members)
   const visited = new PersistentState()
   const log = checked.log && (await openFileLog({ ...checked.log, group, visit: records => visited.takeAll(records) }))
   const network = await openNetwork(checked, random).catch(async error => {
     await log?.close()
     throw error
   })
-  return openChecked(checked, { network, clock, random, log }, group => leaveOn(signals, group), visited)
+  return openChecked(checked, { network, clock, random, log, signatures }, group => leaveOn(signals, group), visited)
 }
 
 export type ObserverOptions = Pick<JoinOptions, 'interface' | 'address' | 'port' | 'ttl' | 'peers'>
@@ -67,7 +69,9 @@ export type { GroupEvents } from './group/listeners.js'
 export { Observer } from './group/observer.js'
 export { openGroup } from './group/open-group.js'
 export { type InterfaceReport, type ProbeReport, probe } from './node/probe.js'
-export type { ClockPort, NetworkHandler, NetworkPort, Ports, RandomPort } from './ports.js'
+export { verifyProof } from './node/signatures.js'
+export type { ClockPort, NetworkHandler, NetworkPort, Ports, RandomPort, SignaturePort } from './ports.js'
+export type { ByzantineOptions } from './runtime/byzantine-options.js'
 export type { JoinOptions, Limits, LogOptions } from './runtime/join-options.js'
 export type { SendOptions, TellOptions } from './runtime/send-options.js'
 export type { Sent } from './runtime/send-queue.js'
@@ -82,6 +86,8 @@ export type {
   Endpoint,
   ExcludedEvent,
   ExclusionReason,
+  FaultProof,
+  FaultyEvent,
   GroupState,
   Member,
   MemberReport,

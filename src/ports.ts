@@ -12,6 +12,17 @@ export interface Ports {
   readonly random: RandomPort
   /** Undefined: this member keeps no log. */
   readonly log?: LogPort
+  /** Required in a Byzantine group. */
+  readonly signatures?: SignaturePort
+}
+
+/** Signs with this member's key, and verifies with those of the members. */
+export interface SignaturePort {
+  /** By member name: a text that identifies its public key, the same at every member. */
+  readonly fingerprints: ReadonlyMap<string, string>
+  /** Returns 64 bytes. */
+  sign(text: string): Uint8Array
+  verify(member: string, text: string, signature: Uint8Array): boolean
 }
 
 /** Receives the input of a network port. Its methods never throw. */

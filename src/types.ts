@@ -62,6 +62,19 @@ export interface MergedEvent {
   readonly won: boolean
 }
 
+/** Two signed statements of one member that contradict each other. It is plain JSON; `verifyProof` checks it. */
+export interface FaultProof {
+  readonly member: string
+  /** Each signature is ECDSA with P-256 and SHA-256 over the text: r and s, in base64. */
+  readonly statements: readonly { readonly text: string; readonly signature: string }[]
+}
+
+/** A member of a Byzantine group has provably violated the protocol. */
+export interface FaultyEvent {
+  readonly member: Member
+  readonly proof: FaultProof
+}
+
 /** State and counters of a member, which it reports also without a quorum. */
 export interface MemberReport {
   readonly name: string
@@ -155,7 +168,7 @@ export type Snapshot = Uint8Array | string | Iterable<Uint8Array | string> | Asy
 
 /** Where a state comes from. */
 export interface StateOrigin {
-  /** The member that has sent it; undefined: it is a checkpoint in this member's own log. */
+  /** The member that has sent it; undefined: it is a checkpoint in this member's own log, or of a Byzantine group. */
   readonly from: Member | undefined
   /** Index of the last message in total order that is part of the state. */
   readonly index: number

@@ -203,7 +203,8 @@ export class Agreement {
     // The timeout comes first, or a primary that censors would get this member's vote at every new height.
     for (let round = -1; round !== consensus.round; ) {
       round = consensus.round
-      if (this.#pacemaker.isDue(consensus, sinceMs, this.#host.isConvicted(consensus.primary), nowMs)) consensus.timeOut()
+      if (this.#pacemaker.isDue(consensus, sinceMs, this.#host.isConvicted(consensus.primary), nowMs))
+        consensus.timeOut()
       else consensus.vote()
     }
   }

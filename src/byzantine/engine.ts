@@ -249,8 +249,11 @@ export class ByzantineEngine implements MemberEngine {
     const strangers = this.status.hasView ? undefined : this.#peers.dissenters('roster', this.#nowMs)
     const refounders = this.#peers.dissenters('lineage', this.#nowMs)
     if (strangers !== undefined) {
-      const shared = 'byzantine.members, byzantine.checkpointBytes, limits.messageBytesMax, and the use of `state` and `log`'
-      this.#close(new TuttiError('ERR_TUTTI_MEMBERS', `${strangers.join(', ')} have other options: ${shared} must be equal`))
+      const shared =
+        'byzantine.members, byzantine.checkpointBytes, limits.messageBytesMax, and the use of `state` and `log`'
+      this.#close(
+        new TuttiError('ERR_TUTTI_MEMBERS', `${strangers.join(', ')} have other options: ${shared} must be equal`),
+      )
     } else if (refounders !== undefined) {
       const remedy = this.isLogged ? 'join with an empty log directory' : 'join again'
       this.#close(new TuttiError('ERR_TUTTI_LINEAGE', `${refounders.join(', ')} have begun another history: ${remedy}`))
@@ -350,7 +353,10 @@ export class ByzantineEngine implements MemberEngine {
     this.#publisher.begin(ledger.position.lineage, checkpoint?.state, index)
     for (let height = (checkpoint?.height ?? 0) + 1; height < ledger.height; height++) {
       const entry = ledger.at(height)!
-      this.#deliver({ ...entry, runs: ledger.runsOf(entry.blocks) }, height > this.#recovered.height ? 'backlog' : 'log')
+      this.#deliver(
+        { ...entry, runs: ledger.runsOf(entry.blocks) },
+        height > this.#recovered.height ? 'backlog' : 'log',
+      )
     }
     if (journal === undefined) return
     const replayed = Math.max(0, this.#recovered.index - index)
@@ -360,7 +366,8 @@ export class ByzantineEngine implements MemberEngine {
   #deliver(entry: ParsedEntry, source: 'live' | 'backlog' | 'log'): void {
     const { position } = entry
     this.#publisher.deliver(entry, this.#claimant.decided | 0, source)
-    if (position.weight === 0) this.#publisher.checkpoint({ save: state => this.#save(position, state) }, position.index)
+    if (position.weight === 0)
+      this.#publisher.checkpoint({ save: state => this.#save(position, state) }, position.index)
   }
 
   #save(position: Position, state: readonly Uint8Array[] | null): void {

@@ -96,7 +96,12 @@ export class Peers {
   }
 
   /** Takes a status. Returns undefined if it is forged, or replayed from another endpoint. */
-  hear(signed: SignedStatus, from: Endpoint, lineage: string, nowMs: number): { peer: Peer; isNew: boolean } | undefined {
+  hear(
+    signed: SignedStatus,
+    from: Endpoint,
+    lineage: string,
+    nowMs: number,
+  ): { peer: Peer; isNew: boolean } | undefined {
     const peer = this.all.find(({ name }) => name === signed.name)
     const status = STATUS.decode(signed.status)
     if (peer === undefined || status === null || !isSame(status, from)) return undefined

@@ -82,14 +82,26 @@ export class Publisher {
 
   checkpoint(checkpoint: CheckpointTask, index: number): void {
     const view = this.view!
-    this.#outbox.deliveries.push({ type: 'state', view, provider: null, receivers: [], index, isFirst: false, checkpoint })
+    this.#outbox.deliveries.push({
+      type: 'state',
+      view,
+      provider: null,
+      receivers: [],
+      index,
+      isFirst: false,
+      checkpoint,
+    })
   }
 
   /**
    * @param decided  the ordinal of this member's last decided block
    * @param source  only live messages count as unread: the application cannot read the others before `join` resolves
    */
-  deliver({ decision, blocks, runs, position }: ParsedEntry, decided: number, source: 'live' | 'backlog' | 'log'): void {
+  deliver(
+    { decision, blocks, runs, position }: ParsedEntry,
+    decided: number,
+    source: 'live' | 'backlog' | 'log',
+  ): void {
     const total = runs.flat().reduce((sum, run) => sum + (run?.count ?? 0), 0)
     let index = position.index - total + 1
     this.#counters.messagesIn += total
@@ -99,7 +111,19 @@ export class Publisher {
       const slab = new Slab(blocks[i], null)
       for (const { channel, count, spans } of runs[i] ?? []) {
         const delivery = new Delivery(
-          'messages', this.members[sender], VIEW, 'total', true, index, sender, decided, slab, false, spans.length / 3, channel, source === 'log',
+          'messages',
+          this.members[sender],
+          VIEW,
+          'total',
+          true,
+          index,
+          sender,
+          decided,
+          slab,
+          false,
+          spans.length / 3,
+          channel,
+          source === 'log',
         )
         for (let at = 0; at < spans.length; at += 3) delivery.add(decided, spans[at], spans[at + 1], spans[at + 2])
         index += count

@@ -10,5 +10,8 @@ type ViewChanges = 'refused' | 'resumed' | 'probe' | 'reform' | 'stateReceived' 
 /** What the runtime drives: the crash-tolerant `Engine`, which documents each part, or the Byzantine one. */
 export interface MemberEngine extends Pick<Engine, State | Inputs>, Partial<Pick<Engine, ViewChanges>> {
   readonly self: Pick<Peer, 'name' | 'incarnation' | 'endpoint' | 'role'>
-  readonly status: Pick<MemberStatus, 'hasView' | 'hasQuorum' | 'leader' | 'blocker' | 'unanswered' | 'formerLeasesEndMs'>
+  readonly status: Pick<
+    MemberStatus,
+    'hasView' | 'hasQuorum' | 'leader' | 'blocker' | 'unanswered' | 'formerLeasesEndMs'
+  >
 }

@@ -11,6 +11,8 @@ export interface Blocker {
   readonly reason: BlockReason | JoinBlockerReason
   /** Names of the members for which this one waits. */
   readonly members: readonly string[]
+  /** Replaces the usual remedy for the reason. */
+  readonly remedy?: string
 }
 
 /** How often the leader is determined again. */

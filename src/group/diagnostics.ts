@@ -8,7 +8,7 @@ import type { Reporter } from '../runtime/context.js'
 import type { Lost } from '../runtime/in-flight.js'
 import type { CheckedOptions } from '../runtime/options.js'
 import type { Waiting } from '../runtime/wait-monitor.js'
-import type { Endpoint, ExclusionReason, Member, View, ViewChange } from '../types.js'
+import type { Endpoint, ExclusionReason, FaultyEvent, Member, View, ViewChange } from '../types.js'
 import type { GroupEvents, Listeners } from './listeners.js'
 
 /** The group whose events these are. */
@@ -26,6 +26,8 @@ export class Diagnostics implements Reporter {
   readonly #options: CheckedOptions
   readonly #listeners: Listeners
   #hasQuorum = false
+  /** Faults that were found before the application could listen; null afterwards. */
+  #earlyFaults: FaultyEvent[] | null = []
 
   constructor(group: Subject, options: CheckedOptions, listeners: Listeners) {
     this.#group = group
@@ -47,6 +49,8 @@ export class Diagnostics implements Reporter {
     if (event.type === 'quorum') this.#quorum(event.hasQuorum)
     else if (event.type === 'leader') this.#listeners.safely(() => group.emit('leader', event.leader))
     else if (event.type === 'conflict') this.#conflict(event.at)
+    else if (event.type === 'faulty') this.#faulty(event.fault)
+    else if (event.type === 'diverged') this.#diverged(event.index, event.members)
     else if (event.type === 'outdated') this.#outdated(event.at)
     else if (event.type === 'report') this.#listeners.safely(() => group.emit('report', event.report))
     else if (event.type === 'unblocked') this.#listeners.safely(() => group.emit('unblocked', event.reason))
@@ -55,6 +59,26 @@ export class Diagnostics implements Reporter {
       blockedChannel.publish({ group, reason, waiting })
       this.#listeners.safely(() => group.emit('blocked', reason, waiting))
     }
+  }
+
+  /** `join` has resolved, and the application has had a turn to add its listeners. */
+  joined(): void {
+    const faults = this.#earlyFaults ?? []
+    this.#earlyFaults = null
+    for (const fault of faults) this.#faulty(fault)
+  }
+
+  #faulty(fault: FaultyEvent): void {
+    if (this.#earlyFaults !== null) this.#earlyFaults.push(fault)
+    else if (this.#group.listenerCount('faulty') > 0) this.#listeners.safely(() => this.#group.emit('faulty', fault))
+    else this.warn('TUTTI_FAULTY', `${fault.member.name} is faulty; proof: ${JSON.stringify(fault.proof)}`)
+  }
+
+  #diverged(index: number, members: readonly string[]): void {
+    const problem = `this member's checkpoint at index ${index} differs from those of ${members.join(', ')}`
+    this.alert(
+      new TuttiError('ERR_TUTTI_STATE', `${problem}: state.snapshot must return the same bytes at all members`),
+    )
   }
 
   /** The disk of the log is full, or has room again. */

@@ -1,4 +1,7 @@
 import type { Deferred } from '../async.js'
+import type { Membership } from '../byzantine/agreement.js'
+import { ByzantineEngine } from '../byzantine/engine.js'
+import type { ByzantineJournal } from '../byzantine/journal.js'
 import type { DeliveredEvent, StateEvent } from '../delivery.js'
 import { Engine, type EngineConfig, type EngineEvent } from '../engine/engine.js'
 import { TuttiError } from '../errors.js'
@@ -15,6 +18,8 @@ import { ReadAhead } from '../runtime/read-ahead.js'
 import { SendManager } from '../runtime/send-manager.js'
 import { ServiceRegistry } from '../runtime/service-registry.js'
 import type { Transfer, TransferListener } from '../runtime/transfer.js'
+import { CheckpointTransfer } from '../services/byzantine/checkpoint-transfer.js'
+import { BYZANTINE_STATES_CHANNEL, ByzantineReplicas } from '../services/byzantine/replicas.js'
 import type { Checkpoint } from '../services/checkpoint/checkpointer.js'
 import { DURABILITY_CHANNEL, Durability } from '../services/durability.js'
 import type { StateCallOptions, StateInfo } from '../services/replica/administration.js'
@@ -59,6 +64,8 @@ export class Group extends Messenger {
   readonly #services: ServiceRegistry
   readonly #replicas: ReplicaManager
   readonly #logTransfer: LogTransfer | undefined
+  readonly #byzantineReplicas: ByzantineReplicas | undefined
+  readonly #byzantineJournal: ByzantineJournal | undefined
   readonly #transfer: Transfer
   readonly #dispatcher: Dispatcher
   readonly #leaseWaiter: LeaseWaiter
@@ -70,7 +77,13 @@ export class Group extends Messenger {
   #headcount = 0
 
   /** @internal Use `join`, or `openGroup` with your own ports. @param persisted  read from the log, if there is one */
-  constructor(options: CheckedOptions, ports: Ports, ready: Deferred<Group>, persisted?: PersistentState) {
+  constructor(
+    options: CheckedOptions,
+    ports: Ports,
+    ready: Deferred<Group>,
+    persisted?: PersistentState,
+    byzantine?: Membership,
+  ) {
     super(options.group, 0)
     this.name = options.group
     this.#ports = ports
@@ -81,7 +94,9 @@ export class Group extends Messenger {
       mayVote: incarnation => this.#replicas.mayVote(incarnation),
       hasChanges: () => this.#replicas.hasChanges,
     }
-    const engine = new Engine(this.#config, randomId(this.#config.random), ports.clock.now())
+    const engine = byzantine
+      ? new ByzantineEngine(this.#config, byzantine, ports.clock.now())
+      : new Engine(this.#config, randomId(this.#config.random), ports.clock.now())
     this.#driver = new Driver(engine, ports, this.#driverSink(), options.heldBytesMax, persisted)
     const pending = () => pendingCall(this.#context, this.#sends, this.#services, this.#transfer)
     const context = new MemberContext(options, this.#driver, ports.clock, this.#diagnostics, pending)
@@ -111,13 +126,23 @@ export class Group extends Messenger {
     this.#logTransfer =
       context.journal &&
       new LogTransfer(services.channel(LOG_CHANNEL), context, this.events, listener, this.#replicas, durability)
-    this.#transfer =
-      this.#logTransfer ?? new SnapshotTransfer(services.channel(SNAPSHOT_CHANNEL), context, this.events, listener)
+    this.#byzantineJournal = byzantine?.journal
+    this.#byzantineReplicas =
+      byzantine && new ByzantineReplicas(services.channel(BYZANTINE_STATES_CHANNEL), context, byzantine.roster)
+    this.#transfer = this.#byzantineReplicas
+      ? new CheckpointTransfer(this.#byzantineReplicas, context, this.events, listener)
+      : (this.#logTransfer ?? new SnapshotTransfer(services.channel(SNAPSHOT_CHANNEL), context, this.events, listener))
     this.#dispatcher = new Dispatcher(context, this.#queues, readAhead, services, this.#transfer)
     this.#leaseWaiter = new LeaseWaiter(context)
     this.#messaging = { context, sends, readAhead, requests, durability }
     this.connect(this.#messaging)
     context.waits.begin()
+    this.#byzantineJournal?.start({
+      progressed: () => this.#driver.poke(),
+      full: isFull => this.#diagnostics.diskFull(isFull),
+      checkpointFailed: error => this.#diagnostics.alert(error),
+      failed: error => this.#close(error),
+    })
     this.#driver.start()
   }
 
@@ -150,7 +175,8 @@ export class Group extends Messenger {
   }
 
   /** Resolves when that member can no longer act for the group: it is out of the view, and has noticed that, or its process has ended. */
-  gone({ incarnation }: Pick<Member, 'incarnation'>): Promise<void> {
+  async gone({ incarnation }: Pick<Member, 'incarnation'>): Promise<void> {
+    this.#context.requireTrust('gone')
     return this.#leaseWaiter.gone(incarnation)
   }
 
@@ -182,11 +208,12 @@ export class Group extends Messenger {
    * replicate it, or the initial one if there is none.
    */
   replicate<State, Change>(name: string, options: ReplicaOptions<State, Change>): Promise<Replica<State, Change>> {
-    return this.#replicas.open(name, options)
+    return (this.#byzantineReplicas ?? this.#replicas).open(name, options)
   }
 
   /** Lists the replicated states of the group, whether this member has opened them or not. */
-  states(options: StateCallOptions = {}): Promise<StateInfo[]> {
+  async states(options: StateCallOptions = {}): Promise<StateInfo[]> {
+    this.#context.requireTrust('states')
     return this.#replicas.administration.list(options)
   }
 
@@ -194,18 +221,20 @@ export class Group extends Messenger {
    * Stops waiting for the holders of a replicated state that are outside the group. The state continues from the best
    * copy in the group, or from `initial()`. Changes that only those holders have are lost.
    */
-  acceptLoss(name: string, options: StateCallOptions = {}): Promise<void> {
+  async acceptLoss(name: string, options: StateCallOptions = {}): Promise<void> {
+    this.#context.requireTrust('acceptLoss')
     return this.#replicas.administration.acceptLoss(name, options)
   }
 
   /** Deletes a replicated state from the logs and the witnesses. Rejects while an application has it open. */
-  dropState(name: string, options: StateCallOptions = {}): Promise<void> {
+  async dropState(name: string, options: StateCallOptions = {}): Promise<void> {
+    this.#context.requireTrust('dropState')
     return this.#replicas.administration.drop(name, options)
   }
 
   /** Whether this member keeps a message log. */
   get hasLog(): boolean {
-    return this.#driver.journal !== undefined
+    return this.#ports.log !== undefined
   }
 
   /**
@@ -215,6 +244,7 @@ export class Group extends Messenger {
    */
   async checkpoint(state?: Checkpoint): Promise<{ readonly index: number }> {
     this.#lifecycle.checkOpen()
+    this.#context.requireTrust('a manual checkpoint')
     if (this.#logTransfer === undefined) throw new TuttiError('ERR_TUTTI_OPTION', 'this member keeps no log')
     return this.#logTransfer.checkpoints.save(state)
   }
@@ -239,6 +269,7 @@ export class Group extends Messenger {
    */
   reform(): void {
     this.#lifecycle.checkOpen()
+    this.#context.requireTrust('reform')
     this.#driver.reform()
   }
 
@@ -251,6 +282,7 @@ export class Group extends Messenger {
    * without a quorum.
    */
   survey(): MemberReport {
+    this.#context.requireTrust('survey')
     return this.#driver.survey()
   }
 
@@ -321,7 +353,10 @@ export class Group extends Messenger {
     this.events.begin()
     this.#ready.resolve(this)
     // One turn later, the application has added its listeners.
-    this.#ports.clock.defer(() => this.#services.joined())
+    this.#ports.clock.defer(() => {
+      this.#services.joined()
+      this.#diagnostics.joined()
+    })
   }
 
   #installed({ view, change, agreed }: ViewEvent): void {
@@ -374,7 +409,7 @@ export class Group extends Messenger {
     // The 'lost' events come one turn later, and before 'left'.
     const { nextTurn } = this.#context
     this.#driver
-      .close(this.#logTransfer?.close())
+      .close(this.#logTransfer?.close() ?? this.#byzantineJournal?.idle)
       .then(nextTurn, nextTurn)
       .then(() => {
         if (!this.#lifecycle.hasJoined) this.#ready.reject(error ?? this.#lifecycle.error)

@@ -7,7 +7,7 @@ import type { EventQueueOutlet } from '../runtime/event-queue.js'
 import type { Sent } from '../runtime/send-queue.js'
 import type { Waiting } from '../runtime/wait-monitor.js'
 import type { Request } from '../services/request.js'
-import type { ExclusionReason, Member, MemberReport, RecoveredEvent, View, ViewChange } from '../types.js'
+import type { ExclusionReason, FaultyEvent, Member, MemberReport, RecoveredEvent, View, ViewChange } from '../types.js'
 import type { BlockReason } from '../view/outbox.js'
 
 /** The events of a group, with the arguments of their listeners. */
@@ -47,6 +47,8 @@ export interface GroupEvents {
   quorum: [hasQuorum: boolean]
   /** `send` or `leave` takes more than two seconds, or an excluded member cannot rejoin. For `join` itself there is the option `waiting`. */
   waiting: [waiting: Waiting]
+  /** In a Byzantine group: a member has signed two statements that contradict each other. Once for each member. */
+  faulty: [fault: FaultyEvent]
   error: [error: TuttiError]
   /** The last event. */
   left: []

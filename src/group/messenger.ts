@@ -69,13 +69,15 @@ export abstract class Messenger extends EventEmitter<GroupEvents> {
     const { sends, durability } = this.#messaging
     const messageClass = this.#classOf(options)
     const sent = await sends.toGroup.send(this.#check(data, options?.signal), messageClass, options?.signal)
-    if (options?.durable) await durability.confirm()
+    // A Byzantine group decides only what a quorum has on disk.
+    if (options?.durable && this.#messaging.context.options.byzantine === undefined) await durability.confirm()
     return sent
   }
 
   /** Sends a message to one member of the view, in the order of the calls. Otherwise like `send`. @param to  its name, or the member */
   async tell(to: string | Member, data: Uint8Array | string, options?: TellOptions): Promise<Sent> {
     const { sends, context } = this.#messaging
+    context.requireTrust('tell')
     if (options !== undefined) checkSendOptions(options, true)
     const bytes = this.#check(data, options?.signal)
     return sends.to(addressee(to, context.view).incarnation).send(bytes, this.#channelClass, options?.signal)
@@ -85,7 +87,8 @@ export abstract class Messenger extends EventEmitter<GroupEvents> {
    * Sends a request to one member of the view, and resolves with its reply. The other member gets the event 'request'. Rejects if it has no listener for that,
    * or if one of the two leaves the group first. While 256 requests to a member have no reply, further ones wait.
    */
-  ask(to: string | Member, data: Uint8Array | string, options?: TellOptions): Promise<Reply> {
+  async ask(to: string | Member, data: Uint8Array | string, options?: TellOptions): Promise<Reply> {
+    this.#messaging.context.requireTrust('ask')
     return this.#messaging.requests.ask(this.#tag, to, data, options)
   }
 

@@ -1,10 +1,12 @@
 import { aborted, deferred, onAbort } from '../async.js'
+import type { Membership } from '../byzantine/agreement.js'
 import { TuttiError } from '../errors.js'
 import type { PersistentState } from '../log/persistent-state.js'
 import { readPersistentState } from '../log/read-persistent-state.js'
 import type { Ports } from '../ports.js'
 import type { JoinOptions } from '../runtime/join-options.js'
 import { type CheckedOptions, checkOptions } from '../runtime/options.js'
+import { openMembership } from './byzantine.js'
 import { Group } from './group.js'
 
 /**
@@ -31,8 +33,10 @@ export async function openChecked(
 ): Promise<Group> {
   const { signal } = options
   let persisted: PersistentState | undefined
+  let membership: Membership | undefined
   try {
-    persisted = ports.log && (await readPersistentState(ports.log, visited))
+    if (options.byzantine !== undefined) membership = await openMembership(options, ports)
+    else persisted = ports.log && (await readPersistentState(ports.log, visited))
     if (persisted?.isSalvaged) throw salvaged(options.log?.dir)
     if (signal?.aborted) throw aborted(signal)
   } catch (error) {
@@ -40,7 +44,7 @@ export async function openChecked(
     throw error
   }
   const ready = deferred<Group>()
-  const group = new Group(options, ports, ready, persisted)
+  const group = new Group(options, ports, ready, persisted, membership)
   created(group)
   const detach = onAbort(signal, () => {
     ready.reject(aborted(signal!))

@@ -1,4 +1,5 @@
-import type { Blocker, Engine } from '../engine/engine.js'
+import type { Blocker } from '../engine/engine.js'
+import type { MemberEngine } from '../engine/member-engine.js'
 import type { MemberContext } from '../runtime/context.js'
 import type { SendManager } from '../runtime/send-manager.js'
 import type { ServiceRegistry } from '../runtime/service-registry.js'
@@ -41,6 +42,7 @@ function blocked(
   const { phase } = lifecycle
   const { port, expect } = options
   const engineBlocker = driver.blocker
+  if (engineBlocker?.remedy !== undefined) return { call, ...engineBlocker, remedy: engineBlocker.remedy }
   const lacksMembers = phase === 'joining' && (!engine.status.hasView || headcount(engine.view) < expect)
   const { provider, receivedBytes } = transfer
   if (engineBlocker === null && provider !== undefined && phase !== 'leaving') {
@@ -91,7 +93,7 @@ function unanswered(call: Waiting['call'], { driver }: MemberContext, sends: Sen
 }
 
 /** Whether the member does not have the state of the group yet. */
-const isReceiving = (name: string, { view }: Engine): boolean =>
+const isReceiving = (name: string, { view }: MemberEngine): boolean =>
   view.members.some(member => member.name === name && member.state === 'awaited')
 
 /** The number of ports from which the members of one host take theirs; see src/node/udp-network.ts. */

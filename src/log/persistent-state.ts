@@ -40,6 +40,8 @@ export class PersistentState {
   readonly records = new RecordIndex()
   /** The log may lack messages and votes, so it does not count in its group. It can only begin a new history. */
   isSalvaged = false
+  /** A member of a Byzantine group wrote the log, so nothing else here applies. */
+  isByzantine = false
   /** The highest ballot of a restart that this member has promised. */
   promised = 0
   /** Its vote for the newest view; null: none. */
@@ -87,6 +89,7 @@ export class PersistentState {
   }
 
   #apply(record: LogRecord): void {
+    this.isByzantine ||= typeOf(record) === 'byzantine'
     this.isSalvaged = typeOf(record) === 'lost'
     if (typeOf(record) === 'messages') {
       const { index, count, channel } = messagesHead(record)

@@ -1,3 +1,4 @@
+import { TuttiError } from '../errors.js'
 import type { LogPort } from '../ports.js'
 import { lastState } from './checkpoint-state.js'
 import { PersistentState } from './persistent-state.js'
@@ -9,6 +10,8 @@ import { PersistentState } from './persistent-state.js'
 export async function readPersistentState(port: LogPort, visited?: PersistentState): Promise<PersistentState> {
   const persisted = visited ?? new PersistentState()
   if (visited === undefined) for await (const records of port.read(1)) persisted.takeAll(records)
+  if (persisted.isByzantine)
+    throw new TuttiError('ERR_TUTTI_OPTION', 'the log belongs to a Byzantine group, and needs the option `byzantine`')
   const state = await lastState(port, persisted)
   if (state !== undefined) persisted.begin(state.header, state.number)
   return persisted

@@ -10,6 +10,9 @@ export const RECORD_TYPES = {
   view: 2,
   vote: 3,
   cut: 4,
+  /** In a Byzantine group: a `JournalRecord` of proto/byzantine.proto, and a block of messages. */
+  byzantine: 5,
+  block: 6,
 } as const
 
 export type RecordType = keyof typeof RECORD_TYPES
@@ -50,6 +53,6 @@ const TYPE_NAMES = Object.keys(RECORD_TYPES) as RecordType[]
  */
 export function decodeRecord(record: LogRecord): DecodedRecord | undefined {
   const type = typeOf(record)
-  if (type === undefined || type === 'messages' || type === 'lost') return undefined
+  if (type !== 'view' && type !== 'vote' && type !== 'cut') return undefined
   return { number: record.number, type, body: MESSAGES[type].decode(record.body) } as DecodedRecord
 }

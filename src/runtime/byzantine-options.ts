@@ -13,7 +13,12 @@ export interface ByzantineOptions {
   checkpointBytes?: number | undefined
 }
 
-export type CheckedByzantineOptions = { readonly [Name in keyof ByzantineOptions]-?: NonNullable<ByzantineOptions[Name]> }
+export type CheckedByzantineOptions = {
+  readonly [Name in keyof ByzantineOptions]-?: NonNullable<ByzantineOptions[Name]>
+}
 
 export const untrusted = (what: string): TuttiError =>
-  new TuttiError('ERR_TUTTI_UNSUPPORTED', `a Byzantine group does not support ${what}, which would trust a single member`)
+  new TuttiError(
+    'ERR_TUTTI_UNSUPPORTED',
+    `a Byzantine group does not support ${what}, which would trust a single member`,
+  )

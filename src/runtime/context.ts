@@ -1,7 +1,8 @@
-import type { Engine } from '../engine/engine.js'
+import type { MemberEngine } from '../engine/member-engine.js'
 import type { TuttiError } from '../errors.js'
 import type { ClockPort } from '../ports.js'
 import type { Member, View } from '../types.js'
+import { untrusted } from './byzantine-options.js'
 import type { Driver } from './driver.js'
 import type { Journal } from './journal.js'
 import { Lifecycle } from './lifecycle.js'
@@ -54,7 +55,7 @@ export class MemberContext {
   }
 
   /** Each incarnation has an engine of its own. */
-  get engine(): Engine {
+  get engine(): MemberEngine {
     return this.driver.engine
   }
 
@@ -83,6 +84,11 @@ export class MemberContext {
       this.view?.members.find(isWanted) ??
       (this.viewTag === undefined ? undefined : this.engine.view.members.find(isWanted))
     )
+  }
+
+  /** Throws ERR_TUTTI_UNSUPPORTED in a Byzantine group. */
+  requireTrust(what: string): void {
+    if (this.options.byzantine !== undefined) throw untrusted(what)
   }
 
   install(view: View): void {

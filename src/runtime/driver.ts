@@ -1,5 +1,6 @@
 import type { DeliveredEvent, Delivery, StateEvent } from '../delivery.js'
-import type { Blocker, Engine, EngineEvent } from '../engine/engine.js'
+import type { Blocker, EngineEvent } from '../engine/engine.js'
+import type { MemberEngine } from '../engine/member-engine.js'
 import { TuttiError } from '../errors.js'
 import type { PersistentState } from '../log/persistent-state.js'
 import type { Ports } from '../ports.js'
@@ -32,7 +33,7 @@ export interface DriverSink {
  * `Outbox` defines.
  */
 export class Driver {
-  #engine: Engine
+  #engine: MemberEngine
   readonly #ports: Ports
   readonly #journal: Journal | undefined
   readonly #sink: DriverSink
@@ -51,7 +52,7 @@ export class Driver {
   }
 
   /** @param persisted  read from the log, if there is one  @param heldBytesMax  see Journal */
-  constructor(engine: Engine, ports: Ports, sink: DriverSink, heldBytesMax: number, persisted?: PersistentState) {
+  constructor(engine: MemberEngine, ports: Ports, sink: DriverSink, heldBytesMax: number, persisted?: PersistentState) {
     this.#engine = engine
     this.#ports = ports
     this.#sink = sink
@@ -66,7 +67,7 @@ export class Driver {
     })
   }
 
-  get engine(): Engine {
+  get engine(): MemberEngine {
     return this.#engine
   }
 
@@ -106,7 +107,7 @@ export class Driver {
   }
 
   /** Continues with the engine of the next incarnation. */
-  restart(engine: Engine): void {
+  restart(engine: MemberEngine): void {
     this.#engine = engine
     this.#ports.network.reach([])
     this.#wake()
@@ -133,13 +134,13 @@ export class Driver {
   }
 
   stateReceived(): void {
-    this.#engine.stateReceived(this.#ports.clock.now())
+    this.#engine.stateReceived?.(this.#ports.clock.now())
     this.#wake()
   }
 
   /** The answers of `EngineConfig.mayVote` may have changed. */
   reviewVotes(): void {
-    this.#engine.reviewVotes(this.#ports.clock.now())
+    this.#engine.reviewVotes?.(this.#ports.clock.now())
     this.#wake()
   }
 
@@ -147,7 +148,7 @@ export class Driver {
   probe(endpoint: Endpoint, refused: () => void): void {
     const probe = { endpoint, refused }
     this.#probes.add(probe)
-    this.#engine.probe(endpoint)
+    this.#engine.probe?.(endpoint)
     this.after(PROBE_MS, () => this.#probes.delete(probe))
   }
 
@@ -162,7 +163,7 @@ export class Driver {
     if (!this.#engine.isStranded) {
       throw new TuttiError('ERR_TUTTI_QUORUM', 'a quorum of the view is alive, so the group continues by itself')
     }
-    this.#engine.reform(this.#ports.clock.now())
+    this.#engine.reform?.(this.#ports.clock.now())
     this.#wake()
   }
 
@@ -178,6 +179,11 @@ export class Driver {
     this.#wake()
   }
 
+  /** Something other than an input has changed what the engine can do. */
+  poke(): void {
+    this.#wake()
+  }
+
   stats(): Stats {
     const { counters } = this.#engine
     const { dropped, droppedFrom } = counters
@@ -186,7 +192,7 @@ export class Driver {
 
   /** Returns this member's report, and requests those of the others. */
   survey(): MemberReport {
-    const { surveys } = this.#engine
+    const surveys = this.#engine.surveys!
     surveys.begin()
     this.#wake()
     return surveys.report(this.#ports.clock.now())
@@ -210,7 +216,7 @@ export class Driver {
 
   #refused(endpoint: Endpoint): void {
     if (this.#isClosed) return
-    this.#engine.refused(endpoint, this.#ports.clock.now())
+    this.#engine.refused?.(endpoint, this.#ports.clock.now())
     for (const probe of [...this.#probes]) {
       if (!isSame(probe.endpoint, endpoint)) continue
       this.#probes.delete(probe)
@@ -267,7 +273,7 @@ export class Driver {
   #noteSuspension(): void {
     const nowMs = this.#ports.clock.now()
     const offsetMs = this.#ports.clock.timeOfDay() - nowMs
-    if (offsetMs - this.#offsetMs > SUSPENDED_MS) this.#engine.resumed(nowMs)
+    if (offsetMs - this.#offsetMs > SUSPENDED_MS) this.#engine.resumed?.(nowMs)
     this.#offsetMs = offsetMs
   }
 

@@ -1,5 +1,6 @@
 import type { Logger } from 'pino'
 import type { Endpoint, GroupState, Order } from '../types.js'
+import type { ByzantineOptions } from './byzantine-options.js'
 import type { Waiting } from './wait-monitor.js'
 
 /** Bounds on what one member holds in memory. */
@@ -101,6 +102,8 @@ export interface JoinOptions {
    * with logs every message is safe and in total order, and members without a log do not vote. Default: no log.
    */
   log?: LogOptions | undefined
+  /** Tolerates members that lie. The list of members is fixed, and all messages are safe and in total order. */
+  byzantine?: ByzantineOptions | undefined
   /** The state of the application, which joiners receive before their first view. Default: none. */
   state?: GroupState | undefined
   /** Signals after which this member leaves in order; then the signal ends the process, unless the application handles it too. Default: none. */

@@ -1,4 +1,5 @@
 import type { Logger } from 'pino'
+import { MEMBERS_MAX as BYZANTINE_MEMBERS_MAX } from '../byzantine/roster.js'
 import type { EngineConfig, Memory } from '../engine/engine.js'
 import { TuttiError } from '../errors.js'
 import type { Ports } from '../ports.js'
@@ -15,6 +16,7 @@ import {
 import { ORDERS } from '../wire/order.js'
 import type { Role } from '../wire/profile.js'
 import type { GroupRules } from '../wire/view-codec.js'
+import { type CheckedByzantineOptions, untrusted } from './byzantine-options.js'
 import type { JoinOptions, LogOptions } from './join-options.js'
 import type { Waiting } from './wait-monitor.js'
 
@@ -48,6 +50,7 @@ export interface CheckedOptions {
   readonly heldBytesMax: number
   readonly state: GroupState | undefined
   readonly log: CheckedLogOptions | undefined
+  readonly byzantine: CheckedByzantineOptions | undefined
   readonly waiting: ((waiting: Waiting) => void) | undefined
   readonly logger: Logger | undefined
   readonly signal: AbortSignal | undefined
@@ -68,6 +71,7 @@ const KNOWN = new Set([
     'quorumMin',
     'witness',
     'voter',
+    'byzantine',
   ],
   ...['payloadChecksum', 'trains', 'faults', 'seed', 'limits', 'logger', 'signal'],
 ])
@@ -89,7 +93,12 @@ export function checkOptions(
 ): CheckedOptions {
   checkName('the group name', group)
   checkKeys('options', options, KNOWN)
-  const { name = defaultName, order = 'fifo', partition = 'majority', limits = {} } = options
+  const {
+    name = defaultName,
+    order = options.byzantine ? 'total' : 'fifo',
+    partition = 'majority',
+    limits = {},
+  } = options
   checkName('name', name)
   checkKeys('limits', limits, KNOWN_LIMITS)
   if (partition !== 'majority' && partition !== 'continue')
@@ -103,7 +112,7 @@ export function checkOptions(
     ttl: whole('ttl', options.ttl ?? 1, 0, 255),
     peers: endpoints(options.peers),
     order: checkOrder('order', order),
-    safe: checkFlag('safe', options.safe ?? false),
+    safe: checkFlag('safe', options.safe ?? false) || options.byzantine !== undefined,
     expect: whole('expect', options.expect ?? 1, 1, 4_096),
     ...votingOf(options),
     receive: checkFlag('receive', options.receive ?? true),
@@ -125,6 +134,7 @@ export function checkOptions(
     heldBytesMax: whole('limits.heldBytesMax', limits.heldBytesMax ?? 64 * MIB, 0, 1_048_576 * MIB),
     state: stateOf(options),
     log: logOf(options),
+    byzantine: byzantineOf(options),
     waiting: listener('waiting', options.waiting),
     logger: logger(options.logger),
     signal: signal(options.signal),
@@ -266,6 +276,54 @@ function logOf({ log, receive, partition }: JoinOptions): CheckedLogOptions | un
   if (checkpointBytes !== undefined && checkpointBytes !== Number.POSITIVE_INFINITY)
     whole('log.checkpointBytes', checkpointBytes, 1, Number.MAX_SAFE_INTEGER)
   return { dir, sync, checkpointBytes }
+}
+
+/** Replicated states need room for their own messages. */
+const BYZANTINE_MESSAGE_BYTES_MIN = 1_024
+
+function byzantineOf(options: JoinOptions): CheckedByzantineOptions | undefined {
+  const { byzantine, name, expect = 1, limits } = options
+  if (byzantine === undefined) return undefined
+  checkKeys('byzantine', byzantine, new Set(['key', 'members', 'roundTimeoutMs', 'checkpointBytes']))
+  const { key, members, roundTimeoutMs = 250, checkpointBytes = 32 * MIB } = byzantine
+  if (typeof members !== 'object' || members === null || Symbol.iterator in members)
+    throw wrong('byzantine.members must be a plain object with the public keys by name')
+  const names = Object.keys(members)
+  for (const each of names) checkName('a name in byzantine.members', each)
+  if (names.length < 4 || names.length > BYZANTINE_MEMBERS_MAX || names.length % 3 !== 1)
+    throw wrong(
+      `byzantine.members needs 3k + 1 names for k faults (4, 7, 10 … ${BYZANTINE_MEMBERS_MAX}), not ${names.length}`,
+    )
+  if (!names.includes(name!))
+    throw wrong(`name must be one of byzantine.members (${names.join(', ')}), not ${show(name)}`)
+  whole('expect', expect, 1, names.length)
+  whole('limits.messageBytesMax', limits?.messageBytesMax ?? MIB, BYZANTINE_MESSAGE_BYTES_MIN, 1_024 * MIB)
+  refuseInByzantineGroup(options)
+  return {
+    key,
+    members,
+    roundTimeoutMs: whole('byzantine.roundTimeoutMs', roundTimeoutMs, 50, 60_000),
+    checkpointBytes: whole('byzantine.checkpointBytes', checkpointBytes, 65_536, 4_096 * MIB),
+  }
+}
+
+function refuseInByzantineGroup(options: JoinOptions): void {
+  const { order = 'total', slowMember = 'wait', log, state } = options
+  if (order !== 'total') throw untrusted(`order: '${order}'`)
+  if (options.partition === 'continue') throw untrusted("partition: 'continue'")
+  const fixed = 'its members are fixed, and all of them vote'
+  const common = 'all members make their checkpoints together; see byzantine.checkpointBytes'
+  const refusals = {
+    witness: options.witness && fixed,
+    'voter: false': options.voter === false && fixed,
+    quorumMin: options.quorumMin !== undefined && fixed,
+    slowMember: slowMember !== 'wait' && fixed,
+    failureTimeoutMs: options.failureTimeoutMs !== undefined && 'see byzantine.roundTimeoutMs',
+    'log.checkpointBytes': log?.checkpointBytes !== undefined && common,
+    'state.manualCheckpoints': state?.manualCheckpoints && common,
+  }
+  for (const [option, why] of Object.entries(refusals))
+    if (why) throw new TuttiError('ERR_TUTTI_UNSUPPORTED', `a Byzantine group does not support ${option}: ${why}`)
 }
 
 function stateOf({ state, receive }: JoinOptions): GroupState | undefined {

@@ -1,6 +1,7 @@
 import { TuttiError } from '../errors.js'
 import type { Member, Order, View } from '../types.js'
 import { ORDERS, orderOfClass, SAFE_CLASS } from '../wire/order.js'
+import { untrusted } from './byzantine-options.js'
 import { checkFlag, checkOrder, checkSendOptions } from './options.js'
 
 export interface TellOptions {
@@ -32,14 +33,17 @@ const checkedClassOf = (order: unknown, safe: unknown): number =>
 /** The class of a message with these options. @param defaults  of the member  @param defaultClass  the class of these */
 export function classWith(
   options: SendOptions | undefined,
-  defaults: { readonly order: Order; readonly safe: boolean },
+  defaults: { readonly order: Order; readonly safe: boolean; readonly byzantine?: object | undefined },
   defaultClass: number,
 ): number {
   if (options === undefined) return defaultClass
   checkSendOptions(options)
   if (options.order === undefined && options.safe === undefined) return defaultClass
   const { order = defaults.order, safe = defaults.safe } = options
-  return checkedClassOf(order, safe)
+  const messageClass = checkedClassOf(order, safe)
+  if (defaults.byzantine === undefined) return messageClass
+  if (order !== 'total') throw untrusted(`order: '${order}'`)
+  return defaultClass
 }
 
 export const orderNameOf = (messageClass: number): Order => ORDERS[orderOfClass(messageClass)]

@@ -48,7 +48,13 @@ export class ServiceRegistry {
   }
 
   push(event: ViewEvent | Delivery): void {
-    this.#events.push(event)
+    // The services trust their peers, so in a Byzantine group they stay idle, whatever a faulty member sends to them.
+    if (this.#context.options.byzantine === undefined) this.#events.push(event)
+    else if (event instanceof Delivery) {
+      const { channel } = this.#services.get(event.channel)!
+      channel.countMalformed()
+      channel.consume(event)
+    }
   }
 
   flush(): void {

@@ -2,6 +2,7 @@
  * `tutti/sim`: a simulator for tests of applications. It runs the Group, driver and engine of production on a network and
  * a clock that are simulated from a seed. The checkers find broken promises in any trace, simulated or recorded.
  */
+export { type ByzantineWorkloadOptions, byzantineWorkload } from './byzantine/run.js'
 export { type Campaign, messageWorkload, replayOf, runCampaign } from './campaign.js'
 export { type Checker, checkers, checkTrace, type Violation } from './checkers/index.js'
 export type { CutOptions, Impairment, Scope } from './conditions.js'

@@ -2,7 +2,10 @@ import type { Group } from '../group/group.js'
 import { openGroup } from '../group/open-group.js'
 import type { Ports } from '../ports.js'
 import type { JoinOptions } from '../runtime/join-options.js'
+import { checkOptions } from '../runtime/options.js'
 import { AgreementTap, type Voters } from './agreement-tap.js'
+import { type AuditedLife, Auditor } from './byzantine/auditor.js'
+import { SimSignatures } from './byzantine/signatures.js'
 import { checkTrace, type Violation } from './checkers/index.js'
 import { Conditions, type CutOptions, type Impairment, type Scope } from './conditions.js'
 import { Disks } from './disks.js'
@@ -41,6 +44,9 @@ interface Life {
   readonly port: SimNetworkPort
   readonly recorder: Recorder
   readonly tap: AgreementTap
+  readonly group: string
+  readonly options: JoinOptions & { name: string }
+  readonly audit: AuditedLife | undefined
 }
 
 /** Default limit of a wait, in simulated milliseconds. */
@@ -59,6 +65,9 @@ export class Simulation {
   readonly seed: number
   /** The commands and events of all members so far, in order. */
   readonly trace: TraceLine[] = []
+  /** @internal */
+  readonly auditor = new Auditor()
+  readonly #signatures = new SimSignatures()
   readonly #world: SimWorld
   readonly #network: SimNetwork
   readonly #conditions: Conditions
@@ -85,7 +94,8 @@ export class Simulation {
     this.#network = new SimNetwork(network, this.#world, this.#random.fork(), this.#conditions, this.#digest)
     this.#network.onTransmit = (from, bytes) => {
       this.#outsider?.capture(bytes)
-      const { tap, recorder } = this.#lifeOf.get(from)!
+      const { tap, recorder, audit } = this.#lifeOf.get(from)!
+      if (audit !== undefined) return audit.transmitted(bytes)
       for (const event of tap.read(bytes)) recorder.agreement(event)
     }
   }
@@ -109,13 +119,31 @@ export class Simulation {
    * groups, and may join again after it has left or crashed. Time passes until the member has joined, at most 60 s.
    */
   async join(group: string, options: JoinOptions & { name: string }): Promise<Group> {
-    const { ports, recorder } = this.#spawn(group, options)
+    const { ports, attach } = this.#spawn(group, options)
     const log = options.log && (await this.until(this.#disks.open(options.name, group, options.log)))
-    const attach = (opened: Group): Group => {
-      this.#recorders.set(opened, recorder)
-      return recorder.attach(opened)
-    }
     return this.until(openGroup(group, options, { ...ports, log }).then(attach))
+  }
+
+  /**
+   * Makes a member of a Byzantine group faulty: starts a second process with its name, key and options, on a host whose
+   * name has an apostrophe appended. Each follows the protocol, so together they contradict each other. `check` then
+   * judges the other members alone.
+   * @param options  replace those of the member. The twin of a member with `state` needs one of its own
+   */
+  async twin(name: string, options: Omit<JoinOptions, 'name' | 'byzantine'> = {}): Promise<Group> {
+    const original = this.#livesOf(name).findLast(({ audit }) => audit !== undefined)
+    if (original === undefined) throw new RangeError(`${name} is not a member of a Byzantine group`)
+    if (original.options.state !== undefined && options.state === undefined)
+      throw new RangeError(`the twin of ${name} needs a \`state\` of its own`)
+    this.auditor.faulty.add(original.options.name)
+    return this.until(this.launch(`${name}'`, original.group, { ...original.options, ...options }))
+  }
+
+  /** @internal Like `join`, on any host, and it lets no time pass. */
+  async launch(host: string, group: string, options: JoinOptions & { name: string }, open = openGroup): Promise<Group> {
+    const { ports, attach } = this.#spawn(group, options, host)
+    const log = options.log && (await this.#disks.open(host, group, options.log))
+    return attach(await open(group, options, { ...ports, log }))
   }
 
   /** @internal Like `join`, for a member of any release. It lets no time pass, and does not record the member's calls and events. */
@@ -125,8 +153,12 @@ export class Simulation {
     return open(group, options, { ...ports, log })
   }
 
-  #spawn(group: string, options: JoinOptions & { name: string }): { ports: Ports; recorder: Recorder } {
-    const { name } = options
+  #spawn(
+    group: string,
+    options: JoinOptions & { name: string },
+    name = options.name,
+  ): { ports: Ports; attach(group: Group): Group } {
+    const signatures = options.byzantine && this.#signatures.open(options.name, checkOptions(group, options).byzantine!)
     const random = this.#random.fork()
     const path = random.chance(0.75) ? 'trains' : 'datagrams'
     const { receiveBufferBytes } = this.#network.options
@@ -135,10 +167,16 @@ export class Simulation {
     const port = this.#network.open(process, group)
     const nth = 1 + this.#lives.filter(life => life.name === name).length
     const recorder = new Recorder(`${name}#${nth}`, line => this.#record(line), this.#world, options)
-    const life = { name, process, port, recorder, tap: new AgreementTap(group, this.#voters) }
+    const audit = signatures && this.auditor.add(`${name}#${nth}`, options.name, group)
+    const life = { name, process, port, recorder, group, options, audit, tap: new AgreementTap(group, this.#voters) }
     this.#lives.push(life)
     this.#lifeOf.set(port, life)
-    return { ports: { network: port, clock: process.clock, random }, recorder }
+    const attach = (opened: Group): Group => {
+      this.#recorders.set(opened, recorder)
+      audit?.joined(opened)
+      return recorder.attach(opened)
+    }
+    return { ports: { network: port, clock: process.clock, random, signatures }, attach }
   }
 
   /** Lets simulated time pass. */
@@ -280,7 +318,9 @@ export class Simulation {
    * this, let the simulation run until everything is delivered.
    */
   check(): Violation[] {
-    return checkTrace(this.trace, this.#conditions.healed)
+    const { healed } = this.#conditions
+    const trace = this.trace.filter(({ process }) => !this.auditor.lives.has(process))
+    return [...checkTrace(trace, healed), ...this.auditor.check(healed)]
   }
 
   #livesOf(name: string): Life[] {
@@ -291,6 +331,7 @@ export class Simulation {
 
   #record(line: TraceLine): void {
     this.trace.push(line)
+    this.auditor.lives.get(line.process)?.record(line)
     this.#digest.text(JSON.stringify(line))
   }
 

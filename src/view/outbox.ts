@@ -1,6 +1,6 @@
 import type { DeliveredEvent, StateEvent } from '../delivery.js'
 import type { TuttiError } from '../errors.js'
-import type { Endpoint, ExclusionReason, Member, MemberReport } from '../types.js'
+import type { Endpoint, ExclusionReason, FaultyEvent, Member, MemberReport } from '../types.js'
 import type { AgreedView } from '../wire/view-codec.js'
 
 /** A promise or a vote on the next view, which must be on disk before it counts. */
@@ -45,6 +45,9 @@ export type EngineEvent =
   | { readonly type: 'leader'; readonly leader: Member | undefined }
   /** This member has lost the quorum, or has it again. */
   | { readonly type: 'quorum'; readonly hasQuorum: boolean }
+  | { readonly type: 'faulty'; readonly fault: FaultyEvent }
+  /** In a Byzantine group: the checkpoint of these members at that index differs from this member's. */
+  | { readonly type: 'diverged'; readonly index: number; readonly members: readonly string[] }
   /** The endpoints of the new view. */
   | { readonly type: 'reach'; readonly endpoints: readonly Endpoint[] }
   /**

@@ -5,8 +5,7 @@ import type { EventQueue } from '../../runtime/event-queue.js'
 import type { Transfer, TransferListener } from '../../runtime/transfer.js'
 import type { GroupState, Member } from '../../types.js'
 import { readU32 } from '../../wire/header.js'
-import { chunksOf, messageOf } from '../chunks.js'
-import { SNAPSHOT_PARTS_PER_TURN } from '../transfer/snapshot-transfer.js'
+import { chunksOf, messageOf, SNAPSHOT_PARTS_PER_TURN } from '../chunks.js'
 import type { ByzantineReplicas } from './replicas.js'
 
 /** The engine keeps two checkpoints, so an older one that the application has not reached is useless. */

@@ -111,7 +111,10 @@ export class ByzantineReplicas {
       await abortable(this.channel.multicast(message, { safe: true, signal }), signal)
       const isAccepted = this.#writes.get(id)
       if (isAccepted === undefined)
-        throw new TuttiError('ERR_TUTTI_FATE_UNKNOWN', `this member fell behind while it changed ${name}: read the state`)
+        throw new TuttiError(
+          'ERR_TUTTI_FATE_UNKNOWN',
+          `this member fell behind while it changed ${name}: read the state`,
+        )
       if (!isAccepted) throw overflow(name, this.#roster.faultsMax + 1)
     } finally {
       this.#writes.delete(id)

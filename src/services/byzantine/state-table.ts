@@ -84,7 +84,14 @@ export class StateTable {
   /** Returns false if the sender has used up its quota. The change is then void. */
   change(name: string, sender: number, index: number, encoded: Uint8Array): boolean {
     if (this.#used[sender] >= QUOTA_BYTES + 4 * this.#baseBytes) return false
-    const state = this.get(name) ?? { base: null, baseVersion: 0, changes: [], changeBytes: 0, target: 0, attestations: [] }
+    const state = this.get(name) ?? {
+      base: null,
+      baseVersion: 0,
+      changes: [],
+      changeBytes: 0,
+      target: 0,
+      attestations: [],
+    }
     const change: StoredChange = [sender, index, new Uint8Array(encoded)]
     this.#states.set(name, state)
     state.changes.push(change)

@@ -65,7 +65,7 @@ export async function restore(
   parts: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
   nextTurn: () => Promise<void>,
 ): Promise<unknown> {
-  const decoder = machine.decoder?.() ?? wholeDecoder(machine)
+  const decoder = decoderOf(machine)
   const budget = new TurnBudget()
   for await (const part of parts) {
     decoder.write(part)
@@ -73,6 +73,8 @@ export async function restore(
   }
   return decoder.end()
 }
+
+export const decoderOf = (machine: Machine): SnapshotDecoder<unknown> => machine.decoder?.() ?? wholeDecoder(machine)
 
 function wholeDecoder({ restore }: Machine): SnapshotDecoder<unknown> {
   const parts: Uint8Array[] = []

@@ -1,7 +1,6 @@
 import type { Message } from '../../delivery.js'
 import { TuttiError } from '../../errors.js'
 import type { MemberContext } from '../../runtime/context.js'
-import { checkName } from '../../runtime/options.js'
 import type { Service } from '../../runtime/service.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
 import type { Pending } from '../../runtime/wait-monitor.js'
@@ -18,7 +17,7 @@ import type { Locator, StateBlocker } from './locator.js'
 import type { Machine } from './machine.js'
 import { TO_ALL, TO_ONE } from './messages.js'
 import { NoticeStream } from './notice-stream.js'
-import { checkSignal, OpenState, type StateRegistry } from './open-state.js'
+import { checkReplicaOptions, OpenState, type StateRegistry } from './open-state.js'
 import type { ReplicaOptions } from './options.js'
 import type { Replica } from './replica.js'
 import { ReplicaLog } from './replica-log.js'
@@ -63,13 +62,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
 
   /** See `Group.replicate`. */
   async open<State, Change>(name: string, options: ReplicaOptions<State, Change>): Promise<Replica<State, Change>> {
-    checkName('the name of the replicated state', name)
-    if (typeof options?.initial !== 'function' || typeof options.apply !== 'function')
-      throw new TuttiError(
-        'ERR_TUTTI_OPTION',
-        `the replicated state ${name} needs the functions \`initial\` and \`apply\``,
-      )
-    checkSignal(options.signal)
+    checkReplicaOptions(name, options)
     this.context.lifecycle.check(options.signal)
     const kept = this.#open.get(name)
     if (kept !== undefined && (kept.isUsed || kept.copy.machine.apply !== options.apply))

@@ -1,6 +1,6 @@
 import { aborted, type Deferred, deferred, onAbort } from '../../async.js'
 import { TuttiError } from '../../errors.js'
-import { checkFlag } from '../../runtime/options.js'
+import { checkFlag, checkName } from '../../runtime/options.js'
 import { tooLarge } from '../../runtime/send-options.js'
 import { hasFeature, SHARED_STATE } from '../../wire/features.js'
 import { isGone, messageOf } from '../chunks.js'
@@ -11,7 +11,7 @@ import { Copy, type CopyListener } from './copy.js'
 import type { LocalStates, Locator } from './locator.js'
 import type { Machine } from './machine.js'
 import type { ToAll } from './messages.js'
-import type { ChangeOptions, ChangeOrigin } from './options.js'
+import type { ChangeOptions, ChangeOrigin, ReplicaOptions } from './options.js'
 import { Replica } from './replica.js'
 import type { ReplicaLog } from './replica-log.js'
 import { WriteQueue, type WriteTarget } from './write-queue.js'
@@ -203,6 +203,16 @@ export class OpenState implements CopyListener, WriteTarget {
       this.#registry.context.reporter.listenerFailed(error)
     }
   }
+}
+
+export function checkReplicaOptions<State, Change>(name: string, options: ReplicaOptions<State, Change>): void {
+  checkName('the name of the replicated state', name)
+  if (typeof options?.initial !== 'function' || typeof options.apply !== 'function')
+    throw new TuttiError(
+      'ERR_TUTTI_OPTION',
+      `the replicated state ${name} needs the functions \`initial\` and \`apply\``,
+    )
+  checkSignal(options.signal)
 }
 
 export function checkSignal(signal: AbortSignal | undefined): void {

@@ -49,7 +49,12 @@ export class AuditedLife implements HonestLife {
       this.sent.push(JSON.stringify(line.data))
       if (line.id !== undefined) this.#open.add(line.id)
     } else if (line.event === 'message') {
-      this.delivered.push({ index: line.index!, from: line.from, data: JSON.stringify(line.data), after: this.position })
+      this.delivered.push({
+        index: line.index!,
+        from: line.from,
+        data: JSON.stringify(line.data),
+        after: this.position,
+      })
       this.position = line.index
     } else if (line.event === 'sent' || line.event === 'error') this.#open.delete(line.id)
     else if (line.event === 'excluded') this.position = undefined

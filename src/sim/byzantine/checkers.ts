@@ -56,7 +56,8 @@ function* totalOrder({ lives }: ByzantineHistory): Generator<Finding> {
 
 /** Each message of an honest sender, with how often it was sent, and delivered up to there. */
 function* counted({ lives, faulty }: ByzantineHistory): Generator<[HonestLife, Delivered, sent: number, nth: number]> {
-  const add = (counts: Map<string, number>, key: string): number => counts.set(key, (counts.get(key) ?? 0) + 1).get(key)!
+  const add = (counts: Map<string, number>, key: string): number =>
+    counts.set(key, (counts.get(key) ?? 0) + 1).get(key)!
   const sent = new Map<string, number>()
   for (const life of lives) for (const data of life.sent) add(sent, `${life.name} ${data}`)
   for (const life of lives) {

@@ -1,0 +1,190 @@
+import { type Frame, STATUS, type Status } from '../../byzantine/messages.js'
+import { FrameReader, PacketWriter } from '../../byzantine/packets.js'
+import { signStatus } from '../../byzantine/peers.js'
+import { digestOf, type Roster } from '../../byzantine/roster.js'
+import { batchDigest, Notary } from '../../byzantine/statements.js'
+import type { NetworkHandler, NetworkPort, Ports } from '../../ports.js'
+import type { Endpoint } from '../../types.js'
+import { Outbox } from '../../view/outbox.js'
+import { CONTROL, HEADER_BYTES, kindOf } from '../../wire/header.js'
+import type { SeededRandom } from '../random.js'
+import type { Simulation } from '../simulation.js'
+
+export const LIES = [
+  'silent',
+  'slow',
+  'half-send',
+  'withhold',
+  'poison',
+  'censor',
+  'equivocate',
+  'forge',
+  'replay',
+  'false-status',
+] as const
+
+export type Lie = (typeof LIES)[number]
+
+/** Just under the default round timeout. */
+const SLOW_MS = 230
+const CAPTURED_MAX = 64
+
+/** The network port of a faulty member. An ordinary engine runs behind it; the port changes and signs what that sends. */
+export class Liar implements NetworkPort {
+  readonly endpoint: Endpoint
+  readonly packetBytes: number
+  readonly receiveBufferBytes: number
+  readonly path: NetworkPort['path']
+  lies: readonly Lie[] = []
+  /** Rank of the sender that 'censor' ignores. */
+  victim = 0
+  readonly #sim: Simulation
+  readonly #ports: Ports
+  readonly #roster: Roster
+  readonly #name: string
+  readonly #random: SeededRandom
+  readonly #outbox = new Outbox()
+  readonly #writer: PacketWriter
+  readonly #reader = new FrameReader()
+  /** By port number. */
+  readonly #others = new Map<number, Endpoint>()
+  readonly #captured: Frame[] = []
+  #lineage = ''
+  #oldCheckpoints: Status['checkpoints'] = []
+
+  constructor(sim: Simulation, ports: Ports, roster: Roster, name: string, random: SeededRandom) {
+    const { network } = ports
+    this.endpoint = network.endpoint
+    this.packetBytes = network.packetBytes
+    this.receiveBufferBytes = network.receiveBufferBytes
+    this.path = network.path
+    this.#sim = sim
+    this.#ports = ports
+    this.#roster = roster
+    this.#name = name
+    this.#random = random
+    this.#writer = new PacketWriter(this.#outbox, roster.settings.group, network.packetBytes, false)
+  }
+
+  get notary(): Notary {
+    return new Notary(this.#roster, this.#roster.names.indexOf(this.#name), this.#ports.signatures!, this.#lineage)
+  }
+
+  start(handler: NetworkHandler): void {
+    this.#ports.network.start({
+      ...handler,
+      datagram: (bytes, from, ...rest) => {
+        const frame = kindOf(bytes, 0) === CONTROL ? this.#reader.read(bytes, 0) : null
+        this.#others.set(from.port, from)
+        if (frame) this.#capture(frame)
+        if (!this.#tells('censor') || frame?.claim?.sender !== this.victim) handler.datagram(bytes, from, ...rest)
+      },
+    })
+  }
+
+  multicast(bytes: Uint8Array, offset: number, length: number, packetBytes?: number): void {
+    this.#intercept(null, bytes.slice(offset, offset + length), packetBytes)
+  }
+
+  unicast(to: Endpoint, bytes: Uint8Array, offset: number, length: number, packetBytes?: number): void {
+    this.#intercept(to, bytes.slice(offset, offset + length), packetBytes)
+  }
+
+  probe(to: Endpoint, bytes: Uint8Array): void {
+    this.#ports.network.probe(to, bytes)
+  }
+
+  reach(endpoints: readonly Endpoint[]): void {
+    this.#ports.network.reach(endpoints)
+  }
+
+  close(): Promise<void> {
+    return this.#ports.network.close()
+  }
+
+  /** @param to  null: all members */
+  send(to: Endpoint | null, frame: Frame): void {
+    const { bytes, offsets, lengths } = this.#outbox
+    this.#writer.frame(to, frame)
+    for (const [i, at] of offsets.entries()) this.#transmit(to, bytes[i].subarray(at, at + lengths[i]))
+    this.#outbox.clearDatagrams()
+  }
+
+  #tells(lie: Lie, probability = 1): boolean {
+    return this.lies.includes(lie) && this.#random.chance(probability)
+  }
+
+  #capture(frame: Frame): void {
+    this.#captured[Math.min(this.#captured.length, this.#random.below(CAPTURED_MAX))] = frame
+  }
+
+  #intercept(to: Endpoint | null, bytes: Uint8Array, packetBytes: number | undefined): void {
+    if (this.#tells('silent')) return
+    if (kindOf(bytes, 0) !== CONTROL) {
+      if (this.#tells('poison', to === null ? 0.3 : 1)) bytes[HEADER_BYTES] ^= 1
+      if (!this.#tells('withhold')) this.#transmit(to, bytes, packetBytes)
+      return
+    }
+    const frame = this.#reader.read(bytes, 0)
+    if (!frame) return
+    this.#capture(frame)
+    if (frame.status) this.send(to, this.#status(STATUS.decode(frame.status.status)!))
+    else if (this.#tells('slow')) this.#sim.at(this.#sim.nowMs + SLOW_MS, () => this.send(to, frame))
+    else if (to === null && this.#tells('equivocate'))
+      for (const each of this.#others.values()) this.send(each, each.port % 2 === 0 ? frame : this.#rival(frame))
+    else this.send(to, this.#tells('forge', 0.3) ? this.#forge(frame) : frame)
+    if (this.#tells('replay', 0.1)) this.send(null, this.#random.pick(this.#captured))
+  }
+
+  #transmit(to: Endpoint | null, bytes: Uint8Array, packetBytes?: number): void {
+    const { network } = this.#ports
+    if (to !== null) network.unicast(to, bytes, 0, bytes.length, packetBytes)
+    else if (!this.#tells('half-send')) network.multicast(bytes, 0, bytes.length, packetBytes)
+    else for (const each of this.#others.values()) if (each.port % 2 === 0) this.#transmit(each, bytes, packetBytes)
+  }
+
+  #status(truth: Status): Frame {
+    this.#lineage = truth.lineage
+    if (this.#oldCheckpoints.length === 0) this.#oldCheckpoints = truth.checkpoints
+    const invented = [{ height: truth.height + 9, digest: digestOf('planted'), length: 2 ** 31 }]
+    const lie = this.#tells('false-status') && {
+      height: this.#random.pick([1, 2 ** 40]),
+      oldest: this.#random.pick([1, 2 ** 40]),
+      checkpoints: this.#random.pick([this.#oldCheckpoints, invented]),
+      receiveBufferBytes: 1,
+    }
+    return { status: signStatus(this.#name, { ...truth, ...lie }, this.#ports.signatures!) }
+  }
+
+  /** A validly signed proposal or vote for another batch. */
+  #rival(frame: Frame): Frame {
+    const { notary } = this
+    const { proposal } = frame
+    const original = proposal?.vote ?? frame.vote
+    if (!original) return frame
+    const batch = proposal && { ...proposal.batch, author: notary.rank, claims: proposal.batch.claims.slice(1) }
+    const unsigned = { ...original, digest: batch ? batchDigest(batch) : digestOf(original.digest) }
+    const vote = { ...unsigned, signature: notary.sign(notary.voteText(unsigned)) }
+    return batch ? { proposal: { ...proposal, batch, vote } } : { vote }
+  }
+
+  /** Evidence that the other members have not signed. */
+  #forge(frame: Frame): Frame {
+    const { notary } = this
+    const { claim, change } = frame
+    if (claim) return { claim: { ...claim, sender: this.victim, number: claim.number + this.#random.below(3) } }
+    if (change) {
+      const locked = { ...change, locked: change.round }
+      return { change: { ...locked, signature: notary.sign(notary.changeText(locked)) } }
+    }
+    const original = (frame.proposal ?? frame.decision)?.batch
+    const batch = original && { ...original, claims: [] }
+    const commitOf = (digest: string) => {
+      const text = notary.voteText({ isCommit: true, height: batch?.height ?? 9, round: 0, digest })
+      return { signer: notary.rank, text, signature: notary.sign(text) }
+    }
+    if (!batch) return { accusation: { member: this.victim, statements: ['x', 'y'].map(digestOf).map(commitOf) } }
+    const votes = new Array(this.#roster.quorum).fill(commitOf(batchDigest(batch)))
+    return { decision: { batch, certificate: { round: 0, votes } } }
+  }
+}

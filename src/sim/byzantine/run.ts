@@ -1,0 +1,156 @@
+import { MEMBERS_MAX } from '../../byzantine/roster.js'
+import type { Violation } from '../checkers/index.js'
+import { SeededRandom } from '../random.js'
+import { Simulation } from '../simulation.js'
+import { traceText } from '../trace.js'
+import type { Verdict, Workload } from '../workload.js'
+import { BYZANTINE_GUARANTEES } from './checkers.js'
+import { Host, type Stage } from './host.js'
+import { LIES } from './liar.js'
+
+export interface ByzantineWorkloadOptions {
+  /** 4, 7, 10 … Default: 4 or 7, drawn from the seed. */
+  readonly members?: number | undefined
+  /** This many members are twins. More than k are a negative control. Default: up to k twins or liars. */
+  readonly twins?: number | undefined
+}
+
+const PHASES = 4
+const CALLS_PER_PHASE = 6
+const SETTLE_MS = 30_000
+
+/** Members of a Byzantine group send and write while twins, liars, partitions, loss and restarts disturb them. */
+export function byzantineWorkload(options: ByzantineWorkloadOptions = {}): Workload {
+  const { members = 4, twins = 0 } = options
+  if (members < 4 || members > MEMBERS_MAX || members % 3 !== 1)
+    throw new RangeError(`a Byzantine group has 4, 7, 10 … ${MEMBERS_MAX} members, not ${members}`)
+  if (twins > members - 2) throw new RangeError(`${members} members can have at most ${members - 2} twins`)
+  return { guarantees: BYZANTINE_GUARANTEES, run: seed => new Run(seed, options).play() }
+}
+
+class Run implements Stage {
+  readonly sim: Simulation
+  readonly random: SeededRandom
+  readonly names: readonly string[]
+  readonly isLogged: boolean
+  readonly checkpointBytes: number
+  readonly #hosts: Host[]
+  readonly #honest: Host[]
+  readonly #twins: Host[]
+  /** Without logs, a member that restarts counts as one of the k. */
+  readonly #restartable: Host[]
+  #restarts = 0
+
+  constructor(seed: number, { members, twins }: ByzantineWorkloadOptions) {
+    const random = new SeededRandom(seed).fork()
+    const size = members ?? (twins === undefined && random.chance(0.15) ? 7 : 4)
+    const faultsMax = (size - 1) / 3
+    this.sim = new Simulation({ seed })
+    this.random = random
+    this.names = Array.from({ length: size }, (_, rank) => `m${String(rank).padStart(2, '0')}`)
+    this.isLogged = random.chance(0.3)
+    this.checkpointBytes = random.pick([65_536, 131_072, 1_048_576])
+    const { faulty } = this.sim.auditor
+    const faults = twins ?? faultsMax - (random.chance(0.2) ? 1 : 0)
+    // The first ranks are the first primaries.
+    while (faulty.size < faults) faulty.add(random.chance(0.6) ? this.names[faulty.size] : random.pick(this.names))
+    const twinned = [...faulty].filter(() => twins !== undefined || random.chance(0.4))
+    this.#hosts = this.names.map(name => new Host(this, name, faulty.has(name) && !twinned.includes(name)))
+    this.#twins = twinned.map(name => new Host(this, name, false, `${name}'`))
+    this.#honest = this.#hosts.filter(({ name }) => !faulty.has(name))
+    this.#restartable = this.isLogged ? this.#honest : this.#honest.slice(0, Math.max(0, faultsMax - faults))
+  }
+
+  async play(): Promise<Verdict> {
+    const { sim } = this
+    const violations: Violation[] = []
+    try {
+      await this.#start(this.#hosts)
+      await this.#start(this.#twins)
+      for (let phase = 0; phase < PHASES; phase++) await this.#phase()
+      await this.#settle()
+    } catch (error) {
+      violations.push({ checker: 'termination', process: 'the run', what: `failed: ${(error as Error).message}` })
+    }
+    for (const { name, errors } of this.#honest)
+      violations.push(...errors.map(error => ({ checker: 'state', process: name, what: `reported: ${error}` })))
+    violations.push(...sim.check())
+    const lines = (): string[] => sim.trace.map(line => traceText(line))
+    return { seed: sim.seed, hash: sim.hash, violations, figures: this.#figures(), lines }
+  }
+
+  async #start(hosts: readonly Host[]): Promise<void> {
+    for (const host of hosts) host.start()
+    await this.sim.runUntil(() => hosts.every(({ pending }) => pending === 0), SETTLE_MS)
+  }
+
+  async #phase(): Promise<void> {
+    const { sim, random } = this
+    this.#disturb()
+    for (let call = 0; call < CALLS_PER_PHASE; call++) {
+      const host = random.pick([...this.#hosts, ...this.#twins])
+      if (random.chance(0.7)) host.send(random.pick([0, 0, 3_000]))
+      else host.write(random.pick([0, 0, 0, 33_000]))
+      // The short pauses end between two steps of a height.
+      await sim.run(random.between(0, random.pick([2, 20, 150])))
+      if (this.#restartable.length > 0 && random.chance(0.07)) await this.#restart()
+    }
+  }
+
+  /** Each phase draws new lies, and new sides on which the twins of a pair are apart. */
+  #disturb(): void {
+    const { sim, random } = this
+    sim.heal()
+    if (random.chance(0.5)) sim.impair({ loss: random.pick([0.05, 0.25]), duplicate: 0.02, reorder: 0.05 })
+    const side = [...this.#twins, ...this.#honest.filter(() => random.chance(0.35))].map(({ host }) => host)
+    if (side.length > 0 && random.chance(0.6)) sim.partition(side)
+    for (const { liar } of this.#hosts) {
+      if (liar === undefined) continue
+      liar.lies = [random.pick(LIES), random.pick(LIES)]
+      liar.victim = this.names.indexOf(random.pick(this.#honest).name)
+    }
+  }
+
+  async #restart(): Promise<void> {
+    const { sim, random } = this
+    const hosts = random.chance(0.2) ? this.#restartable : [random.pick(this.#restartable)]
+    for (const host of hosts) host.crash(random.chance(0.7))
+    await sim.run(random.between(0, 30))
+    for (const host of hosts) host.start()
+    this.#restarts += hosts.length
+  }
+
+  /** The network heals, but the faulty members go on. */
+  async #settle(): Promise<void> {
+    const { sim } = this
+    const honest = this.#honest
+    const [first] = honest
+    const isIdle = (): boolean => honest.every(({ pending }) => pending === 0)
+    sim.heal()
+    await sim.runUntil(isIdle, SETTLE_MS)
+    for (const host of honest) {
+      host.send()
+      host.write()
+    }
+    const isEqual = ({ chain, replica }: Host): boolean =>
+      chain === first.chain && replica?.state === first.replica?.state
+    await sim.runUntil(() => isIdle() && honest.every(isEqual), SETTLE_MS)
+  }
+
+  #figures(): Record<string, number> {
+    const { lives, faulty } = this.sim.auditor
+    const honest = [...lives.values()].filter(({ name }) => !faulty.has(name))
+    const changes = honest.flatMap(({ frames }) => frames.flatMap(({ change }) => change ?? []))
+    const rounds = (some: typeof changes): number => new Set(some.map(({ height, round }) => `${height} ${round}`)).size
+    return {
+      deliveries: honest.reduce((sum, { delivered }) => sum + delivered.length, 0),
+      twins: this.#twins.length,
+      liars: faulty.size - this.#twins.length,
+      restarts: this.#restarts,
+      roundChanges: rounds(changes),
+      lockedRoundChanges: rounds(changes.filter(({ lock }) => lock !== null)),
+      skipsToCheckpoints: this.#honest.reduce((sum, { group }) => sum + (group?.stats().exclusions ?? 0), 0),
+      convictions: new Set(honest.flatMap(({ accused }) => accused)).size,
+    }
+  }
+}
