@@ -5,6 +5,7 @@ export { nameOf, type ThroughputOptions, type WorkloadResult } from './harness/t
 export { lossSeries, type PictureData, picture, reportPicture, throughputGroups } from './report/picture/picture.js'
 export type { BenchOutput, BenchReport } from './report/report.js'
 export { PROGRAM_NAMES, type ProgramResult, runW0, type W0Options } from './workloads/api-styles.js'
+export { BYZANTINE_CASES, type ByzantineResult, runW8, type W8Options } from './workloads/byzantine.js'
 export { type Failover, type FailoverOptions, type FailoverResult, runW4 } from './workloads/failover.js'
 export { runOneToOne, runW1, type W1Options } from './workloads/fifo.js'
 export { type LatencyOptions, type LatencyPoint, type LatencyResult, runW3 } from './workloads/latency.js'

@@ -1,5 +1,6 @@
 import type { WorkloadResult } from '../harness/throughput.js'
 import type { ProgramResult } from '../workloads/api-styles.js'
+import type { ByzantineResult } from '../workloads/byzantine.js'
 import type { FailoverResult } from '../workloads/failover.js'
 import type { LatencyResult } from '../workloads/latency.js'
 import type { LogResult } from '../workloads/logging.js'
@@ -12,6 +13,7 @@ export interface BenchReport {
   latency?: LatencyResult
   failover?: FailoverResult
   loss?: LossResult | { readonly skipped: string }
+  byzantine?: ByzantineResult[]
   logs?: LogResult[]
 }
 

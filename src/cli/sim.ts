@@ -3,6 +3,7 @@ import { readFile, writeFile } from 'node:fs/promises'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { type Order, TuttiError } from 'tutti'
 import {
+  byzantineWorkload,
   checkers,
   checkTrace,
   FAULT_KINDS,
@@ -26,13 +27,14 @@ import { endWithReader, FAILED } from './exit.js'
 import { positiveNumber, wholeNumber } from './member-options.js'
 import { LiveBlock, styler } from './terminal.js'
 
-const WORKLOADS = ['messages', 'state', 'recovery'] as const
+const WORKLOADS = ['messages', 'state', 'recovery', 'byzantine'] as const
 
 interface SimFlags {
   readonly workload: (typeof WORKLOADS)[number]
   readonly release?: string
   readonly upgrade: boolean
   readonly members?: number
+  readonly twins?: number
   readonly seconds?: number
   readonly messages?: number
   readonly faults?: number | readonly FaultKind[]
@@ -65,6 +67,11 @@ export function simCommand(): Command {
     )
     .option('--release <dir>', 'workload state: start with this older build of tutti, and upgrade member by member')
     .option('--no-upgrade', 'with --release: all members keep the older build')
+    .option(
+      '--twins <n>',
+      'workload byzantine: members whose key runs twice; more than k break the guarantees',
+      wholeNumber,
+    )
     .option('--seed <n>', 'seed of the first run (default: random; it is printed)', wholeNumber)
     .option('--seeds <n>', 'number of runs, with consecutive seeds from --seed on', atLeast(1), 1)
     .option('--trace <file>', 'write the commands and events of all members in the last run to a file')
@@ -78,6 +85,7 @@ Examples:
   tutti sim --seed 7 --faults loss,partition   one run with these two faults
   tutti sim --workload state --seeds 100       maps, locks, leaders and runOnce
   tutti sim --workload recovery --seeds 100    logs, power cuts, failing disks
+  tutti sim --workload byzantine --seeds 100   twins, liars and restarts
   tutti sim --check trace.jsonl                check a recorded trace
 
 docs/reference/simulator.md describes the guarantees and the format of a trace.
@@ -113,9 +121,12 @@ async function workloadOf(flags: SimFlags): Promise<Workload> {
   const { workload, release, upgrade } = flags
   if (release !== undefined && workload !== 'state') throw new Error('--release needs --workload state')
   if (release === undefined && !upgrade) throw new Error('--no-upgrade needs --release')
+  if (flags.twins !== undefined && workload !== 'byzantine') throw new Error('--twins needs --workload byzantine')
   if (workload === 'messages') return messageWorkload(optionsOf(flags))
   for (const [name, value] of Object.entries(optionsOf(flags)))
-    if (value !== undefined) throw new Error(`--${name} needs --workload messages`)
+    if (value !== undefined && !(name === 'members' && workload === 'byzantine'))
+      throw new Error(`--${name} needs --workload messages`)
+  if (workload === 'byzantine') return byzantineWorkload(flags)
   if (workload === 'recovery') return recoveryWorkload()
   return stateWorkload({ release: release === undefined ? undefined : await loadRelease(release), upgrade })
 }
@@ -125,6 +136,7 @@ function commandOf(seed: number, flags: SimFlags): string {
   const words = [replayOf(seed, optionsOf(flags))]
   if (flags.workload !== 'messages') words.push('--workload', flags.workload)
   if (flags.release !== undefined) words.push('--release', JSON.stringify(flags.release))
+  if (flags.twins !== undefined) words.push('--twins', String(flags.twins))
   if (!flags.upgrade) words.push('--no-upgrade')
   return words.join(' ')
 }

@@ -20,9 +20,10 @@ import {
   whyNoNamespaces,
 } from 'tutti/bench'
 import { thousands } from '../columns.js'
+import { byzantine } from './byzantine.js'
 import { Progress } from './progress.js'
 
-export const WORKLOADS = ['w0', 'w1', 'w2', 'w3', 'w4', 'w5', 'w6'] as const
+export const WORKLOADS = ['w0', 'w1', 'w2', 'w3', 'w4', 'w5', 'w6', 'w8'] as const
 export type Workload = (typeof WORKLOADS)[number]
 
 export interface BenchFlags {
@@ -69,6 +70,8 @@ export async function runWorkloads(workloads: readonly Workload[], flags: BenchF
   if (workloads.includes('w4')) report.failover = await failover(flags)
   if (workloads.includes('w5')) report.loss = await loss(flags)
   if (workloads.includes('w6')) report.logs = await logs(flags)
+  if (workloads.includes('w8'))
+    report.byzantine = await byzantine({ repetitions: REPETITIONS, ...flags, warmUpSeconds: warmUpOf(flags) })
   return report
 }
 

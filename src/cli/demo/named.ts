@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { byzantineDemo } from './byzantine.js'
 
 /** The subcommands of `tutti demo`. */
-export const NAMED_DEMOS: readonly (() => Command)[] = []
+export const NAMED_DEMOS: readonly (() => Command)[] = [byzantineDemo]

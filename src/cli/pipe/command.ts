@@ -61,8 +61,11 @@ async function runPipe(group: string, flags: PipeFlags): Promise<never> {
   const output = new EventOutput(process.stdout)
   const member = new PipeMember(output, flags)
   try {
-    const state = flags.state || flags.log ? new PipeState(output) : undefined
-    await member.run(group, pipeOptionsOf(flags, output), state, flags.stay ?? false)
+    const options = pipeOptionsOf(flags, output)
+    // The members of a Byzantine group make their checkpoints together, so the command `checkpoint` does not apply.
+    const isManual = options.byzantine === undefined
+    const state = flags.state || (flags.log && isManual) ? new PipeState(output, isManual) : undefined
+    await member.run(group, options, state, flags.stay ?? false)
     output.event('left')
     // An explicit exit: a write to a pipe without a reader never ends, and a late signal would kill the process.
     if (await output.flushed(READ_MS_MAX)) process.exit(0)

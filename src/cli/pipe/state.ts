@@ -15,7 +15,7 @@ interface Request {
 /** The state of the program behind a pipe (`--state`). */
 export class PipeState implements GroupState {
   /** A program with `--log` need not answer `snapshot` events: it has the command `checkpoint`. */
-  readonly manualCheckpoints = true
+  readonly manualCheckpoints: boolean
   readonly #output: EventOutput
   readonly #requests: Request[] = []
   #lastRequest = 0
@@ -23,7 +23,8 @@ export class PipeState implements GroupState {
   /** A `restore` event was written since the last view. */
   hasRestored = false
 
-  constructor(output: EventOutput) {
+  constructor(output: EventOutput, manualCheckpoints = true) {
+    this.manualCheckpoints = manualCheckpoints
     this.#output = output
   }
 

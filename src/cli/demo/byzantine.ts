@@ -1,0 +1,92 @@
+import { hash } from 'node:crypto'
+import { Command } from 'commander'
+import { type FaultProof, verifyProof } from 'tutti'
+import { keyPaths, readPublicKeys, writeKeyPairs } from '../key-files.js'
+import { styler } from '../terminal.js'
+import { type PipeEvent, type PipeProcess, Stage } from './stage.js'
+
+/** The first name in the alphabet is the first primary. */
+const MEMBERS = ['bass', 'cello', 'viola', 'violin']
+const [FAULTY] = MEMBERS
+/** A busy machine must not replace the primary before it has had its chance to cheat. */
+const ROUND_TIMEOUT_MS = 3_000
+const ATTEMPTS_MAX = 200
+const MESSAGES = 100
+
+export function byzantineDemo(): Command {
+  return new Command('byzantine')
+    .description('one of four members equivocates; the others agree anyway, and prove it')
+    .option('--json', 'print only one JSON object, at the end')
+    .action(({ json = false }: { json?: boolean }) => Stage.run(stage => perform(stage, json)))
+}
+
+const eventsOf = ({ events }: PipeProcess, name: string): PipeEvent[] => events.filter(({ event }) => event === name)
+
+async function perform(stage: Stage, isJson: boolean): Promise<boolean> {
+  const style = styler(process.stdout)
+  const say = (line: string): unknown => isJson || process.stdout.write(`${line}\n`)
+  say(`${MEMBERS.join(', ')} keep a ledger. Four members tolerate one liar.`)
+  writeKeyPairs(stage.dir, MEMBERS)
+  const [faulty, ...honest] = await Promise.all(MEMBERS.map(name => start(stage, name)))
+
+  say(style('bold', `\nThe primary ${FAULTY} cheats`))
+  say('  It runs its key in two processes, which propose different payments for the\n  same place in the ledger.')
+  const proof = await equivocate(stage, [faulty, await start(stage, FAULTY)], honest)
+  const isProven = verifyProof(proof, readPublicKeys('the keys', stage.dir)[FAULTY])
+
+  say(style('bold', `\nThe others replace the primary, and send ${MESSAGES} messages each`))
+  const members = await digests(stage, honest)
+  for (const { name, messages, digest } of members)
+    say(`  ${name.padEnd(7)} ${messages} messages, digest ${digest.slice(0, 32)}`)
+
+  say(style('bold', `\nThe proof: two statements signed by ${proof.member}`))
+  for (const { text, signature } of proof.statements) {
+    const [, , , kind, height, round, digest] = text.split(' ')
+    say(
+      `  ${kind.padEnd(7)} height ${height}, round ${round}, batch ${style('red', digest.slice(0, 12))}  signature ${signature.slice(0, 12)}…`,
+    )
+  }
+  const held = isProven && members.every(({ digest }) => digest === members[0].digest)
+  if (held) say(style('green', '\nThe digests are equal, and the public key alone confirms the proof.'))
+  else say(style('red', isProven ? '\nThe digests differ.' : '\nThe proof is invalid.'))
+  if (isJson) process.stdout.write(`${JSON.stringify({ held, members, proof })}\n`)
+  return held
+}
+
+async function start(stage: Stage, name: string): Promise<PipeProcess> {
+  const keys = ['--key', keyPaths(stage.dir, name)[0], '--members', stage.dir]
+  const member = stage.start(name, [
+    ...keys,
+    '--expect',
+    `${MEMBERS.length}`,
+    '--round-timeout-ms',
+    `${ROUND_TIMEOUT_MS}`,
+  ])
+  await stage.until(`${name} to join`, () => eventsOf(member, 'view').length > 0)
+  return member
+}
+
+/** Both twins pay at once until they have proposed at the same height. */
+async function equivocate(stage: Stage, twins: PipeProcess[], honest: PipeProcess[]): Promise<FaultProof> {
+  for (let coin = 1; coin <= ATTEMPTS_MAX; coin++) {
+    const id = String(coin)
+    for (const [i, twin] of twins.entries()) twin.write({ op: 'send', id, data: `coin ${coin} to ${honest[i].name}` })
+    await stage.until('two payments', () => twins.every(({ events }) => events.some(event => event.id === id)))
+    if (honest.every(member => eventsOf(member, 'faulty').length > 0)) return eventsOf(honest[0], 'faulty')[0].proof
+  }
+  throw new Error(`${FAULTY} lost its role before it could equivocate, probably because this machine is busy`)
+}
+
+async function digests(
+  stage: Stage,
+  honest: PipeProcess[],
+): Promise<{ name: string; messages: number; digest: string }[]> {
+  for (const member of honest) for (let i = 1; i <= MESSAGES; i++) member.write({ op: 'send', data: `entry ${i}` })
+  const hasAll = (member: PipeProcess): boolean =>
+    eventsOf(member, 'message').filter(({ from }) => from !== FAULTY).length === honest.length * MESSAGES
+  await stage.until('all messages', () => honest.every(hasAll))
+  return honest.map(member => {
+    const sequence = eventsOf(member, 'message').map(({ index, from, data }) => [index, from, data])
+    return { name: member.name, messages: sequence.length, digest: hash('sha256', JSON.stringify(sequence)) }
+  })
+}

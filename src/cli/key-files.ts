@@ -1,0 +1,54 @@
+// A directory of keys has NAME.pub for each member. NAME.key belongs on that member's host alone.
+import { generateKeyPairSync } from 'node:crypto'
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { TuttiError } from 'tutti'
+
+const PUBLIC = '.pub'
+
+export const keyPaths = (dir: string, name: string): [privateKey: string, publicKey: string] => [
+  join(dir, `${name}.key`),
+  join(dir, name + PUBLIC),
+]
+
+/** Creates a pair for each name, or none if one exists already. Returns the paths. */
+export function writeKeyPairs(dir: string, names: readonly string[]): string[] {
+  for (const [i, name] of names.entries()) {
+    if (!/^[^/\\\p{Cc}]+$/u.test(name)) throw wrong(`${JSON.stringify(name)} cannot be the name of a file`)
+    if (names.indexOf(name) < i) throw wrong(`the name ${name} is given twice`)
+  }
+  const paths = names.flatMap(name => keyPaths(dir, name))
+  const existing = paths.find(path => existsSync(path))
+  if (existing !== undefined) throw wrong(`${existing} exists already, and a key is never overwritten`)
+  mkdirSync(dir, { recursive: true })
+  for (const name of names) {
+    const { privateKey, publicKey } = generateKeyPairSync('ec', {
+      namedCurve: 'P-256',
+      privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
+      publicKeyEncoding: { type: 'spki', format: 'pem' },
+    })
+    const [privatePath, publicPath] = keyPaths(dir, name)
+    writeFileSync(privatePath, privateKey, { flag: 'wx', mode: 0o600 })
+    writeFileSync(publicPath, publicKey, { flag: 'wx' })
+  }
+  return paths
+}
+
+/** @param flag  that named the path, for the error */
+export const readText = (flag: string, path: string): string => reading(flag, () => readFileSync(path, 'utf8'))
+
+/** By member name. */
+export function readPublicKeys(flag: string, dir: string): Record<string, string> {
+  const files = reading(flag, () => readdirSync(dir)).filter(file => file.endsWith(PUBLIC))
+  return Object.fromEntries(files.map(file => [file.slice(0, -PUBLIC.length), readText(flag, join(dir, file))]))
+}
+
+function reading<T>(flag: string, read: () => T): T {
+  try {
+    return read()
+  } catch (error) {
+    throw wrong(`${flag}: ${(error as Error).message}`)
+  }
+}
+
+const wrong = (message: string): TuttiError => new TuttiError('ERR_TUTTI_OPTION', message)

@@ -1,0 +1,60 @@
+import { Command } from 'commander'
+import { type FaultProof, TuttiError, verifyProof } from 'tutti'
+import { endWithReader, FAILED } from './exit.js'
+import { readPublicKeys, readText, writeKeyPairs } from './key-files.js'
+import { printable } from './terminal.js'
+
+interface KeyFlags {
+  readonly dir: string
+  readonly verify?: string
+}
+
+export function keyCommand(): Command {
+  return new Command('key')
+    .description('create key pairs for a Byzantine group, or verify a proof against a member')
+    .argument('[names...]', 'members, each of which gets NAME.key and NAME.pub')
+    .option('--dir <dir>', 'directory of the keys', '.')
+    .option('--verify <file>', 'check the proof of a faulty event with the public keys')
+    .addHelpText(
+      'after',
+      `
+Examples:
+  tutti key alice --dir keys                 keys/alice.key and keys/alice.pub
+  tutti key --verify proof.json --dir keys
+
+Every member needs all .pub files. A .key file stays on its member's host.`,
+    )
+    .action((names: string[], { dir, verify }: KeyFlags) => {
+      endWithReader()
+      if ((verify === undefined) === (names.length === 0))
+        throw new TuttiError('ERR_TUTTI_OPTION', 'pass either the names of members or --verify')
+      const lines = verify === undefined ? writeKeyPairs(dir, names) : judge(readProof(verify), dir)
+      process.stdout.write(`${lines.map(line => printable(line)).join('\n')}\n`)
+    })
+}
+
+/** The file holds a proof, or the whole event. */
+function readProof(file: string): FaultProof {
+  const text = readText('--verify', file)
+  try {
+    const json = JSON.parse(text)
+    const proof = json.proof ?? json
+    if (typeof proof.member !== 'string') throw new TypeError('it names no member')
+    return proof
+  } catch (cause) {
+    throw new TuttiError('ERR_TUTTI_OPTION', `${file} does not contain a proof as JSON`, { cause })
+  }
+}
+
+function judge(proof: FaultProof, dir: string): string[] {
+  const { member, statements } = proof
+  const keys = readPublicKeys('--dir', dir)
+  if (!Object.hasOwn(keys, member)) throw new TuttiError('ERR_TUTTI_OPTION', `${dir} has no public key of ${member}`)
+  if (verifyProof(proof, keys[member]))
+    return [
+      `valid: ${member} has signed two statements that contradict each other`,
+      ...statements.map(({ text }) => text),
+    ]
+  process.exitCode = FAILED
+  return [`invalid: this proves nothing against ${member}`]
+}

@@ -1,0 +1,36 @@
+import { TuttiError } from 'tutti'
+import { readPublicKeys, readText } from '../key-files.js'
+import { wholeNumber } from '../member-options.js'
+import type { PipeExtension } from './extension.js'
+
+interface ByzantineFlags {
+  readonly key?: string
+  readonly members?: string
+  readonly roundTimeoutMs?: number
+  readonly checkpointBytes?: number
+}
+
+export const BYZANTINE: PipeExtension<ByzantineFlags> = {
+  ops: [],
+
+  addOptions(command) {
+    command
+      .option('--key <file>', "Byzantine mode: this member's private key, from `tutti key`")
+      .option('--members <dir>', 'with --key: a directory with NAME.pub for each member')
+      .option('--round-timeout-ms <ms>', 'with --key: when the primary is replaced (default: 250)', wholeNumber)
+      .option('--checkpoint-bytes <n>', 'with --key: bytes between checkpoints (default: 32 MiB)', wholeNumber)
+  },
+
+  joinOptions({ key, members, roundTimeoutMs, checkpointBytes }) {
+    if ((key ?? members ?? roundTimeoutMs ?? checkpointBytes) === undefined) return {}
+    if (key === undefined || members === undefined)
+      throw new TuttiError('ERR_TUTTI_OPTION', 'the Byzantine mode needs both --key and --members')
+    const keys = { key: readText('--key', key), members: readPublicKeys('--members', members) }
+    return { byzantine: { ...keys, roundTimeoutMs, checkpointBytes } }
+  },
+
+  open(pipe) {
+    pipe.group.on('faulty', ({ member, proof }) => pipe.event('faulty', { member: member.name, proof }))
+    return {}
+  },
+}
