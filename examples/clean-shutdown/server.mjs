@@ -1,5 +1,5 @@
 /**
- * A web server that ends in order: it answers the requests that it has accepted, then leaves the group, then the process ends.
+ * A web server that shuts down gracefully: it finishes its requests, leaves the group, and exits.
  *
  *     node server.mjs
  *     curl --data 'two apples' localhost:3000
@@ -27,11 +27,11 @@ const server = createServer(async (request, response) => {
 server.listen(Number(process.env.PORT ?? 3000), () => console.log(`orders on port ${server.address().port}`))
 
 async function stop() {
-  server.close() // accepts no connection any more, and closes the idle ones
+  server.close() // stops accepting connections and closes idle ones
   setTimeout(() => server.closeAllConnections(), 5_000).unref()
   await once(server, 'close')
   await group.leave()
 }
 
-// Only the first signal begins this. A second one ends the process at once.
+// Repeating the signal ends the process immediately.
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, stop)

@@ -1,12 +1,13 @@
 /**
- * Several servers have the same jobs, and one of them does each run. Start this file on all servers: node jobs.mjs
+ * Runs each job on only one server. Start this file on all of them: node jobs.mjs
  */
 import cron from 'node-cron'
 import { join } from 'tutti'
 import { runCoordinator } from 'tutti/run-once'
 
 const group = await join('jobs', {
-  expect: 2, // the majority of your servers: 2 of 2 or 3, 3 of 4 or 5
+  expect: 2,
+  quorumMin: 2, // a majority of all servers and witnesses: 2 of 3, 3 of 4 or 5
   waiting: ({ remedy }) => console.log(`waiting: ${remedy}`),
 })
 group.on('view', ({ members }) => console.log(`servers: ${members.map(({ name }) => name).join(', ')}`))

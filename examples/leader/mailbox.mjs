@@ -1,11 +1,12 @@
 /**
- * Does some work at one machine of several. If that one fails, the next one continues. Start this file on all machines: node mailbox.mjs
+ * Polls a mailbox on one machine, and fails over to the next. Start this file on all of them: node mailbox.mjs
  */
 import { join } from 'tutti'
 import { leader } from 'tutti/leader'
 
 const group = await join('mail', {
-  expect: 2, // the majority of your machines: 2 of 2 or 3, 3 of 4 or 5
+  expect: 2,
+  quorumMin: 2, // a majority of all servers and witnesses: 2 of 3, 3 of 4 or 5
   leaveOn: ['SIGINT', 'SIGTERM'],
   waiting: ({ remedy }) => console.log(`waiting: ${remedy}`),
 })

@@ -1,5 +1,5 @@
 /**
- * Settings that all servers share. A change at one of them is at the others at once, and a server that starts later has all settings.
+ * Settings shared by all servers, including those that start later.
  *
  *     PORT=3000 node settings.mjs                          # in one terminal
  *     PORT=3001 node settings.mjs                          # in another one, or on another machine
@@ -11,7 +11,7 @@ import { text } from 'node:stream/consumers'
 import { join } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 
-const group = await join('settings', { expect: 2, leaveOn: ['SIGINT', 'SIGTERM'] })
+const group = await join('settings', { expect: 2, quorumMin: 2, leaveOn: ['SIGINT', 'SIGTERM'] })
 const settings = await ReplicatedMap.open(group, 'settings')
 
 settings.on('change', (name, value, from) => console.log(`${from.name} has set ${name} to ${value}`))

@@ -1,4 +1,4 @@
-/** Sells numbered seats at several counters. The application: it does not know whether its group is real or simulated. */
+/** Sells numbered seats at several counters. Works with a real or a simulated group. */
 import { ReplicatedMap } from 'tutti/map'
 
 export class BoxOffice {
@@ -11,7 +11,7 @@ export class BoxOffice {
     return office
   }
 
-  /** Resolves with true if the guest has got the seat, and with false if somebody else has it. */
+  /** Resolves with true if the guest got the seat, or false if it was taken. */
   sell(seat, guest) {
     return this.seats.add(seat, guest)
   }

@@ -7,7 +7,7 @@ import { BoxOffice } from './box-office.mjs'
 const SEATS = Array.from({ length: 50 }, (_, i) => `seat ${i + 1}`)
 
 for (let seed = 1; seed <= 10; seed++) {
-  test(`three counters sell no seat twice, also behind a cut cable (seed ${seed})`, async () => {
+  test(`three counters sell no seat twice, even during a partition (seed ${seed})`, async () => {
     const sim = new Simulation({ seed, loss: 0.05 })
     const counters = ['a', 'b', 'c']
     const groups = await Promise.all(counters.map(name => sim.join('cinema', { name, expect: 3 })))

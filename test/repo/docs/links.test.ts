@@ -2,6 +2,7 @@ import { existsSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { expect, test } from 'vitest'
+import packageJson from '../../../package.json' with { type: 'json' }
 import { filesIn, textOf } from './files.js'
 
 const root = fileURLToPath(new URL('../../..', import.meta.url))
@@ -38,6 +39,25 @@ test('every link leads to a file, and to a heading in it', () => {
     return anchor !== undefined && statSync(join(root, to)).isFile() && !anchorsOf(to).includes(anchor)
   })
   expect(broken.map(({ link }) => link)).toEqual([])
+})
+
+test('documents in the package link only to files in the package', () => {
+  const entries = [...packageJson.files, 'README.md', 'LICENSE', 'package.json']
+  const isListed = (path: string) => entries.some(entry => `${path}/`.startsWith(`${entry}/`))
+  const isPacked = (path: string) => isListed(path) && !isListed(`!${path}`)
+  const links = documents.filter(isPacked).flatMap(linksIn)
+  expect(links.filter(({ to }) => !isPacked(to)).map(({ link }) => link)).toEqual([])
+})
+
+test('paths in the documents, and pages that the source cites, exist', () => {
+  const missing = (paths: string[], cited: RegExp) =>
+    paths.flatMap(path =>
+      (textOf(path).match(cited) ?? []).filter(to => !existsSync(join(root, to))).map(to => `${path}: ${to}`),
+    )
+  expect([
+    ...missing(documents, /(?<=`|`node )(src|test|bench)\/[\w./-]+(?=[` ])/g),
+    ...missing(filesIn('src', /\.ts$/), /\bdocs\/[\w./-]+\.md/g),
+  ]).toEqual([])
 })
 
 test('docs/README.md has a link to every document', () => {

@@ -13,7 +13,7 @@ const codeOf = (section: string): string | undefined => /^## (C\d+)\. /.exec(sec
 const titles = filesIn('test', /\.test\.ts$/).flatMap(path =>
   [...textOf(path).matchAll(/\(\s*(['"`])((?:(?!\1).)+?) (\(C\d+[^)]*\))/g)].map(([, , title, citation]) => ({
     codes: citedIn(citation),
-    line: `  - \`${path.replace('test/', '')}\`: ${title}\n`,
+    line: `  - \`${path.replace('test/', '')}\`: ${title.replace(/\$\{.*?\}|%s/g, '…')}\n`,
   })),
 )
 

@@ -1,0 +1,84 @@
+import { format } from 'node:util'
+import type * as tutti from 'tutti'
+import { Simulation } from 'tutti/sim'
+import ts from 'typescript'
+import { expect, test } from 'vitest'
+import { filesIn, textOf } from './files.js'
+import { SETUPS } from './snippet-setups.js'
+
+/** Code blocks of the documents, except for copies of example files, which examples.test.ts covers. */
+const snippets = ['README.md', 'llms.txt', ...filesIn('docs', /\.md$/)].flatMap(path => {
+  const text = textOf(path)
+  return [...text.matchAll(/(?<!^\[[^\]]+\]\(\S+\):\n\n)^```[jt]s\n([\s\S]*?)^```$/gm)].map(({ 1: code, index }) => ({
+    place: `${path}:${text.slice(0, index).split('\n').length}`,
+    path,
+    code,
+  }))
+})
+
+const AsyncFunction = (async () => {}).constructor
+
+/** Turns a module into a function of its free names. It imports `join` from these too, so it opens no socket. */
+async function compile(code: string) {
+  const compilerOptions = { module: ts.ModuleKind.CommonJS, target: ts.ScriptTarget.ES2022 }
+  const { outputText } = ts.transpileModule(`${code}\nexport {}`, { compilerOptions })
+  const modules = new Map<string, object>()
+  for (const [, name] of outputText.matchAll(/require\("(.+?)"\)/g)) modules.set(name, await import(name))
+  return (names: Record<string, unknown>): Promise<void> => {
+    const require = (name: string) => ({
+      __esModule: true,
+      ...modules.get(name),
+      ...(name === 'tutti' && { join: names.join }),
+    })
+    const scope = { ...names, require, exports: {} }
+    return AsyncFunction(...Object.keys(scope), `'use strict'; {${outputText}}`)(...Object.values(scope))
+  }
+}
+
+/** Runs a snippet at every member of a simulated group, which then leave. Returns the lines that they print. */
+async function run(code: string, path = ''): Promise<string[]> {
+  const program = await compile(code)
+  const lines: string[] = []
+  const print = (...values: unknown[]) => lines.push(format(...values))
+  const console = { log: print, warn: print, error: print }
+  if (code.includes('new Simulation')) return program({ console }).then(() => lines)
+
+  const sim = new Simulation()
+  const groups: tutti.Group[] = []
+  const errors: unknown[] = []
+  const size = Number(/expect: (\d+)/.exec(code)?.[1] ?? 2)
+  const runs = Array.from({ length: size }, async (_, i) => {
+    const name = `member-${i}`
+    const join = async (groupName: string, options?: tutti.JoinOptions) => {
+      const group = await sim.join(groupName, { ...options, name })
+      groups.push(group.on('error', error => errors.push(error)))
+      return group
+    }
+    const group = /(?<!\.)\bjoin\(/.test(code) ? undefined : await join('docs', { expect: size })
+    await program({ console, join, group, ...(await SETUPS[path]?.(group!)) })
+  }).map(run => run.catch(error => errors.push(error)))
+  await sim.run(4_000)
+  // This ends loops over the group, and rejects any call that is stuck.
+  for (const group of groups) await sim.until(group.leave())
+  await sim.until(Promise.all(runs))
+  if (errors.length > 0) throw errors[0]
+  expect(groups).toHaveLength(size)
+  return lines
+}
+
+test.each(snippets.map(snippet => [snippet.place, snippet] as const))('%s runs', async (_, { code, path }) => {
+  await expect(run(code, path)).resolves.not.toContainEqual(expect.stringContaining('[object '))
+})
+
+test("both members of the README's example print both greetings", async () => {
+  expect((await run(snippets[0].code)).filter(line => line.endsWith(': hello'))).toHaveLength(4)
+})
+
+test.each([
+  ["await group.broadcast('hello')", 'not a function'],
+  ["await join('orders', { quorum: 2 })", 'quorum'],
+  ["group.on('message', message => message.body()); await group.send('hello')", 'not a function'],
+  ['await new Promise(() => {})', 'simulated ms'],
+])('the broken snippet %s fails', async (code, problem) => {
+  await expect(run(code)).rejects.toThrow(problem)
+})
