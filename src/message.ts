@@ -119,7 +119,7 @@ export class Message<Type extends 'message' | 'told' = 'message' | 'told'> {
 
   /**
    * In total order: a number that is higher than that of every earlier message, also after the group was founded again. A resource that refuses lower
-   * tokens is safe from a member that acts too late. docs/guides/leader-and-lock.md has an example, and docs/tokens.md the limits.
+   * tokens is safe from a member that acts too late. See docs/guides/leader-and-lock.md.
    */
   get token(): bigint | undefined {
     return this.index === undefined ? undefined : BigInt(this.#tokenBase + this.index)

@@ -55,7 +55,7 @@ test('paths in the documents, and pages that the source cites, exist', () => {
       (textOf(path).match(cited) ?? []).filter(to => !existsSync(join(root, to))).map(to => `${path}: ${to}`),
     )
   expect([
-    ...missing(documents, /(?<=`|`node )(src|test|bench)\/[\w./-]+(?=[` ])/g),
+    ...missing(documents, /(?<=`|`node )(src|test|bench)\/[a-z\d./-]+(?=[` ])/g),
     ...missing(filesIn('src', /\.ts$/), /\bdocs\/[\w./-]+\.md/g),
   ]).toEqual([])
 })

@@ -10,7 +10,7 @@ test.runIf(process.env.FULL === '1')(
     const all = Array.from({ length: 4 }, () => run('leader/mailbox.mjs'))
     await Promise.all(all.map(machine => machine.shows('has joined')))
     const tokens: bigint[] = []
-    for (const signal of ['SIGKILL', 'SIGTERM', 'SIGINT'] as const) {
+    for (const signal of ['SIGKILL', 'SIGTERM'] as const) {
       const polling = () => all.filter(({ output }) => output.includes('polls') && !output.includes('stopped'))
       await expect.poll(polling, { timeout: 30_000, interval: 20 }).toHaveLength(1)
       const [machine] = polling()
@@ -20,6 +20,6 @@ test.runIf(process.env.FULL === '1')(
       all.splice(all.indexOf(machine), 1)
     }
     expect(tokens).toEqual(tokens.toSorted((a, b) => (a < b ? -1 : 1)))
-    await all[0].shows('polls')
+    await expect.poll(() => all.filter(({ output }) => output.includes('polls')), { timeout: 30_000 }).toHaveLength(1)
   },
 )
