@@ -13,22 +13,23 @@ export const SECTIONS = new Map(
 
 export const readResults = () => JSON.parse(readFileSync(RESULTS, 'utf8'))
 
-/** Yields the URL of each document, and the text that it has with `results`. */
+/** Yields the URL of each document, the text that it has with `results`, and the markers that it lacks. */
 export function* documents(results) {
   const tables = [...SECTIONS.keys()].map(name => [name, sectionTable(name, results[name])])
   yield filled('docs/performance.md', [['conditions', conditionList(results)], ...tables])
-  yield [at('../../docs/performance.svg'), pictureOf(results)]
+  yield [at('../../docs/performance.svg'), pictureOf(results), []]
   yield filled('README.md', [['headline', headlineTable(results)]])
 }
 
 function filled(path, blocks) {
   const url = at(`../../${path}`)
   let text = readFileSync(url, 'utf8')
+  const problems = []
   for (const [name, content] of blocks) {
     const [open, close] = [`<!-- ${name} -->`, `<!-- /${name} -->`]
     const [from, to] = [text.indexOf(open), text.indexOf(close)]
-    if (from < 0 || to < from) throw new Error(`${path} needs the lines ${open} and ${close}`)
-    text = `${text.slice(0, from)}${open}\n${content}${text.slice(to)}`
+    if (from < 0 || to < from) problems.push(`${path} needs the lines ${open} and ${close}`)
+    else text = `${text.slice(0, from)}${open}\n${content}${text.slice(to)}`
   }
-  return [url, text]
+  return [url, text, problems]
 }

@@ -21,8 +21,9 @@ const chosen = [...SECTIONS].filter(([name]) => program.args.length === 0 || pro
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => process.exit(1))
 
 if (options.render) render()
-else {
-  const problems = await measureSections(chosen, options, save, console.error)
+else report(await measureSections(chosen, options, save, console.error))
+
+function report(problems) {
   for (const problem of problems) console.error(problem)
   if (problems.length > 0) process.exitCode = 1
 }
@@ -36,7 +37,10 @@ function save(name, result) {
 }
 
 function render() {
-  for (const [file, text] of documents(readResults())) writeFileSync(file, text)
+  for (const [file, text, problems] of documents(readResults())) {
+    writeFileSync(file, text)
+    report(problems)
+  }
 }
 
 function positive(text) {

@@ -18,7 +18,10 @@ const latency = {
 describe('the published figures', () => {
   it('match the results file (npm run bench:docs -- --render)', () => {
     const results = readResults()
-    for (const [url, text] of documents(results)) expect(readFileSync(url, 'utf8')).toBe(text)
+    for (const [url, text, problems] of documents(results)) {
+      expect(readFileSync(url, 'utf8')).toBe(text)
+      expect(problems).toEqual([])
+    }
     expect([...SECTIONS.keys()]).toEqual(expect.arrayContaining(Object.keys(results)))
   })
 
