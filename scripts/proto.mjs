@@ -13,4 +13,5 @@ execFileSync(process.execPath, [
   // protobuf.js shares a root by name within a process, where another release of tutti would replace these classes.
   ...['-r', `tutti-${version}`],
   ...['-o', 'src/wire/generated/control.js', 'proto/control.proto', 'proto/log.proto', 'proto/byzantine.proto'],
+  'proto/calls.proto',
 ])

@@ -43,8 +43,14 @@ export const ERROR_CODES = [
   'ERR_TUTTI_UNREAD',
   /** The state of the application could not be given to a joiner, or received; `cause` has the application's error. */
   'ERR_TUTTI_STATE',
-  /** The member that `ask` names has no listener for requests. */
+  /** The member that `ask` names has no listener for requests, or no member has a handler for a `call`. */
   'ERR_TUTTI_NO_LISTENER',
+  /** No answer to a call can get a majority any more; `answers` has those that arrived. */
+  'ERR_TUTTI_NO_MAJORITY',
+  /** The handlers of a call threw; `cause` has one of their errors. */
+  'ERR_TUTTI_ANSWER',
+  /** A handler made a call that would wait for this handler. */
+  'ERR_TUTTI_NESTED',
   /** The message log cannot be read or written; `cause` has the system's error. */
   'ERR_TUTTI_LOG',
   /** Records of the message log that were on disk are damaged or missing. */

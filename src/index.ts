@@ -76,6 +76,16 @@ export type { JoinOptions, Limits, LogOptions } from './runtime/join-options.js'
 export type { SendOptions, TellOptions } from './runtime/send-options.js'
 export type { Sent } from './runtime/send-queue.js'
 export type { Waiting } from './runtime/wait-monitor.js'
+export {
+  type Answer,
+  type AnswerOptions,
+  CallError,
+  type CallHandler,
+  type CallOptions,
+  type CallReply,
+  type CallRequest,
+  type Tally,
+} from './services/calls/types.js'
 export { pack, unpack } from './services/msgpack/index.js'
 export type { StateCallOptions, StateInfo } from './services/replica/administration.js'
 export type { ChangeOptions, ChangeOrigin, ReplicaOptions, SnapshotDecoder } from './services/replica/options.js'

@@ -25,6 +25,9 @@ const COMMANDS = new Map<string, () => Promise<Command>>([
 export async function run(args: readonly string[]): Promise<void> {
   try {
     const program = await programFor(args[0])
+    // An option after the name of a demo belongs to that demo, even if plain `demo` has one of the same name.
+    if (args[0] === 'demo' && !args[1]?.startsWith('-'))
+      for (const command of [program, ...program.commands]) command.enablePositionalOptions()
     await program.parseAsync(args, { from: 'user' })
   } catch (error) {
     if (error instanceof CommanderError) process.exitCode = error.exitCode === 0 ? 0 : WRONG_USAGE
@@ -58,8 +61,6 @@ Exit codes: 0 done, 1 failed, 2 wrong usage.`,
   const load = COMMANDS.get(wanted ?? '')
   for (const command of await Promise.all((load ? [load] : [...COMMANDS.values()]).map(load => load()))) {
     program.addCommand(command.copyInheritedSettings(program))
-    // An option after the name of a demo belongs to that demo, even if plain `demo` has one of the same name.
-    if (command.name() === 'demo') command.enablePositionalOptions()
   }
   return program
 }

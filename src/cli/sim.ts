@@ -4,6 +4,7 @@ import { Command, InvalidArgumentError, Option } from 'commander'
 import { type Order, TuttiError } from 'tutti'
 import {
   byzantineWorkload,
+  callsWorkload,
   checkers,
   checkTrace,
   FAULT_KINDS,
@@ -27,7 +28,7 @@ import { endWithReader, FAILED } from './exit.js'
 import { positiveNumber, wholeNumber } from './member-options.js'
 import { LiveBlock, styler } from './terminal.js'
 
-const WORKLOADS = ['messages', 'state', 'recovery', 'byzantine'] as const
+const WORKLOADS = ['messages', 'state', 'recovery', 'calls', 'byzantine'] as const
 
 interface SimFlags {
   readonly workload: (typeof WORKLOADS)[number]
@@ -86,6 +87,7 @@ Examples:
   tutti sim --workload state --seeds 100       maps, locks, leaders and runOnce
   tutti sim --workload recovery --seeds 100    logs, power cuts, failing disks
   tutti sim --workload byzantine --seeds 100   twins, liars and restarts
+  tutti sim --workload calls --seeds 100       votes with wrong replicas
   tutti sim --check trace.jsonl                check a recorded trace
 
 docs/reference/simulator.md describes the guarantees and the format of a trace.
@@ -127,6 +129,7 @@ async function workloadOf(flags: SimFlags): Promise<Workload> {
     if (value !== undefined && !(name === 'members' && workload === 'byzantine'))
       throw new Error(`--${name} needs --workload messages`)
   if (workload === 'byzantine') return byzantineWorkload(flags)
+  if (workload === 'calls') return callsWorkload()
   if (workload === 'recovery') return recoveryWorkload()
   return stateWorkload({ release: release === undefined ? undefined : await loadRelease(release), upgrade })
 }

@@ -20,6 +20,9 @@ import { ServiceRegistry } from '../runtime/service-registry.js'
 import type { Transfer, TransferListener } from '../runtime/transfer.js'
 import { CheckpointTransfer } from '../services/byzantine/checkpoint-transfer.js'
 import { BYZANTINE_STATES_CHANNEL, ByzantineReplicas } from '../services/byzantine/replicas.js'
+import { outsideHandlers } from '../services/calls/nesting.js'
+import { CALLS_CHANNEL } from '../services/calls/payload.js'
+import { Calls } from '../services/calls/service.js'
 import type { Checkpoint } from '../services/checkpoint/checkpointer.js'
 import { DURABILITY_CHANNEL, Durability } from '../services/durability.js'
 import type { StateCallOptions, StateInfo } from '../services/replica/administration.js'
@@ -121,6 +124,8 @@ export class Group extends Messenger {
       channel =>
         new Requests(channel, context, (tag, request) => this.#messenger(tag)?.outlet.emitRequest(request) ?? false),
     )
+    const hasState = (): boolean => this.#transfer.provider === undefined && this.#replicas.isCurrent
+    const calls = services.register(CALLS_CHANNEL, channel => new Calls(channel, context, requests, hasState))
 
     const listener = this.#transferListener()
     this.#logTransfer =
@@ -134,7 +139,7 @@ export class Group extends Messenger {
       : (this.#logTransfer ?? new SnapshotTransfer(services.channel(SNAPSHOT_CHANNEL), context, this.events, listener))
     this.#dispatcher = new Dispatcher(context, this.#queues, readAhead, services, this.#transfer)
     this.#leaseWaiter = new LeaseWaiter(context)
-    this.#messaging = { context, sends, readAhead, requests, durability }
+    this.#messaging = { context, sends, readAhead, requests, calls, durability }
     this.connect(this.#messaging)
     context.waits.begin()
     this.#byzantineJournal?.start({
@@ -197,6 +202,7 @@ export class Group extends Messenger {
       if (this.#channels.get(tag) !== channel) return
       this.#channels.delete(tag)
       this.#queues.delete(tag)
+      this.#messaging.calls.stopAnswering(tag, new TuttiError('ERR_TUTTI_LEFT', `the channel ${name} is closed`))
     })
     this.#channels.set(tag, channel)
     this.#queues.set(tag, channel.events)
@@ -307,8 +313,8 @@ export class Group extends Messenger {
 
   #driverSink(): DriverSink {
     return {
-      deliver: (batch, hasView) => this.#deliver(batch, hasView),
-      event: event => this.#handle(event),
+      deliver: (batch, hasView) => outsideHandlers(() => this.#deliver(batch, hasView)),
+      event: event => outsideHandlers(() => this.#handle(event)),
       failed: error => this.#diagnostics.failed(error),
       diskFull: isFull => this.#diagnostics.diskFull(isFull),
       logFailed: error => this.#close(error),
@@ -333,13 +339,19 @@ export class Group extends Messenger {
 
   #deliver(batch: (DeliveredEvent | StateEvent)[], hasView: boolean): void {
     this.#sends.settle(batch, this.#context.engine.self.incarnation)
+    const { calls } = this.#messaging
+    if (calls.isAnswering) for (const part of calls.split(batch)) this.#dispatch(part, hasView)
+    else this.#dispatch(batch, hasView)
+    this.#sends.pump()
+  }
+
+  #dispatch(batch: (DeliveredEvent | StateEvent)[], hasView: boolean): void {
     const views = hasView ? batch.filter(event => event.type === 'view') : []
     this.#dispatcher.push(batch)
     for (const view of views) this.#installed(view)
     this.#begin()
     // Also before: other members need the answers of the replicated states.
     this.#dispatcher.flush()
-    this.#sends.pump()
   }
 
   /** Resolves `join` if nothing is missing any longer. */

@@ -6,6 +6,7 @@ import { TuttiError } from '../errors.js'
 import type { EventQueueOutlet } from '../runtime/event-queue.js'
 import type { Sent } from '../runtime/send-queue.js'
 import type { Waiting } from '../runtime/wait-monitor.js'
+import type { Answer, CallReply } from '../services/calls/types.js'
 import type { Request } from '../services/request.js'
 import type { ExclusionReason, FaultyEvent, Member, MemberReport, RecoveredEvent, View, ViewChange } from '../types.js'
 import type { BlockReason } from '../view/outbox.js'
@@ -21,6 +22,8 @@ export interface GroupEvents {
   told: [message: Message<'told'>]
   /** A request of another member, which waits for `request.reply`. It has no place among the messages. */
   request: [request: Request]
+  /** A replica was outvoted in a call of this member. Its answer may have arrived after the majority. */
+  dissent: [answer: Answer, reply: CallReply]
   /** The group has excluded this member, which rejoins as a new incarnation. */
   excluded: [incarnation: string, reason: ExclusionReason]
   /** With a log: the messages in it have been received, and the first view follows. */

@@ -8,6 +8,8 @@ import type { ReadAhead } from '../runtime/read-ahead.js'
 import type { SendManager } from '../runtime/send-manager.js'
 import { addressee, bytesOf, classOf, classWith, type SendOptions, type TellOptions } from '../runtime/send-options.js'
 import type { Sent } from '../runtime/send-queue.js'
+import type { Calls } from '../services/calls/service.js'
+import type { Answer, AnswerOptions, CallHandler, CallOptions, CallReply } from '../services/calls/types.js'
 import type { Durability } from '../services/durability.js'
 import { type Reply, Request } from '../services/request.js'
 import type { Requests } from '../services/requests.js'
@@ -21,6 +23,7 @@ export interface Messaging {
   readonly sends: SendManager
   readonly readAhead: ReadAhead
   readonly requests: Requests
+  readonly calls: Calls
   readonly durability: Durability
 }
 
@@ -90,6 +93,32 @@ export abstract class Messenger extends EventEmitter<GroupEvents> {
   async ask(to: string | Member, data: Uint8Array | string, options?: TellOptions): Promise<Reply> {
     this.#messaging.context.requireTrust('ask')
     return this.#messaging.requests.ask(this.#tag, to, data, options)
+  }
+
+  /**
+   * Sends a request in total order to all members that have a handler (see `answer`). By default, it resolves with the answer that more than
+   * half of them return, so 2k + 1 replicas mask k wrong ones.
+   */
+  call(
+    data: Uint8Array | string,
+    options?: CallOptions & { answer?: 'first' | 'majority' | undefined },
+  ): Promise<CallReply>
+  call(data: Uint8Array | string, options: CallOptions & { answer: 'all' }): Promise<Answer[]>
+  call(data: Uint8Array | string, options?: CallOptions): Promise<CallReply | Answer[]>
+  call(data: Uint8Array | string, options: CallOptions = {}): Promise<CallReply | Answer[]> {
+    return this.#messaging.calls.call(this.#tag, data, options, (answer, reply) =>
+      this.outlet.safely(() => this.emit('dissent', answer, reply)),
+    )
+  }
+
+  /** Sets the handler for `call`, which runs one request at a time. Resolves when later calls count on this member. */
+  answer(handler: CallHandler, options: AnswerOptions = {}): Promise<void> {
+    // Not async: a wrapping promise would be an unhandled rejection in a program that ignores it and leaves early.
+    try {
+      return this.#messaging.calls.answer(this.#tag, this.events, handler, options)
+    } catch (error) {
+      return Promise.reject(error)
+    }
   }
 
   /**

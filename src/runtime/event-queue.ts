@@ -186,6 +186,10 @@ export class EventQueue {
     this.#isFlushing = false
   }
 
+  get hasReader(): boolean {
+    return this.#isIterated || this.#hasListener
+  }
+
   /** Events wait until an iterator takes them, or until there is a first listener. */
   get isHolding(): boolean {
     return this.#hasBegun && (this.#isIterated || !this.#hasListener)

@@ -225,7 +225,7 @@ export function address6Of(group: string): string {
   return `ff15::7475:${(hash >>> 16).toString(16)}:${(hash & 0xffff).toString(16)}`
 }
 
-function checkKeys(what: string, given: unknown, known: ReadonlySet<string>): void {
+export function checkKeys(what: string, given: unknown, known: ReadonlySet<string>): void {
   if (typeof given !== 'object' || given === null || Array.isArray(given))
     throw wrong(`${what} must be an object, not ${show(given)}`)
   const prefix = what === 'options' ? '' : `${what}.`

@@ -1,8 +1,8 @@
 import { INSPECT, type Inspect, print } from '../inspect.js'
 import type { Member } from '../types.js'
 
-/** Bytes that another member has sent to this one alone. The application can keep them. */
-class Content {
+/** Bytes that another member has sent. The application can keep them. */
+export class Content {
   readonly from: Member
   readonly data: Buffer
 

@@ -46,6 +46,8 @@ class Peer {
 
 /** Requests to single members, and their replies. They are direct messages in a channel of their own. */
 export class Requests implements Service {
+  /** Tags of reserved channels whose requests get an empty reply, which shows that this member has their service. */
+  readonly acknowledged = new Set<number>()
   readonly #channel: ServiceChannel
   readonly #context: MemberContext
   readonly #emit: (tag: number, request: Request) => boolean
@@ -135,7 +137,8 @@ export class Requests implements Service {
     const fail = (kind: number, why: string) => void end(kind, why).catch(() => {})
     const failed = (error: unknown) => fail(FAILED, String(error).slice(0, REASON_CHARACTERS_MAX))
     const request = new Request(from, data, { reply: content => void end(REPLY, content).catch(failed), failed })
-    if (!this.#emit(tag, request)) fail(NO_LISTENER, '')
+    if (this.acknowledged.has(tag)) request.reply('')
+    else if (!this.#emit(tag, request)) fail(NO_LISTENER, '')
   }
 
   /** A request of this member has ended. */

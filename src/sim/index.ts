@@ -3,6 +3,7 @@
  * a clock that are simulated from a seed. The checkers find broken promises in any trace, simulated or recorded.
  */
 export { type ByzantineWorkloadOptions, byzantineWorkload } from './byzantine/run.js'
+export { type CallsOptions, callsWorkload } from './calls/run.js'
 export { type Campaign, messageWorkload, replayOf, runCampaign } from './campaign.js'
 export { type Checker, checkers, checkTrace, type Violation } from './checkers/index.js'
 export type { CutOptions, Impairment, Scope } from './conditions.js'

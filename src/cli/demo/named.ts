@@ -1,5 +1,6 @@
 import type { Command } from 'commander'
 import { byzantineDemo } from './byzantine.js'
+import { voteDemo } from './vote.js'
 
 /** The subcommands of `tutti demo`. */
-export const NAMED_DEMOS: readonly (() => Command)[] = [byzantineDemo]
+export const NAMED_DEMOS: readonly (() => Command)[] = [voteDemo, byzantineDemo]

@@ -93,6 +93,13 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     return this.#directory.mayVote(incarnation)
   }
 
+  /** Whether every state that the application holds is up to date. */
+  get isCurrent(): boolean {
+    for (const { isUsed, isOpening, copy } of this.#open.values())
+      if (isUsed && !isOpening && !copy.isCurrent) return false
+    return true
+  }
+
   /** Whether the group has changed any state. */
   get hasChanges(): boolean {
     return this.#directory.hasChanges

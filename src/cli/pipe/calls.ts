@@ -1,0 +1,134 @@
+import { setMaxListeners } from 'node:events'
+import { type Answer, CallError, type CallOptions, type CallRequest, type Member, type Request } from 'tutti'
+import type { Fields, Outcome, Pipe, PipeExtension } from './extension.js'
+import { badCommand, dataField, dataOf } from './fields.js'
+
+interface CallFlags {
+  readonly reply?: boolean
+  readonly answer?: boolean
+}
+
+/** Bound on the events that the program has not responded to. Beyond it, the oldest fails. */
+const OPEN_MAX = 65_536
+
+/** `ask` and `call`, and with `--reply` and `--answer` their other ends. */
+export const callsExtension: PipeExtension<CallFlags> = {
+  ops: ['ask', 'reply', 'call', 'answer'],
+
+  addOptions(command) {
+    command
+      .option('--reply', 'the program replies to `ask`: event request, command reply')
+      .option('--answer', 'the program answers calls: event call, command answer')
+  },
+
+  open(pipe, flags) {
+    const { group, leaving } = pipe
+    const requests = new Prompts(pipe, 'request', '--reply')
+    const calls = new Prompts(pipe, 'call', '--answer')
+    if (flags.reply) {
+      group.on('request', request => {
+        requests.prompt(request).then(
+          data => request.reply(data),
+          error => request.fail(error),
+        )
+      })
+    }
+    if (flags.answer) {
+      group
+        .answer(request => calls.prompt(request, request.index), { signal: leaving })
+        .then(
+          () => pipe.event('answering'),
+          ({ code, message }) => leaving.aborted || pipe.event('error', { code, message }),
+        )
+    }
+    group.on('dissent', (answer, { index }) => pipe.event('dissent', { index, ...answerFields(answer) }))
+    return {
+      operations: {
+        ask: (fields, signal) => withTimeout(fields, signal, limited => ask(pipe, fields, limited)),
+        call: (fields, signal) => withTimeout(fields, signal, limited => call(pipe, fields, limited)),
+      },
+      responses: { reply: fields => requests.respond(fields), answer: fields => calls.respond(fields) },
+    }
+  },
+}
+
+/** The events of one kind that wait for a response of the program. */
+class Prompts {
+  readonly #pipe: Pipe
+  readonly #event: string
+  readonly #flag: string
+  readonly #open = new Map<unknown, { resolve(data: Uint8Array | string): void; reject(error: Error): void }>()
+  #last = 0
+
+  constructor(pipe: Pipe, event: string, flag: string) {
+    this.#pipe = pipe
+    this.#event = event
+    this.#flag = flag
+  }
+
+  prompt({ from: { name, incarnation }, data }: Request | CallRequest, index?: number): Promise<Uint8Array | string> {
+    if (this.#open.size >= OPEN_MAX)
+      this.respond({ request: this.#open.keys().next().value, error: 'the program has not responded' })
+    return new Promise((resolve, reject) => {
+      const request = ++this.#last
+      this.#open.set(request, { resolve, reject })
+      this.#pipe.eventNow(this.#event, { request, from: name, incarnation, index, data: dataField(data) })
+    })
+  }
+
+  respond(fields: Fields): void {
+    const { request, error } = fields
+    const open = this.#open.get(request)
+    if (open === undefined)
+      throw badCommand(`\`request\` must be the number of an open \`${this.#event}\` event (option ${this.#flag})`)
+    if (error === undefined) open.resolve(dataOf(fields))
+    else if (typeof error === 'string') open.reject(new Error(error))
+    else throw badCommand('`error` must be a string')
+    this.#open.delete(request)
+  }
+}
+
+async function ask({ group }: Pipe, fields: Fields, signal: AbortSignal): Promise<Outcome> {
+  if (typeof fields.to !== 'string') throw badCommand('`to` must be the name of a member')
+  const { from, data } = await group.ask(fields.to, dataOf(fields), { signal })
+  return { event: 'replied', from: from.name, data: dataField(data) }
+}
+
+async function call({ group }: Pipe, fields: Fields, signal: AbortSignal): Promise<Outcome> {
+  // `call` checks the values.
+  const { answer, electorateMin, safe } = fields as CallOptions
+  try {
+    const reply = await group.call(dataOf(fields), { answer, electorateMin, safe, signal })
+    if (Array.isArray(reply)) return { event: 'answered', answers: reply.map(answerFields) }
+    const [agreed, disagreed, missing] = [reply.agreed, reply.disagreed, reply.missing].map(namesOf)
+    return { event: 'answered', index: reply.index, data: dataField(reply.data), agreed, disagreed, missing }
+  } catch (error) {
+    if (!(error instanceof CallError)) throw error
+    return { event: 'error', code: error.code, message: error.message, answers: error.answers.map(answerFields) }
+  }
+}
+
+async function withTimeout(
+  { timeoutMs }: Fields,
+  signal: AbortSignal,
+  run: (signal: AbortSignal) => Promise<Outcome>,
+): Promise<Outcome> {
+  if (timeoutMs === undefined) return run(signal)
+  if (typeof timeoutMs !== 'number' || timeoutMs <= 0 || timeoutMs >= 2 ** 31)
+    throw badCommand('`timeoutMs` must be a number above 0 and below 2^31')
+  const limit = new AbortController()
+  const abort = (): void => limit.abort()
+  const timer = setTimeout(abort, timeoutMs)
+  // `AbortSignal.any` would leave a reference in the pipe's signal for each command.
+  setMaxListeners(0, signal)
+  signal.addEventListener('abort', abort)
+  return run(limit.signal).finally(() => {
+    clearTimeout(timer)
+    signal.removeEventListener('abort', abort)
+  })
+}
+
+const namesOf = (members: readonly Member[]): string[] => members.map(({ name }) => name)
+
+const answerFields = ({ from, data, error }: Answer): object =>
+  error === undefined ? { from: from.name, data: dataField(data) } : { from: from.name, error: error.message }

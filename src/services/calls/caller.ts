@@ -1,0 +1,165 @@
+import { aborted, onAbort } from '../../async.js'
+import { TuttiError } from '../../errors.js'
+import type { ServiceChannel } from '../../runtime/service-channel.js'
+import type { Member } from '../../types.js'
+import type { Call } from './call.js'
+import { type AnswerPayload, bufferOf, Status } from './payload.js'
+import type { Answer } from './types.js'
+
+/** Bounds on the requests of one channel that are sent and have no result. Later calls wait. */
+const WINDOW_CALLS = 256
+const WINDOW_BYTES = 4 * 1_048_576
+/** Bounds on the calls that have a result and still count late answers. Beyond them, the oldest stops counting. */
+const DECIDED_MAX = 10_000
+const DECIDED_BYTES_MAX = 64 * 1_048_576
+
+/** The calls of one channel that have no result. Each channel has its own window, so that handlers can call other channels. */
+interface Lane {
+  /** With their requests. */
+  readonly waiting: Map<Entry, Uint8Array>
+  readonly sent: Set<Entry>
+  sentBytes: number
+}
+
+interface Entry {
+  readonly id: number
+  readonly tag: number
+  readonly call: Call
+  readonly lane: Lane
+  readonly requestBytes: number
+  answerBytes: number
+}
+
+/** The calls of this member: it sends their requests in order, and passes them their answers. */
+export class Caller {
+  readonly #channel: ServiceChannel
+  readonly #waitingMax: number
+  readonly #maySend: () => boolean
+  readonly #lanes = new Map<number, Lane>()
+  /** By id, oldest first. */
+  readonly #open = new Map<number, Entry>()
+  readonly #decided = new Map<number, Entry>()
+  #decidedBytes = 0
+
+  constructor(channel: ServiceChannel, waitingMax: number, maySend: () => boolean) {
+    this.#channel = channel
+    this.#waitingMax = waitingMax
+    this.#maySend = maySend
+  }
+
+  /** The oldest call without a result. */
+  get oldest(): Call | undefined {
+    return this.#open.values().next().value?.call
+  }
+
+  add(id: number, tag: number, request: Uint8Array, call: Call): Call['result']['promise'] {
+    const lane: Lane = this.#lanes.get(tag) ?? { waiting: new Map(), sent: new Set(), sentBytes: 0 }
+    const entry: Entry = { id, tag, call, lane, requestBytes: request.length, answerBytes: 0 }
+    this.#lanes.set(tag, lane)
+    this.#open.set(id, entry)
+    lane.waiting.set(entry, request)
+    this.#pump(lane)
+    if (lane.waiting.size > this.#waitingMax) {
+      const problem = `${this.#waitingMax} calls wait already: await some of them, or raise limits.waitingSendsMax`
+      this.#fail(entry, new TuttiError('ERR_TUTTI_OVERFLOW', problem))
+    }
+    const { signal } = call.options
+    return call.result.promise.finally(onAbort(signal, () => this.#fail(entry, aborted(signal!))))
+  }
+
+  pump(): void {
+    for (const lane of this.#lanes.values()) this.#pump(lane)
+  }
+
+  delivered(id: number, index: number, electorate: readonly Member[]): void {
+    const entry = this.#open.get(id)
+    if (entry === undefined) return
+    entry.call.delivered(index, electorate)
+    this.#advance(entry)
+  }
+
+  answered(from: Member, payload: AnswerPayload): void {
+    const entry = this.#open.get(payload.id) ?? this.#decided.get(payload.id)
+    if (entry === undefined) return
+    entry.answerBytes += payload.data.length
+    if (this.#decided.has(entry.id)) this.#decidedBytes += payload.data.length
+    entry.call.cast(from.incarnation, answerOf(from, payload))
+    this.#advance(entry)
+  }
+
+  /** That member will not answer the requests that have been delivered. */
+  lost(incarnation: string): void {
+    for (const entry of [...this.#decided.values(), ...this.#open.values()]) {
+      if (entry.call.vote === undefined) continue
+      entry.call.cast(incarnation, null)
+      this.#advance(entry)
+    }
+  }
+
+  /** No answer reaches this member any more. Calls that are not sent wait for its next life. */
+  abandon(): void {
+    const problem = 'this member left the group before the call had a result; the request may have run'
+    for (const { sent } of this.#lanes.values())
+      for (const entry of sent) this.#fail(entry, new TuttiError('ERR_TUTTI_FATE_UNKNOWN', problem))
+    for (const entry of this.#decided.values()) this.#forget(entry)
+  }
+
+  /** Rejects the calls of one channel, or all calls. */
+  reject(error: unknown, tag?: number): void {
+    // Newest first, so that no waiting call is sent in the place of a rejected one.
+    for (const entry of [...this.#open.values()].reverse())
+      if (tag === undefined || entry.tag === tag) this.#fail(entry, error)
+  }
+
+  #pump(lane: Lane): void {
+    for (const [entry, request] of lane.waiting) {
+      if (lane.sent.size >= WINDOW_CALLS || lane.sentBytes >= WINDOW_BYTES || !this.#maySend()) return
+      const { safe = true, signal } = entry.call.options
+      // Calls can share a signal, whose listener for this one has yet to run.
+      if (signal?.aborted) return
+      lane.waiting.delete(entry)
+      lane.sent.add(entry)
+      lane.sentBytes += entry.requestBytes
+      this.#channel.multicast(request, { safe, signal, isControl: true }).catch(error => this.#fail(entry, error))
+    }
+  }
+
+  #fail(entry: Entry, error: unknown): void {
+    entry.call.fail(error)
+    this.#advance(entry)
+  }
+
+  #advance(entry: Entry): void {
+    const { id, call, lane } = entry
+    if (call.hasResult && this.#open.delete(id)) {
+      this.#decided.set(id, entry)
+      this.#decidedBytes += entry.answerBytes
+      lane.waiting.delete(entry)
+      if (lane.sent.delete(entry)) lane.sentBytes -= entry.requestBytes
+      if (lane.waiting.size + lane.sent.size === 0) this.#lanes.delete(entry.tag)
+      this.#pump(lane)
+    }
+    if (call.isOver) this.#forget(entry)
+    while (this.#decided.size > DECIDED_MAX || this.#decidedBytes > DECIDED_BYTES_MAX)
+      this.#forget(this.#decided.values().next().value!)
+  }
+
+  #forget({ id, call, answerBytes }: Entry): void {
+    if (!this.#decided.delete(id)) return
+    this.#decidedBytes -= answerBytes
+    call.end()
+  }
+}
+
+function answerOf(from: Member, { status, data }: AnswerPayload): Answer | null {
+  switch (status) {
+    case Status.RETURNED:
+      return { from, data: bufferOf(data) }
+    case Status.THREW:
+      return { from, error: new TuttiError('ERR_TUTTI_ANSWER', `the handler at ${from.name} threw ${bufferOf(data)}`) }
+    case Status.OVERLOADED:
+      return { from, error: new TuttiError('ERR_TUTTI_OVERFLOW', `${from.name} is too far behind to run the request`) }
+    default:
+      return null
+  }
+}

@@ -1,0 +1,34 @@
+import { tutti } from '../../wire/generated/control.js'
+
+export const CALLS_CHANNEL = 'tutti:calls'
+
+export const { Status } = tutti.CallPayload.Answer
+export type Status = tutti.CallPayload.Answer.Status
+export type RequestPayload = tutti.CallPayload.Request
+export type AnswerPayload = tutti.CallPayload.Answer
+
+/** A decoded payload has all fields, with their defaults. */
+interface Payload {
+  readonly handlers?: tutti.CallPayload.Handlers | null
+  readonly census?: object | null
+  readonly request?: RequestPayload | null
+  readonly answer?: AnswerPayload | null
+}
+
+/** The most bytes of an answer besides its data. */
+export const ANSWER_OVERHEAD_BYTES = 23
+
+export const encode = (payload: Parameters<typeof tutti.CallPayload.encode>[0]): Uint8Array =>
+  tutti.CallPayload.encode(payload).finish()
+
+/** Malformed bytes give a payload of no kind. */
+export function decode(bytes: Uint8Array): Payload {
+  try {
+    return tutti.CallPayload.decode(bytes) as Payload
+  } catch {
+    return {}
+  }
+}
+
+/** protobuf.js gives an absent field of bytes as an empty array. */
+export const bufferOf = (data: Uint8Array): Buffer => (Buffer.isBuffer(data) ? data : Buffer.from(data))

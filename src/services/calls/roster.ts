@@ -1,0 +1,36 @@
+import type { Member, ViewEvent } from '../../types.js'
+
+/** Which members answer on which channels, as of the last delivered message. */
+export class Roster {
+  #members: readonly Member[] = []
+  /** Tags by incarnation. Members that were in the group before this one have no entry until they send their list. */
+  readonly #channels = new Map<string, readonly number[]>()
+
+  install({ view, change }: ViewEvent, self: string): void {
+    this.#members = view.members
+    if (change.stayed.length === 0) {
+      this.#channels.clear()
+      this.set(self, [])
+      return
+    }
+    for (const { incarnation } of change.left) this.#channels.delete(incarnation)
+    for (const { incarnation } of change.joined) this.set(incarnation, [])
+  }
+
+  set(incarnation: string, channels: readonly number[]): void {
+    this.#channels.set(incarnation, channels)
+  }
+
+  /** A call must wait for these members, or it could mistake a few replicas for all of them. */
+  get unknown(): Member[] {
+    return this.#members.filter(({ incarnation }) => !this.#channels.has(incarnation))
+  }
+
+  answers(incarnation: string, tag: number): boolean {
+    return this.#channels.get(incarnation)?.includes(tag) ?? false
+  }
+
+  electorate(tag: number): Member[] {
+    return this.#members.filter(({ incarnation }) => this.answers(incarnation, tag))
+  }
+}

@@ -1,0 +1,319 @@
+import { aborted, onAbort } from '../../async.js'
+import { type DeliveredEvent, Delivery, type Message, type StateEvent } from '../../delivery.js'
+import { TuttiError } from '../../errors.js'
+import type { MemberContext } from '../../runtime/context.js'
+import type { EventQueue } from '../../runtime/event-queue.js'
+import { checkSendOptions } from '../../runtime/options.js'
+import { bytesOf } from '../../runtime/send-options.js'
+import type { Service } from '../../runtime/service.js'
+import type { ServiceChannel } from '../../runtime/service-channel.js'
+import type { Pending } from '../../runtime/wait-monitor.js'
+import type { Member, ViewEvent } from '../../types.js'
+import { hasFeature, SHARED_STATE } from '../../wire/features.js'
+import type { AgreedView } from '../../wire/view-codec.js'
+import { isGone } from '../chunks.js'
+import type { Requests } from '../requests.js'
+import { Call, type DissentListener } from './call.js'
+import { Caller } from './caller.js'
+import { waitingChannels } from './nesting.js'
+import { checkCallOptions } from './options.js'
+import { ANSWER_OVERHEAD_BYTES, decode, encode, type RequestPayload, Status } from './payload.js'
+import { Responder, type ResponderHost } from './responder.js'
+import { Roster } from './roster.js'
+import type { Answer, AnswerOptions, CallHandler, CallOptions, CallReply } from './types.js'
+
+const POLL_MS = 10
+/** How long a member that leaves keeps answering the requests that count on it. */
+const DRAIN_MS_MAX = 1_000
+/** Younger calls are not pending, because a stream of quick ones would hide other waits. */
+const PENDING_AFTER_MS = 250
+
+/** This member's time in one lineage, as one incarnation. */
+interface Life {
+  readonly incarnation: string
+  readonly ended: AbortController
+  view: AgreedView
+  hasAskedCensus: boolean
+  lastList: number
+  /** Its lists of handlers that are not delivered yet, by number. */
+  readonly announcing: Map<number, Responder[]>
+  /** It has had the state, so it may be an elector. */
+  isEligible: boolean
+}
+
+/** `call` and `answer`. proto/payloads.md specifies the protocol. Nothing is sent until a member uses one of them. */
+export class Calls implements Service, ResponderHost {
+  readonly context: MemberContext
+  readonly hasState: () => boolean
+  readonly #channel: ServiceChannel
+  readonly #requests: Requests
+  readonly #roster = new Roster()
+  readonly #caller: Caller
+  /** By tag. */
+  readonly #responders = new Map<number, { readonly responder: Responder; readonly detach: () => void }>()
+  #life: Life | undefined
+  #lastId = 0
+  #isWatching = false
+
+  constructor(channel: ServiceChannel, context: MemberContext, requests: Requests, hasState: () => boolean) {
+    this.context = context
+    this.hasState = hasState
+    this.#channel = channel
+    this.#requests = requests
+    this.#caller = new Caller(channel, context.options.waitingSendsMax, () => this.#ensureRoster())
+    requests.acknowledged.add(channel.tag)
+  }
+
+  /** See `Group.call`. */
+  async call(
+    tag: number,
+    data: Uint8Array | string,
+    options: CallOptions,
+    onDissent: DissentListener,
+  ): Promise<CallReply | Answer[]> {
+    this.context.requireTrust('call')
+    const call = new Call(checkCallOptions(options), this.context.clock.now(), onDissent)
+    this.context.lifecycle.check(options.signal)
+    const ancestors = [...waitingChannels(this)]
+    if (ancestors.includes(tag))
+      throw new TuttiError(
+        'ERR_TUTTI_NESTED',
+        'this call would wait for the handler that makes it: use another channel',
+      )
+    const id = ++this.#lastId
+    const request = encode({ request: { id, channel: tag, data: bytesOf(data, Infinity), ancestors } })
+    this.#watch()
+    return this.#caller.add(id, tag, bytesOf(request, this.#channel.payloadBytesMax), call)
+  }
+
+  /** See `Group.answer`. Throws if the handler is refused. */
+  answer(tag: number, events: EventQueue, handler: CallHandler, options: AnswerOptions): Promise<void> {
+    this.context.requireTrust('answer')
+    checkSendOptions(options, true)
+    const { signal } = options
+    this.context.lifecycle.check(signal)
+    if (typeof handler !== 'function') throw new TuttiError('ERR_TUTTI_OPTION', 'the handler must be a function')
+    if (this.#responders.has(tag))
+      throw new TuttiError('ERR_TUTTI_OPTION', 'there is a handler already: abort its signal, or use another channel')
+    const responder = new Responder(handler, events, this)
+    this.#responders.set(tag, { responder, detach: onAbort(signal, () => this.stopAnswering(tag, aborted(signal!))) })
+    this.#enroll(this.#life)
+    return responder.opened.promise
+  }
+
+  stopAnswering(tag: number, reason: unknown): void {
+    if (this.#remove(tag, reason)) this.#announce()
+  }
+
+  get isAnswering(): boolean {
+    return this.#responders.size > 0
+  }
+
+  /** Cuts a batch after each request. Its handler then runs before any listener or replicated state sees a later message. */
+  *split<Event extends DeliveredEvent | StateEvent>(batch: Event[]): Generator<Event[]> {
+    let start = 0
+    for (let end = 1; end < batch.length; end++) {
+      const last = batch[end - 1]
+      if (!(last instanceof Delivery) || last.channel !== this.#channel.tag || last.type === 'told') continue
+      yield batch.slice(start, end)
+      start = end
+    }
+    yield start === 0 ? batch : batch.slice(start)
+  }
+
+  onView(event: ViewEvent): void {
+    const { change, agreed: view } = event
+    if (change.stayed.length === 0) this.#endLife()
+    const isFirst = this.#life === undefined
+    this.#life ??= {
+      incarnation: this.context.self.incarnation,
+      ended: new AbortController(),
+      view,
+      hasAskedCensus: false,
+      lastList: 0,
+      announcing: new Map(),
+      isEligible: false,
+    }
+    this.#life.view = view
+    this.#roster.install(event, this.#life.incarnation)
+    for (const { incarnation } of change.left) this.#caller.lost(incarnation)
+    if (isFirst) this.#enroll(this.#life)
+    this.#caller.pump()
+  }
+
+  onMessage({ from, data, index }: Message<'message'>): void {
+    const { handlers, census, request } = decode(data)
+    if (index === undefined || !(handlers || census || request)) return this.#channel.countMalformed()
+    const life = this.#life
+    if (life === undefined) return
+    if (request) return this.#requested(life, from, index, request)
+    const isOwn = from.incarnation === life.incarnation
+    if (handlers) {
+      this.#roster.set(from.incarnation, handlers.channels)
+      if (handlers.number === 1) this.#caller.lost(from.incarnation)
+      if (isOwn) confirm(life, handlers.number)
+      this.#caller.pump()
+    } else if (!isOwn && life.announcing.size === 0) this.#announce()
+  }
+
+  onTold({ from, data }: Message<'told'>): void {
+    const { answer } = decode(data)
+    if (answer) this.#caller.answered(from, answer)
+    else this.#channel.countMalformed()
+  }
+
+  get pending(): Pending | null {
+    const call = this.#caller.oldest
+    const { clock, driver, lifecycle } = this.context
+    if (call === undefined || lifecycle.isLeaving || clock.now() - call.startMs < PENDING_AFTER_MS) return null
+    const awaited = (call.vote?.awaited ?? this.#roster.unknown).map(({ name }) => name)
+    // A member that does not acknowledge messages also holds up the census answers of all others.
+    const members = call.vote === undefined && driver.unanswered.length > 0 ? driver.unanswered : awaited
+    const suspect = call.vote === undefined ? 'the process and the network' : 'the handler'
+    const remedy = `no answer from ${members.join(', ')}: check ${suspect} there, or pass a \`signal\` to limit the wait`
+    return { call: 'call', reason: 'unanswered', members, remedy, subject: call }
+  }
+
+  abandon(): void {
+    if (this.context.viewTag !== this.#life?.view.tag) this.#endLife()
+  }
+
+  leave(done: () => void): void {
+    if (!this.isAnswering) return done()
+    this.#announce()
+    const poll = (leftMs: number): void => {
+      const isIdle = [...this.#responders.values()].every(({ responder }) => responder.isIdle)
+      if (leftMs <= 0 || (isIdle && !this.#life?.announcing.size)) done()
+      else this.context.driver.after(POLL_MS, () => poll(leftMs - POLL_MS))
+    }
+    poll(DRAIN_MS_MAX)
+  }
+
+  close(error: TuttiError): void {
+    this.#caller.reject(error)
+    for (const tag of this.#responders.keys()) this.#remove(tag, error)
+  }
+
+  get answerBytesMax(): number {
+    return Math.max(0, this.#channel.payloadBytesMax - ANSWER_OVERHEAD_BYTES)
+  }
+
+  respond(to: Member, id: number, status: Status, data?: Uint8Array): Promise<unknown> {
+    return this.#channel
+      .tell(to.incarnation, encode({ answer: { id, status, data: data ?? null } }))
+      .catch(async error => {
+        if (isDisplaced(error)) await this.respond(to, id, status, data)
+        else if (!isGone(error)) this.context.reporter.alert(error)
+      })
+  }
+
+  readerStuck(tag: number): void {
+    const problem = "this member's handler waits for the loop that reads its messages: do not await `call` in that loop"
+    this.#caller.reject(new TuttiError('ERR_TUTTI_UNREAD', problem), tag)
+  }
+
+  /** The wait monitor stops when nothing is pending, as it may while all calls are young. */
+  #watch(): void {
+    if (this.#isWatching) return
+    this.#isWatching = true
+    this.context.waits.begin()
+    this.context.driver.after(PENDING_AFTER_MS, () => {
+      this.#isWatching = false
+      if (this.#caller.oldest !== undefined) this.#watch()
+    })
+  }
+
+  #requested({ incarnation }: Life, from: Member, index: number, request: RequestPayload): void {
+    const { id, channel: tag } = request
+    if (from.incarnation === incarnation) this.#caller.delivered(id, index, this.#roster.electorate(tag))
+    if (!this.#roster.answers(incarnation, tag)) return
+    const responder = this.#responders.get(tag)?.responder
+    if (responder === undefined) this.respond(from, id, Status.STOPPED)
+    else responder.add(from, index, request)
+  }
+
+  /** Announces the handlers as soon as this member has the state. */
+  #enroll(life: Life | undefined): void {
+    if (life === undefined || life !== this.#life || !this.isAnswering) return
+    life.isEligible ||= this.hasState()
+    if (life.isEligible) this.#announce()
+    else this.context.driver.after(POLL_MS, () => this.#enroll(life))
+  }
+
+  #announce(): void {
+    const life = this.#life
+    if (life === undefined) return
+    const listed = life.isEligible && !this.context.lifecycle.isLeaving ? [...this.#responders] : []
+    const handlers = { channels: listed.map(([tag]) => tag), number: life.lastList + 1 }
+    const bytes = encode({ handlers })
+    if (bytes.length > this.#channel.payloadBytesMax && listed.length > 0) {
+      const problem = `limits.messageBytesMax is too small to announce ${listed.length} handlers`
+      const error = new TuttiError('ERR_TUTTI_MESSAGE_SIZE', problem)
+      this.context.reporter.alert(error)
+      return this.stopAnswering(handlers.channels.at(-1)!, error)
+    }
+    life.announcing.set(
+      ++life.lastList,
+      listed.map(([, { responder }]) => responder),
+    )
+    this.#multicast(life, bytes, () => this.#announce())
+  }
+
+  /** Returns whether this member knows the handlers of all members. If not, it asks for them. */
+  #ensureRoster(): boolean {
+    const life = this.#life
+    if (life === undefined) return false
+    const { unknown } = this.#roster
+    if (unknown.length > 0 && !life.hasAskedCensus) {
+      life.hasAskedCensus = true
+      const census = (): void => this.#multicast(life, encode({ census: {} }), census)
+      census()
+      if (!hasFeature(life.view, SHARED_STATE)) for (const member of unknown) this.#probe(life, member)
+    }
+    return unknown.length === 0
+  }
+
+  /** A member of release 0.1 ignores the census, but gives itself away by having no listener for this request. */
+  #probe(life: Life, member: Member): void {
+    this.#requests.ask(this.#channel.tag, member, '').catch((error: TuttiError) => {
+      if (isDisplaced(error)) return this.#probe(life, member)
+      // Any other error means that one of the two has left.
+      if (life !== this.#life || error.code !== 'ERR_TUTTI_NO_LISTENER') return
+      this.#roster.set(member.incarnation, [])
+      this.#caller.pump()
+    })
+  }
+
+  #multicast({ ended: { signal } }: Life, bytes: Uint8Array, retry: () => void): void {
+    this.#channel.multicast(bytes, { safe: true, signal, isControl: true }).catch(error => {
+      if (signal.aborted || isGone(error)) return
+      if (isDisplaced(error)) retry()
+      else this.context.reporter.alert(error)
+    })
+  }
+
+  #remove(tag: number, reason: unknown): boolean {
+    const entry = this.#responders.get(tag)
+    this.#responders.delete(tag)
+    entry?.detach()
+    entry?.responder.stop(reason)
+    return entry !== undefined
+  }
+
+  #endLife(): void {
+    const life = this.#life
+    this.#life = undefined
+    life?.ended.abort()
+    this.#caller.abandon()
+    for (const { responder } of this.#responders.values()) responder.abandon()
+  }
+}
+
+/** This member's list of handlers with that number is delivered. */
+function confirm({ announcing }: Life, number: number): void {
+  for (const { opened } of announcing.get(number) ?? []) opened.resolve()
+  for (const earlier of announcing.keys()) if (earlier <= number) announcing.delete(earlier)
+}
+
+/** A stuck reader makes all waiting sends fail, including those that other members depend on. */
+const isDisplaced = ({ code }: TuttiError): boolean => code === 'ERR_TUTTI_UNREAD'

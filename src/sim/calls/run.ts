@@ -1,0 +1,264 @@
+import type { TuttiError } from '../../errors.js'
+import type { Group } from '../../group/group.js'
+import { openGroup } from '../../group/open-group.js'
+import type { GroupState, Member } from '../../types.js'
+import type { Violation } from '../checkers/index.js'
+import { SeededRandom } from '../random.js'
+import { Simulation } from '../simulation.js'
+import { traceLine, type Verdict, type Workload } from '../workload.js'
+import { CALL_CHECKERS, type CallRecord, checkCalls } from './checkers.js'
+
+export interface CallsOptions {
+  /** The negative control: k + 1 of the 2k + 1 replicas are wrong, and `majority` must fail. */
+  readonly tooManyWrong?: boolean
+}
+
+const FAULTS = ['crash of k', 'new client', 'graceful restart', 'partition', 'pause', 'packet loss'] as const
+const CLIENT = 'z'
+
+/** One process. */
+interface Application {
+  group?: Group
+  /** A digest of the messages that it has received. */
+  state: number
+  readonly calls: CallRecord[]
+}
+
+/** A life of a replica in which `answer` has resolved. */
+interface Registration {
+  readonly replica: string
+  readonly lineage: string
+  readonly life: AbortSignal
+}
+
+/** 2k + 1 replicas answer calls, k of them with the same wrong answer, while processes and the network fail. */
+export function callsWorkload(options: CallsOptions = {}): Workload {
+  return { guarantees: Object.keys(CALL_CHECKERS), run: seed => new CallsRun(seed, options).play() }
+}
+
+class CallsRun {
+  readonly #sim: Simulation
+  readonly #random: SeededRandom
+  readonly #replicas: readonly string[]
+  readonly #correct: string[]
+  readonly #partition: 'majority' | 'continue'
+  readonly #running = new Map<string, Application>()
+  readonly #registrations: Registration[] = []
+  /** By request, with the number of registrations before the call. */
+  readonly #calls = new Map<string, { readonly record: CallRecord; readonly registered: number }>()
+  readonly #figures: Record<string, number> = {}
+  readonly #lines: string[] = []
+  readonly #errors: Violation[] = []
+
+  constructor(seed: number, { tooManyWrong }: CallsOptions) {
+    const random = new SeededRandom(seed).fork().fork()
+    const k = random.pick([1, 1, 1, 2])
+    this.#random = random
+    this.#sim = new Simulation({ seed })
+    this.#partition = random.pick(['majority', 'continue'])
+    this.#replicas = [...'abcde'].slice(0, 2 * k + 1)
+    this.#correct = [...this.#replicas]
+    while (this.#correct.length > (tooManyWrong ? k : k + 1))
+      this.#correct.splice(random.below(this.#correct.length), 1)
+  }
+
+  async play(): Promise<Verdict> {
+    const sim = this.#sim
+    try {
+      if (this.#random.chance(0.2)) await this.#foundApart()
+      await this.#settle()
+      for (let left = this.#random.pick([1, 1, 1, 2]); left > 0; left--) await this.#inflict(this.#random.pick(FAULTS))
+      await sim.run(100)
+      await this.#settle()
+      for (const application of this.#running.values()) this.#call(application, true)
+      for (let ms = 0; ms < 5_000 && this.#history.some(isOpen); ms += 50) await sim.run(50)
+    } catch (error) {
+      this.#failed('sim', error)
+    }
+    const violations = [...this.#errors, ...checkCalls(this.#history)]
+    return { seed: sim.seed, hash: sim.hash, violations, figures: this.#figures, lines: () => this.#lines }
+  }
+
+  get #history(): CallRecord[] {
+    return [...this.#calls.values()].map(({ record }) => record)
+  }
+
+  /** Two groups come into being, and merge when the network heals. */
+  async #foundApart(): Promise<void> {
+    this.#sim.partition(this.#replicas.slice(1 + this.#random.below(2)))
+    this.#startMissing()
+    await this.#work(700)
+    this.#sim.heal()
+  }
+
+  #startMissing(): void {
+    for (const name of [...this.#replicas, CLIENT])
+      if (!this.#running.has(name)) this.#start(name).catch(error => this.#failed(name, error))
+  }
+
+  async #inflict(fault: (typeof FAULTS)[number]): Promise<void> {
+    const sim = this.#sim
+    const random = this.#random
+    const victim = random.pick([...this.#running.keys()])
+    await this.#work(random.pick([0.3, 2, 10]))
+    this.#note(victim, `fault: ${fault}`)
+    if (fault === 'crash of k') for (const name of this.#correct.slice(1)) this.#crash(name)
+    else if (fault === 'new client') this.#crash(CLIENT)
+    else if (fault === 'partition') sim.partition([...new Set([victim, random.pick(this.#replicas)])])
+    else if (fault === 'pause') sim.pause(victim, 800)
+    else if (fault === 'packet loss') sim.impair({ loss: 0.1 })
+    else {
+      await sim.until(this.#running.get(victim)!.group!.leave())
+      this.#running.delete(victim)
+    }
+    await this.#work(fault === 'partition' || fault === 'pause' ? 900 : 100)
+    sim.heal()
+    await this.#settle()
+  }
+
+  async #work(ms: number): Promise<void> {
+    for (let i = 0; i < 4; i++) {
+      this.#act(this.#random.pick([...this.#running.values()]))
+      await this.#sim.run(ms / 4)
+    }
+  }
+
+  /** Makes a call between two changes of the state. */
+  #act(application: Application): void {
+    application.group?.offer(String(this.#random.below(1_000)))
+    this.#call(application, false)
+    application.group?.offer(String(this.#random.below(1_000)))
+  }
+
+  /** Starts the missing processes, and waits until all of them vote in one view. */
+  async #settle(): Promise<void> {
+    const names = [...this.#replicas, CLIENT]
+    this.#startMissing()
+    await this.#sim.runUntil(() => {
+      const groups = names.map(name => this.#running.get(name)!.group)
+      const isComplete = (group: Group | undefined): boolean =>
+        group?.hasQuorum === true &&
+        group.view.id === groups[0]?.view.id &&
+        group.view.members.filter(({ voter }) => voter).length === names.length
+      return groups.every(isComplete)
+    })
+  }
+
+  #crash(name: string): void {
+    this.#sim.crash(name, { isSilent: this.#random.chance(0.2) })
+    for (const call of this.#running.get(name)!.calls) if (isOpen(call)) call.outcome = 'crashed'
+    this.#running.get(name)!.group = undefined
+    this.#running.delete(name)
+  }
+
+  async #start(name: string): Promise<void> {
+    const application: Application = { state: 0, calls: [] }
+    this.#running.set(name, application)
+    const state: GroupState = {
+      snapshot: () => String(application.state),
+      restore: async chunks => {
+        await this.#sim.sleep(this.#random.pick([0, 30]))
+        for await (const chunk of chunks) application.state = Number(String(chunk))
+      },
+    }
+    const options = {
+      name,
+      state,
+      order: 'total',
+      partition: this.#partition,
+      failureTimeoutMs: 400,
+      waiting: () => {},
+    } as const
+    const group = await this.#sim.start('calls', options, openGroup)
+    application.group = group
+    group.on('message', message => {
+      application.state = (application.state * 31 + Number(message.text())) % 1_000_003
+    })
+    group.on('error', error => this.#failed(name, error))
+    group.on('excluded', () => this.#note(name, 'exclusions'))
+    group.on('merged', (_, won) => won || this.#note(name, 'lost merges'))
+    group.on('dissent', ({ from }) => this.#note(name, 'outvoted answers', from.name))
+    // Calls while members join, and receive the state.
+    group.on('view', (_, { joined }) => {
+      if (joined.length === 0 || !this.#random.chance(0.4)) return
+      this.#sim.sleep(this.#random.pick([0, 10])).then(() => group.signal.aborted || this.#act(application))
+    })
+    if (name !== CLIENT) this.#answer(application, group)
+  }
+
+  #answer(application: Application, group: Group): void {
+    const isCorrect = this.#correct.includes(group.self.name)
+    // The wrong answers tend to arrive first.
+    const delayMs = isCorrect ? this.#random.pick([0, 0, 3, 15]) : 0
+    const answering = group.answer(request => {
+      const { record, registered } = this.#calls.get(request.text())!
+      const value = isCorrect ? record.correct : this.#random.chance(0.9) ? 'wrong' : null
+      const state = delayMs === 0 ? String(application.state) : undefined
+      if (record.executions.length === 0 && !record.isCalm) record.required = this.#present(group, registered)
+      record.executions.push({ replica: idOf(group.self), step: this.#lines.length, value, state })
+      this.#note(group.self.name, 'executions', `${record.request}: ${value}`)
+      if (value === null) throw new Error('a faulty replica')
+      return delayMs === 0 ? value : this.#sim.sleep(delayMs).then(() => value)
+    })
+    answering.then(
+      () => this.#registrations.push({ replica: idOf(group.self), lineage: group.view.lineage, life: group.signal }),
+      (error: TuttiError) => error.code === 'ERR_TUTTI_LEFT' || this.#failed(group.self.name, error),
+    )
+  }
+
+  /** Those of the first registrations that are still valid in that member's view. */
+  #present({ view }: Group, registered: number): string[] {
+    const members = view.members.map(idOf)
+    return this.#registrations
+      .slice(0, registered)
+      .filter(({ replica, lineage, life }) => !life.aborted && lineage === view.lineage && members.includes(replica))
+      .map(({ replica }) => replica)
+  }
+
+  async #call({ group, calls }: Application, isCalm: boolean): Promise<void> {
+    if (group === undefined) return
+    const mode = isCalm ? 'majority' : this.#random.pick(['majority', 'majority', 'majority', 'first', 'all'] as const)
+    const electorateMin =
+      mode === 'majority' && (isCalm || this.#random.chance(0.4)) ? this.#replicas.length : undefined
+    const request = `call ${this.#calls.size + 1}`
+    const record: CallRecord = {
+      request,
+      mode,
+      isCalm,
+      caller: group.self.name,
+      electorateMin: electorateMin ?? 1,
+      correct: `answer to ${request}`,
+      executions: [],
+      required: isCalm ? group.view.members.filter(({ name }) => name !== CLIENT).map(idOf) : [],
+    }
+    calls.push(record)
+    this.#calls.set(request, { record, registered: this.#registrations.length })
+    this.#note(record.caller, `calls: ${mode}`, request)
+    try {
+      const reply = await group.call(request, { answer: mode, electorateMin })
+      record.outcome ??= 'resolved'
+      if (!Array.isArray(reply)) {
+        record.reply = { value: reply.text(), electorate: reply.electorate.map(idOf) }
+        const { agreed, disagreed } = await reply.final
+        record.tally = { agreed: agreed.map(idOf), disagreed: disagreed.map(idOf) }
+      }
+    } catch (error) {
+      record.outcome = (error as TuttiError).code
+    }
+    this.#note(record.caller, `outcome: ${record.outcome}`, `${request} ${JSON.stringify(record.reply) ?? ''}`)
+  }
+
+  #note(who: string, figure: string, details = ''): void {
+    this.#figures[figure] = (this.#figures[figure] ?? 0) + 1
+    this.#lines.push(traceLine(this.#sim.nowMs, who, `${figure} ${details}`))
+  }
+
+  #failed(process: string, error: unknown): void {
+    this.#errors.push({ checker: 'call-termination', process, what: `failed: ${error}` })
+  }
+}
+
+const idOf = ({ name, incarnation }: Member): string => `${name}/${incarnation}`
+
+const isOpen = ({ outcome, reply, tally }: CallRecord): boolean =>
+  outcome === undefined || (outcome === 'resolved' && reply !== undefined && tally === undefined)
