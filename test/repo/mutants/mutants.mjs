@@ -1,3 +1,4 @@
+import { callMutants } from './call-mutants.mjs'
 import { groupMutants } from './group-mutants.mjs'
 import { logMutants } from './log-mutants.mjs'
 import { orderMutants } from './order-mutants.mjs'
@@ -14,6 +15,7 @@ export const mutants = [
   ...orderMutants,
   ...logMutants,
   ...stateMutants,
+  ...callMutants,
   {
     name: 'forgets which packets it has received',
     file: 'src/multicast/receive-window.ts',

@@ -1,0 +1,73 @@
+/** Edits that break calls with a vote; see mutants.mjs. */
+export const callMutants = [
+  {
+    name: 'calls: counts only the replicas that remain',
+    file: 'src/services/calls/vote.ts',
+    find: 'Math.max(this.electorate.length, electorateMin)',
+    replace: 'Math.max(this.answers.length + this.awaited.length, electorateMin)',
+    tests: ['test/services/calls.test.ts'],
+  },
+  {
+    name: 'calls: ignores electorateMin',
+    file: 'src/services/calls/vote.ts',
+    find: 'Math.max(this.electorate.length, electorateMin)',
+    replace: 'this.electorate.length',
+    tests: ['test/services/calls.test.ts'],
+  },
+  {
+    name: 'calls: takes half for a majority',
+    file: 'src/services/calls/vote.ts',
+    find: 'Math.floor(size / 2) + 1',
+    replace: 'Math.ceil(size / 2)',
+    tests: ['test/services/calls.test.ts'],
+  },
+  {
+    name: 'calls: lets a joiner call before it knows the replicas',
+    file: 'src/services/calls/service.ts',
+    find: 'return unknown.length === 0',
+    replace: 'return true',
+    tests: ['test/services/calls.test.ts'],
+  },
+  {
+    name: 'calls: counts on a replica that lacks the state',
+    file: 'src/services/calls/service.ts',
+    find: 'life.isEligible ||= this.hasState()',
+    replace: 'life.isEligible = true',
+    tests: ['test/services/calls.test.ts'],
+  },
+  {
+    name: 'calls: delivers later messages before a request',
+    file: 'src/services/calls/service.ts',
+    find: "last.type === 'told') continue",
+    replace: 'last.count > 0) continue',
+    tests: ['test/services/calls.test.ts'],
+  },
+  {
+    name: 'calls: runs a request before the messages that precede it',
+    file: 'src/services/calls/responder.ts',
+    find: 'isDue: false }',
+    replace: 'isDue: true }',
+    tests: ['test/services/calls.test.ts'],
+  },
+  {
+    name: 'calls: runs requests concurrently',
+    file: 'src/services/calls/responder.ts',
+    find: 'this.#running === undefined && ',
+    replace: '',
+    tests: ['test/services/calls.test.ts'],
+  },
+  {
+    name: 'calls: forgets a call at its majority',
+    file: 'src/services/calls/caller.ts',
+    find: 'if (call.isOver)',
+    replace: 'if (call.hasResult)',
+    tests: ['test/services/calls.test.ts'],
+  },
+  {
+    name: 'calls: misses nesting through another channel',
+    file: 'src/services/calls/responder.ts',
+    find: '[...ancestors, channel]',
+    replace: '[channel]',
+    tests: ['test/services/calls.test.ts'],
+  },
+]
