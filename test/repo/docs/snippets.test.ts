@@ -9,7 +9,7 @@ import { SETUPS } from './snippet-setups.js'
 /** Code blocks of the documents, except for copies of example files, which examples.test.ts covers. */
 const snippets = ['README.md', 'llms.txt', ...filesIn('docs', /\.md$/)].flatMap(path => {
   const text = textOf(path)
-  return [...text.matchAll(/(?<!^\[[^\]]+\]\(\S+\):\n\n)^```[jt]s\n([\s\S]*?)^```$/gm)].map(({ 1: code, index }) => ({
+  return [...text.matchAll(/(?<!^\[[^\]]+\]\([^\s)]+\):\n\n)^```[jt]s\n([\s\S]*?)^```$/gm)].map(({ 1: code, index }) => ({
     place: `${path}:${text.slice(0, index).split('\n').length}`,
     path,
     code,
@@ -57,7 +57,7 @@ async function run(code: string, path = ''): Promise<string[]> {
     const group = /(?<!\.)\bjoin\(/.test(code) ? undefined : await join('docs', { expect: size })
     await program({ console, join, group, ...(await SETUPS[path]?.(group!)) })
   }).map(run => run.catch(error => errors.push(error)))
-  await sim.run(4_000)
+  await sim.run(3_000)
   // This ends loops over the group, and rejects any call that is stuck.
   for (const group of groups) await sim.until(group.leave())
   await sim.until(Promise.all(runs))
