@@ -33,7 +33,7 @@ export const ERROR_CODES = [
   'ERR_TUTTI_EXCLUDED',
   /** `reform` was called although a quorum of the view is alive. */
   'ERR_TUTTI_QUORUM',
-  /** Leaving the group in order took too long, so the member closed without it. */
+  /** Leaving gracefully took too long, so the member closed without it. */
   'ERR_TUTTI_LEAVE_TIMEOUT',
   /** The caller's `AbortSignal` cancelled the call. */
   'ERR_TUTTI_ABORTED',

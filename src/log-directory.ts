@@ -13,7 +13,7 @@ import { NodeClock } from './node/node-clock.js'
 import { NodeRandom } from './node/node-random.js'
 import { setAside } from './node/set-aside.js'
 
-/** Reads the log in a directory, also while a member uses it, and returns what is in it. */
+/** Reads the log in a directory, even while a member uses it, and returns what is in it. */
 export async function inspectLog(dir: string): Promise<LogSummary> {
   const disk = await openExisting(dir)
   try {
@@ -39,7 +39,7 @@ export async function salvageLog(dir: string, out: string): Promise<Salvaged> {
 }
 
 /**
- * Makes the next start of the log's member found the group anew from this log, without the other members. For a group whose quorum is lost for good, and of
+ * Makes the next start of the log's member re-form the group from this log, without the other members. For a group whose quorum is lost for good, and of
  * which no process is running. Messages that only the others have are lost.
  *
  * @throws TuttiError  ERR_TUTTI_LOG_LOCKED while a member uses the log, or an error of `openFileLog`

@@ -75,7 +75,7 @@ export interface FaultyEvent {
   readonly proof: FaultProof
 }
 
-/** State and counters of a member, which it reports also without a quorum. */
+/** State and counters of a member, which it reports even without a quorum. */
 export interface MemberReport {
   readonly name: string
   readonly incarnation: string
@@ -95,7 +95,7 @@ export interface MemberReport {
     /** Rank of the leader; null: there is none, as far as the member knows. */
     readonly leader: number | null
   } | null
-  /** Why the member has not been able to send for half a second, or has no view (docs/reference/errors.md), and the names of the members for which it waits. */
+  /** Why the member has not been able to send for half a second, or has no view (docs/reference/events.md), and the names of the members for which it waits. */
   readonly waiting: { readonly reason: string; readonly members: readonly string[] } | null
   readonly counters: Pick<Stats, ReportedCounter>
 }
@@ -181,7 +181,7 @@ export interface GroupState {
    * events: an iterable has to work on a copy, which the call makes before it returns.
    */
   snapshot(): Snapshot | Promise<Snapshot>
-  /** Replaces the state of the application. The first view and messages follow when the promise resolves. */
+  /** Replaces the application's state. The first view and messages follow when the promise resolves. */
   restore(chunks: AsyncIterable<Buffer>, origin: StateOrigin): unknown
   /** true: only `group.checkpoint` writes checkpoints. For an application whose state lags behind the messages that it has received. */
   readonly manualCheckpoints?: boolean | undefined

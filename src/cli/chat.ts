@@ -33,7 +33,7 @@ good, /reform continues without them.`,
     try {
       await new Chat(group, stop).run()
     } finally {
-      // Output that is never read would keep the process alive for ever.
+      // Output that is never read would keep the process alive forever.
       setTimeout(() => process.exit(), READ_MS_MAX).unref()
     }
   })

@@ -8,7 +8,7 @@ export const CURTAILED = `left, but messages that waited for the closed window f
 const LEAVE_PAUSE_MS = 500
 
 /**
- * Decides when a member leaves: once its accepted messages and the state for joiners are sent, or after a limit. The change of the view guarantees that all members
+ * Decides when a member leaves: once its accepted messages and the state for joiners are sent, or after a limit. The view change guarantees that all members
  * receive them.
  */
 export class Departure {
@@ -17,7 +17,7 @@ export class Departure {
   isCurtailed = false
   /** Whether refused messages wait to be sent. */
   doSendsWait = (): boolean => true
-  /** Whether other members receive the state of the application from this one. */
+  /** Whether other members receive the application's state from this one. */
   #isGiving = (): boolean => false
 
   /** @param isUnderWay  the other members have been requested to agree */

@@ -14,7 +14,7 @@ export interface Pause {
 /**
  * Why the group excluded this member, as far as the member knows. The decision does not contain the reason, because the others may have
  * different ones.
- * @param hasQuorum  whether this member receives a quorum of its last view
+ * @param hasQuorum  whether this member hears from a quorum of its last view
  */
 export function reasonOfExclusion(
   { view, delivery, recovery }: ViewStreams,

@@ -70,12 +70,12 @@ export class MemberStatus {
     return out.isDrained ? [] : out.received.lowest.map(each => view.members[each].name)
   }
 
-  /** Whether this member and a quorum of its view receive each other. */
+  /** Whether this member and a quorum of its view can reach each other. */
   hasQuorum(nowMs: number): boolean {
     return this.#receivesQuorum(nowMs) && nowMs < this.#membership.watch!.leadership.leaseEndMs(nowMs)
   }
 
-  /** Whether this member receives a quorum of its view. A process that has just stood still cannot know that. */
+  /** Whether this member hears from a quorum of its view. A process that has just stalled cannot know that. */
   #receivesQuorum(nowMs: number): boolean {
     const { current } = this.#views
     if (current === null || nowMs - this.#nowMs >= current.view.failureTimeoutMs) return false

@@ -9,7 +9,7 @@ import { type Messaging, Messenger } from './messenger.js'
  * A stream of messages of its own within a group, so that several parts of a program can use one group. All channels share the group's views, its total
  * order and its window. The methods and events are those of `Group`; each view comes at its place among the channel's messages.
  *
- * A member receives the messages that others send to the channel from the moment on at which it has opened the channel. Unread messages keep the senders'
+ * A member receives the messages that others send to the channel from the time it has opened the channel. Unread messages keep the senders'
  * windows closed, as those of the group do.
  */
 export class Channel extends Messenger {

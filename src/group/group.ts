@@ -162,7 +162,7 @@ export class Group extends Messenger {
   }
 
   /**
-   * The most senior voter of the view, while it has a quorum. At most one member of a lineage leads at one time: a new leader waits until the
+   * The most senior voter that is not a witness, while it has a quorum. At most one member of a lineage leads at one time: a new leader waits until the
    * former one has noticed that its quorum is gone. Undefined: there is no leader, as far as this member knows.
    */
   get leader(): Member | undefined {
@@ -174,7 +174,7 @@ export class Group extends Messenger {
     return this.#lifecycle.signal
   }
 
-  /** Whether this member and a quorum of its view receive each other. Without one, nothing is sent, and nothing is decided. */
+  /** Whether this member and a quorum of its view can reach each other. Without one, nothing is sent, and nothing is decided. */
   get hasQuorum(): boolean {
     return !this.#lifecycle.isClosed && this.#context.engine.status.hasQuorum(this.#ports.clock.now())
   }
@@ -257,7 +257,7 @@ export class Group extends Messenger {
 
   /**
    * Leaves the group: accepted messages are sent, the other members agree on a view without this one, and the sockets close. If that takes
-   * more than 5 s, the member closes all the same, and the promise rejects with ERR_TUTTI_LEAVE_TIMEOUT.
+   * more than 5 s, the member closes anyway, and the promise rejects with ERR_TUTTI_LEAVE_TIMEOUT.
    */
   leave(): Promise<void> {
     if (!this.#lifecycle.isLeaving) {
@@ -270,7 +270,7 @@ export class Group extends Messenger {
 
   /**
    * Continues without the missing members if the quorum is lost for good: this member founds a new lineage from its own state, and the other
-   * survivors join it. Call it only if no missing member is alive behind a cut network, because such members continue by themselves. Throws
+   * survivors join it. Call it only if no missing member is alive behind a network partition, because such members continue by themselves. Throws
    * ERR_TUTTI_QUORUM if a quorum is alive.
    */
   reform(): void {

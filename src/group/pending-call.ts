@@ -92,7 +92,7 @@ function unanswered(call: Waiting['call'], { driver }: MemberContext, sends: Sen
   return { call, reason: 'unanswered', members, remedy, subject }
 }
 
-/** Whether the member does not have the state of the group yet. */
+/** Whether the member does not have the group's state yet. */
 const isReceiving = (name: string, { view }: MemberEngine): boolean =>
   view.members.some(member => member.name === name && member.state === 'awaited')
 

@@ -21,7 +21,7 @@ export function openChannel(
   return channel
 }
 
-/** Closes the channel, also if the group is still joining. */
+/** Closes the channel, even if the group is still joining. */
 export function closeChannel(channel: Promise<Channel>): void {
   channel.then(
     opened => opened.close(),

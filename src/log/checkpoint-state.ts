@@ -21,7 +21,7 @@ export interface LoadedState {
   readonly number: number
   readonly header: tutti.CheckpointHeader
   readonly states: SavedStates
-  /** The replicated states, each with an empty chunk after it, and the state of the application. */
+  /** The replicated states, each with an empty chunk after it, and the application's state. */
   readonly chunks: AsyncIterable<Buffer>
 }
 

@@ -141,7 +141,7 @@ export class PersistentState {
     const installed = loggedView(record, number)
     if (installed === undefined) return
     this.views.push(installed)
-    // Only views of one lineage can be compared. An old vote would otherwise hide those in a lineage that the group has founded anew.
+    // Only views of one lineage can be compared. An old vote would otherwise hide those in a lineage that the group has re-formed.
     if (this.vote?.value.lineage !== installed.view.lineage) this.vote = null
     this.#index = installed.index
     // The view comes from the log of another member.

@@ -29,7 +29,7 @@ export interface ReformOptions {
 }
 
 /**
- * Appends a view with the log's member alone, so that its next start founds the group anew from this log. `Group.reform` does the same in a running member.
+ * Appends a view with the log's member alone, so that its next start re-forms the group from this log. `Group.reform` does the same in a running member.
  *
  * @throws TuttiError  ERR_TUTTI_OPTION if the member was in no view
  */

@@ -28,7 +28,7 @@ export interface LogSummary {
   /** Undefined if no file has a readable header. */
   readonly group: string | undefined
   readonly last: number
-  /** Index of the last message, also if a checkpoint has replaced it. */
+  /** Index of the last message, even if a checkpoint has replaced it. */
   readonly index: number
   /** The log may have gaps, and a member can use it only after `reformLog`. */
   readonly isSalvaged: boolean

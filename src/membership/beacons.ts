@@ -41,7 +41,7 @@ interface Wanted {
  * Beacons let lineages of one group find each other. The coordinator of each lineage multicasts them; the receiver decides which lineage
  * ends (C7).
  *
- * With peers, a process may list one member only, and no member may list it. So each member refers such strangers to the coordinator, whose
+ * With peers, a process may list one member only, and no member may list it. So each member refers such outsiders to the coordinator, whose
  * next beacon goes to them too.
  */
 export class Beacons {
@@ -108,7 +108,7 @@ export class Beacons {
     this.hasten(nowMs)
   }
 
-  /** Another member refers a stranger to this one. Returns false if the frame is malformed. */
+  /** Another member refers an outsider to this one. Returns false if the frame is malformed. */
   referred({ address, port }: tutti.Refer.$Properties, watch: ViewWatch, nowMs: number): boolean {
     if (!address || !port || port > 0xffff) return false
     // Two members that disagree about the coordinator must not pass a referral back and forth.

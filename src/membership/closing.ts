@@ -7,7 +7,7 @@ import type { ViewWatch } from './view-watch.js'
 const FILL_MS_MAX = 3_000
 
 /**
- * How a view has ended for this member: it enters the next view, its lineage has ended, it has left in order, or the group has excluded it.
+ * How a view has ended for this member: it enters the next view, its lineage has ended, it has left gracefully, or the group has excluded it.
  * 'open': packets up to the cut are still missing.
  */
 export type Ending = 'open' | 'next' | 'ended' | 'left' | 'excluded'
@@ -46,7 +46,7 @@ export class Closing {
     if (isDelivered) this.#decisions.delivered(this.closed.tag, this.#streams.index)
     if (this.#isNext && isFilled) return 'next'
     if (next === null) return 'ended'
-    // If the group has excluded a leaver before the end of its messages, it has not left in order.
+    // If the group has excluded a leaver before the end of its messages, it has not left gracefully.
     return isLeaving && !this.#isNext && isDelivered ? 'left' : 'excluded'
   }
 }

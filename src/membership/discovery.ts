@@ -38,7 +38,7 @@ export type Past = 'new' | 'given up' | 'excluded'
  * Looks for a group, or founds one. It requests to join at growing intervals with a random part until a view has this member. A sign of an
  * established group or of other joiners delays founding.
  *
- * Invariant: of joiners that receive each other, only the one with the lowest incarnation founds a group.
+ * Invariant: of joiners that can reach each other, only the one with the lowest incarnation founds a group.
  */
 export class Discovery {
   /** The view that continues the group of this member's log, once it is chosen. */
@@ -120,7 +120,7 @@ export class Discovery {
     this.#signs.answerAtMs = this.#signs.invitedAtMs = nowMs
     if (!this.#signs.group && nowMs < this.#deafUntilMs) return
     const into = toHex(lineage ?? new Uint8Array())
-    // Two groups that do not receive each other may both invite this member. One would then wait for a member that never comes.
+    // Two groups that do not reach each other may both invite this member. One would then wait for a member that never comes.
     const { invitation } = this
     const isElsewhere = invitation !== null && invitation.lineage !== into
     if (isElsewhere && nowMs - invitation.atMs < INVITATION_MS) return

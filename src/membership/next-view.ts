@@ -27,7 +27,7 @@ export interface Knowledge extends Pick<MembershipOptions, 'mayVote'> {
  * The view after `view`, and the lineages that its joiners have given up for it.
  *
  * At most as many members get a vote as voters stay, so those that stay are a quorum by themselves. (1. {a} admits b and c, and
- * both vote. 2. Both crash. 3. a is one voter of three, and blocks for ever.) Votes go by seniority: the voters of a view are
+ * both vote. 2. Both crash. 3. a is one voter of three, and blocks forever.) Votes go by seniority: the voters of a view are
  * always its most senior members. A member without the group's state, or without a log in a group that keeps one, does not vote, and so stands behind those that do.
  *
  * @param staying  the members of `view` that neither leave nor are excluded, by seniority

@@ -1,7 +1,7 @@
 import type { Peer } from '../wire/view-codec.js'
 
 /**
- * Determines which members of the next view hold the state of the application, and which member sends it to each of the others. A member keeps its
+ * Determines which members of the next view hold the application's state, and which member sends it to each of the others. A member keeps its
  * provider as long as that one stays. If no holder is left, the most senior member that waits begins with its own state, and sends it to the others.
  *
  * @param members  of the next view, by seniority

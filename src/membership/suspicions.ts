@@ -1,8 +1,8 @@
 import { isQuorum } from '../paxos/quorum.js'
 
-/** How long two members can fail to receive each other before one of them is excluded. */
+/** How long two members can fail to can reach each other before one of them is excluded. */
 const PAIR_MS = 3_000
-/** How long a member can report that it receives no quorum before it is excluded. */
+/** How long a member can report that it hears from no quorum before it is excluded. */
 const DEAF_MS = 300
 /** How long a suspicion counts after its last report. Its reporter has withdrawn it since, or has failed. */
 export const VALID_MS = 1_500
@@ -105,7 +105,7 @@ export class Suspicions {
     this.#isPeaceful = !isAnySlow && this.#since.every(suspects => suspects.size === 0)
   }
 
-  /** The member has reported for DEAF_MS that it receives no quorum. */
+  /** The member has reported for DEAF_MS that it hears from no quorum. */
   #isDeaf(rank: number, nowMs: number): boolean {
     if (rank === this.#self) return false
     return !isQuorum(this.#voters, other => {
@@ -115,7 +115,7 @@ export class Suspicions {
   }
 
   /**
-   * Members to exclude because two of them have not received each other for long, though this member receives both: the junior one of
+   * Members to exclude because two of them have not heard from each other for long, though this member receives both: the junior one of
    * each pair. Pairs with senior members come first, because a pair is settled once one of its members goes. If no quorum would remain,
    * the senior ones go instead.
    */

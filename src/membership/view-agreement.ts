@@ -319,7 +319,7 @@ export class ViewAgreement {
   #cut(own: OwnBallot, nowMs: number, excluded: ReadonlySet<number>): void {
     own.staying = [...own.digests.keys()].filter(rank => !excluded.has(rank)).sort((a, b) => a - b)
     // Packets that only an excluded member holds do not count: 1. It promises. 2. It crashes. 3. The last promise arrives. No member could
-    // supply these packets, and none of the others would be missing: the fill would wait for ever.
+    // supply these packets, and none of the others would be missing: the fill would wait forever.
     const digests = own.staying.map(rank => own.digests.get(rank)!)
     own.cut = this.#view.members.map((_, rank) => digests.map(received => received[rank]).reduce(later))
     const lacks = (rank: number) => own.digests.get(rank)!.some((held, origin) => distance(own.cut[origin], held) > 0)

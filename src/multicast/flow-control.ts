@@ -2,7 +2,7 @@ import type { AgreedView } from '../wire/view-codec.js'
 
 /**
  * The window: how many bytes a sender may be ahead of the member that has consumed the least. Repairs, order runs, tail
- * probes and control packets do not count against it. Packet loss does not narrow it, because a random loss is no sign
+ * probes and control packets do not count against it. Packet loss does not narrow it, because a random loss is not a sign
  * of a full network.
  */
 export class FlowControl {

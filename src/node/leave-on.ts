@@ -10,7 +10,7 @@ interface Leaver {
 /** Signals after which a process can still leave its groups. */
 const SIGNALS: readonly string[] = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGBREAK', 'SIGUSR2', 'SIGQUIT']
 
-/** @throws TuttiError if `signals` is no list of such signals */
+/** @throws TuttiError if `signals` is not a list of such signals */
 export function checkSignals(signals: unknown): readonly NodeJS.Signals[] {
   if (signals === undefined) return []
   if (Array.isArray(signals) && signals.every(signal => SIGNALS.includes(signal))) return signals

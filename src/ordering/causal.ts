@@ -130,7 +130,7 @@ export class CausalOrder implements OrderClass {
   /**
    * Whether the first packet, if it is safe, can be delivered: all members must hold it and every packet that it
    * depends on (C8). It depends only on packets that were delivered when its vector was covered. Packets that other
-   * members send later do not count, because the packet could otherwise wait for ever.
+   * members send later do not count, because the packet could otherwise wait forever.
    */
   #mayDeliver(rank: number, lane: Lane): boolean {
     if (!lane.queue.isFirstSafe) return true

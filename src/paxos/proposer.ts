@@ -8,7 +8,7 @@ import { isQuorum } from './quorum.js'
  *
  *      Prepare ▶ ◀ promised ... until isPromised: earlier ballots can no longer choose any value except `bound`
  *      propose
- *      Accept  ▶ ◀ accepted ... until isChosen: `proposed` is the decision, for ever
+ *      Accept  ▶ ◀ accepted ... until isChosen: `proposed` is the decision, forever
  *
  * The caller must pass only answers that belong to this ballot.
  */

@@ -13,7 +13,7 @@ export type { Lease }
  * `work` has to stop when the signal of its lease aborts. The next member follows when `work` has settled, or when this member is out of the group.
  * - If `work` returns earlier, this member remains the leader. So `work` can start a timer or a server, and return.
  * - If `work` throws, the next member follows, and the promise rejects with the error. This member does not lead again.
- * - After a cut or an exclusion, this member waits for its turn again.
+ * - After a partition or an exclusion, this member waits for its turn again.
  *
  * Resolves when `signal` has aborted or this member has left, and `work` has settled.
  */

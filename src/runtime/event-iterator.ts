@@ -13,7 +13,7 @@ export interface Iterated {
 }
 
 /**
- * The iterator begins with the first call of `next`. `return` ends it at once, also if it waits, and loses no event. A generator would wait for
+ * The iterator begins with the first call of `next`. `return` ends it at once, even if it waits, and loses no event. A generator would wait for
  * the next event first.
  */
 export function iterate(events: Iterated): AsyncIterableIterator<GroupEvent> {

@@ -21,7 +21,7 @@ export interface LogOptions {
   dir: string
   /**
    * When the log is synced besides the cases in which others rely on it: after each write ('always'), every 200 ms ('interval', the default), or when the
-   * system does it ('never'). docs/internals/recovery.md has the consequences.
+   * system does it ('never'). See docs/guides/persistence.md.
    */
   sync?: 'always' | 'interval' | 'never' | undefined
   /** How many bytes the log grows between automatic checkpoints. Infinity: there are none. */
@@ -65,7 +65,7 @@ export interface JoinOptions {
   /** false: this member never votes, never founds a group, and does not count for `expect`. For tools that come and go. Default true. */
   voter?: boolean | undefined
   /**
-   * Shortest silence after which the others suspect a member, in milliseconds: 400 to 60,000, default 600. Raise it if event loops stand still
+   * Shortest silence after which the others suspect a member, in milliseconds: 400 to 60,000, default 600. Raise it if event loops stall
    * for longer. The founder's value applies to the whole group.
    */
   failureTimeoutMs?: number | undefined
@@ -77,7 +77,7 @@ export interface JoinOptions {
   /** false: this member receives no messages to the group, so it holds no sender up. Default true. */
   receive?: boolean | undefined
   /**
-   * Which sides of a cut network continue. 'majority', the default: the one with a quorum. 'continue': each of them. When they meet again, the
+   * Which sides of a network partition continue. 'majority', the default: the one with a quorum. 'continue': each of them. When they meet again, the
    * history of the side that had the quorum wins, and the members of the other one join it ('merged'). The founder's value applies to the whole group.
    */
   partition?: 'majority' | 'continue' | undefined
@@ -106,7 +106,7 @@ export interface JoinOptions {
   byzantine?: ByzantineOptions | undefined
   /** The state of the application, which joiners receive before their first view. Default: none. */
   state?: GroupState | undefined
-  /** Signals after which this member leaves in order; then the signal ends the process, unless the application handles it too. Default: none. */
+  /** Signals after which this member leaves gracefully; then the signal ends the process, unless the application handles it too. Default: none. */
   leaveOn?: readonly ('SIGINT' | 'SIGTERM' | 'SIGHUP' | 'SIGBREAK' | 'SIGUSR2' | 'SIGQUIT')[] | undefined
   /** A pino logger. Default: no log. */
   logger?: Logger | undefined

@@ -180,7 +180,7 @@ export function checkSendOptions(options: { readonly signal?: unknown }, isTell 
   signal(options.signal)
 }
 
-/** @throws TuttiError if `value` is no order */
+/** @throws TuttiError if `value` is not an order */
 export function checkOrder(what: string, value: unknown): Order {
   if (ORDERS.includes(value as Order)) return value as Order
   throw wrong(`${what} is 'fifo', 'causal' or 'total', not ${show(value)}`)

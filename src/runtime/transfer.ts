@@ -24,7 +24,7 @@ export interface Transfer {
 
 /** Learns how a transfer ends. */
 export interface TransferListener {
-  /** This member has the state of the group, or its log on disk. */
+  /** This member has the group's state, or its log on disk. */
   restored(): void
   /** This member cannot get it, and leaves. */
   failed(error: TuttiError): void

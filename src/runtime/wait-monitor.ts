@@ -4,7 +4,7 @@ import type { Driver } from './driver.js'
 /** A call that has not finished after two seconds. */
 export interface Waiting {
   readonly call: 'join' | 'send' | 'leave' | 'call'
-  /** docs/reference/errors.md lists the reasons. */
+  /** docs/reference/events.md lists the reasons. */
   readonly reason: Blocker['reason'] | 'members' | 'voters' | 'state' | 'sync' | 'unanswered'
   /** Names of the members for which the group waits, as far as this member knows. */
   readonly members: readonly string[]

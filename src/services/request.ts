@@ -55,7 +55,7 @@ export class Request extends Content {
     this.#ending = null
   }
 
-  /** @internal A listener has thrown an error, which the other member receives. */
+  /** @internal A listener threw an error, which the other member receives. */
   fail(error: unknown): void {
     this.#ending?.failed(error)
     this.#ending = null

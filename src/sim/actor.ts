@@ -12,7 +12,7 @@ import { Tally } from './tally.js'
 
 export const GROUP = 'simulated'
 
-/** Errors of sends that fail because a member is gone. They are no failure of the run. */
+/** Errors of sends that fail because a member is gone. They are not a failure of the run. */
 const GONE: ReadonlySet<unknown> = new Set([
   'ERR_TUTTI_LEFT',
   'ERR_TUTTI_NOT_MEMBER',
@@ -61,7 +61,7 @@ export class Actor {
   readonly #replicas: readonly ScheduledReplica[]
   /** The states of all its lives. */
   readonly tallies: Tally[] = []
-  /** How often the state of the group was lost while this member received it. */
+  /** How often the group's state was lost while this member received it. */
   statesLost = 0
   #nextMessage = 0
   isRunning = false
@@ -220,7 +220,7 @@ export class Actor {
     }
   }
 
-  /** Starts the process again if this error says that the state of the group is lost. */
+  /** Starts the process again if this error says that the group's state is lost. */
   #restartWithoutState(error: TuttiError): void {
     if (!isStateLost(error)) return
     this.statesLost++
@@ -254,7 +254,7 @@ export class Actor {
     try {
       await group.leave()
     } catch (error) {
-      // A member that is cut off, or has lost its quorum, cannot leave in order.
+      // A member that is cut off, or has lost its quorum, cannot leave gracefully.
       if (!GONE.has((error as { code?: string }).code)) throw error
     }
   }

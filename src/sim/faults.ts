@@ -40,7 +40,7 @@ export type Fault = During &
     | { readonly kind: 'partition'; readonly sides: readonly (readonly string[])[] }
     /** The path loses full-size packets and passes smaller ones. */
     | { readonly kind: 'small-packets'; readonly from: string | undefined; readonly to: string | undefined }
-    /** A process that is no member replays and forges packets. */
+    /** A process that is not a member replays and forges packets. */
     | { readonly kind: 'outsider' }
     /** `suspend`: the clock stands still too. */
     | { readonly kind: 'pause'; readonly member: string }

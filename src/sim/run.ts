@@ -12,7 +12,7 @@ export interface Run {
   readonly seed: number
   /** Equal for equal seeds, options and programs. */
   readonly hash: string
-  /** The broken promises. */
+  /** The violations. */
   readonly violations: readonly Violation[]
   readonly trace: readonly TraceLine[]
   readonly figures: Figures

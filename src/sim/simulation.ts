@@ -267,7 +267,7 @@ export class Simulation {
   }
 
   /**
-   * A process that is no member sends packets that it has captured again, some of them with changed fields, one each 2 ms. Returns a function that
+   * A process that is not a member sends packets that it has captured again, some of them with changed fields, one each 2 ms. Returns a function that
    * ends this.
    */
   intrude(): () => void {

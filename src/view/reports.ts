@@ -212,7 +212,7 @@ class Echoes {
     for (const { rank, stamp, held } of echoes) {
       if (rank !== this.#self) continue
       const roundTripMs = nowMs - (stamp ?? 0) - (held ?? 0)
-      // NaN fails both comparisons. A longer time is that of a process that stood still, not of a network.
+      // NaN fails both comparisons. A longer time is that of a process that stalled, not of a network.
       if (!(roundTripMs >= 0 && roundTripMs <= STATUS_MS)) continue
       // Timeouts are a multiple of the group's round trip, so the weight of one outlier is limited. A network that has become slower shows
       // that more than once.

@@ -9,7 +9,7 @@ export class SlowWatch {
   #sinceMs = 0
   #consumed = Number.NaN
 
-  /** @param slowMs  how long a member may keep the window closed; 0: for ever */
+  /** @param slowMs  how long a member may keep the window closed; 0: forever */
   constructor(out: SendStream, self: number, slowMs: number) {
     this.#out = out
     this.#self = self

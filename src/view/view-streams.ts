@@ -41,7 +41,7 @@ export class ViewStreams {
   readonly delivery: OrderedDelivery
   /** This member sends and delivers nothing more in this view until it is closed. */
   isWedged = false
-  /** Messages of total order wait until this member has received a quorum. */
+  /** Messages of total order wait until this member has heard from a quorum. */
   isTotalHeld = false
   /** So much has arrived that the turn should end before more is read. */
   isTurnDue = false

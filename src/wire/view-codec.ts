@@ -32,9 +32,9 @@ export interface Peer extends Member {
 export interface GroupRules {
   /** Shortest silence after which a member is suspected, in milliseconds. */
   readonly failureTimeoutMs: number
-  /** How long a member may keep the window of a sender closed because its application does not read; 0: for ever. */
+  /** How long a member may keep the window of a sender closed because its application does not read; 0: forever. */
   readonly slowMs: number
-  /** A side of a cut network without a quorum continues in a new lineage. */
+  /** A side of a network partition without a quorum continues in a new lineage. */
   readonly continues: boolean
   /** The members keep message logs, and only those with a log vote. All messages are safe and in total order. */
   readonly logged: boolean
@@ -50,7 +50,7 @@ export interface AgreedView extends View, GroupRules {
    */
   readonly tag: number
   readonly members: readonly Peer[]
-  /** The first lineage of this history: a member that founds the group anew (`reform`) keeps it. */
+  /** The first lineage of this history: a member that re-forms the group (`reform`) keeps it. */
   readonly origin: string
   /** How often the lineage came from a side without a quorum that continued. */
   readonly forks: number

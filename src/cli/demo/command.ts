@@ -76,7 +76,7 @@ class Demo {
   }
 
   async run(): Promise<number> {
-    // Also if the reader of the output has gone.
+    // Even if the reader of the output has gone.
     process.once('exit', () => {
       for (const member of this.#members) member.kill()
       rmSync(this.#dir, { recursive: true, force: true, maxRetries: 5 })

@@ -20,7 +20,7 @@ export interface ViewLine {
 /** A member of the demo: a `tutti pipe` process, from its start to its end. */
 export class DemoMember {
   readonly name: string
-  /** Resolves when the member has left in order or was killed; rejects if it failed. */
+  /** Resolves when the member has left gracefully or was killed; rejects if it failed. */
   readonly exited: Promise<void>
   readonly views: ViewLine[] = []
   /** Ids of the views in which this member was killed or excluded, so that it may lack their last messages. */

@@ -22,7 +22,7 @@ export interface Live extends Line {
   readonly by: string
   /** The number that the stroke will have. */
   readonly n: number
-  /** Number of coordinates before this part; 0: the stroke begins anew. */
+  /** Number of coordinates before this part; 0: the stroke starts over. */
   readonly at: number
 }
 
@@ -215,7 +215,7 @@ export function isPerson(value: unknown): value is Person {
   return value.name.length <= NAME_CHARS_MAX
 }
 
-/** Returns undefined if the text is no JSON. */
+/** Returns undefined if the text is not JSON. */
 export function parse(text: string): unknown {
   try {
     return JSON.parse(text)

@@ -49,7 +49,7 @@ async function draw(groupName: string, flags: DrawFlags): Promise<void> {
   const waiting = ({ remedy }: { readonly remedy: string }) => print(style('dim', `waiting: ${printable(remedy)}`))
   let group: Group
   try {
-    // A whiteboard is of use to each side of a cut network, and `Board` merges the drawings later.
+    // A whiteboard is of use to each side of a network partition, and `Board` merges the drawings later.
     const options = { ...joinOptionsOf(flags), partition: 'continue', signal: stop.signal, waiting } as const
     group = await join(groupName, options)
   } catch (error) {

@@ -73,7 +73,7 @@ async function runPipe(group: string, flags: PipeFlags): Promise<never> {
     process.exit(report(new TuttiError('ERR_TUTTI_LEAVE_TIMEOUT', message)))
   } catch (error) {
     await member.fail(error)
-    // An explicit exit, because the failure may keep a socket or a pipe open for ever.
+    // An explicit exit, because the failure may keep a socket or a pipe open forever.
     process.exit(report(output.error === null ? error : unwritten(output.error)))
   }
 }

@@ -51,7 +51,7 @@ export class EventOutput {
     this.#add(eventLine(event, ++this.#n, this.#time(), fields))
   }
 
-  /** An event that replaces the state of the program by that after message `index`. */
+  /** An event that replaces the program's state by that after message `index`. */
   replacement(event: 'restore' | 'reset', index: number, fields?: object): void {
     this.event(event, fields)
     this.indexes.replace(this.#n, index)

@@ -10,10 +10,10 @@ const RUNS_MAX = 100_000
 /** Maps the numbers of events to the indexes of messages. Usually both rise by one, so a run of messages needs one entry. */
 export class IndexMap {
   #runs: Run[] = []
-  /** Number of the last event that has replaced the state of the program. */
+  /** Number of the last event that has replaced the program's state. */
   replacedN = 0
 
-  /** Event `n` replaces the state of the program by that after message `index`. */
+  /** Event `n` replaces the program's state by that after message `index`. */
   replace(n: number, index: number): void {
     this.replacedN = n
     this.#runs = [{ n, index, count: 1 }]

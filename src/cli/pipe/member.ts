@@ -12,7 +12,7 @@ import type { PipeState } from './state.js'
 const LINE_BYTES_MAX = 33_554_432
 /** How long the process may live after a request to leave. */
 const LEAVE_MS_MAX = 5_000
-/** How long the remaining messages may wait for flow control then. The rest of LEAVE_MS_MAX is for leaving in order. */
+/** How long the remaining messages may wait for flow control then. The rest of LEAVE_MS_MAX is for leaving gracefully. */
 const SEND_MS_MAX = 2_000
 /** How long a failed member waits until the group lets it leave. */
 const FAILED_LEAVE_MS_MAX = 500
@@ -45,13 +45,13 @@ export class PipeMember {
     this.#output = output
   }
 
-  /** Resolves when this member has left in order. @param state  of the program, if it has one @param stays  after the end of standard input */
+  /** Resolves when this member has left gracefully. @param state  of the program, if it has one @param stays  after the end of standard input */
   async run(group: string, options: JoinOptions, state: PipeState | undefined, stays: boolean): Promise<void> {
     const meet = (message: unknown) => this.#meet((message as { group: Group }).group, state)
     // With `expect`, the first view can come long before `join` resolves, and the session begins with that view.
     subscribe('tutti:view', meet)
     subscribe('tutti:excluded', this.#excluded)
-    // A second signal changes nothing: the member still leaves in order.
+    // A second signal changes nothing: the member still leaves gracefully.
     process.on('SIGTERM', this.#stop)
     process.on('SIGINT', this.#stop)
     process.on('SIGHUP', this.#stop)
@@ -78,7 +78,7 @@ export class PipeMember {
     if (shortfall) throw shortfall
   }
 
-  /** Writes an error for each open message and for the failure itself, and leaves in order if that is still possible. */
+  /** Writes an error for each open message and for the failure itself, and leaves gracefully if that is still possible. */
   async fail(error: unknown): Promise<void> {
     const reason = error instanceof TuttiError ? error : new TuttiError('ERR_TUTTI_LEFT', String(error))
     const { code, message } = reason

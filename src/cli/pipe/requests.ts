@@ -2,7 +2,7 @@ import { type Group, TuttiError } from 'tutti'
 import type { CheckpointCommand } from './codec.js'
 import type { EventOutput } from './event-output.js'
 
-/** Writes the state of the program to the log, and then an event: `checkpointed`, or `error`. */
+/** Writes the program's state to the log, and then an event: `checkpointed`, or `error`. */
 export async function writeCheckpoint(
   group: Pick<Group, 'checkpoint'>,
   output: EventOutput,
@@ -21,7 +21,7 @@ export async function writeCheckpoint(
   })
 }
 
-/** Founds the group anew from this member, or writes an `error` event. */
+/** Re-forms the group from this member, or writes an `error` event. */
 export const reform = (group: Pick<Group, 'reform'>, output: EventOutput): Promise<void> =>
   answer(output, undefined, async () => group.reform())
 

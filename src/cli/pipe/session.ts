@@ -118,7 +118,7 @@ export class PipeSession {
     return this.#leaving.signal.aborted
   }
 
-  /** Resolves when this member has left in order; rejects if it could not. */
+  /** Resolves when this member has left gracefully; rejects if it could not. */
   get hasLeft(): Promise<void> {
     return this.#hasLeft
   }

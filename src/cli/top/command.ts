@@ -51,7 +51,7 @@ const hasRates = ({ views, outside }: Overview): boolean =>
 
 const isEmpty = ({ views, outside }: Overview): boolean => views.length + outside.length === 0
 
-/** Resolves with the state of the group and its rates, or without members if none answers. */
+/** Resolves with the group's state and its rates, or without members if none answers. */
 function look(observer: Observer): Promise<Overview> {
   return new Promise(resolve => {
     let surveys = 0

@@ -60,7 +60,7 @@ export class TopicBus extends EventEmitter<BusEvents> {
   subscribe<T = unknown>(topic: string, subscriber: Subscriber<T>): () => void {
     const subscribers = this.#subscribers.get(topic) ?? new Set()
     this.#subscribers.set(topic, subscribers)
-    // Each subscription is a function of its own, also if two have the same subscriber.
+    // Each subscription is a function of its own, even if two have the same subscriber.
     const own: Subscriber = data => subscriber(data as T)
     subscribers.add(own)
     return () => {
@@ -106,7 +106,7 @@ export class TopicBus extends EventEmitter<BusEvents> {
     })
   }
 
-  /** Calls every subscriber, also if one of them throws. The group reports the error. */
+  /** Calls every subscriber, even if one of them throws. The group reports the error. */
   async #deliver(bytes: Uint8Array): Promise<void> {
     const [topic, data] = read(bytes)
     const subscribers = this.#subscribers.get(topic) ?? []

@@ -9,7 +9,7 @@ export interface RedisClient {
 
 /**
  * A Redis stream for `exportTo`. The ID of an entry is `<token>-0`, and its fields are `from`, the name of the sender, and `data`. Redis refuses an ID that is
- * not higher than the last one, also if that entry is deleted. So no message comes twice.
+ * not higher than the last one, even if that entry is deleted. So no message comes twice.
  */
 export function redisStream(redis: RedisClient, key: string): ExportStream {
   return {

@@ -25,7 +25,7 @@ export interface MemberOverview {
   readonly isLeader: boolean
   /** Names of the members that wait for this one. */
   readonly waitedForBy: readonly string[]
-  /** Undefined: this member has not answered for some seconds. */
+  /** Undefined: this member has not answered for a few seconds. */
   readonly report: MemberReport | undefined
   /** Counts a second since its last report; undefined: it has reported only once. */
   readonly rates: Readonly<Record<ReportedCounter, number>> | undefined
@@ -35,7 +35,7 @@ export interface Wait {
   /** Names of the members that do not go on, and of those that wait for them. */
   readonly members: readonly string[]
   readonly waiting: readonly string[]
-  /** docs/reference/errors.md lists the reasons. */
+  /** docs/reference/events.md lists the reasons. */
   readonly reason: string
   /** The reason as the rest of a sentence about the members, and a remedy. */
   readonly problem: string

@@ -1,7 +1,7 @@
 import type { MemberReport } from 'tutti'
 import { type Overview, Reports } from './overview.js'
 
-/** A `Group`, or an `Observer`, which is no member. */
+/** A `Group`, or an `Observer`, which is not a member. */
 export interface Surveyed {
   readonly name: string
   /** Requests the reports of the other members, which follow in events 'report'. A member returns its own one. */

@@ -289,7 +289,7 @@ export class Cluster {
       else if ('request' in command && command.request !== undefined)
         this.answer(from, { request: command.request, isLast: true })
     } catch (error) {
-      // A listener of the application has thrown. The next commands must reach this server all the same.
+      // A listener of the application threw. The next commands must reach this server anyway.
       queueMicrotask(() => {
         throw error
       })

@@ -23,7 +23,7 @@ import { Replay } from './replay.js'
 
 /**
  * The transfer in a group that keeps logs. A joiner receives the messages that its own log lacks, writes them to it, and then reads its log for the application. So
- * a restarted member receives only what it has missed. docs/internals/recovery.md has the details.
+ * a restarted member receives only what it has missed. See docs/internals/recovery.md.
  */
 export class LogTransfer implements Transfer {
   readonly checkpoints: Checkpointer

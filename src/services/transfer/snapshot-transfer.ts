@@ -37,7 +37,7 @@ interface Incoming {
 /**
  * Gives the application's state to joiners, and receives it as a joiner. The state is that before the first event of a view, because all members that come
  * from the view before have received the same messages then. If the sender fails, there is another view, and the next sender begins with the state
- * before that one. docs/guides/replicated-state.md has the details.
+ * before that one. See docs/guides/replicated-state.md.
  */
 export class SnapshotTransfer implements Transfer {
   readonly #state: GroupState | undefined
@@ -170,7 +170,7 @@ export class SnapshotTransfer implements Transfer {
     this.#incoming = null
     this.#held = []
     this.#heldBytes = 0
-    // The end of a lineage matters to the application also without the messages before it.
+    // The end of a lineage matters to the application even without the messages before it.
     this.#release(held.filter(event => typeof event !== 'function' && event.type === 'merged') as DeliveredEvent[])
   }
 

@@ -1,7 +1,7 @@
 import type { TraceLine } from '../trace.js'
 import type { History } from './history.js'
 
-/** A broken promise. `what` completes the sentence that begins with the process: "b delivered …". */
+/** A violation. `what` completes the sentence that begins with the process: "b delivered …". */
 export interface Violation {
   readonly checker: string
   readonly process: string

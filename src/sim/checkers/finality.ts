@@ -5,7 +5,7 @@ import type { Delivery, Life, Stay } from './life.js'
 export type IsFinal = (item: Delivery, stay: Stay, life: Life) => boolean
 
 /**
- * Deliveries of a member that continued to the next view, or left in order, are final, and so are safe messages. The last
+ * Deliveries of a member that continued to the next view, or left gracefully, are final, and so are safe messages. The last
  * deliveries of a member that crashed or was excluded are not: the other members may not have them. The same holds for a
  * member that is still in a view from which others have continued, because it may be excluded without knowing it.
  *

@@ -12,7 +12,7 @@ export interface SentMessage {
   /** Place of the command in the trace. */
   readonly line: number
   readonly hasId: boolean
-  /** The member had lost its view, and waited for another one with the state of the group. */
+  /** The member had lost its view, and waited for another one with the group's state. */
   readonly isOutside: boolean
   /** Id of the view in the event `sent`. */
   sentView: number | undefined
@@ -84,7 +84,7 @@ export interface Stay {
   readonly deliveries: Delivery[]
   /**
    * `survived`: the member continued to the next view of the lineage. `open`: the trace ends in this view. `left`: the
-   * member left in order. `broken`: it was excluded, changed its lineage, failed or crashed; its last messages may be lost.
+   * member left gracefully. `broken`: it was excluded, changed its lineage, failed or crashed; its last messages may be lost.
    */
   end: 'survived' | 'open' | 'left' | 'broken'
   /** The process crashed in the same turn in which the view was broken, before it could report every lost message. */

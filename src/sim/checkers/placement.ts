@@ -170,7 +170,7 @@ class Sends {
   #isExplained(start: number, end: number, { life, id, isWhole }: Stream, isLast: boolean): boolean {
     const sends = this.#sends
     if (start > this.#next && sends[start - 1].line > this.#process.brokenAt) return false
-    // A member that is alive, or left in order, has delivered its last messages once the trace has settled.
+    // A member that is alive, or left gracefully, has delivered its last messages once the trace has settled.
     if (isLast && (life.fate === 'live' || life.fate === 'left')) return end > this.#lastAccepted
     if (!isWhole) return true
     for (let i = end; i < sends.length; i++)

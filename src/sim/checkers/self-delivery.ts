@@ -3,7 +3,7 @@ import { historyOf } from './history.js'
 import { counted, type Life, type Process, type SentMessage, shown } from './life.js'
 
 /**
- * A member that stays, or leaves in order, delivers its own messages, except those for which it got an error. It may lack
+ * A member that stays, or leaves gracefully, delivers its own messages, except those for which it got an error. It may lack
  * the messages that it sent last before it was excluded, crashed or gave up its lineage. It may also lack those that it sent
  * after that, before it had the group's state again.
  */
@@ -44,7 +44,7 @@ function isOwed(
   { refused, seal, line, hasId, isOutside, sentView }: SentMessage,
 ): boolean {
   if (refused || (fate !== 'live' && fate !== 'left')) return false
-  // The application gets no message that the state of the group contains, and its next view is the one with the state.
+  // The application gets no message that the group's state contains, and its next view is the one with the state.
   const next = stays.find(stay => stay.line > line)
   if (isOutside && sentView !== undefined && sentView < (next?.id ?? Number.POSITIVE_INFINITY)) return false
   if (seal !== undefined) return seal.end !== 'broken'

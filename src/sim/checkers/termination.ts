@@ -15,7 +15,7 @@ import {
 /**
  * Every member that continues from a view has delivered, in that view:
  *
- * - all messages of each sender that continued too, or left in order;
+ * - all messages of each sender that continued too, or left gracefully;
  * - of a sender that was excluded or gave up its lineage, the messages that `sent` confirmed and no error reported as
  *   lost, except causal messages that may depend on one that no continuing member has.
  *

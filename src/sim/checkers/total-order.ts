@@ -6,7 +6,7 @@ import { type Delivery, type Life, type Stay, senderOf, shown } from './life.js'
 /**
  * Total order is one sequence for a lineage: an index identifies the same message at every member, each member's indices
  * grow by one, and a joiner begins at the same index as the others in that view. The last messages of a member that
- * crashed or was excluded are not part of the sequence unless they are safe: the other members may order them anew.
+ * crashed or was excluded are not part of the sequence unless they are safe: the other members may reorder them.
  */
 export const totalOrder: Checker = {
   name: 'total-order',
