@@ -1,4 +1,4 @@
-/** Sends each line that you type to the group, and exports all lines to the subject `orders` of NATS JetStream. docs/integrations/export.md explains it. */
+/** Sends each line you type to the group, and exports it to the subject `orders` of NATS JetStream. */
 import { createInterface } from 'node:readline/promises'
 import { connect } from 'nats'
 import { join } from 'tutti'

@@ -1,4 +1,4 @@
-/** Sends each line that you type to the group, and exports all lines to the Redis stream `orders`. docs/integrations/export.md explains it. */
+/** Sends each line you type to the group, and exports it to the Redis stream `orders`. */
 import { createInterface } from 'node:readline/promises'
 import { Redis } from 'ioredis'
 import { join } from 'tutti'

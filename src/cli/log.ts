@@ -35,7 +35,7 @@ export function logCommand(): Command {
       ),
     )
     .addOption(
-      new Option('--reform', 'let the member found the group anew from this log, without the other members').conflicts([
+      new Option('--reform', 'let the member re-form the group from this log, without the other members').conflicts([
         'verify',
         'salvage',
         'adopt',
@@ -115,7 +115,7 @@ function viewText({ record, lineage, id, senders }: ViewSummary): string[] {
 
 function salvageText({ saved, lost, checkpoints }: Salvaged, out: string): string {
   const gaps = lost === 0 ? '' : `, without ${counted(lost, 'lost record')}`
-  const next = `If no member has a whole log, \`tutti log ${out} --reform\` founds the group anew from this one.`
+  const next = `If no member has a whole log, \`tutti log ${out} --reform\` re-forms the group from this one.`
   return `Saved ${counted(saved, 'record')} and ${counted(checkpoints.length, 'checkpoint')} in ${out}${gaps}. ${next}`
 }
 
@@ -124,7 +124,7 @@ function reformText({ group, name, index, without, isSalvaged }: Reformed): stri
     without.length === 0
       ? ''
       : ` Start it before ${without.map(printable).join(', ')}: they then take over its history${isSalvaged ? ', if their directories are empty' : ''}.`
-  return `The next start of ${printable(name)} founds the group ${printable(group)} anew, with the messages up to index ${thousands(index)}.${others}`
+  return `The next start of ${printable(name)} re-forms the group ${printable(group)}, with the messages up to index ${thousands(index)}.${others}`
 }
 
 const counted = (count: number, noun: string): string => `${thousands(count)} ${noun}${count === 1 ? '' : 's'}`

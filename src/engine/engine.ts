@@ -333,7 +333,7 @@ export class Engine {
     const step = this.#departure.due(membership.isLeaving, () => this.#isHeld, nowMs)
     if (step === 'leave') membership.leave(nowMs)
     else if (step === 'give up') {
-      const reason = `the other members did not agree to a view without this one in ${LEAVE_MS_MAX} ms; it has left all the same`
+      const reason = `the other members did not agree to a view without this one in ${LEAVE_MS_MAX} ms; it has left anyway`
       this.#close('ERR_TUTTI_LEAVE_TIMEOUT', reason)
     }
   }

@@ -82,7 +82,7 @@ export class Listeners implements EventQueueOutlet {
 
   dropped(): void {
     const remedy = "add one for 'message' or 'batch' at once, which may do nothing, or iterate over the group"
-    emitWarning(`messages of the group ${this.#group} are dropped, because no listener is for them: ${remedy}`, {
+    emitWarning(`messages of the group ${this.#group} are dropped, because they have no listener: ${remedy}`, {
       type: 'TuttiWarning',
       code: 'TUTTI_MESSAGES_DROPPED',
     })

@@ -61,7 +61,7 @@ const salvaged = (dir = 'DIR') =>
   new TuttiError(
     'ERR_TUTTI_LOG_CORRUPT',
     `The log in ${dir} was salvaged, so it may lack messages and votes. If another member has a whole log, start with an empty directory. ` +
-      `Otherwise \`tutti log ${dir} --reform\` founds the group anew from this one.`,
+      `Otherwise \`tutti log ${dir} --reform\` re-forms the group from this one.`,
   )
 
 async function close({ network, log }: Ports): Promise<void> {

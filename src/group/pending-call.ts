@@ -46,13 +46,13 @@ function blocked(
   const lacksMembers = phase === 'joining' && (!engine.status.hasView || headcount(engine.view) < expect)
   const { provider, receivedBytes } = transfer
   if (engineBlocker === null && provider !== undefined && phase !== 'leaving') {
-    const remedy = `${provider.name} sends the state of the group, ${Math.round(receivedBytes / 1e6)} MB so far`
+    const remedy = `${provider.name} sends the group's state, ${Math.round(receivedBytes / 1e6)} MB so far`
     return { call: 'join', reason: 'state', members: [provider.name], remedy }
   }
   const blocker = engineBlocker ?? (lacksMembers ? { reason: 'members' as const, members: [] } : null)
   if (blocker?.reason === 'window' && blocker.members.every(name => isReceiving(name, engine))) {
     const names = blocker.members.join(', ')
-    const remedy = `${names} cannot keep more messages while it receives the state of the group: wait, or raise limits.heldBytesMax there`
+    const remedy = `${names} cannot keep more messages while it receives the group's state: wait, or raise limits.heldBytesMax there`
     return { call, ...blocker, remedy }
   }
   if (blocker === null) return null
@@ -127,7 +127,7 @@ function remedyFor(
     case 'packet-size':
       return 'packets of full size do not arrive from the group: lower `packetBytes`, or repair the MTU of the path'
     case 'excluded':
-      return 'the group has excluded this member more than once, so it waits for up to 30 s: check its network and its processor load'
+      return 'the group has excluded this member more than once, so it waits for up to 30 s: check its network and its CPU load'
     case 'members':
       return `the group has fewer than ${expect} members: start the others, or lower \`expect\``
     case 'search':

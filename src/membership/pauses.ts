@@ -1,7 +1,7 @@
 /** In a view of several members, turns are never further apart unless this process has paused. */
 const PAUSE_MS = 300
 
-/** Diagnostics when this process stalled, from the distance of its turns. */
+/** Detects when this process stalled, from the distance of its turns. */
 export class Pauses {
   /** The last pause, and when it ended. */
   last = { ms: 0, atMs: Number.NEGATIVE_INFINITY }

@@ -1,6 +1,6 @@
 import { isQuorum } from '../paxos/quorum.js'
 
-/** How long two members can fail to can reach each other before one of them is excluded. */
+/** How long two members can fail to reach each other before one of them is excluded. */
 const PAIR_MS = 3_000
 /** How long a member can report that it hears from no quorum before it is excluded. */
 const DEAF_MS = 300

@@ -39,7 +39,7 @@ export function demoCommand(): Command {
       'after',
       `
 One member joins late, one is killed (kill -9) and started again, and one leaves
-in order. Each one keeps a message log in a temporary directory, so the killed
+gracefully. Each one keeps a message log in a temporary directory, so the killed
 one returns with all messages. At the end, the demo compares digests of the
 messages that each member delivered. The exit code is 1 if they differ.
 

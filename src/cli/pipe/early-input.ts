@@ -5,7 +5,7 @@ import type { Line } from './line-splitter.js'
 import { HELD_BYTES_MAX, HELD_COMMANDS_MAX, type PipeSession } from './session.js'
 
 const TOO_EARLY =
-  'this process is no member yet: send `reform` to one that is, or stop it and run `tutti log DIR --reform`'
+  'this process is not a member yet: send `reform` to one that is, or stop it and run `tutti log DIR --reform`'
 
 /** Holds the input that arrives before this member has its session. */
 export class EarlyInput {

@@ -167,7 +167,7 @@ export class PipeMember {
     const limitMs = LEAVE_MS_MAX - FAILED_LEAVE_MS_MAX
     this.#sendTimer = setTimeout(() => this.#giveUp(), SEND_MS_MAX)
     this.#leaveTimer = setTimeout(() => {
-      const step = this.#session === null ? 'join the group' : 'leave the group in order'
+      const step = this.#session === null ? 'join the group' : 'leave the group gracefully'
       const message = `this member could not ${step} within ${limitMs / 1000} s after the request to leave`
       this.#reject(new TuttiError('ERR_TUTTI_LEAVE_TIMEOUT', message))
     }, limitMs)

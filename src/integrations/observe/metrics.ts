@@ -75,7 +75,7 @@ export function watchBlocks(group: Group): void {
 export const METRICS: readonly Metric[] = [
   gauge('members', 'Members of the view', ({ view }) => view.members.length),
   gauge('view_id', 'Number of the view', ({ view }) => view.id),
-  gauge('has_quorum', '1 if this member receives a quorum of its view', ({ hasQuorum }) => hasQuorum),
+  gauge('has_quorum', '1 if this member hears from a quorum of its view', ({ hasQuorum }) => hasQuorum),
   gauge('is_leader', '1 at the leader', ({ leader, self }) => leader?.incarnation === self.incarnation),
   gauge('blocked', '1 if messages have waited for more than half a second', group => !!blocks.get(group)?.size),
   ...Object.entries(COUNTERS).map(

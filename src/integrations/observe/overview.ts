@@ -143,8 +143,8 @@ const REASONS: Readonly<Record<string, readonly [one: string, several: string, r
     'If this lasts, check the network there.',
   ],
   'no-quorum': [
-    'is missing, and the others are no quorum',
-    'are missing, and the others are no quorum',
+    'is missing, and the others do not form a quorum',
+    'are missing, and the others do not form a quorum',
     'The group continues when they are back. If they never return, call reform() at one survivor.',
   ],
   log: ['has a full disk', 'have full disks', 'Free space there.'],

@@ -36,7 +36,7 @@ export const groupMutants = [
     tests: ['test/protocol/scenarios/forgeries.test.ts'],
   },
   {
-    name: 'waits for ever for packets that no member can resend',
+    name: 'waits forever for packets that no member can resend',
     file: 'src/membership/membership.ts',
     find: 'if (this.#watch?.streams.isBroken) return',
     replace: 'if (this.#watch?.streams.isBroken && nowMs < 0) return',
