@@ -171,15 +171,15 @@ export const groupMutants = [
   {
     name: 'peers: sends no beacon to a stranger',
     file: 'src/membership/beacons.ts',
-    find: '[null, ...strangers]',
+    find: '[null, ...unknownPeers]',
     replace: '[null]',
     tests: ['test/protocol/scenarios/peers.test.ts'],
   },
   {
     name: 'peers: refers no stranger to the coordinator',
     file: 'src/membership/beacons.ts',
-    find: 'const refer of strangers',
-    replace: 'const refer of strangers.slice(0, 0)',
+    find: 'const refer of unknownPeers',
+    replace: 'const refer of unknownPeers.slice(0, 0)',
     tests: ['test/protocol/scenarios/peers.test.ts'],
   },
   {

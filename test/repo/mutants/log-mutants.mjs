@@ -11,7 +11,7 @@ export const logMutants = [
   mutant(
     'lets the senders outrun an application that reads the log',
     'services/transfer/replay.ts',
-    'if (this.#pace === null) consume()',
+    'if (this.#throttle === null) consume()',
     'if (delivery) consume()',
     'services/long-transfers',
   ),
@@ -129,7 +129,7 @@ export const logMutants = [
   ),
   mutant(
     'delivers messages that are not safe (R1, R17)',
-    'group/sender.ts',
+    'group/messenger.ts',
     "classOf('total', true)",
     "classOf('total', false)",
     'protocol/recovery/rules',
@@ -228,21 +228,21 @@ export const logMutants = [
   mutant(
     'trims the messages of an application without a state',
     'services/checkpoint/checkpointer.ts',
-    'standing.applicationIndex > (before?.states.index ?? 0)',
+    'persisted.applicationIndex > (before?.states.index ?? 0)',
     'false',
     'protocol/recovery/automatic-checkpoints',
   ),
   mutant(
     'votes with a log that ends too early',
     'services/transfer/log-receiver.ts',
-    'standing.index < expected',
+    'persisted.index < expected',
     'false',
     'services/log-transfer',
   ),
   mutant(
     'writes a checkpoint while it receives the log',
     'services/checkpoint/checkpointer.ts',
-    'isIncomplete || this.#host.isUnsettled()',
+    'isIncomplete || this.#application.isUnsettled()',
     'false',
     'protocol/recovery/orphans',
   ),
@@ -255,16 +255,16 @@ export const logMutants = [
   ),
   mutant(
     'keeps a map with orphans',
-    'group/replica.ts',
-    ' || this.#cuts !== this.#link.cuts()',
+    'services/replica/copy.ts',
+    ' && log.has(since.view, since.index)',
     '',
     'protocol/recovery/orphans',
   ),
   mutant(
     'confirms the messages of its log, not those that it has delivered',
     'services/durability.ts',
-    'index: this.#host.index()',
-    'index: this.#host.journal?.persisted.index ?? this.#host.index()',
+    'index: this.#context.deliveredIndex',
+    'index: this.#context.journal?.persisted.index ?? this.#context.deliveredIndex',
     'protocol/recovery/durable-sends',
   ),
   mutant(

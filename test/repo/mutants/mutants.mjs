@@ -7,7 +7,7 @@ import { viewMutants } from './view-mutants.mjs'
 
 /**
  * Edits that break the protocol, each of them a plausible mistake. `find` must occur exactly once in `file`. `tests` are the test
- * files that fail soonest. The suite must catch every mutant: see run.mjs.
+ * files or folders of which one must catch it: see run.mjs.
  */
 export const mutants = [
   ...viewMutants,
@@ -21,72 +21,84 @@ export const mutants = [
     file: 'src/multicast/receive-window.ts',
     find: 'if (distance(seq, this.next) < 0) return DUPLICATE',
     replace: 'if (distance(seq, this.next) < 0) this.next = seq',
+    tests: ['test/multicast', 'test/engine'],
   },
   {
     name: 'frees a packet once one receiver has it',
     file: 'src/view/send-stream.ts',
     find: 'if (distance(this.received.min, window.released) > 0) {\n      window.release(earlier(this.received.min,',
     replace: 'if (rank >= 0) {\n      window.release(earlier(this.received.of(rank),',
+    tests: ['test/view', 'test/engine', 'test/protocol/scenarios'],
   },
   {
     name: 'sends NACKs without a random wait',
     file: 'src/multicast/round-trip.ts',
     find: 'return (maxMs / this.#lambda) * Math.log1p(uniform * Math.expm1(this.#lambda))',
     replace: 'return 0 * maxMs * uniform',
+    tests: ['test/multicast', 'test/engine'],
   },
   {
     name: 'resends a packet under a new number',
     file: 'src/view/loss-recovery.ts',
     find: 'train.length += length\n',
     replace: 'train.slab.bytes[train.length + 19]++\n    train.length += length\n',
+    tests: ['test/view', 'test/engine', 'test/protocol/scenarios'],
   },
   {
     name: 'is off by one where packet numbers wrap',
     file: 'src/wire/seqno.ts',
     find: '(a + n) | 0',
     replace: '(a + n + (a < 0 && a + n >= 0 ? 1 : 0)) | 0',
+    tests: ['test/wire/seqno.test.ts'],
   },
   {
     name: 'loses the last byte of a message in several packets',
     file: 'src/wire/fragments.ts',
     find: 'const needed = this.#length - this.#filled',
     replace: 'const needed = this.#length - this.#filled - (this.#filled > 0 ? 1 : 0)',
+    tests: ['test/view', 'test/engine', 'test/protocol/scenarios'],
   },
   {
     name: 'never sends a tail probe',
     file: 'src/multicast/tail-probe.ts',
     find: 'this.deadlineMs = nowMs + 1\n',
     replace: '\n',
+    tests: ['test/multicast', 'test/engine'],
   },
   {
     name: 'leaves repairs to the sender alone',
     file: 'src/multicast/repair.ts',
     find: 'if (!isSender && round < SENDER_ROUNDS) return',
     replace: 'if (!isSender) return',
+    tests: ['test/multicast', 'test/engine'],
   },
   {
     name: 'installs the next view though packets of this one are missing',
     file: 'src/view/view-streams.ts',
     find: 'distance(each.window.received, cut[rank]) >= 0',
     replace: 'distance(each.window.received, cut[rank]) >= -1_000',
+    tests: ['test/view', 'test/engine', 'test/protocol/scenarios'],
   },
   {
     name: 'sends messages after its promise',
     file: 'src/view/send-stream.ts',
     find: 'if (this.isWedged || this.isPaused || this.#pending !== null || !this.#makeRoom(messageClass))',
     replace: 'if (this.#pending !== null || !this.#makeRoom(messageClass))',
+    tests: ['test/view', 'test/engine', 'test/protocol/scenarios'],
   },
   {
     name: 'opens the window for received packets, not for consumed ones',
     file: 'src/view/reader.ts',
     find: 'if (this.#outstanding[next & this.#mask] > 0) break\n',
     replace: '\n',
+    tests: ['test/view', 'test/engine', 'test/protocol/scenarios'],
   },
   {
     name: 'drops a message that was sent in part when its view closed',
     file: 'src/engine/views.ts',
     find: 'this.#resume(before?.out.pending ?? this.#pending, streams)',
     replace: 'this.#resume(null, streams)',
+    tests: ['test/view', 'test/engine', 'test/protocol/scenarios'],
   },
   {
     name: 'adds messages in other memory to a delivery',
@@ -142,6 +154,7 @@ export const mutants = [
     file: 'src/view/reader.ts',
     find: 'if (this.#marks === 0)',
     replace: 'if (this.#marks <= 1)',
+    tests: ['test/view', 'test/engine', 'test/protocol/scenarios'],
   },
   {
     name: 'counts only the last packet of a delivery as consumed',

@@ -1,110 +1,93 @@
-// Applies each mutant to a copy of the project, runs the suite on it, and prints the test that caught it. Fails if no test
-// catches a mutant. `npm run mutants [-- PART OF A NAME]`.
-import { spawnSync } from 'node:child_process'
-import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+// `npm run mutants [-- PART OF A NAME OR PATH ...]` applies each mutant to a copy of the build, and prints the first test
+// that fails. It exits with 1 if a mutant survives.
+import { cpSync, mkdtempSync, readFileSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
+import { join, relative } from 'node:path'
+import ts from 'typescript'
+import { createVitest } from 'vitest/node'
 import { mutants } from './mutants.mjs'
 
-const root = fileURLToPath(new URL('../../..', import.meta.url))
-/** The tests that must catch the mutants, fastest first. The run of a mutant ends with the first suite that catches it. */
-const SUITES = [
-  ['test/paxos', 'test/wire', 'test/multicast', 'test/ordering', 'test/engine'],
-  ['test/protocol/scenarios', 'test/protocol/adversary'],
-  ['test/group', 'test/sim', 'test/log', 'test/protocol/recovery'],
-]
-const FLAGS = ['--bail=1', '--reporter=json']
+const root = join(import.meta.dirname, '../../..')
+const COPIED = ['dist', 'test', 'proto', 'examples', 'package.json', 'vitest.config.ts']
 
-function copyProject() {
-  const folder = mkdtempSync(join(tmpdir(), 'tutti-mutant-'))
-  for (const name of [
-    'src',
-    'bench',
-    'test',
-    'proto',
-    'examples',
-    'package.json',
-    'tsconfig.json',
-    'vitest.config.ts',
-  ]) {
-    cpSync(join(root, name), join(folder, name), { recursive: true })
-  }
+function copyBuild() {
+  const folder = realpathSync(mkdtempSync(join(tmpdir(), 'tutti-mutants-')))
+  process.on('exit', () => rmSync(folder, { recursive: true, force: true }))
+  for (const name of COPIED) cpSync(join(root, name), join(folder, name), { recursive: true })
   symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'))
-  symlinkSync(join(root, 'dist'), join(folder, 'dist'))
   return folder
 }
 
-/** Finds a mutant whose line was rewritten before the long run begins. */
-function check({ name, file, find }) {
-  const text = readFileSync(join(root, file), 'utf8')
-  if (text.split(find).length !== 2) throw new Error(`mutant "${name}": its text must occur once in ${file}`)
+function compile({ name, file, find, replace }) {
+  const parts = readFileSync(join(root, file), 'utf8').split(find)
+  if (parts.length !== 2) throw new Error(`mutant "${name}": its text must occur once in ${file}`)
+  const { outputText, diagnostics } = ts.transpileModule(parts.join(replace), {
+    compilerOptions: { target: 'es2022', module: 'esnext', verbatimModuleSyntax: true },
+    reportDiagnostics: true,
+  })
+  if (diagnostics.length > 0) throw new Error(`mutant "${name}" has a syntax error`)
+  return outputText
 }
 
-function apply(folder, { file, find, replace }) {
-  const path = join(folder, file)
-  const text = readFileSync(path, 'utf8')
-  writeFileSync(
-    path,
-    text.replace(find, () => replace),
-  )
-}
-
-/** This limit catches mutants that never end. It must be long enough for a busy machine. */
-const SUITE_MS_MAX = 300_000
-
-/** Returns the first test that failed, or null. @param tests  test files that are known to catch the mutant, if any */
-function judge(folder, tests) {
-  for (const [i, suite] of (tests === undefined ? SUITES : [tests, ...SUITES]).entries()) {
-    // Each suite has its own report: a suite that does not end must not seem to have the report of the one before.
-    const report = join(folder, `report-${i}.json`)
-    const vitest = join(folder, 'node_modules/vitest/vitest.mjs')
-    spawnSync(process.execPath, [vitest, 'run', ...suite, ...FLAGS, `--outputFile=${report}`], {
-      cwd: folder,
-      env: { ...process.env, FULL: '', MUTANT: '1' },
-      stdio: 'ignore',
-      timeout: SUITE_MS_MAX,
-    })
-    if (!existsSync(report)) return 'the suite did not end in time'
-    const { testResults, success } = JSON.parse(readFileSync(report, 'utf8'))
-    if (success) continue
-    const failed = testResults.flatMap(file => file.assertionResults).find(({ status }) => status === 'failed')
-    const broken = testResults.find(({ status }) => status === 'failed')
-    return failed?.fullName ?? broken?.message ?? 'the suite did not end in time'
-  }
-  return null
-}
-
-/** Runs the suite without a mutant, because a suite that fails anyway would catch all of them. */
-function control() {
-  const folder = copyProject()
-  try {
-    const failed = judge(folder)
-    if (failed === null) return
-    console.error(`the suite fails without a mutant: ${failed}`)
-    process.exit(1)
-  } finally {
-    rmSync(folder, { recursive: true, force: true })
+/** Runs the files at each path in a new worker, up to the first failure. Returns it, or undefined if all tests pass. */
+async function firstFailure(paths) {
+  for (const path of paths) {
+    const files = await vitest.globTestSpecifications([path])
+    if (files.length === 0) throw new Error(`${path} has no tests`)
+    const { unhandledErrors } = await vitest.runTestSpecifications(files)
+    for (const { testModule } of files) {
+      if (testModule?.state() !== 'failed') continue
+      const file = relative(copy, testModule.moduleId)
+      const [test] = testModule.children.allTests('failed')
+      const [error] = test?.result().errors ?? testModule.errors()
+      return { path: file, what: test?.fullName ?? error?.message, error }
+    }
+    const [error] = unhandledErrors
+    if (error) return { path, what: error.cause?.message ?? error.message, error }
   }
 }
 
-for (const mutant of mutants) check(mutant)
-control()
-const [, , part = ''] = process.argv
-const chosen = mutants.filter(({ name }) => name.includes(part))
-let escaped = 0
+async function withMutant({ file, code }, run) {
+  const path = join(copy, 'dist', file.replace(/ts$/, 'js'))
+  const write = text => {
+    writeFileSync(path, text)
+    vitest.invalidateFile(path)
+  }
+  const original = readFileSync(path)
+  write(code)
+  return run().finally(() => write(original))
+}
+
+const parts = process.argv.slice(2)
+const chosen = mutants
+  .filter(({ name, file }) => parts.length === 0 || parts.some(part => name.includes(part) || file.includes(part)))
+  .map(mutant => ({ ...mutant, code: compile(mutant) }))
+if (chosen.length === 0) throw new Error(`no mutant matches ${parts.join(' or ')}`)
+
+const copy = copyBuild()
+process.chdir(copy)
+Object.assign(process.env, { npm_lifecycle_event: 'test', MUTANT: '1', FULL: '', SOAK: '' })
+const vitest = await createVitest('test', { watch: false, cache: false, bail: 1, maxWorkers: 1, reporters: [{}] })
+await vitest.standalone()
+
+const catchers = new Set()
+let caught = 0
 for (const mutant of chosen) {
-  const folder = copyProject()
-  try {
-    apply(folder, mutant)
-    const caughtBy = judge(folder, mutant.tests)
-    if (caughtBy === null) escaped++
-    console.log(
-      `${caughtBy === null ? 'ESCAPED' : 'caught '}  ${mutant.name}${caughtBy === null ? '' : `\n         by: ${caughtBy}`}`,
-    )
-  } finally {
-    rmSync(folder, { recursive: true, force: true })
+  const failure = await withMutant(mutant, () => firstFailure(mutant.tests))
+  if (failure === undefined) {
+    console.log(`SURVIVED  ${mutant.name}`)
+  } else if (['ReferenceError', 'SyntaxError'].includes(failure.error?.name)) {
+    console.log(`INVALID   ${mutant.name}\n          ${failure.error.message}`)
+  } else {
+    caught++
+    catchers.add(failure.path)
+    console.log(`caught    ${mutant.name}\n          ${failure.path}: ${failure.what} (${failure.error?.name})`)
   }
 }
-console.log(`${chosen.length - escaped} of ${chosen.length} mutants caught`)
-process.exit(escaped === 0 ? 0 : 1)
+
+// A test that fails anyway would catch every mutant.
+const broken = await firstFailure(catchers)
+await vitest.close()
+if (broken) console.log(`INVALID   a test fails without a mutant\n          ${broken.path}: ${broken.what}`)
+else console.log(`${caught} of ${chosen.length} mutants caught`)
+process.exit(caught === chosen.length && !broken ? 0 : 1)

@@ -31,8 +31,8 @@ export const stateMutants = [
   {
     name: 'states: waits for events that the application never reads before `join` resolves',
     file: 'src/services/transfer/snapshot-transfer.ts',
-    find: 'this.#host.events.supersede(',
-    replace: 'this.#host.events.mark(',
+    find: 'this.#events.supersede(',
+    replace: 'this.#events.mark(',
     tests: ['test/services/state.test.ts'],
   },
   {
