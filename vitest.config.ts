@@ -1,6 +1,9 @@
 import { fileURLToPath } from 'node:url'
 import { defineConfig } from 'vitest/config'
+import { BaseSequencer, type TestSpecification } from 'vitest/node'
 import packageJson from './package.json' with { type: 'json' }
+
+if (process.env.SOAK === '1') process.env.FULL = '1'
 
 const at = (path: string) => fileURLToPath(new URL(path, import.meta.url))
 
@@ -28,17 +31,16 @@ if (isBuilt) alias.push({ find: /^(?:\.\.\/)+((?:src|bench)\/.*\.js)$/, replacem
  */
 const REAL_TIME = [
   'test/{cli,node,system}/**/*.test.ts',
-  'test/compat/{deprecated,old-logs}.test.ts',
+  'test/compat/{deprecated,old-logs,payloads}.test.ts',
   'test/integrations/**/*.test.ts',
   'test/log/{processes,repair,tools}.test.ts',
 ]
 
 /** Real-time files that keep all cores busy by themselves. They run last, one at a time. */
 const EXCLUSIVE = [
-  'test/cli/bench*.test.ts',
   'test/compat/rolling-upgrade.test.ts',
   'test/protocol/hostile/attacks.test.ts',
-  'test/system/real/{field,group,hostile,load}.test.ts',
+  'test/system/real/{hostile,load}.test.ts',
 ]
 
 const STAGES = [
@@ -46,6 +48,15 @@ const STAGES = [
   { name: 'real-time', include: REAL_TIME, exclude: EXCLUSIVE },
   { name: 'exclusive', include: EXCLUSIVE, fileParallelism: false },
 ]
+
+/** Starts the longest files first, so that no stage ends with one worker idle. A fresh clone has no timings to go by. */
+class LongestFirst extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const rank = ({ moduleId }: TestSpecification) =>
+      /(seeds|real\/faults|field|package)\.test\.ts$/.test(moduleId) ? 0 : 1
+    return (await super.sort(files)).toSorted((a, b) => rank(a) - rank(b))
+  }
+}
 
 const everyStage = {
   // A test replaces an import of src/node.
@@ -61,6 +72,7 @@ const everyStage = {
 export default defineConfig({
   test: {
     maxWorkers: 2,
+    sequence: { sequencer: LongestFirst },
     projects: STAGES.map((stage, i) => ({
       resolve: { alias },
       test: { ...everyStage, ...stage, sequence: { groupOrder: i + 1 } },

@@ -1,5 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import { checkTrace } from '../../src/sim/checkers/index.js'
+import { FULL } from '../tier.js'
 import { killAll, type Line, ownGroup, PipeProcess, runTutti, traceOf } from './pipe-process.js'
 
 afterEach(killAll)
@@ -87,7 +88,7 @@ describe('tutti pipe with real processes', { timeout: 120_000 }, () => {
     expect(await member.leave()).toBe(0)
   })
 
-  it.runIf(process.env.FULL === '1')('names its new incarnation if it is excluded before its first view', async () => {
+  it.runIf(FULL)('names its new incarnation if it is excluded before its first view', async () => {
     const group = ownGroup()
     const [a] = ['a', 'b'].map(name => new PipeProcess(name, [...group, '--expect', '2']))
     const sees = (size: number) => a.until(() => a.of('view').at(-1)?.members.length === size)
@@ -166,41 +167,43 @@ describe('tutti pipe with real processes', { timeout: 120_000 }, () => {
     expect(lines.at(-1).event).toBe('left')
   })
 
-  it('exits with 1 and writes an error for each unsent id if it cannot leave within 5 s', async () => {
-    const input = '{"op":"send","data":"1","id":"a"}\n{"op":"send","data":"2","id":"b"}\n'
-    const { code, stdout, stderr } = await runTutti(['pipe', ...ownGroup(), '--name', 'a', '--expect', '2'], { input })
-    expect(code).toBe(1)
-    expect(stderr.trim().split('\n')).toHaveLength(1)
-    const errors = linesOf(stdout).filter(line => line.event === 'error')
-    expect(errors.map(line => line.id)).toEqual(['a', 'b', undefined])
-    expect(new Set(errors.map(line => line.code))).toEqual(new Set(['ERR_TUTTI_LEAVE_TIMEOUT']))
-  })
-
-  it.runIf(process.env.FULL === '1')(
-    'exits at the end of its input even if it cannot join the group (FULL=1)',
+  it.runIf(FULL)(
+    'exits with 1 and writes an error for each unsent id if it cannot leave within 5 s (FULL=1)',
     async () => {
-      const group = ownGroup()
-      const a = new PipeProcess('a', group)
-      await a.first('view')
-      const b = new PipeProcess('b', group)
-      await b.until(() => b.of('view').some(areVoters))
-      // A stopped process still has its port, so the junior of the two cannot know that it is gone.
-      a.kill('SIGSTOP')
-      await b.first('blocked')
-      const input = '{"op":"send","data":"1","id":"x"}\n{"op":"stats"}\n{"op":"tell","to":"b","data":"2","id":"y"}\n'
-      const { code, stdout, stderr } = await runTutti(['pipe', ...group, '--name', 'c'], { input })
+      const input = '{"op":"send","data":"1","id":"a"}\n{"op":"send","data":"2","id":"b"}\n'
+      const { code, stdout, stderr } = await runTutti(['pipe', ...ownGroup(), '--name', 'a', '--expect', '2'], {
+        input,
+      })
       expect(code).toBe(1)
-      expect(stderr).toContain('could not join the group')
+      expect(stderr.trim().split('\n')).toHaveLength(1)
       const errors = linesOf(stdout).filter(line => line.event === 'error')
-      expect(errors.map(line => [line.code, line.id])).toEqual([
-        ['ERR_TUTTI_LEAVE_TIMEOUT', 'x'],
-        ['ERR_TUTTI_LEAVE_TIMEOUT', 'y'],
-        ['ERR_TUTTI_LEAVE_TIMEOUT', undefined],
-      ])
+      expect(errors.map(line => line.id)).toEqual(['a', 'b', undefined])
+      expect(new Set(errors.map(line => line.code))).toEqual(new Set(['ERR_TUTTI_LEAVE_TIMEOUT']))
     },
   )
 
-  it.runIf(process.env.FULL === '1')(
+  it.runIf(FULL)('exits at the end of its input even if it cannot join the group (FULL=1)', async () => {
+    const group = ownGroup()
+    const a = new PipeProcess('a', group)
+    await a.first('view')
+    const b = new PipeProcess('b', group)
+    await b.until(() => b.of('view').some(areVoters))
+    // A stopped process still has its port, so the junior of the two cannot know that it is gone.
+    a.kill('SIGSTOP')
+    await b.first('blocked')
+    const input = '{"op":"send","data":"1","id":"x"}\n{"op":"stats"}\n{"op":"tell","to":"b","data":"2","id":"y"}\n'
+    const { code, stdout, stderr } = await runTutti(['pipe', ...group, '--name', 'c'], { input })
+    expect(code).toBe(1)
+    expect(stderr).toContain('could not join the group')
+    const errors = linesOf(stdout).filter(line => line.event === 'error')
+    expect(errors.map(line => [line.code, line.id])).toEqual([
+      ['ERR_TUTTI_LEAVE_TIMEOUT', 'x'],
+      ['ERR_TUTTI_LEAVE_TIMEOUT', 'y'],
+      ['ERR_TUTTI_LEAVE_TIMEOUT', undefined],
+    ])
+  })
+
+  it.runIf(FULL)(
     'leaves in order while flow control holds messages back: those fail, and no member delivers them (FULL=1)',
     async () => {
       const group = ownGroup()
@@ -235,20 +238,23 @@ describe('tutti pipe with real processes', { timeout: 120_000 }, () => {
     },
   )
 
-  it('writes an error for each of thousands of unsent messages, also to a slow reader', async () => {
-    const member = new PipeProcess('a', [...ownGroup(), '--expect', '2'])
-    await member.first('ready')
-    const ids = Array.from({ length: 9_000 }, (_, i) => String(i))
-    for (const id of ids) member.send('held', id)
-    member.endInput()
-    const slow = setInterval(() => {
-      member.pause()
-      setTimeout(() => member.resume(), 20)
-    }, 60)
-    expect(await member.ended).toBe(1)
-    clearInterval(slow)
-    expect(member.of('error').map(({ id }) => id)).toEqual([...ids, undefined])
-  })
+  it.runIf(FULL)(
+    'writes an error for each of thousands of unsent messages, also to a slow reader (FULL=1)',
+    async () => {
+      const member = new PipeProcess('a', [...ownGroup(), '--expect', '2'])
+      await member.first('ready')
+      const ids = Array.from({ length: 9_000 }, (_, i) => String(i))
+      for (const id of ids) member.send('held', id)
+      member.endInput()
+      const slow = setInterval(() => {
+        member.pause()
+        setTimeout(() => member.resume(), 20)
+      }, 60)
+      expect(await member.ended).toBe(1)
+      clearInterval(slow)
+      expect(member.of('error').map(({ id }) => id)).toEqual([...ids, undefined])
+    },
+  )
 
   it('refuses a second member with the same name', async () => {
     const group = ownGroup()

@@ -5,44 +5,48 @@ import { join } from 'tutti'
 import { lock } from 'tutti/lock'
 import { ReplicatedMap } from 'tutti/map'
 import { expect, onTestFinished, test } from 'vitest'
+import { FULL } from '../tier.js'
 import { runTutti } from './pipe-process.js'
 
 const port = randomInt(20_000, 30_000)
 const where = ['--interface', '127.0.0.1', '--port', String(port)]
 const state = (...args: string[]) => runTutti(['state', 'shop', ...args, ...where])
 
-test('a witness that starts first keeps the map of a server, and tutti state shows and drops it', async () => {
-  const witness = spawn(process.execPath, ['dist/src/cli/main.js', 'witness', 'shop', '--name', 'witness', ...where])
-  onTestFinished(() => void witness.kill('SIGKILL'))
-  const group = await join('shop', {
-    name: 'a',
-    interface: '127.0.0.1',
-    port,
-    expect: 2,
-    failureTimeoutMs: 10_000,
-    waiting() {},
-  })
-  onTestFinished(() => group.leave())
-  const map = await ReplicatedMap.open(group, 'prices')
-  await map.set('tea\x1b[2J', { cents: 300n })
+test.runIf(FULL)(
+  'a witness that starts first keeps the map of a server, and tutti state shows and drops it (FULL=1)',
+  async () => {
+    const witness = spawn(process.execPath, ['dist/src/cli/main.js', 'witness', 'shop', '--name', 'witness', ...where])
+    onTestFinished(() => void witness.kill('SIGKILL'))
+    const group = await join('shop', {
+      name: 'a',
+      interface: '127.0.0.1',
+      port,
+      expect: 2,
+      failureTimeoutMs: 10_000,
+      waiting() {},
+    })
+    onTestFinished(() => group.leave())
+    const map = await ReplicatedMap.open(group, 'prices')
+    await map.set('tea\x1b[2J', { cents: 300n })
 
-  const { stdout } = await lock(group, 'printer', () => state())
-  expect(stdout).toMatch(/^map prices +1 +(a, witness|witness, a) +- +-$/m)
-  expect(stdout).toMatch(/^printer +a +\d+ +-$/m)
-  expect(await state('--drop', 'prices')).toMatchObject({ code: 1, stderr: expect.stringContaining('is open at a') })
+    const { stdout } = await lock(group, 'printer', () => state())
+    expect(stdout).toMatch(/^map prices +1 +(a, witness|witness, a) +- +-$/m)
+    expect(stdout).toMatch(/^printer +a +\d+ +-$/m)
+    expect(await state('--drop', 'prices')).toMatchObject({ code: 1, stderr: expect.stringContaining('is open at a') })
 
-  await group.leave()
-  expect((await state('prices')).stdout).toBe("'tea\\x1B[2J' => { cents: 300n }\n")
-  expect(JSON.parse((await state('map prices', '--json')).stdout)).toEqual({
-    key: 'tea\x1b[2J',
-    value: { cents: '300' },
-  })
-  expect((await state('--drop', 'prices')).stdout).toBe('dropped map prices\n')
-  expect(await state('prices')).toMatchObject({ code: 2, stderr: expect.stringContaining("no map 'prices'") })
+    await group.leave()
+    expect((await state('prices')).stdout).toBe("'tea\\x1B[2J' => { cents: 300n }\n")
+    expect(JSON.parse((await state('map prices', '--json')).stdout)).toEqual({
+      key: 'tea\x1b[2J',
+      value: { cents: '300' },
+    })
+    expect((await state('--drop', 'prices')).stdout).toBe('dropped map prices\n')
+    expect(await state('prices')).toMatchObject({ code: 2, stderr: expect.stringContaining("no map 'prices'") })
 
-  witness.kill('SIGTERM')
-  expect(await once(witness, 'exit')).toEqual([0, null])
-})
+    witness.kill('SIGTERM')
+    expect(await once(witness, 'exit')).toEqual([0, null])
+  },
+)
 
 test('tutti state founds no group, and gives up', async () => {
   const result = await runTutti(['state', 'nobody', '--timeout', '0.5', ...where])

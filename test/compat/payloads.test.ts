@@ -5,6 +5,7 @@ import * as lock from 'tutti/lock'
 import * as map from 'tutti/map'
 import * as runOnce from 'tutti/run-once'
 import { describe, expect, test } from 'vitest'
+import { FULL } from '../tier.js'
 import { CONVERSATIONS, type Library } from './conversations.js'
 import { hasRelease, importRelease, RELEASE, ROOT } from './release.js'
 import { isPacked, type Payload, Wiretap } from './wiretap.js'
@@ -101,7 +102,7 @@ test('the packed vectors decode to their meaning, and encode to their bytes', ()
   }
 })
 
-describe.runIf(hasRelease())(`with a member of ${RELEASE} (git history)`, () => {
+describe.runIf(FULL && hasRelease())(`with a member of ${RELEASE} (FULL=1, git history)`, () => {
   test.each(Object.keys(CONVERSATIONS))('a member sends and understands the payloads of %s', async conversation => {
     const entries = ['tutti', 'tutti/lock', 'tutti/map', 'tutti/run-once']
     const release: Library = Object.assign({}, ...(await Promise.all(entries.map(entry => importRelease(entry)))))

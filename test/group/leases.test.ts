@@ -1,5 +1,6 @@
 import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
+import { byTier } from '../tier.js'
 import { membersOf, newWorld } from './world.js'
 
 /** The time for which a member can act for the group: `hasQuorum`, the event 'quorum', `signal` and `gone`. */
@@ -13,7 +14,7 @@ describe('a member has lost its quorum before the others learn that it is gone',
     ['cannot receive', (sim, name) => NAMES.forEach(other => void (other !== name && sim.cut(other, name)))],
   ]
   test.each(cuts)('if it %s', async (_, cut) => {
-    for (const [seed, name] of [...NAMES, ...NAMES].entries()) {
+    for (const [seed, name] of byTier(NAMES, [...NAMES, ...NAMES]).entries()) {
       const sim = new Simulation({ seed })
       const groups = await membersOf(sim, NAMES)
       await sim.run(700 + 31 * seed)

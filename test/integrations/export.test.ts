@@ -3,6 +3,7 @@ import { type Export, type Exported, type ExportStream, exportTo } from 'tutti/e
 import { SeededRandom, type Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { listen, membersOf, newWorld } from '../group/world.js'
+import { byTier } from '../tier.js'
 
 let sim: Simulation
 let stream: TestStream
@@ -82,7 +83,7 @@ describe('an export', () => {
     expect(stream.messages.every(({ from, data }) => Buffer.from(data).toString().startsWith(from))).toBe(true)
   })
 
-  test.each(Array.from({ length: 10 }, (_, i) => i))(
+  test.each(Array.from({ length: byTier(3, 10) }, (_, i) => i))(
     'goes on exactly where a crashed exporter has stopped, seed %i',
     async seed => {
       const random = new SeededRandom(seed)

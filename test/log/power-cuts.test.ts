@@ -1,10 +1,11 @@
 import { expect, it } from 'vitest'
 import type { LogPort } from '../../src/ports.js'
 import { SeededRandom } from '../../src/sim/random.js'
+import { byTier } from '../tier.js'
 import { type SimHost, simHost } from './hosts.js'
 import { chunksIn, chunksOf, entry, Progress, readAll, textsOf } from './log-suite.js'
 
-const SEEDS = process.env.FULL === '1' ? 3_000 : 120
+const SEEDS = byTier(120, 500, 3_000)
 const LIVES = 8
 const SEGMENT_BYTES = 3_000
 

@@ -1,10 +1,12 @@
 import { describe, expect, test } from 'vitest'
 import { SeededRandom } from '../../src/sim/random.js'
+import { byTier } from '../tier.js'
 import { BROKEN } from './broken.js'
 import type { Fault, Judge } from './judge.js'
 import { type Parts, SOUND, Synod } from './synod.js'
 
 const SEEDS = Array.from({ length: 4_000 }, (_, seed) => seed)
+const SOUND_SEEDS = SEEDS.slice(0, byTier(1_000, SEEDS.length))
 const STEPS_MAX = 200
 
 function play(parts: Parts, voters: number, seed: number): Judge {
@@ -18,8 +20,8 @@ function play(parts: Parts, voters: number, seed: number): Judge {
 }
 
 describe.each([2, 3, 4, 5])('%i voters, rival proposers that crash, messages lost, repeated and reordered', voters => {
-  const judges = SEEDS.map(seed => play(SOUND, voters, seed))
-  const seedsOf = (fault: Fault) => SEEDS.filter(seed => judges[seed].faults.has(fault))
+  const judges = SOUND_SEEDS.map(seed => play(SOUND, voters, seed))
+  const seedsOf = (fault: Fault) => SOUND_SEEDS.filter(seed => judges[seed].faults.has(fault))
 
   test('P2: at most one value is chosen, and at most one is considered chosen', () => {
     expect(seedsOf('agreement')).toEqual([])
@@ -50,7 +52,7 @@ describe.each([2, 3, 4, 5])('%i voters, rival proposers that crash, messages los
   })
 
   test('the schedules are difficult enough to reveal errors', () => {
-    const share = (what: keyof Judge['seen']) => judges.filter(({ seen }) => seen[what]).length / SEEDS.length
+    const share = (what: keyof Judge['seen']) => judges.filter(({ seen }) => seen[what]).length / judges.length
     expect(share('chosen')).toBeGreaterThan(0.3)
     expect(share('chosen')).toBeLessThan(0.9)
     expect(share('chosenAgain')).toBeGreaterThan(0.1)

@@ -3,6 +3,7 @@ import { type Lease, type LockOptions, lock } from 'tutti/lock'
 import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { membersOf, newWorld } from '../group/world.js'
+import { byTier } from '../tier.js'
 
 /** Notes the holders of one lock. A holder ends when its signal aborts or its work is done. */
 class Holders {
@@ -254,7 +255,7 @@ async function ordeal(seed: number): Promise<Holders> {
   return holders
 }
 
-test.each([1, 2, 3, 4, 5, 6, 7, 8])(
+test.each(byTier([2, 3], [1, 2, 3, 4, 5, 6, 7, 8]))(
   'under faults, no two members hold a lock, and its tokens rise (seed %i)',
   async seed => {
     const holders = await ordeal(seed)

@@ -3,12 +3,13 @@ import { runInNewContext } from 'node:vm'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { copyValue, pack, packChange, packState, unpack, unpackState } from '../../src/services/msgpack/index.js'
+import { byTier } from '../tier.js'
 import { nested, oldPack, oldUnpack, values } from './values.js'
 
 const forAll = <T>(inputs: fc.Arbitrary<T>, check: (input: T) => void) =>
   fc.assert(
     fc.property(inputs, input => void check(input)),
-    { seed: 1, numRuns: 1_000 },
+    { seed: 1, numRuns: byTier(250, 1_000, 10_000) },
   )
 
 function outcome(call: () => unknown): unknown {

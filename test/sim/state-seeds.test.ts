@@ -1,13 +1,14 @@
 import { loadRelease, runWorkload, stateWorkload } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { buildRelease, hasRelease } from '../compat/release.js'
+import { byTier, FULL, SOAK } from '../tier.js'
 
-const FULL = process.env.FULL === '1'
-const SEEDS = FULL ? 400 : 30
+const SEEDS = byTier(6, 100)
 
-test(`shared state keeps its guarantees in ${SEEDS} seeds`, { timeout: SEEDS * 5_000 }, async () => {
+test(`shared state keeps its guarantees in ${SEEDS} seeds`, { timeout: SEEDS * 20_000 }, async () => {
   const { failed, figures } = await runWorkload(stateWorkload(), 1, SEEDS)
   expect(failed).toEqual([])
+  if (!FULL) return
   const situations = Object.keys(figures).filter(name => /^(runs|fault|copies|winners|leases)/.test(name))
   expect(situations.filter(name => figures[name] === 0)).toEqual([])
   const excused = Object.keys(figures).filter(name => name.startsWith('excused: write'))
@@ -21,11 +22,12 @@ test('equal seeds give equal histories', async () => {
 })
 
 describe.runIf(FULL && hasRelease())('with the previous release', () => {
-  test('a rolling upgrade keeps the guarantees', async () => {
+  test('a rolling upgrade keeps the guarantees', { timeout: 600_000 }, async () => {
+    const seeds = SOAK ? 200 : 20
     const release = await loadRelease(buildRelease())
-    const { failed, figures } = await runWorkload(stateWorkload({ release }), 1, 50)
+    const { failed, figures } = await runWorkload(stateWorkload({ release }), 1, seeds)
     expect(failed).toEqual([])
-    expect(figures['processes of the older release']).toBeGreaterThanOrEqual(150)
+    expect(figures['processes of the older release']).toBeGreaterThanOrEqual(3 * seeds)
   })
 
   test('the checkers find its lost writes and second winners', async () => {

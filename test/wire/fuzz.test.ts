@@ -8,10 +8,11 @@ import { encodeControl } from '../../src/wire/control-codec.js'
 import { tutti } from '../../src/wire/generated/control.js'
 import { HEADER_BYTES, readU32, writeU16, writeU32 } from '../../src/wire/header.js'
 import { Harness, type Member } from '../engine/harness.js'
+import { byTier } from '../tier.js'
 import { fromHex, GROUP, readGolden } from './golden.js'
 import { bodyNames, encodeBody, groupTag, type Header, packet, resealed, runsOf, vectorOf } from './reference.js'
 
-const DATAGRAMS = process.env.FULL ? 1_000_000 : 20_000
+const DATAGRAMS = byTier(20_000, 100_000, 1_000_000)
 const HARMLESS = 0.8 * DATAGRAMS
 const LIES = DATAGRAMS - HARMLESS
 /** Number of datagrams between two turns, in which the group also sends messages. */
@@ -723,7 +724,7 @@ describe('an almost valid data packet with an order', () => {
     const [a, b] = members
     const header = { kind: 'data', group: GROUP, tag: view, rank: 0, ...orderRuns, flags: 0 } as const
     const begin = heldBytes()
-    const packets = process.env.FULL ? 20_000 : 4_000
+    const packets = byTier(4_000, 20_000)
     for (let i = 1; i <= packets; i++) {
       const runs = Array.from({ length: 78 }, (_, n): [number, number] => [1 + (n % 2), (NEXT + 1 + i + n) >>> 0])
       const seq = (NEXT + i) >>> 0

@@ -4,10 +4,10 @@ import { once } from 'node:events'
 import type { Overview } from 'tutti/observe'
 import { afterEach, expect, test } from 'vitest'
 import { killAll, ownGroup, PipeProcess, runTutti } from '../../cli/pipe-process.js'
+import { FULL } from '../../tier.js'
 
 /** `tutti top` and groups of real processes. */
 
-const isFull = process.env.FULL === '1'
 afterEach(killAll)
 
 async function start(names: readonly string[], where: readonly string[]): Promise<PipeProcess[]> {
@@ -27,7 +27,7 @@ const namesIn = ({ views }: Overview) =>
       .join(' '),
   )
 
-test.runIf(isFull)('top shows the members and their counters, and joins no group (FULL=1)', async () => {
+test.runIf(FULL)('top shows the members and their counters, and joins no group (FULL=1)', async () => {
   const where = ownGroup()
   const [a, b] = await start(['a', 'b'], where)
   a.send('hello', '1')
@@ -47,7 +47,7 @@ test.runIf(isFull)('top shows the members and their counters, and joins no group
   expect(namesIn(await look(where))).toEqual(['a'])
 })
 
-test.runIf(isFull)('top names the member that does not read, with the remedy (FULL=1)', async () => {
+test.runIf(FULL)('top names the member that does not read, with the remedy (FULL=1)', async () => {
   const where = ownGroup()
   const [a, b] = await start(['a', 'b'], where)
   b.pause()
@@ -68,7 +68,7 @@ async function unusedPorts(): Promise<number[]> {
   return ports
 }
 
-test('without multicast, top sends to the peers', async () => {
+test.runIf(FULL)('without multicast, top sends to the peers (FULL=1)', async () => {
   const [group] = ownGroup()
   const ports = await unusedPorts()
   const peers = ['--interface', '127.0.0.1', '--peers', ports.map(port => `127.0.0.1:${port}`).join()]
@@ -84,7 +84,7 @@ test('without multicast, top sends to the peers', async () => {
   ])
 })
 
-test.runIf(isFull)('top fails if no member answers (FULL=1)', async () => {
+test.runIf(FULL)('top fails if no member answers (FULL=1)', async () => {
   const { code, stdout } = await runTutti(['top', ...ownGroup()])
   expect(stdout).toMatch(/^No member of test-.* answers\. `tutti probe` tests the network\.\n$/)
   expect(code).toBe(1)

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
+import { byTier } from '../../tier.js'
 import { play } from './play.js'
 import { plotOf, shrink } from './plot.js'
 
-const FULL = process.env.FULL === '1'
-const SEEDS = FULL ? 1_000 : 60
-const SHARDS = FULL ? 10 : 2
+const SEEDS = byTier(60, 300, 2_000)
+const SHARDS = byTier(2, 3, 20)
 
 /** For each fault the seed, and the smallest plot that leads to one. */
 function explore(first: number, count: number): string[] {

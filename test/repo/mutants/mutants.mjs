@@ -7,7 +7,7 @@ import { viewMutants } from './view-mutants.mjs'
 
 /**
  * Edits that break the protocol, each of them a plausible mistake. `find` must occur exactly once in `file`. `tests` are the test
- * files or folders of which one must catch it: see run.mjs.
+ * files or folders that catch it soonest: see run.mjs.
  */
 export const mutants = [
   ...viewMutants,

@@ -9,6 +9,14 @@ import { mutants } from './mutants.mjs'
 
 const root = join(import.meta.dirname, '../../..')
 const COPIED = ['dist', 'test', 'proto', 'examples', 'package.json', 'vitest.config.ts']
+/** Tried if a mutant passes its own `tests`. */
+const FALLBACK = [
+  'test/engine',
+  'test/protocol/scenarios',
+  'test/protocol/adversary',
+  'test/group',
+  'test/protocol/recovery',
+]
 
 function copyBuild() {
   const folder = realpathSync(mkdtempSync(join(tmpdir(), 'tutti-mutants-')))
@@ -73,7 +81,7 @@ await vitest.standalone()
 const catchers = new Set()
 let caught = 0
 for (const mutant of chosen) {
-  const failure = await withMutant(mutant, () => firstFailure(mutant.tests))
+  const failure = await withMutant(mutant, () => firstFailure(new Set([...mutant.tests, ...FALLBACK])))
   if (failure === undefined) {
     console.log(`SURVIVED  ${mutant.name}`)
   } else if (['ReferenceError', 'SyntaxError'].includes(failure.error?.name)) {

@@ -5,9 +5,10 @@ import { indexWithoutGaps } from '../../../src/sim/checkers/index-without-gaps.j
 import { safe } from '../../../src/sim/checkers/safe.js'
 import { totalOrder } from '../../../src/sim/checkers/total-order.js'
 import type { TraceLine } from '../../../src/sim/trace.js'
+import { byTier } from '../../tier.js'
 import { type Flaw, randomRun } from './random-run.js'
 
-const RUNS = process.env.FULL === '1' ? 100 : 30
+const RUNS = byTier(15, 30, 300)
 const runs = Array.from({ length: RUNS }, (_, seed) => randomRun(seed))
 
 type Delivered = Extract<TraceLine, { event: 'message' }>
@@ -47,11 +48,11 @@ describe('runs of an implementation with a flaw', () => {
     ['indices do not close up behind the dead', [indexWithoutGaps]],
   ]
   it.each(flaws)('%s', (flaw, by) => {
-    const found = runs.filter((_, seed) => {
+    const found = Array.from({ length: 100 }).some((_, seed) => {
       const run = randomRun(seed, flaw)
       return by.some(checker => checker.check(run).length > 0)
     })
-    expect(found.length).toBeGreaterThan(0)
+    expect(found).toBe(true)
   })
 })
 

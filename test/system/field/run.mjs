@@ -16,7 +16,7 @@ const { values } = parseArgs({
     details: { type: 'boolean', default: false },
   },
 })
-const reporter = '--reporter=./test/real/line-reporter.mjs'
+const reporter = '--reporter=./test/system/real/line-reporter.mjs'
 const vitest = ['node_modules/vitest/vitest.mjs', 'run', 'test/system/real/field.test.ts', reporter]
 const child = spawn(process.execPath, [...vitest, `--maxConcurrency=${values.jobs}`], {
   cwd: root,

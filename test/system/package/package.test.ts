@@ -97,6 +97,9 @@ describe.runIf(process.env.FULL === '1' && isRoot).each(Object.entries(SOURCES))
       expect(runOnHost('npx', ['tutti', 'demo', '--seconds', '3'])).toMatch(/equal/i)
     }, 60_000)
 
+    // Both sources install the same files.
+    if (!isTarball) return
+
     test('the README example runs from JavaScript', () => {
       writeFileSync(join(folder, 'example.mjs'), readmeExample())
       expect(runTwice('example.mjs')).toHaveLength(4)

@@ -2,15 +2,15 @@ import { afterEach, describe, expect, it, onTestFinished } from 'vitest'
 import { Namespaces } from '../../../bench/harness/namespaces.js'
 import { checkTrace } from '../../../src/sim/checkers/index.js'
 import { killAll, ownGroup, PipeProcess, traceOf } from '../../cli/pipe-process.js'
+import { FULL, SOAK } from '../../tier.js'
 
-const isFull = process.env.FULL === '1'
 const isRoot = process.getuid?.() === 0
 const MEMBERS = 4
-const SECONDS = 4
+const SECONDS = SOAK ? 10 : 2
 const PADDING = 'x'.repeat(1000)
 
 /** Four processes that all send. The checkers examine the trace of their commands and events. */
-describe.skipIf(!isFull)('four processes (FULL=1)', { timeout: 120_000 }, () => {
+describe.skipIf(!FULL)('four processes (FULL=1)', { timeout: 120_000 }, () => {
   afterEach(killAll)
 
   it.each([0, 10])('on loopback, %i percent loss', async lossPercent => {

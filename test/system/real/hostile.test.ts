@@ -4,8 +4,9 @@ import { fileURLToPath } from 'node:url'
 import { type Group, join } from 'tutti'
 import { expect, test } from 'vitest'
 import { hash32 } from '../../../src/wire/checksum.js'
+import { byTier } from '../../tier.js'
 
-const SECONDS = process.env.FULL === '1' ? 10 : 2
+const SECONDS = byTier(1, 3, 10)
 /** Far less than the packets that the attacker sends in a second. */
 const GROWTH_BYTES_MAX = 150_000_000
 

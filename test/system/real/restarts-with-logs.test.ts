@@ -4,11 +4,11 @@ import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { afterEach, describe, expect, test } from 'vitest'
 import type { PipeProcess } from '../../cli/pipe-process.js'
+import { FULL, SOAK } from '../../tier.js'
 import { Troupe } from './troupe.js'
 
-const isFull = process.env.FULL === '1'
 /** ROUNDS=200 plays that many groups. */
-const ROUNDS = Number(process.env.ROUNDS ?? 5)
+const ROUNDS = Number(process.env.ROUNDS ?? (SOAK ? 50 : 2))
 const NAMES = ['m0', 'm1', 'm2']
 const CRASHES = 2
 const PAUSE_MS_MAX = 1_000
@@ -81,7 +81,7 @@ async function sendOn(member: PipeProcess): Promise<void> {
 let round: Round | undefined
 afterEach(() => round?.remove())
 
-describe.skipIf(!isFull)('three processes with logs (FULL=1)', () => {
+describe.skipIf(!FULL)('three processes with logs (FULL=1)', () => {
   test.each(Array.from({ length: ROUNDS }, (_, i) => i + 1))('keep every durable message, round %i', async () => {
     round = new Round()
     const { troupe, story } = round

@@ -17,7 +17,7 @@ const settings = values.load
   ? { REAL_LOAD_SECONDS: values.seconds }
   : { REAL_ROUNDS: values.rounds, REAL_ONLY: values.only }
 const file = `test/system/real/${values.load ? 'load' : 'faults'}.test.ts`
-const vitest = ['node_modules/vitest/vitest.mjs', 'run', file, '--reporter=./test/real/line-reporter.mjs']
+const vitest = ['node_modules/vitest/vitest.mjs', 'run', file, '--reporter=./test/system/real/line-reporter.mjs']
 const { status } = spawnSync(process.execPath, vitest, {
   cwd: root,
   env: { ...process.env, ...settings },

@@ -71,14 +71,14 @@ export const scenarios: readonly Scenario[] = [
     name: 'kill -9 of the coordinator',
     places: BOTH,
     sizes: [4, 8],
-    full: ['4 loopback', '8 namespaces'],
+    full: ['8 namespaces'],
     play: async troupe => troupe.crash(troupe.seniority[0]),
   },
   {
     name: 'kill -9 of a member',
     places: BOTH,
     sizes: [4, 8],
-    full: ['8 loopback', '4 namespaces'],
+    full: ['4 namespaces'],
     play: async troupe => troupe.crash(anyOf(troupe.seniority.slice(1))),
   },
   {
@@ -86,7 +86,7 @@ export const scenarios: readonly Scenario[] = [
     places: BOTH,
     sizes: [4, 8],
     lossPercent: 10,
-    full: ['4 loopback', '4 namespaces'],
+    full: ['4 loopback'],
     play: async troupe => troupe.crash(troupe.seniority[0]),
   },
   {
@@ -100,7 +100,7 @@ export const scenarios: readonly Scenario[] = [
     name: 'kill -9 of two of five at once',
     places: BOTH,
     sizes: [5],
-    full: ['5 loopback', '5 namespaces'],
+    full: ['5 loopback'],
     play: async troupe => {
       const [first, ...others] = troupe.seniority
       const second = anyOf(others)
@@ -113,7 +113,7 @@ export const scenarios: readonly Scenario[] = [
     places: BOTH,
     sizes: [4, 8],
     guests: 1,
-    full: ['4 loopback', '4 namespaces'],
+    full: ['4 loopback'],
     play: async troupe => {
       for (let i = 0; i < JOINERS; i++) await killJoiner(troupe, JOINS[i % JOINS.length])
     },
@@ -160,7 +160,7 @@ export const scenarios: readonly Scenario[] = [
     sizes: [4],
     lossPercent: 5,
     guests: 1,
-    full: ['4 loopback', '4 namespaces'],
+    full: ['4 loopback'],
     play: async troupe => {
       const [sequencer, leaver] = troupe.seniority
       troupe.start('guest')

@@ -1,3 +1,0 @@
-import { playSeeds } from './seeds.js'
-
-playSeeds(0)

@@ -1,3 +1,0 @@
-import { playSmallGroups } from './seeds.js'
-
-playSmallGroups()

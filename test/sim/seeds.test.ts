@@ -1,0 +1,78 @@
+import { expect, it } from 'vitest'
+import { replayOf, runCampaign } from '../../src/sim/campaign.js'
+import type { Run } from '../../src/sim/run.js'
+import type { ScheduleOptions } from '../../src/sim/schedule.js'
+import { byTier, FULL } from '../tier.js'
+
+/** Number of seeds for the default shape, and for each size of small groups. `npm run soak -- seeds` runs more. */
+const SEEDS = byTier(2, 40)
+const SMALL_SEEDS = byTier(1, 6, 100)
+/** Seeds 0 and 1 are long runs. */
+const FIRST = FULL ? 0 : 2
+/** Generous, because a busy machine takes many times as long. */
+const RUN_MS_MAX = 120_000
+
+/** Events that the full tier must include at least MET_MIN times, so that it tests them. */
+const MET = [
+  'repairsForOthers',
+  'nacksSuppressed',
+  'tailsRecovered',
+  'windowClosings',
+  'sequenceWraps',
+  'fragmentsRepaired',
+] as const
+const MET_MIN = 20
+/** Rare events that the full tier must include. */
+const MET_SELDOM = [
+  'fills',
+  'ballotsOutbid',
+  'valuesReproposed',
+  'exclusions',
+  'blocks',
+  'crashesInJoin',
+  'rollingRestarts',
+  'merges',
+] as const
+
+/** Rare events of ordering that the full tier must include. */
+const MET_ORDERING = [
+  'causalWaits',
+  'orderRuns',
+  'orderedAtClose',
+  'sequencerKills',
+  'totalAcrossViews',
+  'safeBeforeClose',
+  'safeAtClose',
+] as const
+
+it(
+  `${SEEDS} seeds keep every promise`,
+  async () => {
+    const { failed, figures } = await runCampaign(FIRST, SEEDS)
+    expect(failed.map(run => report(run))).toEqual([])
+    if (!FULL) return
+    const rare = MET.filter(name => figures[name] < MET_MIN)
+    expect(rare).toEqual([])
+    const wanted = [...MET_SELDOM, ...MET_ORDERING]
+    const seldom = wanted.filter(name => figures[name] === 0)
+    expect(seldom).toEqual([])
+  },
+  SEEDS * RUN_MS_MAX,
+)
+
+/** Small groups lose their quorum through faults that a larger group survives. */
+it.each([2, 3, 4])(
+  'groups of %j keep every promise, too',
+  async members => {
+    const shape = { members, faults: 6 }
+    const { failed } = await runCampaign(members * 1_000, SMALL_SEEDS, shape)
+    expect(failed.map(run => report(run, shape))).toEqual([])
+  },
+  SMALL_SEEDS * RUN_MS_MAX,
+)
+
+const report = ({ seed, violations }: Pick<Run, 'seed' | 'violations'>, shape?: ScheduleOptions): string =>
+  [
+    replayOf(seed, shape),
+    ...violations.slice(0, 5).map(({ checker, process, what }) => `${checker}: ${process} ${what}`),
+  ].join('\n')

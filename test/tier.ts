@@ -1,0 +1,7 @@
+/** The tier of this run: see README.md. */
+
+export const SOAK = process.env.SOAK === '1'
+export const FULL = SOAK || process.env.FULL === '1'
+
+/** The size of a campaign in `npm test`, in CI, and in `npm run soak`. */
+export const byTier = <T>(quick: T, full: T, soak: T = full): T => (SOAK ? soak : FULL ? full : quick)
