@@ -2,6 +2,7 @@ import { once } from 'node:events'
 import type { Group, JoinOptions } from 'tutti'
 import { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
+import { byTier } from '../tier.js'
 
 let sim: Simulation
 beforeEach(() => {
@@ -48,7 +49,7 @@ test('a listener for `recovered` alone receives it', async () => {
 })
 
 // A member with less than 1,000 records receives new messages already.
-test.each([500, 1_500])(
+test.each(byTier([500], [500, 1_500]))(
   'a member that is excluded while it reads its log of %s messages misses none',
   async count => {
     // The messages that it has missed arrive slowly.
@@ -87,7 +88,6 @@ test.each([500, 1_500])(
     await sim.until(group.leave())
     await reading
   },
-  60_000,
 )
 
 test('a joiner votes, also if the others admit the next one before they learn that it has the log', async () => {

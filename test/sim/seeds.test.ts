@@ -5,8 +5,10 @@ import type { ScheduleOptions } from '../../src/sim/schedule.js'
 import { byTier, FULL } from '../tier.js'
 
 /** Number of seeds for the default shape, and for each size of small groups. `npm run soak -- seeds` runs more. */
-const SEEDS = byTier(2, 40)
+const SEEDS = byTier(2, 25)
 const SMALL_SEEDS = byTier(1, 6, 100)
+/** The full tier continues up to this number until it has met all events below. */
+const SEEDS_MAX = 120
 /** Seeds 0 and 1 are long runs. */
 const FIRST = FULL ? 0 : 2
 /** Generous, because a busy machine takes many times as long. */
@@ -45,20 +47,17 @@ const MET_ORDERING = [
   'safeAtClose',
 ] as const
 
-it(
-  `${SEEDS} seeds keep every promise`,
-  async () => {
-    const { failed, figures } = await runCampaign(FIRST, SEEDS)
+it(`at least ${SEEDS} seeds keep every promise`, { timeout: SEEDS_MAX * RUN_MS_MAX }, async () => {
+  const common = MET.map(name => ({ name, left: MET_MIN }))
+  const rare = [...MET_SELDOM, ...MET_ORDERING].map(name => ({ name, left: 1 }))
+  let unmet = FULL ? [...common, ...rare] : []
+  for (let i = 0; i < (unmet.length > 0 ? SEEDS_MAX : SEEDS); i++) {
+    const { failed, figures } = await runCampaign(FIRST + i, 1)
     expect(failed.map(run => report(run))).toEqual([])
-    if (!FULL) return
-    const rare = MET.filter(name => figures[name] < MET_MIN)
-    expect(rare).toEqual([])
-    const wanted = [...MET_SELDOM, ...MET_ORDERING]
-    const seldom = wanted.filter(name => figures[name] === 0)
-    expect(seldom).toEqual([])
-  },
-  SEEDS * RUN_MS_MAX,
-)
+    unmet = unmet.map(({ name, left }) => ({ name, left: left - (figures[name] ?? 0) })).filter(({ left }) => left > 0)
+  }
+  expect(unmet).toEqual([])
+})
 
 /** Small groups lose their quorum through faults that a larger group survives. */
 it.each([2, 3, 4])(
