@@ -28,7 +28,7 @@ import { endWithReader, FAILED } from './exit.js'
 import { positiveNumber, wholeNumber } from './member-options.js'
 import { LiveBlock, styler } from './terminal.js'
 
-const WORKLOADS = ['messages', 'state', 'recovery', 'calls', 'byzantine'] as const
+export const WORKLOADS = ['messages', 'state', 'recovery', 'calls', 'byzantine'] as const
 
 interface SimFlags {
   readonly workload: (typeof WORKLOADS)[number]
