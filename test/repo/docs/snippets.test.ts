@@ -9,11 +9,13 @@ import { SETUPS } from './snippet-setups.js'
 /** Code blocks of the documents, except for copies of example files, which examples.test.ts covers. */
 const snippets = ['README.md', 'llms.txt', ...filesIn('docs', /\.md$/)].flatMap(path => {
   const text = textOf(path)
-  return [...text.matchAll(/(?<!^\[[^\]]+\]\([^\s)]+\):\n\n)^```[jt]s\n([\s\S]*?)^```$/gm)].map(({ 1: code, index }) => ({
-    place: `${path}:${text.slice(0, index).split('\n').length}`,
-    path,
-    code,
-  }))
+  return [...text.matchAll(/(?<!^\[[^\]]+\]\([^\s)]+\):\n\n)^```[jt]s\n([\s\S]*?)^```$/gm)].map(
+    ({ 1: code, index }) => ({
+      place: `${path}:${text.slice(0, index).split('\n').length}`,
+      path,
+      code,
+    }),
+  )
 })
 
 const AsyncFunction = (async () => {}).constructor
