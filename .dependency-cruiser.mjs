@@ -26,7 +26,7 @@ const LAYERS = {
   multicast: { layers: ['types', 'slab', 'wire'], packages: ['lru-cache'] },
   ordering: { layers: ['wire'] },
   paxos: { layers: ['errors'] },
-  commit: { layers: ['types', 'errors', 'wire', 'paxos'] },
+  commit: {},
   membership: { layers: ['types', 'wire', 'paxos'], packages: ['lru-cache'] },
   log: { layers: ['types', 'errors', 'ports', 'wire'], node: ['zlib'] },
   view: { layers: [...BASICS, 'multicast', 'ordering', 'membership'] },
@@ -54,8 +54,18 @@ const LAYERS = {
   index: { layers: [...BELOW_RUNTIME, 'byzantine', 'runtime', 'services', 'group', 'node'], node: true },
   'log-directory': { layers: ['errors', 'ports', 'log', 'node'] },
   recipes: { layers: ['async', 'services', 'commit'], api: true, node: true },
-  integrations: { api: true, node: true, packages: ['@msgpack/msgpack', ...Object.keys(manifest.peerDependencies)] },
-  cli: { layers: ['services/machines'], api: true, node: true, packages: ['commander', 'pino'] },
+  integrations: {
+    layers: ['async'],
+    api: true,
+    node: true,
+    packages: ['@msgpack/msgpack', ...Object.keys(manifest.peerDependencies)],
+  },
+  cli: {
+    layers: ['commit', 'services/transactions/forget', 'services/machines'],
+    api: true,
+    node: true,
+    packages: ['commander', 'pino'],
+  },
 }
 
 const exactly = path => `^${path.replaceAll('.', '\\.')}$`

@@ -51,6 +51,8 @@ export const ERROR_CODES = [
   'ERR_TUTTI_ANSWER',
   /** A handler made a call that would wait for this handler. */
   'ERR_TUTTI_NESTED',
+  /** The transaction has aborted; `reason` and `by` tell why. */
+  'ERR_TUTTI_TRANSACTION',
   /** The message log cannot be read or written; `cause` has the system's error. */
   'ERR_TUTTI_LOG',
   /** Records of the message log that were on disk are damaged or missing. */

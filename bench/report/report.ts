@@ -5,6 +5,7 @@ import type { FailoverResult } from '../workloads/failover.js'
 import type { LatencyResult } from '../workloads/latency.js'
 import type { LogResult } from '../workloads/logging.js'
 import type { LossResult } from '../workloads/loss.js'
+import type { TransactionResult } from '../workloads/transactions.js'
 
 /** Results of the workloads that ran. */
 export interface BenchReport {
@@ -15,6 +16,7 @@ export interface BenchReport {
   loss?: LossResult | { readonly skipped: string }
   byzantine?: ByzantineResult[]
   logs?: LogResult[]
+  transactions?: TransactionResult[]
 }
 
 /** Output of `tutti bench --json`. */

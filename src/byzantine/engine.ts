@@ -7,7 +7,7 @@ import { TuttiError } from '../errors.js'
 import type { Endpoint } from '../types.js'
 import { countDrop, newCounters, noteSource } from '../view/counters.js'
 import type { EngineConfig } from '../view/environment.js'
-import { type BlockReason, Outbox, type Progress } from '../view/outbox.js'
+import { type SendBlockReason, Outbox, type Progress } from '../view/outbox.js'
 import { REFUSED, TAKEN } from '../view/send-stream.js'
 import { randomId } from '../wire/bytes.js'
 import { tagOfClass } from '../wire/channel-tags.js'
@@ -433,7 +433,7 @@ export class ByzantineEngine implements MemberEngine {
     if (hasQuorum !== this.#hasQuorum) events.push({ type: 'quorum', hasQuorum })
     this.#hasQuorum = hasQuorum
     const blocker = this.#blocker(this.#nowMs)
-    const reason = (blocker?.reason as BlockReason | undefined) ?? null
+    const reason = (blocker?.reason as SendBlockReason | undefined) ?? null
     const event = this.#blocks.look(reason, 0, this.#nowMs, () => blocker!.members)
     if (event?.type === 'blocked') this.counters.blocks++
     if (event !== null) events.push(event)

@@ -18,6 +18,7 @@ import {
   runWorkload,
   type ScheduleOptions,
   stateWorkload,
+  transactionsWorkload,
   type Verdict,
   type Verdicts,
   type Violation,
@@ -28,7 +29,7 @@ import { endWithReader, FAILED } from './exit.js'
 import { positiveNumber, wholeNumber } from './member-options.js'
 import { LiveBlock, styler } from './terminal.js'
 
-export const WORKLOADS = ['messages', 'state', 'recovery', 'calls', 'byzantine'] as const
+export const WORKLOADS = ['messages', 'state', 'recovery', 'calls', 'transactions', 'byzantine'] as const
 
 interface SimFlags {
   readonly workload: (typeof WORKLOADS)[number]
@@ -130,6 +131,7 @@ async function workloadOf(flags: SimFlags): Promise<Workload> {
       throw new Error(`--${name} needs --workload messages`)
   if (workload === 'byzantine') return byzantineWorkload(flags)
   if (workload === 'calls') return callsWorkload()
+  if (workload === 'transactions') return transactionsWorkload()
   if (workload === 'recovery') return recoveryWorkload()
   return stateWorkload({ release: release === undefined ? undefined : await loadRelease(release), upgrade })
 }

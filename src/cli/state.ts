@@ -3,8 +3,11 @@ import { inspect } from 'node:util'
 import { Command, Option } from 'commander'
 import { type Group, join, type StateInfo, TuttiError } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
+import { describe, type PendingTransaction } from '../commit/entry.js'
 import { LOCK_MACHINE, LOCK_STATE } from '../services/machines/lock.js'
 import { MAP_PREFIX } from '../services/machines/map.js'
+import { TRANSACTIONS_MACHINE, TRANSACTIONS_PREFIX } from '../services/machines/transactions.js'
+import { forget } from '../services/transactions/forget.js'
 import { endWithReader } from './exit.js'
 import { addNetworkOptions, type NetworkFlags, networkOptionsOf, positiveNumber } from './member-options.js'
 import { printable } from './terminal.js'
@@ -13,6 +16,7 @@ interface StateFlags extends NetworkFlags {
   readonly json?: boolean
   readonly drop?: string
   readonly acceptLoss?: string
+  readonly forget?: string
   readonly timeout: number
 }
 
@@ -23,14 +27,22 @@ interface LockInfo {
   readonly waiting: readonly string[]
 }
 
+type TransactionInfo = PendingTransaction & { readonly name: string }
+
 export function stateCommand(): Command {
   const command = new Command('state')
-    .description("list the replicated states and locks of a group, or print a map's entries")
+    .description("list the replicated states, locks and transactions of a group, or print a map's entries")
     .argument('<group>', 'name of the group')
     .argument('[map]', 'name of a map whose entries to print')
     .option('--json', 'print JSON: one object, or one line for each entry')
     .option('--drop <state>', 'delete a state that no application has open')
     .addOption(new Option('--accept-loss <state>', 'stop waiting for holders that will not return').conflicts('drop'))
+    .addOption(
+      new Option('--forget <member>', 'finish transactions without a member that will not return').conflicts([
+        'drop',
+        'acceptLoss',
+      ]),
+    )
     .option('--timeout <seconds>', 'give up after this time', positiveNumber, 30)
     .addHelpText(
       'after',
@@ -40,14 +52,15 @@ The command joins the group for a moment, without a vote.
 Examples:
   tutti state shop
   tutti state shop prices
-  tutti state shop --drop 'map old-prices'`,
+  tutti state shop --drop 'map old-prices'
+  tutti state shop --forget payments`,
     )
   return addNetworkOptions(command).action(runState)
 }
 
 async function runState(name: string, map: string | undefined, flags: StateFlags): Promise<void> {
-  if (map !== undefined && (flags.drop ?? flags.acceptLoss) !== undefined)
-    throw new TuttiError('ERR_TUTTI_OPTION', 'pass either a map to print, or --drop or --accept-loss')
+  if (map !== undefined && (flags.drop ?? flags.acceptLoss ?? flags.forget) !== undefined)
+    throw new TuttiError('ERR_TUTTI_OPTION', 'pass either a map to print, or --drop, --accept-loss or --forget')
   const signal = AbortSignal.timeout(Math.min(Math.ceil(flags.timeout * 1_000), 2 ** 31 - 1))
   const timedOut = (error: unknown): never => {
     throw signal.aborted
@@ -72,7 +85,7 @@ async function runState(name: string, map: string | undefined, flags: StateFlags
 async function query(
   group: Group,
   map: string | undefined,
-  { json, drop, acceptLoss }: StateFlags,
+  { json, drop, acceptLoss, forget: member }: StateFlags,
   signal: AbortSignal,
 ): Promise<Iterable<string>> {
   const states = await group.states({ signal })
@@ -91,6 +104,20 @@ async function query(
         : printable(`${resolve(acceptLoss)} no longer waits for absent holders`),
     ]
   }
+  const tables = states.filter(({ name }) => name.startsWith(TRANSACTIONS_PREFIX))
+  const openTable = (name: string) => group.replicate(name, { ...TRANSACTIONS_MACHINE, signal })
+  // A table that no member has open is only in the logs, which this member cannot read.
+  const readable = tables.filter(({ holders }) => holders.length > 0)
+  if (member !== undefined) {
+    let count = 0
+    for (const { name } of readable) count += await forget(await openTable(name), group.view.members, member, signal)
+    if (count === 0) throw new TuttiError('ERR_TUTTI_OPTION', `no transaction in an open table waits for '${member}'`)
+    return [
+      json
+        ? toJson({ forgotten: member, transactions: count })
+        : printable(`forgot ${member} in ${count} transaction${count === 1 ? '' : 's'}`),
+    ]
+  }
   if (map !== undefined) {
     const name = [MAP_PREFIX + map, map].find(name => name.startsWith(MAP_PREFIX) && has(name))
     if (name === undefined)
@@ -102,7 +129,25 @@ async function query(
   }
   const isHeld = states.some(({ name, holders }) => name === LOCK_STATE && holders.length > 0)
   const locks = isHeld ? await locksOf(group, signal) : []
-  return json ? [toJson({ states, locks })] : overviewLines(states, locks)
+  const transactions: TransactionInfo[] = []
+  for (const { name } of readable)
+    for (const entry of (await openTable(name)).state.entries.values())
+      transactions.push({ name: name.slice(TRANSACTIONS_PREFIX.length), ...describe(entry) })
+  if (json) return [toJson({ states, locks, transactions })]
+  return [...overviewLines(states, locks), ...transactionLines(transactions)]
+}
+
+function transactionLines(transactions: readonly TransactionInfo[]): string[] {
+  if (transactions.length === 0) return []
+  const rows = transactions.map(({ id, name, protocol, status, caller, waitsFor }) => [
+    id,
+    name,
+    protocol,
+    status,
+    caller,
+    waitsFor.join(', '),
+  ])
+  return ['', ...table([['TRANSACTION', 'NAME', 'PROTOCOL', 'STATUS', 'CALLER', 'WAITS FOR'], ...rows])]
 }
 
 async function locksOf(group: Group, signal: AbortSignal): Promise<LockInfo[]> {

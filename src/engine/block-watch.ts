@@ -1,4 +1,4 @@
-import type { BlockReason, EngineEvent } from '../view/outbox.js'
+import type { EngineEvent, SendBlockReason } from '../view/outbox.js'
 import type { SendStream } from '../view/send-stream.js'
 
 /** How long messages must wait before the application gets a 'blocked' event. */
@@ -7,11 +7,11 @@ const BLOCKED_MS = 500
 /** Reports when messages have waited for long, and when they are sent again. */
 export class BlockWatch {
   deadlineMs = Number.POSITIVE_INFINITY
-  #reported: BlockReason | null = null
+  #reported: SendBlockReason | null = null
   #progress = 0
 
   /** Why messages have waited for long, or null. */
-  get reported(): BlockReason | null {
+  get reported(): SendBlockReason | null {
     return this.#reported
   }
 
@@ -21,7 +21,7 @@ export class BlockWatch {
    * @param waiting  returns the names of the members for which they wait
    */
   look(
-    reason: BlockReason | null,
+    reason: SendBlockReason | null,
     progress: number,
     nowMs: number,
     waiting: () => readonly string[],
@@ -50,7 +50,7 @@ export class BlockWatch {
 }
 
 /** Why messages wait now, or null. @param out  the stream of the current view, if there is one */
-export function reasonOf(hasQuorum: boolean, out: SendStream | undefined): BlockReason | null {
+export function reasonOf(hasQuorum: boolean, out: SendStream | undefined): SendBlockReason | null {
   if (!hasQuorum) return 'no-quorum'
   if (out === undefined || !out.isHeld) return null
   return out.isWedged ? 'view-change' : 'window'

@@ -1,14 +1,14 @@
 import type { JoinBlockerReason } from '../membership/join-blockers.js'
 import type { Membership } from '../membership/membership.js'
 import type { Member } from '../types.js'
-import type { BlockReason, EngineEvent } from '../view/outbox.js'
+import type { EngineEvent, SendBlockReason } from '../view/outbox.js'
 import type { AgreedView } from '../wire/view-codec.js'
 import { reasonOf } from './block-watch.js'
 import type { Views } from './views.js'
 
 /** Why a member has no view, or cannot send or leave now. */
 export interface Blocker {
-  readonly reason: BlockReason | JoinBlockerReason
+  readonly reason: SendBlockReason | JoinBlockerReason
   /** Names of the members for which this one waits. */
   readonly members: readonly string[]
   /** Replaces the usual remedy for the reason. */
@@ -52,7 +52,7 @@ export class MemberStatus {
   }
 
   /** Names of the members for which this one waits. */
-  waitingFor(reason: BlockReason, nowMs: number): readonly string[] {
+  waitingFor(reason: SendBlockReason, nowMs: number): readonly string[] {
     const { current } = this.#views
     if (reason !== 'window' || current === null) return this.#membership.watch?.waiting(nowMs) ?? []
     return current.out.waitingFor.map(rank => current.view.members[rank].name)

@@ -86,6 +86,11 @@ export class Diagnostics implements Reporter {
     this.handle({ type: isFull ? 'blocked' : 'unblocked', reason: 'log', waiting: [this.#group.self.name] })
   }
 
+  /** Transactions wait for these absent members, or for none any longer. */
+  commitBlocked(waiting: readonly string[]): void {
+    this.handle({ type: waiting.length > 0 ? 'blocked' : 'unblocked', reason: 'commit', waiting })
+  }
+
   lost(sends: readonly Lost[], clock: ClockPort): void {
     for (const { sent, error } of sends) {
       lostChannel.publish({ group: this.#group, sent, error })

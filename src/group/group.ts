@@ -31,6 +31,7 @@ import { REPLICAS_CHANNEL } from '../services/replica/messages.js'
 import type { ReplicaOptions } from '../services/replica/options.js'
 import type { Replica } from '../services/replica/replica.js'
 import { REQUESTS_CHANNEL, Requests } from '../services/requests.js'
+import { COMMIT_CHANNEL, CommitService } from '../services/transactions/service.js'
 import { LOG_CHANNEL } from '../services/transfer/log-messages.js'
 import { LogTransfer } from '../services/transfer/log-transfer.js'
 import { SNAPSHOT_CHANNEL, SnapshotTransfer } from '../services/transfer/snapshot-transfer.js'
@@ -66,6 +67,7 @@ export class Group extends Messenger {
   readonly #sends: SendManager
   readonly #services: ServiceRegistry
   readonly #replicas: ReplicaManager
+  readonly #commits: CommitService
   readonly #logTransfer: LogTransfer | undefined
   readonly #byzantineReplicas: ByzantineReplicas | undefined
   readonly #byzantineJournal: ByzantineJournal | undefined
@@ -126,6 +128,10 @@ export class Group extends Messenger {
     )
     const hasState = (): boolean => this.#transfer.provider === undefined && this.#replicas.isCurrent
     const calls = services.register(CALLS_CHANNEL, channel => new Calls(channel, context, requests, hasState))
+    this.#commits = services.register(
+      COMMIT_CHANNEL,
+      channel => new CommitService(channel, context, this.#replicas, names => this.#diagnostics.commitBlocked(names)),
+    )
 
     const listener = this.#transferListener()
     this.#logTransfer =
@@ -236,6 +242,11 @@ export class Group extends Messenger {
   async dropState(name: string, options: StateCallOptions = {}): Promise<void> {
     this.#context.requireTrust('dropState')
     return this.#replicas.administration.drop(name, options)
+  }
+
+  /** @internal For `tutti/transactions`. */
+  get commitService(): CommitService {
+    return this.#commits
   }
 
   /** Whether this member keeps a message log. */

@@ -13,7 +13,9 @@ export interface PendingVote {
 }
 
 /** Why messages cannot be sent now. */
-export type BlockReason = 'view-change' | 'no-quorum' | 'window' | 'log'
+export type SendBlockReason = 'view-change' | 'no-quorum' | 'window' | 'log'
+/** `commit`: a transaction waits for an absent member. */
+export type BlockReason = SendBlockReason | 'commit'
 
 /** The position of a stream when a message was completely accepted. */
 export interface Progress {

@@ -8,10 +8,10 @@ import { version } from '../version.js'
 import { byzantineTable } from './byzantine.js'
 import { failoverTable } from './failover.js'
 import { type BenchFlags, runWorkloads, WORKLOADS, type Workload } from './run.js'
-import { latencyTable, logTable, lossTable, programTable, throughputTable } from './tables.js'
+import { latencyTable, logTable, lossTable, programTable, throughputTable, transactionTable } from './tables.js'
 
 const WORDS =
-  'w0: ordinary programs, w1: throughput, w2: by order, w3: latency, w4: failover and joins, w5: goodput under loss, w6: message logs, w8: Byzantine mode'
+  'w0: ordinary programs, w1: throughput, w2: by order, w3: latency, w4: failover and joins, w5: goodput under loss, w6: message logs, w7: transactions, w8: Byzantine mode'
 
 export function benchCommand(): Command {
   return new Command('bench')
@@ -61,6 +61,8 @@ W5: FIFO and total order with 1,000 bytes between network namespaces, where each
 W6: safe total order with message logs at each level of sync, compared with the
     same group without logs. The logs are in the directory for temporary files
     (TMPDIR), and are removed afterwards.
+W7: transactions with each commit protocol, interleaved with map.set: always
+    three participants, of which one keeps 100 calls in flight.
 W8: the Byzantine mode with 1,000 bytes, compared with total order; with a
     faulty member whose key runs in two processes; and the pause after the
     primary is killed. --members is rounded down to 4, 7, 10 ...
@@ -85,7 +87,7 @@ async function runBench(workloads: readonly Workload[], flags: BenchFlags): Prom
   if (flags.svg !== undefined) await writeFile(flags.svg, reportPicture(output))
 }
 
-function tablesOf({ programs, results, latency, failover, loss, logs, byzantine }: BenchReport): string[] {
+function tablesOf({ programs, results, latency, failover, loss, logs, transactions, byzantine }: BenchReport): string[] {
   const tables: string[] = []
   if (programs.length > 0) tables.push(programTable(programs))
   if (results.length > 0) tables.push(throughputTable(results))
@@ -93,6 +95,7 @@ function tablesOf({ programs, results, latency, failover, loss, logs, byzantine 
   if (failover !== undefined) tables.push(failoverTable(failover))
   if (loss !== undefined) tables.push('skipped' in loss ? `W5 was skipped: ${loss.skipped}\n` : lossTable(loss))
   if (logs !== undefined) tables.push(logTable(logs))
+  if (transactions !== undefined) tables.push(transactionTable(transactions))
   if (byzantine !== undefined) tables.push(byzantineTable(byzantine))
   return tables
 }

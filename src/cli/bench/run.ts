@@ -15,6 +15,8 @@ import {
   runW4,
   runW5,
   runW6,
+  runW7,
+  type TransactionResult,
   type W1Options,
   type WorkloadResult,
   whyNoNamespaces,
@@ -23,7 +25,7 @@ import { thousands } from '../columns.js'
 import { byzantine } from './byzantine.js'
 import { Progress } from './progress.js'
 
-export const WORKLOADS = ['w0', 'w1', 'w2', 'w3', 'w4', 'w5', 'w6', 'w8'] as const
+export const WORKLOADS = ['w0', 'w1', 'w2', 'w3', 'w4', 'w5', 'w6', 'w7', 'w8'] as const
 export type Workload = (typeof WORKLOADS)[number]
 
 export interface BenchFlags {
@@ -59,6 +61,7 @@ const FAILOVER_EVENTS = 5
 const LOSS_ORDERS = 2
 const LOG_BYTES = 1000
 const LOG_LEVELS = 4
+const W7_RUNS = 4
 
 /** Runs workloads in the order of their numbers. */
 export async function runWorkloads(workloads: readonly Workload[], flags: BenchFlags): Promise<BenchReport> {
@@ -70,6 +73,7 @@ export async function runWorkloads(workloads: readonly Workload[], flags: BenchF
   if (workloads.includes('w4')) report.failover = await failover(flags)
   if (workloads.includes('w5')) report.loss = await loss(flags)
   if (workloads.includes('w6')) report.logs = await logs(flags)
+  if (workloads.includes('w7')) report.transactions = await transactions(flags)
   if (workloads.includes('w8'))
     report.byzantine = await byzantine({ repetitions: REPETITIONS, ...flags, warmUpSeconds: warmUpOf(flags) })
   return report
@@ -173,6 +177,16 @@ async function logs(flags: BenchFlags): Promise<LogResult[]> {
   const progress = new Progress('W6', runs, secondsOf(runs, flags))
   const results: LogResult[] = []
   for (const bytes of sizes) results.push(...(await runW6({ ...optionsOf(flags, 'W6', bytes, progress), members })))
+  progress.end()
+  return results
+}
+
+async function transactions(flags: BenchFlags): Promise<TransactionResult[]> {
+  const { seconds, repetitions = REPETITIONS } = flags
+  const runs = repetitions * W7_RUNS
+  const progress = new Progress('W7', runs, secondsOf(W7_RUNS, flags) + (runs - W7_RUNS) * (seconds + 1))
+  const onRun = (subject: string, perSecond: number) => progress.step(`W7, ${subject}: ${thousands(perSecond)} calls/s`)
+  const results = await runW7({ seconds, warmUpSeconds: warmUpOf(flags), repetitions, onRun })
   progress.end()
   return results
 }

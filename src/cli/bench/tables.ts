@@ -5,6 +5,7 @@ import {
   nameOf,
   PROGRAM_NAMES,
   type ProgramResult,
+  type TransactionResult,
   type WorkloadResult,
 } from 'tutti/bench'
 import { columns, thousands } from '../columns.js'
@@ -94,6 +95,19 @@ export function logTable(results: readonly LogResult[]): string {
     micros(tutti.cpuMicrosPerMessage),
   ])
   return table(['W6', 'size', 'messages/s', 'MB/s', 'of no logs', 'CPU us'], rows)
+}
+
+/** W7: one row for `map.set`, and one for each commit protocol. */
+export function transactionTable(results: readonly TransactionResult[]): string {
+  const rows = results.map(({ subject, perSecond, ofMapSet, cpuMicros, latencyMs, heapBytes }) => [
+    subject,
+    thousands(perSecond),
+    percent(ofMapSet),
+    micros(cpuMicros),
+    latencyMs.toFixed(2),
+    [heapBytes[0], heapBytes.at(-1)!].map(bytes => (bytes / 1e6).toFixed(0)).join(' to '),
+  ])
+  return table(['W7', 'calls/s', 'of map.set', 'CPU us', 'alone, ms', 'heap, MB'], rows)
 }
 
 function table(head: readonly string[], rows: readonly (readonly (string | number)[])[]): string {

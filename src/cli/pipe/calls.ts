@@ -1,7 +1,7 @@
-import { setMaxListeners } from 'node:events'
 import { type Answer, CallError, type CallOptions, type CallRequest, type Member, type Request } from 'tutti'
 import type { Fields, Outcome, Pipe, PipeExtension } from './extension.js'
 import { badCommand, dataField, dataOf } from './fields.js'
+import { withTimeout } from './timeout.js'
 
 interface CallFlags {
   readonly reply?: boolean
@@ -108,25 +108,6 @@ async function call({ group }: Pipe, fields: Fields, signal: AbortSignal): Promi
   }
 }
 
-async function withTimeout(
-  { timeoutMs }: Fields,
-  signal: AbortSignal,
-  run: (signal: AbortSignal) => Promise<Outcome>,
-): Promise<Outcome> {
-  if (timeoutMs === undefined) return run(signal)
-  if (typeof timeoutMs !== 'number' || timeoutMs <= 0 || timeoutMs >= 2 ** 31)
-    throw badCommand('`timeoutMs` must be a number above 0 and below 2^31')
-  const limit = new AbortController()
-  const abort = (): void => limit.abort()
-  const timer = setTimeout(abort, timeoutMs)
-  // `AbortSignal.any` would leave a reference in the pipe's signal for each command.
-  setMaxListeners(0, signal)
-  signal.addEventListener('abort', abort)
-  return run(limit.signal).finally(() => {
-    clearTimeout(timer)
-    signal.removeEventListener('abort', abort)
-  })
-}
 
 const namesOf = (members: readonly Member[]): string[] => members.map(({ name }) => name)
 

@@ -1,5 +1,6 @@
 import { BYZANTINE } from './byzantine.js'
 import { callsExtension } from './calls.js'
 import type { PipeExtension } from './extension.js'
+import { transactionsExtension } from './transactions.js'
 
-export const EXTENSIONS: readonly PipeExtension[] = [callsExtension, BYZANTINE]
+export const EXTENSIONS: readonly PipeExtension[] = [callsExtension, transactionsExtension, BYZANTINE]

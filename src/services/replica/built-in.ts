@@ -1,6 +1,7 @@
 import { LOCK_MACHINE, LOCK_STATE } from '../machines/lock.js'
 import { MAP_MACHINE, MAP_PREFIX } from '../machines/map.js'
 import { RUN_ONCE_MACHINE, RUN_ONCE_STATE } from '../machines/run-once.js'
+import { TRANSACTIONS_MACHINE, TRANSACTIONS_PREFIX } from '../machines/transactions.js'
 import type { Machine } from './machine.js'
 
 /** The small states that every voter keeps, so that locks and cron jobs never wait for a dead host. */
@@ -10,9 +11,10 @@ export const TABLES: readonly string[] = [LOCK_STATE, RUN_ONCE_STATE]
 export function builtInMachine(name: string): Machine | undefined {
   if (name === LOCK_STATE) return LOCK_MACHINE as Machine
   if (name === RUN_ONCE_STATE) return RUN_ONCE_MACHINE as Machine
+  if (name.startsWith(TRANSACTIONS_PREFIX)) return TRANSACTIONS_MACHINE as Machine
   return name.startsWith(MAP_PREFIX) ? (MAP_MACHINE as Machine) : undefined
 }
 
 /** Whether a voter keeps that state even if its application does not open it. */
 export const isKept = (name: string, isWitness: boolean): boolean =>
-  TABLES.includes(name) || (isWitness && name.startsWith(MAP_PREFIX))
+  TABLES.includes(name) || (isWitness && builtInMachine(name) !== undefined)

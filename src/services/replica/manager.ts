@@ -9,16 +9,17 @@ import { hasFeature, SHARED_STATE } from '../../wire/features.js'
 import { type AgreedView, lacksVoters } from '../../wire/view-codec.js'
 import type { CollectedStates, SnapshotSource } from '../checkpoint/snapshot-source.js'
 import type { Durability } from '../durability.js'
+import { pack } from '../msgpack/index.js'
 import { StateAdministration } from './administration.js'
 import { builtInMachine, isKept } from './built-in.js'
 import type { Copy } from './copy.js'
 import { DirectoryLocator } from './directory-locator.js'
 import type { Locator, StateBlocker } from './locator.js'
 import type { Machine } from './machine.js'
-import { TO_ALL, TO_ONE } from './messages.js'
+import { TO_ALL, TO_ONE, type ToAll } from './messages.js'
 import { NoticeStream } from './notice-stream.js'
 import { checkReplicaOptions, OpenState, type StateRegistry } from './open-state.js'
-import type { ReplicaOptions } from './options.js'
+import type { ChangeOptions, ReplicaOptions } from './options.js'
 import type { Replica } from './replica.js'
 import { ReplicaLog } from './replica-log.js'
 import { SearchLocator } from './search-locator.js'
@@ -70,6 +71,13 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     const opened = (kept ?? this.#add(name, options as Machine)).use(options.signal)
     this.locator?.reconcile(name)
     return opened as Promise<Replica<State, Change>>
+  }
+
+  /** Sends a packed change for another service, which can do so even while the member leaves. */
+  async write(name: string, change: Uint8Array, options: ChangeOptions): Promise<void> {
+    const state = this.#open.get(name)
+    if (state === undefined) throw new TuttiError('ERR_TUTTI_STATE', `the replicated state ${name} is closed`)
+    return state.writes.add(pack(['change', name, change] satisfies ToAll), options)
   }
 
   /** Calls `done` when this member's changes are sent and no member needs its copies, or when that has stalled. */

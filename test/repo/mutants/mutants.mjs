@@ -1,4 +1,5 @@
 import { callMutants } from './call-mutants.mjs'
+import { commitMutants } from './commit-mutants.mjs'
 import { groupMutants } from './group-mutants.mjs'
 import { logMutants } from './log-mutants.mjs'
 import { orderMutants } from './order-mutants.mjs'
@@ -16,6 +17,7 @@ export const mutants = [
   ...logMutants,
   ...stateMutants,
   ...callMutants,
+  ...commitMutants,
   {
     name: 'forgets which packets it has received',
     file: 'src/multicast/receive-window.ts',

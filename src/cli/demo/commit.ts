@@ -1,0 +1,104 @@
+import { join } from 'node:path'
+import { Command } from 'commander'
+import { PROTOCOLS, type Protocol } from '../../commit/decision.js'
+import { styler } from '../terminal.js'
+import { type PipeEvent, type PipeProcess, Stage } from './stage.js'
+
+const NAMES = ['shop', 'stock', 'payments']
+const [COORDINATOR] = NAMES
+/** The coordinator never votes on this order, so that it is always killed at the same step. */
+const FATAL_ORDER = 2
+
+interface Result {
+  readonly protocol: Protocol
+  /** The survivors could not decide without the coordinator. */
+  readonly blocked: boolean
+  /** From the kill until both survivors had released their parts. */
+  readonly heldMs: number
+  readonly outcomes: Readonly<Record<string, string>>
+}
+
+export function commitDemo(): Command {
+  return new Command('commit')
+    .description('the coordinator of a transaction is killed: two-phase commit blocks, the other protocols finish')
+    .option('--json', 'print only one JSON object, at the end')
+    .action(({ json = false }: { json?: boolean }) => Stage.run(stage => perform(stage, json)))
+}
+
+async function perform(stage: Stage, isJson: boolean): Promise<boolean> {
+  const style = styler(process.stdout)
+  const say = (line: string): unknown => isJson || process.stdout.write(`${line}\n`)
+  say(`Three processes with logs take part in each order: ${NAMES.join(', ')}.`)
+  const results: Result[] = []
+  for (const protocol of PROTOCOLS) {
+    say(style('bold', `\nprotocol: ${protocol}`))
+    results.push(await killCoordinator(stage, protocol, line => say(`  ${line}`)))
+  }
+  const held = results.every(
+    ({ protocol, blocked, outcomes }) =>
+      blocked === (protocol === 'two-phase') && new Set(Object.values(outcomes)).size === 1,
+  )
+  say(
+    held
+      ? style('green', '\nEvery order had one outcome. Only two-phase commit blocked.')
+      : style('red', '\nA protocol had an unexpected result.'),
+  )
+  if (isJson) process.stdout.write(`${JSON.stringify({ held, results })}\n`)
+  return held
+}
+
+async function killCoordinator(stage: Stage, protocol: Protocol, say: (line: string) => void): Promise<Result> {
+  const style = styler(process.stdout)
+  const [coordinator, ...survivors] = NAMES.map(name => start(stage, protocol, name))
+  const atAll = (members: readonly PipeProcess[], awaited: string, test: (event: PipeEvent) => boolean) =>
+    Promise.all(members.map(({ events }) => stage.until(awaited, () => events.find(test))))
+  const order = (part: number): void =>
+    coordinator.write({ op: 'transaction', parts: Object.fromEntries(NAMES.map(name => [name, part])) })
+
+  coordinator.write({ op: 'participants', waitFor: NAMES })
+  await atAll([coordinator], 'the participants', ({ event }) => event === 'participants')
+  order(1)
+  await atAll([coordinator, ...survivors], 'the first commit', ({ event }) => event === 'commit')
+  say('order 1: all three vote yes, and commit')
+
+  order(FATAL_ORDER)
+  const [{ tx }] = await atAll(survivors, 'the second order', ({ part }) => part === FATAL_ORDER)
+  // A pipe reads its commands in order, so the vote is cast when this one has its result.
+  for (const survivor of survivors) survivor.write({ op: 'stats' })
+  await atAll(survivors, 'the votes', ({ event }) => event === 'stats')
+  coordinator.kill()
+  const killedMs = performance.now()
+  say(`order 2: stock and payments vote yes; ${COORDINATOR}, its coordinator, is killed (kill -9)`)
+
+  const isOutcome = (event: PipeEvent): boolean => event.tx === tx && ['commit', 'abort'].includes(event.event)
+  const isBlock = ({ event, reason }: PipeEvent): boolean => event === 'blocked' && reason === 'commit'
+  const [first] = await atAll(survivors, 'the survivors', event => isOutcome(event) || isBlock(event))
+  const released = atAll(survivors, 'the outcome', isOutcome).then(() => Math.round(performance.now() - killedMs))
+  const blocked = isBlock(first)
+  if (blocked) say(style('yellow', `blocked: they hold their parts and wait for ${first.waiting.join(', ')}`))
+  else say(style('green', `they ${first.event} without it, after ${await released} ms`))
+
+  await coordinator.exited
+  const members = [start(stage, protocol, COORDINATOR), ...survivors]
+  const [heldMs, ends] = await Promise.all([released, atAll(members, 'the recovery', isOutcome)])
+  say(
+    `${COORDINATOR} restarts and ${ends[0].event}s${blocked ? `; only now the others do, after ${heldMs} ms` : ' too'}`,
+  )
+  for (const member of members) member.kill()
+  return { protocol, blocked, heldMs, outcomes: Object.fromEntries(NAMES.map((name, i) => [name, ends[i].event])) }
+}
+
+function start(stage: Stage, protocol: Protocol, name: string): PipeProcess {
+  const group = ['--expect', String(NAMES.length), '--log', join(stage.dir, protocol, name)]
+  const member = stage.start(
+    name,
+    [...group, '--transactions', 'orders', '--participant', '--protocol', protocol],
+    protocol,
+  )
+  member.on('event', ({ event, tx, part }) => {
+    if (event === 'commit' || event === 'abort') member.write({ op: 'done', tx })
+    if (event === 'prepare' && !(name === COORDINATOR && part === FATAL_ORDER))
+      member.write({ op: 'vote', tx, yes: true })
+  })
+  return member
+}

@@ -1,0 +1,61 @@
+import { type Decision, type Outcome, outcomeOf, type Protocol } from './decision.js'
+
+/** A member's role in one transaction. */
+export interface Site {
+  readonly name: string
+  /** False only for a caller that is not a participant. */
+  readonly hasPart: boolean
+  hasVoted: boolean
+  isDone: boolean
+  /** The session in which the transaction began has ended. */
+  isGone: boolean
+}
+
+/** A transaction from its *begin* to its last *done*. */
+export interface Entry {
+  readonly id: string
+  readonly protocol: Protocol
+  /** The caller first. */
+  readonly sites: readonly Site[]
+  /** It began in a table that a merge has discarded. `hasVoted` then means that the site knows no outcome. */
+  readonly isOrphan: boolean
+  decision: Decision | null
+  /** Token of the change that decided it. */
+  token: bigint
+}
+
+/** A transaction that is undecided, or that a participant has not finished. */
+export interface PendingTransaction {
+  readonly id: string
+  readonly protocol: Protocol
+  readonly caller: string
+  readonly participants: readonly string[]
+  readonly status: Outcome | 'in-doubt'
+  /** Names of the members that must vote, decide or finish. */
+  readonly waitsFor: readonly string[]
+}
+
+export function siteOf({ sites }: Entry, name: string): Site | undefined {
+  for (const site of sites) if (site.name === name) return site
+  return undefined
+}
+
+export const namesOf = (sites: readonly Site[]): string[] => sites.map(({ name }) => name)
+
+export function awaitedSites({ sites, decision, protocol, isOrphan }: Entry): Site[] {
+  if (decision !== null) return sites.filter(({ isDone }) => !isDone)
+  if (protocol === 'group' || isOrphan) return sites.filter(({ hasVoted }) => !hasVoted)
+  return sites.filter(({ isGone }) => protocol === 'two-phase' || !isGone).slice(0, 1)
+}
+
+export function describe(entry: Entry): PendingTransaction {
+  const { id, protocol, sites, decision } = entry
+  return {
+    id,
+    protocol,
+    caller: sites[0].name,
+    participants: namesOf(sites.filter(({ hasPart }) => hasPart)),
+    status: decision === null ? 'in-doubt' : outcomeOf(decision),
+    waitsFor: namesOf(awaitedSites(entry)),
+  }
+}

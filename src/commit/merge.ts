@@ -1,0 +1,33 @@
+import { type Decision, departureOf } from './decision.js'
+import { type Entry, namesOf, siteOf } from './entry.js'
+import type { Operation, TransactionTable } from './table.js'
+
+/** What a member knows about a table that it has given up. */
+export interface LostTable {
+  readonly table: TransactionTable
+  /** Later decisions may never have become durable, so this member has not acted on them. */
+  readonly stableToken: bigint
+  readonly self: string
+}
+
+export function restoreOf({ id, protocol, sites }: Entry, decision: Decision | null): Operation {
+  return ['restore', id, protocol, sites[0].name, namesOf(sites.filter(({ isDone }) => !isDone)), decision]
+}
+
+/** Returns the operations that carry a lost table's transactions over, and the ids that have two outcomes. */
+export function merge(lost: LostTable, current: TransactionTable): { operations: Operation[]; conflicts: string[] } {
+  const operations: Operation[] = []
+  const conflicts: string[] = []
+  for (const id of [...lost.table.finished.ids(), ...lost.table.entries.keys()]) {
+    const former = lost.table.entries.get(id)
+    const entry = current.entries.get(id) ?? former
+    const ours = former === undefined || former.token <= lost.stableToken ? lost.table.outcome(id) : undefined
+    const theirs = current.outcome(id)
+    if (theirs !== undefined && ours !== undefined && ours !== theirs) conflicts.push(id)
+    if (theirs !== undefined || entry === undefined) continue
+    if (ours === 'committed') operations.push(restoreOf(entry, ours))
+    else if (ours === 'aborted') operations.push(restoreOf(entry, former?.decision ?? departureOf(entry.sites[0].name)))
+    else if (entry === former && siteOf(entry, lost.self)?.isDone === false) operations.push(restoreOf(entry, null))
+  }
+  return { operations, conflicts }
+}

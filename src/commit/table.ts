@@ -1,0 +1,215 @@
+import { type Decision, departureOf, type Outcome, outcomeOf, type Protocol } from './decision.js'
+import { type Entry, type Site, siteOf } from './entry.js'
+import { RecentOutcomes, type SavedOutcomes } from './recent-outcomes.js'
+
+/** proto/payloads.md specifies the effect of each. */
+export type Operation =
+  | [kind: 'open', session: string, isParticipant: boolean]
+  | [kind: 'retire']
+  | [kind: 'left', name: string, session: string]
+  | [kind: 'begin', id: string, protocol: Protocol, participants: string[], parts: Uint8Array]
+  | [kind: 'yes', ids: string[]]
+  | [kind: 'decide', id: string, decision: Decision]
+  | [kind: 'done', ids: string[]]
+  | [kind: 'forget', name: string]
+  | [kind: 'restore', id: string, protocol: Protocol, caller: string, participants: string[], decision: Decision | null]
+
+export type OperationOf<Kind> = Extract<Operation, [Kind, ...unknown[]]>
+
+export interface Sender {
+  readonly name: string
+  readonly incarnation: string
+}
+
+/** A member that has the table open. */
+export interface Registration {
+  readonly incarnation: string
+  readonly session: string
+  isParticipant: boolean
+}
+
+export interface TableObserver {
+  begun(entry: Entry, begin: OperationOf<'begin'>): void
+  /** The transaction never began, because these members are not participants. */
+  rejected(id: string, missing: string[]): void
+  decided(entry: Entry): void
+  /** A site of an undecided transaction is gone. */
+  departed(entry: Entry, name: string): void
+  orphaned(entry: Entry): void
+  malformed(): void
+}
+
+export type SavedTable = [members: Map<string, Registration>, entries: Entry[], outcomes?: SavedOutcomes]
+
+/**
+ * The transactions of one name, as a function of the operations in total order. With the protocol `group` the table
+ * itself counts the votes. For the other protocols it is the stable storage of their start and decision records.
+ */
+export class TransactionTable {
+  /** By name, in order of seniority. */
+  readonly members: Map<string, Registration>
+  /** By id, oldest first. */
+  readonly entries: Map<string, Entry>
+  readonly finished: RecentOutcomes
+  /** Local to this copy. */
+  observer: TableObserver | undefined
+  #token = 0n
+
+  constructor([members, entries, outcomes]: SavedTable = [new Map(), []]) {
+    this.members = members
+    this.entries = new Map(entries.map(entry => [entry.id, entry]))
+    this.finished = new RecentOutcomes(outcomes)
+  }
+
+  save(): SavedTable {
+    return [this.members, [...this.entries.values()], this.finished.save()]
+  }
+
+  /** Undefined: undecided or unknown. */
+  outcome(id: string): Outcome | undefined {
+    const decision = this.entries.get(id)?.decision
+    return decision ? outcomeOf(decision) : this.finished.get(id)
+  }
+
+  /** The operations that end the sessions of members outside a view. They give the view a place in the log. */
+  departures(view: readonly Sender[]): Operation[] {
+    return [...this.members]
+      .filter(([, { incarnation }]) => !view.some(member => member.incarnation === incarnation))
+      .map(([name, { session }]) => ['left', name, session])
+  }
+
+  apply(operation: Operation, { name, incarnation }: Sender, token: bigint): void {
+    this.#token = token
+    switch (operation[0]) {
+      case 'open':
+        // T3: the new session has not prepared what the former one was asked to.
+        this.#depart(name)
+        return void this.members.set(name, { incarnation, session: operation[1], isParticipant: operation[2] })
+      case 'left':
+        return this.members.get(operation[1])?.session === operation[2] ? this.#depart(operation[1]) : undefined
+      case 'forget':
+        return this.#forget(operation[1])
+      case 'restore':
+        return this.#restore(operation, name)
+    }
+    const registration = this.members.get(name)
+    if (registration?.incarnation !== incarnation) return
+    switch (operation[0]) {
+      case 'retire':
+        registration.isParticipant = false
+        return
+      case 'begin':
+        return this.#begin(operation, name)
+      case 'yes':
+        for (const id of operation[1]) this.#yes(id, name)
+        return
+      case 'done':
+        for (const id of operation[1]) this.#done(id, name)
+        return
+      case 'decide': {
+        const entry = this.entries.get(operation[1])
+        if (entry?.isOrphan === false && siteOf(entry, name) !== undefined) this.#decide(entry, operation[2])
+      }
+    }
+  }
+
+  #begin(begin: OperationOf<'begin'>, caller: string): void {
+    const [, id, protocol, participants] = begin
+    const missing = participants.filter(name => !this.members.get(name)?.isParticipant)
+    if (missing.length > 0) return this.observer?.rejected(id, missing)
+    if (this.entries.has(id)) return
+    // The most senior participant leads the termination.
+    const ranked =
+      protocol === 'group' ? participants : [...this.members.keys()].filter(name => participants.includes(name))
+    const entry = this.#add(id, protocol, caller, ranked, false)
+    this.observer?.begun(entry, begin)
+  }
+
+  #add(id: string, protocol: Protocol, caller: string, participants: readonly string[], isOrphan: boolean): Entry {
+    const sites = [newSite(caller, participants.includes(caller), isOrphan)]
+    for (const name of participants) if (name !== caller) sites.push(newSite(name, true, isOrphan))
+    const entry: Entry = { id, protocol, sites, isOrphan, decision: null, token: 0n }
+    this.entries.set(id, entry)
+    return entry
+  }
+
+  #yes(id: string, name: string): void {
+    const entry = this.entries.get(id)
+    if (entry?.protocol !== 'group') return
+    const site = siteOf(entry, name)
+    if (site === undefined || site.isGone) return
+    site.hasVoted = true
+    if (entry.sites.every(hasVoted)) this.#decide(entry, 'committed')
+  }
+
+  #done(id: string, name: string): void {
+    const entry = this.entries.get(id)
+    if (!entry?.decision) return
+    const site = siteOf(entry, name)
+    if (site !== undefined) site.isDone = true
+    this.#finish(entry)
+  }
+
+  #decide(entry: Entry, decision: Decision): void {
+    if (entry.decision !== null) return
+    entry.decision = decision
+    entry.token = this.#token
+    this.observer?.decided(entry)
+    this.#finish(entry)
+  }
+
+  /** T5: a participant that is away finds the outcome however late it returns. */
+  #finish({ id, decision, sites }: Entry): void {
+    if (decision === null || !sites.every(isDone)) return
+    if (this.entries.delete(id)) this.finished.add(id, outcomeOf(decision))
+  }
+
+  #depart(name: string): void {
+    if (!this.members.delete(name)) return
+    for (const entry of this.entries.values()) {
+      const site = siteOf(entry, name)
+      if (site === undefined || site.isGone || entry.decision !== null) continue
+      site.isGone = true
+      const lacksVote = entry.protocol === 'group' && !site.hasVoted
+      // After a total failure nobody can lead. There is no decision record, so no site has committed.
+      const lacksLeader = entry.protocol === 'three-phase' && entry.sites.every(({ isGone }) => isGone)
+      if (lacksVote || lacksLeader) this.#decide(entry, departureOf(name))
+      else this.observer?.departed(entry, name)
+    }
+  }
+
+  #forget(name: string): void {
+    if (this.members.has(name)) return
+    for (const entry of this.entries.values()) {
+      const site = siteOf(entry, name)
+      if (site === undefined) continue
+      site.isDone = true
+      if (entry.isOrphan) this.#unaware(entry, site)
+      else if (entry.protocol === 'two-phase' && site === entry.sites[0]) this.#decide(entry, departureOf(name))
+      this.#finish(entry)
+    }
+  }
+
+  #restore([, id, protocol, caller, participants, decision]: OperationOf<'restore'>, name: string): void {
+    if (this.finished.get(id) !== undefined) return
+    const known = this.entries.get(id)
+    const entry = known ?? this.#add(id, protocol, caller, participants, true)
+    if (decision !== null) return this.#decide(entry, decision)
+    const site = siteOf(entry, name)
+    if (entry.isOrphan && site !== undefined) this.#unaware(entry, site)
+    if (known === undefined) this.observer?.orphaned(entry)
+  }
+
+  /** An orphan aborts once it is certain that no participant has committed it. */
+  #unaware(entry: Entry, site: Site): void {
+    site.hasVoted = true
+    if (entry.sites.every(hasVoted)) this.#decide(entry, departureOf(entry.sites[0].name))
+  }
+}
+
+function newSite(name: string, hasPart: boolean, isGone: boolean): Site {
+  return { name, hasPart, hasVoted: !hasPart, isDone: !hasPart, isGone }
+}
+
+const hasVoted = (site: Site): boolean => site.hasVoted
+const isDone = (site: Site): boolean => site.isDone

@@ -1,0 +1,129 @@
+import { inspect } from 'node:util'
+import { type Group, TuttiError } from 'tutti'
+import { abortable } from '../async.js'
+import { type Outcome, PROTOCOLS } from '../commit/decision.js'
+import { describe, type PendingTransaction } from '../commit/entry.js'
+import type { TransactionManager } from '../services/transactions/manager.js'
+import type { Committed, Participant, TransactionsOptions, WaitOptions } from '../services/transactions/types.js'
+import { checkFunction, checkSignal } from './arguments.js'
+
+export type { AbortReason, Outcome, Protocol } from '../commit/decision.js'
+export type { PendingTransaction } from '../commit/entry.js'
+export {
+  type Committed,
+  type Participant,
+  type Transaction,
+  TransactionError,
+  type TransactionsOptions,
+  type WaitOptions,
+} from '../services/transactions/types.js'
+
+/**
+ * Opens the transactions with that name: changes to the resources of several members that happen at all or at none.
+ * @param participant  this member's resource. Without one, the member can only call transactions
+ */
+export async function transactions<Part = unknown>(
+  group: Group | Promise<Group>,
+  name: string,
+  participant?: Participant<Part> | null,
+  options: TransactionsOptions = {},
+): Promise<Transactions> {
+  if (typeof options !== 'object' || options === null) throw wrong('the options must be an object', options)
+  const { protocol = 'group', prepareMsMax = 30_000, signal, ...others } = options
+  const [unknown] = Object.keys(others)
+  if (unknown !== undefined) throw wrong('the options are protocol, prepareMsMax and signal', unknown)
+  if (!PROTOCOLS.includes(protocol)) throw wrong(`protocol must be one of ${PROTOCOLS.join(', ')}`, protocol)
+  if (!Number.isFinite(prepareMsMax) || prepareMsMax <= 0)
+    throw wrong('prepareMsMax must be a positive number', prepareMsMax)
+  checkText('the name of the transactions', name)
+  checkSignal(signal)
+  if (participant !== undefined && participant !== null) {
+    for (const handler of ['prepare', 'commit', 'abort'] as const)
+      checkFunction(participant[handler], `participant.${handler}`)
+    if (participant.recover !== undefined) checkFunction(participant.recover, 'participant.recover')
+  }
+  const member = await abortable(group, signal)
+  if (member?.commitService === undefined) throw wrong('transactions need a group from join()', member)
+  const scope = JSON.stringify([member.name, name, member.self.name])
+  const settings = { name, scope, participant: participant ?? undefined, protocol, prepareMsMax }
+  return new Transactions(await member.commitService.open(settings, signal))
+}
+
+/** The transactions of one name at this member; `transactions` creates it. */
+export class Transactions {
+  readonly name: string
+  readonly #manager: TransactionManager
+
+  /** @internal */
+  constructor(manager: TransactionManager) {
+    this.name = manager.name
+    this.#manager = manager
+  }
+
+  /** Names of the members that a transaction can name now. */
+  get participants(): string[] {
+    return [...this.#manager.table.members.keys()].filter(name => this.#manager.isParticipant(name))
+  }
+
+  /**
+   * Resolves when the transaction is committed; the participants' `commit` handlers may still be running. The signal
+   * requests an abort, and the call still waits for the outcome.
+   * @param parts  by the participant's name
+   */
+  transaction(parts: Readonly<Record<string, unknown>>, options?: WaitOptions): Promise<Committed> {
+    try {
+      const isRecord = typeof parts === 'object' && parts !== null && !(Symbol.iterator in parts)
+      const names = isRecord ? Object.keys(parts) : []
+      if (names.length === 0) throw wrong('parts must be an object with a part for each participant', parts)
+      return this.#manager.transaction(names, Object.values(parts), signalOf(options))
+    } catch (error) {
+      return Promise.reject(error)
+    }
+  }
+
+  /** Resolves when that transaction is decided. Rejects with ERR_TUTTI_FATE_UNKNOWN if the group has no record of it. */
+  async outcome(id: string, options?: WaitOptions): Promise<Outcome> {
+    checkText('the id of a transaction', id)
+    return this.#manager.outcome(id, signalOf(options))
+  }
+
+  /** Resolves when all of these members are participants. */
+  async waitFor(names: readonly string[], options?: WaitOptions): Promise<void> {
+    if (!Array.isArray(names)) throw wrong('waitFor needs an array of names', names)
+    for (const name of names) checkText('the name of a participant', name)
+    return this.#manager.waitFor([...names], signalOf(options))
+  }
+
+  /** The unfinished transactions of all members, oldest first. For display: act only on the result of `outcome`. */
+  pending(): PendingTransaction[] {
+    return [...this.#manager.table.entries.values()].map(describe)
+  }
+
+  /** Gives up a member that will never return. Resolves to the number of pending transactions that needed it. */
+  async forget(name: string, options?: WaitOptions): Promise<number> {
+    checkText('the name of a member', name)
+    return this.#manager.forget(name, signalOf(options))
+  }
+
+  /** Stops taking part. Waits up to `prepareMsMax` for this member's running transactions. */
+  close(): Promise<void> {
+    const error = new TuttiError('ERR_TUTTI_LEFT', `this member has closed the transactions ${this.name}`)
+    return this.#manager.drain(error, this.#manager.settings.prepareMsMax)
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+}
+
+const wrong = (rule: string, value: unknown): TuttiError =>
+  new TuttiError('ERR_TUTTI_OPTION', `${rule}, not ${inspect(value, { depth: 0, maxStringLength: 60 })}`)
+
+function checkText(what: string, value: unknown): void {
+  if (typeof value !== 'string' || value === '') throw wrong(`${what} must be a string that is not empty`, value)
+}
+
+function signalOf(options: WaitOptions | undefined): AbortSignal | undefined {
+  checkSignal(options?.signal)
+  return options?.signal
+}

@@ -1,0 +1,36 @@
+import { ABORT_REASONS, PROTOCOLS } from '../../commit/decision.js'
+import { type Operation, TransactionTable } from '../../commit/table.js'
+import { bytes, flag, listOf, orNull, text, tupleOf } from '../formats.js'
+import { packState, unpackState } from '../msgpack/index.js'
+import type { ReplicaOptions } from '../replica/options.js'
+
+export const TRANSACTIONS_PREFIX = 'tutti/tx '
+
+const protocol = (value: unknown): boolean => PROTOCOLS.some(known => known === value)
+const abort = tupleOf(value => ABORT_REASONS.some(known => known === value), text, text)
+export const isDecision = (value: unknown): boolean => value === 'committed' || abort(value)
+
+const FORMATS = new Map<Operation[0], (value: unknown) => boolean>([
+  ['open', tupleOf(text, text, flag)],
+  ['retire', tupleOf(text)],
+  ['left', tupleOf(text, text, text)],
+  ['begin', tupleOf(text, text, protocol, listOf(text), bytes)],
+  ['yes', tupleOf(text, listOf(text))],
+  ['decide', tupleOf(text, text, isDecision)],
+  ['done', tupleOf(text, listOf(text))],
+  ['forget', tupleOf(text, text)],
+  ['restore', tupleOf(text, text, protocol, text, listOf(text), orNull(isDecision))],
+])
+
+export const TRANSACTIONS_MACHINE: ReplicaOptions<TransactionTable, Operation[]> = {
+  initial: () => new TransactionTable(),
+  apply(table, operations, { from, token }): undefined {
+    if (!Array.isArray(operations)) return void table.observer?.malformed()
+    for (const operation of operations) {
+      if (FORMATS.get(operation?.[0])?.(operation)) table.apply(operation, from, token)
+      else table.observer?.malformed()
+    }
+  },
+  snapshot: table => [packState(table.save())],
+  restore: parts => new TransactionTable(unpackState(Buffer.concat(parts))),
+}

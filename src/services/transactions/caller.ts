@@ -1,0 +1,112 @@
+import { onAbort } from '../../async.js'
+import type { Abort, Decision } from '../../commit/decision.js'
+import type { OperationOf } from '../../commit/table.js'
+import { TuttiError } from '../../errors.js'
+import type { ChangeOrigin } from '../replica/options.js'
+import { type Committed, TransactionError } from './types.js'
+
+export interface CallerOutput {
+  /** Returns false if there is no open session. */
+  begin(operation: OperationOf<'begin'>): boolean
+  cancel(id: string): void
+}
+
+interface Call {
+  /** Undefined once it is sent. */
+  unsent: OperationOf<'begin'> | undefined
+  readonly signal: AbortSignal | undefined
+  readonly detach: () => void
+  readonly resolve: (committed: Committed) => void
+  readonly reject: (error: TuttiError) => void
+}
+
+/** The transactions that this member has called, until their outcomes. */
+export class Caller {
+  readonly #self: string
+  readonly #output: CallerOutput
+  readonly #calls = new Map<string, Call>()
+
+  constructor(self: string, output: CallerOutput) {
+    this.#self = self
+    this.#output = output
+  }
+
+  get size(): number {
+    return this.#calls.size
+  }
+
+  call(begin: OperationOf<'begin'>, signal: AbortSignal | undefined): Promise<Committed> {
+    const id = begin[1]
+    return new Promise((resolve, reject) => {
+      const detach = onAbort(signal, () => this.#cancel(id))
+      const call: Call = { unsent: begin, signal, detach, resolve, reject }
+      this.#calls.set(id, call)
+      if (signal?.aborted) this.#cancel(id)
+      else this.#send(call)
+    })
+  }
+
+  isCancelled(id: string): boolean {
+    return this.#calls.get(id)?.signal?.aborted === true
+  }
+
+  decided(id: string, decision: Decision, { index, token }: ChangeOrigin): void {
+    if (decision === 'committed') this.#take(id)?.resolve({ id, index, token })
+    else this.#abort(id, decision)
+  }
+
+  rejected(id: string, missing: readonly string[]): void {
+    const remedy = 'a participant must be in the view and have opened these transactions; waitFor() waits for that'
+    this.#take(id)?.reject(
+      new TuttiError('ERR_TUTTI_NOT_MEMBER', `no participant is named ${missing.join(', ')}: ${remedy}`),
+    )
+  }
+
+  /** A session has opened. */
+  resume(): void {
+    for (const call of this.#calls.values()) this.#send(call)
+  }
+
+  /** The session has ended. Rejects the calls that it had sent, and returns their ids. */
+  abandon(): string[] {
+    const ids = [...this.#calls].filter(([, { unsent }]) => unsent === undefined).map(([id]) => id)
+    const problem = 'had no outcome when this member was separated from the group: call outcome(error.id)'
+    for (const id of ids) this.#take(id)!.reject(new TransactionError('ERR_TUTTI_FATE_UNKNOWN', id, problem))
+    return ids
+  }
+
+  close(error: TuttiError): void {
+    this.abandon()
+    for (const id of this.#calls.keys()) this.#take(id)!.reject(error)
+  }
+
+  #send(call: Call): void {
+    if (call.unsent !== undefined && this.#output.begin(call.unsent)) call.unsent = undefined
+  }
+
+  #cancel(id: string): void {
+    // T2: the last yes may be on its way, so only the table can tell the outcome.
+    if (this.#calls.get(id)!.unsent === undefined) this.#output.cancel(id)
+    else this.#abort(id, ['cancelled', this.#self, ''])
+  }
+
+  #abort(id: string, abort: Abort): void {
+    const call = this.#take(id)
+    if (call === undefined) return
+    const [reason, by, detail] = abort
+    const problem = {
+      refused: `was refused by ${by}: ${detail}`,
+      left: `aborted because ${by} left`,
+      cancelled: 'was cancelled by its AbortSignal',
+    }[reason]
+    const cause = reason === 'refused' ? new Error(detail) : reason === 'cancelled' ? call.signal?.reason : undefined
+    call.reject(new TransactionError('ERR_TUTTI_TRANSACTION', id, problem, abort, cause))
+  }
+
+  #take(id: string): Call | undefined {
+    const call = this.#calls.get(id)
+    this.#calls.delete(id)
+    call?.detach()
+    return call
+  }
+}

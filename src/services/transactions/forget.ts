@@ -1,0 +1,24 @@
+import { siteOf } from '../../commit/entry.js'
+import type { Operation, TransactionTable } from '../../commit/table.js'
+import { TuttiError } from '../../errors.js'
+import type { Member } from '../../types.js'
+import type { Replica } from '../replica/replica.js'
+
+/** Gives up a member that will never return. Resolves to the number of pending transactions that needed it. */
+export async function forget(
+  replica: Replica<TransactionTable, Operation[]>,
+  view: readonly Member[],
+  name: string,
+  signal: AbortSignal | undefined,
+): Promise<number> {
+  const { state } = replica
+  const present = (): TuttiError =>
+    new TuttiError('ERR_TUTTI_OPTION', `${name} is in the group and finishes its transactions itself: stop it first`)
+  if (view.some(({ incarnation }) => incarnation === state.members.get(name)?.incarnation)) throw present()
+  const { length } = [...state.entries.values()].filter(
+    entry => siteOf(entry, name)?.isDone === false || (entry.decision === null && entry.sites[0].name === name),
+  )
+  await replica.send([...state.departures(view), ['forget', name]], { signal })
+  if (replica.state.members.has(name)) throw present()
+  return length
+}

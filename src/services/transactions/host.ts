@@ -1,0 +1,29 @@
+import type { MemberContext } from '../../runtime/context.js'
+import type { ServiceChannel } from '../../runtime/service-channel.js'
+import type { Member } from '../../types.js'
+import type { Durability } from '../durability.js'
+import type { ReplicaManager } from '../replica/manager.js'
+
+/** What the transactions of all names share at one member. */
+export interface CommitHost {
+  readonly context: MemberContext
+  readonly channel: ServiceChannel
+  readonly durability: Durability
+  readonly replicas: ReplicaManager
+  /** The view at this place of the total order. */
+  readonly members: readonly Member[]
+  /** Returns an id that no member has used. */
+  nextId(): string
+  /** A transaction or a call may have to wait. */
+  watch(): void
+  closed(name: string): void
+}
+
+/** Something that waits for other members. */
+export interface Stall {
+  readonly subject: object
+  readonly members: readonly string[]
+  readonly remedy: string
+  /** No time limit ends it: an absent member must return. */
+  readonly isBlocked: boolean
+}

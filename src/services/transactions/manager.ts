@@ -1,0 +1,339 @@
+import { abortable, deferred } from '../../async.js'
+import type { Outcome, Protocol } from '../../commit/decision.js'
+import { awaitedSites, type Entry, namesOf, siteOf } from '../../commit/entry.js'
+import { merge } from '../../commit/merge.js'
+import { OUTCOMES_KEPT, RecentOutcomes } from '../../commit/recent-outcomes.js'
+import type { Operation, TransactionTable } from '../../commit/table.js'
+import { TuttiError } from '../../errors.js'
+import { tooLarge } from '../../runtime/send-options.js'
+import { isGone, messageOf } from '../chunks.js'
+import { packState } from '../msgpack/index.js'
+import type { Replica } from '../replica/replica.js'
+import { Caller } from './caller.js'
+import { forget } from './forget.js'
+import type { CommitHost, Stall } from './host.js'
+import { ResourceManager } from './resource-manager.js'
+import { Session, type SessionOwner } from './session.js'
+import { type Committed, type Participant, TransactionError } from './types.js'
+
+const PENDING_MAX = 100_000
+const REOPEN_MS = 20
+const DRAIN_POLL_MS = 5
+/** Upper bounds for the bytes around a change, and around the names and parts of a *begin*. */
+const CHANGE_ENVELOPE_BYTES = 20
+const BEGIN_ENVELOPE_BYTES = 64
+const IDS_SHOWN_MAX = 20
+
+export interface Settings {
+  readonly name: string
+  readonly scope: string
+  readonly participant: Participant | undefined
+  readonly protocol: Protocol
+  readonly prepareMsMax: number
+}
+
+/** A call that waits until the table has a certain content. */
+interface Query {
+  /** The session in which the answer waits to become stable. */
+  answeredIn?: Session
+  check(): void
+  fail(error: TuttiError): void
+  stall(): Omit<Stall, 'subject'> | undefined
+}
+
+/** The transactions of one name at this member. It replaces the session after each separation from the group. */
+export class TransactionManager implements SessionOwner {
+  readonly name: string
+  readonly settings: Settings
+  readonly caller: Caller
+  readonly resource: ResourceManager | undefined
+  table: TransactionTable
+  session: Session
+  readonly #host: CommitHost
+  readonly #replica: Replica<TransactionTable, Operation[]>
+  readonly #self: string
+  readonly #envelopeBytes: number
+  readonly #queries = new Set<Query>()
+  /** Own calls whose *begin* was lost with a session. */
+  readonly #neverBegun = new RecentOutcomes()
+  readonly #closed = deferred<void>()
+  /** The calls of the last session, and the number of finished transactions at its end. */
+  #abandoned: { readonly ids: string[]; readonly finished: number } | undefined
+  /** From discarded tables, until a session has carried them over. */
+  #restores: Operation[] = []
+  /** What the resource held at the start. */
+  #recovered: readonly string[]
+  /** Of the last open session. */
+  #lineage: string
+  #stableToken = 0n
+  #refusal: TuttiError | undefined
+  #isClosed = false
+
+  constructor(host: CommitHost, replica: Replica<TransactionTable, Operation[]>, settings: Settings, held: string[]) {
+    const { name, participant, scope, prepareMsMax, protocol } = settings
+    this.name = name
+    this.settings = settings
+    this.table = replica.state
+    this.#host = host
+    this.#replica = replica
+    this.#recovered = held
+    this.#self = host.context.self.name
+    this.#lineage = host.context.view!.lineage
+    this.#envelopeBytes = Buffer.byteLength(replica.name) + CHANGE_ENVELOPE_BYTES
+    this.caller = new Caller(this.#self, {
+      begin: operation => {
+        if (this.session.phase === 'open') this.session.batcher.add(operation)
+        return this.session.phase === 'open'
+      },
+      cancel: id =>
+        protocol === 'group'
+          ? this.session.batcher.add(['decide', id, ['cancelled', this.#self, '']])
+          : this.session.coordination.machines.get(id)?.cancel(),
+    })
+    this.resource =
+      participant &&
+      new ResourceManager(participant, scope, prepareMsMax, host.context, {
+        voted: (id, refusal) => this.session.vote(id, refusal),
+        done: id => this.session.batcher.addId('done', id),
+      })
+    replica.on('change', (_operations, origin) => {
+      this.session.changed(origin)
+      for (const query of this.#queries) query.check()
+    })
+    replica.on('replaced', table => this.#replaced(table))
+    // `#replaced` carries the transactions of the former table over, so nothing is lost that needs a warning.
+    replica.on('discarded', () => {})
+    this.session = this.#open()
+  }
+
+  get changeBytesMax(): number {
+    return this.#host.channel.payloadBytesMax - this.#envelopeBytes
+  }
+
+  /** The oldest transaction or call that waits; a blocked one if there is any. */
+  get stall(): Stall | undefined {
+    if (this.session.phase !== 'open') return undefined
+    let oldest: Stall | undefined
+    for (const entry of this.table.entries.values()) {
+      const site = siteOf(entry, this.#self)
+      if (site === undefined || (entry.decision !== null && site.isDone)) continue
+      if (oldest !== undefined && !entry.sites[0].isGone) continue
+      const stall = this.#stallOf(entry)
+      if (stall.isBlocked) return stall
+      oldest ??= stall
+    }
+    for (const query of this.#queries) {
+      const stall = query.stall()
+      if (stall !== undefined) return { ...stall, subject: query }
+    }
+    return oldest
+  }
+
+  transaction(participants: string[], parts: unknown[], signal: AbortSignal | undefined): Promise<Committed> {
+    if (this.#refusal !== undefined) throw this.#refusal
+    if (Math.max(this.caller.size, this.table.entries.size) >= PENDING_MAX)
+      throw new TuttiError('ERR_TUTTI_OVERFLOW', `${PENDING_MAX} transactions are unfinished: see pending()`)
+    const bytes = packState(parts)
+    let size = bytes.length + BEGIN_ENVELOPE_BYTES
+    for (const name of participants) size += 3 * name.length + 3
+    if (size > this.changeBytesMax) throw tooLarge(size, this.changeBytesMax)
+    return this.caller.call(['begin', this.#host.nextId(), this.settings.protocol, participants, bytes], signal)
+  }
+
+  async outcome(id: string, signal: AbortSignal | undefined): Promise<Outcome> {
+    const known = (): Outcome | undefined => this.table.outcome(id) ?? this.#neverBegun.get(id)
+    const find = (): Promise<Outcome | null> =>
+      this.#query(
+        signal,
+        () => known() ?? (this.table.entries.has(id) ? undefined : null),
+        () => (this.table.entries.has(id) ? this.#stallOf(this.table.entries.get(id)!) : undefined),
+      )
+    // The id may come from a member that is ahead of this one. An empty change lets this one catch up.
+    const outcome = (await find()) ?? (await this.#replica.send([], { signal }).then(find))
+    if (outcome !== null) return outcome
+    const problem = `is unknown: it never began, ${OUTCOMES_KEPT} others have finished since, or the table was lost`
+    throw new TransactionError('ERR_TUTTI_FATE_UNKNOWN', id, problem)
+  }
+
+  async waitFor(names: readonly string[], signal: AbortSignal | undefined): Promise<void> {
+    const missing = (): string[] => names.filter(name => !this.isParticipant(name))
+    await this.#query(
+      signal,
+      () => missing().length === 0 || undefined,
+      () => {
+        const members = missing()
+        const remedy = `the transactions ${this.name} lack the participants ${members.join(', ')}: start them`
+        return members.length === 0 ? undefined : { members, remedy, isBlocked: false }
+      },
+    )
+  }
+
+  isParticipant(name: string): boolean {
+    const registration = this.table.members.get(name)
+    return registration?.isParticipant === true && this.#host.context.member(registration.incarnation) !== undefined
+  }
+
+  forget(name: string, signal: AbortSignal | undefined): Promise<number> {
+    return forget(this.#replica, this.#host.members, name, signal)
+  }
+
+  /** Accepts no further transactions, and closes when this member's share of the others is done or the time is up. */
+  drain(error: TuttiError, msMax: number): Promise<void> {
+    const { clock, driver } = this.#host.context
+    const deadlineMs = clock.now() + msMax
+    if (this.#refusal === undefined) this.session.batcher.add(['retire'])
+    this.#refusal ??= error
+    const poll = (): void => {
+      if (this.#isClosed) return
+      const isIdle =
+        this.caller.size === 0 &&
+        !this.table.members.get(this.#self)?.isParticipant &&
+        (this.resource === undefined ||
+          [...this.table.entries.values()].every(entry => siteOf(entry, this.#self)?.isDone !== false))
+      if (isIdle || clock.now() >= deadlineMs) this.close(error)
+      else driver.after(DRAIN_POLL_MS, poll)
+    }
+    poll()
+    return this.#closed.promise
+  }
+
+  close(error: TuttiError): void {
+    if (this.#isClosed) return
+    this.#isClosed = true
+    this.#refusal = error
+    this.session.batcher.flush()
+    this.session.end()
+    this.resource?.close()
+    this.caller.close(error)
+    for (const query of this.#queries) query.fail(error)
+    // The view that lacks this member ends its session too, and until then other members may need its copy.
+    if (this.#host.context.lifecycle.isLeaving) this.#closed.resolve()
+    else void this.#deregister().then(this.#closed.resolve)
+  }
+
+  write(change: Uint8Array): Promise<void> {
+    return this.#host.replicas.write(this.#replica.name, change, { safe: true })
+  }
+
+  registered(): void {
+    const { table } = this
+    const { lineage } = this.#host.context.view!
+    const { ids = [], finished = 0 } = this.#abandoned ?? {}
+    const isUnknown = (id: string): boolean => !table.entries.has(id) && table.outcome(id) === undefined
+    // The table would still have these calls if they had begun, and now they no longer can.
+    if (
+      lineage === this.#lineage &&
+      table.finished.count >= finished &&
+      table.finished.count - finished < OUTCOMES_KEPT
+    )
+      for (const id of ids.filter(isUnknown)) this.#neverBegun.add(id, 'aborted')
+    this.#abandoned = undefined
+    this.#lineage = lineage
+    const held = [...this.#recovered, ...(this.resource?.branches.keys() ?? [])]
+    const outcomes = held.map(id => [id, table.outcome(id)] as const)
+    const unknown = this.#recovered.filter(isUnknown)
+    this.session.whenStable(() => {
+      this.#recovered = []
+      this.#restores = []
+      for (const [id, outcome] of outcomes) if (outcome !== undefined) this.resource!.finish(id, outcome)
+      this.#alert(
+        unknown,
+        'the resource holds transactions that the group has no record of; commit or abort them by hand',
+      )
+    })
+    this.caller.resume()
+  }
+
+  stabilized(token: bigint): void {
+    this.#stableToken = token
+  }
+
+  broken(error?: unknown): void {
+    if (this.#isClosed) return
+    const { context, replicas } = this.#host
+    if (error !== undefined && !isGone(error)) {
+      const failure = new TuttiError('ERR_TUTTI_STATE', `transactions ${this.name}: ${messageOf(error)}`, {
+        cause: error,
+      })
+      context.reporter.alert(failure)
+      if (replicas.copy(this.#replica.name) === undefined) return this.close(failure)
+    }
+    const { session } = this
+    if (session.phase === 'ended') return
+    session.end()
+    this.#abandoned ??= { ids: this.caller.abandon(), finished: this.table.finished.count }
+    context.driver.after(REOPEN_MS, () => {
+      if (!this.#isClosed) this.session = this.#open()
+    })
+  }
+
+  async #deregister(): Promise<void> {
+    const { id } = this.session
+    // *open* replaces whichever session of this member the table has by then.
+    const operations: Operation[] = [['open', id, false], ['left', this.#self, id]]
+    await this.write(packState(operations)).catch(error => isGone(error) || this.#host.context.reporter.alert(error))
+    this.#replica.close()
+    this.#host.closed(this.name)
+  }
+
+  #open(): Session {
+    const session = new Session(this.#host, this)
+    // They come first, because *open* can abort what they decide.
+    for (const operation of this.#restores) session.batcher.add(operation)
+    session.batcher.add(['open', session.id, this.resource !== undefined && this.#refusal === undefined])
+    return session
+  }
+
+  #replaced(table: TransactionTable): void {
+    if (this.#isClosed) return
+    this.broken()
+    const former = this.table
+    const isSameLineage = this.#host.context.view!.lineage === this.#lineage
+    this.table = table
+    // After a long exclusion, what the table lacks has finished.
+    if (isSameLineage && table.finished.count - former.finished.count >= OUTCOMES_KEPT) return
+    const { operations, conflicts } = merge({ table: former, stableToken: this.#stableToken, self: this.#self }, table)
+    this.#restores = [...this.#restores, ...operations]
+    for (const id of conflicts) this.resource?.conflicts.add(id)
+    this.#alert(conflicts, 'two sides of a partition decided transactions differently; reconcile their resources')
+  }
+
+  /** Resolves to the first answer that is not undefined, once the table that gave it is stable. */
+  #query<T>(signal: AbortSignal | undefined, answer: () => T | undefined, stall: Query['stall']): Promise<T> {
+    if (this.#isClosed) return Promise.reject(this.#refusal)
+    const { promise, resolve, reject } = deferred<T>()
+    const check = (): void => {
+      const { session } = this
+      const value = session.phase === 'open' && query.answeredIn !== session ? answer() : undefined
+      if (value === undefined) return
+      query.answeredIn = session
+      session.whenStable(() => resolve(value))
+    }
+    const query: Query = { check, fail: reject, stall }
+    this.#queries.add(query)
+    this.#host.watch()
+    check()
+    return abortable(promise, signal).finally(() => this.#queries.delete(query))
+  }
+
+  #stallOf(entry: Entry): Stall {
+    const { id, decision } = entry
+    const asked = this.session.coordination.machines.get(id)?.awaited ?? []
+    const sites = awaitedSites(entry)
+    const members = decision !== null ? [this.#self] : asked.length > 0 ? asked : namesOf(sites)
+    const isBlocked = decision === null && asked.length === 0 && sites.every(({ isGone }) => isGone)
+    const handler = decision === null ? 'prepare' : decision === 'committed' ? 'commit' : 'abort'
+    const advice = isBlocked
+      ? 'start that member again, or give it up with forget() or `tutti state --forget`'
+      : `a \`${handler}\` handler has not finished`
+    const remedy = `transaction ${id} of ${this.name} waits for ${members.join(', ')}: ${advice}`
+    return { subject: entry, members, remedy, isBlocked }
+  }
+
+  #alert(ids: readonly string[], problem: string): void {
+    if (ids.length === 0) return
+    const more = ids.length > IDS_SHOWN_MAX ? ` and ${ids.length - IDS_SHOWN_MAX} more` : ''
+    const text = `transactions ${this.name}: ${problem}: ${ids.slice(0, IDS_SHOWN_MAX).join(', ')}${more}`
+    this.#host.context.reporter.alert(new TuttiError('ERR_TUTTI_FATE_UNKNOWN', text, { cause: ids }))
+  }
+}

@@ -1,0 +1,168 @@
+import { inspect } from 'node:util'
+import type { Outcome } from '../../commit/decision.js'
+import { TuttiError } from '../../errors.js'
+import type { MemberContext } from '../../runtime/context.js'
+import { unpackState } from '../msgpack/index.js'
+import type { Participant, Transaction } from './types.js'
+
+const RETRY_MS_MIN = 50
+const RETRY_MS_MAX = 5_000
+const REFUSAL_LENGTH_MAX = 200
+
+export interface ResourceListener {
+  /** Yes, unless there is a refusal. */
+  voted(id: string, refusal: string | undefined): void
+  done(id: string): void
+}
+
+/** Creates its signal on demand, because that costs more than the rest of a transaction. */
+class Handle implements Transaction {
+  readonly id: string
+  readonly scope: string
+  #controller: AbortController | undefined
+  #ending: string | undefined
+
+  constructor(id: string, scope: string) {
+    this.id = id
+    this.scope = scope
+  }
+
+  get signal(): AbortSignal {
+    if (this.#controller === undefined) {
+      this.#controller = new AbortController()
+      if (this.#ending !== undefined) this.end(this.#ending)
+    }
+    return this.#controller.signal
+  }
+
+  end(why: string): void {
+    this.#ending ??= why
+    this.#controller?.abort(new TuttiError('ERR_TUTTI_ABORTED', why))
+  }
+}
+
+/** This member's share of one transaction. */
+interface Branch {
+  readonly tx: Handle
+  /** When `prepare` times out; undefined if none is awaited. */
+  deadlineMs: number | undefined
+  outcome: Outcome | undefined
+}
+
+/** Runs a participant's handlers. It outlives exclusions, because the resource keeps its parts meanwhile (T4). */
+export class ResourceManager {
+  /** By id, until `commit` or `abort` has resolved. */
+  readonly branches = new Map<string, Branch>()
+  /** Ids for which another side of a partition has the opposite outcome. The resource cannot take its own back. */
+  readonly conflicts = new Set<string>()
+  readonly #participant: Participant
+  readonly #scope: string
+  readonly #prepareMsMax: number
+  readonly #context: MemberContext
+  readonly #listener: ResourceListener
+  #isTimerArmed = false
+  #isClosed = false
+
+  constructor(
+    participant: Participant,
+    scope: string,
+    prepareMsMax: number,
+    context: MemberContext,
+    listener: ResourceListener,
+  ) {
+    this.#participant = participant
+    this.#scope = scope
+    this.#prepareMsMax = prepareMsMax
+    this.#context = context
+    this.#listener = listener
+  }
+
+  /** @param parts  the packed list in which this member's part has that rank */
+  async prepare(id: string, parts: Uint8Array, rank: number): Promise<void> {
+    const branch = this.#add(id)
+    branch.deadlineMs = this.#context.clock.now() + this.#prepareMsMax
+    this.#arm(this.#prepareMsMax)
+    let refusal: string | undefined
+    try {
+      // T7: the vote follows the handler.
+      await this.#participant.prepare(unpackState<unknown[]>(parts)[rank], branch.tx)
+    } catch (error) {
+      refusal = textOf(error).slice(0, REFUSAL_LENGTH_MAX)
+    }
+    if (branch.deadlineMs !== undefined) this.#prepared(branch, refusal)
+    // It has overrun its limit, and may have taken the part after `abort`.
+    else if (branch.outcome !== undefined || this.#isClosed) void this.#run(branch, 'abort')
+  }
+
+  finish(id: string, outcome: Outcome): void {
+    if (this.conflicts.has(id) && !this.branches.has(id)) return this.#listener.done(id)
+    const branch = this.branches.get(id) ?? this.#add(id)
+    if (branch.outcome !== undefined) return
+    branch.outcome = outcome
+    if (outcome === 'aborted') branch.tx.end('the transaction has aborted')
+    // T10: `abort` must not overtake a running `prepare`.
+    if (branch.deadlineMs === undefined) void this.#run(branch, outcome === 'committed' ? 'commit' : 'abort')
+  }
+
+  /** A part without a vote cannot commit, so it need not wait for the member's return. */
+  close(): void {
+    this.#isClosed = true
+    for (const [id, { deadlineMs }] of this.branches) if (deadlineMs !== undefined) this.finish(id, 'aborted')
+  }
+
+  #add(id: string): Branch {
+    const branch: Branch = { tx: new Handle(id, this.#scope), deadlineMs: undefined, outcome: undefined }
+    this.branches.set(id, branch)
+    return branch
+  }
+
+  #prepared(branch: Branch, refusal: string | undefined): void {
+    branch.deadlineMs = undefined
+    if (branch.outcome === undefined) this.#listener.voted(branch.tx.id, refusal)
+    else void this.#run(branch, 'abort')
+  }
+
+  async #run(branch: Branch, handler: 'commit' | 'abort', retryMs = RETRY_MS_MIN): Promise<void> {
+    const { id } = branch.tx
+    try {
+      // T9: *done* follows the handler.
+      await this.#participant[handler](branch.tx)
+    } catch (cause) {
+      // The text may quote a part, and end up in a terminal.
+      const text = textOf(cause).replace(/\p{Cc}/gu, ' ')
+      const problem = `${handler} of transaction ${id} threw, and is repeated until it succeeds: ${text}`
+      if (retryMs === RETRY_MS_MIN)
+        this.#context.reporter.alert(new TuttiError('ERR_TUTTI_LISTENER', problem, { cause }))
+      return this.#context.driver.after(retryMs, () => {
+        if (!this.#isClosed) void this.#run(branch, handler, Math.min(2 * retryMs, RETRY_MS_MAX))
+      })
+    }
+    this.branches.delete(id)
+    this.#listener.done(id)
+  }
+
+  /** T11. Deadlines are in the order of the branches, so one timer serves all. */
+  #arm(ms: number): void {
+    if (this.#isTimerArmed) return
+    this.#isTimerArmed = true
+    this.#context.driver.after(ms, () => this.#expire())
+  }
+
+  #expire(): void {
+    this.#isTimerArmed = false
+    const nowMs = this.#context.clock.now()
+    const why = `prepare took more than ${this.#prepareMsMax} ms (prepareMsMax)`
+    for (const branch of this.branches.values()) {
+      if (branch.deadlineMs === undefined) continue
+      if (branch.deadlineMs > nowMs) return this.#arm(Math.ceil(branch.deadlineMs - nowMs))
+      branch.tx.end(why)
+      this.#prepared(branch, why)
+    }
+  }
+}
+
+/** A handler can throw any value, including one that `String` rejects. */
+function textOf(error: unknown): string {
+  const message = error instanceof Error ? error.message : error
+  return typeof message === 'string' ? message : inspect(message)
+}

@@ -1,0 +1,135 @@
+import { abortable } from '../../async.js'
+import type { Message } from '../../delivery.js'
+import { TuttiError } from '../../errors.js'
+import type { MemberContext } from '../../runtime/context.js'
+import type { Service } from '../../runtime/service.js'
+import type { ServiceChannel } from '../../runtime/service-channel.js'
+import type { Pending } from '../../runtime/wait-monitor.js'
+import type { Member, ViewEvent } from '../../types.js'
+import type { Durability } from '../durability.js'
+import { TRANSACTIONS_MACHINE, TRANSACTIONS_PREFIX } from '../machines/transactions.js'
+import type { ReplicaManager } from '../replica/manager.js'
+import { STEP_FORMAT } from './coordination.js'
+import type { CommitHost, Stall } from './host.js'
+import { type Settings, TransactionManager } from './manager.js'
+
+export const COMMIT_CHANNEL = 'tutti:commit'
+
+const WATCH_MS = 250
+/** How long a member that leaves waits for its transactions. */
+const LEAVE_MS_MAX = 2_000
+/** Every operation but *begin* fits into a message of this size. */
+const MESSAGE_BYTES_MIN = 2_000
+
+/** The transactions of one member, by name. It sends nothing until the application opens some. */
+export class CommitService implements Service, CommitHost {
+  readonly channel: ServiceChannel
+  readonly context: MemberContext
+  readonly durability: Durability
+  readonly replicas: ReplicaManager
+  members: readonly Member[] = []
+  pending: Pending | null = null
+  readonly #blocked: (members: readonly string[]) => void
+  readonly #managers = new Map<string, TransactionManager>()
+  /** As of the last poll. */
+  #stalls: Stall[] = []
+  #blockers: readonly string[] = []
+  #isWatching = false
+  #lastId = 0
+
+  /** @param blocked  receives the absent members that transactions wait for, whenever that list changes */
+  constructor(
+    channel: ServiceChannel,
+    context: MemberContext,
+    replicas: ReplicaManager,
+    blocked: (members: readonly string[]) => void,
+  ) {
+    this.channel = channel
+    this.context = context
+    this.durability = replicas.durability
+    this.replicas = replicas
+    this.#blocked = blocked
+  }
+
+  /** Resolves when this member is registered in the table. */
+  async open(settings: Settings, signal: AbortSignal | undefined): Promise<TransactionManager> {
+    const { name, participant, scope } = settings
+    const { lifecycle } = this.context
+    this.context.requireTrust('transactions()')
+    lifecycle.check(signal)
+    if (this.#managers.has(name))
+      throw new TuttiError('ERR_TUTTI_OPTION', `this member has opened the transactions ${name} already`)
+    if (this.channel.payloadBytesMax < MESSAGE_BYTES_MIN)
+      throw new TuttiError('ERR_TUTTI_MESSAGE_SIZE', 'transactions need a limits.messageBytesMax of at least 2048')
+    const held = [...((await abortable(participant?.recover?.(scope), signal)) ?? [])]
+    const replica = await this.replicas.open(TRANSACTIONS_PREFIX + name, { ...TRANSACTIONS_MACHINE, signal })
+    lifecycle.check(undefined)
+    const manager = new TransactionManager(this, replica, settings, held)
+    this.#managers.set(name, manager)
+    await manager.waitFor([], signal).catch(error => {
+      manager.close(error)
+      throw error
+    })
+    return manager
+  }
+
+  nextId(): string {
+    return `${this.context.engine.self.incarnation}-${(++this.#lastId).toString(36)}`
+  }
+
+  watch(): void {
+    if (this.#isWatching) return
+    this.#isWatching = true
+    this.context.driver.after(WATCH_MS, () => this.#poll())
+  }
+
+  closed(name: string): void {
+    this.#managers.delete(name)
+  }
+
+  onView({ view }: ViewEvent): void {
+    this.members = view.members
+    for (const { session } of this.#managers.values()) session.reportDepartures()
+  }
+
+  onTold({ from, data }: Message<'told'>): void {
+    const message = STEP_FORMAT.read(data)
+    if (message === null) return this.channel.countMalformed()
+    const session = this.#managers.get(message[1])?.session
+    if (session?.id === message[2] && session.phase !== 'ended') session.coordination.receive(from.name, message)
+  }
+
+  abandon(): void {
+    for (const manager of this.#managers.values()) manager.broken()
+  }
+
+  leave(done: () => void): void {
+    if (this.#managers.size === 0) return done()
+    const { lifecycle } = this.context
+    const drained = [...this.#managers.values()].map(manager => manager.drain(lifecycle.error, LEAVE_MS_MAX))
+    // An earlier `close` may be waiting for a quorum.
+    const timeout = new Promise<void>(resolve => this.context.driver.after(2 * LEAVE_MS_MAX, resolve))
+    void Promise.race([Promise.all(drained), timeout]).then(() => lifecycle.isClosed || done())
+  }
+
+  close(error: TuttiError): void {
+    for (const manager of this.#managers.values()) manager.close(error)
+  }
+
+  /** Reports what has waited since the last poll. */
+  #poll(): void {
+    this.#isWatching = false
+    const stalls = [...this.#managers.values()].flatMap(({ stall }) => stall ?? [])
+    const lasting = stalls.filter(({ subject }) => this.#stalls.some(former => former.subject === subject))
+    const blockers = [...new Set(lasting.flatMap(({ isBlocked, members }) => (isBlocked ? members : [])))]
+    if (blockers.join() !== this.#blockers.join()) this.#blocked(blockers)
+    this.#stalls = stalls
+    this.#blockers = blockers
+    this.pending = null
+    if (stalls.length > 0) this.watch()
+    if (lasting.length === 0) return
+    const [{ members, remedy, subject }] = lasting
+    this.pending = { call: 'send', reason: 'commit', members, remedy, subject }
+    this.context.waits.begin()
+  }
+}

@@ -1,0 +1,177 @@
+import { type Abort, departureOf, outcomeOf } from '../../commit/decision.js'
+import { type Entry, siteOf } from '../../commit/entry.js'
+import { restoreOf } from '../../commit/merge.js'
+import type { OperationOf, TableObserver, TransactionTable } from '../../commit/table.js'
+import type { Step } from '../../commit/two-phase.js'
+import { isGone } from '../chunks.js'
+import { pack } from '../msgpack/index.js'
+import type { ChangeOrigin } from '../replica/options.js'
+import { Batcher } from './batcher.js'
+import type { Caller } from './caller.js'
+import { Coordination, type StepMessage } from './coordination.js'
+import type { CommitHost } from './host.js'
+import type { ResourceManager } from './resource-manager.js'
+
+/** What outlives a session. */
+export interface SessionOwner {
+  readonly name: string
+  readonly table: TransactionTable
+  readonly caller: Caller
+  readonly resource: ResourceManager | undefined
+  readonly changeBytesMax: number
+  write(change: Uint8Array): Promise<void>
+  /** The table has the session's *open*. */
+  registered(): void
+  /** The table is stable up to the change with that token. */
+  stabilized(token: bigint): void
+  /** The session has lost a message or its registration. */
+  broken(error?: unknown): void
+}
+
+/**
+ * A period in which this member sees every change of the table, and all its messages arrive. Nothing is ever resent:
+ * after any gap a new session opens, which the table treats as a restart, and works from what the table then says.
+ */
+export class Session implements TableObserver {
+  readonly id: string
+  readonly batcher: Batcher
+  readonly coordination: Coordination
+  phase: 'opening' | 'open' | 'ended' = 'opening'
+  readonly #host: CommitHost
+  readonly #owner: SessionOwner
+  readonly #self: string
+  /** What the change that is being applied makes this member do. */
+  #effects: ((origin: ChangeOrigin) => void)[] = []
+  #departures: [id: string, name: string][] = []
+
+  constructor(host: CommitHost, owner: SessionOwner) {
+    this.id = host.nextId()
+    this.#host = host
+    this.#owner = owner
+    this.#self = host.context.self.name
+    this.batcher = new Batcher(host.context.clock, {
+      bytesMax: () => owner.changeBytesMax,
+      write: change => this.phase !== 'ended' && owner.write(change).catch(error => this.#break(error)),
+    })
+    this.coordination = new Coordination({
+      send: (to, id, step) => this.#tell(to, id, step),
+      announce: (id, decision) => this.batcher.add(['decide', id, decision]),
+    })
+  }
+
+  /** The table has applied a change. */
+  changed(origin: ChangeOrigin): void {
+    const isRegistered = this.#owner.table.members.get(this.#self)?.session === this.id
+    if (this.phase === 'opening' && isRegistered) this.#resume()
+    if (this.phase !== 'open') return
+    if (!isRegistered) return this.#break()
+    this.coordination.advance(origin.index)
+    for (const [id, name] of this.#departures.splice(0)) this.coordination.machines.get(id)?.suspect(name)
+    if (this.#effects.length === 0) return
+    const effects = this.#effects
+    this.#effects = []
+    this.whenStable(() => {
+      this.#owner.stabilized(origin.token)
+      for (const effect of effects) effect(origin)
+    })
+  }
+
+  /** T1: with logs, a change is applied before it is durable, and a power cut can still undo it. */
+  whenStable(act: () => void): void {
+    if (!this.#host.context.engine.isLogged) return act()
+    this.#host.durability.confirm().then(
+      () => this.phase === 'open' && act(),
+      error => this.#break(error),
+    )
+  }
+
+  reportDepartures(): void {
+    if (this.phase !== 'open') return
+    for (const operation of this.#owner.table.departures(this.#host.members)) this.batcher.add(operation)
+  }
+
+  vote(id: string, refusal: string | undefined): void {
+    if (this.phase !== 'open') return
+    const abort: Abort | undefined = refusal === undefined ? undefined : ['refused', this.#self, refusal]
+    const machine = this.coordination.machines.get(id)
+    if (machine !== undefined) machine.vote(abort)
+    else if (abort === undefined) this.batcher.addId('yes', id)
+    else this.batcher.add(['decide', id, abort])
+  }
+
+  begun(entry: Entry, [, id, protocol, participants, parts]: OperationOf<'begin'>): void {
+    const site = siteOf(entry, this.#self)
+    if (site === undefined) return
+    const { caller, resource } = this.#owner
+    this.#host.watch()
+    if (protocol !== 'group') {
+      this.coordination.begin(entry, site)
+      if (caller.isCancelled(id)) this.coordination.machines.get(id)!.cancel()
+    }
+    if (site.hasPart) this.#effects.push(() => resource?.prepare(id, parts, participants.indexOf(this.#self)))
+  }
+
+  rejected(id: string, missing: string[]): void {
+    this.#owner.caller.rejected(id, missing)
+  }
+
+  decided(entry: Entry): void {
+    const { id } = entry
+    const decision = entry.decision!
+    const { caller, resource } = this.#owner
+    const site = siteOf(entry, this.#self)
+    if (site === undefined) return
+    if (entry.protocol !== 'group') this.coordination.machines.delete(id)
+    this.#effects.push(origin => {
+      // T6: a participant without a vote may hold its part too.
+      if (!site.isDone) resource?.finish(id, outcomeOf(decision))
+      if (site === entry.sites[0]) caller.decided(id, decision, origin)
+    })
+  }
+
+  departed({ id }: Entry, name: string): void {
+    this.#departures.push([id, name])
+  }
+
+  orphaned(entry: Entry): void {
+    this.#host.watch()
+    if (siteOf(entry, this.#self)?.hasVoted === false) this.batcher.add(restoreOf(entry, null))
+  }
+
+  malformed(): void {
+    this.#host.channel.countMalformed()
+  }
+
+  end(): void {
+    this.phase = 'ended'
+    this.#owner.table.observer = undefined
+  }
+
+  /** Takes over what earlier sessions of this name have left unfinished. */
+  #resume(): void {
+    const { table } = this.#owner
+    this.phase = 'open'
+    table.observer = this
+    this.reportDepartures()
+    for (const entry of table.entries.values()) {
+      if (entry.decision !== null) this.decided(entry)
+      else if (entry.isOrphan) this.orphaned(entry)
+      // Presumed abort: the recovering coordinator finds a start record without a decision record.
+      else if (entry.protocol === 'two-phase' && entry.sites[0].name === this.#self)
+        this.batcher.add(['decide', entry.id, departureOf(this.#self)])
+    }
+    this.#host.watch()
+    this.#owner.registered()
+  }
+
+  #tell(to: string, id: string, step: Step): void {
+    const peer = this.#owner.table.members.get(to)
+    if (peer === undefined) return
+    const message: StepMessage = ['step', this.#owner.name, peer.session, this.coordination.index, id, step]
+    this.#host.channel.tell(peer.incarnation, pack(message)).catch(error => isGone(error) || this.#break(error))
+  }
+
+  #break(error?: unknown): void {
+    if (this.phase !== 'ended') this.#owner.broken(error)
+  }
+}

@@ -1,0 +1,59 @@
+import { randomInt } from 'node:crypto'
+import { join } from 'tutti'
+import { transactions } from 'tutti/transactions'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { PipeProcess } from '../../src/cli/demo/stage.js'
+import { runTutti } from './pipe-process.js'
+
+const full = test.runIf(process.env.FULL === '1')
+
+full('a pipe calls and votes; tutti state lists what it leaves in doubt, and forgets it (FULL=1)', async () => {
+  const port = randomInt(20_000, 30_000)
+  const where = ['shop', '--interface', '127.0.0.1', '--port', String(port)]
+  const group = await join('shop', { name: 'a', interface: '127.0.0.1', port, failureTimeoutMs: 10_000, waiting() {} })
+  onTestFinished(() => group.leave())
+  const participant = { prepare: vi.fn(), commit() {}, abort: vi.fn() }
+  const orders = await transactions(group, 'orders', participant)
+  const pipe = new PipeProcess('p', [...where, '--transactions', 'orders', '--participant', '--protocol', 'two-phase'])
+  onTestFinished(() => pipe.kill())
+  const exchange = (command: object, name: string, from = pipe.events.length) => {
+    pipe.write(command)
+    return vi.waitUntil(() => pipe.events.slice(from).find(({ event }) => event === name), { timeout: 30_000 })
+  }
+  const begin = (parts: object) => exchange({ op: 'transaction', id: 'call', parts }, 'prepare')
+
+  const { tx, part } = await begin({ p: { apples: 2 } })
+  expect(part).toEqual({ apples: 2 })
+  for (const bad of [
+    { op: 'vote', tx },
+    { op: 'vote', tx: 'other', yes: true },
+    { op: 'done', tx },
+  ])
+    expect((await exchange(bad, 'error')).code).toBe('ERR_TUTTI_COMMAND')
+  expect((await exchange({ op: 'transaction' }, 'error')).code).toBe('ERR_TUTTI_OPTION')
+  expect(await exchange({ op: 'vote', tx, yes: true }, 'committed')).toMatchObject({ id: 'call', tx })
+  expect((await exchange({ op: 'done', tx, error: 'busy' }, 'commit')).tx).toBe(tx)
+  pipe.write({ op: 'done', tx })
+  expect((await exchange({ op: 'outcome', tx }, 'outcome')).outcome).toBe('committed')
+  const no = { op: 'vote', tx: (await begin({ p: 1 })).tx, yes: false }
+  expect(await exchange(no, 'error')).toMatchObject({ code: 'ERR_TUTTI_TRANSACTION', reason: 'refused', by: 'p' })
+  await expect(orders.transaction({ p: new Map() })).rejects.toThrow('JSON cannot represent')
+
+  const doubtful = await begin({ a: 1, p: 1 })
+  await vi.waitUntil(() => participant.prepare.mock.calls.length)
+  pipe.kill()
+  await expect.poll(() => orders.participants, { timeout: 30_000 }).toEqual(['a'])
+  expect((await runTutti(['state', ...where])).stdout).toMatch(
+    new RegExp(`^${doubtful.tx} +orders +two-phase +in-doubt +p +p$`, 'm'),
+  )
+  expect((await runTutti(['state', ...where, '--forget', 'typo'])).code).toBe(2)
+  expect((await runTutti(['state', ...where, '--forget', 'p'])).stdout).toBe('forgot p in 3 transactions\n')
+  await expect.poll(() => orders.pending()).toEqual([])
+  expect(participant.abort).toHaveBeenCalledOnce()
+})
+
+full('tutti demo commit shows that only two-phase commit blocks (FULL=1)', async () => {
+  const { code, stdout, stderr } = await runTutti(['demo', 'commit', '--json'])
+  expect([code, stderr]).toEqual([0, ''])
+  expect(JSON.parse(stdout).results).toMatchObject([{ blocked: false }, { blocked: true }, { blocked: false }])
+})

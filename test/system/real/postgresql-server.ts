@@ -1,0 +1,80 @@
+import { execFileSync, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { chownSync, existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { type AddressInfo, createServer } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import pg from 'pg'
+import { vi } from 'vitest'
+
+const ROOT = '/usr/lib/postgresql'
+const bin = (existsSync(ROOT) ? readdirSync(ROOT) : [])
+  .map(version => join(ROOT, version, 'bin'))
+  .find(dir => existsSync(join(dir, 'initdb')))
+
+export const hasPostgres = bin !== undefined
+
+/** Debian's PostgreSQL on loopback, with its data in a temporary directory. */
+export class PostgresServer {
+  readonly #dir = mkdtempSync(join(tmpdir(), 'tutti-postgresql-'))
+  /** PostgreSQL does not run as root. */
+  readonly #user = process.getuid!() === 0 ? { uid: idOf('-u'), gid: idOf('-g') } : undefined
+  #port = 0
+  #stop = async (): Promise<void> => {}
+
+  constructor() {
+    if (this.#user !== undefined) chownSync(this.#dir, this.#user.uid, this.#user.gid)
+    const args = ['-D', this.#dir, '-U', 'test', '--auth=trust', '--no-sync', '--no-locale', '-E', 'UTF8']
+    execFileSync(join(bin!, 'initdb'), args, { ...this.#user, cwd: this.#dir })
+  }
+
+  url(database: string): string {
+    return `postgres://test@127.0.0.1:${this.#port}/${database}`
+  }
+
+  /** Starts the server, or restarts it. */
+  async start(preparedMax: number): Promise<void> {
+    await this.#stop()
+    this.#port ||= await freePort()
+    const args = [
+      '-D',
+      this.#dir,
+      '-h',
+      '127.0.0.1',
+      '-p',
+      `${this.#port}`,
+      '-k',
+      '',
+      '-F',
+      `--max_prepared_transactions=${preparedMax}`,
+    ]
+    const server = spawn(join(bin!, 'postgres'), args, { ...this.#user, cwd: this.#dir, stdio: 'ignore' })
+    const exited = once(server, 'exit')
+    this.#stop = async () => {
+      server.kill('SIGINT')
+      await exited
+    }
+    await vi.waitFor(() => this.query('postgres', 'SELECT'), { timeout: 30_000 })
+  }
+
+  async query(database: string, text: string): Promise<Record<string, unknown>[]> {
+    const client = new pg.Client(this.url(database))
+    await client.connect()
+    return (await client.query(text).finally(() => client.end())).rows
+  }
+
+  async remove(): Promise<void> {
+    await this.#stop()
+    rmSync(this.#dir, { recursive: true })
+  }
+}
+
+const idOf = (flag: string): number => Number(execFileSync('id', [flag, 'postgres'], { encoding: 'utf8' }))
+
+async function freePort(): Promise<number> {
+  const server = createServer().listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  const { port } = server.address() as AddressInfo
+  await once(server.close(), 'close')
+  return port
+}

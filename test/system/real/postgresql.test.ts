@@ -1,0 +1,178 @@
+import { type ChildProcess, fork } from 'node:child_process'
+import { randomInt, randomUUID } from 'node:crypto'
+import { once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { postgres, type Work } from 'tutti/postgresql'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { deferred } from '../../../src/async.js'
+import { PROTOCOLS } from '../../../src/commit/decision.js'
+import { examples, killExamples } from '../examples/example.js'
+import { hasPostgres, PostgresServer } from './postgresql-server.js'
+
+const { FULL, SOAK, MUTANT } = process.env
+const ROUNDS = SOAK === '1' ? 30 : 3
+const BANKS = ['east', 'west']
+const PATIENCE = { timeout: 60_000 }
+const scope = "'; DROP TABLE accounts; --"
+const newTx = (signal = new AbortController().signal) => ({
+  id: `${randomUUID()}\\'; DROP TABLE accounts; --`,
+  scope,
+  signal,
+})
+const deposit: Work<number> = (client, cents) =>
+  client.query("UPDATE accounts SET cents = cents + $1 WHERE name = 'ann'", [cents])
+
+function temporaryDir(): string {
+  const dir = mkdtempSync(join(tmpdir(), 'tutti-bank-'))
+  onTestFinished(() => rmSync(dir, { recursive: true, maxRetries: 5 }))
+  return dir
+}
+
+test('postgres refuses wrong arguments', () => {
+  for (const args of [[undefined, deposit], ['', deposit], [{ query() {} }, deposit], [{ max: 1 }, deposit], [{}]])
+    expect(() => Reflect.apply(postgres, null, args)).toThrow(expect.objectContaining({ code: 'ERR_TUTTI_OPTION' }))
+})
+
+describe.runIf(hasPostgres && [FULL, SOAK, MUTANT].includes('1'))('with a PostgreSQL server (FULL=1)', () => {
+  let server: PostgresServer
+  const prepared = () => server.query('east', 'SELECT gid FROM pg_prepared_xacts')
+  const sumOf = async (bank: string) => Number((await server.query(bank, 'SELECT sum(cents) FROM accounts'))[0].sum)
+  const total = async () => (await sumOf('east')) + (await sumOf('west'))
+  const open = async (work = deposit) => {
+    const database = postgres(server.url('east'), work)
+    onTestFinished(() => database.close())
+    await database.recover(scope)
+    return database
+  }
+
+  beforeAll(async () => {
+    server = new PostgresServer()
+    await server.start(100)
+    for (const bank of BANKS) {
+      await server.query('postgres', `CREATE DATABASE ${bank}`)
+      await server.query(
+        bank,
+        `CREATE TABLE accounts (name text PRIMARY KEY, cents int NOT NULL CHECK (cents >= 0));
+         CREATE TABLE bookings (id text PRIMARY KEY);
+         INSERT INTO accounts VALUES ('ann', 100000), ('bob', 100000)`,
+      )
+    }
+  }, 120_000)
+  afterAll(() => server.remove(), 60_000)
+
+  test('a prepare that begins after the abort, or is overtaken by it, holds nothing (T8)', async () => {
+    const [working, resume] = [deferred<void>(), deferred<void>()]
+    const [late, overtaken] = [newTx(), newTx()]
+    const successor = await open()
+    await successor.abort(late)
+    await expect(successor.prepare(1, late)).rejects.toThrow('has aborted already')
+    const paused = await open(async (...args) => {
+      await deposit(...args)
+      working.resolve()
+      await resume.promise
+    })
+    const preparing = paused.prepare(1, overtaken)
+    await working.promise
+    await successor.abort(overtaken)
+    resume.resolve()
+    await expect(preparing).rejects.toThrow()
+    expect(await prepared()).toEqual([])
+  })
+
+  test('a server without prepared transactions gets a clear error', async () => {
+    await server.start(0)
+    await expect(open()).rejects.toThrow('has max_prepared_transactions = 0')
+    await server.start(100)
+  })
+
+  test('a prepared part survives a restart of the server, and commits once', async () => {
+    const [database, tx, before] = [await open(), newTx(), await total()]
+    await database.prepare(5, tx)
+    await server.start(100)
+    expect([await database.recover(scope), await database.recover('other'), await total()]).toEqual([
+      [tx.id],
+      [],
+      before,
+    ])
+    await database.commit(tx)
+    await database.commit(tx)
+    expect(await total()).toBe(before + 5)
+  })
+
+  test('a failed statement is a no even if the application swallows it, and a signal ends the wait for a row', async () => {
+    const careless = await open(client => client.query('SELECT 1 / 0').catch(() => {}))
+    await expect(careless.prepare(1, newTx())).rejects.toThrow('a statement of the part failed')
+    const [database, holder] = [await open(), newTx()]
+    await database.prepare(1, holder)
+    const waiter = newTx(AbortSignal.timeout(200))
+    await expect(database.prepare(1, waiter)).rejects.toMatchObject({ name: 'AbortError' })
+    for (const tx of [waiter, holder, holder]) await database.abort(tx)
+    expect(await prepared()).toEqual([])
+  })
+
+  test('the example of the guide transfers money, and refuses an overdraft', async () => {
+    const [cwd, port, before] = [temporaryDir(), randomInt(20_000, 30_000), await sumOf('west')]
+    onTestFinished(killExamples)
+    const options = { port, failureTimeoutMs: 10_000 }
+    const [east, west] = BANKS.map(bank =>
+      examples({ cwd, join: options, env: { DATABASE_URL: server.url(bank) } })('postgresql/bank.mjs', bank),
+    )
+    await east.shows('type an account')
+    east.type('ann bob 300\nann bob 999999')
+    await east.shows(/committed .*refused by east: .*check constraint/s)
+    expect([await west.end(), await east.end(), await sumOf('west'), await prepared()]).toEqual([
+      0,
+      0,
+      before + 300,
+      [],
+    ])
+  })
+
+  test(`transfers keep the total through ${ROUNDS} rounds of kill -9`, { timeout: 600_000 }, async () => {
+    const [dir, port, before] = [temporaryDir(), randomInt(20_000, 30_000), await total()]
+    const names = ['caller', ...BANKS]
+    const running = new Map<string, ChildProcess>()
+    const confirmed: (string | null)[] = []
+    const start = (name: string, protocol: string): void => {
+      const url = name === 'caller' ? undefined : server.url(name)
+      const settings = { name, port, protocol, url, log: { dir: join(dir, name) } }
+      const child = fork(join(import.meta.dirname, 'postgresql-member.mjs'), [JSON.stringify(settings)], {
+        execArgv: [],
+      })
+      running.set(
+        name,
+        child.on('message', id => confirmed.push(id as string)),
+      )
+    }
+    const kill = (victims: string[]) =>
+      Promise.all(victims.map(name => running.get(name)!.kill('SIGKILL') && once(running.get(name)!, 'exit')))
+    const progress = (goal = confirmed.length + 10) =>
+      expect.poll(() => confirmed.length, PATIENCE).toBeGreaterThan(goal)
+    onTestFinished(async () => void (await kill(names)))
+
+    let inDoubt = 0
+    for (const name of names) start(name, 'group')
+    for (let round = 0; round < ROUNDS; round++) {
+      await progress()
+      await sleep(randomInt(20))
+      const victims = [['caller'], [BANKS[round % 2]], names][round % 3]
+      await kill(victims)
+      inDoubt += (await prepared()).length
+      for (const name of victims) start(name, PROTOCOLS[(1 + round + Math.floor(round / 3)) % 3])
+    }
+    await progress()
+    running.get('caller')!.send('stop')
+    await expect.poll(() => confirmed.at(-1), PATIENCE).toBeNull()
+    await expect.poll(prepared, PATIENCE).toEqual([])
+
+    const [east, west] = await Promise.all(BANKS.map(bank => server.query(bank, 'SELECT id FROM bookings ORDER BY id')))
+    const booked = new Set(east.map(({ id }) => id))
+    expect(await total()).toBe(before)
+    expect(west).toEqual(east)
+    expect(confirmed.slice(0, -1).filter(id => !booked.has(id))).toEqual([])
+    if (SOAK === '1') expect(inDoubt).toBeGreaterThan(0)
+  })
+})
