@@ -118,7 +118,8 @@ test.each([
   sim.partition(['a'])
   await sim.run(partition === 'continue' || isFull ? 3_500 : 1_000)
   expect([await recover(), who('committed')]).toEqual([expected, names])
-  for (const event of history) if (event.type === 'error') expect(event.text).toContain('decided transactions differently')
+  for (const event of history)
+    if (event.type === 'error') expect(event.text).toContain('decided transactions differently')
 })
 
 test('a merge finishes the transactions of the table that it discards', async () => {

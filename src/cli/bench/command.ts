@@ -87,7 +87,16 @@ async function runBench(workloads: readonly Workload[], flags: BenchFlags): Prom
   if (flags.svg !== undefined) await writeFile(flags.svg, reportPicture(output))
 }
 
-function tablesOf({ programs, results, latency, failover, loss, logs, transactions, byzantine }: BenchReport): string[] {
+function tablesOf({
+  programs,
+  results,
+  latency,
+  failover,
+  loss,
+  logs,
+  transactions,
+  byzantine,
+}: BenchReport): string[] {
   const tables: string[] = []
   if (programs.length > 0) tables.push(programTable(programs))
   if (results.length > 0) tables.push(throughputTable(results))

@@ -108,7 +108,6 @@ async function call({ group }: Pipe, fields: Fields, signal: AbortSignal): Promi
   }
 }
 
-
 const namesOf = (members: readonly Member[]): string[] => members.map(({ name }) => name)
 
 const answerFields = ({ from, data, error }: Answer): object =>

@@ -270,7 +270,10 @@ export class TransactionManager implements SessionOwner {
   async #deregister(): Promise<void> {
     const { id } = this.session
     // *open* replaces whichever session of this member the table has by then.
-    const operations: Operation[] = [['open', id, false], ['left', this.#self, id]]
+    const operations: Operation[] = [
+      ['open', id, false],
+      ['left', this.#self, id],
+    ]
     await this.write(packState(operations)).catch(error => isGone(error) || this.#host.context.reporter.alert(error))
     this.#replica.close()
     this.#host.closed(this.name)
