@@ -1,21 +1,25 @@
 import { Adapter, type BroadcastOptions, type Session } from 'socket.io-adapter'
 import type { Cluster, Namespace, Received } from './cluster.js'
-import type { Command, Target } from './command.js'
-import { type Restored, Sessions, type Socket, type SocketNamespace } from './sessions.js'
+import { type Command, decodeCommand, type Target } from './command.js'
+import { Outbox } from './outbox.js'
+import { namesOf, type Packet, type Restored, Sessions, type Socket, type SocketNamespace } from './sessions.js'
+import { encodeValue, shareable } from './values.js'
 
-/** A packet of Socket.IO. Applications send events only. */
-interface Packet {
-  readonly type: number
-  readonly data: readonly unknown[]
-  id?: number
+type Broadcast = Extract<Command, { type: 'broadcast' }>
+
+/** Methods of `Adapter` that its types declare private. */
+interface Internals {
+  apply(opts: BroadcastOptions, each: (socket: Socket) => void): void
+  /** Also adds a WebSocket frame for all recipients to the options. */
+  _encode(packet: Packet, options: object): unknown[]
 }
 
 /** The packet type of events. */
 const EVENT = 2
 /** As in the other adapters of Socket.IO. */
 const TIMEOUT_MS = 5_000
-/** Sockets in one message of an answer. */
-const SOCKETS_MAX = 100
+/** An answer continues in another message beyond this size. */
+const ANSWER_BYTES = 64 * 1024
 
 const targetOf = ({ rooms, except, flags }: BroadcastOptions): Target => ({
   rooms: [...rooms],
@@ -29,24 +33,36 @@ const optionsOf = ({ rooms, except, flags }: Target): BroadcastOptions => ({
   flags,
 })
 
-/** The adapter of one namespace of one server. It sends each command to the cluster, and applies it when it arrives from there. */
+/**
+ * The adapter of one namespace of one server. A call selects and changes this server's sockets at once, and those of
+ * the others when its command arrives. Events are written in the total order everywhere: see Outbox.
+ */
 export class TuttiAdapter extends Adapter implements Namespace {
   readonly name: string
   readonly #nsp: SocketNamespace
   readonly #cluster: Cluster
   /** Undefined if clients cannot recover their connections. */
   readonly #sessions: Sessions | undefined
+  readonly #outbox: Outbox
+  #isClosed = false
 
   constructor(nsp: SocketNamespace, cluster: Cluster) {
     super(nsp)
     this.name = nsp.name
     this.#nsp = nsp
     this.#cluster = cluster
+    this.#outbox = new Outbox(nsp)
     const { connectionStateRecovery } = nsp.server.opts
     if (connectionStateRecovery) this.#sessions = new Sessions(nsp, cluster, connectionStateRecovery)
     cluster.add(this)
     // A client that is connected before the server would miss packets.
-    nsp.use((_, next) => cluster.ready.then(() => next(), next))
+    nsp.use(({ conn }, next) =>
+      cluster.ready.then(() => {
+        // The client keeps its session and tries again, which it would not do after an error.
+        if (this.#isClosed) conn.close()
+        next()
+      }, next),
+    )
   }
 
   /** Number of malformed messages from other members that this server has dropped. */
@@ -55,6 +71,7 @@ export class TuttiAdapter extends Adapter implements Namespace {
   }
 
   override close(): Promise<void> {
+    this.#isClosed = true
     return this.#cluster.remove(this)
   }
 
@@ -65,11 +82,8 @@ export class TuttiAdapter extends Adapter implements Namespace {
   }
 
   override broadcast(packet: Packet, opts: BroadcastOptions): void {
-    const to = targetOf(opts)
-    if (to.flags.local) return super.broadcast(packet, opts)
-    // Acknowledgements return to the server that has sent the packet, so they do not survive the connection.
-    const isKept = !to.flags.volatile && packet.id === undefined
-    this.#send({ type: 'broadcast', nsp: this.name, to, data: packet.data, ackId: packet.id }, isKept)
+    // An acknowledgement belongs to one connection, so such a `socket.emit` concerns no other server.
+    this.#publish(packet, targetOf(opts), this.#select(opts), opts.flags?.local === true || packet.id !== undefined)
   }
 
   override broadcastWithAck(
@@ -79,8 +93,19 @@ export class TuttiAdapter extends Adapter implements Namespace {
     ack: (response: unknown) => void,
   ): void {
     const to = targetOf(opts)
-    if (to.flags.local) return super.broadcastWithAck(packet, opts, clientCountCallback, ack)
-    const { data } = packet
+    const sockets = this.#select(opts)
+    const request = this.#cluster.nextRequest()
+    packet.id = this.#nsp._ids++
+    this.#publish(packet, to, sockets, to.flags.local === true, request)
+    for (const { acks } of sockets) acks.set(packet.id, ack)
+    clientCountCallback(sockets.length)
+    if (to.flags.local) {
+      // Socket.IO waits for a count from every server, even for a local broadcast.
+      void this.serverCount().then(servers => {
+        for (let i = 1; i < servers; i++) clientCountCallback(0)
+      })
+      return
+    }
     const counted = new Set<string>()
     // Each server answers with the number of its clients, and then with an array for each response.
     const answered = (value: unknown, server: string) => {
@@ -89,32 +114,32 @@ export class TuttiAdapter extends Adapter implements Namespace {
       counted.add(server)
       clientCountCallback(Number(value ?? 0))
     }
-    const commandOf = (request: number) => ({ type: 'broadcast', nsp: this.name, to, data, request }) as const
     // Socket.IO reports the timeout to the application.
-    this.#cluster.ask('all', to.flags.timeout ?? TIMEOUT_MS, commandOf, answered).catch(() => {})
+    this.#cluster.collect(request, to.flags.timeout ?? TIMEOUT_MS, answered).catch(() => {})
   }
 
   override addSockets(opts: BroadcastOptions, rooms: string[]): void {
-    if (opts.flags?.local) return super.addSockets(opts, rooms)
-    this.#send({ type: 'join', nsp: this.name, to: targetOf(opts), rooms }, true)
+    if (!opts.flags?.local) this.#cluster.send({ type: 'join', nsp: this.name, to: targetOf(opts), rooms }, true)
+    super.addSockets(opts, rooms)
   }
 
   override delSockets(opts: BroadcastOptions, rooms: string[]): void {
-    if (opts.flags?.local) return super.delSockets(opts, rooms)
-    this.#send({ type: 'leave', nsp: this.name, to: targetOf(opts), rooms }, true)
+    if (!opts.flags?.local) this.#cluster.send({ type: 'leave', nsp: this.name, to: targetOf(opts), rooms }, true)
+    super.delSockets(opts, rooms)
   }
 
   override disconnectSockets(opts: BroadcastOptions, close: boolean): void {
-    if (opts.flags?.local) return super.disconnectSockets(opts, close)
-    this.#send({ type: 'disconnect', nsp: this.name, to: targetOf(opts), close }, true)
+    if (!opts.flags?.local) this.#cluster.send({ type: 'disconnect', nsp: this.name, to: targetOf(opts), close }, true)
+    super.disconnectSockets(opts, close)
   }
 
   override async fetchSockets(opts: BroadcastOptions): Promise<unknown[]> {
     const to = targetOf(opts)
     if (to.flags.local) return super.fetchSockets(opts)
-    const sockets: unknown[] = []
-    const commandOf = (request: number) => ({ type: 'fetch', nsp: this.name, to, request }) as const
-    await this.#cluster.ask('all', to.flags.timeout ?? TIMEOUT_MS, commandOf, value => {
+    const sockets: unknown[] = this.#select(opts)
+    const request = this.#cluster.nextRequest()
+    this.#cluster.send({ type: 'fetch', nsp: this.name, to, request }, false)
+    await this.#cluster.collect(request, to.flags.timeout ?? TIMEOUT_MS, value => {
       if (Array.isArray(value)) sockets.push(...value)
     })
     return sockets
@@ -122,12 +147,13 @@ export class TuttiAdapter extends Adapter implements Namespace {
 
   override serverSideEmit(packet: unknown[]): void {
     const ack = packet.at(-1)
-    if (typeof ack !== 'function') return this.#send({ type: 'emit', nsp: this.name, data: packet }, true)
+    if (typeof ack !== 'function') return this.#cluster.send({ type: 'emit', nsp: this.name, data: packet }, true)
     const data = packet.slice(0, -1)
     const responses: unknown[] = []
-    const commandOf = (request: number) => ({ type: 'emit', nsp: this.name, data, request }) as const
+    const request = this.#cluster.nextRequest()
+    this.#cluster.send({ type: 'emit', nsp: this.name, data, request }, false)
     this.#cluster
-      .ask('others', TIMEOUT_MS, commandOf, value => {
+      .collect(request, TIMEOUT_MS, value => {
         if (Array.isArray(value)) responses.push(value[0])
       })
       .then(
@@ -137,6 +163,9 @@ export class TuttiAdapter extends Adapter implements Namespace {
   }
 
   override addAll(id: string, rooms: Set<string>): void {
+    // A socket joins its own room at the moment when it connects.
+    const socket = this.#nsp.sockets.get(id)
+    if (socket?.recovered) this.#outbox.recovered(socket)
     super.addAll(id, rooms)
     this.#sessions?.changed(id)
   }
@@ -152,18 +181,24 @@ export class TuttiAdapter extends Adapter implements Namespace {
   }
 
   override persistSession(session: Session): void {
+    const socket = this.#nsp.sockets.get(session.sid)
+    if (socket !== undefined) this.#outbox.lost(socket)
     this.#sessions?.lost(session)
   }
 
-  override restoreSession(pid: string, offset: string): Promise<Restored> {
-    return this.#sessions!.restore(pid, offset)
+  override async restoreSession(pid: string, offset: string): Promise<Restored> {
+    const restored = await this.#sessions!.restore(pid, offset)
+    if (this.#isClosed) throw new Error('the server is closing')
+    return restored
   }
 
   /** See Namespace. */
-  deliver({ command, from, isOwn, token }: Received): void {
+  deliver({ command, from, isOwn }: Received): void {
+    if (command.type === 'restore') return this.#sessions?.moved(command.pid)
+    if (isOwn) return
     switch (command.type) {
       case 'broadcast':
-        return this.#broadcast(command, from, token)
+        return this.#broadcast(command, from)
       case 'join':
         return super.addSockets(optionsOf(command.to), [...command.rooms])
       case 'leave':
@@ -171,13 +206,9 @@ export class TuttiAdapter extends Adapter implements Namespace {
       case 'disconnect':
         return super.disconnectSockets(optionsOf(command.to), command.close)
       case 'fetch':
-        return void this.#describe(command.to, command.request, from, isOwn)
+        return this.#describe(command.to, command.request, from)
       case 'emit':
-        if (!isOwn) this.#emitServerSide(command.data, command.request, from)
-        return
-      case 'restore':
-        this.#sessions?.moved(command.pid)
-        return this.#cluster.answer(from, { request: command.request, isLast: true })
+        return this.#emitServerSide(command.data, command.request, from)
     }
   }
 
@@ -190,15 +221,57 @@ export class TuttiAdapter extends Adapter implements Namespace {
   missed(): void {
     for (const { id, conn } of this.#nsp.sockets.values()) {
       this.#sessions?.end(id)
-      conn.close()
+      conn.close(true)
     }
   }
 
-  #broadcast({ to, data, ackId, request }: Extract<Command, { type: 'broadcast' }>, from: string, token: number): void {
-    if (request !== undefined) return this.#broadcastWithAck(to, data, request, from)
+  /** See Namespace. */
+  isolated(): void {
+    this.#outbox.flush()
+  }
+
+  #select(opts: BroadcastOptions): Socket[] {
+    const sockets: Socket[] = []
+    ;(this as unknown as Internals).apply(opts, socket => sockets.push(socket))
+    return sockets
+  }
+
+  /** Sends an event of this server to these sockets and, unless it is local, to the other servers. */
+  #publish(packet: Packet, to: Target, sockets: readonly Socket[], isLocal: boolean, request?: number): void {
+    const { id } = packet
+    const bytes = this.#cluster.encode({ type: 'broadcast', nsp: this.name, to, data: packet.data, request })
+    if (bytes === undefined) return
+    // From the bytes, because the application may change the data after its call.
+    const write = (recipients: readonly Socket[]) => {
+      if (recipients.length > 0) this.#write(recipients, decodeCommand(bytes) as Broadcast, id)
+    }
+    const isKept = !to.flags.volatile && id === undefined
+    if (isLocal) this.#outbox.follow(sockets, write)
+    else this.#cluster.sendEncoded(bytes, isKept, this.#outbox.hold(sockets, isKept ? to : undefined, write))
+    for (const socket of sockets) socket.notifyOutgoingListeners(packet)
+  }
+
+  #write(sockets: readonly Socket[], { to, data }: Broadcast, id: number | undefined): void {
     // The client returns the last argument of the last event when it recovers its connection.
-    const hasOffset = this.#sessions !== undefined && ackId === undefined
-    super.broadcast({ type: EVENT, data: hasOffset ? [...data, String(token)] : data, id: ackId }, optionsOf(to))
+    const hasOffset = this.#sessions !== undefined && id === undefined
+    const packet = { type: EVENT, nsp: this.name, data: hasOffset ? [...data, String(this.#cluster.token)] : data, id }
+    const options = { preEncoded: true, volatile: to.flags.volatile, compress: to.flags.compress }
+    try {
+      const parts = (this as unknown as Internals)._encode(packet, options)
+      for (const { client } of sockets) client.writeToEngine(parts, options)
+    } catch (error) {
+      // The call has returned long ago, so the application could not catch an error of the parser.
+      this.#cluster.report(error)
+    }
+  }
+
+  /** Writes the event of another server. */
+  #broadcast(command: Broadcast, from: string): void {
+    const { to, data, ackId, request } = command
+    if (request !== undefined) return this.#broadcastWithAck(to, data, request, from)
+    const sockets = this.#select(optionsOf(to)).concat(this.#outbox.closing(to))
+    if (sockets.length > 0) this.#write(sockets, command, ackId)
+    for (const socket of sockets) socket.notifyOutgoingListeners({ type: EVENT, data })
   }
 
   /** Answers with the number of clients, and then with each of their responses. */
@@ -213,7 +286,7 @@ export class TuttiAdapter extends Adapter implements Namespace {
     }
     const ack = (response: unknown) => {
       responses++
-      answer([response])
+      answer(response === undefined ? [] : [response])
     }
     super.broadcastWithAck(packet, optionsOf(to), count, ack)
     const forget = () => {
@@ -222,15 +295,29 @@ export class TuttiAdapter extends Adapter implements Namespace {
     if (clients > 0) setTimeout(forget, to.flags.timeout ?? TIMEOUT_MS).unref()
   }
 
-  /** Answers with the sockets of this server: itself with the sockets, others with their descriptions. */
-  async #describe(to: Target, request: number, from: string, isOwn: boolean): Promise<void> {
-    const sockets: Socket[] = await super.fetchSockets(optionsOf(to))
-    let at = 0
-    do {
-      const part = sockets.slice(at, at + SOCKETS_MAX)
-      at += SOCKETS_MAX
-      this.#cluster.answer(from, { request, isLast: at >= sockets.length, value: isOwn ? part : part.map(describe) })
-    } while (at < sockets.length)
+  /** Answers with descriptions of this server's sockets. */
+  #describe(to: Target, request: number, from: string): void {
+    const { report } = this.#cluster
+    const part: unknown[] = []
+    let bytes = 0
+    for (const { id, handshake, rooms, data } of this.#select(optionsOf(to))) {
+      const description = {
+        id,
+        // The session store of some applications contains itself.
+        handshake: {
+          auth: {},
+          ...(shareable({ ...handshake, sessionStore: undefined }, 'socket.handshake', report) as object),
+        },
+        rooms: namesOf(rooms),
+        data: shareable(data, 'socket.data', report),
+      }
+      part.push(description)
+      bytes += encodeValue(description).length
+      if (bytes < ANSWER_BYTES) continue
+      this.#cluster.answer(from, { request, isLast: false, value: part.splice(0) })
+      bytes = 0
+    }
+    this.#cluster.answer(from, { request, isLast: true, value: part })
   }
 
   #emitServerSide(data: readonly unknown[], request: number | undefined, from: string): void {
@@ -243,16 +330,4 @@ export class TuttiAdapter extends Adapter implements Namespace {
     }
     this.#nsp._onServerSideEmit([...data, ack])
   }
-
-  #send(command: Command, isKept: boolean): void {
-    void this.#cluster.send(command, isKept)
-  }
 }
-
-/** The session store of some applications contains itself. */
-const describe = ({ id, handshake, rooms, data }: Socket) => ({
-  id,
-  handshake: { ...handshake, sessionStore: undefined },
-  rooms: [...rooms],
-  data,
-})

@@ -1,4 +1,3 @@
-import { randomBytes } from 'node:crypto'
 import { performance } from 'node:perf_hooks'
 import { emitWarning } from 'node:process'
 import { setTimeout } from 'node:timers/promises'
@@ -6,6 +5,7 @@ import { type Channel, type Group, type Replica, TuttiError } from 'tutti'
 import { type Answer, type Command, decodeAnswer, decodeCommand, encodeAnswer, encodeCommand } from './command.js'
 import { History } from './history.js'
 import { type Answered, Requests } from './requests.js'
+import { type Change, isMissing, SendQueue } from './send-queue.js'
 
 /** The adapter of a namespace, as the cluster sees it. */
 export interface Namespace {
@@ -16,6 +16,8 @@ export interface Namespace {
   missed(): void
   /** The others have dropped the sessions of this server. */
   renewed(): void
+  /** This server no longer waits for the group to order its commands. */
+  isolated(): void
 }
 
 export interface ClusterOptions {
@@ -29,24 +31,18 @@ export interface ClusterOptions {
   readonly keepMs: number
 }
 
-/** A command as bytes. Servers keep it if it has an id. `isRepeated`: they may have received it before. */
-type Change = readonly [id: string | null, isRepeated: boolean, command: Uint8Array]
-
 export interface Received {
   readonly command: Command
   /** Incarnation of the sender. */
   readonly from: string
   /** This server has sent the command. */
   readonly isOwn: boolean
-  /** The place of the command in the order. */
-  readonly token: number
 }
 
 /** How long `close` waits for the others. */
 const CLOSE_MS = 2_000
-
-const isMissing = (error: unknown) =>
-  error instanceof TuttiError && (error.code === 'ERR_TUTTI_EXCLUDED' || error.code === 'ERR_TUTTI_FATE_UNKNOWN')
+/** How long an error is not reported again. */
+const REPORT_MS = 60_000
 
 /** Connects the namespaces of this server with those of the others. All servers apply all commands in one order. */
 export class Cluster {
@@ -68,19 +64,22 @@ export class Cluster {
   #history: History | undefined
   /** Token of the last command that this server has received. */
   #token = 0
-  readonly #idPrefix = randomBytes(6).toString('base64')
-  #lastNumber = 0
-  /** By id: kept commands of this server that have not come back. */
-  #unconfirmed = new Map<string, Uint8Array>()
+  /** The id of the last change, if this server has sent it. */
+  #returned: unknown
+  #lastRequest = 0
+  readonly #queue = new SendQueue(
+    change => this.#submit(change),
+    error => this.report(error),
+  )
   /** Ids of commands that this server has delivered, and the others may receive later. */
   #orphans = new Set<string>()
-  #lastReport: string | undefined
+  readonly #reportedAtMs = new Map<string, number>()
 
   constructor(group: Promise<Group>, options: ClusterOptions) {
     this.#options = options
     this.#opened = this.#open(group)
     this.#ready = this.#opened.then(replica => this.#announce(replica))
-    this.#ready.catch(error => this.#report(error))
+    this.#ready.catch(error => this.#failed(error))
   }
 
   /** Resolves when the others know this server. Rejects if it could not join the group. */
@@ -91,6 +90,11 @@ export class Cluster {
   /** Undefined until this server has joined the group. */
   get history(): History | undefined {
     return this.#history
+  }
+
+  /** The place of the last received command in the order. */
+  get token(): number {
+    return this.#token
   }
 
   /** Incarnations of the servers. Wait for `ready` before. */
@@ -108,7 +112,8 @@ export class Cluster {
     if (this.#namespaces.get(namespace.name) === namespace) this.#namespaces.delete(namespace.name)
     if (this.#namespaces.size > 0) return
     const leave = async (replica: Replica<History, Change>) => {
-      await replica.send([null, false, encodeCommand({ type: 'close', nsp: '' })]).catch(() => {})
+      await new Promise<void>(resolve => this.#queue.add(encodeCommand({ type: 'close', nsp: '' }), false, resolve))
+      this.#group?.off('quorum', this.#quorumChanged).off('left', this.#isolate)
       replica.close()
       this.#channel?.close()
     }
@@ -119,39 +124,52 @@ export class Cluster {
   /**
    * Sends a command to all servers, and to this one.
    * @param isKept  a server that misses it receives it later, and so does a client that returns
-   * @returns a promise that never rejects. If the cluster is safe, it resolves when this server has applied the command, otherwise when that is on its way
+   * @param done  called at the command's place in the order, or when it has failed
    */
-  send(command: Command, isKept: boolean): Promise<void> {
-    const bytes = encodeCommand(command)
-    if (this.#isAlone) {
-      this.#deliver({ command: decodeCommand(bytes)!, from: this.#self, isOwn: true, token: this.#token })
-      return Promise.resolve()
-    }
-    const id = isKept ? `${this.#idPrefix}${++this.#lastNumber}` : null
-    if (id !== null) this.#unconfirmed.set(id, bytes)
-    return this.#submit([id, false, bytes])
+  send(command: Command, isKept: boolean, done?: () => void): void {
+    const bytes = this.encode(command)
+    if (bytes === undefined) done?.()
+    else this.sendEncoded(bytes, isKept, done)
   }
 
-  /** Asks servers, and resolves when all have answered or left. See Requests. */
-  async ask(
-    servers: 'all' | 'others' | 'self',
-    timeoutMs: number,
-    commandOf: (request: number) => Command,
-    answered: Answered,
-  ): Promise<void> {
-    // Without this condition, a later command could overtake this one.
+  /** Like `send`, for the result of `encode`. */
+  sendEncoded(bytes: Uint8Array, isKept: boolean, done?: () => void): void {
+    if (!this.#isAlone) return this.#queue.add(bytes, isKept, done)
+    this.#isolate()
+    done?.()
+  }
+
+  /** Throws for a mistake of the application. Reports data that a client may have sent, and returns undefined. */
+  encode(command: Command): Uint8Array | undefined {
+    try {
+      return encodeCommand(command)
+    } catch (error) {
+      if (!(error instanceof TuttiError)) throw error
+      this.report(error)
+      return undefined
+    }
+  }
+
+  /** The number for a command that the other servers answer. */
+  nextRequest(): number {
+    return ++this.#lastRequest
+  }
+
+  /** Resolves when all other servers have answered a request that was just sent, or have left. See Requests. */
+  async collect(request: number, timeoutMs: number, answered: Answered): Promise<void> {
     if (!this.#isReady) await this.ready
-    const asked = this.servers.filter(server => servers === 'all' || (server === this.#self) === (servers === 'self'))
-    await this.#requests.ask(asked, timeoutMs, request => void this.send(commandOf(request), false), answered)
+    const others = this.servers.filter(server => server !== this.#self)
+    await this.#requests.ask(others, timeoutMs, request, answered)
   }
 
   /** Answers a request. @param to  incarnation of the server that has sent it */
   answer(to: string, answer: Answer): void {
-    if (to === this.#self) return this.#requests.answer(to, answer)
     const member = this.#group?.view.members.find(({ incarnation }) => incarnation === to)
     if (member === undefined) return
-    // If the other server has left meanwhile, it needs no answer.
-    this.#channel?.tell(member, bytesOf(answer)).catch(() => {})
+    this.#channel?.tell(member, bytesOf(answer)).catch(error => {
+      // If the other server has left meanwhile, it needs no answer.
+      if (this.#isMember(to) && !isMissing(error) && error.code !== 'ERR_TUTTI_NOT_MEMBER') this.report(error)
+    })
   }
 
   get #isAlone(): boolean {
@@ -170,6 +188,7 @@ export class Cluster {
     const { name, keepMs } = this.#options
     const group = await joining
     this.#group = group
+    group.on('quorum', this.#quorumChanged).on('left', this.#isolate)
     const channel = group.channel(`socket.io ${name}`)
     channel.on('told', ({ from, data }) => {
       const answer = decodeAnswer(data)
@@ -188,8 +207,14 @@ export class Cluster {
       snapshot: history => history.snapshot(performance.now()),
       restore: parts => History.restore(Buffer.concat(parts), keepMs, performance.now()),
     })
-    replica.on('change', () => this.#received !== undefined && this.#deliver(this.#received))
-    replica.on('replaced', history => this.#replaced(history))
+    replica.on('change', () => {
+      if (this.#received !== undefined) this.#deliver(this.#received)
+      this.#queue.settle(this.#returned)
+    })
+    replica.on('replaced', history => {
+      this.#replaced(history)
+      if (this.#isReady) this.#renew(replica)
+    })
     this.#replica = replica
     this.#history = replica.state
     return replica
@@ -201,10 +226,29 @@ export class Cluster {
     this.#history?.keep(isMember, performance.now())
     this.#requests.keep(isMember)
     if (!isNewLife || this.#replica === undefined) return
-    this.#isReady = false
     this.#requests.fail(new Error('the group has excluded this server: try again'))
-    this.#ready = this.#announce(this.#replica)
-    this.#ready.catch(error => this.#report(error))
+    this.#renew(this.#replica)
+  }
+
+  readonly #quorumChanged = (): void => {
+    if (this.#isAlone) this.#isolate()
+  }
+
+  readonly #isolate = (): void => {
+    for (const namespace of this.#namespaces.values()) namespace.isolated()
+  }
+
+  #renew(replica: Replica<History, Change>): void {
+    this.#isReady = false
+    this.#queue.pause()
+    this.#ready = this.#announce(replica)
+    this.#ready.catch(error => this.#failed(error))
+  }
+
+  /** This server cannot enter the cluster. Its commands fail too, instead of piling up. */
+  #failed(error: unknown): void {
+    this.#queue.resume()
+    this.report(error)
   }
 
   /** Makes this server known to the others, and sends the commands again that may be lost. */
@@ -216,26 +260,21 @@ export class Cluster {
       throw error
     }
     this.#isReady = true
-    for (const [id, bytes] of this.#unconfirmed) void this.#submit([id, true, bytes])
+    this.#queue.resume()
     for (const namespace of this.#namespaces.values()) namespace.renewed()
   }
 
   async #submit(change: Change): Promise<void> {
-    try {
-      const replica = this.#replica ?? (await this.#opened)
-      await replica.send(change, { safe: this.#options.isSafe })
-    } catch (error) {
-      if (isMissing(error)) return
-      if (change[0] !== null) this.#unconfirmed.delete(change[0])
-      this.#report(error)
-    }
+    const replica = this.#replica ?? (await this.#opened)
+    await replica.send(change, { safe: this.#options.isSafe })
   }
 
   /** Adds a change to the history. Returns its command; undefined if it is malformed, or was received before. */
   #add(history: History, change: unknown, from: string, token: number): Received | undefined {
     const [id, isRepeated, bytes]: unknown[] = Array.isArray(change) ? change : []
     const isKept = typeof id === 'string'
-    if (isKept) this.#unconfirmed.delete(id)
+    const isOwn = isKept ? this.#queue.isOwn(id) : from === this.#self
+    this.#returned = isOwn ? id : undefined
     const command = decodeCommand(bytes)
     if (command === undefined) {
       this.malformed++
@@ -246,18 +285,13 @@ export class Cluster {
     if (!isKept) {
       history.change(command, from, atMs)
       if (command.type === 'close') this.#requests.keep(server => server !== from)
-      return { command, from, isOwn: from === this.#self, token }
+      return { command, from, isOwn }
     }
     if (isRepeated && history.has(id)) return undefined
-    history.add({ id, from, token, command, bytes: (bytes as Uint8Array).length, atMs })
+    history.add({ id, from, token, command, bytes: bytes as Uint8Array, atMs })
     // The clients of this server have it already.
     if (this.#orphans.delete(id)) return undefined
-    return { command, from, isOwn: this.#isOwn(id), token }
-  }
-
-  /** Whether this server has sent the command with that id, perhaps under another incarnation. */
-  #isOwn(id: string): boolean {
-    return id.startsWith(this.#idPrefix)
+    return { command, from, isOwn }
   }
 
   /** The group has continued without this server, or two groups have merged. This server has the history of the others now. */
@@ -269,25 +303,23 @@ export class Cluster {
       return
     }
     const { missed, orphans } = difference
-    for (const entry of missed) {
-      this.#unconfirmed.delete(entry.id)
-      this.#deliver({ ...entry, isOwn: this.#isOwn(entry.id) })
+    for (const { id, from, token, command } of missed) {
+      this.#token = token
+      this.#deliver({ command, from, isOwn: this.#queue.isOwn(id) })
+      this.#queue.settle(id)
     }
-    const own = orphans.filter(({ id }) => this.#isOwn(id))
-    this.#unconfirmed = new Map([
-      ...own.map(({ id, command }) => [id, encodeCommand(command)] as const),
-      ...this.#unconfirmed,
-    ])
+    for (const { id, bytes } of orphans) if (this.#queue.isOwn(id)) this.#queue.orphaned(id, bytes)
     this.#orphans = new Set(orphans.map(({ id }) => id))
   }
 
   #deliver(received: Received): void {
-    const { command, from } = received
+    const { command, from, isOwn } = received
     const namespace = this.#namespaces.get(command.nsp)
     try {
       if (namespace !== undefined) namespace.deliver(received)
-      else if ('request' in command && command.request !== undefined)
-        this.answer(from, { request: command.request, isLast: true })
+      // The value says that no client will respond to a broadcast.
+      else if (!isOwn && 'request' in command && command.request !== undefined)
+        this.answer(from, { request: command.request, isLast: true, value: 0 })
     } catch (error) {
       // A listener of the application threw. The next commands must reach this server anyway.
       queueMicrotask(() => {
@@ -296,13 +328,16 @@ export class Cluster {
     }
   }
 
-  /** Reports an error once, because it may concern each command that follows. */
-  #report(error: unknown): void {
+  /** Reports each kind of error once a minute, because it may concern each command that follows. */
+  readonly report = (error: unknown): void => {
     const code = error instanceof TuttiError ? error.code : String(error)
     // The application has left the group.
     if (error instanceof TuttiError && code === 'ERR_TUTTI_LEFT' && error.cause === undefined) return
-    if (code === this.#lastReport) return
-    this.#lastReport = code
+    const kind = code === 'ERR_TUTTI_OPTION' ? String(error) : code
+    const nowMs = performance.now()
+    for (const [each, atMs] of this.#reportedAtMs) if (nowMs - atMs > REPORT_MS) this.#reportedAtMs.delete(each)
+    if (this.#reportedAtMs.has(kind)) return
+    this.#reportedAtMs.set(kind, nowMs)
     if (error instanceof TuttiError && this.#group?.listenerCount('error')) this.#group.emit('error', error)
     else emitWarning(error as Error)
   }

@@ -1,5 +1,5 @@
-import { Decoder, Encoder } from '@msgpack/msgpack'
 import type { BroadcastOptions } from 'socket.io-adapter'
+import { decodeValues, encodeValue, isObject } from './values.js'
 
 /** The sockets to which a command applies, as `BroadcastOptions` without sets. */
 export interface Target {
@@ -7,6 +7,11 @@ export interface Target {
   readonly except: readonly string[]
   readonly flags: NonNullable<BroadcastOptions['flags']>
 }
+
+/** Whether the target includes a socket in these rooms. */
+export const matches = (to: Target, rooms: readonly string[]): boolean =>
+  (to.rooms.length === 0 || rooms.some(room => to.rooms.includes(room))) &&
+  !rooms.some(room => to.except.includes(room))
 
 /** The state of a client's connection, with which it can continue at another server. */
 export interface Session {
@@ -23,7 +28,7 @@ export type Command = { readonly nsp: string } & (
       readonly type: 'broadcast'
       readonly to: Target
       readonly data: readonly unknown[]
-      /** Number of the acknowledgement that the client returns to its own server. */
+      /** Number of the acknowledgement that the client returns to its own server. Only release 0.1 sends it. */
       readonly ackId?: number | undefined
       readonly request?: number | undefined
     }
@@ -54,7 +59,6 @@ type Checks = Readonly<Record<string, Check>>
 const isText: Check = value => typeof value === 'string'
 const isFlag: Check = value => typeof value === 'boolean'
 const isNumber: Check = value => typeof value === 'number'
-const isObject = (value: unknown): value is Record<string, unknown> => typeof value === 'object' && value !== null
 const maybe =
   (check: Check): Check =>
   value =>
@@ -88,13 +92,9 @@ const isCommand = (value: unknown): value is Command =>
   Object.hasOwn(COMMANDS, String(value.type)) &&
   COMMANDS[value.type as Command['type']](value)
 
-/** Shared, because each encoder allocates a buffer of its own. */
-const encoder = new Encoder({ ignoreUndefined: true, maxDepth: 10_000 })
-const decoder = new Decoder()
-
 /** @throws if the command contains a value that no client can receive either, such as a bigint */
-export const encodeCommand = (command: Command): Uint8Array => encoder.encode(plain(command))
-export const encodeAnswer = (answer: Answer): Uint8Array => encoder.encode(plain(answer))
+export const encodeCommand = (command: Command): Uint8Array => encodeValue(command)
+export const encodeAnswer = (answer: Answer): Uint8Array => encodeValue(answer)
 
 /** The command; undefined if the bytes are malformed. */
 export const decodeCommand = (bytes: unknown): Command | undefined => decodeChecked(bytes, isCommand)
@@ -103,19 +103,9 @@ export const decodeAnswer = (bytes: unknown): Answer | undefined =>
 
 function decodeChecked<T>(bytes: unknown, check: (value: unknown) => value is T): T | undefined {
   try {
-    const value = decoder.decode(bytes as Uint8Array)
-    return check(value) ? value : undefined
+    const [value, ...rest] = decodeValues(bytes as Uint8Array)
+    return rest.length === 0 && check(value) ? value : undefined
   } catch {
     return undefined
   }
-}
-
-/** The value as JSON has it, because clients receive JSON. Binary data and dates remain. */
-function plain(value: unknown): unknown {
-  if (typeof value === 'function' || typeof value === 'symbol') return undefined
-  if (!isObject(value) || ArrayBuffer.isView(value) || value instanceof Date) return value
-  if (value instanceof ArrayBuffer) return new Uint8Array(value)
-  if (typeof value.toJSON === 'function') return plain(value.toJSON())
-  if (Array.isArray(value)) return value.map(plain)
-  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, plain(item)]))
 }

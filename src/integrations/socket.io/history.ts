@@ -1,5 +1,5 @@
-import { decodeMulti, encode } from '@msgpack/msgpack'
-import { type Command, decodeCommand, encodeCommand, type Session } from './command.js'
+import { type Command, decodeCommand, type Session } from './command.js'
+import { decodeValues, encodeValue } from './values.js'
 
 /** Commands are dropped beyond this size, the oldest first. */
 const BYTES_MAX = 64 * 1024 * 1024
@@ -13,7 +13,7 @@ export interface Entry {
   /** The token of its message: its place in the order of all commands. */
   readonly token: number
   readonly command: Command
-  readonly bytes: number
+  readonly bytes: Uint8Array
   /** When this server received it. */
   readonly atMs: number
 }
@@ -58,7 +58,7 @@ export class History {
 
   add(entry: Entry): void {
     this.#entries.push(entry)
-    this.#bytes += entry.bytes
+    this.#bytes += entry.bytes.length
     if (entry.atMs >= this.#pruneAtMs || this.#bytes > BYTES_MAX) this.#prune(entry.atMs)
   }
 
@@ -124,10 +124,10 @@ export class History {
     const state: State = { before: this.#before, cut: this.#cut, servers: [...this.servers], connected, lost }
     const entries = [...this.#entries]
     return (function* () {
-      yield encode(state)
-      for (const { id, from, token, command, atMs } of entries) {
-        const row: Row = [id, from, token, nowMs - atMs, encodeCommand(command)]
-        yield encode(row)
+      yield encodeValue(state)
+      for (const { id, from, token, bytes, atMs } of entries) {
+        const row: Row = [id, from, token, nowMs - atMs, bytes]
+        yield encodeValue(row)
       }
     })()
   }
@@ -135,10 +135,10 @@ export class History {
   /** The reverse of `snapshot`. */
   static restore(bytes: Uint8Array, keepMs: number, nowMs: number): History {
     const history = new History(keepMs)
-    const [state, ...rows] = decodeMulti(bytes) as Iterable<unknown> as [State, ...Row[]]
+    const [state, ...rows] = decodeValues(bytes) as [State, ...Row[]]
     for (const [id, from, token, ageMs, bytes] of rows) {
       const command = decodeCommand(bytes)
-      if (command !== undefined) history.add({ id, from, token, command, bytes: bytes.length, atMs: nowMs - ageMs })
+      if (command !== undefined) history.add({ id, from, token, command, bytes, atMs: nowMs - ageMs })
     }
     if (history.#before === '') history.#before = state.before
     history.#cut = Math.max(history.#cut, state.cut)
@@ -175,9 +175,10 @@ export class History {
     for (const entry of this.#entries) {
       const isBeyond = this.#bytes > bytesMax
       if (!isBeyond && !isOld(entry)) break
-      if (isBeyond) this.#cut = entry.token
+      // Once a later entry expires, those that lacked space would have too, so a quiet client can recover again.
+      this.#cut = isOld(entry) ? 0 : entry.token
       this.#before = entry.id
-      this.#bytes -= entry.bytes
+      this.#bytes -= entry.bytes.length
       dropped++
     }
     this.#entries.splice(0, dropped)

@@ -1,6 +1,6 @@
 import type { Answer } from './command.js'
 
-/** Receives a part of the answer of a server; undefined: the server has left the group before its answer was complete. */
+/** Receives a part of the answer of a server; undefined: the server has left the group, or has nothing to say. */
 export type Answered = (value: unknown, server: string) => void
 
 interface Request {
@@ -13,23 +13,15 @@ interface Request {
 /** The requests of this server that others have not answered completely. */
 export class Requests {
   readonly #open = new Map<number, Request>()
-  #last = 0
 
   /**
    * Resolves when all servers have answered or left.
-   * @param send  sends the request with this number
    * @throws Error after the timeout, or if a server could not answer
    */
-  ask(
-    servers: Iterable<string>,
-    timeoutMs: number,
-    send: (request: number) => void,
-    answered: Answered,
-  ): Promise<void> {
+  ask(servers: Iterable<string>, timeoutMs: number, request: number, answered: Answered): Promise<void> {
     const missing = new Set(servers)
     if (missing.size === 0) return Promise.resolve()
     return new Promise((resolve, reject) => {
-      const request = ++this.#last
       const asked = missing.size
       const late = () =>
         settle(new Error(`timeout reached: only ${asked - missing.size} responses received out of ${asked}`))
@@ -41,11 +33,6 @@ export class Requests {
         else reject(error)
       }
       this.#open.set(request, { missing, answered, settle })
-      try {
-        send(request)
-      } catch (error) {
-        settle(error as Error)
-      }
     })
   }
 
@@ -54,7 +41,7 @@ export class Requests {
     const open = this.#open.get(request)
     if (open === undefined || !open.missing.has(server)) return
     if (error !== undefined) return open.settle(new Error(error))
-    if (value !== undefined) open.answered(value, server)
+    open.answered(value, server)
     if (isLast) this.#complete(open, server)
   }
 

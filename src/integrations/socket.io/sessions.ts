@@ -1,7 +1,16 @@
 import { performance } from 'node:perf_hooks'
 import type { Cluster } from './cluster.js'
-import type { Command, Session } from './command.js'
+import { type Command, matches, type Session, type Target } from './command.js'
 import type { Entry } from './history.js'
+import { copyValue, shareable } from './values.js'
+
+/** A packet of Socket.IO. */
+export interface Packet {
+  readonly type: number
+  readonly data: readonly unknown[]
+  readonly nsp?: string
+  id?: number | undefined
+}
 
 /** The parts of a socket of this server that the adapter uses. */
 export interface Socket {
@@ -11,7 +20,12 @@ export interface Socket {
   readonly rooms: ReadonlySet<string>
   readonly data: unknown
   readonly acks: Map<number, unknown>
-  readonly conn: { close(): void }
+  readonly recovered: boolean
+  readonly conn: { close(discard?: boolean): void }
+  readonly client: { writeToEngine(parts: readonly unknown[], options: object): void }
+  packet(packet: Packet, flags?: Target['flags']): void
+  notifyOutgoingListeners(packet: Packet): void
+  once(event: 'disconnect', listener: () => void): unknown
   disconnect(): void
 }
 
@@ -24,8 +38,13 @@ export interface Recovery {
 export interface SocketNamespace {
   readonly name: string
   readonly sockets: ReadonlyMap<string, Socket>
-  readonly server: { readonly opts: { readonly connectionStateRecovery?: Recovery | undefined } }
-  use(middleware: (socket: unknown, next: (error?: Error) => void) => void): unknown
+  readonly server: {
+    readonly encoder: { encode(packet: Packet): unknown[] }
+    readonly opts: { readonly connectionStateRecovery?: Recovery | undefined }
+  }
+  /** The number of the next acknowledgement. */
+  _ids: number
+  use(middleware: (socket: Socket, next: (error?: Error) => void) => void): unknown
   _onServerSideEmit(data: readonly unknown[]): void
 }
 
@@ -78,7 +97,7 @@ export class Sessions {
   lost(session: Session): void {
     if (this.#ended.has(session.sid)) return
     this.#saved.delete(session.pid)
-    this.#send({ type: 'save', nsp: this.#nsp.name, session, isConnected: false })
+    this.#share(session, false)
   }
 
   /** A socket is closed. If its client has not lost the connection, the session ends. */
@@ -105,17 +124,19 @@ export class Sessions {
   async restore(pid: string, offset: string): Promise<Restored> {
     const { name } = this.#nsp
     // After its own request, this server has all events that the client may have received.
-    await this.#cluster.ask(
-      'self',
-      TIMEOUT_MS,
-      request => ({ type: 'restore', nsp: name, pid, request }),
-      () => {},
-    )
+    await this.#cluster.ready
+    await new Promise<void>((resolve, reject) => {
+      const timer = setTimeout(() => reject(new Error('the group has not answered')), TIMEOUT_MS)
+      this.#cluster.send({ type: 'restore', nsp: name, pid, request: 0 }, false, () => {
+        clearTimeout(timer)
+        resolve()
+      })
+    })
     const session = this.#cluster.history?.session(name, pid, performance.now() - this.#maxMs)
     const missed = /^\d+$/.test(offset) ? this.#cluster.history?.after(Number(offset)) : undefined
     if (session === undefined || missed === undefined) throw new Error('the session or its events are lost')
     const missedPackets = missed.flatMap(entry => eventsFor(session.rooms, name, entry))
-    return { ...session, rooms: [...session.rooms], missedPackets }
+    return { ...session, rooms: [...session.rooms], data: copyValue(session.data), missedPackets }
   }
 
   #save(): void {
@@ -124,13 +145,18 @@ export class Sessions {
       if (socket?.pid === undefined || this.#ended.has(id)) continue
       this.#saved.set(socket.pid, id)
       const session = { sid: id, pid: socket.pid, rooms: [...socket.rooms], data: socket.data }
-      this.#send({ type: 'save', nsp: this.#nsp.name, session, isConnected: true })
+      this.#share(session, true)
     }
     this.#changed.clear()
   }
 
+  #share({ sid, pid, rooms, data }: Session, isConnected: boolean): void {
+    const session = { sid, pid, rooms: namesOf(rooms), data: shareable(data, 'socket.data', this.#cluster.report) }
+    this.#send({ type: 'save', nsp: this.#nsp.name, session, isConnected })
+  }
+
   #send(command: Command): void {
-    void this.#cluster.send(command, false)
+    this.#cluster.send(command, false)
   }
 }
 
@@ -138,7 +164,9 @@ export class Sessions {
 function eventsFor(rooms: readonly string[], nsp: string, { command, token }: Entry): unknown[][] {
   if (command.type !== 'broadcast' || command.nsp !== nsp) return []
   const { to, data } = command
-  const isIncluded = to.rooms.length === 0 || rooms.some(room => to.rooms.includes(room))
-  const isExcluded = rooms.some(room => to.except.includes(room))
-  return isIncluded && !isExcluded ? [[...data, String(token)]] : []
+  return matches(to, rooms) ? [[...data, String(token)]] : []
 }
+
+/** The rooms that mean something at another server. A socket can join any value, also one that its client has sent. */
+export const namesOf = (rooms: Iterable<string>): string[] =>
+  [...rooms].filter(room => room === null || ['string', 'number', 'boolean'].includes(typeof room))

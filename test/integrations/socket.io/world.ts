@@ -6,7 +6,7 @@ import {
   createServer as createTcpServer,
   type Socket as TcpSocket,
 } from 'node:net'
-import { setTimeout } from 'node:timers/promises'
+import { setImmediate, setTimeout } from 'node:timers/promises'
 import { Server, type ServerOptions } from 'socket.io'
 import { type Socket as Client, io as connect } from 'socket.io-client'
 import type { Group } from 'tutti'
@@ -103,4 +103,12 @@ export async function settled<T>(sim: Simulation, promise: Promise<T>): Promise<
   promise.then(settle, settle)
   await until(sim, () => isSettled)
   return promise
+}
+
+/** Lets a healthy group and its clients in memory finish all that they have begun. */
+export async function settle(sim: Simulation): Promise<void> {
+  for (let round = 0; round < 4; round++) {
+    await setImmediate()
+    await sim.run(15)
+  }
 }

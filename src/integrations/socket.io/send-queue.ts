@@ -1,0 +1,108 @@
+import { randomBytes } from 'node:crypto'
+import { TuttiError } from 'tutti'
+
+/** A command as bytes. Servers keep it if its id is a string. `isRepeated`: they may have received it before. */
+export type Change = readonly [id: Id | null, isRepeated: boolean, command: Uint8Array]
+type Id = string | number
+
+interface Outgoing {
+  readonly id: Id
+  readonly bytes: Uint8Array
+  readonly done?: (() => void) | undefined
+  isRepeated: boolean
+}
+
+/** Commands in flight. The group refuses a sender with too many waiting calls, and `io.emit` cannot wait. */
+const WINDOW = 1_024
+const BACKLOG_BYTES_MAX = 256 * 1024 * 1024
+/** About the memory that a waiting command takes besides its bytes. */
+const OVERHEAD_BYTES = 512
+
+/** The group has continued without this member, and may lack the change. */
+export const isMissing = (error: unknown): boolean =>
+  error instanceof TuttiError && (error.code === 'ERR_TUTTI_EXCLUDED' || error.code === 'ERR_TUTTI_FATE_UNKNOWN')
+
+/** The commands of this server, from the call until they return in the total order. It begins paused. */
+export class SendQueue {
+  readonly #submit: (change: Change) => Promise<void>
+  readonly #report: (error: unknown) => void
+  readonly #idPrefix = randomBytes(6).toString('base64')
+  readonly #inFlight = new Map<unknown, Outgoing>()
+  /** The backlog is a queue of two stacks: the next command is the last one of `#front`. */
+  #front: Outgoing[] = []
+  #back: Outgoing[] = []
+  #orphans: Outgoing[] = []
+  #backlogBytes = 0
+  #lastNumber = 0
+  #isPaused = true
+
+  constructor(submit: (change: Change) => Promise<void>, report: (error: unknown) => void) {
+    this.#submit = submit
+    this.#report = report
+  }
+
+  /** Whether this server has sent the kept command with that id, perhaps under another incarnation. */
+  isOwn(id: string): boolean {
+    return id.startsWith(this.#idPrefix)
+  }
+
+  /** @param done  called when the command has returned, or never will */
+  add(bytes: Uint8Array, isKept: boolean, done?: () => void): void {
+    if (this.#backlogBytes > BACKLOG_BYTES_MAX) {
+      const why = 'the Socket.IO adapter has a backlog of 256 MiB, so further calls do not reach the other servers'
+      this.#report(new TuttiError('ERR_TUTTI_STATE', why))
+      return done?.()
+    }
+    const number = ++this.#lastNumber
+    this.#back.push({ id: isKept ? `${this.#idPrefix}${number}` : number, bytes, done, isRepeated: false })
+    this.#backlogBytes += bytes.length + OVERHEAD_BYTES
+    this.#pump()
+  }
+
+  /** The command has returned, or never will. */
+  settle(id: unknown): void {
+    const outgoing = this.#inFlight.get(id)
+    if (outgoing === undefined) return
+    this.#inFlight.delete(id)
+    outgoing.done?.()
+    // Not within a delivery of the group.
+    if (this.#backlogBytes > 0) queueMicrotask(() => this.#pump())
+  }
+
+  /** A command had returned, but the history that this server has adopted lacks it. `resume` repeats it. */
+  orphaned(id: string, bytes: Uint8Array): void {
+    this.#orphans.push({ id, bytes, isRepeated: true })
+  }
+
+  pause(): void {
+    this.#isPaused = true
+  }
+
+  /** The commands in flight may be lost. Repeats the kept ones before the backlog, and gives up the others. */
+  resume(): void {
+    for (const id of this.#inFlight.keys()) if (typeof id !== 'string') this.settle(id)
+    for (const outgoing of [...this.#orphans.splice(0), ...this.#inFlight.values()].reverse()) {
+      outgoing.isRepeated = true
+      this.#front.push(outgoing)
+      this.#backlogBytes += outgoing.bytes.length + OVERHEAD_BYTES
+    }
+    this.#inFlight.clear()
+    this.#isPaused = false
+    this.#pump()
+  }
+
+  #pump(): void {
+    while (!this.#isPaused && this.#inFlight.size < WINDOW && this.#backlogBytes > 0) {
+      if (this.#front.length === 0) [this.#front, this.#back] = [this.#back.reverse(), this.#front]
+      const outgoing = this.#front.pop()!
+      const { id, isRepeated, bytes } = outgoing
+      this.#backlogBytes -= bytes.length + OVERHEAD_BYTES
+      this.#inFlight.set(id, outgoing)
+      this.#submit([id, isRepeated, bytes]).catch(error => {
+        if (isMissing(error)) return
+        this.settle(id)
+        this.#report(error)
+      })
+    }
+  }
+}

@@ -1,0 +1,76 @@
+import { Decoder, Encoder } from '@msgpack/msgpack'
+import { TuttiError } from 'tutti'
+
+/** Far below the depth at which an encoder overflows the stack, at this server or at another one. */
+const DEPTH_MAX = 1_000
+/** The decoder refuses the key `__proto__`, so keys of this form travel with one more leading NUL. */
+const ESCAPED = /^\0*__proto__$/
+
+/** Shared, because each encoder allocates a buffer of its own. */
+const encoder = new Encoder({ ignoreUndefined: true, maxDepth: 2 * DEPTH_MAX })
+const decoder = new Decoder()
+
+export const isObject = (value: unknown): value is Record<string, unknown> =>
+  typeof value === 'object' && value !== null
+
+/**
+ * Encodes the value as JSON has it, because clients receive JSON. Binary data and dates remain.
+ * @throws TuttiError if it is nested too deeply, which a client can cause; another error for a bigint or a cycle
+ */
+export const encodeValue = (value: unknown): Uint8Array => encoder.encode(plain(value, []))
+
+export function decodeValues(bytes: Uint8Array): unknown[] {
+  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+  const values = [...decoder.decodeMulti(buffer)]
+  return buffer.includes('\0__proto__') ? values.map(unescaped) : values
+}
+
+/** The value as another server would receive it. */
+export const copyValue = <T>(value: T): T => decodeValues(encodeValue(value))[0] as T
+
+/** The value without the fields that cannot be encoded. */
+export function shareable(value: unknown, what: string, report: (error: Error) => void): unknown {
+  const problemOf = (part: unknown): string | undefined => {
+    try {
+      // Leaves room for the levels of a command or a snapshot.
+      plain(part, [{}, {}, {}, {}, {}, {}, {}, {}])
+      return undefined
+    } catch (error) {
+      return error instanceof Error ? error.message : String(error)
+    }
+  }
+  const problem = problemOf(value)
+  if (problem === undefined) return value
+  report(new TuttiError('ERR_TUTTI_OPTION', `a field of ${what} is not saved or shared with other servers: ${problem}`))
+  const fields = Object.entries(isObject(value) ? value : {})
+  return Object.fromEntries(fields.filter(([, field]) => problemOf(field) === undefined))
+}
+
+function plain(original: unknown, parents: object[]): unknown {
+  if (original instanceof Date) return Number.isNaN(original.getTime()) ? null : original
+  if (ArrayBuffer.isView(original)) return original
+  if (original instanceof ArrayBuffer) return new Uint8Array(original)
+  const toJSON = (original as { toJSON?: unknown } | undefined)?.toJSON
+  const value: unknown = typeof toJSON === 'function' ? toJSON.call(original) : original
+  if (typeof value === 'function' || typeof value === 'symbol') return undefined
+  if (typeof value === 'bigint') throw new TypeError('Socket.IO cannot send a bigint')
+  if (!isObject(value) || ArrayBuffer.isView(value) || value instanceof Date) return value
+  if (parents.includes(value)) throw new TypeError('Socket.IO cannot send a circular structure')
+  if (parents.push(value) > DEPTH_MAX)
+    throw new TuttiError('ERR_TUTTI_OPTION', `the Socket.IO adapter drops data with more than ${DEPTH_MAX} levels`)
+  const result = Array.isArray(value)
+    ? value.map(item => plain(item, parents))
+    : Object.fromEntries(
+        Object.entries(value).map(([key, item]) => [ESCAPED.test(key) ? `\0${key}` : key, plain(item, parents)]),
+      )
+  parents.pop()
+  return result
+}
+
+function unescaped(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(unescaped)
+  if (!isObject(value) || Object.getPrototypeOf(value) !== Object.prototype) return value
+  return Object.fromEntries(
+    Object.entries(value).map(([key, item]) => [ESCAPED.test(key) ? key.slice(1) : key, unescaped(item)]),
+  )
+}
