@@ -80,6 +80,7 @@ export class Group extends Messenger {
   readonly #queues = new Map<number, EventQueue>([[0, this.events]])
   /** Number of members in the view that count for `expect`. */
   #headcount = 0
+  #continuesApart = false
 
   /** @internal Use `join`, or `openGroup` with your own ports. @param persisted  read from the log, if there is one */
   constructor(
@@ -249,6 +250,16 @@ export class Group extends Messenger {
     return this.#commits
   }
 
+  /** @internal For recipes: the group has `partition: 'continue'`, whatever this member has passed. */
+  get continuesApart(): boolean {
+    return this.#continuesApart
+  }
+
+  /** @internal For recipes: gives a warning to the logger, or prints it. */
+  warn(code: string, text: string): void {
+    this.#diagnostics.warn(code, text)
+  }
+
   /** Whether this member keeps a message log. */
   get hasLog(): boolean {
     return this.#ports.log !== undefined
@@ -384,6 +395,7 @@ export class Group extends Messenger {
 
   #installed({ view, change, agreed }: ViewEvent): void {
     this.#headcount = headcount(agreed)
+    this.#continuesApart = agreed.continues
     if (lacksVoters(agreed)) this.#context.waits.begin()
     this.#context.install(view)
     this.#diagnostics.view(view, change)
