@@ -2,10 +2,11 @@ import { randomInt } from 'node:crypto'
 import { join } from 'tutti'
 import { transactions } from 'tutti/transactions'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { PipeProcess } from '../../src/cli/demo/stage.js'
+import { PipeProcess } from '../../dist/src/cli/demo/stage.js'
+import { FULL } from '../tier.js'
 import { runTutti } from './pipe-process.js'
 
-const full = test.runIf(process.env.FULL === '1')
+const full = test.runIf(FULL)
 
 full('a pipe calls and votes; tutti state lists what it leaves in doubt, and forgets it (FULL=1)', async () => {
   const port = randomInt(20_000, 30_000)

@@ -5,9 +5,9 @@ import { PROTOCOLS, type Protocol } from '../../src/commit/decision.js'
 import { checkTransactions } from '../../src/sim/transactions/checkers.js'
 import type { Event } from '../../src/sim/transactions/history.js'
 import { Host, settle } from '../../src/sim/transactions/host.js'
+import { byTier, FULL } from '../tier.js'
 
 const LOGS: JoinOptions = { log: { dir: 'log', sync: 'never' } }
-const isFull = process.env.FULL === '1'
 
 async function bank(protocol: Protocol = 'group', join: JoinOptions = {}, sides: string[][] = []) {
   const sim = new Simulation({ seed: 3, latencyMs: [1, 1] })
@@ -34,9 +34,10 @@ async function bank(protocol: Protocol = 'group', join: JoinOptions = {}, sides:
 }
 
 test('a participant does not act on a vote that only it has (T1)', async () => {
-  for (let i = 0; i < (isFull || process.env.MUTANT ? 3 : 1); i++) {
-    const { sim, hosts, a, who, recover } = await bank()
-    const { name } = hosts[i]
+  for (let i = 0; i < byTier(1, 3); i++) {
+    const { sim, a, who, recover } = await bank()
+    // The first one is the sequencer, which can order its own vote.
+    const { name } = a.process!.group!.view.members[i]
     a.call({ a: {}, b: {}, c: {}, [name]: { prepareMs: 40 } })
     await sim.run(20)
     sim.partition([name])
@@ -53,7 +54,7 @@ test.each(PROTOCOLS)('%s: an outcome that one member has acted on survives a pow
   expect([await recover(), who('committed')]).toEqual([[], 'abc'])
 })
 
-test.runIf(isFull).each(PROTOCOLS)(
+test.runIf(FULL).each(PROTOCOLS)(
   '%s: an undecided transaction aborts after a power cut of all (FULL=1)',
   async protocol => {
     const { hosts, a, who, until, recover } = await bank(protocol, LOGS)
@@ -116,7 +117,7 @@ test.each([
   await until('yes', 'abc')
   await sim.run(0.5)
   sim.partition(['a'])
-  await sim.run(partition === 'continue' || isFull ? 3_500 : 1_000)
+  await sim.run(partition === 'continue' || FULL ? 3_500 : 1_000)
   expect([await recover(), who('committed')]).toEqual([expected, names])
   for (const event of history)
     if (event.type === 'error') expect(event.text).toContain('decided transactions differently')
@@ -130,7 +131,7 @@ test('a merge finishes the transactions of the table that it discards', async ()
 })
 
 test('random schedules keep the guarantees, and a seed repeats its run', async () => {
-  const { failed, hashes, figures } = await runWorkload(transactionsWorkload(), 1, isFull ? 20 : 2)
+  const { failed, hashes, figures } = await runWorkload(transactionsWorkload(), 1, byTier(3, 30))
   expect(failed).toEqual([])
   expect(figures['calls: committed']).toBeGreaterThan(0)
   expect((await transactionsWorkload().run(1)).hash).toBe(hashes[0])

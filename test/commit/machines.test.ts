@@ -3,9 +3,10 @@ import { outcomeOf } from '../../src/commit/decision.js'
 import { ThreePhaseCommit } from '../../src/commit/three-phase.js'
 import { type Step, TwoPhaseCommit } from '../../src/commit/two-phase.js'
 import { SeededRandom } from '../../src/sim/random.js'
+import { byTier } from '../tier.js'
 
 const NAMES = [...'abcd']
-const RUNS = process.env.SOAK === '1' ? 250_000 : 1_000
+const RUNS = byTier(1_000, 10_000, 250_000)
 
 /** The machines alone: nothing arbitrates between their decisions. `a` is the coordinator. */
 class Sites {

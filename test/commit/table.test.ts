@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest'
-import { merge } from '../../src/commit/merge.js'
+import { merge, restoreOf } from '../../src/commit/merge.js'
 import { OUTCOMES_KEPT } from '../../src/commit/recent-outcomes.js'
 import { type Operation, TransactionTable } from '../../src/commit/table.js'
 import { TRANSACTIONS_MACHINE } from '../../src/services/machines/transactions.js'
@@ -52,6 +52,7 @@ test.each([
     send(table, 'a', ...merge({ table: behind, stableToken, self: 'a' }, table).operations)
     expect(table.outcome('x')).toBeUndefined()
     send(table, 'b', ...merge({ table: ahead, stableToken, self: 'b' }, table).operations)
+    send(table, 'b', restoreOf(table.entries.get('x')!, null))
     expect(table.outcome('x')).toBe(outcome)
   },
 )

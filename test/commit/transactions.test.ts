@@ -5,6 +5,7 @@ import { type Participant, type TransactionsOptions, transactions } from 'tutti/
 import { expect, test } from 'vitest'
 import { PROTOCOLS } from '../../src/commit/decision.js'
 import { hasRelease, importRelease } from '../compat/release.js'
+import { FULL } from '../tier.js'
 
 interface Part {
   readonly ms?: number
@@ -157,7 +158,7 @@ test('a witness keeps the outcomes, and what `recover` lists is resolved or repo
   ])
 })
 
-test.runIf(process.env.FULL === '1' && hasRelease()).each(
+test.runIf(FULL && hasRelease()).each(
   PROTOCOLS.flatMap(
     protocol =>
       [

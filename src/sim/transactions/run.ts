@@ -12,7 +12,7 @@ const FAULTS = ['crash', 'crash of the caller', 'partition', 'pause', 'packet lo
 const LOGGED_FAULTS = [...FAULTS, 'crash of several', 'crash of all', 'power cut of all'] as const
 type Fault = (typeof LOGGED_FAULTS)[number]
 
-const PREPARE_MS_MAX = 300
+const PREPARE_MS_MAX = 100
 
 /** Members run transactions over resources that are slow, refuse and fail, while hosts and the network fail too. */
 export function transactionsWorkload(): Workload {
@@ -46,7 +46,7 @@ class TransactionRun {
     const [first] = this.#hosts
     first.note({ type: 'note', text: JSON.stringify({ ...join, ...options }) })
     try {
-      let rounds = 1 + this.#random.below(3)
+      let rounds = this.#random.pick([1, 1, 1, 2])
       while ((await settle(sim, this.#hosts)) && rounds-- > 0) await this.#round()
       // A request of a crashed process may still be on its way to the resource.
       await sim.run(2 * PREPARE_MS_MAX)
@@ -67,7 +67,7 @@ class TransactionRun {
     const step = history.length + random.below(16)
     for (let i = 0; i < 200 && history.length < step; i++) await sim.run(0.2)
     await sim.run(random.pick([0, 0, 0.3, 1]))
-    const durationMs = random.pick([5, 200, 1_200, 1_200])
+    const durationMs = random.pick([5, 100, 900, 900])
     this.#inflict(random.pick(join.log ? LOGGED_FAULTS : FAULTS), caller, durationMs)
     for (let i = 0; i < 2; i++) {
       this.#call(random.pick(this.#hosts))

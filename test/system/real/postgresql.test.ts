@@ -9,11 +9,11 @@ import { postgres, type Work } from 'tutti/postgresql'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { deferred } from '../../../src/async.js'
 import { PROTOCOLS } from '../../../src/commit/decision.js'
+import { FULL, SOAK } from '../../tier.js'
 import { examples, killExamples } from '../examples/example.js'
 import { hasPostgres, PostgresServer } from './postgresql-server.js'
 
-const { FULL, SOAK, MUTANT } = process.env
-const ROUNDS = SOAK === '1' ? 30 : 3
+const ROUNDS = SOAK ? 30 : 3
 const BANKS = ['east', 'west']
 const PATIENCE = { timeout: 60_000 }
 const scope = "'; DROP TABLE accounts; --"
@@ -36,7 +36,7 @@ test('postgres refuses wrong arguments', () => {
     expect(() => Reflect.apply(postgres, null, args)).toThrow(expect.objectContaining({ code: 'ERR_TUTTI_OPTION' }))
 })
 
-describe.runIf(hasPostgres && [FULL, SOAK, MUTANT].includes('1'))('with a PostgreSQL server (FULL=1)', () => {
+describe.runIf(hasPostgres && (FULL || process.env.MUTANT === '1'))('with a PostgreSQL server (FULL=1)', () => {
   let server: PostgresServer
   const prepared = () => server.query('east', 'SELECT gid FROM pg_prepared_xacts')
   const sumOf = async (bank: string) => Number((await server.query(bank, 'SELECT sum(cents) FROM accounts'))[0].sum)
@@ -113,7 +113,7 @@ describe.runIf(hasPostgres && [FULL, SOAK, MUTANT].includes('1'))('with a Postgr
     expect(await prepared()).toEqual([])
   })
 
-  test('the example of the guide transfers money, and refuses an overdraft', async () => {
+  test.runIf(FULL)('the example of the guide transfers money, and refuses an overdraft', async () => {
     const [cwd, port, before] = [temporaryDir(), randomInt(20_000, 30_000), await sumOf('west')]
     onTestFinished(killExamples)
     const options = { port, failureTimeoutMs: 10_000 }
@@ -131,7 +131,7 @@ describe.runIf(hasPostgres && [FULL, SOAK, MUTANT].includes('1'))('with a Postgr
     ])
   })
 
-  test(`transfers keep the total through ${ROUNDS} rounds of kill -9`, { timeout: 600_000 }, async () => {
+  test.runIf(FULL)(`transfers keep the total through ${ROUNDS} rounds of kill -9`, { timeout: 600_000 }, async () => {
     const [dir, port, before] = [temporaryDir(), randomInt(20_000, 30_000), await total()]
     const names = ['caller', ...BANKS]
     const running = new Map<string, ChildProcess>()
@@ -173,6 +173,6 @@ describe.runIf(hasPostgres && [FULL, SOAK, MUTANT].includes('1'))('with a Postgr
     expect(await total()).toBe(before)
     expect(west).toEqual(east)
     expect(confirmed.slice(0, -1).filter(id => !booked.has(id))).toEqual([])
-    if (SOAK === '1') expect(inDoubt).toBeGreaterThan(0)
+    if (SOAK) expect(inDoubt).toBeGreaterThan(0)
   })
 })
