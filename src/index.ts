@@ -57,7 +57,11 @@ const defaultAddress = (group: string): string => (familyOfHost() === 6 ? addres
 async function openNetwork(options: CheckedOptions, random: NodeRandom): Promise<NetworkPort> {
   const { logger, seed } = options
   const faults = options.faults === undefined ? undefined : parseFaults(options.faults)
-  const network = await openMovingNetwork({ ...options, warn: message => logger?.warn(message) })
+  const network = await openMovingNetwork({
+    ...options,
+    findsEveryMember: options.byzantine !== undefined,
+    warn: message => logger?.warn(message),
+  })
   return faults === undefined ? network : new FaultyNetwork(network, faults, seed ?? random.next())
 }
 

@@ -28,7 +28,7 @@ export function addNetworkOptions(command: Command): Command {
     .option('--interface <interface>', 'address or name of a network interface (default: that of the default route)')
     .option('--address <address>', "multicast address (default: derived from the group's name)")
     .option('--port <port>', 'UDP port (default: 7475)', wholeNumber)
-    .option('--peers <peers>', 'HOST:PORT,... of all members, for networks without multicast')
+    .option('--peers <peers>', 'HOST[:PORT],... of the members, for networks without multicast')
 }
 
 /** Converts the options for `join`, which checks their values. */
@@ -39,7 +39,7 @@ export function joinOptionsOf(flags: MemberFlags): JoinOptions {
 /** Converts the options for `openObserver`. */
 export function networkOptionsOf(flags: NetworkFlags): ObserverOptions {
   const { address, port, peers } = flags
-  return { interface: flags.interface, address, port, peers: peers?.split(',') }
+  return { interface: flags.interface, address, port, peers }
 }
 
 export function wholeNumber(text: string): number {

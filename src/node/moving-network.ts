@@ -79,11 +79,8 @@ class MovingNetwork implements NetworkPort {
 
   reach(endpoints: readonly Endpoint[]): void {
     this.#isAlone = endpoints.length <= 1
-    // A member without multicast that has lost its view still asks the members of that view.
-    if (endpoints.length > 0) {
-      this.#endpoints = endpoints
-      this.#current.reach(endpoints)
-    }
+    if (endpoints.length > 0) this.#endpoints = endpoints
+    this.#current.reach(endpoints)
     if (!this.#isAlone) {
       this.#next = null
       this.#current.listenOn([])
@@ -171,7 +168,8 @@ class MovingNetwork implements NetworkPort {
       if (this.#isClosed) return void next.close()
       last.close().catch(() => {})
       this.#startCurrent()
-      this.#current.reach(this.#endpoints)
+      next.reach(this.#endpoints)
+      if (this.#isAlone) next.reach([])
       this.#handler.moved?.(next.endpoint)
     } catch (error) {
       if (++this.#lostLooks === LOST_LOOKS) this.#handler.failed(error as Error)

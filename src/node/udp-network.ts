@@ -1,4 +1,4 @@
-import { invariant } from '../errors.js'
+import { invariant, TuttiError } from '../errors.js'
 import type { NetworkHandler, NetworkPort } from '../ports.js'
 import type { Slab } from '../slab.js'
 import type { Endpoint } from '../types.js'
@@ -19,6 +19,8 @@ import {
 import { NativeReceiver } from './native-receiver.js'
 import { loadNative } from './native-socket.js'
 import { resolvePeers } from './peer-addresses.js'
+import { isSearch, PeerSearch } from './peer-search.js'
+import { isTaken, portRange } from './port-range.js'
 import { ProbeSockets } from './probe-sockets.js'
 import { explain } from './socket-errors.js'
 import { checkUdpOptions, type UdpNetworkOptions } from './udp-options.js'
@@ -51,7 +53,7 @@ export async function openUdpNetwork(wanted: UdpNetworkOptions): Promise<UdpNetw
     const receiveBufferBytes = options.receiveBufferBytes ?? RECEIVE_BUFFER_BYTES
     const local = scoped(at.address, at)
     const plan: SocketPlan = { at, libc, receiveBufferBytes, address: local, port: 0, shared: false }
-    const sending = await (group ? openInRange(plan, options) : openSocket({ ...plan, port: options.port }))
+    const sending = await (options.port === 0 ? openSocket(plan) : openInRange(plan, options))
     opened.push(sending)
     const trains = options.trains !== false
     if (trains) sending.native?.joinReceived()
@@ -76,25 +78,26 @@ export async function openUdpNetwork(wanted: UdpNetworkOptions): Promise<UdpNetw
   }
 }
 
-/** Number of ports from which the members on one host take theirs. A firewall has to open them. */
-const PORTS = 16
-
 /** Opens a socket on the first free port of the range that begins with the port of the group. */
-async function openInRange(plan: SocketPlan, { port, warn }: UdpNetworkOptions): Promise<UdpSocket> {
+async function openInRange(plan: SocketPlan, { port, peers, warn }: UdpNetworkOptions): Promise<UdpSocket> {
   // Windows gives the port of the group to the receiving socket alone.
-  const first = process.platform === 'win32' ? port + 1 : port
-  for (let candidate = first; candidate < Math.min(first + PORTS, 65_536); candidate++) {
+  const ports = portRange(port).slice(process.platform === 'win32' && !peers ? 1 : 0)
+  for (const candidate of ports) {
     try {
       return await openSocket({ ...plan, port: candidate })
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'EADDRINUSE') throw error
+      if (!isTaken(error)) throw error
     }
   }
-  warn?.(
-    `The UDP ports ${first} to ${first + PORTS - 1} are in use, so this member takes another one: a firewall may block it.`,
-  )
+  const problem = `The UDP ports ${port} to ${ports.at(-1) ?? port} of ${plan.address} are in use`
+  // Peers would not find a member outside the range.
+  if (peers)
+    throw new TuttiError('ERR_TUTTI_ADDRESS_IN_USE', `${problem}: choose another \`port\`, and add it to \`peers\`.`)
+  warn?.(`${problem}, so this member takes another one: a firewall may block it.`)
   return openSocket(plan)
 }
+
+const now = (): number => performance.now()
 
 /** The sockets of one member on one interface. */
 export class UdpNetwork implements NetworkPort {
@@ -108,6 +111,7 @@ export class UdpNetwork implements NetworkPort {
   readonly #receivers: NativeReceiver[] = []
   readonly #failures: FailureReports
   readonly #probes: ProbeSockets
+  readonly #search: PeerSearch | undefined
   #peers: readonly Endpoint[] = []
   /** The group's multicast address; undefined: there is none, and multicasts go to the peers. */
   readonly #group: string | undefined
@@ -159,6 +163,8 @@ export class UdpNetwork implements NetworkPort {
       receiving?.native?.dropFrom({ family: at.family, address: local, port, scopeId: at.scopeId }) ?? false
     this.#group = options.peers ? undefined : options.address
     this.#targets = this.#group === undefined ? [] : [{ address: scoped(this.#group, at), port: options.port }]
+    const goal = options.isObserver ? 'survey' : options.findsEveryMember ? 'every' : 'any'
+    this.#search = options.peers && new PeerSearch(this.endpoint, options.port, goal)
     this.peers = options.peers ?? []
   }
 
@@ -178,6 +184,10 @@ export class UdpNetwork implements NetworkPort {
     const sent = this.#sender.sent
     for (const to of this.#targets) this.unicast(to, bytes, offset, length, packetBytes)
     if (this.#ownFiltered) this.#multicasts += this.#sender.sent - sent
+    if (this.#search === undefined || length > packetBytes || !isSearch(bytes, offset, length)) return
+    this.#search.search(bytes.subarray(offset, offset + length), now(), (to, envelope) =>
+      this.#sender.send(envelope, 0, envelope.length, Math.max(packetBytes, envelope.length), to),
+    )
   }
 
   unicast(to: Endpoint, bytes: Uint8Array, offset: number, length: number, packetBytes = this.packetBytes): void {
@@ -192,7 +202,7 @@ export class UdpNetwork implements NetworkPort {
   /** The peers to which multicasts go, besides the members of the view. */
   set peers(peers: readonly Endpoint[]) {
     this.#peers = peers.map(({ address, port }) => ({ address: canonical(address), port }))
-    this.reach(this.#endpoints)
+    this.#updateTargets()
   }
 
   /** Receives the group on these interfaces too, and on no others. */
@@ -219,8 +229,20 @@ export class UdpNetwork implements NetworkPort {
   }
 
   reach(endpoints: readonly Endpoint[]): void {
-    if (this.#group !== undefined) return
-    this.#endpoints = endpoints
+    if (this.#search === undefined) return
+    this.#search.isAlone = endpoints.length <= 1
+    // A member that has lost its view still asks the members of that view.
+    if (endpoints.length > 0) this.#endpoints = endpoints
+    this.#updateTargets()
+  }
+
+  #updateTargets(): void {
+    if (this.#search === undefined) return
+    const endpoints = this.#endpoints
+    this.#search.update(
+      this.#peers.filter(({ address }) => familyOf(address) === this.at.family),
+      endpoints,
+    )
     const targets = new Map<string, Endpoint>()
     for (const each of [...this.#peers, ...endpoints]) {
       if (this.#isOwn(each) || familyOf(each.address) !== this.at.family) continue
@@ -257,7 +279,8 @@ export class UdpNetwork implements NetworkPort {
     const unfiltered = multicast && !this.#ownFiltered
     const deliver = (bytes: Uint8Array, from: Endpoint, slab?: Slab) => {
       if (unfiltered && this.#isOwn(from)) return
-      this.#handler?.datagram(bytes, from, multicast, slab)
+      const packets = this.#search === undefined ? bytes : this.#search.receive(bytes, from, now)
+      if (packets !== undefined) this.#handler?.datagram(packets, from, multicast, slab)
     }
     const receiver = native && new NativeReceiver(native, this.at, deliver)
     if (receiver) this.#receivers.push(receiver)

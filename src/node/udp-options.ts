@@ -7,7 +7,7 @@ export interface UdpNetworkOptions {
   readonly interface?: string
   /** The group's multicast address, IPv4 or IPv6. Not used with `peers`. */
   readonly address?: string
-  /** The group's port; with `peers`, this member's own port (0: any). */
+  /** The group's port; with `peers`, the first port that this member tries (0: any). */
   readonly port: number
   /** Time to live of multicast packets. Default 1: they stay in the local network. */
   readonly ttl?: number
@@ -21,6 +21,8 @@ export interface UdpNetworkOptions {
   readonly trains?: boolean
   /** Whether the port only sends to the group, and receives unicasts alone. Default: false. */
   readonly isObserver?: boolean
+  /** With `peers`: whether the port must find each member itself, because no coordinator introduces them. Default: false. */
+  readonly findsEveryMember?: boolean
   readonly warn?: (message: string) => void
 }
 

@@ -42,13 +42,15 @@ export interface JoinOptions {
    * IPv6 address.
    */
   address?: string | undefined
-  /** UDP port of the group; with `peers`, the port of this member. Default 7475. */
+  /** UDP port of the group. Each member takes the first free one of this port and the next 15. Default 7475. */
   port?: number | undefined
   /** Time to live of multicast packets, 0 to 255. Default 1: this network only. */
   ttl?: number | undefined
-  /** Endpoints of the members, as 'host:port' or objects, for networks without multicast. A name stands for all its addresses, and is
-   * looked up again while the member is alone. One running member among them is enough. */
-  peers?: readonly (string | Endpoint)[] | undefined
+  /**
+   * The members' hosts, for networks without multicast: an array or a comma-separated string of 'host' or 'host:port'. A name stands for all its
+   * addresses, and is looked up again while the member is alone. One running member among them is enough.
+   */
+  peers?: string | readonly (string | Endpoint)[] | undefined
   /** Default order of this member's messages. Default 'fifo'. */
   order?: Order | undefined
   /** Whether this member's messages are safe by default. Default false. */

@@ -1,3 +1,4 @@
+import { isIPv6 } from 'node:net'
 import type { Logger } from 'pino'
 import { MEMBERS_MAX as BYZANTINE_MEMBERS_MAX } from '../byzantine/roster.js'
 import type { EngineConfig, Memory } from '../engine/engine.js'
@@ -103,14 +104,15 @@ export function checkOptions(
   checkKeys('limits', limits, KNOWN_LIMITS)
   if (partition !== 'majority' && partition !== 'continue')
     throw wrong(`partition is 'majority' or 'continue', not ${show(partition)}`)
+  const port = whole('port', options.port ?? DEFAULT_PORT, 1, 65_535)
   return {
     group,
     name,
     interface: text('interface', options.interface),
     address: text('address', options.address) ?? defaultAddress(group),
-    port: whole('port', options.port ?? DEFAULT_PORT, 1, 65_535),
+    port,
     ttl: whole('ttl', options.ttl ?? 1, 0, 255),
-    peers: endpoints(options.peers),
+    peers: endpoints(options.peers, port),
     order: checkOrder('order', order),
     safe: checkFlag('safe', options.safe ?? false) || options.byzantine !== undefined,
     expect: whole('expect', options.expect ?? 1, 1, 4_096),
@@ -244,23 +246,38 @@ export function checkName(what: string, name: unknown): void {
     throw wrong(`${what} has an incomplete character, which UTF-8 cannot encode: ${JSON.stringify(name)}`)
 }
 
-function endpoints(peers: unknown): Endpoint[] | undefined {
+function endpoints(peers: unknown, defaultPort: number): Endpoint[] | undefined {
   if (peers === undefined) return undefined
-  if (!Array.isArray(peers)) throw wrong(`peers must be an array of 'host:port' or endpoints, not ${show(peers)}`)
-  return peers.map(endpointOf)
+  const list = typeof peers === 'string' ? [peers] : peers
+  if (!Array.isArray(list)) throw wrong(`peers must be a string or an array, not ${show(peers)}`)
+  const entries = list.flatMap(peer => (typeof peer === 'string' ? (peer.match(/[^\s,;]+/g) ?? []) : [peer]))
+  // An unset environment variable must not leave each member in a group of its own.
+  if (entries.length === 0 && list.length > 0) throw wrong('peers names no host; omit it to use multicast')
+  return entries.map(peer => endpointOf(peer, defaultPort))
 }
 
-function endpointOf(peer: unknown): Endpoint {
+function endpointOf(peer: unknown, defaultPort: number): Endpoint {
   if (typeof peer === 'object' && peer !== null) {
     const { address, port } = peer as Partial<Endpoint>
-    if (typeof address !== 'string' || address === '')
-      throw wrong(`peers[].address must be a string, not ${show(address)}`)
-    return { address, port: whole('peers[].port', port, 1, 65_535) }
+    if (typeof address !== 'string' || !isHost(address.trim()))
+      throw wrong(`peers[].address must be a host name or an IP address, not ${show(address)}`)
+    return { address: address.trim(), port: whole('peers[].port', port, 1, 65_535) }
   }
-  const match = /^(?:\[([^\]]+)\]|([^:]+)):(\d+)$/.exec(String(peer))
-  if (match === null) throw wrong(`peers are 'host:port' or '[address]:port', not ${show(peer)}`)
-  return { address: match[1] ?? match[2], port: whole('a port in peers', Number(match[3]), 1, 65_535) }
+  const entry = typeof peer === 'string' ? peer : ''
+  if (isIPv6(entry)) {
+    // '::1:7475' is a valid address too.
+    if (!/[^:]:\d{4}$/.test(entry) || !entry.includes('::')) return { address: entry, port: defaultPort }
+    throw wrong(`${show(entry)} in peers may or may not end with a port: write '[address]' or '[address]:port'`)
+  }
+  const [, bracketed, address = bracketed, port = defaultPort] =
+    /^(?:\[([^\]]+)\]|([^:]+))(?::(\d+))?$/.exec(entry) ?? []
+  if (address === undefined || !isHost(address))
+    throw wrong(`peers are 'host', 'host:port' or '[address]:port', not ${show(peer)}`)
+  return { address, port: whole('a port in peers', Number(port), 1, 65_535) }
 }
+
+/** A number alone is a stray port, which the resolver would read as an IPv4 address. */
+const isHost = (text: string): boolean => isIPv6(text) || /^(?!\d+$)[\p{L}\p{M}\p{N}_.-]+$/u.test(text)
 
 const SYNC_LEVELS = ['always', 'interval', 'never'] as const
 

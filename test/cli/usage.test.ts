@@ -101,7 +101,7 @@ describe('usage', () => {
     ['--port 70000', /ERR_TUTTI_OPTION/],
     [`--name ${'x'.repeat(256)}`, /1 to 255 bytes.*ERR_TUTTI_OPTION/],
     ['--expect 0', /ERR_TUTTI_OPTION/],
-    ['--peers here', /ERR_TUTTI_OPTION/],
+    ['--peers here:there', /ERR_TUTTI_OPTION/],
     ['--order random', /ERR_TUTTI_OPTION/],
     ['--faults loss=2', /ERR_TUTTI_OPTION/],
     ['--partition both', /ERR_TUTTI_OPTION/],

@@ -9,6 +9,14 @@ export function freePort(): number {
   return last++
 }
 
+let lastRange = 10_000 + (process.pid % 25) * 320
+
+/** The first of 32 such ports. They lie below those that the system hands out. */
+export function freeRange(): number {
+  lastRange += 32
+  return lastRange
+}
+
 /** Two ports of one group on loopback. */
 export async function pairOf(options: Partial<UdpNetworkOptions>): Promise<PortPair> {
   const settings = { interface: '127.0.0.1', address: '239.77.3.1', port: freePort(), ...options }

@@ -4,7 +4,7 @@ import { TuttiError } from '../../src/errors.js'
 import { resolvePeers } from '../../src/node/peer-addresses.js'
 import { openUdpNetwork, type UdpNetworkOptions } from '../../src/node/udp-network.js'
 import type { NetworkPort } from '../../src/ports.js'
-import { freePort, pairOf, sockets } from './loopback.js'
+import { freePort, freeRange, pairOf, sockets } from './loopback.js'
 import { networkPortSuite } from './network-suite.js'
 
 networkPortSuite('UDP with trains', () => pairOf({}))
@@ -86,9 +86,10 @@ describe('opening a port', () => {
     },
   )
 
-  it('reports a port that another process uses', async () => {
-    const first = await open({ peers: [], port: 0 })
-    expect(await refusal({ peers: [], port: first.endpoint.port })).toMatchObject({
+  it('with peers, reports a range without a free port', async () => {
+    const port = freeRange()
+    for (let i = 0; i < 16; i++) expect((await open({ peers: [], port })).endpoint.port).toBe(port + i)
+    expect(await refusal({ peers: [], port })).toMatchObject({
       code: 'ERR_TUTTI_ADDRESS_IN_USE',
       message: expect.stringContaining('choose another `port`'),
     })
@@ -209,7 +210,7 @@ describe.runIf(process.platform === 'linux')('closing a port', () => {
   })
 
   it('leaves no socket open after a failed start', async () => {
-    const taken = await openUdpNetwork({ interface: '127.0.0.1', port: 0, peers: [] })
+    const taken = await openUdpNetwork({ interface: '127.0.0.1', port: 65_535, peers: [] })
     await expect(openUdpNetwork({ interface: '127.0.0.1', port: taken.endpoint.port, peers: [] })).rejects.toThrow()
     await taken.close()
     await expect(openUdpNetwork({ interface: '::1', address: 'ff1f::1', port: 0 })).rejects.toThrow()

@@ -15,10 +15,10 @@ afterAll(() => {
 
 networkPortSuite('UDP, without FFI', () => pairOf({}))
 
-it('a network port that cannot bind its socket closes it', async () => {
+it.runIf(process.platform === 'linux')('a network port that cannot bind its socket closes it', async () => {
   const before = sockets()
-  const taken = await openUdpNetwork({ interface: '127.0.0.1', port: 0, peers: [] })
-  await expect(openUdpNetwork({ interface: '127.0.0.1', port: taken.endpoint.port, peers: [] })).rejects.toThrow()
+  const taken = await openUdpNetwork({ interface: '::1', port: 65_535, peers: [] })
+  await expect(openUdpNetwork({ interface: '::1', port: taken.endpoint.port, peers: [] })).rejects.toThrow()
   await taken.close()
   expect(sockets()).toEqual(before)
 })
