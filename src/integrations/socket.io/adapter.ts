@@ -72,7 +72,7 @@ export class TuttiAdapter extends Adapter implements Namespace {
 
   override close(): Promise<void> {
     this.#isClosed = true
-    return this.#cluster.remove(this)
+    return this.#cluster.remove(this, this.#outbox.drained())
   }
 
   override async serverCount(): Promise<number> {

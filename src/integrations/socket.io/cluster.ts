@@ -5,7 +5,7 @@ import { type Channel, type Group, type Replica, TuttiError } from 'tutti'
 import { type Answer, type Command, decodeAnswer, decodeCommand, encodeAnswer, encodeCommand } from './command.js'
 import { History } from './history.js'
 import { type Answered, Requests } from './requests.js'
-import { type Change, isMissing, SendQueue } from './send-queue.js'
+import { type Change, SendQueue } from './send-queue.js'
 
 /** The adapter of a namespace, as the cluster sees it. */
 export interface Namespace {
@@ -43,6 +43,10 @@ export interface Received {
 const CLOSE_MS = 2_000
 /** How long an error is not reported again. */
 const REPORT_MS = 60_000
+
+/** The group has continued without this member, and may lack the change. */
+const isMissing = (error: unknown): boolean =>
+  error instanceof TuttiError && (error.code === 'ERR_TUTTI_EXCLUDED' || error.code === 'ERR_TUTTI_FATE_UNKNOWN')
 
 /** Connects the namespaces of this server with those of the others. All servers apply all commands in one order. */
 export class Cluster {
@@ -107,8 +111,13 @@ export class Cluster {
     this.#namespaces.set(namespace.name, namespace)
   }
 
-  /** Removes a namespace. With the last one, this server leaves the cluster. */
-  async remove(namespace: Namespace): Promise<void> {
+  /**
+   * Removes a namespace. With the last one, this server leaves the cluster.
+   * @param drained  until then, its clients still need the events of other servers
+   */
+  async remove(namespace: Namespace, drained: Promise<void>): Promise<void> {
+    const late = setTimeout(CLOSE_MS, undefined, { ref: false })
+    await Promise.race([drained, late])
     if (this.#namespaces.get(namespace.name) === namespace) this.#namespaces.delete(namespace.name)
     if (this.#namespaces.size > 0) return
     const leave = async (replica: Replica<History, Change>) => {
@@ -118,7 +127,7 @@ export class Cluster {
       this.#channel?.close()
     }
     const left = this.#opened.then(leave, () => {})
-    await Promise.race([left, setTimeout(CLOSE_MS, undefined, { ref: false })])
+    await Promise.race([left, late])
   }
 
   /**
@@ -266,7 +275,13 @@ export class Cluster {
 
   async #submit(change: Change): Promise<void> {
     const replica = this.#replica ?? (await this.#opened)
-    await replica.send(change, { safe: this.#options.isSafe })
+    try {
+      // A kept command must not wait for this member's next life, where it would overtake those that are repeated.
+      await replica.send(change, { safe: this.#options.isSafe, conditional: typeof change[0] === 'string' })
+    } catch (error) {
+      if (!isMissing(error)) throw error
+      if (this.#isReady) this.#renew(replica)
+    }
   }
 
   /** Adds a change to the history. Returns its command; undefined if it is malformed, or was received before. */

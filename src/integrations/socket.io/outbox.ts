@@ -68,6 +68,11 @@ export class Outbox {
     }
   }
 
+  /** Resolves when the events that are held now have been written. */
+  drained(): Promise<void> {
+    return new Promise(resolve => (this.#last === undefined ? resolve() : this.#last.followers.push(resolve)))
+  }
+
   /** Writes all events without waiting for their order. */
   flush(): void {
     while (this.#first !== undefined) this.#writeFirst(this.#first)

@@ -18,10 +18,6 @@ const BACKLOG_BYTES_MAX = 256 * 1024 * 1024
 /** About the memory that a waiting command takes besides its bytes. */
 const OVERHEAD_BYTES = 512
 
-/** The group has continued without this member, and may lack the change. */
-export const isMissing = (error: unknown): boolean =>
-  error instanceof TuttiError && (error.code === 'ERR_TUTTI_EXCLUDED' || error.code === 'ERR_TUTTI_FATE_UNKNOWN')
-
 /** The commands of this server, from the call until they return in the total order. It begins paused. */
 export class SendQueue {
   readonly #submit: (change: Change) => Promise<void>
@@ -99,7 +95,6 @@ export class SendQueue {
       this.#backlogBytes -= bytes.length + OVERHEAD_BYTES
       this.#inFlight.set(id, outgoing)
       this.#submit([id, isRepeated, bytes]).catch(error => {
-        if (isMissing(error)) return
         this.settle(id)
         this.#report(error)
       })
