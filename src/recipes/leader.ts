@@ -3,6 +3,7 @@ import { type Group, TuttiError } from 'tutti'
 import { abortable } from '../async.js'
 import { checkFunction, checkKey, checkSignal } from './arguments.js'
 import { type Lease, type LockOptions, lock } from './lock.js'
+import { checkPrimaryOnly, warnOfBothSides } from './primary-side.js'
 
 export type { Lease }
 
@@ -21,19 +22,21 @@ export async function leader(
   joining: Group | Promise<Group>,
   name: string,
   work: (lease: Lease) => unknown,
-  { signal }: LockOptions = {},
+  { signal, primaryOnly }: LockOptions = {},
 ): Promise<void> {
   checkKey(name, 'the name of a leader')
   checkFunction(work, 'leader')
   checkSignal(signal)
+  checkPrimaryOnly(primaryOnly)
   const group = await abortable(joining, signal).catch(error => {
     if (!signal?.aborted) throw error
   })
   if (group === undefined) return
+  warnOfBothSides(group, 'leader', primaryOnly)
   const isOver = () => signal?.aborted || group.signal.aborted
   while (!isOver()) {
     try {
-      await lock(group, name, lease => lead(work, lease), { signal })
+      await lock(group, name, lease => lead(work, lease), { signal, primaryOnly: primaryOnly ?? false })
     } catch (error) {
       // The member does not wait for the lock any longer.
       if (!(isOver() && isInterruption(error))) throw error

@@ -2,10 +2,11 @@ import type { Group } from 'tutti'
 import { abortable } from '../async.js'
 import { checkFunction, checkKey, checkSignal } from './arguments.js'
 import { type Lease, locksOf } from './locks.js'
+import { checkPrimaryOnly, type PartitionOptions, warnOfBothSides } from './primary-side.js'
 
 export type { Lease }
 
-export interface LockOptions {
+export interface LockOptions extends PartitionOptions {
   /** Ends the wait. While the function runs, it aborts the signal of the lease. */
   signal?: AbortSignal | undefined
 }
@@ -21,11 +22,13 @@ export async function lock<T>(
   group: Group | Promise<Group>,
   name: string,
   work: (lease: Lease) => T | Promise<T>,
-  { signal }: LockOptions = {},
+  { signal, primaryOnly }: LockOptions = {},
 ): Promise<T> {
   checkKey(name, 'the name of a lock')
   checkFunction(work, 'lock')
   checkSignal(signal)
+  checkPrimaryOnly(primaryOnly)
   const locks = await abortable(locksOf(group), signal)
-  return locks.call(name, work, signal)
+  warnOfBothSides(await group, 'lock', primaryOnly)
+  return locks.call(name, work, signal, primaryOnly)
 }

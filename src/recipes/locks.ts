@@ -7,6 +7,7 @@ import {
   type LockClaim,
   type LockQueues,
 } from '../services/machines/lock.js'
+import { warnOfWait } from './primary-side.js'
 import { isConfirmed, oncePerGroup, report } from './shared-state.js'
 
 /** The right to do some work alone in the group. */
@@ -20,6 +21,7 @@ export interface Lease {
 /** A call that does not hold its lock yet. */
 interface Waiting {
   readonly name: string
+  readonly primaryOnly: boolean
   /** The life of this member in which the group confirmed the claim. In a later life, the copy that shows the claim may be stale. */
   confirmedIn?: AbortSignal | undefined
   isClaiming?: boolean
@@ -62,7 +64,12 @@ export class Locks {
     return this.#replica.state.has(name)
   }
 
-  call<T>(name: string, work: (lease: Lease) => T | Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  call<T>(
+    name: string,
+    work: (lease: Lease) => T | Promise<T>,
+    signal: AbortSignal | undefined,
+    primaryOnly = false,
+  ): Promise<T> {
     const id = `${this.#group.self.incarnation} ${++this.#calls}`
     return new Promise((resolve, reject) => {
       const cancelled = () => {
@@ -85,7 +92,7 @@ export class Locks {
         // Without a delay: the lease may end before the next turn, and a signal that has aborted before emits no event.
         resolve(this.#hold(name, id, token, work, signal))
       }
-      const waiting = { name, start, fail }
+      const waiting = { name, primaryOnly, start, fail }
       this.#waiting.set(id, waiting)
       void this.#claim(id, waiting)
     })
@@ -157,6 +164,8 @@ export class Locks {
     const waiting = this.#waiting.get(first.id)
     if (waiting === undefined) return void this.#release(name, first.id)
     if (waiting.isClaiming || waiting.confirmedIn !== this.#group.signal) return
+    // The merge with the primary side ends this life, and the call claims the lock again.
+    if (waiting.primaryOnly && !this.#group.view.primary) return warnOfWait(this.#group)
     const rivals = spellingsOf(name)
       .flatMap(other => queues.get(other) ?? [])
       .filter(other => other !== queue)

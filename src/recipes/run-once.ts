@@ -1,10 +1,11 @@
-import type { Group } from 'tutti'
-import { abortable } from '../async.js'
+import { type Group, TuttiError } from 'tutti'
+import { abortable, throwIfAborted } from '../async.js'
 import { RUN_ONCE_MACHINE, RUN_ONCE_STATE } from '../services/machines/run-once.js'
 import { checkKey, checkSignal } from './arguments.js'
+import { checkPrimaryOnly, type PartitionOptions, untilPrimary, warnOfBothSides } from './primary-side.js'
 import { isConfirmed, oncePerGroup } from './shared-state.js'
 
-export interface RunOnceOptions {
+export interface RunOnceOptions extends PartitionOptions {
   /** Ends the wait for the group. */
   signal?: AbortSignal | undefined
 }
@@ -18,11 +19,20 @@ export interface RunCoordinator {
 const claimsOf = oncePerGroup(async group => {
   const winners = await group.replicate(RUN_ONCE_STATE, RUN_ONCE_MACHINE)
   let calls = 0
-  return async (key: string, signal: AbortSignal | undefined): Promise<boolean> => {
+  return async (key: string, signal: AbortSignal | undefined, primaryOnly = false): Promise<boolean> => {
     const id = `${group.self.incarnation} ${++calls}`
-    // This copy may show a claim that the group has lost, so only a confirmed one wins.
-    while ((winners.state.get(key) ?? id) === id)
-      if ((await isConfirmed(winners.send({ key, id }, { signal }))) && winners.state.get(key) === id) return true
+    const mustWait = () => primaryOnly && !group.view.primary
+    while (mustWait() || (winners.state.get(key) ?? id) === id) {
+      if (mustWait()) {
+        throwIfAborted(signal)
+        if (group.signal.aborted) throw new TuttiError('ERR_TUTTI_LEFT', 'this member has left the group')
+        await untilPrimary(group, signal)
+        continue
+      }
+      // This copy may show a claim that the group has lost, so only a confirmed one wins.
+      const hasWon = (await isConfirmed(winners.send({ key, id }, { signal }))) && winners.state.get(key) === id
+      if (hasWon && !mustWait()) return true
+    }
     return false
   }
 })
@@ -36,20 +46,29 @@ const claimsOf = oncePerGroup(async group => {
 export async function runOnce(
   group: Group | Promise<Group>,
   key: string,
-  { signal }: RunOnceOptions = {},
+  { signal, primaryOnly }: RunOnceOptions = {},
 ): Promise<boolean> {
   checkKey(key, 'the key of runOnce')
   checkSignal(signal)
+  checkPrimaryOnly(primaryOnly)
   const claim = await abortable(claimsOf(group), signal)
-  return abortable(claim(key, signal), signal)
+  warnOfBothSides(await group, 'runOnce', primaryOnly)
+  return abortable(claim(key, signal, primaryOnly), signal)
 }
 
 /**
  * Lets one member of the group run each fire of a task: `cron.schedule('0 3 * * *', backup, { name: 'backup', distributed: true, runCoordinator:
  * runCoordinator(group) })`. If the group has no quorum for `distributedLease` milliseconds (30 s), node-cron skips the fire and reports that.
  */
-export function runCoordinator(group: Group | Promise<Group>): RunCoordinator {
+export function runCoordinator(group: Group | Promise<Group>, { primaryOnly }: PartitionOptions = {}): RunCoordinator {
+  checkPrimaryOnly(primaryOnly)
   // From now on this member remembers the keys of the others. If this fails, so does `shouldRun`.
-  claimsOf(group).catch(() => {})
-  return { shouldRun: (key, ttlMs) => runOnce(group, key, { signal: AbortSignal.timeout(ttlMs) }) }
+  claimsOf(group).then(
+    async () => warnOfBothSides(await group, 'runCoordinator', primaryOnly),
+    () => {},
+  )
+  return {
+    shouldRun: (key, ttlMs) =>
+      runOnce(group, key, { signal: AbortSignal.timeout(ttlMs), primaryOnly: primaryOnly ?? false }),
+  }
 }

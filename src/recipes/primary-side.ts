@@ -1,0 +1,71 @@
+import { type Group, TuttiError } from 'tutti'
+import { onAbort } from '../async.js'
+
+export interface PartitionOptions {
+  /**
+   * For groups with `partition: 'continue'`. True: wait while this member is on a side that has continued without a
+   * quorum. False: run on every side. Default: run on every side, and warn.
+   */
+  primaryOnly?: boolean | undefined
+}
+
+/** By group: the warnings that it has given. */
+const WARNED = new WeakMap<Group, Set<string>>()
+/** By group: the calls that wait for the primary side. */
+const WAITING = new WeakMap<Group, Set<() => void>>()
+
+export function checkPrimaryOnly(value: unknown): void {
+  if (value !== undefined && typeof value !== 'boolean')
+    throw new TuttiError('ERR_TUTTI_OPTION', `primaryOnly must be true or false, but its type is ${typeof value}`)
+}
+
+/** Warns if the call can succeed on both sides of a partition, and its caller has not chosen that. */
+export function warnOfBothSides(group: Group, call: string, primaryOnly: boolean | undefined): void {
+  if (primaryOnly !== undefined || !group.continuesApart) return
+  const remedy = 'pass primaryOnly: true to run only on the side with a quorum, or primaryOnly: false to accept this'
+  warnOnce(
+    group,
+    'TUTTI_BOTH_SIDES',
+    `with partition: 'continue', ${call} succeeds on both sides of a partition; ${remedy}`,
+  )
+}
+
+export function warnOfWait(group: Group): void {
+  const why = `this side (lineage ${group.view.lineage}) has continued without a quorum`
+  const remedy = 'if the primary side is gone for good, stop all members and start them again'
+  warnOnce(group, 'TUTTI_NOT_PRIMARY', `calls with primaryOnly are waiting, because ${why}; ${remedy}`)
+}
+
+/** Resolves when this member is on the primary side, has left, or the signal has aborted. */
+export function untilPrimary(group: Group, signal: AbortSignal | undefined): Promise<void> {
+  warnOfWait(group)
+  const waiting = WAITING.get(group) ?? watch(group)
+  return new Promise(resolve => {
+    const wake = () => {
+      waiting.delete(wake)
+      forget()
+      resolve()
+    }
+    const forget = onAbort(signal, wake)
+    waiting.add(wake)
+  })
+}
+
+function watch(group: Group): Set<() => void> {
+  const waiting = new Set<() => void>()
+  const wakeAll = () => {
+    for (const wake of waiting) wake()
+  }
+  // A listener for views on the group itself would start the flow of the application's messages.
+  group.channel('tutti/primary-side').on('view', ({ primary }) => primary && wakeAll())
+  group.on('left', wakeAll)
+  WAITING.set(group, waiting)
+  return waiting
+}
+
+function warnOnce(group: Group, code: string, text: string): void {
+  const warned = WARNED.get(group) ?? new Set()
+  if (warned.has(text)) return
+  WARNED.set(group, warned.add(text))
+  group.warn(code, text)
+}
