@@ -1,7 +1,9 @@
-import { randomBytes } from 'node:crypto'
+import { createHash, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { readdir, rename, unlink } from 'node:fs/promises'
+import { existsSync } from 'node:fs'
+import { readdir, realpath, rename, symlink, unlink } from 'node:fs/promises'
 import { connect, createServer } from 'node:net'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { TuttiError } from '../errors.js'
 
@@ -9,42 +11,81 @@ import { TuttiError } from '../errors.js'
 const SOCKET_PATH_BYTES_MAX = 103
 const LOCK = /^lock-[0-9a-f]{16}$/
 
+type Unlock = () => Promise<void>
+
 /**
  * Locks a directory for this process. Returns a function that ends the lock; the end of the process does the same.
- *
- * The lock is a Unix socket in the directory on which the owner listens. Each process that wants the lock first creates a socket of its own, and then
- * looks for others. So of two processes at least one sees the other and gives up. Names are never used again, so the removal of a dead
- * socket cannot hit a live one.
  *
  * @param fd  a descriptor of the directory
  * @throws TuttiError  ERR_TUTTI_LOG_LOCKED if another process, or another log in this one, has the lock
  */
-export async function lockDirectory(path: string, fd: number): Promise<() => Promise<void>> {
+export async function lockDirectory(path: string, fd: number): Promise<Unlock> {
+  if (process.platform === 'win32') return lockWithPipe(path)
   const name = `lock-${randomBytes(8).toString('hex')}`
-  // On Linux, the descriptor gives every directory a short path.
-  const base = Buffer.byteLength(join(path, `${name}.new`)) > SOCKET_PATH_BYTES_MAX ? `/proc/self/fd/${fd}` : path
-  const server = createServer(socket => socket.destroy()).unref()
-  server.listen(join(base, `${name}.new`))
-  await once(server, 'listening')
-  // The socket gets its final name only now, because a socket on which no process listens yet looks dead.
-  await rename(join(path, `${name}.new`), join(path, name))
-  const unlock = async () => {
-    await unlink(join(path, name)).catch(ignoreMissing)
-    await new Promise(resolve => server.close(resolve))
+  const isShort = (base: string): boolean => Buffer.byteLength(join(base, `${name}.new`)) <= SOCKET_PATH_BYTES_MAX
+  if (isShort(path)) return lockWithSocket(path, path, name)
+  // This short path needs no writable place for a link, which containers often lack.
+  const descriptor = `/proc/self/fd/${fd}`
+  if (process.platform === 'linux' && existsSync(descriptor)) return lockWithSocket(path, descriptor, name)
+  const link = join(isShort(join(tmpdir(), name)) ? tmpdir() : '/tmp', name)
+  await symlink(path, link)
+  try {
+    return await lockWithSocket(path, link, name)
+  } finally {
+    await unlink(link)
   }
-  for (const other of await readdir(path)) {
-    if (other === name || !LOCK.test(other)) continue
-    if (await isAlive(join(base, other))) {
-      await unlock()
-      throw new TuttiError(
-        'ERR_TUTTI_LOG_LOCKED',
-        `Another member uses the log in ${path}: stop it, or give each member a directory of its own.`,
-      )
+}
+
+/** Windows lets only one server create a named pipe. */
+async function lockWithPipe(path: string): Promise<Unlock> {
+  const hash = createHash('sha256').update((await realpath(path)).toLowerCase())
+  try {
+    return await listen(`\\\\.\\pipe\\tutti-${hash.digest('hex')}`)
+  } catch (error) {
+    throw (error as NodeJS.ErrnoException).code === 'EADDRINUSE' ? locked(path) : error
+  }
+}
+
+/**
+ * The lock is a Unix socket in the directory on which the owner listens. Each process that wants the lock first creates a socket of its own, and then
+ * looks for others. So of two processes at least one sees the other and gives up. Names are never used again, so the removal of a dead
+ * socket cannot hit a live one.
+ *
+ * @param base  a path of the same directory that is short enough for sockets
+ */
+async function lockWithSocket(path: string, base: string, name: string): Promise<Unlock> {
+  const close = await listen(join(base, `${name}.new`))
+  const unlock = async (): Promise<void> => {
+    await unlink(join(path, name)).catch(ignoreMissing)
+    await close()
+  }
+  try {
+    // The socket gets its final name only now, because a socket on which no process listens yet looks dead.
+    await rename(join(path, `${name}.new`), join(path, name))
+    for (const other of await readdir(path)) {
+      if (other === name || !LOCK.test(other)) continue
+      if (await isAlive(join(base, other))) throw locked(path)
+      await unlink(join(path, other)).catch(ignoreMissing)
     }
-    await unlink(join(path, other)).catch(ignoreMissing)
+  } catch (error) {
+    await unlock()
+    throw error
   }
   return unlock
 }
+
+async function listen(path: string): Promise<Unlock> {
+  const server = createServer(socket => socket.destroy()).unref()
+  // Without `exclusive`, the primary of a cluster would own the socket, and close it when the worker disconnects.
+  await once(server.listen({ path, exclusive: true }), 'listening')
+  return () => new Promise(resolve => server.close(() => resolve()))
+}
+
+const locked = (path: string): TuttiError =>
+  new TuttiError(
+    'ERR_TUTTI_LOG_LOCKED',
+    `Another member uses the log in ${path}: stop it, or give each member a directory of its own.`,
+  )
 
 /** Whether a process listens on a socket. Errors other than these two mean that it does, for example as another user. */
 function isAlive(path: string): Promise<boolean> {

@@ -1,4 +1,5 @@
 import { TuttiError } from '../errors.js'
+import { remedies } from './remedies.js'
 
 const INTERVAL_MS = 1000
 
@@ -21,10 +22,16 @@ export class FailureReports {
     const times = this.#count === 1 ? '' : ` (${this.#count} times)`
     this.#count = 0
     this.#nextAtMs = nowMs + INTERVAL_MS
+    const { allowTraffic, showRoutes } = remedies()
+    const remedy = `If this continues, ${allowTraffic}, and check ${showRoutes}.`
     this.#report(
-      new TuttiError('ERR_TUTTI_NETWORK', `The system refused to send a datagram${times}: ${cause.message}.`, {
-        cause,
-      }),
+      new TuttiError(
+        'ERR_TUTTI_NETWORK',
+        `The system refused to send a datagram${times}: ${cause.message}. ${remedy}`,
+        {
+          cause,
+        },
+      ),
     )
   }
 }

@@ -1,3 +1,5 @@
+import { createSocket } from 'node:dgram'
+import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { BlockList, isIP, isIPv6 } from 'node:net'
 import { networkInterfaces } from 'node:os'
@@ -28,7 +30,7 @@ export function interfaceAddresses(): InterfaceAddress[] {
       name,
       family: each.family === 'IPv6' ? (6 as const) : (4 as const),
       address: each.address,
-      scopeId: each.family === 'IPv6' ? each.scopeid || indexOf(name) : 0,
+      scopeId: each.family === 'IPv6' ? (addresses.find(({ scopeid }) => scopeid)?.scopeid ?? indexOf(name)) : 0,
       loopback: each.internal,
       isMulticast: !each.internal && each.mac !== NO_HARDWARE,
       network: each.cidr ?? each.address,
@@ -64,11 +66,15 @@ export function familyOfHost(): Family {
  *   does; else loopback
  * @param needsMulticast  false: the interface of the default route may be a tunnel
  */
-export function chooseInterface(wanted: string | undefined, family: Family, needsMulticast = true): InterfaceAddress {
+export async function chooseInterface(
+  wanted: string | undefined,
+  family: Family,
+  needsMulticast = true,
+): Promise<InterfaceAddress> {
   const all = interfaceAddresses()
   const usable = all.filter(each => each.family === family)
   if (wanted === undefined) {
-    const name = defaultRouteInterface(family)
+    const name = await defaultRouteInterface(family)
     const suitable = usable.filter(each => each.isMulticast || !needsMulticast)
     // An IPv6 interface has a link-local address too, which is valid on one link only.
     const byReach = suitable.sort((a, b) => Number(isLinkLocal(a)) - Number(isLinkLocal(b)))
@@ -83,7 +89,7 @@ export function chooseInterface(wanted: string | undefined, family: Family, need
   const plain = wanted.replace(/%.*$/, '')
   const chosen = usable.find(each => each.name === wanted || each.address === plain)
   if (chosen) return chosen
-  // The system lists only 127.0.0.1, but all of 127.0.0.0/8 belongs to this host. So several members can share a port.
+  // The system lists only 127.0.0.1, but except on macOS all of 127.0.0.0/8 belongs to this host. So several members can share a port.
   const lo = usable.find(each => each.loopback)
   if (family === 4 && lo && plain.startsWith('127.') && isIP(plain) === 4) return { ...lo, address: plain }
   throw new TuttiError('ERR_TUTTI_INTERFACE', whyNot(wanted, plain, family, all))
@@ -114,10 +120,13 @@ export function familyOf(address: string): Family {
   return isIPv6(address) ? 6 : 4
 }
 
+/** The interface as the zone of an IPv6 address. Windows accepts only its number. */
+export const zoneOf = (at: InterfaceAddress): string => (process.platform === 'win32' ? String(at.scopeId) : at.name)
+
 /** Adds the interface to an address that is valid only on one link, because IPv6 sockets need it. */
 export function scoped(address: string, at: InterfaceAddress): string {
   return at.family === 6 && /^(fe[89ab]|ff.[12])/i.test(address) && !address.includes('%')
-    ? `${address}%${at.name}`
+    ? `${address}%${zoneOf(at)}`
     : address
 }
 
@@ -134,8 +143,9 @@ export function payloadBytesMax(at: InterfaceAddress): number | undefined {
   }
 }
 
-/** The interface of the default route. Where its table cannot be read (not Linux), the first one that is not loopback. */
-export function defaultRouteInterface(family: Family): string | undefined {
+/** The name of the interface of the default route, if there is one. */
+export async function defaultRouteInterface(family: Family): Promise<string | undefined> {
+  if (process.platform !== 'linux') return routedInterface(family)
   try {
     return family === 4
       ? defaultOf(readFileSync('/proc/net/route', 'utf8'), 0, row => row[1] === '00000000' && row[7] === '00000000')
@@ -145,7 +155,24 @@ export function defaultRouteInterface(family: Family): string | undefined {
           row => /^0+$/.test(row[0]) && row[1] === '00' && row[9] !== 'lo',
         )
   } catch {
-    return interfaceAddresses().find(each => each.family === family && !each.loopback)?.name
+    return routedInterface(family)
+  }
+}
+
+/** Asks for the route to an address that is reserved for documentation. Connecting a UDP socket sends nothing. */
+async function routedInterface(family: Family): Promise<string | undefined> {
+  const networks = interfaceAddresses().filter(each => each.family === family && !each.loopback)
+  if (networks.length <= 1) return networks[0]?.name
+  const socket = createSocket(family === 6 ? 'udp6' : 'udp4')
+  try {
+    socket.connect(9, family === 6 ? '2001:db8::1' : '203.0.113.1')
+    await once(socket, 'connect')
+    const local = hostOf(socket.address().address)
+    return networks.find(({ address }) => address === local)?.name
+  } catch {
+    return networks[0].name // there is no default route, as on an isolated LAN
+  } finally {
+    socket.close()
   }
 }
 

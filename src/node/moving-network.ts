@@ -62,7 +62,7 @@ class MovingNetwork implements NetworkPort {
   start(handler: NetworkHandler): void {
     this.#handler = handler
     this.#startCurrent()
-    this.#timer = setInterval(() => void this.#look(), LOOK_MS).unref()
+    this.#timer = setInterval(() => this.#look().catch(error => this.#lookFailed(error)), LOOK_MS).unref()
   }
 
   multicast(bytes: Uint8Array, offset: number, length: number, packetBytes?: number): void {
@@ -107,7 +107,11 @@ class MovingNetwork implements NetworkPort {
       refused: endpoint => handler.refused(endpoint),
       overflowed: datagrams => handler.overflowed(datagrams),
     })
-    if (this.#mayChoose && this.#isAlone) current.listenOn(otherInterfaces(current.at))
+    try {
+      if (this.#mayChoose && this.#isAlone) current.listenOn(otherInterfaces(current.at))
+    } catch (error) {
+      this.#lookFailed(error)
+    }
   }
 
   #receive(bytes: Uint8Array, from: Endpoint, isMulticast: boolean, slab: Slab | undefined): void {
@@ -120,7 +124,12 @@ class MovingNetwork implements NetworkPort {
 
   /** Whether the datagram came from another interface. If so, the port moves there soon. */
   #isElsewhere({ address }: Endpoint): boolean {
-    const at = interfaceTo(address)
+    let at: InterfaceAddress | undefined
+    try {
+      at = interfaceTo(address)
+    } catch (error) {
+      this.#lookFailed(error)
+    }
     if (at === undefined || at.loopback || at.name === this.#current.at.name) return false
     this.#next ??= { at, atMs: performance.now() + Math.random() * HESITATION_MS_MAX }
     return true
@@ -135,6 +144,11 @@ class MovingNetwork implements NetworkPort {
     // A switch that forgets its listeners sends no multicast. A new request to join the multicast group reminds it.
     else if (this.#multicasts === 0) this.#current.joinAgain()
     this.#multicasts = 0
+  }
+
+  /** The next look tries again. Even the list of interfaces can fail, while the process has no free file descriptor. */
+  #lookFailed(error: unknown): void {
+    if (++this.#lostLooks === LOST_LOOKS) this.#handler.failed(error as Error)
   }
 
   async #search(at: InterfaceAddress): Promise<void> {
@@ -153,15 +167,15 @@ class MovingNetwork implements NetworkPort {
   }
 
   /** The interface that a new port would use. */
-  get #chosen(): InterfaceAddress {
+  get #chosen(): Promise<InterfaceAddress> {
     return chooseInterface(this.#options.interface, this.#current.at.family)
   }
 
-  async #moveTo(choose: () => InterfaceAddress): Promise<void> {
+  async #moveTo(choose: () => InterfaceAddress | Promise<InterfaceAddress>): Promise<void> {
     this.#isMoving = true
     this.#next = null
     try {
-      const { address } = choose()
+      const { address } = await choose()
       const next = await openUdpNetwork({ ...this.#options, interface: address })
       const last = this.#current
       this.#current = next
@@ -172,7 +186,7 @@ class MovingNetwork implements NetworkPort {
       if (this.#isAlone) next.reach([])
       this.#handler.moved?.(next.endpoint)
     } catch (error) {
-      if (++this.#lostLooks === LOST_LOOKS) this.#handler.failed(error as Error)
+      this.#lookFailed(error)
     } finally {
       this.#isMoving = false
     }

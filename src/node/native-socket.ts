@@ -43,6 +43,7 @@ export interface Libc {
   inet_pton(family: number, text: string, bytes: Uint8Array): number
   /** Only glibc has this function. */
   mallopt: ((option: number, value: number) => number) | undefined
+  readonly pointerBytes: number
   errno(): number
   /** The address of `bytes` in memory. The caller must keep a reference to them for as long as it uses the address. */
   addressOf(bytes: Uint8Array): number
@@ -81,6 +82,7 @@ async function load(): Promise<Libc | undefined> {
       sendto: lib.func('intptr_t sendto(int, uintptr_t, size_t, int, uintptr_t, unsigned int)'),
       inet_pton: lib.func('int inet_pton(int, const char *, void *)'),
       mallopt: optional(() => lib.func('int mallopt(int, int)')),
+      pointerBytes: koffi.sizeof('void *'),
       errno: () => koffi.errno(),
       addressOf: bytes => Number(koffi.address(bytes)),
     }
@@ -156,10 +158,7 @@ export class NativeSocket {
   /** Makes the system drop datagrams from `sender` before it copies them to this process. Returns whether it can. */
   dropFrom(sender: NativeAddress): boolean {
     const program = filterOut(sender.family, binary(this.libc, sender), sender.port)
-    const descriptor = new Uint8Array(16)
-    const view = new DataView(descriptor.buffer)
-    view.setUint16(0, program.length / 8, LITTLE)
-    view.setBigUint64(8, BigInt(this.libc.addressOf(program)), LITTLE)
+    const descriptor = sockFprog(program.length / 8, this.libc.addressOf(program), this.libc.pointerBytes)
     return this.libc.setsockopt(this.fd, SOL_SOCKET, SO_ATTACH_FILTER, descriptor, descriptor.length) === 0
   }
 
@@ -185,6 +184,15 @@ export class NativeSocket {
 }
 
 const LITTLE = new Uint8Array(new Uint16Array([1]).buffer)[0] === 1
+
+/** The structure that describes a filter: a 16-bit count of instructions, and an aligned pointer to them. */
+export function sockFprog(instructions: number, pointer: number, pointerBytes: number): Uint8Array {
+  const view = new DataView(new ArrayBuffer(2 * pointerBytes))
+  view.setUint16(0, instructions, LITTLE)
+  if (pointerBytes === 4) view.setUint32(4, pointer, LITTLE)
+  else view.setBigUint64(8, BigInt(pointer), LITTLE)
+  return new Uint8Array(view.buffer)
+}
 
 /** A socket address in the system's binary form. */
 export function sockaddr(libc: Libc, to: NativeAddress): Uint8Array {

@@ -19,14 +19,15 @@ export async function resolvePeers(peers: readonly Endpoint[], wanted: string | 
   const known = found.filter(({ length }) => length > 0)
   const family = familyOfAll(peers, known, wanted)
   const isElsewhere = known.some(addresses => !addresses.some(isLoopback))
-  return peers.flatMap(({ address: host, port }, i) => {
+  const endpoints = peers.map(async ({ address: host, port }, i) => {
     const addresses = found[i].filter(each => familyOf(each) === family)
     if (addresses.length === 0 && found[i].length > 0) throw noneOf(family, host, found[i])
     // On many systems a host's own name has a loopback address (127.0.1.1), which other hosts cannot reach.
     const isOwnName = isElsewhere && isIP(host) === 0 && addresses.some(isLoopback)
-    if (isOwnName) return { address: chooseInterface(wanted, family, false).address, port }
+    if (isOwnName) return { address: (await chooseInterface(wanted, family, false)).address, port }
     return addresses.map(address => ({ address, port }))
   })
+  return (await Promise.all(endpoints)).flat()
 }
 
 function noneOf(family: Family, host: string, found: readonly string[]): TuttiError {

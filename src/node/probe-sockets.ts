@@ -1,10 +1,15 @@
 import { DgramAsPromised, type SocketAsPromised } from 'dgram-as-promised'
 import type { Endpoint } from '../types.js'
-import type { Family } from './interfaces.js'
+import { hostOf, type InterfaceAddress } from './interfaces.js'
+import { isFree } from './udp-socket.js'
 
 const SOCKETS_MAX = 64
 /** How long a socket stays open after the last probe. */
 const IDLE_MS = 2_000
+/** How long a probe of this host waits for an answer or a refusal before it tries to bind the port. */
+const BIND_AFTER_MS = 20
+
+type Host = Pick<InterfaceAddress, 'family' | 'address'>
 
 interface Probing {
   readonly promised: SocketAsPromised
@@ -12,24 +17,27 @@ interface Probing {
   /** The packet to send once the socket is connected. */
   waiting: Uint8Array
   idle: NodeJS.Timeout
+  binding?: NodeJS.Timeout | undefined
 }
 
 /**
  * Short-lived sockets that probe whether a process is alive, one for each endpoint. If the process has ended, its host
  * answers with ICMP "port unreachable". The system passes that answer on only to a connected socket.
+ *
+ * On Windows, libuv discards that answer. There, only a process on the same host is found dead: its port can be bound.
  */
 export class ProbeSockets {
-  readonly #family: Family
+  readonly #host: Host
   readonly #onRefused: (endpoint: Endpoint) => void
   readonly #onAnswer: (bytes: Uint8Array, from: Endpoint) => void
   readonly #sockets = new Map<string, Probing>()
 
   constructor(
-    family: Family,
+    host: Host,
     onRefused: (endpoint: Endpoint) => void,
     onAnswer: (bytes: Uint8Array, from: Endpoint) => void,
   ) {
-    this.#family = family
+    this.#host = host
     this.#onRefused = onRefused
     this.#onAnswer = onAnswer
   }
@@ -44,6 +52,14 @@ export class ProbeSockets {
     probing.idle.refresh()
     if (probing.isConnected) this.#send(probing, to, bytes)
     else probing.waiting = bytes
+    if (hostOf(to.address) === this.#host.address)
+      probing.binding ??= setTimeout(() => this.#bind(probing, to), BIND_AFTER_MS).unref()
+  }
+
+  async #bind(probing: Probing, to: Endpoint): Promise<void> {
+    const isGone = await isFree(this.#host.family, to.address, to.port)
+    if (isGone && probing.binding !== undefined) this.#onRefused(to)
+    cancelBinding(probing)
   }
 
   close(): void {
@@ -51,7 +67,7 @@ export class ProbeSockets {
   }
 
   #open(key: string, to: Endpoint, waiting: Uint8Array): Probing {
-    const promised = DgramAsPromised.createSocket(this.#family === 6 ? 'udp6' : 'udp4')
+    const promised = DgramAsPromised.createSocket(this.#host.family === 6 ? 'udp6' : 'udp4')
     const probing: Probing = {
       promised,
       isConnected: false,
@@ -60,11 +76,14 @@ export class ProbeSockets {
     }
     this.#sockets.set(key, probing)
     promised.socket.on('error', error => {
-      this.#failed(error, to)
+      this.#failed(probing, error, to)
       // The connection failed, for example without a route. The next probe opens a new socket.
       if (!probing.isConnected && this.#sockets.get(key) === probing) this.#close(key)
     })
-    promised.socket.on('message', bytes => this.#onAnswer(new Uint8Array(bytes), to))
+    promised.socket.on('message', bytes => {
+      cancelBinding(probing)
+      this.#onAnswer(new Uint8Array(bytes), to)
+    })
     promised.socket.once('connect', () => {
       probing.isConnected = true
       if (this.#sockets.get(key) === probing) this.#send(probing, to, probing.waiting)
@@ -73,15 +92,17 @@ export class ProbeSockets {
     return probing
   }
 
-  #send({ promised }: Probing, to: Endpoint, bytes: Uint8Array): void {
-    promised.socket.send(bytes, error => {
-      if (error) this.#failed(error, to)
+  #send(probing: Probing, to: Endpoint, bytes: Uint8Array): void {
+    probing.promised.socket.send(bytes, error => {
+      if (error) this.#failed(probing, error, to)
     })
   }
 
-  #failed(error: Error, to: Endpoint): void {
+  #failed(probing: Probing, error: Error, to: Endpoint): void {
     // Other errors, such as a missing route or a full buffer, do not mean that the process has ended.
-    if ((error as NodeJS.ErrnoException).code === 'ECONNREFUSED') this.#onRefused(to)
+    if ((error as NodeJS.ErrnoException).code !== 'ECONNREFUSED') return
+    cancelBinding(probing)
+    this.#onRefused(to)
   }
 
   #close(key: string): void {
@@ -89,7 +110,13 @@ export class ProbeSockets {
     if (probing === undefined) return
     this.#sockets.delete(key)
     clearTimeout(probing.idle)
+    cancelBinding(probing)
     // The error listener stays, because a packet under way may still fail.
     probing.promised.close().catch(() => {})
   }
+}
+
+function cancelBinding(probing: Probing): void {
+  clearTimeout(probing.binding)
+  probing.binding = undefined
 }

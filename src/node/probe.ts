@@ -1,6 +1,5 @@
 import { execFile } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { TuttiError } from '../errors.js'
@@ -16,6 +15,7 @@ import {
   isSameAddress,
 } from './interfaces.js'
 import { loadNative } from './native-socket.js'
+import { remedies } from './remedies.js'
 import { openUdpNetwork } from './udp-network.js'
 import { checkUdpOptions, optionError } from './udp-options.js'
 
@@ -128,8 +128,8 @@ async function probeInterface(at: InterfaceAddress, options: ProbeOptions, nativ
   const found = {
     interface: at.name,
     address: at.address,
-    isDefaultRoute: defaultRouteInterface(at.family) === at.name,
-    isChosen: isChosen(at),
+    isDefaultRoute: (await defaultRouteInterface(at.family)) === at.name,
+    isChosen: await isChosen(at),
     groForwarding: at.loopback ? 'unknown' : await groForwarding(at.name),
   } as const
   const ports: NetworkPort[] = []
@@ -150,9 +150,9 @@ async function probeInterface(at: InterfaceAddress, options: ProbeOptions, nativ
 }
 
 /** Whether `join` uses this interface if it is given none. */
-function isChosen(at: InterfaceAddress): boolean {
+async function isChosen(at: InterfaceAddress): Promise<boolean> {
   try {
-    return isSameAddress(chooseInterface(undefined, at.family), at)
+    return isSameAddress(await chooseInterface(undefined, at.family), at)
   } catch {
     return false
   }
@@ -228,7 +228,7 @@ function adviceFor(
   const advice: string[] = []
   if (!seen.multicast) {
     advice.push(
-      `Multicast packets do not arrive on ${at.name}: allow UDP in the firewall, check \`ip link show ${at.name}\`, or use \`peers\`.`,
+      `Multicast packets do not arrive on ${at.name}: ${remedies().allowTraffic}, check ${remedies().showInterface(at.name)}, or use \`peers\`.`,
     )
   }
   const port = options.port ?? PORT
@@ -237,7 +237,7 @@ function adviceFor(
   const unanswered = isMissing(seen.heard, seen.answered)
   if (unanswered) {
     advice.push(
-      `${unanswered.address} is heard, but its answers do not arrive: open the UDP ports ${port} to ${port + 15} in both firewalls, and check the MTU with \`ping -M do -s ${seen.packetBytes} ${unanswered.address}\`.`,
+      `${unanswered.address} is heard, but its answers do not arrive: open the UDP ports ${port} to ${port + 15} in both firewalls, and check the MTU with ${remedies().pingWhole(unanswered.address, seen.packetBytes)}.`,
     )
   }
   const unheard = isMissing(seen.answered, seen.heard)
@@ -260,7 +260,7 @@ function adviceFor(
   }
   if (seen.receiveBufferBytes < BUFFER_BYTES_LOW) {
     advice.push(
-      `The receive buffer has only ${seen.receiveBufferBytes} bytes (net.core.rmem_max is ${rmemMax()}): run \`sysctl -w net.core.rmem_max=8388608\`.`,
+      `The receive buffer has only ${seen.receiveBufferBytes} bytes: ${remedies().raiseReceiveBuffer(8 << 20)}.`,
     )
   }
   return advice
@@ -273,13 +273,5 @@ async function groForwarding(name: string): Promise<'on' | 'off' | 'unknown'> {
     return setting === 'on' || setting === 'off' ? setting : 'unknown'
   } catch {
     return 'unknown' // ethtool is not installed, or this process may not use it
-  }
-}
-
-function rmemMax(): string {
-  try {
-    return readFileSync('/proc/sys/net/core/rmem_max', 'utf8').trim()
-  } catch {
-    return 'unknown'
   }
 }

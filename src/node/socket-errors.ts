@@ -1,5 +1,6 @@
 import { type ErrorCode, TuttiError } from '../errors.js'
 import type { InterfaceAddress } from './interfaces.js'
+import { remedies } from './remedies.js'
 
 /** The socket that could not be opened. */
 export interface Opening {
@@ -29,9 +30,14 @@ function sentenceFor(
         `Another process uses ${where} and does not share it: stop that process, or choose another \`port\`.`,
       ]
     case 'EADDRNOTAVAIL':
+      if (process.platform === 'darwin' && at.loopback && at.family === 4 && at.address !== '127.0.0.1')
+        return [
+          'ERR_TUTTI_INTERFACE',
+          `macOS needs an alias for ${at.address}: run \`sudo ifconfig ${at.name} alias ${at.address}\`, or use 127.0.0.1.`,
+        ]
       return [
         'ERR_TUTTI_INTERFACE',
-        `Interface ${at.name} no longer has the address ${at.address}, or cannot join ${group}: check \`ip address show ${at.name}\`.`,
+        `Interface ${at.name} no longer has the address ${at.address}, or cannot join ${group}: check ${remedies().showInterface(at.name)}.`,
       ]
     case 'ENETUNREACH':
     case 'EHOSTUNREACH':
@@ -42,26 +48,21 @@ function sentenceFor(
     case 'ENOMEM':
       return [
         'ERR_TUTTI_NETWORK',
-        `The system allows no more multicast groups on ${at.name}: raise \`sysctl net.ipv4.igmp_max_memberships\`, or leave other groups.`,
+        `The system allows no more multicast groups on ${at.name}: ${remedies().allowMoreGroups}.`,
       ]
     case 'EACCES':
     case 'EPERM':
-      return [
-        'ERR_TUTTI_NETWORK',
-        `This process is not allowed to use ${where}: choose a \`port\` above 1023, or check the firewall.`,
-      ]
+      return ['ERR_TUTTI_NETWORK', `This process is not allowed to use ${where}: ${remedies().allowPort}.`]
     default:
       return ['ERR_TUTTI_NETWORK']
   }
 }
 
 function remedy(at: InterfaceAddress, group: string | undefined): string {
-  if (!group) return 'check `ip route`'
+  if (!group) return `check ${remedies().showRoutes}`
   // A route would not help: sends would succeed, but nothing would arrive.
-  if (at.family === 6 && at.loopback) {
+  if (process.platform === 'linux' && at.family === 6 && at.loopback) {
     return 'Linux has no IPv6 multicast on loopback, so choose another `interface`, an IPv4 `address`, or `peers`'
   }
-  return at.family === 6
-    ? `try \`ip -6 route add ff00::/8 dev ${at.name} table local\`, or choose another \`interface\``
-    : `try \`ip link set ${at.name} up multicast on\` and \`ip route add 239.0.0.0/8 dev ${at.name}\`, or choose another \`interface\``
+  return `${remedies().addRoute(at.name, at.family)}, or choose another \`interface\``
 }

@@ -22,6 +22,7 @@ import { resolvePeers } from './peer-addresses.js'
 import { isSearch, PeerSearch } from './peer-search.js'
 import { isTaken, portRange } from './port-range.js'
 import { ProbeSockets } from './probe-sockets.js'
+import { remedies } from './remedies.js'
 import { explain } from './socket-errors.js'
 import { checkUdpOptions, type UdpNetworkOptions } from './udp-options.js'
 import { checkRoute, multicastInterface, openSocket, type SocketPlan, type UdpSocket } from './udp-socket.js'
@@ -45,7 +46,7 @@ export async function openUdpNetwork(wanted: UdpNetworkOptions): Promise<UdpNetw
   const group = peers ? undefined : options.address
   const own = peers && ownPeer(peers, options.port)
   const family = familyOf(group ?? own?.address ?? peers?.[0]?.address ?? options.interface ?? '')
-  const at = chooseInterface(options.interface ?? (own && canonical(own.address)), family, !peers)
+  const at = await chooseInterface(options.interface ?? (own && canonical(own.address)), family, !peers)
   const opened: UdpSocket[] = []
   try {
     const libc = await loadNative()
@@ -147,7 +148,7 @@ export class UdpNetwork implements NetworkPort {
     if (this.receiveBufferBytes < RECEIVE_BUFFER_BYTES_LOW) options.warn?.(smallBuffer(this.receiveBufferBytes))
     this.#failures = new FailureReports(error => this.#handler?.failed(error))
     this.#probes = new ProbeSockets(
-      at.family,
+      at,
       endpoint => this.#handler?.refused(endpoint),
       (bytes, from) => this.#handler?.datagram(bytes, from, false),
     )
@@ -316,6 +317,6 @@ function ownPeer(peers: readonly Endpoint[], port: number): Endpoint | undefined
 function smallBuffer(bytes: number): string {
   return (
     `The receive buffer has only ${Math.round(bytes / 1024)} KB, so packets may be lost in bursts and must be resent: ` +
-    `allow a larger one with \`sysctl -w net.core.rmem_max=${RECEIVE_BUFFER_BYTES}\`.`
+    `${remedies().raiseReceiveBuffer(RECEIVE_BUFFER_BYTES)}.`
   )
 }

@@ -1,5 +1,5 @@
 import { DgramAsPromised, type SocketAsPromised } from 'dgram-as-promised'
-import type { Family, InterfaceAddress } from './interfaces.js'
+import { type Family, type InterfaceAddress, zoneOf } from './interfaces.js'
 import { type Libc, NativeSocket } from './native-socket.js'
 
 /*
@@ -13,6 +13,7 @@ import { type Libc, NativeSocket } from './native-socket.js'
 
 /** Room for a few trains. */
 const SEND_BUFFER_BYTES = 4 << 20
+const BUFFER_BYTES_MIN = 1 << 16
 
 export interface SocketPlan {
   readonly at: InterfaceAddress
@@ -36,7 +37,8 @@ export async function openSocket(plan: SocketPlan): Promise<UdpSocket> {
   try {
     if (!plan.libc) {
       await promised.bind({ address: plan.address, port: plan.port, exclusive: true })
-      promised.setRecvBufferSize(plan.receiveBufferBytes).setSendBufferSize(SEND_BUFFER_BYTES)
+      requestBuffer(plan.receiveBufferBytes, bytes => promised.setRecvBufferSize(bytes))
+      requestBuffer(SEND_BUFFER_BYTES, bytes => promised.setSendBufferSize(bytes))
       return { promised, native: undefined }
     }
     const native = new NativeSocket(plan.libc, plan.at.family)
@@ -58,6 +60,29 @@ export async function openSocket(plan: SocketPlan): Promise<UdpSocket> {
   }
 }
 
+/** Linux grants a smaller buffer by itself. macOS before 14.4 and the BSDs refuse one above their limit. */
+function requestBuffer(bytes: number, set: (bytes: number) => unknown): void {
+  try {
+    set(bytes)
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ERR_SOCKET_BUFFER_SIZE' || bytes <= BUFFER_BYTES_MIN) throw error
+    requestBuffer(Math.floor(bytes * 0.75), set)
+  }
+}
+
+/** Whether a socket could be bound to this endpoint of this host just now. */
+export async function isFree(family: Family, address: string, port: number): Promise<boolean> {
+  const promised = create(family, false)
+  try {
+    await promised.bind({ address, port, exclusive: true })
+    return true
+  } catch {
+    return false
+  } finally {
+    await new Promise<void>(resolve => promised.socket.close(resolve))
+  }
+}
+
 /** Fails if the system has no route to the group. Connecting a UDP socket looks up the route and sends nothing. */
 export async function checkRoute(at: InterfaceAddress, group: string, port: number, outgoing: string): Promise<void> {
   const promised = create(at.family, false)
@@ -76,7 +101,7 @@ export async function checkRoute(at: InterfaceAddress, group: string, port: numb
 
 /** The interface in the form that Node's multicast calls expect. */
 export function multicastInterface(at: InterfaceAddress): string {
-  return at.family === 6 ? `::%${at.name}` : at.address
+  return at.family === 6 ? `::%${zoneOf(at)}` : at.address
 }
 
 function create(family: Family, reuseAddr: boolean): SocketAsPromised {

@@ -31,14 +31,41 @@ async function run(program: string, command: string, ...args: string[]) {
   return { output, code, signal }
 }
 
-test('a member leaves on a signal, which then ends the process', async () => {
+const posix = test.skipIf(process.platform === 'win32')
+
+posix('a member leaves on a signal, which then ends the process', async () => {
   expect(await run(program, process.execPath)).toMatchObject({
     output: expect.stringMatching(/^left/),
     signal: 'SIGTERM',
   })
 })
 
-test('a member that is still joining leaves too', async () => {
+posix('the signal ends the process beside a listener like that of signal-exit', async () => {
+  const hook = `
+    globalThis[Symbol.for('signal-exit emitter')] = { count: 1 }
+    process.on('SIGTERM', function listener() {
+      if (process.listenerCount('SIGTERM') > 1) return
+      process.off('SIGTERM', listener)
+      console.log('hook')
+      process.kill(process.pid, 'SIGTERM')
+    })`
+  expect(await run(hook + program, process.execPath)).toMatchObject({
+    output: expect.stringMatching(/^left.*\nhook\n$/),
+    signal: 'SIGTERM',
+  })
+})
+
+posix('a listener that the application added with `once` finishes its shutdown', async () => {
+  const handler = `process.once('SIGTERM', () => group.on('left', () => setTimeout(() => process.exit(7), 50)))`
+  expect(await run(handler + program, process.execPath)).toMatchObject({ code: 7 })
+})
+
+test('on Windows, the process exits with the number of the signal', async () => {
+  const emit = `Object.defineProperty(process, 'platform', { value: 'win32' }).emit('SIGTERM', 'SIGTERM')`
+  expect(await run(program.replace(/process\.kill.*/, emit), process.execPath)).toMatchObject({ code: 143 })
+})
+
+posix('a member that is still joining leaves too', async () => {
   const joining = `
     import { join } from 'tutti'
     const stop = () => process.kill(process.pid, 'SIGTERM')

@@ -1,8 +1,12 @@
 import { readdirSync, readlinkSync } from 'node:fs'
+import { interfaceAddresses } from '../../src/node/interfaces.js'
 import { openUdpNetwork, type UdpNetworkOptions } from '../../src/node/udp-network.js'
 import type { PortPair } from './network-suite.js'
 
-let last = 30_000 + (process.pid % 1500) * 20
+/** The name of the loopback interface. */
+export const LOOPBACK = interfaceAddresses().find(({ loopback }) => loopback)!.name
+
+let last = 30_000 + (process.pid % 900) * 20
 
 /** A port that no other test of this run uses. */
 export function freePort(): number {

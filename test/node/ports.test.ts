@@ -4,7 +4,7 @@ import { chooseInterface } from '../../src/node/interfaces.js'
 import { NodeClock } from '../../src/node/node-clock.js'
 import { NodeRandom } from '../../src/node/node-random.js'
 import { probe } from '../../src/node/probe.js'
-import { freePort } from './loopback.js'
+import { freePort, LOOPBACK } from './loopback.js'
 
 describe('the clock of Node.js', () => {
   const clock = new NodeClock()
@@ -90,7 +90,13 @@ describe('the probe of the network', () => {
   it('reports that multicast works on loopback', async () => {
     const { interfaces } = await probe({ interfaces: ['127.0.0.1'], port: freePort(), listenMs: 200 })
     expect(interfaces).toEqual([
-      expect.objectContaining({ interface: 'lo', address: '127.0.0.1', multicast: true, heard: [], packetBytes: 1400 }),
+      expect.objectContaining({
+        interface: LOOPBACK,
+        address: '127.0.0.1',
+        multicast: true,
+        heard: [],
+        packetBytes: 1400,
+      }),
     ])
   })
 
@@ -118,17 +124,17 @@ describe('the probe of the network', () => {
 })
 
 describe('the choice of an interface', () => {
-  const refusal = (wanted: string, family: 4 | 6) => {
+  const refusal = async (wanted: string, family: 4 | 6) => {
     try {
-      return chooseInterface(wanted, family)
+      return await chooseInterface(wanted, family)
     } catch (error) {
       return (error as Error).message
     }
   }
 
-  it('distinguishes an unknown address from one of the other IP version', () => {
-    expect(refusal('203.0.113.7', 4)).toContain('No network interface has the name or address "203.0.113.7"')
-    expect(refusal('127.0.0.1', 6)).toBe(
+  it('distinguishes an unknown address from one of the other IP version', async () => {
+    expect(await refusal('203.0.113.7', 4)).toContain('No network interface has the name or address "203.0.113.7"')
+    expect(await refusal('127.0.0.1', 6)).toBe(
       "127.0.0.1 is an IPv4 address, but the group's address is IPv6: use the same IP version for both.",
     )
   })

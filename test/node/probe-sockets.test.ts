@@ -1,10 +1,10 @@
-import { createSocket } from 'node:dgram'
+import { createSocket, Socket } from 'node:dgram'
 import { EventEmitter, once } from 'node:events'
 import { DgramAsPromised } from 'dgram-as-promised'
-import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest'
 import { ProbeSockets } from '../../src/node/probe-sockets.js'
 import type { Endpoint } from '../../src/types.js'
-import { sockets } from './loopback.js'
+import { freePort, sockets } from './loopback.js'
 
 const PROBE = Uint8Array.from([1, 2, 3])
 
@@ -17,7 +17,7 @@ beforeEach(() => {
   refused = []
   answers = []
   probes = new ProbeSockets(
-    4,
+    { family: 4, address: '127.0.0.1' },
     endpoint => {
       refused.push(endpoint)
       refusals.emit('refused')
@@ -69,16 +69,34 @@ it('a probe to a port that no process uses is reported as refused', async () => 
   expect(refused[0]).toEqual(to)
 })
 
-it('a probe that cannot connect closes its socket, and the next probe opens a new one', async () => {
-  const before = sockets()
-  const opened = vi.spyOn(DgramAsPromised, 'createSocket')
-  // The system refuses to connect to the broadcast address, because the socket lacks that permission.
-  const to = { address: '255.255.255.255', port: 9 }
-  await until(() => {
-    probes.probe(to, PROBE)
-    return opened.mock.calls.length === 3
+it('where the system hides refusals, a free port of this host is reported, and a silent process is not', async () => {
+  const { emit } = Socket.prototype
+  const hidden = vi.spyOn(Socket.prototype, 'emit').mockImplementation(function (this: Socket, ...args: unknown[]) {
+    return (args[1] as NodeJS.ErrnoException)?.code === 'ECONNREFUSED' || Reflect.apply(emit, this, args)
   })
-  opened.mockRestore()
-  await until(() => sockets().length === before.length)
-  expect(refused).toEqual([])
+  onTestFinished(() => hidden.mockRestore())
+  const [silent, dead] = [freePort(), freePort()].map(port => ({ address: '127.0.0.1', port }))
+  const socket = createSocket('udp4').bind(silent)
+  onTestFinished(() => void socket.close())
+  await once(socket, 'listening')
+  for (const to of [silent, dead]) probes.probe(to, PROBE)
+  await once(refusals, 'refused')
+  expect(refused).toEqual([dead])
 })
+
+it.runIf(process.platform === 'linux')(
+  'a probe that cannot connect closes its socket, and the next probe opens a new one',
+  async () => {
+    const before = sockets()
+    const opened = vi.spyOn(DgramAsPromised, 'createSocket')
+    // The system refuses to connect to the broadcast address, because the socket lacks that permission.
+    const to = { address: '255.255.255.255', port: 9 }
+    await until(() => {
+      probes.probe(to, PROBE)
+      return opened.mock.calls.length === 3
+    })
+    opened.mockRestore()
+    await until(() => sockets().length === before.length)
+    expect(refused).toEqual([])
+  },
+)

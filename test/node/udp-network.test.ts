@@ -1,10 +1,11 @@
+import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'tutti'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { TuttiError } from '../../src/errors.js'
 import { resolvePeers } from '../../src/node/peer-addresses.js'
 import { openUdpNetwork, type UdpNetworkOptions } from '../../src/node/udp-network.js'
 import type { NetworkPort } from '../../src/ports.js'
-import { freePort, freeRange, pairOf, sockets } from './loopback.js'
+import { freePort, freeRange, LOOPBACK, pairOf, sockets } from './loopback.js'
 import { networkPortSuite } from './network-suite.js'
 
 networkPortSuite('UDP with trains', () => pairOf({}))
@@ -46,24 +47,31 @@ describe('opening a port', () => {
   }
 
   it('accepts the name or the address of an interface', async () => {
-    expect((await open({ interface: 'lo' })).endpoint.address).toBe('127.0.0.1')
+    expect((await open({ interface: LOOPBACK })).endpoint.address).toBe('127.0.0.1')
     expect((await open({ interface: '127.0.0.1' })).endpoint.address).toBe('127.0.0.1')
+    if (process.platform === 'darwin') return
     expect((await open({ interface: '127.0.0.9' })).endpoint.address).toBe('127.0.0.9')
   })
 
-  it('requests a large receive buffer, and warns about a small one', async () => {
-    const warnings: string[] = []
-    const warn = (message: string) => warnings.push(message)
-    expect((await open({ warn })).receiveBufferBytes).toBeGreaterThan(1 << 20)
-    expect(warnings).toEqual([])
-    expect((await open({ warn, receiveBufferBytes: 65536 })).receiveBufferBytes).toBeLessThan(1 << 20)
-    expect(warnings).toEqual([expect.stringContaining('sysctl -w net.core.rmem_max=')])
-  })
+  it.runIf(existsSync('/proc/sys/net/core/rmem_max'))(
+    'requests a large receive buffer, and warns about a small one',
+    async () => {
+      const warnings: string[] = []
+      const warn = (message: string) => warnings.push(message)
+      // Without privileges, the system's limit decides.
+      const { receiveBufferBytes } = await open({ warn })
+      const limit = Number(readFileSync('/proc/sys/net/core/rmem_max', 'utf8'))
+      expect(receiveBufferBytes).toBeGreaterThanOrEqual(Math.min(limit, 8 << 20))
+      expect(warnings.splice(0)).toHaveLength(receiveBufferBytes < 1 << 20 ? 1 : 0)
+      expect((await open({ warn, receiveBufferBytes: 65536 })).receiveBufferBytes).toBeLessThan(1 << 20)
+      expect(warnings).toEqual([expect.stringContaining('sysctl -w net.core.rmem_max=')])
+    },
+  )
 
   it('lists the available interfaces in the error about an unknown one', async () => {
     expect(await refusal({ interface: 'nix0' })).toMatchObject({
       code: 'ERR_TUTTI_INTERFACE',
-      message: expect.stringMatching(/"nix0".*lo \(127\.0\.0\.1\)/),
+      message: expect.stringMatching(/"nix0".* \(127\.0\.0\.1\)/),
     })
     expect(await refusal({ interface: '198.51.100.1' })).toMatchObject({ code: 'ERR_TUTTI_INTERFACE' })
   })
@@ -139,54 +147,60 @@ describe('opening a port', () => {
     })
   })
 
-  it('binds the address of this member in the list of peers, and never sends to it', async () => {
-    const peers = [
-      { address: '127.0.0.2', port: freePort() },
-      { address: '127.0.0.3', port: freePort() },
-    ]
-    const a = await openUdpNetwork({ peers, port: peers[0].port })
-    const b = await openUdpNetwork({ peers, port: peers[1].port })
-    opened.push(a, b)
-    expect(a.endpoint).toEqual(peers[0])
-    const atA: number[] = []
-    const hasArrived = new Promise(resolve => {
-      a.start({
-        datagram: bytes => atA.push(bytes[0]) && resolve(undefined),
-        failed: resolve,
+  it.skipIf(process.platform === 'darwin')(
+    'binds the address of this member in the list of peers, and never sends to it',
+    async () => {
+      const peers = [
+        { address: '127.0.0.2', port: freePort() },
+        { address: '127.0.0.3', port: freePort() },
+      ]
+      const a = await openUdpNetwork({ peers, port: peers[0].port })
+      const b = await openUdpNetwork({ peers, port: peers[1].port })
+      opened.push(a, b)
+      expect(a.endpoint).toEqual(peers[0])
+      const atA: number[] = []
+      const hasArrived = new Promise(resolve => {
+        a.start({
+          datagram: bytes => atA.push(bytes[0]) && resolve(undefined),
+          failed: resolve,
+          refused: () => {},
+          overflowed: () => {},
+        })
+      })
+      b.start({
+        datagram: () => b.multicast(Uint8Array.of(2), 0, 1),
+        failed: () => {},
         refused: () => {},
         overflowed: () => {},
       })
-    })
-    b.start({
-      datagram: () => b.multicast(Uint8Array.of(2), 0, 1),
-      failed: () => {},
-      refused: () => {},
-      overflowed: () => {},
-    })
-    a.multicast(Uint8Array.of(1), 0, 1)
-    await hasArrived
-    expect(atA).toEqual([2])
-  })
+      a.multicast(Uint8Array.of(1), 0, 1)
+      await hasArrived
+      expect(atA).toEqual([2])
+    },
+  )
 
-  it('counts the datagrams that a full receive buffer dropped, but not the filtered own ones', async () => {
-    const port = freePort()
-    const [small, sender] = await Promise.all([open({ port, receiveBufferBytes: 65536 }), open({ port })])
-    let received = 0
-    const counted = new Promise<number>(resolve => {
-      small.start({ datagram: () => received++, failed: () => {}, refused: () => {}, overflowed: resolve })
-    })
-    const ownOverflows: number[] = []
-    sender.start({
-      datagram: () => {},
-      failed: () => {},
-      refused: () => {},
-      overflowed: lost => ownOverflows.push(lost),
-    })
-    const train = new Uint8Array(10 * sender.packetBytes)
-    for (let i = 0; i < 200; i++) sender.multicast(train, 0, train.length)
-    expect((await counted) + received).toBe(200)
-    expect(ownOverflows).toEqual([])
-  })
+  it.runIf(process.platform === 'linux')(
+    'counts the datagrams that a full receive buffer dropped, but not the filtered own ones',
+    async () => {
+      const port = freePort()
+      const [small, sender] = await Promise.all([open({ port, receiveBufferBytes: 65536 }), open({ port })])
+      let received = 0
+      const counted = new Promise<number>(resolve => {
+        small.start({ datagram: () => received++, failed: () => {}, refused: () => {}, overflowed: resolve })
+      })
+      const ownOverflows: number[] = []
+      sender.start({
+        datagram: () => {},
+        failed: () => {},
+        refused: () => {},
+        overflowed: lost => ownOverflows.push(lost),
+      })
+      const train = new Uint8Array(10 * sender.packetBytes)
+      for (let i = 0; i < 200; i++) sender.multicast(train, 0, train.length)
+      expect((await counted) + received).toBe(200)
+      expect(ownOverflows).toEqual([])
+    },
+  )
 
   it('refuses a train that is too long', async () => {
     const port = await open({ packetBytes: 100 })

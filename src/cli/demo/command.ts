@@ -70,7 +70,7 @@ class Demo {
     this.#display = new DemoDisplay(flags, this.#members)
     this.#pipeArguments = [
       `demo-${process.pid}-${randomInt(2 ** 32)}`,
-      ...['--interface', '127.0.0.1', '--port', String(randomInt(20_000, 60_000))],
+      ...['--interface', '127.0.0.1', '--port', String(randomInt(20_000, 32_000))],
       ...['--faults', `loss=${flags.loss}`, '--order', ORDER],
     ]
   }

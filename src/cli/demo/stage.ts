@@ -59,7 +59,7 @@ export class Stage {
   /** A temporary directory, for logs and keys. */
   readonly dir = mkdtempSync(join(tmpdir(), 'tutti-demo-'))
   readonly #id = `${process.pid}-${randomInt(2 ** 32)}`
-  readonly #port = String(randomInt(20_000, 60_000))
+  readonly #port = String(randomInt(20_000, 32_000))
   readonly #members: PipeProcess[] = []
   readonly #changes = new EventEmitter()
   readonly #stopped = new AbortController()

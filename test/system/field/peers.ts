@@ -131,7 +131,8 @@ export const peers: Scenario[] = [
     inFull: false,
     async play(lab) {
       const [host] = lab.lan(1).hosts
-      const bind = `require('dgram').createSocket('udp4').bind(7475, () => console.log('{"event":"bound"}'))`
+      const bind = `for (let port = 7475; port <= 7490; port++)
+        require('dgram').createSocket('udp4').bind(port, () => port === 7490 && console.log('{"event":"bound"}'))`
       await lab.command(host, 'other', process.execPath, '-e', bind).first('bound')
       const members = [lab.member(host, 'x'), lab.member(host, 'y', ['--peers', '10.77.0.1:7475'])]
       for (const member of members) {

@@ -1,0 +1,128 @@
+import { Socket } from 'node:dgram'
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
+import os from 'node:os'
+import { join } from 'node:path'
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
+import { FailureReports } from '../../src/node/failure-reports.js'
+import { openDirectory } from '../../src/node/file-disk.js'
+import { chooseInterface, scoped } from '../../src/node/interfaces.js'
+import { openMovingNetwork } from '../../src/node/moving-network.js'
+import { sockFprog } from '../../src/node/native-socket.js'
+import { isTaken } from '../../src/node/port-range.js'
+import { explain } from '../../src/node/socket-errors.js'
+import { multicastInterface, openSocket } from '../../src/node/udp-socket.js'
+import { freePort } from './loopback.js'
+
+/** These tests imitate other systems, after the sources of libuv and of the macOS kernel. */
+
+const { platform } = process
+const pretend = (value: NodeJS.Platform) => Object.defineProperty(process, 'platform', { value })
+const failure = (code: string) => Object.assign(new Error(code), { code })
+const loopback = await chooseInterface('127.0.0.1', 4)
+
+function listInterfaces(interfaces: Record<string, Partial<os.NetworkInterfaceInfo>[]>) {
+  const spy = vi.spyOn(os, 'networkInterfaces').mockReturnValue(interfaces as never)
+  syncBuiltinESMExports()
+  return spy
+}
+
+afterEach(() => {
+  pretend(platform)
+  vi.useRealTimers()
+  vi.restoreAllMocks()
+  syncBuiltinESMExports()
+})
+
+test('a socket asks for smaller buffers until the system agrees', async () => {
+  const granted: number[] = []
+  for (const call of ['setRecvBufferSize', 'setSendBufferSize'] as const)
+    vi.spyOn(Socket.prototype, call).mockImplementation(bytes => {
+      if (bytes > 4_000_000) throw failure('ERR_SOCKET_BUFFER_SIZE')
+      granted.push(bytes)
+    })
+  const plan = { at: loopback, address: '127.0.0.1', port: 0, shared: false, libc: undefined }
+  await (await openSocket({ ...plan, receiveBufferBytes: 8 << 20 })).promised.close()
+  expect(granted).toEqual([3_538_944, 3_145_728])
+})
+
+test.skipIf(platform === 'win32')('without /proc, a directory with a long path can be locked', async () => {
+  const root = mkdtempSync(join(os.tmpdir(), 'tutti-'))
+  onTestFinished(() => rmSync(root, { recursive: true }))
+  const dir = join(root, 'x'.repeat(120))
+  pretend('darwin')
+  const disk = await openDirectory(dir)
+  expect(readdirSync(os.tmpdir())).not.toContain(readdirSync(dir)[0])
+  await expect(openDirectory(dir)).rejects.toMatchObject({ code: 'ERR_TUTTI_LOG_LOCKED' })
+  await disk.release()
+  expect(readdirSync(dir)).toEqual([])
+})
+
+test('without /proc, the route decides the interface, not the order of the list', async () => {
+  pretend('darwin')
+  listInterfaces({ vmnet: [{ address: '127.0.0.9' }], en0: [{ address: '127.0.0.1' }] })
+  const { connect } = Socket.prototype
+  vi.spyOn(Socket.prototype, 'connect').mockImplementation(function (this: Socket, port) {
+    Reflect.apply(connect, this, [port, '127.0.0.1'])
+  })
+  expect((await chooseInterface(undefined, 4)).name).toBe('en0')
+})
+
+test('a port outlives failures to list the interfaces, and reports a lasting one', async () => {
+  const list = listInterfaces({ en0: [{ address: '127.0.0.1' }] })
+  const port = await openMovingNetwork({ interface: '127.0.0.1', port: freePort(), peers: [] })
+  onTestFinished(() => port.close())
+  vi.useFakeTimers({ toFake: ['setInterval'] })
+  const failed = vi.fn()
+  port.start({ datagram: () => {}, failed, refused: () => {}, overflowed: () => {} })
+  list.mockImplementation(() => {
+    throw failure('EMFILE')
+  })
+  await vi.advanceTimersByTimeAsync(2_000)
+  expect(failed).not.toHaveBeenCalled()
+  await vi.advanceTimersByTimeAsync(8_000)
+  expect(failed).toHaveBeenCalledExactlyOnceWith(failure('EMFILE'))
+})
+
+test('on Windows, an IPv6 zone is the number of the interface', async () => {
+  pretend('win32')
+  listInterfaces({
+    'Wi-Fi': [
+      { family: 'IPv6', address: 'fd00::1', scopeid: 0 },
+      { family: 'IPv6', address: 'fe80::1', scopeid: 12 },
+    ],
+  })
+  const at = await chooseInterface('fd00::1', 6)
+  expect([multicastInterface(at), scoped('ff12::1', at)]).toEqual(['::%12', 'ff12::1%12'])
+})
+
+test('a forbidden port is skipped only on Windows, which reserves ranges', () => {
+  pretend('linux')
+  expect(isTaken(failure('EACCES'))).toBe(false)
+  pretend('win32')
+  expect(isTaken(failure('EACCES'))).toBe(true)
+})
+
+test.each([
+  ['linux', 'EHOSTUNREACH', 'ip route add'],
+  ['darwin', 'EHOSTUNREACH', 'Local Network'],
+  ['darwin', 'EADDRNOTAVAIL', 'alias 127.0.0.2'],
+  ['win32', 'EADDRNOTAVAIL', 'ipconfig'],
+  ['win32', 'EACCES', 'excludedportrange'],
+] as const)('on %s, the remedy for %s names %s', (system, code, remedy) => {
+  pretend(system)
+  const opening = { at: { ...loopback, address: '127.0.0.2' }, group: '239.1.2.3', port: 7475 }
+  expect(explain(failure(code), opening).message).toContain(remedy)
+})
+
+test('on macOS, a failed send names the permission', () => {
+  pretend('darwin')
+  const report = vi.fn()
+  new FailureReports(report).add(failure('EHOSTUNREACH'))
+  expect(report.mock.calls[0][0].message).toContain('Local Network')
+})
+
+test.runIf(os.endianness() === 'LE')('the description of a filter follows the size of a pointer', () => {
+  expect(Buffer.from(sockFprog(6, 0x1234, 4)).toString('hex')).toBe('0600000034120000')
+  expect(Buffer.from(sockFprog(6, 0x1234, 8)).toString('hex')).toBe('06000000000000003412000000000000')
+})
