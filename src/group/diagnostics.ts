@@ -9,7 +9,9 @@ import type { Lost } from '../runtime/in-flight.js'
 import type { CheckedOptions } from '../runtime/options.js'
 import type { Waiting } from '../runtime/wait-monitor.js'
 import type { Endpoint, ExclusionReason, FaultyEvent, Member, View, ViewChange } from '../types.js'
+import type { AgreedView } from '../wire/view-codec.js'
 import type { GroupEvents, Listeners } from './listeners.js'
+import { ignoredOptions, invisibleDifference } from './option-warnings.js'
 
 /** The group whose events these are. */
 type Subject = EventEmitter<GroupEvents> & { readonly name: string; readonly self: Member }
@@ -26,6 +28,9 @@ export class Diagnostics implements Reporter {
   readonly #options: CheckedOptions
   readonly #listeners: Listeners
   #hasQuorum = false
+  #hasNetworkFailed = false
+  /** The last warning about group-wide options. */
+  #ignored: string | undefined
   /** Faults that were found before the application could listen; null afterwards. */
   #earlyFaults: FaultyEvent[] | null = []
 
@@ -33,6 +38,16 @@ export class Diagnostics implements Reporter {
     this.#group = group
     this.#options = options
     this.#listeners = listeners
+    const difference = invisibleDifference(options.group)
+    if (difference !== undefined) this.warn('TUTTI_GROUP_NAME', difference)
+  }
+
+  /** Compares this member's options with those of a new view. After a merge, another founder's values apply. */
+  compareOptions(view: AgreedView): void {
+    if (this.#options.byzantine !== undefined) return
+    const ignored = ignoredOptions(this.#options, view)
+    if (ignored !== undefined && ignored !== this.#ignored) this.warn('TUTTI_OPTION_IGNORED', ignored)
+    this.#ignored = ignored
   }
 
   /** This member has a new view, which the application has not received yet. */
@@ -165,6 +180,13 @@ export class Diagnostics implements Reporter {
     const { logger } = this.#options
     if (logger !== undefined) logger.warn({ code }, text)
     else emitWarning(`group ${this.#group.name}: ${text}`.replace(/\p{Cc}/gu, ''), { type: 'TuttiWarning', code })
+  }
+
+  /** The first failure is never silent, because a member that cannot send looks like one that is alone. */
+  networkFailed(error: Error): void {
+    if (this.#hasNetworkFailed || !(error instanceof TuttiError)) return this.failed(error)
+    this.#hasNetworkFailed = true
+    this.alert(error)
   }
 
   /** A failure that does not end the membership. */

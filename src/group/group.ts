@@ -337,7 +337,7 @@ export class Group extends Messenger {
     return {
       deliver: (batch, hasView) => outsideHandlers(() => this.#deliver(batch, hasView)),
       event: event => outsideHandlers(() => this.#handle(event)),
-      failed: error => this.#diagnostics.failed(error),
+      failed: error => this.#diagnostics.networkFailed(error),
       diskFull: isFull => this.#diagnostics.diskFull(isFull),
       logFailed: error => this.#close(error),
     }
@@ -399,6 +399,7 @@ export class Group extends Messenger {
     if (lacksVoters(agreed)) this.#context.waits.begin()
     this.#context.install(view)
     this.#diagnostics.view(view, change)
+    this.#diagnostics.compareOptions(agreed)
     this.#leaseWaiter.poll()
     this.#sends.install(view)
   }

@@ -1,4 +1,5 @@
 import { EventEmitter } from 'node:events'
+import { emitWarning } from 'node:process'
 import type { NetworkPort, RandomPort } from '../ports.js'
 import type { Endpoint, MemberReport } from '../types.js'
 import { hash32 } from '../wire/checksum.js'
@@ -6,6 +7,7 @@ import { ControlReader, encodeControl } from '../wire/control-codec.js'
 import { CONTROL, judge, kindOf, NO_RANK, OK } from '../wire/header.js'
 import { CONTROL_BYTES_MAX } from '../wire/limits.js'
 import { Surveyor } from '../wire/survey.js'
+import { invisibleDifference } from './option-warnings.js'
 
 interface ObserverEvents {
   /** A member has answered `survey`. */
@@ -27,6 +29,8 @@ export class Observer extends EventEmitter<ObserverEvents> {
   constructor(group: string, network: NetworkPort, random: RandomPort) {
     super()
     this.name = group
+    const difference = invisibleDifference(group)
+    if (difference !== undefined) emitWarning(difference, { type: 'TuttiWarning', code: 'TUTTI_GROUP_NAME' })
     this.#groupTag = hash32(new TextEncoder().encode(group))
     this.#network = network
     this.#surveyor = new Surveyor(() => random.next())

@@ -23,6 +23,8 @@ import type { Waiting } from './wait-monitor.js'
 
 type CheckedLogOptions = LogOptions & Required<Pick<LogOptions, 'sync'>>
 
+type GroupWideOption = 'failureTimeoutMs' | 'partition' | 'slowMember' | 'limits.messageBytesMax'
+
 /** Complete and valid options. */
 export interface CheckedOptions {
   readonly group: string
@@ -40,6 +42,8 @@ export interface CheckedOptions {
   readonly voter: boolean
   readonly receive: boolean
   readonly rules: GroupRules
+  /** The group-wide options that the application has set. */
+  readonly explicit: readonly GroupWideOption[]
   readonly packetBytes: number
   readonly payloadChecksum: boolean
   readonly trains: boolean
@@ -124,6 +128,7 @@ export function checkOptions(
       continues: partition === 'continue',
       logged: false,
     },
+    explicit: explicitOf(options),
     packetBytes: whole('packetBytes', options.packetBytes ?? 1_400, PACKET_BYTES_MIN, TRAIN_BYTES_MAX),
     // The port injects corruption after the system has checked UDP's checksum, so only the packet's own one can detect it.
     payloadChecksum: checkFlag('payloadChecksum', options.payloadChecksum ?? /\bcorrupt=/.test(options.faults ?? '')),
@@ -201,6 +206,11 @@ function votingOf({
   if (!voter && log !== undefined) throw wrong('a member with voter: false cannot keep a log')
   // A non-voter may share its options with the servers, but has no say in the rules of the group.
   return { quorumMin: voter ? quorumMin : undefined, witness, voter }
+}
+
+function explicitOf({ failureTimeoutMs, partition, slowMember, limits }: JoinOptions): GroupWideOption[] {
+  const given = { failureTimeoutMs, partition, slowMember, 'limits.messageBytesMax': limits?.messageBytesMax }
+  return (Object.keys(given) as GroupWideOption[]).filter(option => given[option] !== undefined)
 }
 
 function roleOf({ witness, voter }: CheckedOptions): Role | undefined {

@@ -88,21 +88,24 @@ describe('tutti pipe with real processes', { timeout: 120_000 }, () => {
     expect(await member.leave()).toBe(0)
   })
 
-  it.runIf(FULL)('names its new incarnation if it is excluded before its first view', async () => {
-    const group = ownGroup()
-    const [a] = ['a', 'b'].map(name => new PipeProcess(name, [...group, '--expect', '2']))
-    const sees = (size: number) => a.until(() => a.of('view').at(-1)?.members.length === size)
-    await sees(2)
-    const c = new PipeProcess('c', [...group, '--expect', '4'])
-    await Promise.all([c.first('ready'), sees(3)])
-    c.kill('SIGSTOP')
-    await sees(2)
-    c.kill('SIGCONT')
-    await sees(3)
-    new PipeProcess('d', group)
-    const { incarnation } = (await c.first('view')).members.find(({ name }: Line) => name === 'c')
-    expect(c.of('excluded')).toMatchObject([{ incarnation }])
-  })
+  it.runIf(FULL && process.platform !== 'win32')(
+    'names its new incarnation if it is excluded before its first view',
+    async () => {
+      const group = ownGroup()
+      const [a] = ['a', 'b'].map(name => new PipeProcess(name, [...group, '--expect', '2']))
+      const sees = (size: number) => a.until(() => a.of('view').at(-1)?.members.length === size)
+      await sees(2)
+      const c = new PipeProcess('c', [...group, '--expect', '4'])
+      await Promise.all([c.first('ready'), sees(3)])
+      c.kill('SIGSTOP')
+      await sees(2)
+      c.kill('SIGCONT')
+      await sees(3)
+      new PipeProcess('d', group)
+      const { incarnation } = (await c.first('view')).members.find(({ name }: Line) => name === 'c')
+      expect(c.of('excluded')).toMatchObject([{ incarnation }])
+    },
+  )
 
   it('makes the senders wait for a slow reader, and loses nothing', async () => {
     const group = ownGroup()
@@ -150,9 +153,9 @@ describe('tutti pipe with real processes', { timeout: 120_000 }, () => {
     expect(await a.leave()).toBe(0)
   })
 
-  it('sends all messages of its input, and leaves at the end of the input', async () => {
+  it('sends all messages of its input, skips blank lines and byte order marks, and leaves at the end', async () => {
     const input =
-      '{"op":"send","data":"1","id":"a"}\nrubbish\n{"op":"fly","id":"b"}\n{"op":"checkpoint","id":"c"}\n{"op":"send","data":"2"}'
+      '\ufeff{"op":"send","data":"1","id":"a"}\r\n\r\n \t\n\nrubbish\n\ufeff{"op":"fly","id":"b"}\n{"op":"checkpoint","id":"c"}\n{"op":"send","data":"2"}'
     const { code, stdout, stderr } = await runTutti(['pipe', ...ownGroup(), '--name', 'a'], { input })
     expect(stderr).toBe('')
     expect(code).toBe(0)
@@ -175,33 +178,36 @@ describe('tutti pipe with real processes', { timeout: 120_000 }, () => {
         input,
       })
       expect(code).toBe(1)
-      expect(stderr.trim().split('\n')).toHaveLength(1)
+      expect(stderr.trim().split('\n').at(-1)).toMatch(/^tutti: .*\(ERR_TUTTI_LEAVE_TIMEOUT\)$/)
       const errors = linesOf(stdout).filter(line => line.event === 'error')
       expect(errors.map(line => line.id)).toEqual(['a', 'b', undefined])
       expect(new Set(errors.map(line => line.code))).toEqual(new Set(['ERR_TUTTI_LEAVE_TIMEOUT']))
     },
   )
 
-  it.runIf(FULL)('exits at the end of its input even if it cannot join the group (FULL=1)', async () => {
-    const group = ownGroup()
-    const a = new PipeProcess('a', group)
-    await a.first('view')
-    const b = new PipeProcess('b', group)
-    await b.until(() => b.of('view').some(areVoters))
-    // A stopped process still has its port, so the junior of the two cannot know that it is gone.
-    a.kill('SIGSTOP')
-    await b.first('blocked')
-    const input = '{"op":"send","data":"1","id":"x"}\n{"op":"stats"}\n{"op":"tell","to":"b","data":"2","id":"y"}\n'
-    const { code, stdout, stderr } = await runTutti(['pipe', ...group, '--name', 'c'], { input })
-    expect(code).toBe(1)
-    expect(stderr).toContain('could not join the group')
-    const errors = linesOf(stdout).filter(line => line.event === 'error')
-    expect(errors.map(line => [line.code, line.id])).toEqual([
-      ['ERR_TUTTI_LEAVE_TIMEOUT', 'x'],
-      ['ERR_TUTTI_LEAVE_TIMEOUT', 'y'],
-      ['ERR_TUTTI_LEAVE_TIMEOUT', undefined],
-    ])
-  })
+  it.runIf(FULL && process.platform !== 'win32')(
+    'exits at the end of its input even if it cannot join the group (FULL=1)',
+    async () => {
+      const group = ownGroup()
+      const a = new PipeProcess('a', group)
+      await a.first('view')
+      const b = new PipeProcess('b', group)
+      await b.until(() => b.of('view').some(areVoters))
+      // A stopped process still has its port, so the junior of the two cannot know that it is gone.
+      a.kill('SIGSTOP')
+      await b.first('blocked')
+      const input = '{"op":"send","data":"1","id":"x"}\n{"op":"stats"}\n{"op":"tell","to":"b","data":"2","id":"y"}\n'
+      const { code, stdout, stderr } = await runTutti(['pipe', ...group, '--name', 'c'], { input })
+      expect(code).toBe(1)
+      expect(stderr).toContain('could not join the group')
+      const errors = linesOf(stdout).filter(line => line.event === 'error')
+      expect(errors.map(line => [line.code, line.id])).toEqual([
+        ['ERR_TUTTI_LEAVE_TIMEOUT', 'x'],
+        ['ERR_TUTTI_LEAVE_TIMEOUT', 'y'],
+        ['ERR_TUTTI_LEAVE_TIMEOUT', undefined],
+      ])
+    },
+  )
 
   it.runIf(FULL)(
     'leaves in order while flow control holds messages back: those fail, and no member delivers them (FULL=1)',

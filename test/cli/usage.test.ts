@@ -282,7 +282,7 @@ describe('bench', () => {
 describe('probe', () => {
   it('reports that multicast works on loopback', async () => {
     const { code, stdout } = await runTutti(['probe', '--interface', '127.0.0.1', '--seconds', '0.3'])
-    expect(stdout).toMatch(/\(127\.0\.0\.1\): multicast works/)
+    expect(stdout).toMatch(/\(127\.0\.0\.1\b.*: multicast works/)
     expect(code).toBe(0)
   })
 

@@ -1,5 +1,6 @@
 import { type JoinOptions, openGroup, type Ports, TuttiError } from 'tutti'
 import { describe, expect, test } from 'vitest'
+import { checkOptions } from '../../src/runtime/options.js'
 
 /** Opens a group with ports that it can only close, because a wrong option is found before the ports are used. */
 async function refusal(group: unknown, options: unknown): Promise<TuttiError> {
@@ -97,4 +98,19 @@ describe('an option that this release does not support is refused, never ignored
     expect(error.code).toBe('ERR_TUTTI_UNSUPPORTED')
     expect(error.message).toContain(names)
   })
+})
+
+test.each<[JoinOptions['peers'], string]>([
+  ['a:1, b:2', 'a 1, b 2'],
+  [['a:1', ' b:2 ', ''], 'a 1, b 2'],
+  ['\ufeffa\r\nb;\u00a010.0.0.1,\n', 'a 9000, b 9000, 10.0.0.1 9000'],
+  ['[fd00::1]:1 [fd00::2] fe80::3%eth0', 'fd00::1 1, fd00::2 9000, fe80::3%eth0 9000'],
+  [[{ address: ' a', port: 1 }], 'a 1'],
+])('peers may be written as %j', (given, expected) => {
+  const { peers } = checkOptions('shop', { peers: given, port: 9000 })
+  expect(peers!.map(({ address, port }) => `${address} ${port}`).join(', ')).toBe(expected)
+})
+
+test.each(['', 'a 7475', 'a: 7475', '"a:1"', 'a\u200b', '::1:7475'])('the peers %j are refused', peers => {
+  expect(() => checkOptions('shop', { peers })).toThrow(/peers/)
 })

@@ -5,6 +5,13 @@ const NEWLINE = 10
 /** A line, or the reason why it cannot be read. */
 export type Line = { readonly text: string } | { readonly fault: string }
 
+/** Drops blank lines and byte order marks. Files that were joined have such a mark in later lines too. */
+export function withoutPadding(lines: readonly Line[]): Line[] {
+  return lines
+    .map(line => ('text' in line && line.text[0] !== '{' ? { text: line.text.trim() } : line))
+    .filter(line => !('text' in line) || line.text !== '')
+}
+
 /** Splits a stream of bytes into lines of UTF-8. A line that is too long is skipped and reported once. */
 export class LineSplitter {
   readonly #lineBytesMax: number

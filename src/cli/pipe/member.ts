@@ -4,7 +4,7 @@ import { type Group, type JoinOptions, join, TuttiError } from 'tutti'
 import { EarlyInput } from './early-input.js'
 import type { EventOutput } from './event-output.js'
 import { EXTENSIONS } from './extensions.js'
-import { type Line, LineSplitter } from './line-splitter.js'
+import { type Line, LineSplitter, withoutPadding } from './line-splitter.js'
 import { PipeSession } from './session.js'
 import type { PipeState } from './state.js'
 
@@ -125,7 +125,8 @@ export class PipeMember {
     if (this.#session?.hasBegun === false) this.#output.event('excluded', { incarnation, reason })
   }
 
-  #read(lines: Line[]): void {
+  #read(input: Line[]): void {
+    const lines = withoutPadding(input)
     const session = this.#session
     if (session === null) {
       this.#early.add(lines, this.#output)

@@ -1,0 +1,55 @@
+import type { CheckedOptions } from '../runtime/options.js'
+import type { AgreedView } from '../wire/view-codec.js'
+
+/** Space at either end, and characters that look like a space or like nothing, except inside an emoji. */
+const INVISIBLE =
+  /^ | $|(?! |(?<=[\p{Extended_Pictographic}\p{Emoji_Modifier}]\ufe0f?)(?:\u200d|\ufe0f))[\p{White_Space}\p{Cc}\p{Default_Ignorable_Code_Point}]/u
+
+const NAMES: Readonly<Record<string, string>> = {
+  ' ': 'a space at one end',
+  '\t': 'a tab',
+  '\n': 'a line feed',
+  '\r': 'a carriage return',
+  '\u00a0': 'a no-break space',
+  '\ufeff': 'a byte order mark',
+}
+
+/** Says why a group name differs from the one that it looks like. The name stays as it is, because logs depend on it. */
+export function invisibleDifference(name: string): string | undefined {
+  const effect = 'so it is not the group whose name looks the same'
+  const [character] = INVISIBLE.exec(name) ?? []
+  if (character !== undefined) {
+    const code = character.codePointAt(0)!.toString(16).toUpperCase().padStart(4, '0')
+    const cause = `${NAMES[character] ?? 'an invisible character'} (U+${code})`
+    return `the name has ${cause}, ${effect}: remove it, unless the other members or a log have it too`
+  }
+  if (name === name.normalize()) return undefined
+  const cause = 'a decomposed accent, or is otherwise not in Unicode form NFC'
+  return `the name has ${cause}, ${effect}: pass name.normalize(), unless the other members or a log have this form too`
+}
+
+type GroupWide = Pick<AgreedView, 'failureTimeoutMs' | 'continues' | 'slowMs' | 'messageBytesMax'>
+
+const asWritten = ({ failureTimeoutMs, continues, slowMs, messageBytesMax }: GroupWide) => ({
+  failureTimeoutMs,
+  partition: continues ? "'continue'" : "'majority'",
+  slowMember: slowMs === 0 ? "'wait'" : `{ afterMs: ${slowMs}, then: 'exclude' }`,
+  'limits.messageBytesMax': messageBytesMax,
+})
+
+/** Names the group-wide options that this member has set to other values than its group's. */
+export function ignoredOptions(
+  { explicit, rules, messageBytesMax }: CheckedOptions,
+  view: AgreedView,
+): string | undefined {
+  const own = asWritten({ ...rules, messageBytesMax })
+  const agreed = asWritten(view)
+  const ignored = explicit
+    .filter(option => own[option] !== agreed[option])
+    .map(option => `${option}: ${own[option]} has no effect, because the group was founded with ${agreed[option]}`)
+  if (ignored.length === 0) return undefined
+  const remedy = view.logged
+    ? 'found a new group with other log directories and copy the data, because the logs keep the old value'
+    : 'stop all members, including witnesses and pipes, and start one with the new value first'
+  return `${ignored.join('; ')}. To change that, ${remedy}`
+}
