@@ -15,6 +15,7 @@ const PARTS = {
   real: () => ['test/system/real/run.mjs'],
   field: () => ['test/system/field/run.mjs'],
   load: () => ['test/system/real/run.mjs', '--load'],
+  wine: () => ['test/system/platforms/wine.mjs'],
   mutants: () => ['test/repo/mutants/run.mjs'],
 }
 

@@ -1,0 +1,76 @@
+// The short set for other systems and versions of Node.js. It needs only the build, and uses only loopback.
+import assert from 'node:assert/strict'
+import { execFile, spawn } from 'node:child_process'
+import { randomInt } from 'node:crypto'
+import { once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { promisify } from 'node:util'
+import { join } from 'tutti'
+import { ReplicatedMap } from 'tutti/map'
+
+const MAIN = path.join(import.meta.dirname, '../../../dist/src/cli/main.js')
+const STEP_MS_MAX = 120_000
+const port = randomInt(20_000, 32_000)
+const flags = ['--interface', '127.0.0.1', '--port', `${port}`]
+const options = { interface: '127.0.0.1', port, failureTimeoutMs: 10_000 }
+const folder = mkdtempSync(path.join(tmpdir(), 'tutti-smoke-'))
+process.on('exit', () => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }))
+
+async function tutti(args, input = '') {
+  const running = promisify(execFile)(process.execPath, [MAIN, ...args], { timeout: STEP_MS_MAX - 1_000 })
+  running.child.stdin.end(input)
+  return (await running).stdout
+}
+
+const STEPS = {
+  async 'a logged map survives a checkpoint and a restart'() {
+    const log = name => ({ dir: path.join(folder, 'a long path'.repeat(8), name) })
+    const start = () =>
+      Promise.all(['a', 'b'].map(name => join('shop', { ...options, name, expect: 2, log: log(name) })))
+    const open = groups => Promise.all(groups.map(group => ReplicatedMap.open(group, 'prices')))
+    const before = await start()
+    const [a, b] = await open(before)
+    await a.set('tea', 3)
+    await before[0].checkpoint()
+    await b.set('coffee', 4)
+    for (const group of before) await group.leave()
+    const after = await start()
+    for (const map of await open(after)) assert.deepEqual(Object.fromEntries(map), { tea: 3, coffee: 4 })
+    for (const group of after) await group.leave()
+  },
+
+  async 'a log is locked until its process dies'() {
+    const dir = path.join(folder, 'locked')
+    const owner = spawn(process.execPath, [MAIN, 'pipe', 'locked', ...flags, '--name', 'a', '--log', dir])
+    const start = () => join('locked', { interface: '127.0.0.1', port, name: 'a', log: { dir } })
+    await once(owner.stdout, 'data')
+    await assert.rejects(start, { code: 'ERR_TUTTI_LOG_LOCKED' })
+    owner.kill('SIGKILL')
+    await once(owner, 'exit')
+    await (await start()).leave()
+  },
+
+  async 'the pipe reaches a member through peers'() {
+    const group = await join('orders', { ...options, peers: '127.0.0.1' })
+    const received = once(group, 'message')
+    const input = '\ufeff{"op":"send","data":"héllo"}\r\n\r\n'
+    const output = await tutti(['pipe', 'orders', ...flags, '--peers', '127.0.0.1', '--expect', '2'], input)
+    assert.doesNotMatch(output, /"error"/)
+    assert.equal((await received)[0].text(), 'héllo')
+    await group.leave()
+  },
+
+  async 'the demo ends with equal digests'() {
+    assert.match(await tutti(['demo', '--members', '3', '--seconds', '2']), /equal/i)
+  },
+}
+
+console.log(`Node.js ${process.version} on ${process.platform}`)
+for (const [name, step] of Object.entries(STEPS)) {
+  const timer = setTimeout(() => assert.fail(`timed out: ${name}`), STEP_MS_MAX)
+  await step()
+  clearTimeout(timer)
+  console.log(`ok  ${name}`)
+}
