@@ -155,3 +155,37 @@ describe('graphql-subscriptions', () => {
     expect(log).toEqual([1])
   })
 })
+
+describe('a value that cannot be sent', () => {
+  const circular: object[] = []
+  circular.push({ circular })
+  const values = Object.entries({ circular, method: { run() {} }, error: new Error('x'), large: 'x'.repeat(200_000) })
+
+  async function start(): Promise<{ buses: TopicBus[]; errors: string[] }> {
+    const groups = await membersOf(sim, ['a', 'b'], { limits: { messageBytesMax: 65_536 } })
+    const errors: string[] = []
+    groups[0].on('error', ({ message }) => errors.push(message))
+    return { buses: groups.map(group => new TopicBus(group)), errors }
+  }
+
+  test.each(values)('is evicted from all caches, and reported: %s', async (_, value) => {
+    const { buses, errors } = await start()
+    const caches = buses.map(bus => new Cacheable({ sync: { qified: bus.cacheable() } }))
+    for (const each of ['old', value]) await sim.until(caches[0].set('key', each))
+    await sim.run(100)
+    expect(await Promise.all(caches.map(cache => cache.get('key')))).toEqual([undefined, undefined])
+    expect(errors).toEqual([expect.stringContaining('evicted')])
+  })
+
+  test.each(values)('is reported if a resolver does not wait, unless it has a JSON form: %s', async (_, value) => {
+    const { buses, errors } = await start()
+    const [a, b] = buses.map(bus => bus.graphql())
+    const received: unknown[] = []
+    await b.subscribe('ORDER', payload => received.push(payload))
+    void a.publish('ORDER', { value })
+    void a.publish('ORDER', { orders: [{ value, toJSON: () => ({ at: new Date(5) }) }] })
+    await sim.run(100)
+    expect(received).toEqual([{ orders: [{ at: new Date(5) }] }])
+    expect(errors).toEqual([expect.stringContaining('ORDER was not published')])
+  })
+})

@@ -1,3 +1,4 @@
+import type { Report } from '../reporter.js'
 import type { Topics } from './topics.js'
 
 /** The interface `Transport` of `@boringnode/bus`, through which `bentocache` sends and receives invalidations. */
@@ -21,14 +22,19 @@ interface Envelope<T> {
   readonly payload: T
 }
 
-export const bentocacheBus = (bus: Topics): BentocacheBus => ({ options: {}, factory: () => new BusTransport(bus) })
+export const bentocacheBus = (bus: Topics, report: Report): BentocacheBus => ({
+  options: {},
+  factory: () => new BusTransport(bus, report),
+})
 
 class BusTransport implements Transport {
   readonly #bus: Topics
+  readonly #report: Report
   readonly #subscriptions = new Map<string, () => void>()
   #id = ''
 
-  constructor(bus: Topics) {
+  constructor(bus: Topics, report: Report) {
+    this.#report = report
     this.#bus = bus
   }
 
@@ -41,7 +47,10 @@ class BusTransport implements Transport {
   onReconnect(): void {}
 
   publish(topic: string, payload: unknown): Promise<void> {
-    return this.#bus.publish(topic, { busId: this.#id, payload })
+    const published = this.#bus.publish(topic, { busId: this.#id, payload })
+    // bentocache does not pass the error on to its caller.
+    published.catch(error => this.#report('other caches may keep an old value', error))
+    return published
   }
 
   async subscribe<T>(topic: string, handler: (payload: T) => void | Promise<void>): Promise<void> {

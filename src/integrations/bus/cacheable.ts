@@ -1,3 +1,4 @@
+import { hasCode, type Report } from '../reporter.js'
 import type { Topics } from './topics.js'
 
 /** A change of a cache: a key has another value, or none any longer. */
@@ -23,7 +24,7 @@ export interface CacheableSync {
 
 const ID = 'tutti'
 
-export function cacheableSync(bus: Topics): CacheableSync {
+export function cacheableSync(bus: Topics, report: Report): CacheableSync {
   const subscriptions = new Map<string, (Handler & { end(): void })[]>()
   /** Resolves when the store has all changes so far. It gets one at a time, because it may need longer for one than for the next. */
   let stored = Promise.resolve()
@@ -34,7 +35,15 @@ export function cacheableSync(bus: Topics): CacheableSync {
     // When a late change arrives, the others may have a newer value. So it only drops theirs.
     const drop = () => publish(topic.replace(/:set$/, ':delete'), { id, data: { key: data.key } })
     if (topic.endsWith(':set') && !bus.hasQuorum) return drop()
-    await bus.publish(topic, { id, data: change }, drop)
+    try {
+      await bus.publish(topic, { id, data: change }, drop)
+    } catch (error) {
+      // qified does not pass errors on to the caller.
+      if (!topic.endsWith(':set') || hasCode(error, 'ERR_TUTTI_LEFT'))
+        return report('other caches may keep an old value', error)
+      report('a cached value cannot be shared, so its key is evicted', error)
+      return drop()
+    }
     await stored
   }
 

@@ -1,4 +1,6 @@
 import { EventEmitter, on } from 'node:events'
+import { types } from 'node:util'
+import type { Report } from '../reporter.js'
 import type { Topics } from './topics.js'
 
 /** The methods of a `PubSubEngine` of `graphql-subscriptions`. */
@@ -10,14 +12,15 @@ export interface PubSub {
   asyncIterableIterator<T>(triggers: string | readonly string[]): AsyncIterableIterator<T>
 }
 
-export function pubSub(bus: Topics): PubSub {
+export function pubSub(bus: Topics, report: Report): PubSub {
   const subscriptions = new Map<number, () => void>()
   let lastId = 0
+  const publish = async (trigger: string, payload: unknown) => bus.publish(trigger, withJsonForms(payload))
   return {
     publish(trigger, payload) {
-      const published = bus.publish(trigger, payload)
+      const published = publish(trigger, payload)
       // Resolvers usually do not wait for it, and an error must not end the process then.
-      published.catch(() => {})
+      published.catch(error => report(`a payload of ${String(trigger)} was not published`, error))
       return published
     },
     async subscribe(trigger, onMessage) {
@@ -30,6 +33,17 @@ export function pubSub(bus: Topics): PubSub {
     },
     asyncIterableIterator: triggers => iterate(bus, [triggers].flat()),
   }
+}
+
+/** Replaces the documents of database libraries, whose own fields are internals, by their `toJSON`. A cycle is kept for `pack` to report. */
+function withJsonForms(value: unknown, parents: readonly object[] = []): unknown {
+  if (typeof value !== 'object' || value === null || parents.includes(value)) return value
+  if (types.isDate(value) || ArrayBuffer.isView(value)) return value
+  const path = [...parents, value]
+  if ('toJSON' in value && typeof value.toJSON === 'function') return withJsonForms(value.toJSON(), path)
+  if (Array.isArray(value)) return value.map(item => withJsonForms(item, path))
+  if (![Object.prototype, null].includes(Object.getPrototypeOf(value))) return value
+  return Object.fromEntries(Object.entries(value).map(([key, field]) => [key, withJsonForms(field, path)]))
 }
 
 /** The messages of several topics, from this call on. They wait until `next` is called. */

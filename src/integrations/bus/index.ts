@@ -1,6 +1,7 @@
 import { EventEmitter } from 'node:events'
-import { type Channel, type Group, pack, TuttiError, unpack } from 'tutti'
+import { type Channel, type Group, pack, unpack } from 'tutti'
 import { closeChannel, openChannel } from '../open-channel.js'
+import { isLost, type Report, reporter } from '../reporter.js'
 import { type BentocacheBus, bentocacheBus } from './bentocache.js'
 import { type CacheableSync, cacheableSync } from './cacheable.js'
 import { type PubSub, pubSub } from './graphql.js'
@@ -23,6 +24,7 @@ interface BusEvents {
 export class TopicBus extends EventEmitter<BusEvents> {
   readonly #channel: Promise<Channel>
   readonly #subscribers = new Map<string, Set<Subscriber>>()
+  readonly #report: Report
   #group: Group | undefined
   /** Ends the calls of `publish` that wait. */
   readonly #waiting = new Set<() => void>()
@@ -30,6 +32,7 @@ export class TopicBus extends EventEmitter<BusEvents> {
   /** @param name  of the channel that the bus uses: members have a common bus if they give it the same name */
   constructor(group: Group | Promise<Group>, name = 'bus') {
     super()
+    this.#report = reporter(group)
     this.#channel = openChannel(group, name, channel => this.#listen(channel))
   }
 
@@ -71,17 +74,17 @@ export class TopicBus extends EventEmitter<BusEvents> {
 
   /** For `cacheable`: `new Cacheable({ sync: { qified: bus.cacheable() } })`. */
   cacheable(): CacheableSync {
-    return cacheableSync(this)
+    return cacheableSync(this, this.#report)
   }
 
   /** For `bentocache`: `bentostore().useL1Layer(memoryDriver()).useBus(bus.bentocache())`. */
   bentocache(): BentocacheBus {
-    return bentocacheBus(this)
+    return bentocacheBus(this, this.#report)
   }
 
   /** For `graphql-subscriptions`: an object with the methods of its `PubSub`. */
   graphql(): PubSub {
-    return pubSub(this)
+    return pubSub(this, this.#report)
   }
 
   /** Ends all subscriptions. The member stays in the group. */
@@ -122,16 +125,13 @@ export class TopicBus extends EventEmitter<BusEvents> {
       }
       sent.then(end, error => {
         if (this.#waiting.delete(end)) reject(error)
-        else if (group.listenerCount('error') > 0) group.emit('error', error)
+        else this.#report('a message of the bus was not published', error)
       })
       if (group.hasQuorum) this.#waiting.add(end)
       else resolve()
     })
   }
 }
-
-const isLost = (error: unknown): boolean =>
-  error instanceof TuttiError && (error.code === 'ERR_TUTTI_EXCLUDED' || error.code === 'ERR_TUTTI_FATE_UNKNOWN')
 
 /** The topic and the data of a message. Malformed bytes have a topic that nobody can subscribe to. */
 function read(bytes: Uint8Array): [topic: string, data: unknown] {
