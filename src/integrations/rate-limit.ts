@@ -1,11 +1,17 @@
+import { createHash } from 'node:crypto'
 import { emitWarning } from 'node:process'
-import { setTimeout as sleep } from 'node:timers/promises'
+import { inspect } from 'node:util'
 import { type Group, type Replica, TuttiError } from 'tutti'
+import { hasCode, isLost, type Report, reporter } from './reporter.js'
 
 /** How long a server collects hits before it sends them to the others. */
 const INTERVAL_MS = 20
 /** The most keys in one message. */
 const KEYS_MAX = 10_000
+/** A longer key is replaced by its hash. */
+const KEY_CHARS_MAX = 1_024
+
+type Key = string | number
 
 /** The hits of one key since `startMs`, in the time of the server that began the window. */
 interface Window {
@@ -13,7 +19,7 @@ interface Window {
   hits: number
 }
 
-type Windows = Map<string, Window>
+type Windows = Map<Key, Window>
 
 interface Count {
   readonly totalHits: number
@@ -21,10 +27,10 @@ interface Count {
 }
 
 /** Hits of a key in the window that began at `startMs`. */
-type Hits = readonly [key: string, startMs: number, hits: number]
+type Hits = readonly [key: Key, startMs: number, hits: number]
 
 /** New hits; or those of one key, or of all, count no longer. */
-type Change = { readonly hits: readonly Hits[] } | { readonly reset?: string }
+type Change = { readonly hits: readonly Hits[] } | { readonly reset?: Key }
 
 /**
  * A store for `express-rate-limit`: the servers of a group count the hits of each key together. No request waits for another server, so a limit may be exceeded
@@ -39,49 +45,54 @@ export class TuttiStore {
   #common: Replica<Windows, Change> | undefined
   /** Hits at this server that are not part of the common ones yet. */
   readonly #own: Windows = new Map()
+  /** Resets on their way. The common hits of their keys already count no longer at this server. */
+  readonly #resets = new Set<{ readonly reset?: Key }>()
+  readonly #report: Report
   #isSharing = false
 
   /** @param name  of the limit. Each limit of an application has a store and a name of its own */
   constructor(group: Group | Promise<Group>, name = 'default') {
     this.prefix = name
+    this.#report = reporter(group)
     this.#opening = this.#open(group)
     this.#opening.catch(emitWarning)
   }
 
   /** Called by `express-rate-limit`. */
   init({ windowMs }: { readonly windowMs: number }): void {
-    this.#windowMs = windowMs
+    // An environment variable is text.
+    const ms = Number(windowMs)
+    if (!(ms >= 1) || Number.isNaN(new Date(Date.now() + ms).getTime()))
+      throw new TuttiError(
+        'ERR_TUTTI_OPTION',
+        `windowMs must be a positive number of milliseconds, not ${inspect(windowMs)}`,
+      )
+    this.#windowMs = Math.floor(ms)
   }
 
   get(key: string, nowMs = Date.now()): Count | undefined {
-    const windows = [this.#common?.state.get(key), this.#own.get(key)].filter(
-      window => window !== undefined && window.startMs + this.#windowMs > nowMs,
-    ) as Window[]
-    if (windows.length === 0) return undefined
-    const totalHits = windows.reduce((sum, { hits }) => sum + hits, 0)
-    return { totalHits, resetTime: new Date(windows[0].startMs + this.#windowMs) }
+    return this.#count(keyOf(key), nowMs)
   }
 
   increment(key: string): Count {
-    const nowMs = Date.now()
-    this.#add(key, 1, nowMs)
-    return this.get(key, nowMs)!
+    return this.#add(keyOf(key), 1, Date.now())
   }
 
   decrement(key: string): void {
     const nowMs = Date.now()
-    if ((this.get(key, nowMs)?.totalHits ?? 0) > 0) this.#add(key, -1, nowMs)
+    if ((this.get(key, nowMs)?.totalHits ?? 0) > 0) this.#add(keyOf(key), -1, nowMs)
   }
 
   /** Resolves when every server has forgotten the hits of the key. */
-  async resetKey(key: string): Promise<void> {
-    this.#own.delete(key)
-    await (await this.#opening).send({ reset: key })
+  resetKey(key: string): Promise<void> {
+    const reset = keyOf(key)
+    this.#own.delete(reset)
+    return this.#reset({ reset })
   }
 
-  async resetAll(): Promise<void> {
+  resetAll(): Promise<void> {
     this.#own.clear()
-    await (await this.#opening).send({})
+    return this.#reset({})
   }
 
   /** Ends the exchange of hits. The member stays in the group. */
@@ -103,11 +114,30 @@ export class TuttiStore {
     return this.#common
   }
 
-  #add(key: string, hits: number, nowMs: number): void {
-    const present = this.get(key, nowMs)
+  #reset(change: { readonly reset?: Key }): Promise<void> {
+    this.#resets.add(change)
+    const sent = this.#opening.then(common => common.send(change)).finally(() => this.#resets.delete(change))
+    // `limiter.resetKey` is declared to return nothing, so callers do not wait for it.
+    sent.catch(error => this.#report(`rate limit ${this.prefix} was not reset`, error))
+    return sent
+  }
+
+  #count(key: Key, nowMs: number): Count | undefined {
+    const isReset = [...this.#resets].some(({ reset = key }) => reset === key)
+    const windows = [isReset ? undefined : this.#common?.state.get(key), this.#own.get(key)].filter(
+      window => window !== undefined && window.startMs + this.#windowMs > nowMs,
+    ) as Window[]
+    if (windows.length === 0) return undefined
+    const totalHits = windows.reduce((sum, { hits }) => sum + hits, 0)
+    return { totalHits, resetTime: new Date(windows[0].startMs + this.#windowMs) }
+  }
+
+  #add(key: Key, hits: number, nowMs: number): Count {
+    const present = this.#count(key, nowMs)
     const startMs = present === undefined ? nowMs : present.resetTime.getTime() - this.#windowMs
     add(this.#own, [key, startMs, hits], this.#windowMs)
     if (this.#common !== undefined) this.#share(this.#common)
+    return this.#count(key, nowMs)!
   }
 
   #apply(windows: Windows, change: Change): undefined {
@@ -121,29 +151,39 @@ export class TuttiStore {
   async #share(common: Replica<Windows, Change>): Promise<void> {
     if (this.#isSharing) return
     this.#isSharing = true
+    let keysMax = KEYS_MAX
     while (this.#own.size > 0) {
-      await sleep(INTERVAL_MS, undefined, { ref: false })
-      const own = [...this.#own].slice(0, KEYS_MAX)
+      await new Promise(resolve => setTimeout(resolve, INTERVAL_MS).unref())
+      const own = [...this.#own].slice(0, keysMax)
       const hits = own.map(([key, { startMs, hits }]): Hits => [key, startMs, hits])
       try {
         await common.send({ hits })
       } catch (error) {
         // After an exclusion the hits are sent again. This member may have left the group for good.
-        if (error instanceof TuttiError && error.code === 'ERR_TUTTI_LEFT') return
+        if (hasCode(error, 'ERR_TUTTI_LEFT')) return
+        if (hasCode(error, 'ERR_TUTTI_MESSAGE_SIZE') && hits.length > 1) keysMax = hits.length >> 1
+        else if (!isLost(error)) this.#report(`rate limit ${this.prefix} cannot share its hits`, error)
         continue
       }
-      for (const each of hits) this.#shared(each)
+      for (const [i, [, window]] of own.entries()) this.#shared(hits[i], window)
     }
     this.#isSharing = false
   }
 
-  /** The common hits contain these. */
-  #shared([key, startMs, hits]: Hits): void {
-    const window = this.#own.get(key)
-    if (window?.startMs !== startMs) return
+  /** The common hits contain these. Meanwhile, their window may have ended or been reset. */
+  #shared([key, , hits]: Hits, window: Window): void {
+    if (this.#own.get(key) !== window) return
     window.hits -= hits
     if (window.hits === 0) this.#own.delete(key)
   }
+}
+
+/** A `keyGenerator` returns whatever a request has, or lacks. The result is short, and every release decodes it unchanged. */
+function keyOf(key: unknown): Key {
+  if (typeof key === 'number') return key
+  const text = typeof key === 'string' ? key : `\0${inspect(key)}`
+  if (text.length <= KEY_CHARS_MAX && !/^\ufeff|\p{Surrogate}/u.test(text)) return text
+  return `\0${createHash('sha256').update(text, 'utf16le').digest('base64')}`
 }
 
 /** Adds hits to the window of a key. The hits of a later window replace it, and those of an earlier one do not count. */

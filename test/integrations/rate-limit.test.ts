@@ -73,6 +73,24 @@ describe('the store', () => {
     expect([...(await sim.until(windows)).state.keys()]).toEqual(['ann'])
   })
 
+  test('takes a window as text, and refuses one that is no duration', async () => {
+    vi.useFakeTimers({ toFake: ['Date'], now: 1_000 })
+    const store = new TuttiStore((await membersOf(sim, ['a']))[0])
+    store.init({ windowMs: '500' as never })
+    expect(store.increment('ann').resetTime).toEqual(new Date(1_500))
+    for (const windowMs of ['1m', 0, -1, Infinity, undefined])
+      expect(() => store.init({ windowMs } as never)).toThrow('windowMs')
+  })
+
+  test('shares more hits than fit into a message', async () => {
+    const [store, other] = (await membersOf(sim, ['a', 'b'], { limits: { messageBytesMax: 65_536 } })).map(
+      group => new TuttiStore(group),
+    )
+    for (let i = 0; i < 100; i++) store.increment(`${i}`.padEnd(1_000))
+    hit(store, 1)
+    await until(() => hitsOf(other) === 1)
+  })
+
   test('forgets hits on request', async () => {
     const stores = (await membersOf(sim, ['a', 'b'])).map(group => new TuttiStore(group))
     hit(stores[0], 3)
