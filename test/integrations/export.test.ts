@@ -247,6 +247,21 @@ describe('an export that fails', () => {
     expect(failures).toEqual([expect.stringContaining('Use another stream')])
   })
 
+  test.each([
+    [0, 'keeps refusing'],
+    [undefined, 'must return the number'],
+  ])('reports a stream whose append returns %s, and ends flush with the member', async (result, text) => {
+    const [a] = await membersOf(sim, ['a'])
+    const own = exportTo(a, { name: 'odd', last: async () => 0n, append: async () => result as number })
+    const failures = failuresOf(own)
+    await sim.until(a.send('mine', SAFE))
+    const flushed = own.flush().catch(({ code }) => code)
+    await sim.runUntil(() => failures.length > 0)
+    expect(failures).toEqual([expect.stringContaining(text)])
+    await sim.until(a.leave())
+    expect(await sim.until(flushed)).toBe('ERR_TUTTI_LEFT')
+  })
+
   test('reports a group that cannot be joined', async () => {
     const own = exportTo(Promise.reject(new Error('no network')), stream)
     const failures = failuresOf(own)

@@ -25,6 +25,8 @@ interface ExportEvents {
 const BATCH_MESSAGES = 256
 const BATCH_BYTES = 1_048_576
 const RETRY_MS = 1_000
+/** A refusal is normal when another member has written first, but the position then advances. */
+const REFUSALS_MAX = 3
 
 /**
  * Writes the safe messages in total order of a group, or of a channel, to a stream: each of them once, and in this order. Call it at every member. The
@@ -55,6 +57,10 @@ export class Export extends EventEmitter<ExportEvents> {
   #isWriting = false
   /** The exporter knows the last message in the stream. */
   #isPositioned = false
+  /** Appends without effect since the stream last advanced. */
+  #refusals = 0
+  /** Rejects the calls of `flush` that wait. */
+  readonly #flushes = new Set<(error: Error) => void>()
   /** The present failure, which has been reported. */
   #failure: string | undefined
 
@@ -71,17 +77,26 @@ export class Export extends EventEmitter<ExportEvents> {
     })
   }
 
-  /** Resolves when the stream has every message that this member has received so far. Rejects if `signal` is aborted first. */
+  /** Resolves when the stream has every message that this member has received so far. Rejects if `signal` is aborted, the export is closed or the member leaves first. */
   async flush(options: { readonly signal?: AbortSignal } = {}): Promise<void> {
     await this.ready
     const { newest } = this.#backlog
-    while (this.#backlog.stored < newest) await once(this, 'stored', options)
+    while (this.#backlog.stored < newest) {
+      if (this.#isClosed) throw closed(this.#stream.name)
+      await new Promise((resolve, reject) => {
+        this.#flushes.add(reject)
+        once(this, 'stored', options)
+          .then(resolve, reject)
+          .finally(() => this.#flushes.delete(reject))
+      })
+    }
   }
 
   /** Ends this member's part in the export. The other members go on. */
   close(): void {
     this.#isClosed = true
     this.#close()
+    for (const reject of this.#flushes) reject(closed(this.#stream.name))
   }
 
   async #open(source: Group | Channel): Promise<void> {
@@ -91,12 +106,15 @@ export class Export extends EventEmitter<ExportEvents> {
       this.#isPositioned = false
       void this.#write()
     }
+    const close = () => this.close()
     this.#group = group
+    group.on('left', close)
     source.on('message', receive)
     group.on('leader', lead)
     this.#close = () => {
       source.off('message', receive)
       group.off('leader', lead)
+      group.off('left', close)
       this.#progress?.close()
     }
     if (this.#isClosed) return this.#close()
@@ -147,7 +165,7 @@ export class Export extends EventEmitter<ExportEvents> {
         this.#isPositioned = false
         // Another member leads, and writes the messages.
         if (!this.#leads) break
-        this.#failed(error as Error)
+        this.#failed(error instanceof Error ? error : new Error(String(error)))
         await sleep(RETRY_MS, undefined, { ref: false })
       }
     }
@@ -163,6 +181,10 @@ export class Export extends EventEmitter<ExportEvents> {
     const messages = this.#backlog.first(BATCH_MESSAGES, BATCH_BYTES)
     if (messages.length === 0) return false
     const appended = await this.#stream.append(messages)
+    if (!Number.isInteger(appended) || appended < 0 || appended > messages.length)
+      throw new TuttiError('ERR_TUTTI_OPTION', `append must return the number of appended messages, not ${appended}`)
+    if (appended === 0 && ++this.#refusals >= REFUSALS_MAX)
+      throw new TuttiError('ERR_TUTTI_STATE', `${this.#stream.name} keeps refusing a message that it does not have`)
     if (appended < messages.length) this.#isPositioned = false
     if (appended > 0) await this.#store(messages[appended - 1].token)
     return true
@@ -170,6 +192,7 @@ export class Export extends EventEmitter<ExportEvents> {
 
   /** Informs all members that the stream has the messages up to that token. Waits until this member has the backlog of the others, if it needs that. */
   async #store(token: bigint): Promise<void> {
+    if (token > this.#backlog.stored) this.#refusals = 0
     await this.#progress!.send(token)
     if (this.#backlog.stored < token) throw ahead(this.#stream.name)
   }
@@ -181,6 +204,9 @@ export class Export extends EventEmitter<ExportEvents> {
     if (!this.emit('failed', error)) emitWarning(`export to ${this.#stream.name}: ${error.message}`, 'TuttiWarning')
   }
 }
+
+const closed = (name: string) =>
+  new TuttiError('ERR_TUTTI_LEFT', `the export to ${name} has ended at this member before all messages were stored`)
 
 const overflow = (name: string) =>
   new TuttiError(

@@ -1,19 +1,21 @@
+import { TuttiError } from 'tutti'
 import type { Exported } from './backlog.js'
 import type { ExportStream } from './stream.js'
 
 /** The server refuses a message if another one is the last of the subject, or of the stream. */
 type Expected = { lastSubjectSequence: number } | { lastMsgID: string }
 
-/** The part of a JetStream client of `nats` that the export uses: `connection.jetstream()`. */
+/** The part of a JetStream client that the export uses: `jetstream(connection)` of `@nats-io/jetstream`, or `connection.jetstream()` of `nats`. */
 export interface JetStreamClient {
   publish(subject: string, data: Uint8Array, options: { msgID: string; expect: Expected }): Promise<{ seq: number }>
   jetstreamManager(): Promise<{
     streams: {
       find(subject: string): Promise<string>
+      info?(stream: string): Promise<{ config: { subjects?: string[] } }>
       getMessage(
         stream: string,
         query: { last_by_subj: string },
-      ): Promise<{ seq: number; header: { get(name: string): string } }>
+      ): Promise<{ seq: number; header: { get(name: string): string } } | null>
     }
   }>
 }
@@ -22,34 +24,49 @@ export interface JetStreamClient {
 const NO_MESSAGE = 10_037
 const WRONG_LAST_MESSAGE = 10_070
 const WRONG_LAST_SEQUENCE = 10_071
+const WRONG_LAST_SEQUENCE_UNKNOWN = 10_164
 
 /**
- * A subject of a JetStream stream for `exportTo`. The message ID is the token. Each message names the one before it, and the server refuses it if that is not
+ * A subject of a JetStream stream for `exportTo`. The message ID begins with the token. Each message names the one before it, and the server refuses it if that is not
  * the last one. So no message comes twice, however late a member writes it.
  */
 export function jetStream(client: JetStreamClient, subject: string): ExportStream {
+  if (typeof client?.jetstreamManager !== 'function' || 'jetstream' in client)
+    throw new TuttiError(
+      'ERR_TUTTI_OPTION',
+      'jetStream needs a JetStream client: jetstream(connection), or connection.jetstream()',
+    )
+  if (typeof subject !== 'string' || /^$|\s|(^|\.)[*>](\.|$)/.test(subject))
+    throw new TuttiError('ERR_TUTTI_OPTION', 'jetStream needs a subject without spaces and wildcards')
+  /** The server compares IDs across a stream, where the export of another subject may have the same tokens. */
+  let isShared = true
+  const idOf = ({ token }: Exported): string => (isShared ? `${token}@${subject}` : String(token))
   /** Sequence number of the last message of the subject. */
   let last = 0
   /** Returns the sequence number of the message; undefined: the server has refused it. */
-  const publish = async ({ token, data }: Exported, expect: Expected): Promise<number | undefined> => {
-    const published = client.publish(subject, data, { msgID: String(token), expect })
-    return (await published.catch(unless(WRONG_LAST_MESSAGE, WRONG_LAST_SEQUENCE)))?.seq
+  const publish = async (message: Exported, expect: Expected): Promise<number | undefined> => {
+    const published = client.publish(subject, message.data, { msgID: idOf(message), expect })
+    const ack = await published.catch(unless(WRONG_LAST_MESSAGE, WRONG_LAST_SEQUENCE, WRONG_LAST_SEQUENCE_UNKNOWN))
+    // The acknowledgement of a duplicate has the number of the stored copy.
+    if (ack === undefined || ack.seq > 0) return ack?.seq
+    throw new Error(`JetStream has not confirmed a message of ${subject}: ${JSON.stringify(ack)}`)
   }
   return {
     name: `jetstream ${subject}`,
     async last() {
       const { streams } = await client.jetstreamManager()
       const name = await streams.find(subject)
+      isShared = (await streams.info?.(name))?.config.subjects?.join(' ') !== subject
       const message = await streams.getMessage(name, { last_by_subj: subject }).catch(unless(NO_MESSAGE))
       last = message?.seq ?? 0
-      return message === undefined ? 0n : tokenOf(message.header.get('Nats-Msg-Id'), subject)
+      return message ? tokenOf(message.header.get('Nats-Msg-Id'), subject) : 0n
     },
     async append([first, ...others]) {
       const sequence = await publish(first, { lastSubjectSequence: last })
       if (sequence === undefined) return 0
       last = sequence
       // The others do not wait for each other. Their sequence numbers are unknown, because the stream may receive messages of other subjects.
-      const idBefore = (i: number) => String((others[i - 1] ?? first).token)
+      const idBefore = (i: number) => idOf(others[i - 1] ?? first)
       const rest = others.map((message, i) => publish(message, { lastMsgID: idBefore(i) }))
       let appended = 1
       for (const sequence of await Promise.all(rest)) {
@@ -63,7 +80,8 @@ export function jetStream(client: JetStreamClient, subject: string): ExportStrea
 }
 
 function tokenOf(id: string, subject: string): bigint {
-  if (/^\d+$/.test(id)) return BigInt(id)
+  const token = id.replace(`@${subject}`, '')
+  if (/^\d+$/.test(token)) return BigInt(token)
   throw new Error(`the last message of ${subject} is not from the export, and only the export may publish there`)
 }
 
@@ -71,7 +89,8 @@ function tokenOf(id: string, subject: string): bigint {
 const unless =
   (...codes: number[]) =>
   (error: unknown) => {
-    const code = (error as { api_error?: { err_code?: number } } | undefined)?.api_error?.err_code
+    const failure = error as { api_error?: { err_code?: number }; code?: number } | undefined
+    const code = failure?.api_error?.err_code ?? failure?.code
     if (code !== undefined && codes.includes(code)) return undefined
     throw error
   }

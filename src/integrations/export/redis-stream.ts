@@ -1,41 +1,72 @@
-import type { Exported } from './backlog.js'
+import { TuttiError } from 'tutti'
 import type { ExportStream } from './stream.js'
 
-/** The part of an `ioredis` client that the export uses. */
-export interface RedisClient {
-  xinfo(subcommand: 'STREAM', key: string): Promise<unknown>
-  multi(commands: unknown[][]): { exec(): Promise<[error: Error | null, result: unknown][] | null> }
+type Argument = string | Buffer
+
+interface IoRedis {
+  readonly xadd: unknown
+  eval(script: string, keyCount: number, ...args: Argument[]): Promise<unknown>
 }
+
+interface NodeRedis {
+  readonly xAdd: unknown
+  eval(script: string, options: { keys: string[]; arguments: Argument[] }): Promise<unknown>
+}
+
+/** A client of `ioredis` or of `redis` (node-redis). */
+export type RedisClient = IoRedis | NodeRedis
+
+// Scripts get the client's key prefix, which XINFO does not always, and have the same reply in RESP2 and RESP3. Unlike MULTI, they stop at the first
+// error, and do not interfere with a WATCH of the application.
+const LAST = `
+if redis.call('EXISTS', KEYS[1]) == 0 then return '0-0' end
+local info = redis.call('XINFO', 'STREAM', KEYS[1])
+for i = 1, #info, 2 do
+  if info[i] == 'last-generated-id' then return info[i + 1] end
+end`
+
+const APPEND = `
+for i = 1, #ARGV, 3 do
+  local reply = redis.pcall('XADD', KEYS[1], ARGV[i], 'from', ARGV[i + 1], 'data', ARGV[i + 2])
+  if type(reply) == 'table' and reply.err then
+    if string.find(reply.err, 'equal or smaller', 1, true) then return (i - 1) / 3 end
+    return reply
+  end
+end
+return #ARGV / 3`
 
 /**
  * A Redis stream for `exportTo`. The ID of an entry is `<token>-0`, and its fields are `from`, the name of the sender, and `data`. Redis refuses an ID that is
  * not higher than the last one, even if that entry is deleted. So no message comes twice.
  */
 export function redisStream(redis: RedisClient, key: string): ExportStream {
+  if (typeof redis?.eval !== 'function')
+    throw new TuttiError(
+      'ERR_TUTTI_OPTION',
+      'redisStream needs a client of ioredis or redis. If it is a promise, await it',
+    )
+  if (typeof key !== 'string') throw new TuttiError('ERR_TUTTI_OPTION', 'redisStream needs the key of a stream')
+
+  /** Returns the digits with which the reply begins. */
+  async function run(script: string, args: Argument[]): Promise<string> {
+    const reply = await ('xAdd' in redis
+      ? redis.eval(script, { keys: [key], arguments: args })
+      : redis.eval(script, 1, key, ...args))
+    const digits = /^\d+/.exec(String(reply))
+    if (digits === null) throw new Error(`unexpected reply from Redis: ${reply}`)
+    return digits[0]
+  }
+
   return {
     name: `redis ${key}`,
-    async last() {
-      try {
-        const fields = (await redis.xinfo('STREAM', key)) as unknown[]
-        const id = fields[fields.indexOf('last-generated-id') + 1]
-        return BigInt(String(id).split('-')[0])
-      } catch (error) {
-        if (String(error).includes('no such key')) return 0n
-        throw error
-      }
-    },
+    last: async () => BigInt(await run(LAST, [])),
     async append(messages) {
-      // A transaction: either all commands run, or none. Otherwise a message could be refused, and a later one stored.
-      const results = await redis.multi(messages.map(message => command(key, message))).exec()
-      const errors = (results ?? []).flatMap(([error]) => error ?? [])
-      if (errors.length === 0) return messages.length
-      if (errors.every(({ message }) => message.includes('equal or smaller'))) return 0
-      throw errors[0]
+      const args = messages.flatMap(({ token, from, data }) => [
+        `${token}-0`,
+        from,
+        Buffer.from(data.buffer, data.byteOffset, data.length),
+      ])
+      return Number(await run(APPEND, args))
     },
   }
-}
-
-function command(key: string, { token, from, data }: Exported): unknown[] {
-  const fields = { from, data: Buffer.from(data.buffer, data.byteOffset, data.length) }
-  return ['xadd', key, `${token}-0`, ...Object.entries(fields).flat()]
 }
