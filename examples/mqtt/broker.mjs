@@ -6,6 +6,7 @@ import { MQEmitterTutti } from 'tutti/mqemitter'
 
 const group = await join('factory', { leaveOn: ['SIGINT', 'SIGTERM'], partition: 'continue' })
 
-const broker = await Aedes.createBroker({ mq: new MQEmitterTutti(group) })
+const mq = new MQEmitterTutti(group)
+const broker = await Aedes.createBroker({ mq, persistence: mq.persistence })
 const server = createServer(broker.handle)
 server.listen(process.argv[2] ?? 1883, () => console.log(`mqtt://localhost:${server.address().port}`))

@@ -1,6 +1,8 @@
 import mqemitter, { type Message, type MQEmitter } from 'mqemitter'
-import { type Channel, type Message as Delivered, type Group, pack, unpack } from 'tutti'
+import { type Channel, type Message as Delivered, type Group, pack, TuttiError, unpack } from 'tutti'
+import { Persistence } from './mqtt/persistence.js'
 import { closeChannel, openChannel } from './open-channel.js'
+import { type Report, reporter } from './reporter.js'
 
 type Options = NonNullable<Parameters<typeof mqemitter>[0]>
 type Callback = (error?: Error) => void
@@ -8,14 +10,21 @@ type Callback = (error?: Error) => void
 /** The function `mqemitter` is a class too. Its own `emit` calls the listeners of this process. */
 const LocalEmitter = mqemitter as unknown as new (options: Options) => MQEmitter & { readonly closed: boolean }
 
+/** The matcher of `mqemitter` throws beyond this. */
+const TOPIC_LEVELS_MAX = 100
+
 /** Distinguishes the messages of this process, which may have several emitters. */
 let lastId = 0
 
 /**
- * An `mqemitter` whose messages reach the listeners of all members of a group, in one order. With it, several `aedes` brokers act as one for live messages:
- * `Aedes.createBroker({ mq: new MQEmitterTutti(group) })`. Messages consist of plain data and buffers.
+ * An `mqemitter` whose messages reach the listeners of all members of a group, in one order. With it, several `aedes` brokers act as one:
+ * `Aedes.createBroker({ mq, persistence: mq.persistence })`. Messages consist of plain data and buffers.
  */
 export class MQEmitterTutti extends LocalEmitter {
+  /** For the option `persistence` of `aedes`: the brokers share sessions, retained messages and wills. */
+  readonly persistence: Persistence
+  readonly #report: Report
+  readonly #separator: string
   readonly #channel: Promise<Channel>
   /** By number: the callbacks of messages that this process has not received yet. */
   readonly #callbacks = new Map<number, Callback>()
@@ -23,6 +32,9 @@ export class MQEmitterTutti extends LocalEmitter {
   /** @param options  those of `mqemitter`; `name` is that of the channel that the emitters of a group share */
   constructor(group: Group | Promise<Group>, { name = 'mqemitter', ...options }: Options & { name?: string } = {}) {
     super(options)
+    this.#separator = options.separator || '/'
+    this.#report = reporter(group)
+    this.persistence = new Persistence(group, name, this.#report)
     this.#channel = openChannel(group, name, channel => {
       channel.on('message', message => this.#deliver(message, message.from.name === channel.self.name))
     })
@@ -32,7 +44,10 @@ export class MQEmitterTutti extends LocalEmitter {
    * Sends a message to the listeners of all members. Calls back when those of this process have processed it, or with an error if the group has not delivered it.
    * Without a quorum the message waits.
    */
-  override emit(message: Message, done: Callback = () => {}): void {
+  override emit(
+    message: Message,
+    done: Callback = error => error && this.#report('a message was not emitted', error),
+  ): void {
     if (this.closed) return super.emit(message, done)
     const id = ++lastId
     this.#callbacks.set(id, done)
@@ -43,19 +58,42 @@ export class MQEmitterTutti extends LocalEmitter {
 
   /** Ends this emitter. The member stays in the group. */
   override close(done: () => void): void {
-    super.close(done)
+    const destroyed = this.persistence.destroy()
+    super.close(() => void destroyed.then(done))
     closeChannel(this.#channel)
   }
 
   async #send(content: [id: number, message: Message]): Promise<void> {
+    this.#checkTopic(content[1])
     const bytes = pack(content)
+    await this.persistence.stored
     const channel = await this.#channel
     await channel.send(bytes, { order: 'total', safe: true })
   }
 
   #deliver({ data }: Delivered, isOwn: boolean): void {
     const [id, message] = read(data)
-    if (message !== undefined) super.emit(message, isOwn ? this.#take(id) : undefined)
+    if (message === undefined) return
+    let waiting = isOwn ? this.#take(id) : undefined
+    const done: Callback = error => {
+      const callback = waiting
+      waiting = undefined
+      callback?.(error)
+    }
+    try {
+      // Release 0.1 sends any topic.
+      this.#checkTopic(message)
+      super.emit(message, done)
+    } catch (error) {
+      if (waiting) done(error as Error)
+      else this.#report('a message did not reach all listeners', error)
+    }
+  }
+
+  #checkTopic(message: Message): void {
+    if (typeof message?.topic !== 'string') throw new TuttiError('ERR_TUTTI_OPTION', 'the topic must be a string')
+    if (message.topic.split(this.#separator, TOPIC_LEVELS_MAX + 1).length > TOPIC_LEVELS_MAX)
+      throw new TuttiError('ERR_TUTTI_OPTION', `the topic has more than ${TOPIC_LEVELS_MAX} levels`)
   }
 
   #take(id: number): Callback | undefined {

@@ -103,6 +103,21 @@ describe('the emitters of several members', () => {
     expect(logs[0]).toEqual([])
   })
 
+  test('call back with the error of a topic or a listener, and report it without a callback', async () => {
+    const { groups, emitters } = await emittersOf(['a'])
+    const errors: string[] = []
+    const note = (error?: Error) => void errors.push(`${error?.message}`)
+    groups[0].on('error', note)
+    emitters[0].on('broken', () => assert.fail('a bug'))
+    for (const topic of ['a/'.repeat(100), 5 as never, 'a/'.repeat(99), 'broken']) emitters[0].emit({ topic }, note)
+    await sim.run(50)
+    emitters[0].emit({ topic: 'x', n: /a/ })
+    await sim.run(50)
+    expect(errors).toEqual(
+      ['100 levels', 'a string', 'undefined', 'a bug', 'cannot encode'].map(text => expect.stringContaining(text)),
+    )
+  })
+
   test('drop malformed messages, and report content that cannot be sent', async () => {
     const { groups, emitters, logs } = await emittersOf(['a', 'b'])
     for (const bytes of ['', 'x', pack(5), pack([1]), pack([1, { topic: 1 }])])

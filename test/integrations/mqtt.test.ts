@@ -1,11 +1,11 @@
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Server } from 'node:net'
-import { Aedes } from 'aedes'
+import type { Aedes } from 'aedes'
 import mqtt, { type MqttClient } from 'mqtt'
 import type { Group } from 'tutti'
-import { MQEmitterTutti } from 'tutti/mqemitter'
 import { afterEach, expect, test } from 'vitest'
 import { leaveAll, localMembers } from './local-members.js'
+import { brokerAt } from './mqtt-world.js'
 
 const brokers: { readonly aedes: Aedes; readonly server: Server }[] = []
 const clients: MqttClient[] = []
@@ -21,7 +21,7 @@ afterEach(async () => {
 
 /** Starts a broker at a member. Returns its port. */
 async function startBroker(group: Group): Promise<number> {
-  const aedes = await Aedes.createBroker({ mq: new MQEmitterTutti(group) })
+  const aedes = await brokerAt(group)
   const server = createServer(aedes.handle)
   brokers.push({ aedes, server })
   await once(server.listen(0, '127.0.0.1'), 'listening')
@@ -29,7 +29,7 @@ async function startBroker(group: Group): Promise<number> {
 }
 
 async function connect(port: number, clientId: string): Promise<MqttClient> {
-  const client = await mqtt.connectAsync(`mqtt://127.0.0.1:${port}`, { clientId })
+  const client = await mqtt.connectAsync(`mqtt://127.0.0.1:${port}`, { clientId, clean: false })
   clients.push(client)
   return client
 }

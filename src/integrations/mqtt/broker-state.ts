@@ -1,0 +1,182 @@
+import { pack, unpack } from 'tutti'
+import { FilterTree } from './filter-tree.js'
+
+/** The broker and its counter identify a message. The message ID identifies its delivery to one client. */
+export interface PacketId {
+  readonly cmd?: string | undefined
+  readonly brokerId?: string | undefined
+  readonly brokerCounter?: number | undefined
+  readonly messageId?: number | undefined
+}
+
+export interface Packet extends PacketId {
+  readonly topic: string
+  readonly payload: Buffer | string
+  readonly qos: number
+  readonly retain: boolean
+}
+
+export interface Subscription {
+  readonly topic: string
+  readonly qos: number
+}
+
+export interface Subscriber extends Subscription {
+  readonly clientId: string
+}
+
+interface Session {
+  /** By topic filter. */
+  readonly subscriptions: Map<string, Subscriber>
+  /** PUBLISH and PUBREL packets that the client has not acknowledged. */
+  readonly outgoing: PacketId[]
+  /** IDs of the client's QoS 2 messages that it has not released. */
+  readonly incoming: Set<number>
+}
+
+interface Will {
+  readonly packet: Packet
+  readonly brokerId: string
+  /** Of the member at which that broker runs. */
+  readonly incarnation: string
+}
+
+type SessionChange =
+  | readonly ['subscribe', clientId: string, subscriptions: readonly Subscription[]]
+  | readonly ['unsubscribe', clientId: string, filters: readonly string[]]
+  | readonly ['sent' | 'acknowledged', clientId: string, packet: PacketId]
+  | readonly ['received' | 'released', clientId: string, messageId: number]
+  | readonly ['clean', clientId: string]
+
+export type Change =
+  | SessionChange
+  | readonly ['retain', packet: Packet]
+  | readonly ['enqueue', clientIds: readonly string[], packet: Packet]
+  | readonly ['put will', clientId: string, will: Will]
+  | readonly ['delete will', clientId: string, brokerId: string | null]
+  | readonly ['barrier']
+
+type Tables = [sessions: Map<string, Session>, retained: Map<string, Packet>, wills: Map<string, Will>]
+
+/** The state machine that all brokers replicate: persistent sessions and wills by client ID, and retained messages by topic. */
+export class BrokerState {
+  readonly sessions: Map<string, Session>
+  readonly retained: Map<string, Packet>
+  readonly wills: Map<string, Will>
+  /** An index of the subscriptions of all sessions. */
+  readonly subscribers = new FilterTree<Subscriber>()
+
+  constructor([sessions, retained, wills]: Tables = [new Map(), new Map(), new Map()]) {
+    this.sessions = sessions
+    this.retained = retained
+    this.wills = wills
+    for (const { subscriptions } of sessions.values())
+      for (const [filter, subscriber] of subscriptions) this.subscribers.add(filter, subscriber)
+  }
+
+  static restore(parts: readonly Uint8Array[]): BrokerState {
+    return new BrokerState(unpack<Tables>(Buffer.concat(parts)))
+  }
+
+  snapshot(): Uint8Array[] {
+    return [pack([this.sessions, this.retained, this.wills])]
+  }
+
+  apply(change: Change): undefined {
+    switch (change[0]) {
+      case 'retain': {
+        const [, packet] = change
+        if (packet.payload.length === 0) this.retained.delete(packet.topic)
+        else this.retained.set(packet.topic, packet)
+        break
+      }
+      case 'enqueue':
+        for (const clientId of change[1]) this.#session(clientId).outgoing.push(change[2])
+        break
+      case 'put will':
+        this.wills.set(change[1], change[2])
+        break
+      case 'delete will': {
+        // When a client moves, its old broker deletes the old will after the new broker has stored the new one.
+        const [, clientId, brokerId] = change
+        if (brokerId === null || this.wills.get(clientId)?.brokerId === brokerId) this.wills.delete(clientId)
+        break
+      }
+      case 'barrier':
+        break
+      default:
+        this.#changeSession(change)
+    }
+  }
+
+  #changeSession(change: SessionChange): void {
+    const clientId = change[1]
+    const session = this.#session(clientId)
+    const { subscriptions, outgoing, incoming } = session
+    switch (change[0]) {
+      case 'subscribe':
+        for (const { topic, qos } of change[2]) {
+          const subscriber = { clientId, topic, qos }
+          const old = subscriptions.get(topic)
+          if (old) this.subscribers.delete(topic, old)
+          subscriptions.set(topic, subscriber)
+          this.subscribers.add(topic, subscriber)
+        }
+        break
+      case 'unsubscribe':
+        this.#unsubscribe(session, change[2])
+        break
+      case 'sent': {
+        const packet = change[2]
+        const isRelease = packet.cmd === 'pubrel'
+        const at = outgoing.findIndex(isRelease ? isPacket(packet) : isUnsent(packet))
+        if (at >= 0) outgoing[at] = isRelease ? packet : { ...outgoing[at], messageId: packet.messageId }
+        break
+      }
+      case 'acknowledged': {
+        const at = outgoing.findIndex(isPacket(change[2]))
+        if (at >= 0) outgoing.splice(at, 1)
+        break
+      }
+      case 'received':
+        incoming.add(change[2])
+        break
+      case 'released':
+        incoming.delete(change[2])
+        break
+      case 'clean':
+        this.#unsubscribe(session, [...subscriptions.keys()])
+        this.sessions.delete(clientId)
+    }
+    if (subscriptions.size + outgoing.length + incoming.size === 0) this.sessions.delete(clientId)
+  }
+
+  #unsubscribe({ subscriptions }: Session, filters: readonly string[]): void {
+    for (const filter of filters) {
+      const subscriber = subscriptions.get(filter)
+      if (subscriber) this.subscribers.delete(filter, subscriber)
+      subscriptions.delete(filter)
+    }
+  }
+
+  #session(clientId: string): Session {
+    const session = this.sessions.get(clientId) ?? { subscriptions: new Map(), outgoing: [], incoming: new Set() }
+    this.sessions.set(clientId, session)
+    return session
+  }
+}
+
+type Predicate = (queued: PacketId) => boolean
+
+/** Finds a copy of the message that has no other message ID. Overlapping subscriptions queue one copy each. */
+function isUnsent({ brokerId, brokerCounter, messageId }: PacketId): Predicate {
+  return queued =>
+    queued.brokerCounter === brokerCounter &&
+    queued.brokerId === brokerId &&
+    (queued.messageId ?? messageId) === messageId
+}
+
+/** A packet that the broker withholds from the client has no message ID. */
+export function isPacket(packet: PacketId): Predicate {
+  return packet.messageId === undefined ? isUnsent(packet) : ({ messageId }) => messageId === packet.messageId
+}

@@ -1,0 +1,230 @@
+import { Readable } from 'node:stream'
+import type { Group, Replica } from 'tutti'
+import { hasCode, type Report } from '../reporter.js'
+import {
+  BrokerState,
+  type Change,
+  isPacket,
+  type Packet,
+  type PacketId,
+  type Subscriber,
+  type Subscription,
+} from './broker-state.js'
+import { FilterTree } from './filter-tree.js'
+
+interface Client {
+  readonly id: string
+  readonly clean?: boolean
+}
+
+interface ConnectedClient extends Client {
+  readonly subscriptions: Readonly<Record<string, { readonly qos: number }>>
+  readonly will?: Packet | null
+}
+
+interface Broker {
+  readonly id: string
+  readonly clients: Readonly<Record<string, ConnectedClient>>
+}
+
+interface Numbered {
+  readonly messageId: number
+}
+
+/**
+ * The interface of `aedes-persistence`, on a replicated state. Two kinds of writes must not make aedes wait:
+ *
+ * - Those between numbering a message and emitting it. A later message would overtake it, and aedes would then drop it as a duplicate. The emitter
+ *   waits for `stored` instead, in order.
+ * - Those between restoring subscriptions and CONNACK. Messages would reach the client before its CONNACK.
+ */
+export class Persistence {
+  /** @internal Resolves when all messages so far are retained and queued. */
+  stored: Promise<void> = Promise.resolve()
+  readonly #joining: Group | Promise<Group>
+  readonly #name: string
+  readonly #report: Report
+  /** Unreleased QoS 2 messages of clean sessions, which end with their connection. */
+  readonly #incoming = new WeakMap<Client, Set<number>>()
+  /** Sent packets whose message IDs the state lacks so far. The broker's 'ack' event needs them. */
+  readonly #unrecorded = new Map<string, PacketId>()
+  #group!: Group
+  #broker!: Broker
+  #replica: Replica<BrokerState, Change> | undefined
+  #state = new BrokerState()
+
+  /** @internal Use `MQEmitterTutti.persistence`. */
+  constructor(group: Group | Promise<Group>, name: string, report: Report) {
+    this.#joining = group
+    this.#name = name
+    this.#report = report
+  }
+
+  async setup(broker: Broker): Promise<void> {
+    this.#broker = broker
+    this.#group = await this.#joining
+    this.#replica = await this.#group.replicate<BrokerState, Change>(`mqtt ${this.#name}`, {
+      expendable: true,
+      initial: () => new BrokerState(),
+      apply: (state, change) => state.apply(change),
+      snapshot: state => state.snapshot(),
+      restore: BrokerState.restore,
+    })
+    this.#state = this.#replica.state
+    this.#replica.on('replaced', state => {
+      this.#state = state
+      this.#restoreClients()
+    })
+  }
+
+  async storeRetained(packet: Packet): Promise<void> {
+    this.#store(['retain', contentOf(packet)])
+  }
+
+  createRetainedStream(filter: string): Readable {
+    return this.createRetainedStreamCombi([filter])
+  }
+
+  createRetainedStreamCombi(filters: readonly string[]): Readable {
+    const { retained } = this.#state
+    const packets = filters.flatMap(filter => {
+      if (!/[+#]/.test(filter)) return retained.get(filter) ?? []
+      const tree = new FilterTree<true>()
+      tree.add(filter, true)
+      return [...retained.values()].filter(({ topic }) => tree.match(topic).length > 0)
+    })
+    return Readable.from(packets)
+  }
+
+  addSubscriptions({ id }: Client, subscriptions: readonly Subscription[]): Promise<void> {
+    return this.#send(['subscribe', id, subscriptions.map(({ topic, qos }) => ({ topic, qos }))])
+  }
+
+  removeSubscriptions({ id }: Client, filters: readonly string[]): Promise<void> {
+    return this.#send(['unsubscribe', id, filters])
+  }
+
+  async subscriptionsByClient({ id }: Client): Promise<Subscription[]> {
+    // The client's last broker may have applied changes that this one has yet to deliver.
+    await this.#send(['barrier'])
+    return [...(this.#state.sessions.get(id)?.subscriptions.values() ?? [])].map(({ topic, qos }) => ({ topic, qos }))
+  }
+
+  async subscriptionsByTopic(topic: string): Promise<Subscriber[]> {
+    return this.#state.subscribers.match(topic).filter(({ qos }) => qos > 0)
+  }
+
+  cleanSubscriptions({ id }: Client): Promise<void> {
+    return this.#send(['clean', id])
+  }
+
+  outgoingEnqueue(subscriber: Pick<Subscriber, 'clientId'>, packet: Packet): Promise<void> {
+    return this.outgoingEnqueueCombi([subscriber], packet)
+  }
+
+  async outgoingEnqueueCombi(subscribers: readonly Pick<Subscriber, 'clientId'>[], packet: Packet): Promise<void> {
+    if (subscribers.length === 0) return
+    const clientIds = subscribers.map(({ clientId }) => clientId)
+    this.#store(['enqueue', clientIds, { ...idOf(packet), ...contentOf(packet) }])
+  }
+
+  async outgoingUpdate({ id }: Client, packet: Partial<Packet>): Promise<void> {
+    const change = ['sent', id, idOf(packet)] as const
+    // Exactly once: the broker that takes over must repeat the same packet with the same ID.
+    if (packet.qos === 2 || packet.cmd === 'pubrel') return this.#send(change)
+    const key = `${packet.messageId} ${id}`
+    this.#unrecorded.set(key, packet)
+    void this.#post(change).then(() => this.#unrecorded.delete(key))
+  }
+
+  async outgoingClearMessageId({ id, clean }: Client, packet: PacketId): Promise<PacketId | undefined> {
+    if (clean) return undefined
+    const find = () => this.#state.sessions.get(id)?.outgoing.find(isPacket(packet))
+    const acknowledged = this.#unrecorded.get(`${packet.messageId} ${id}`) ?? find()
+    void this.#post(['acknowledged', id, idOf(packet)])
+    return acknowledged
+  }
+
+  outgoingStream({ id }: Client): Readable {
+    return Readable.from([...(this.#state.sessions.get(id)?.outgoing ?? [])])
+  }
+
+  async incomingStorePacket(client: Client, { messageId }: Numbered): Promise<void> {
+    if (client.clean) this.#incoming.set(client, (this.#incoming.get(client) ?? new Set<number>()).add(messageId))
+    else await this.#send(['received', client.id, messageId])
+  }
+
+  async incomingGetPacket(client: Client, packet: Numbered): Promise<Numbered> {
+    const ids = client.clean ? this.#incoming.get(client) : this.#state.sessions.get(client.id)?.incoming
+    if (!ids?.has(packet.messageId)) throw new Error('no such packet')
+    return packet
+  }
+
+  async incomingDelPacket(client: Client, { messageId }: Numbered): Promise<void> {
+    if (client.clean) this.#incoming.get(client)?.delete(messageId)
+    else await this.#send(['released', client.id, messageId])
+  }
+
+  async putWill({ id }: Client, packet: Packet): Promise<void> {
+    const { incarnation } = this.#group.self
+    void this.#post(['put will', id, { packet: contentOf(packet), brokerId: this.#broker.id, incarnation }])
+  }
+
+  async delWill({ id, brokerId }: Client & { readonly brokerId?: string }): Promise<void> {
+    void this.#post(['delete will', id, brokerId ?? null])
+  }
+
+  /**
+   * The wills that dead brokers have left, at one of the live brokers only. A missing heartbeat alone does not prove death, because a new broker has not
+   * sent one yet.
+   */
+  streamWill(heartbeats: Readonly<Record<string, number>> = {}): Readable {
+    if (Object.keys(heartbeats).some(id => id < this.#broker.id) || !this.#group.hasQuorum) return Readable.from([])
+    const members = new Set(this.#group.view.members.map(({ incarnation }) => incarnation))
+    const orphans = [...this.#state.wills].filter(
+      ([, { brokerId, incarnation }]) => !heartbeats[brokerId] && !members.has(incarnation),
+    )
+    return Readable.from(orphans.map(([clientId, { packet }]) => ({ ...packet, clientId })))
+  }
+
+  /** Closes this broker's copy, after the changes that are on their way. */
+  async destroy(): Promise<void> {
+    if (this.#replica === undefined) return
+    if (this.#group.hasQuorum) await this.#post(['barrier'])
+    this.#replica.close()
+  }
+
+  /** After a partition, the state of the other side lacks the clients that have connected here. */
+  #restoreClients(): void {
+    for (const client of Object.values(this.#broker.clients)) {
+      if (client.will) void this.putWill(client, client.will)
+      const subscriptions = Object.entries(client.subscriptions).map(([topic, { qos }]) => ({ topic, qos }))
+      void this.#post(client.clean ? ['clean', client.id] : ['subscribe', client.id, subscriptions])
+    }
+  }
+
+  #store(change: Change): void {
+    const posted = this.#post(change)
+    this.stored = this.stored.then(() => posted)
+  }
+
+  #send(change: Change): Promise<void> {
+    return this.#replica!.send(change)
+  }
+
+  /** Sends a change whose failure aedes would not see. */
+  #post(change: Change): Promise<void> {
+    return this.#send(change).catch(error => {
+      if (!hasCode(error, 'ERR_TUTTI_LEFT')) this.#report(`an MQTT change ('${change[0]}') was not stored`, error)
+    })
+  }
+}
+
+/** The packets of aedes also hold callbacks. */
+const contentOf = ({ topic, payload, qos, retain }: Packet): Packet => ({ topic, payload, qos, retain })
+const idOf = ({ cmd, brokerId, brokerCounter, messageId }: PacketId): PacketId => ({
+  cmd,
+  brokerId,
+  brokerCounter,
+  messageId,
+})
