@@ -94,8 +94,8 @@ function listing({ group, last, index, segments, checkpoints, views, fault }: Lo
   const bytes = segments.reduce((sum, segment) => sum + segment.bytes, 0)
   const lines = [
     style('bold', printable(group ?? 'unknown group')),
-    `records ${segments[0]?.first ?? 0} to ${last} in ${counted(segments.length, 'file')}, ${megabytes(bytes)}`,
-    ...checkpoints.map(each => `checkpoint up to record ${each.upTo}, ${megabytes(each.bytes)}`),
+    `records ${segments[0]?.first ?? 0} to ${last} in ${counted(segments.length, 'file')}, ${sizeText(bytes)}`,
+    ...checkpoints.map(checkpointText),
     `index of the last message: ${thousands(index)}`,
   ]
   if (fault?.isTorn) lines.push(`${fault.bytes} bytes at the end are incomplete, and the next start removes them`)
@@ -103,12 +103,17 @@ function listing({ group, last, index, segments, checkpoints, views, fault }: Lo
   return [...lines, '']
 }
 
+function checkpointText({ index, upTo, bytes }: LogSummary['checkpoints'][number]): string {
+  const position = index === undefined ? `record ${upTo}` : `message ${thousands(index)}`
+  return `checkpoint up to ${position}, ${sizeText(bytes)}`
+}
+
 function viewText({ record, lineage, id, senders }: ViewSummary): string[] {
   const title = record === undefined ? 'before the first view in the log' : `view ${id} of lineage ${lineage}`
   const rows = senders.map(({ name, messages, bytes }) => [
     `  ${shortened(printable(name), NAME_CHARS_MAX)}`,
     thousands(messages),
-    megabytes(bytes),
+    sizeText(bytes),
   ])
   return columns([[title, 'messages', 'size'], ...rows])
 }
@@ -128,7 +133,14 @@ function reformText({ group, name, index, without, isSalvaged }: Reformed): stri
 }
 
 const counted = (count: number, noun: string): string => `${thousands(count)} ${noun}${count === 1 ? '' : 's'}`
-const megabytes = (bytes: number): string => `${(bytes / 1e6).toFixed(1)} MB`
+
+function sizeText(bytes: number): string {
+  if (bytes < 1_000) return `${bytes} B`
+  const units = ['kB', 'MB', 'GB', 'TB']
+  let size = bytes / 1_000
+  for (; size >= 999.95 && units.length > 1; units.shift()) size /= 1_000
+  return `${size.toFixed(1)} ${units[0]}`
+}
 
 function print(lines: readonly string[]): void {
   process.stdout.write(lines.map(line => `${line}\n`).join(''))

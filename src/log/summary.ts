@@ -1,5 +1,6 @@
 import type { LogRecord } from '../ports.js'
 import { toHex } from '../wire/bytes.js'
+import { tutti } from '../wire/generated/control.js'
 import { loadCheckpoint } from './checkpoint.js'
 import type { Disk } from './disk.js'
 import { messagesHead } from './messages-record.js'
@@ -24,6 +25,15 @@ export interface ViewSummary {
   readonly senders: readonly SenderSummary[]
 }
 
+interface CheckpointSummary {
+  /** Number of the last record that the checkpoint replaces. Its state may include messages of later records. */
+  readonly upTo: number
+  /** Index of the last message in its state; undefined if there is none, or it is unreadable. */
+  readonly index: number | undefined
+  readonly bytes: number
+  readonly isIntact: boolean
+}
+
 export interface LogSummary {
   /** Undefined if no file has a readable header. */
   readonly group: string | undefined
@@ -33,7 +43,7 @@ export interface LogSummary {
   /** The log may have gaps, and a member can use it only after `reformLog`. */
   readonly isSalvaged: boolean
   readonly segments: readonly { readonly file: string; readonly first: number; readonly bytes: number }[]
-  readonly checkpoints: readonly { readonly upTo: number; readonly bytes: number; readonly isIntact: boolean }[]
+  readonly checkpoints: readonly CheckpointSummary[]
   /** Number of records by type. */
   readonly records: Readonly<Partial<Record<RecordType | 'unknown', number>>>
   readonly views: readonly ViewSummary[]
@@ -59,7 +69,7 @@ export async function summarize(disk: Disk): Promise<LogSummary> {
   const entries = await disk.list()
   const checkpoints = []
   for (const { first: upTo, bytes } of numbered(entries, 'checkpoint')) {
-    checkpoints.push({ upTo, bytes, isIntact: await isIntact(disk, scan.header?.salt ?? 0, upTo) })
+    checkpoints.push({ upTo, bytes, ...(await readCheckpoint(disk, scan.header?.salt ?? 0, upTo)) })
   }
   const segments = numbered(entries, 'segment').map(({ name, first, bytes }) => ({ file: name, first, bytes }))
   const { header, last, fault } = scan
@@ -90,11 +100,25 @@ function count(record: LogRecord, senders: SenderSummary[]): void {
   senders[rank].bytes += record.body.length
 }
 
-async function isIntact(disk: Disk, salt: number, upTo: number): Promise<boolean> {
+async function readCheckpoint(
+  disk: Disk,
+  salt: number,
+  upTo: number,
+): Promise<Pick<CheckpointSummary, 'index' | 'isIntact'>> {
   try {
-    for await (const _ of loadCheckpoint(disk, salt, upTo));
-    return true
+    let header: Uint8Array | undefined
+    for await (const chunk of loadCheckpoint(disk, salt, upTo)) header ??= Uint8Array.from(chunk)
+    return { index: header && indexIn(header), isIntact: true }
   } catch {
-    return false
+    return { index: undefined, isIntact: false }
+  }
+}
+
+function indexIn(header: Uint8Array): number | undefined {
+  try {
+    const { index, replicas } = tutti.CheckpointHeader.decode(header)
+    return replicas.reduce((last, replica) => Math.max(last, replica.index ?? 0), index) || undefined
+  } catch {
+    return undefined
   }
 }

@@ -1,12 +1,14 @@
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { Readable } from 'node:stream'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { messagesRecord } from '../../src/log/messages-record.js'
 import { encodeRecord } from '../../src/log/record.js'
 import { inspectLog, salvageLog } from '../../src/log-directory.js'
+import { tutti } from '../../src/wire/generated/control.js'
 import { runTutti } from '../cli/pipe-process.js'
 import { type FileHost, fileHost } from './hosts.js'
-import { chunksOf, entry, Progress } from './log-suite.js'
+import { entry, Progress } from './log-suite.js'
 
 let host: FileHost
 
@@ -41,7 +43,7 @@ async function write(): Promise<void> {
     const number = log.append([entry], true)
     await progress.when(() => progress.syncedTo === number)
   }
-  await log.save(2, chunksOf('state'))
+  await log.save(2, Readable.from([tutti.CheckpointHeader.encode({ index: 4 }).finish(), Buffer.from('state')]))
   await log.close()
 }
 
@@ -50,7 +52,7 @@ describe('tutti log', () => {
     await write()
     const { views, checkpoints, last, group, records, fault } = await inspectLog(host.dir)
     expect({ group, last, records, fault }).toEqual({ group: 'orders', last: 5, records: { view: 2, messages: 3 } })
-    expect(checkpoints).toMatchObject([{ upTo: 2, isIntact: true }])
+    expect(checkpoints).toMatchObject([{ upTo: 2, index: 4, isIntact: true }])
     expect(views).toMatchObject([
       { id: 1, record: 1, senders: [{ name: 'alice', messages: 3 }] },
       {
@@ -64,7 +66,7 @@ describe('tutti log', () => {
     ])
     const { code, stdout } = await runTutti(['log', host.dir])
     expect(code).toBe(0)
-    expect(stdout).toMatch(/^orders\nrecords 1 to 5 in \d files?, .* MB\ncheckpoint up to record 2, .* MB\n/)
+    expect(stdout).toMatch(/^orders\nrecords 1 to 5 in \d files?, \d+\.\d kB\ncheckpoint up to message 4, \d+ B\n/)
     expect(stdout).toMatch(
       /view 2 of lineage abababababababab +messages.*\n +alice +2 .*\n +bob +8 .*\n\nThe log is intact\.\n$/,
     )
