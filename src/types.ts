@@ -80,6 +80,10 @@ export interface MemberReport {
   readonly name: string
   readonly incarnation: string
   readonly endpoint: Endpoint
+  /** Version of the member's tutti package. */
+  readonly version: string
+  /** Whether the member votes in its view; null: its release does not report that. */
+  readonly voter: boolean | null
   /** Time of the member's own clock, in milliseconds. Two reports give the rates of the counters between them. */
   readonly atMs: number
   /** The place of the member in its view; null: it has no view. */

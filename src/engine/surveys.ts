@@ -3,7 +3,7 @@ import type { Counters } from '../view/counters.js'
 import type { Outbox } from '../view/outbox.js'
 import type { tutti } from '../wire/generated/control.js'
 import { NO_RANK } from '../wire/header.js'
-import { encodeReport, reportedCounters, Surveyor } from '../wire/survey.js'
+import { encodeReport, PACKAGE_VERSION, reportedCounters, Surveyor } from '../wire/survey.js'
 import type { Peer } from '../wire/view-codec.js'
 import type { BlockWatch } from './block-watch.js'
 import type { ControlSender } from './control-sender.js'
@@ -61,7 +61,18 @@ export class Surveys {
     const { self, counters } = this.#engine
     const { name, incarnation, endpoint } = self
     const [place, waiting] = [this.#place(nowMs), this.#waiting(nowMs)]
-    return { name, incarnation, endpoint, atMs: nowMs, place, waiting, counters: reportedCounters(counters) }
+    const voter = place !== null && this.#engine.view.members[place.rank]?.voter === true
+    return {
+      name,
+      incarnation,
+      endpoint,
+      version: PACKAGE_VERSION,
+      voter,
+      atMs: nowMs,
+      place,
+      waiting,
+      counters: reportedCounters(counters),
+    }
   }
 
   #place(nowMs: number): MemberReport['place'] {

@@ -5,6 +5,11 @@ import { tutti } from './generated/control.js'
 import { HEADER_BYTES } from './header.js'
 import { CONTROL_BYTES_MAX, MEMBERS_MAX, NAME_BYTES_MAX } from './limits.js'
 
+/** The version in package.json, which a bundle cannot read. */
+export const PACKAGE_VERSION = '0.2.0'
+/** The release whose reports have no version. */
+const UNREPORTED_VERSION = '0.1.0'
+
 const COUNTERS: readonly ReportedCounter[] = [
   ...(['messagesIn', 'messagesOut', 'nacksSent', 'nacksSuppressed', 'repairsSent', 'windowClosings'] as const),
   'droppedPackets',
@@ -49,12 +54,14 @@ export function reportedCounters(counters: { readonly [name in ReportedCounter]?
 
 /** @param bytesMax  size of the longest packet. The report has as many names as fit into it */
 export function encodeReport(report: MemberReport, nonce: number, bytesMax: number): ControlBody {
-  const { name, incarnation, atMs, place, waiting, counters } = report
+  const { name, incarnation, version, voter, atMs, place, waiting, counters } = report
   const surveyed: tutti.Surveyed.$Properties = {
     nonce,
     now: atMs,
     name,
     incarnation: fromHex(incarnation),
+    version,
+    voter,
     ...counters,
   }
   if (waiting !== null) surveyed.reason = waiting.reason
@@ -86,6 +93,8 @@ function decodeReport(surveyed: tutti.Surveyed.$Properties, endpoint: Endpoint):
     name,
     incarnation: toHex(incarnation),
     endpoint: { address: endpoint.address, port: endpoint.port },
+    version: surveyed.version || UNREPORTED_VERSION,
+    voter: surveyed.voter ?? null,
     atMs: now ?? 0,
     place,
     waiting: reason ? { reason, members: waiting ?? [] } : null,

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
-import { type AddressInfo, isIP } from 'node:net'
+import type { AddressInfo } from 'node:net'
+import { isAddress } from '../host-header.js'
 import { type Board, isLive, isPerson, type News, PEOPLE_MAX, parse } from './board.js'
 import { isUpdate } from './drawing.js'
 
@@ -144,12 +145,6 @@ export class Site {
 }
 
 const textOf = (news: News): string => `data: ${JSON.stringify(news)}\n\n`
-
-/** Whether the header `Host` has an IP address or `localhost`, with any port. */
-export function isAddress(host = ''): boolean {
-  const name = host.replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1')
-  return name === 'localhost' || isIP(name) !== 0
-}
 
 /** Throws if the body is too long. */
 async function readBody(request: IncomingMessage): Promise<string> {

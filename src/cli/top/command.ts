@@ -5,6 +5,7 @@ import { Command } from 'commander'
 import { type Observer, openObserver } from 'tutti'
 import { type Overview, observePage, watch } from 'tutti/observe'
 import { endWithReader, FAILED } from '../exit.js'
+import { isAddress } from '../host-header.js'
 import { addNetworkOptions, type NetworkFlags, networkOptionsOf, wholeNumber } from '../member-options.js'
 import { LiveBlock, printable } from '../terminal.js'
 import { linesOf } from './lines.js'
@@ -78,7 +79,11 @@ function showLive(observer: Observer): void {
 }
 
 async function serve(observer: Observer, port: number): Promise<void> {
-  const server = createServer(observePage(observer)).listen(port, '127.0.0.1')
+  const page = observePage(observer)
+  const server = createServer((request, response) => {
+    if (isAddress(request.headers.host)) page(request, response)
+    else response.writeHead(403, { 'content-type': 'text/plain' }).end('Open this page by its IP address.\n')
+  }).listen(port, '127.0.0.1')
   try {
     await once(server, 'listening')
   } catch (error) {

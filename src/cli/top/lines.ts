@@ -13,6 +13,7 @@ const RATES: readonly (readonly [ReportedCounter, string])[] = [
 ]
 /** The rest of the line is for the rates. */
 const NAME_CHARS_MAX = 34
+const VERSION_CHARS_MAX = 16
 
 const list = (names: readonly string[]): string => names.map(printable).join(', ')
 
@@ -24,7 +25,11 @@ export function linesOf({ group, views, outside, waits }: Overview): string[] {
   const sizes = views.map(({ id, members }) => `${members.length} member${members.length > 1 ? 's' : ''} in view ${id}`)
   const heading = `${printable(group)}: ${[...sizes, 'rates per second'].join(', ')}`
   const tables = [...views.map(({ members }) => members), outside].filter(({ length }) => length > 0)
-  return [heading, ...waits.flatMap(noticeOf), ...tables.flatMap(members => ['', ...tableOf(members)])]
+  return [
+    heading,
+    ...waits.flatMap(noticeOf),
+    ...tables.flatMap(members => ['', ...tableOf(members), '', ...identitiesOf(members)]),
+  ]
 }
 
 function noticeOf({ members, waiting, problem, remedy }: Wait): string[] {
@@ -43,6 +48,20 @@ function tableOf(members: readonly MemberOverview[]): string[] {
     style('dim', head),
     ...lines.map((line, i) => (members[i].waitedForBy.length > 0 ? style('red', line) : line)),
   ].map(line => line.trimEnd())
+}
+
+/** A table of its own, because the rates fill a line. */
+function identitiesOf(members: readonly MemberOverview[]): string[] {
+  const rows = members.map(({ name, report }) => {
+    const title = `  ${shortened(printable(name), NAME_CHARS_MAX)}`
+    if (report === undefined) return [title, '-', '-', '-']
+    const { endpoint, voter, version } = report
+    const host = endpoint.address.includes(':') ? `[${endpoint.address}]` : endpoint.address
+    const vote = voter === null ? '?' : voter ? 'yes' : 'no'
+    return [title, `${host}:${endpoint.port}`, vote, shortened(printable(version), VERSION_CHARS_MAX)]
+  })
+  const [head, ...lines] = columns([['  member', 'address', 'vote', 'version'], ...rows])
+  return [styler(process.stdout)('dim', head), ...lines]
 }
 
 /** The name of a member, marked if others wait for it, and its part in the group. */

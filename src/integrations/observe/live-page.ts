@@ -1,10 +1,8 @@
-import { readFileSync } from 'node:fs'
 import type { ServerResponse } from 'node:http'
 import type { Overview } from './overview.js'
+import { HTML } from './page.js'
 import { beginEvents, type Responses, respond, sendEvent } from './responses.js'
 import { type Surveyed, watch } from './watch.js'
-
-const HTML = readFileSync(new URL('./page.html', import.meta.url))
 
 /** The page with the group, and the overviews that it shows. The group is surveyed as long as a page is open. */
 export class LivePage {

@@ -7,8 +7,12 @@ export interface Metric {
   readonly name: string
   readonly help: string
   readonly type: 'counter' | 'gauge'
+  /** How `prom-client` combines the workers of a cluster. Default: 'sum'. */
+  readonly aggregator?: Aggregator
   read(group: Group): readonly Value[]
 }
+
+type Aggregator = 'sum' | 'min' | 'max'
 
 interface Value {
   readonly labels: Readonly<Record<string, string>>
@@ -53,10 +57,16 @@ const COUNTERS: Record<
   safeAtClose: ['packets_safe_at_close', 'Safe packets that were delivered at the close of a view'],
 }
 
-const gauge = (name: string, help: string, read: (group: Group) => number | boolean): Metric => ({
+const gauge = (
+  name: string,
+  aggregator: Aggregator,
+  help: string,
+  read: (group: Group) => number | boolean,
+): Metric => ({
   name: `tutti_${name}`,
   help,
   type: 'gauge',
+  aggregator,
   read: group => [{ labels: { group: group.name }, value: Number(read(group)) }],
 })
 
@@ -73,11 +83,11 @@ export function watchBlocks(group: Group): void {
 }
 
 export const METRICS: readonly Metric[] = [
-  gauge('members', 'Members of the view', ({ view }) => view.members.length),
-  gauge('view_id', 'Number of the view', ({ view }) => view.id),
-  gauge('has_quorum', '1 if this member hears from a quorum of its view', ({ hasQuorum }) => hasQuorum),
-  gauge('is_leader', '1 at the leader', ({ leader, self }) => leader?.incarnation === self.incarnation),
-  gauge('blocked', '1 if messages have waited for more than half a second', group => !!blocks.get(group)?.size),
+  gauge('members', 'max', 'Members of the view', ({ view }) => view.members.length),
+  gauge('view_id', 'max', 'Number of the view', ({ view }) => view.id),
+  gauge('has_quorum', 'min', '1 if this member hears from a quorum of its view', ({ hasQuorum }) => hasQuorum),
+  gauge('is_leader', 'sum', '1 at the leader', ({ leader, self }) => leader?.incarnation === self.incarnation),
+  gauge('blocked', 'max', '1 if messages have waited for more than half a second', group => !!blocks.get(group)?.size),
   ...Object.entries(COUNTERS).map(
     ([counter, [name, help]]): Metric => ({
       name: `tutti_${name}_total`,
@@ -121,12 +131,12 @@ export function registerPrometheus(registry: PrometheusRegistry, group: Group | 
   const groups = registered.get(registry) ?? new Set()
   if (!registered.has(registry)) {
     registered.set(registry, groups)
-    for (const { name, help, type, read } of METRICS) {
+    for (const { name, help, type, aggregator = 'sum', read } of METRICS) {
       const metric = {
         name,
         help,
         type,
-        aggregator: 'sum',
+        aggregator,
         // The registry changes the name in the format of OpenMetrics.
         get: async () => ({ ...metric, values: [...groups].flatMap(read) }),
         reset: () => {},

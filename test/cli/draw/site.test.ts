@@ -4,7 +4,7 @@ import { connect } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { PEOPLE_MAX } from '../../../src/cli/draw/board.js'
-import { isAddress } from '../../../src/cli/draw/site.js'
+import { isAddress } from '../../../src/cli/host-header.js'
 import { ownGroup } from '../pipe-process.js'
 import { killAll, Whiteboard } from './whiteboard.js'
 

@@ -4,7 +4,7 @@ import {
   MeterProvider,
   PeriodicExportingMetricReader,
 } from '@opentelemetry/sdk-metrics'
-import { Registry } from 'prom-client'
+import { AggregatorRegistry, Registry } from 'prom-client'
 import type { Group } from 'tutti'
 import { registerOpenTelemetry, registerPrometheus } from 'tutti/observe'
 import { beforeEach, expect, test } from 'vitest'
@@ -97,4 +97,14 @@ test('a group that blocks is reported as blocked', async () => {
   while (group.offer('x'.repeat(400)));
   await sim.run(800)
   expect(await blocked()).toBe(1)
+})
+
+test('the workers of a cluster add up their counters, but not their views', async () => {
+  const registry = new Registry()
+  registerPrometheus(registry, group)
+  const worker = await registry.getMetricsAsJSON()
+  const text = await AggregatorRegistry.aggregate([worker, worker]).metrics()
+  const expected = { members: 2, view_id: group.view.id, has_quorum: 1, views_total: 2 * group.stats().views }
+  for (const [name, value] of Object.entries(expected))
+    expect(text).toContain(`tutti_${name}{group="orders"} ${value}\n`)
 })

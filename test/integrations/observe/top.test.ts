@@ -1,6 +1,8 @@
 import { spawn } from 'node:child_process'
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
+import { get } from 'node:http'
+import { fileURLToPath } from 'node:url'
 import type { Overview } from 'tutti/observe'
 import { afterEach, expect, test } from 'vitest'
 import { killAll, ownGroup, PipeProcess, runTutti } from '../../cli/pipe-process.js'
@@ -39,6 +41,7 @@ test.runIf(FULL)('top shows the members and their counters, and joins no group (
   const { code, stdout } = await runTutti(['top', ...where])
   expect(stdout).toMatch(/: 2 members in view \d+, rates per second\n\n {2}member by rank +sent +delivered/)
   expect(stdout).toMatch(/^ {2}[ab] \(leader, sequencer\) +0 +0/m)
+  expect(stdout).toMatch(/^ {2}member +address +vote +version\n {2}[ab] +127\.0\.0\.1:\d+ +yes +\d+\.\d+\.\d+$/m)
   expect(stdout).not.toContain('\x1b')
   expect(code).toBe(0)
   expect(a.of('view').at(-1).members).toHaveLength(2)
@@ -93,11 +96,13 @@ test.runIf(FULL)('top fails if no member answers (FULL=1)', async () => {
 test('top --web serves the page', async () => {
   const where = ownGroup()
   await start(['a'], where)
-  const main = new URL('../../../dist/src/cli/main.js', import.meta.url).pathname
+  const main = fileURLToPath(new URL('../../../dist/src/cli/main.js', import.meta.url))
   const top = spawn(process.execPath, [main, 'top', ...where, '--web', '0'])
   const [line] = await once(top.stdout, 'data')
   const url = String(line).trim()
   expect(await (await fetch(url)).text()).toContain('<!doctype html>')
+  const [rebound] = await once(get(`${url}events`, { headers: { host: 'other.example' } }), 'response')
+  expect(rebound.resume().statusCode).toBe(403)
   const { body } = await fetch(`${url}events`)
   for await (const event of body!) {
     expect(Buffer.from(event).toString()).toContain('"name":"a"')

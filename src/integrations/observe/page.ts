@@ -1,4 +1,5 @@
-<!doctype html>
+/** The monitoring page. It is a module so that bundlers include it. */
+export const HTML: string = `<!doctype html>
 <html lang="en">
 <meta charset="utf-8">
 <meta name="viewport" content="width=device-width, initial-scale=1">
@@ -38,6 +39,7 @@
   th:last-child, td:last-child { padding-right: 1rem; }
   td:first-child { overflow-wrap: anywhere; }
   b + small { margin-left: .5rem; }
+  .identity { display: block; }
   .wide { width: 34%; }
   .chart { width: 14%; }
   .zero { color: var(--quiet); }
@@ -90,15 +92,20 @@
   }
 
   function chart(rates, max) {
-    const points = rates.map((rate, i) => `${SAMPLES - rates.length + i} ${(20 * (1 - rate / max)).toFixed(2)}`)
+    const points = rates.map((rate, i) => \`\${SAMPLES - rates.length + i} \${(20 * (1 - rate / max)).toFixed(2)}\`)
     const svg = document.createElementNS('http://www.w3.org/2000/svg', 'svg')
     const path = document.createElementNS('http://www.w3.org/2000/svg', 'path')
-    svg.setAttribute('viewBox', `0 0 ${SAMPLES - 1} 20`)
+    svg.setAttribute('viewBox', \`0 0 \${SAMPLES - 1} 20\`)
     svg.setAttribute('preserveAspectRatio', 'none')
     svg.setAttribute('aria-hidden', 'true')
-    path.setAttribute('d', `M${points.join('L')}`)
+    path.setAttribute('d', \`M\${points.join('L')}\`)
     svg.append(path)
     return svg
+  }
+
+  function identity({ endpoint: { address, port }, voter, version }) {
+    const host = address.includes(':') ? \`[\${address}]\` : address
+    return [\`\${host}:\${port}\`, voter !== null && (voter ? 'voter' : 'no vote'), version].filter(Boolean).join(' · ')
   }
 
   function row({ name, rank, isLeader, waitedForBy, report, rates }, max) {
@@ -110,7 +117,8 @@
       report ? isAwaited && 'holds up the group' : 'does not answer',
     ]
     const title = element('td', {}, element('b', {}, name), element('small', {}, notes.filter(Boolean).join(', ')))
-    const className = `${isAwaited ? 'awaited' : ''} ${report ? '' : 'silent'}`
+    if (report) title.append(element('small', { className: 'identity' }, identity(report)))
+    const className = \`\${isAwaited ? 'awaited' : ''} \${report ? '' : 'silent'}\`
     const cells = COLUMNS.map(([counter, , label]) => {
       const cell = element('td', { className: rates?.[counter] > 0 ? '' : 'zero' }, rates ? figure(rates[counter]) : '–')
       cell.dataset.label = label
@@ -131,8 +139,8 @@
   function notice({ members, problem, waiting, remedy }) {
     const others = waiting.filter(name => !members.includes(name))
     const [verb, whom] = [others.length > 1 ? 'wait' : 'waits', members.length > 1 ? 'them' : 'it']
-    const consequence = others.length > 0 ? `${list.format(others)} ${verb} for ${whom}. ` : ''
-    const cause = element('p', {}, element('b', {}, list.format(members)), ` ${problem}.`)
+    const consequence = others.length > 0 ? \`\${list.format(others)} \${verb} for \${whom}. \` : ''
+    const cause = element('p', {}, element('b', {}, list.format(members)), \` \${problem}.\`)
     return element('div', { className: 'wait' }, cause, element('small', {}, consequence + remedy))
   }
 
@@ -151,12 +159,12 @@
     const all = [...views.flatMap(({ members }) => members), ...outside]
     remember(all)
     const max = Math.max(1, ...[...history.values()].flat())
-    const sizes = views.map(({ id, members }) => `${members.length} member${members.length === 1 ? '' : 's'} in view ${id}`)
+    const sizes = views.map(({ id, members }) => \`\${members.length} member\${members.length === 1 ? '' : 's'} in view \${id}\`)
     const notices = waits.map(notice)
     if (views.length > 1) notices.push(element('p', {}, 'The members are parted. Their groups merge when they receive each other.'))
     if (notices.length === 0 && all.length > 0) notices.push(element('small', {}, 'No member holds up the group.'))
     const tables = [...views.map(({ members }) => members), outside].filter(({ length }) => length > 0)
-    document.title = waits.length > 0 ? `${group} waits for ${list.format(waits[0].members)}` : group
+    document.title = waits.length > 0 ? \`\${group} waits for \${list.format(waits[0].members)}\` : group
     at('group').textContent = group
     at('summary').textContent = all.length > 0 ? [...sizes, 'rates per second'].join(', ') : 'no member answers'
     at('notice').replaceChildren(...notices)
@@ -179,3 +187,4 @@
   connect()
 </script>
 </html>
+`

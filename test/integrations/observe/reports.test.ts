@@ -1,0 +1,23 @@
+import { once } from 'node:events'
+import { expect, test } from 'vitest'
+import manifest from '../../../package.json' with { type: 'json' }
+import { Surveyor } from '../../../src/wire/survey.js'
+import { membersOf, newWorld } from '../../group/world.js'
+
+test('members report their vote, and the version in package.json', async () => {
+  const sim = newWorld()
+  const [a] = await membersOf(sim, ['a'])
+  await sim.join('orders', { name: 'b', packetBytes: 512, voter: false })
+  expect(a.survey()).toMatchObject({ voter: true, version: manifest.version })
+  expect(await sim.until(once(a, 'report'))).toMatchObject([{ name: 'b', voter: false, version: manifest.version }])
+})
+
+test('a report of release 0.1 leaves the vote open', () => {
+  const surveyor = new Surveyor(() => 7)
+  surveyor.request()
+  const report = surveyor.read(
+    { nonce: 7, name: 'a', incarnation: new Uint8Array(8) },
+    { address: '127.0.0.1', port: 1 },
+  )
+  expect(report).toMatchObject({ voter: null, version: '0.1.0' })
+})
