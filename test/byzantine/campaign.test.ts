@@ -1,0 +1,53 @@
+import { byzantineWorkload, runWorkload } from 'tutti/sim'
+import { expect, test } from 'vitest'
+import { checkByzantine, type HonestLife } from '../../src/sim/byzantine/checkers.js'
+import { batchOf, Council } from './council.js'
+
+test('the guarantees hold, and equal seeds give equal runs', async () => {
+  const { failed, hashes, figures } = await runWorkload(byzantineWorkload(), 1, process.env.FULL === '1' ? 80 : 3)
+  expect(failed).toEqual([])
+  expect(figures.roundChanges).toBeGreaterThan(0)
+  expect((await byzantineWorkload().run(1)).hash).toBe(hashes[0])
+})
+
+test('negative control: two twins of four members are not masked', async () => {
+  const broken = new Set<string>()
+  for (let seed = 1; seed < 50 && !broken.has('total-order'); seed++)
+    for (const { checker } of (await byzantineWorkload({ twins: 2 }).run(seed)).violations) broken.add(checker)
+  expect(broken).toContain('total-order')
+})
+
+const council = new Council()
+const [one, two, three] = ['x', 'y', 'z'].map((data, i) => ({ index: i + 1, from: 'a', data, after: i || undefined }))
+const commit = { vote: council.vote(0, 0, batchOf(0), true) }
+const good: HonestLife = {
+  process: 'a#1',
+  name: 'a',
+  isAlive: true,
+  sent: ['x', 'y', 'z'],
+  unanswered: 0,
+  delivered: [one, two, three],
+  position: 3,
+  states: [{ at: 'end', state: 'xyz' }],
+  frames: [commit],
+  accused: ['d'],
+}
+const plus = (data: string) => ({ delivered: [...good.delivered, { index: 4, from: 'a', data, after: 3 }] })
+
+test.each<[string[], Partial<HonestLife>]>([
+  [[], {}],
+  [['total-order'], { delivered: [{ ...one, from: 'd' }, two, three] }],
+  [['total-order'], { delivered: [one, { ...three, after: 1 }] }],
+  [['integrity'], plus('invented')],
+  [['no-duplication'], plus('x')],
+  [['one-vote'], { frames: [{ vote: council.vote(0, 0, batchOf(1)) }] }],
+  [['one-vote'], { frames: [{ change: council.change(0, 1) }] }],
+  [['just-accusation'], { accused: ['b'] }],
+  [['state'], { states: [{ at: 'end', state: 'planted' }] }],
+  [['termination'], { unanswered: 1 }],
+  [['termination'], { position: 2 }],
+])('history %#: the checkers report %j', (expected, change) => {
+  const lives = [good, { ...good, process: 'a#2', sent: [], ...change }]
+  const violations = checkByzantine({ lives, faulty: new Set('d'), mustProgress: true })
+  expect([...new Set(violations.map(({ checker }) => checker))]).toEqual(expected)
+})

@@ -1,0 +1,127 @@
+import { pack } from 'tutti'
+import { ReplicatedMap } from 'tutti/map'
+import { describe, expect, test, vi } from 'vitest'
+import { ByzantineEngine } from '../../src/byzantine/engine.js'
+import { digestOf } from '../../src/byzantine/roster.js'
+import { StateTable } from '../../src/services/byzantine/state-table.js'
+import { channelTag, classOfChannel } from '../../src/wire/channel-tags.js'
+import { type App, World } from './world.js'
+
+const SMALL = { hasState: true, checkpointBytes: 65_536 }
+const open = ({ group }: App) => ReplicatedMap.open<unknown>(group, 'm')
+const planted = { snapshot: () => '["planted"]', restore() {} }
+
+/** Sends on a reserved channel, as only a faulty member can. */
+function inject({ group }: App, channel: string, data: Uint8Array): void {
+  const spy = vi.spyOn(ByzantineEngine.prototype, 'submit').mockImplementation(function (this: ByzantineEngine) {
+    spy.mockRestore()
+    return this.submit(data, null, classOfChannel(channelTag(channel)))
+  })
+  group.offer('')
+}
+
+describe('checkpoints', () => {
+  test.each([
+    ['signs another state', { state: planted }, []],
+    ['signs the right digest and sends other bytes', {}, ['poison']],
+  ] as const)('a provider that %s cannot plant it', async (_, setup, lies) => {
+    const world = new World(SMALL)
+    const [a, b, , d] = await world.join('abcd', { a: setup })
+    const [source, copy] = await Promise.all([b, d].map(open))
+    const events: string[] = []
+    d.group.on('excluded', (_, reason) => events.push(reason))
+    copy.on('replaced', () => events.push('replaced'))
+    world.sim.impair({ loss: 1 }, { to: 'd' })
+    const sent = d.group.send('decided while d heard nothing')
+    await world.sim.until(source.set('k', 1))
+    await world.talk(b, 14)
+    await world.sim.run(300)
+    a.liar.lies = lies
+    world.sim.heal()
+    world.sim.pause('d', 300)
+    await world.sim.until(sent)
+    await world.sim.run(600)
+    expect([d.texts, copy.get('k'), events.sort()]).toEqual([b.texts, 1, ['replaced', 'slow']])
+    if (lies.length > 0) expect(d.group.stats().dropped.digest).toBeGreaterThan(0)
+    else expect(a.errors[0].message).toContain('differs from those of')
+    expect(b.errors).toEqual([])
+  })
+
+  test('a failing snapshot is reported, and a failing restore rejects join', async () => {
+    const world = new World(SMALL)
+    const fail = () => Promise.reject(new Error('broken'))
+    const broken = { state: { snapshot: fail, restore: fail } }
+    const [a] = await world.join('abc', { a: broken })
+    await world.talk(a, 12)
+    expect(a.errors[0]).toMatchObject({ code: 'ERR_TUTTI_STATE', message: 'state.snapshot failed: broken' })
+    await expect(world.join('d', { d: broken })).rejects.toThrow('state.restore failed: broken')
+  })
+})
+
+describe('replicated states', () => {
+  test('a map opens late, after its only holder is gone, and after a restart of all members', async () => {
+    const world = new World({ log: { dir: 'log' }, checkpointBytes: 131_072 })
+    const { sim } = world
+    const [a, b, c] = await world.join()
+    await sim.until((await open(a)).set('first', new Date(5)))
+    await sim.until(a.group.leave())
+    const maps = await Promise.all([b, c].map(open))
+    await sim.until(maps[0].set('large', 'x'.repeat(70_000)))
+    await sim.until(Promise.all([...maps, ...maps].map(map => map.update('n', n => Number(n ?? 0) + 1))))
+    for (const name of 'bcd') sim.crash(name, { losesPower: true })
+    expect([maps[0].size, maps[1].get('first')]).toEqual([3, new Date(5)])
+    for (const app of await world.join())
+      expect(Object.fromEntries(await open(app))).toEqual({ first: new Date(5), large: 'x'.repeat(70_000), n: 4 })
+  })
+
+  test('a snapshot replaces the changes, even if one holder lies', async () => {
+    const world = new World()
+    const [a, b, c, d] = await world.join()
+    const sum = { initial: () => 0, apply: vi.fn((total: number, text: string) => total + text.length) }
+    await a.group.replicate('sum', { initial: () => 0, apply: () => -1 })
+    const [replica] = await Promise.all([b, c].map(({ group }) => group.replicate('sum', sum)))
+    await world.sim.until(replica.send('x'.repeat(70_000)))
+    await world.sim.run(100)
+    sum.apply.mockClear()
+    expect((await d.group.replicate('sum', sum)).state).toBe(70_000)
+    expect(sum.apply).not.toHaveBeenCalled()
+    expect([a.errors.length, b.errors.length]).toEqual([1, 0])
+  })
+
+  test('malformed changes and service messages leave the others running, with one warning', async () => {
+    const world = new World()
+    const [a, b] = await world.join()
+    const map = await open(b)
+    const changes = [null, 7, { value: 1 }, { set: 5, value: 1 }, { set: 'k', extra: 1 }].map(change => pack(change))
+    const messages = [
+      ...[...changes, Uint8Array.of(0xc1)].map(change => ['change', 'map m', 1, change]),
+      ['attest', 'map m', 0, 'x', 2 ** 40],
+      ['part', 'map m', 0, -1, Uint8Array.of(1)],
+      ['drop', 'map m'],
+      null,
+    ]
+    for (const channel of ['byzantine-states', 'replicas', 'requests', 'durable', 'state', 'history', 'settled'])
+      for (const message of messages) inject(a, `tutti:${channel}`, pack(message))
+    await world.sim.run(20)
+    await world.sim.until(map.set('k', 1))
+    expect([[...map], b.errors, b.warnings]).toEqual([[['k', 1]], [], ['TUTTI_CHANGE_REJECTED']])
+    expect(b.group.stats().dropped.message).toBeGreaterThan(0)
+  })
+
+  test('a sender fills only its own quota, which only the attested snapshot frees', () => {
+    const table = new StateTable({ size: 4, faultsMax: 1 })
+    const change = new Uint8Array(2 ** 24)
+    expect([1, 2, 3].map(index => table.change('s', 0, index, change))).toEqual([true, true, false])
+    expect(table.change('s', 1, 4, pack(1))).toBe(true)
+    const [real, wrong] = [Uint8Array.of(1), Uint8Array.of(2)]
+    table.attest('s', 0, 1, digestOf(wrong), 1)
+    table.attest('s', 0, 1, digestOf(wrong), 1)
+    table.part('s', 0, 1, 0, wrong)
+    for (const member of [0, 1]) table.attest('s', member, 1, digestOf(real), 1)
+    table.part('s', 0, 1, 0, wrong)
+    expect(table.get('s')!.base).toBeNull()
+    table.part('s', 1, 1, 0, real)
+    expect(table.get('s')!.base).toEqual(real)
+    expect(table.change('s', 0, 5, pack(1))).toBe(true)
+  })
+})
