@@ -167,8 +167,7 @@ export class Agreement {
     const { height } = this.ledger
     const { faultsMax } = this.#membership.roster
     const { content } = this.#host
-    const keepers = reachable.filter(peer => peer.status!.oldest <= height && peer.height > height)
-    const isNeeded = isForced || (keepers.length <= faultsMax && reachable.some(peer => peer.status!.oldest > height))
+    const isNeeded = isForced || this.#catchUp.needsCheckpoint(height, reachable, faultsMax, nowMs)
     const offers = isNeeded ? certifiedCheckpoints(reachable, height, faultsMax) : []
     const before = this.#checkpoint?.value.digest
     const offer = offers.find(({ value }) => value.digest === before) ?? offers.at(0)

@@ -8,8 +8,8 @@ const RUN_HEADER_BYTES = 8
 const RUNS_MAX = 4_096
 /** A span is copied as a whole when the application reads its messages as objects. */
 const SPAN_BYTES = 4_096
-/** Only a block with a single message is larger. */
-export const BLOCK_BYTES = 2_097_152
+/** Only a block with a single message is larger. From 1 MiB on, each block would cost page faults (node/allocator.ts). */
+export const BLOCK_BYTES = 1_024_000
 
 export const blockBytesMax = (messageBytesMax: number): number =>
   Math.max(BLOCK_BYTES, RUN_HEADER_BYTES + PREFIX_BYTES + messageBytesMax)

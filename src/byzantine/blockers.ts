@@ -30,7 +30,7 @@ export function blockerOf({ roster, reachable, self, expect, primary }: Situatio
   }
   if (self.isStalled || voters.filter(({ isStalled }) => !isStalled).length < quorum) {
     const members = present.filter(({ isStalled }) => isStalled).map(({ name }) => name)
-    const remedy = `the application or the disk of ${members.join(', ')} is behind: read the messages there, or free space`
+    const remedy = `the application or the disk of ${members.join(', ')} is behind: add a listener for messages there, join with receive: false, or free space`
     return { reason: 'window', members, remedy }
   }
   const remedy = `this member is catching up, or the primary ${names[primary]} is being replaced: if this lasts, check the network with \`tutti probe\``

@@ -5,6 +5,8 @@ import type { Notary } from './statements.js'
 
 /** The most decisions in one answer, and the most that a member keeps ahead of its height. */
 export const SYNC_HEIGHTS_MAX = 32
+/** How long a member tries to get a batch that only up to k members say they have dropped. */
+const PATIENCE_MS = 1_000
 
 export interface Offered<T> {
   readonly value: T
@@ -18,6 +20,7 @@ export class CatchUp {
   readonly decisions = new Map<number, Offered<Certified>>()
   #asked = -1
   #wasAnswered = false
+  #doubtedMs = Number.POSITIVE_INFINITY
 
   /** Takes a decision from another member. Returns false if it is forged. */
   add(decision: Certified, provider: number, height: number, notary: Notary): boolean {
@@ -34,6 +37,15 @@ export class CatchUp {
   enter(height: number): void {
     for (const decided of this.decisions.keys()) if (decided < height) this.decisions.delete(decided)
     this.timer.stop()
+    this.#doubtedMs = Number.POSITIVE_INFINITY
+  }
+
+  /** Skipping costs the application messages, so the word of k members is not enough while batches still arrive. */
+  needsCheckpoint(height: number, peers: readonly Peer[], faultsMax: number, nowMs: number): boolean {
+    const dropped = peers.filter(({ status }) => status!.oldest > height).length
+    const isBehind = dropped > 0 && peers.filter(peer => peer.height > height).length > faultsMax
+    this.#doubtedMs = isBehind ? Math.min(this.#doubtedMs, nowMs) : Number.POSITIVE_INFINITY
+    return dropped > faultsMax || nowMs - this.#doubtedMs >= PATIENCE_MS
   }
 
   /** The member to ask for the decisions from `height` on, if a request is due. @param isWaiting  for a decision */

@@ -1,5 +1,5 @@
 import { blockBytesMax } from './block.js'
-import type { ContentId } from './download.js'
+import type { ContentStore } from './content-store.js'
 import type { Batch, Claim, Position } from './messages.js'
 import type { Notary } from './statements.js'
 import type { FaultSink } from './tally.js'
@@ -32,6 +32,8 @@ export class ClaimPool {
   readonly #relayed = new Map<number, Claim>()
   /** By sender, oldest first. A claim stays until its number is decided. */
   readonly #ready = new Map<number, ReadyClaim>()
+  /** The inputs of the last update; null if a claim was added since. */
+  #updated: { readonly height: number; readonly revision: number } | null = null
 
   constructor(faults: FaultSink) {
     this.#faults = faults
@@ -45,7 +47,7 @@ export class ClaimPool {
   }
 
   get ready(): Claim[] {
-    return Array.from(this.#ready.values(), ({ claim }) => claim)
+    return [...this.#ready.values()].map(({ claim }) => claim)
   }
 
   get oldest(): ReadyClaim | undefined {
@@ -64,6 +66,7 @@ export class ClaimPool {
     }
     if (from === sender) this.#sent.set(sender, [...(slots as Claim[]), claim].slice(-CLAIMS_PER_SENDER_MAX))
     else this.#relayed.set(from, claim)
+    this.#updated = null
     return true
   }
 
@@ -78,7 +81,9 @@ export class ClaimPool {
   }
 
   /** Drops the decided claims, and finds those that have become ready. */
-  update({ numbers, height }: Position, content: { has(id: ContentId): boolean }, nowMs: number): void {
+  update({ numbers, height }: Position, content: ContentStore, nowMs: number): void {
+    if (this.#updated?.height === height && this.#updated.revision === content.revision) return
+    this.#updated = { height, revision: content.revision }
     const isOpen = ({ sender, number }: Claim): boolean => number > numbers[sender]
     for (const [sender, claims] of this.#sent) if (!claims.every(isOpen)) this.#sent.set(sender, claims.filter(isOpen))
     for (const [from, claim] of this.#relayed) if (!isOpen(claim)) this.#relayed.delete(from)

@@ -17,6 +17,8 @@ export interface Providers {
 
 /** The undecided blocks that a member holds or downloads, by digest. */
 export class ContentStore {
+  /** Rises whenever content is added. */
+  revision = 0
   readonly #counters: Counters
   readonly #complete = new Map<string, Uint8Array>()
   #downloads: Download[] = []
@@ -26,7 +28,7 @@ export class ContentStore {
   }
 
   get deadlineMs(): number {
-    return Math.min(...this.#downloads.map(({ timer }) => timer.deadlineMs))
+    return this.#downloads.reduce((atMs, { timer }) => Math.min(atMs, timer.deadlineMs), Number.POSITIVE_INFINITY)
   }
 
   get(digest: string): Uint8Array | undefined {
@@ -39,6 +41,7 @@ export class ContentStore {
 
   put(digest: string, bytes: Uint8Array): void {
     this.#complete.set(digest, bytes)
+    this.revision++
   }
 
   /** Returns whether all of the content is here, and downloads the rest. @param pushedBytes  are on their way */

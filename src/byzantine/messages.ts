@@ -17,10 +17,11 @@ function checked<T>(isValid: (value: T) => boolean): Parser<T> {
 }
 
 function struct<Fields extends Record<string, Parser<unknown>>>(fields: Fields): Parser<Parsed<Fields>> {
-  const entries = Object.entries(fields)
+  const entries = Object.entries(fields).map(([name, parse]) => ({ name, parse }))
   return value => {
-    const copy: Record<string, unknown> = {}
-    for (const [name, parse] of entries) copy[name] = parse((value as Record<string, unknown>)[name])
+    // Cloning the shape is faster than adding the fields one by one.
+    const copy: Record<string, unknown> = { ...fields }
+    for (const { name, parse } of entries) copy[name] = parse((value as Record<string, unknown>)[name])
     return copy as Parsed<Fields>
   }
 }

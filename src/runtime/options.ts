@@ -291,13 +291,13 @@ const isHost = (text: string): boolean => isIPv6(text) || /^(?!\d+$)[\p{L}\p{M}\
 
 const SYNC_LEVELS = ['always', 'interval', 'never'] as const
 
-function logOf({ log, receive, partition }: JoinOptions): CheckedLogOptions | undefined {
+function logOf({ log, receive, partition, byzantine }: JoinOptions): CheckedLogOptions | undefined {
   if (log === undefined) return undefined
   checkKeys('log', log, new Set(['dir', 'sync', 'checkpointBytes']))
   const { dir, sync = 'interval', checkpointBytes } = log
   if (typeof dir !== 'string' || dir === '') throw wrong(`log.dir must be the path of a directory, not ${show(dir)}`)
   if (!SYNC_LEVELS.includes(sync)) throw wrong(`log.sync is 'always', 'interval' or 'never', not ${show(sync)}`)
-  if (receive === false) throw wrong('a member with receive: false cannot keep a log')
+  if (receive === false && byzantine === undefined) throw wrong('a member with receive: false cannot keep a log')
   if (partition === 'continue')
     throw wrong("a group with logs has one history, so partition: 'continue' is not possible")
   if (checkpointBytes !== undefined && checkpointBytes !== Number.POSITIVE_INFINITY)

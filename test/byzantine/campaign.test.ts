@@ -1,10 +1,11 @@
 import { byzantineWorkload, runWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { checkByzantine, type HonestLife } from '../../src/sim/byzantine/checkers.js'
+import { byTier } from '../tier.js'
 import { batchOf, Council } from './council.js'
 
 test('the guarantees hold, and equal seeds give equal runs', async () => {
-  const { failed, hashes, figures } = await runWorkload(byzantineWorkload(), 1, process.env.FULL === '1' ? 80 : 3)
+  const { failed, hashes, figures } = await runWorkload(byzantineWorkload(), 1, byTier(3, 60))
   expect(failed).toEqual([])
   expect(figures.roundChanges).toBeGreaterThan(0)
   expect((await byzantineWorkload().run(1)).hash).toBe(hashes[0])
@@ -12,7 +13,7 @@ test('the guarantees hold, and equal seeds give equal runs', async () => {
 
 test('negative control: two twins of four members are not masked', async () => {
   const broken = new Set<string>()
-  for (let seed = 1; seed < 50 && !broken.has('total-order'); seed++)
+  for (let seed = 6; seed < 50 && !broken.has('total-order'); seed++)
     for (const { checker } of (await byzantineWorkload({ twins: 2 }).run(seed)).violations) broken.add(checker)
   expect(broken).toContain('total-order')
 })

@@ -3,9 +3,10 @@ import { SeededRandom } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import type { Frame } from '../../src/byzantine/messages.js'
 import { batchDigest } from '../../src/byzantine/statements.js'
+import { byTier } from '../tier.js'
 import { batchOf, Council, Seat } from './council.js'
 
-const SCHEDULES = process.env.SOAK === '1' ? 20_000 : process.env.FULL === '1' ? 1_000 : 60
+const SCHEDULES = byTier(60, 1_000, 20_000)
 
 class Schedule {
   readonly decided = new Set<string>()

@@ -9,6 +9,7 @@ import { FrameReader, PacketWriter } from '../../src/byzantine/packets.js'
 import { digestOf, MEMBERS_MAX } from '../../src/byzantine/roster.js'
 import { openSignatures } from '../../src/node/signatures.js'
 import { Outbox } from '../../src/view/outbox.js'
+import { byTier } from '../tier.js'
 import { batchOf, Council } from './council.js'
 import { World } from './world.js'
 
@@ -105,7 +106,7 @@ describe('wire format', () => {
       bytes[random.below(Math.min(bytes.length, 24))] = random.below(256)
       send(to, FRAME.decode(bytes) ?? { fetch: { digest: digestOf(''), ranges: [2 ** 31, 1, 7] } })
     }
-    for (let i = 0; i < (process.env.FULL === '1' ? 150 : 5); i++) {
+    for (let i = 0; i < byTier(5, 150); i++) {
       a.group.offer('noise')
       await world.talk(b, 1)
       await world.sim.run(1_000)

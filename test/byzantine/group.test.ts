@@ -1,6 +1,7 @@
 import { lock } from 'tutti/lock'
 import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
+import { byTier } from '../tier.js'
 import { members, World } from './world.js'
 
 const code = (name: string) => ({ code: `ERR_TUTTI_${name}` })
@@ -151,7 +152,7 @@ describe('restarts', () => {
 
   test('B10: a power cut of all members at any step of a height loses nothing that was delivered', async () => {
     const outcomes = new Set<number>()
-    for (let cutMs = 0; !outcomes.has(4); cutMs += process.env.FULL === '1' ? 0.25 : 2.5) {
+    for (let cutMs = 0; !outcomes.has(4); cutMs += byTier(5, 0.5, 0.05)) {
       const world = new World(LOGGED)
       const before = await world.join()
       await world.talk(before[1], 1)

@@ -1,10 +1,12 @@
 // The rules of docs/internals/byzantine.md, each with the schedule that needs it. Rank 3 is the member under test.
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { CatchUp, certifiedCheckpoints } from '../../src/byzantine/catch-up.js'
 import { ClaimPool } from '../../src/byzantine/claim-pool.js'
+import { ByzantineJournal } from '../../src/byzantine/journal.js'
 import { Ledger } from '../../src/byzantine/ledger.js'
 import type { Accusation, Claim, Proposal, Status } from '../../src/byzantine/messages.js'
 import { digestOf } from '../../src/byzantine/roster.js'
+import { blankRecord } from '../../src/byzantine/voter.js'
 import { batchOf, Council, HEIGHT, Seat } from './council.js'
 
 const council = new Council()
@@ -114,6 +116,20 @@ test('B10: a vote leaves when it is on disk, and a restart keeps the lock', () =
   expect(member.sent.at(-1)?.change?.locked).toBe(1)
 })
 
+test('B10: the journal releases a vote when it is synced, not when it is written', async () => {
+  const port = { last: 0, checkpoints: [], read: () => [], start: vi.fn(), append: vi.fn(() => 1) }
+  const journal = await ByzantineJournal.open(port as never, notary.roster)
+  const stored = vi.fn()
+  journal.start({ progressed() {}, full() {}, checkpointFailed() {}, failed() {} })
+  journal.vote(blankRecord(HEIGHT), [], stored)
+  const [disk] = port.start.mock.calls[0]
+  disk.written(1)
+  expect(port.append).toHaveBeenCalledWith(expect.anything(), true)
+  expect(stored).not.toHaveBeenCalled()
+  disk.synced(1)
+  expect(stored).toHaveBeenCalledOnce()
+})
+
 test('B11: a member votes once it has the data', () => {
   const member = seat()
   member.hasData = false
@@ -139,6 +155,13 @@ test('B13: a checkpoint needs k + 1 signers, and must lie ahead', () => {
   }))
   expect(certifiedCheckpoints(peers, 8, 1).map(({ value }) => value)).toEqual([real, real])
   expect(certifiedCheckpoints(peers, 9, 1)).toEqual([])
+})
+
+test('k members that report a batch as gone do not make a member skip at once', () => {
+  const peers = (...oldest: number[]) => oldest.map(each => ({ height: 9, status: { oldest: each } })) as never
+  const catchUp = new CatchUp()
+  expect([0, 999, 1_000].map(nowMs => catchUp.needsCheckpoint(5, peers(9, 1), 1, nowMs))).toEqual([false, false, true])
+  expect(new CatchUp().needsCheckpoint(5, peers(9, 9), 1, 0)).toBe(true)
 })
 
 test('B14: the timer runs once a quorum is in this round or a later one', () => {

@@ -104,8 +104,17 @@ describe('replicated states', () => {
       for (const message of messages) inject(a, `tutti:${channel}`, pack(message))
     await world.sim.run(20)
     await world.sim.until(map.set('k', 1))
-    expect([[...map], b.errors, b.warnings]).toEqual([[['k', 1]], [], ['TUTTI_CHANGE_REJECTED']])
+    expect([[...map], b.errors, b.warnings]).toEqual([[['k', 1]], [], ['TUTTI_BAD_CHANGE']])
     expect(b.group.stats().dropped.message).toBeGreaterThan(0)
+  })
+
+  test('a flood of messages does not stall members that only use states', async () => {
+    const world = new World({ receive: false, reads: false, log: { dir: 'log' }, limits: { windowBytesMax: 16_384 } })
+    const [a, b] = await world.join()
+    const map = await open(b)
+    await world.sim.until(a.group.send('x'.repeat(70_000)))
+    await world.sim.until(map.set('k', 1))
+    expect([map.get('k'), world.waits]).toEqual([1, []])
   })
 
   test('a sender fills only its own quota, which only the attested snapshot frees', () => {

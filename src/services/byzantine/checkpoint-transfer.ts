@@ -46,7 +46,7 @@ export class CheckpointTransfer implements Transfer {
   }
 
   hold(batch: DeliveredEvent[]): boolean {
-    this.#hasMessages ||= batch.some(({ type }) => type === 'messages')
+    this.#hasMessages ||= this.#context.options.receive && batch.some(({ type }) => type === 'messages')
     return this.#hasFailed
   }
 
@@ -108,7 +108,7 @@ export class CheckpointTransfer implements Transfer {
     if (!engine.isLogged || !this.#hasMessages || this.#hasWarned) return
     this.#hasWarned = true
     const problem = 'a checkpoint replaces messages in the log, so a restart will not replay them'
-    reporter.warn('TUTTI_NO_STATE', `${problem}: pass the option \`state\` at all members`)
+    reporter.warn('TUTTI_REPLAY_INCOMPLETE', `${problem}: pass the option \`state\` at all members`)
   }
 
   #restore(checkpoint: Uint8Array, index: number): void {

@@ -84,7 +84,7 @@ export class LocalCopy {
       if (this.#reported.has(sender)) return
       this.#reported.add(sender)
       const problem = `the replicated state ${this.replica.name} has rejected a change by ${origin.from.name}`
-      this.#reporter.warn('TUTTI_CHANGE_REJECTED', `${problem}: ${messageOf(error)}`)
+      this.#reporter.warn('TUTTI_BAD_CHANGE', `${problem}: ${messageOf(error)}`)
     }
   }
 

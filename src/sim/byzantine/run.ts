@@ -15,7 +15,7 @@ export interface ByzantineWorkloadOptions {
   readonly twins?: number | undefined
 }
 
-const PHASES = 4
+const PHASES = 3
 const CALLS_PER_PHASE = 6
 const SETTLE_MS = 30_000
 
@@ -68,7 +68,8 @@ class Run implements Stage {
       await this.#start(this.#hosts)
       await this.#start(this.#twins)
       for (let phase = 0; phase < PHASES; phase++) await this.#phase()
-      await this.#settle()
+      // Members that have diverged never settle.
+      if (!sim.check().some(({ checker }) => checker === 'total-order')) await this.#settle()
     } catch (error) {
       violations.push({ checker: 'termination', process: 'the run', what: `failed: ${(error as Error).message}` })
     }

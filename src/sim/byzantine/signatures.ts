@@ -1,9 +1,11 @@
-import { hash } from 'node:crypto'
 import { checkFingerprints, fingerprintOf, type Key, parseKey } from '../../byzantine/keys.js'
+import { digestOf } from '../../byzantine/roster.js'
 import type { SignaturePort } from '../../ports.js'
 import type { ByzantineOptions } from '../../runtime/byzantine-options.js'
 
-const signatureOf = (fingerprint: string, text: string): Buffer => hash('sha512', `${fingerprint} ${text}`, 'buffer')
+/** 64 hexadecimal digits, which serve as the 64 bytes. */
+const signatureOf = (fingerprint: string, text: string): Buffer =>
+  Buffer.from(digestOf(`${fingerprint} ${text}`), 'latin1')
 
 /**
  * Simulated signatures: ECDSA is slow, and random, so equal seeds would not give equal runs. A port signs only with the

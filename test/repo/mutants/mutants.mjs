@@ -1,3 +1,4 @@
+import { byzantineMutants } from './byzantine-mutants.mjs'
 import { callMutants } from './call-mutants.mjs'
 import { commitMutants } from './commit-mutants.mjs'
 import { groupMutants } from './group-mutants.mjs'
@@ -11,6 +12,7 @@ import { viewMutants } from './view-mutants.mjs'
  * files or folders that catch it soonest: see run.mjs.
  */
 export const mutants = [
+  ...byzantineMutants,
   ...viewMutants,
   ...groupMutants,
   ...orderMutants,

@@ -1,0 +1,37 @@
+import { readFileSync } from 'node:fs'
+import { createInterface } from 'node:readline'
+import { join } from 'tutti'
+
+const BANKS = ['north', 'east', 'south', 'west']
+const [name] = process.argv.slice(2)
+
+const group = await join('ledger', {
+  name,
+  byzantine: {
+    key: readFileSync(`keys/${name}.key`),
+    members: Object.fromEntries(BANKS.map(bank => [bank, readFileSync(`keys/${bank}.pub`)])),
+  },
+  log: { dir: `data/${name}` },
+  receive: false, // This program reads no plain messages.
+})
+group.on('faulty', ({ member, proof }) => console.log(`${member.name} cheats: ${JSON.stringify(proof)}`))
+
+const accounts = await group.replicate('accounts', {
+  initial: () => Object.fromEntries(BANKS.map(bank => [bank, 100])),
+  // A faulty bank can send any change, but only under its own name.
+  apply(balances, { to, amount }, { from }) {
+    const isCovered = Number.isInteger(amount) && amount > 0 && amount <= balances[from.name]
+    if (!isCovered || !BANKS.includes(to)) return
+    balances[from.name] -= amount
+    balances[to] += amount
+  },
+})
+const show = () => console.log(BANKS.map(bank => `${bank} ${accounts.state[bank]}`).join(', '))
+accounts.on('change', show)
+show()
+
+for await (const line of createInterface(process.stdin)) {
+  const [to, amount] = line.split(' ')
+  await accounts.send({ to, amount: Number(amount) })
+}
+await group.leave()
