@@ -62,6 +62,7 @@ export class Cluster {
   readonly #opened: Promise<Replica<History, Change>>
   #ready: Promise<void>
   #isReady = false
+  #hasLeft = false
   /** The last change; undefined if it was dropped. */
   #received: Received | undefined
   /** The history of this server, to compare it with one from the others. */
@@ -125,6 +126,8 @@ export class Cluster {
       this.#group?.off('quorum', this.#quorumChanged).off('left', this.#isolate)
       replica.close()
       this.#channel?.close()
+      this.#hasLeft = true
+      this.#requests.keep(() => false)
     }
     const left = this.#opened.then(leave, () => {})
     await Promise.race([left, late])
@@ -182,7 +185,7 @@ export class Cluster {
   }
 
   get #isAlone(): boolean {
-    return this.#options.whenBlocked === 'local' && !this.#group?.hasQuorum
+    return this.#hasLeft || (this.#options.whenBlocked === 'local' && !this.#group?.hasQuorum)
   }
 
   get #self(): string {

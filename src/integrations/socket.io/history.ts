@@ -3,6 +3,8 @@ import { decodeValues, encodeValue } from './values.js'
 
 /** Commands are dropped beyond this size, the oldest first. */
 const BYTES_MAX = 64 * 1024 * 1024
+/** Each part of a snapshot takes a message of its own, so a part has many entries. */
+const PART_BYTES = 64 * 1024
 const PRUNE_INTERVAL_MS = 1_000
 
 /** A command that servers and clients can receive later. */
@@ -124,11 +126,18 @@ export class History {
     const state: State = { before: this.#before, cut: this.#cut, servers: [...this.servers], connected, lost }
     const entries = [...this.#entries]
     return (function* () {
-      yield encodeValue(state)
+      const part = [encodeValue(state)]
+      let partBytes = 0
       for (const { id, from, token, bytes, atMs } of entries) {
         const row: Row = [id, from, token, nowMs - atMs, bytes]
-        yield encodeValue(row)
+        if (partBytes >= PART_BYTES) {
+          yield Buffer.concat(part.splice(0))
+          partBytes = 0
+        }
+        part.push(encodeValue(row))
+        partBytes += bytes.length
       }
+      yield Buffer.concat(part)
     })()
   }
 
@@ -185,7 +194,7 @@ export class History {
   }
 }
 
-/** The first part of a snapshot. Times are ages. */
+/** The first value of a snapshot. Times are ages. */
 interface State {
   readonly before: string
   readonly cut: number

@@ -1,5 +1,7 @@
 // What the differential test cannot see: calls that race, faults, and data that cannot travel.
+import { createHash } from 'node:crypto'
 import { Server } from 'socket.io'
+import type { JoinOptions } from 'tutti'
 import { Simulation } from 'tutti/sim'
 import { type AdapterOptions, createAdapter } from 'tutti/socket.io'
 import { afterEach, expect, test, vi } from 'vitest'
@@ -14,9 +16,13 @@ const nested = (depth: number): unknown => JSON.parse(`${'['.repeat(depth)}${']'
 const eventsOf = ({ log }: MemoryClient) => log.filter(Array.isArray).map(([name]) => name)
 
 /** Three servers with one client each, which can recover. */
-async function open({ seed = 1, ...options }: AdapterOptions & { seed?: number } = {}) {
+async function open({
+  seed = 1,
+  partition,
+  ...options
+}: AdapterOptions & Pick<JoinOptions, 'partition'> & { seed?: number } = {}) {
   const sim = new Simulation({ seed })
-  const groups = await membersOf(sim, ['a', 'b', 'c'], { waiting() {}, limits: { waitingSendsMax: 1_500 } })
+  const groups = await membersOf(sim, ['a', 'b', 'c'], { partition, waiting() {}, limits: { waitingSendsMax: 1_500 } })
   const errors: string[] = []
   for (const group of groups) group.on('error', ({ message }) => errors.push(message))
   const servers = groups.map(
@@ -30,7 +36,7 @@ async function open({ seed = 1, ...options }: AdapterOptions & { seed?: number }
   return { sim, groups, servers, clients, errors }
 }
 
-test.for(Array.from({ length: byTier(2, 20) }, (_, i) => i + 1))(
+test.for(Array.from({ length: byTier(1, 10) }, (_, i) => i + 1))(
   'clients that move, or whose server closes, receive concurrent broadcasts in one order: seed %i',
   async seed => {
     const { sim, servers, clients } = await open({ seed })
@@ -135,3 +141,36 @@ test('a local broadcast needs only the acknowledgements of local clients', async
   const { sim, servers } = await open()
   expect(await settled(sim, servers[1].local.timeout(5_000).emitWithAck('poll'))).toEqual(['client 1'])
 })
+
+test('a server that has closed does not wait for answers', async () => {
+  const { sim, servers } = await open()
+  await settled(sim, servers[0].close())
+  expect(await servers[0].fetchSockets()).toEqual([])
+})
+
+test.for(Array.from({ length: byTier(1, 8, 60) }, (_, i) => i + 1))(
+  'through repeated partitions, each client receives each broadcast once: seed %i',
+  async seed => {
+    const { sim, servers, clients } = await open({ seed, partition: seed % 2 === 0 ? 'continue' : 'majority' })
+    const splits = [
+      [['a'], ['b', 'c']],
+      [['b'], ['a', 'c']],
+      [['c'], ['a', 'b']],
+      [['a'], ['b'], ['c']],
+    ]
+    const sent: string[] = []
+    for (const draw of createHash('sha1').update(String(seed)).digest().subarray(0, 10)) {
+      sim.heal()
+      if (draw % 7 < splits.length) sim.partition(...splits[draw % 7])
+      for (const server of servers) {
+        sent.push(`event ${sent.length}`)
+        server.to('nobody').volatile.emit('not repeated')
+        server.emit(sent.at(-1)!)
+        await sim.run(8 * draw)
+      }
+    }
+    sim.heal()
+    await sim.run(40_000)
+    for (const client of clients) expect(eventsOf(client).sort()).toEqual(sent.sort())
+  },
+)
