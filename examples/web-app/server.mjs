@@ -24,6 +24,7 @@ io.on('connection', socket => {
   socket.emit('server', group.self.name)
   socket.on('say', text => io.emit('say', text))
 })
+await io.sockets.adapter.serverCount() // resolves once this server has the sessions and recent broadcasts
 
 async function report({ date }) {
   const time = date.toISOString()
@@ -35,11 +36,13 @@ async function report({ date }) {
 }
 
 // In a partition the chat continues on both sides, but the job runs only on the side with a quorum.
-cron.setRunCoordinator(runCoordinator(group, { primaryOnly: true }))
+const coordinator = runCoordinator(group, { primaryOnly: true })
+cron.setRunCoordinator(coordinator)
 cron.schedule('* * * * * *', report, { name: 'report', distributed: true })
 
 async function stop() {
-  await cron.shutdown() // a running job still needs the map and Socket.IO
+  await cron.shutdown()
+  await coordinator.idle() // a running job still needs the map and Socket.IO
   await io.close() // its clients recover at another server
   await group.leave()
   monitor.close().closeAllConnections()

@@ -1,5 +1,5 @@
 import { type Group, TuttiError } from 'tutti'
-import { abortable, throwIfAborted } from '../async.js'
+import { abortable, type Deferred, deferred, throwIfAborted } from '../async.js'
 import { RUN_ONCE_MACHINE, RUN_ONCE_STATE } from '../services/machines/run-once.js'
 import { checkKey, checkSignal } from './arguments.js'
 import { checkPrimaryOnly, type PartitionOptions, untilPrimary, warnOfBothSides } from './primary-side.js'
@@ -13,6 +13,10 @@ export interface RunOnceOptions extends PartitionOptions {
 /** The coordinator of distributed tasks in node-cron 4.6, as far as tutti implements it. */
 export interface RunCoordinator {
   shouldRun(key: string, ttlMs: number): Promise<boolean>
+  /** The run for which `shouldRun` has returned true has ended. */
+  onComplete(key: string): void
+  /** Resolves when this member neither competes for a run nor executes one. `cron.shutdown` overlooks the former. */
+  idle(): Promise<void>
 }
 
 /** For each group, a function that claims a key, and returns whether its claim was the first one. */
@@ -67,8 +71,28 @@ export function runCoordinator(group: Group | Promise<Group>, { primaryOnly }: P
     async () => warnOfBothSides(await group, 'runCoordinator', primaryOnly),
     () => {},
   )
+  const runs = new Set<Promise<void>>()
+  const won = new Map<string, Deferred<void>>()
   return {
-    shouldRun: (key, ttlMs) =>
-      runOnce(group, key, { signal: AbortSignal.timeout(ttlMs), primaryOnly: primaryOnly ?? false }),
+    async shouldRun(key, ttlMs) {
+      const run = deferred<void>()
+      runs.add(run.promise)
+      void run.promise.then(() => runs.delete(run.promise))
+      let hasWon = false
+      try {
+        hasWon = await runOnce(group, key, { signal: AbortSignal.timeout(ttlMs), primaryOnly: primaryOnly ?? false })
+        return hasWon
+      } finally {
+        if (hasWon) won.set(key, run)
+        else run.resolve()
+      }
+    },
+    onComplete(key) {
+      won.get(key)?.resolve()
+      won.delete(key)
+    },
+    async idle() {
+      while (runs.size > 0) await Promise.all(runs)
+    },
   }
 }

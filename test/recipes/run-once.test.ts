@@ -67,3 +67,17 @@ test('the error of a join that fails reaches each fire', async () => {
   const coordinator = runCoordinator(Promise.reject(new Error('no network')))
   await expect(coordinator.shouldRun('report', 30_000)).rejects.toThrow('no network')
 })
+
+test('a coordinator is idle once it has lost a run, or completed it', async () => {
+  const sim = newWorld()
+  const coordinators = (await membersOf(sim, ['a', 'b'])).map(group => runCoordinator(group))
+  const claims = coordinators.map(each => each.shouldRun('report', 30_000))
+  const idle: number[] = []
+  for (const [i, each] of coordinators.entries()) void each.idle().then(() => idle.push(i))
+  const winner = (await sim.until(Promise.all(claims))).indexOf(true)
+  await sim.run(100)
+  expect(idle).toEqual([1 - winner])
+  coordinators[winner].onComplete('report')
+  await sim.run(100)
+  expect(idle).toEqual([1 - winner, winner])
+})
