@@ -1,7 +1,7 @@
-import { createHash, randomBytes } from 'node:crypto'
+import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { existsSync } from 'node:fs'
-import { readdir, realpath, rename, symlink, unlink } from 'node:fs/promises'
+import { constants, existsSync } from 'node:fs'
+import { open, readdir, rename, symlink, unlink } from 'node:fs/promises'
 import { connect, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -10,6 +10,8 @@ import { TuttiError } from '../errors.js'
 /** The system's limit for the path of a socket, 104 on macOS and 108 on Linux, with a zero at the end. */
 const SOCKET_PATH_BYTES_MAX = 103
 const LOCK = /^lock-[0-9a-f]{16}$/
+/** libuv's flag for a file that Windows shares with no other handle. Node.js passes it on, but does not export it. */
+const UV_FS_O_EXLOCK = 0x10000000
 
 type Unlock = () => Promise<void>
 
@@ -20,7 +22,7 @@ type Unlock = () => Promise<void>
  * @throws TuttiError  ERR_TUTTI_LOG_LOCKED if another process, or another log in this one, has the lock
  */
 export async function lockDirectory(path: string, fd: number): Promise<Unlock> {
-  if (process.platform === 'win32') return lockWithPipe(path)
+  if (process.platform === 'win32') return lockWithFile(path)
   const name = `lock-${randomBytes(8).toString('hex')}`
   const isShort = (base: string): boolean => Buffer.byteLength(join(base, `${name}.new`)) <= SOCKET_PATH_BYTES_MAX
   if (isShort(path)) return lockWithSocket(path, path, name)
@@ -36,13 +38,13 @@ export async function lockDirectory(path: string, fd: number): Promise<Unlock> {
   }
 }
 
-/** Windows lets only one server create a named pipe. */
-async function lockWithPipe(path: string): Promise<Unlock> {
-  const hash = createHash('sha256').update((await realpath(path)).toLowerCase())
+/** Node.js has no Unix sockets on Windows. */
+async function lockWithFile(path: string): Promise<Unlock> {
   try {
-    return await listen(`\\\\.\\pipe\\tutti-${hash.digest('hex')}`)
+    const file = await open(join(path, 'lock'), constants.O_RDWR | constants.O_CREAT | UV_FS_O_EXLOCK)
+    return () => file.close()
   } catch (error) {
-    throw (error as NodeJS.ErrnoException).code === 'EADDRINUSE' ? locked(path) : error
+    throw (error as NodeJS.ErrnoException).code === 'EBUSY' ? locked(path) : error
   }
 }
 
