@@ -18,7 +18,7 @@ function open({ highWaterMark = 1 << 20 } = {}) {
   const events = async (): Promise<Line[]> => {
     await turn()
     await turn()
-    const text = (stream.read() as Buffer | null)?.toString() ?? ''
+    const text = (stream.read(stream.readableLength) as Buffer | null)?.toString() ?? ''
     return text
       .split('\n')
       .filter(line => line !== '')
