@@ -17,6 +17,21 @@ export const peers: Scenario[] = [
     },
   },
   {
+    // A reload starts the new processes while the old ones still have the listed ports.
+    name: 'a new host finds members that are not on the listed port',
+    seconds: 4,
+    inFull: true,
+    async play(lab) {
+      const [a, b] = lab.lan(2).hosts
+      const old = lab.member(a, 'old', ['--peers', '10.77.0.1'])
+      await old.sees(1)
+      const successor = lab.member(a, 'successor', ['--peers', '10.77.0.1'])
+      await lab.inOneView([old, successor])
+      await old.leave()
+      await lab.inOneView([successor, lab.member(b, 'added', ['--peers', '10.77.0.1, 10.77.0.2'])])
+    },
+  },
+  {
     // Docker Compose and Kubernetes publish a name only when its container runs.
     name: 'a name among the peers may appear later',
     seconds: 5,
