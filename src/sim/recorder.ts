@@ -12,6 +12,7 @@ type Body<T> = T extends unknown ? Omit<T, 'process' | 't'> : never
 export interface SendDefaults {
   readonly order?: Order
   readonly safe?: boolean
+  readonly state?: object | undefined
 }
 
 /**
@@ -26,6 +27,7 @@ export class Recorder {
   #sends = 0
   #events = 0
   readonly #ids = new WeakMap<Sent, string>()
+  #group: Group | undefined
   #hasView = false
   #hasLeft = false
   #leaveError: TuttiError | null = null
@@ -47,6 +49,7 @@ export class Recorder {
 
   attach(group: Group): Group {
     const { name, incarnation } = group.self
+    this.#group = group
     this.#event({ event: 'ready', name, incarnation, group: group.name })
     this.#recordCalls(group)
     this.#recordEvents(group)
@@ -151,7 +154,7 @@ export class Recorder {
   }
 
   #recovered({ orphans }: { orphans: number }): void {
-    this.#event({ event: 'recovered', orphans })
+    this.#event({ event: 'recovered', orphans, ...(this.#defaults.state && { upTo: this.#group?.events.position }) })
   }
 
   #view({ lineage, id, members, primary }: View, { stayed }: ViewChange): void {

@@ -86,8 +86,8 @@ type MemberEvent =
   | { readonly event: 'unblocked'; readonly reason: string }
   /** The state of the application at a position, which is a text that identifies it at every member. */
   | { readonly event: 'state'; readonly at: string; readonly state: string }
-  /** The group has logs, so all its messages are safe and in total order. */
-  | { readonly event: 'recovered'; readonly orphans?: number }
+  /** The group has logs, so all its messages are safe and in total order. `upTo`: the last index in the application's `state`. */
+  | { readonly event: 'recovered'; readonly orphans?: number; readonly upTo?: number | undefined }
   | { readonly event: 'left' }
   | { readonly event: 'crashed' }
 
@@ -196,7 +196,7 @@ const EVENTS: Record<string, Record<string, Check>> = {
   blocked: { reason: string },
   unblocked: { reason: string },
   state: { at: string, state: string },
-  recovered: { orphans: optional(count) },
+  recovered: { orphans: optional(count), upTo: optional(count) },
   left: {},
   crashed: {},
   promised: { tag: count, ballot: count, rank: count, accepted: vote },

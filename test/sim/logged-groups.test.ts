@@ -1,4 +1,4 @@
-import { checkTrace } from 'tutti/sim'
+import { checkTrace, recoveryWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { World } from '../protocol/recovery/world.js'
 
@@ -22,6 +22,10 @@ async function restartWithOrphan(hasMap: boolean): Promise<World> {
 
 test.each([false, true])('replays and orphans are not violations (with a map: %s)', async hasMap => {
   expect((await restartWithOrphan(hasMap)).check()).toEqual([])
+})
+
+test('messages of its first view that a member restores from a checkpoint are not missing', async () => {
+  expect((await recoveryWorkload().run(1447903369)).violations).toEqual([])
 })
 
 test('a wrong index after a restart is a violation', async () => {

@@ -50,6 +50,8 @@ interface Reading {
   stay: Stay | undefined
   /** The messages of the latest replay, until the next view. */
   replayed: MessageEvent[]
+  /** Index of the last message in the checkpoint with which that replay began, at most. */
+  restoredUpTo?: number
   /** Whether the last error was ERR_TUTTI_LEFT. */
   isRefusal: boolean
   /** The view that was broken last, and when, if only errors of lost messages have followed. */
@@ -179,6 +181,7 @@ class Reader {
         break
       case 'recovered':
         this.#logged.add(process.group)
+        reading.restoredUpTo = Math.min(line.upTo ?? 0, (reading.replayed[0]?.index ?? Number.POSITIVE_INFINITY) - 1)
         break
       case 'merged':
         if (!line.won) this.#break(reading, line)
@@ -225,8 +228,25 @@ class Reader {
     }
     life.stays.push(stay)
     reading.stay = stay
-    // A member that catches up from its log may get the first messages of this view from there.
+    // A member that catches up may get the first messages of this view in a checkpoint, or from its log.
+    this.#creditCheckpoint(reading, stay)
     for (const message of reading.replayed.splice(0)) if (message.view === id) this.#deliver(reading, message)
+  }
+
+  /** Counts the messages of a view as delivered that the member has restored as part of a state. */
+  #creditCheckpoint(reading: Reading, stay: Stay): void {
+    const { life, restoredUpTo = 0 } = reading
+    if (restoredUpTo === 0) return
+    reading.restoredUpTo = 0
+    const [longest] = [...this.#readings.values()]
+      .flatMap(({ process }) => process.lives.flatMap(({ stays }) => stays))
+      .filter(({ view, incarnations }) => view === stay.view && incarnations.has(life.incarnation))
+      .sort((a, b) => b.deliveries.length - a.deliveries.length)
+    for (const seen of longest?.deliveries.filter(({ index }) => index! <= restoredUpTo) ?? []) {
+      const delivery = { ...seen, line: this.#line, stay }
+      life.deliveries.push(delivery)
+      stay.deliveries.push(delivery)
+    }
   }
 
   #deliver({ life, stay }: Reading, line: MessageEvent): void {
