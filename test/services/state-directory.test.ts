@@ -257,6 +257,16 @@ describe('a copy', () => {
     expect(await sim.until(b.states())).toEqual([])
   })
 
+  test('is at the witness when its first write is confirmed', async () => {
+    const [, a, b] = await Promise.all([start('witness', { witness: true }), start('a'), start('b')])
+    const write = async () => {
+      await (await ReplicatedMap.open(a, 'prices')).set('tea', 3)
+      sim.crash('a')
+    }
+    await sim.until(write())
+    expect((await mapAt(b)).get('tea')).toBe(3)
+  })
+
   test('outlives all servers at a witness, until it is dropped', async () => {
     const [, a] = await Promise.all([start('witness', { witness: true }), start('a')])
     await sim.until((await mapAt(a)).set('tea', 3))

@@ -1,5 +1,5 @@
 import type { Member, View } from '../../types.js'
-import { isKept, TABLES } from './built-in.js'
+import { builtInMachine, isKept, TABLES } from './built-in.js'
 import type { Copy } from './copy.js'
 import { Directory } from './directory.js'
 import { type LocalStates, type Locator, needsLog, type StateBlocker } from './locator.js'
@@ -149,9 +149,9 @@ export class DirectoryLocator implements Locator {
     if (!round?.directory?.holds(name, round.self)) return false
     const { directory, view } = round
     const isFirstChange = !this.#states.position.view.logged && directory.entries.get(name)!.version.count === 0
-    if (!isFirstChange || !TABLES.includes(name)) return true
-    // Otherwise the other voters would have to wait for this host if it failed now.
-    return view.members.every(({ voter, incarnation }) => !voter || directory.holds(name, incarnation))
+    if (!isFirstChange || this.#states.copy(name)?.machine.apply !== builtInMachine(name)?.apply) return true
+    // Otherwise the members that keep this state would lack a confirmed change if this host failed now.
+    return view.members.every(member => !keeps(directory, member, name) || directory.holds(name, member.incarnation))
   }
 
   stateBlocker(name: string): StateBlocker | undefined {
