@@ -89,14 +89,16 @@ function verdictOf({ fault, checkpoints, isSalvaged }: LogSummary, dir: string):
   return isSalvaged ? `The log was salvaged, and may lack messages. ${remedy('--reform')}` : undefined
 }
 
-function listing({ group, last, index, segments, checkpoints, views, fault }: LogSummary): string[] {
+function listing({ group, last, index, segments, checkpoints, views, fault, records }: LogSummary): string[] {
   const style = styler(process.stdout)
   const bytes = segments.reduce((sum, segment) => sum + segment.bytes, 0)
   const lines = [
     style('bold', printable(group ?? 'unknown group')),
     `records ${segments[0]?.first ?? 0} to ${last} in ${counted(segments.length, 'file')}, ${sizeText(bytes)}`,
     ...checkpoints.map(checkpointText),
-    `index of the last message: ${thousands(index)}`,
+    records.byzantine
+      ? 'the messages of a Byzantine group are not listed'
+      : `index of the last message: ${thousands(index)}`,
   ]
   if (fault?.isTorn) lines.push(`${fault.bytes} bytes at the end are incomplete, and the next start removes them`)
   for (const view of views) lines.push('', ...viewText(view))

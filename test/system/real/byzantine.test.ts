@@ -102,6 +102,7 @@ describe.runIf(FULL)('real processes (FULL=1)', () => {
     await expectOneSequence(after, [...texts, ...(await send(after, 5))])
     expect(after[0].of('message')[0].replay).toBe(true)
     expect(await Promise.all(after.map(member => member.leave()))).toEqual([0, 0, 0, 0])
+    expect((await runTutti(['log', join(dir, 'a')])).stdout).toMatch(/Byzantine group.*intact/s)
   })
 
   test('tutti demo byzantine ends with equal digests and a proof', async () => {
