@@ -1,6 +1,7 @@
+import { randomUUID } from 'node:crypto'
 import { Aedes } from 'aedes'
 import { SeededRandom, Simulation } from 'tutti/sim'
-import { expect, test } from 'vitest'
+import { afterEach, expect, test, vi } from 'vitest'
 import { membersOf } from '../group/world.js'
 import { byTier } from '../tier.js'
 import { brokerAt, closeAll, Device, settle } from './mqtt-world.js'
@@ -41,12 +42,30 @@ function takeLog({ log }: Device): string[][] {
   return [lines.filter(isMessage), lines.filter(line => !isMessage(line)).sort()]
 }
 
+/**
+ * aedes's own persistence takes any two PUBREL packets for the same, because neither has a broker ID, and then repeats a PUBLISH that the client has
+ * confirmed. Distinct IDs avoid that.
+ */
+async function singleBroker(): Promise<Aedes> {
+  const broker = await Aedes.createBroker()
+  const persistence = Reflect.get(broker, 'persistence')
+  const update = persistence.outgoingUpdate.bind(persistence)
+  persistence.outgoingUpdate = (client: object, packet: { cmd: string }) =>
+    update(client, packet.cmd === 'pubrel' ? { ...packet, brokerId: randomUUID() } : packet)
+  return broker
+}
+
+afterEach(() => void vi.restoreAllMocks())
+
 test.each(SEEDS)('clients of three brokers see the same as clients of one, seed %i', async seed => {
   const random = new SeededRandom(seed)
+  // aedes draws the first message ID of each connection, and does not check for IDs in use.
+  let draws = 0
+  vi.spyOn(Math, 'random').mockImplementation(() => (++draws / 257) % 1)
   const sim = new Simulation({ seed })
   const groups = await membersOf(sim, ['a', 'b', 'c'])
   const cluster = await sim.until(Promise.all(groups.map(group => brokerAt(group))))
-  const worlds = [[await Aedes.createBroker()], cluster].map(brokers => {
+  const worlds = [[await singleBroker()], cluster].map(brokers => {
     const devices = ['x', 'y', 'z', 'monitor'].map(id => new Device(id))
     devices[3].connect(brokers[0])
     devices[3].subscribe('#', 2)
