@@ -111,11 +111,11 @@ function remedyFor(
     case 'no-quorum':
       return `the group has lost its quorum without ${names}: start them again, or call reform() at a member that is still running`
     case 'window':
-      return `${names} ${members.length > 1 ? 'have' : 'has'} not read the messages of the group: add a listener there, or join there with receive: false`
+      return `${names} ${members.length === 1 ? 'has' : 'have'} not read the messages of the group: add a listener there, or join there with receive: false`
     case 'log':
       return `the disk with the message log of ${names} is full: free space there`
     case 'view-change':
-      return `${names} ${members.length > 1 ? 'have' : 'has'} not agreed to the next view yet: if this lasts, check the network there`
+      return `${names} ${members.length === 1 ? 'has' : 'have'} not agreed to the next view yet: if this lasts, check the network there`
     case 'name':
       return `the group has a member named ${names} that does not answer: wait until the group excludes it, or pass another \`name\``
     case 'refused':
