@@ -3,7 +3,7 @@ import { emitWarning } from 'node:process'
 import { setTimeout } from 'node:timers/promises'
 import { type Channel, type Group, type Replica, TuttiError } from 'tutti'
 import { type Answer, type Command, decodeAnswer, decodeCommand, encodeAnswer, encodeCommand } from './command.js'
-import { History } from './history.js'
+import { commandOf, History } from './history.js'
 import { type Answered, Requests } from './requests.js'
 import { type Change, SendQueue } from './send-queue.js'
 
@@ -306,7 +306,7 @@ export class Cluster {
       return { command, from, isOwn }
     }
     if (isRepeated && history.has(id)) return undefined
-    history.add({ id, from, token, command, bytes: bytes as Uint8Array, atMs })
+    history.add({ id, from, token, decoded: command, bytes: bytes as Uint8Array, atMs })
     // The clients of this server have it already.
     if (this.#orphans.delete(id)) return undefined
     return { command, from, isOwn }
@@ -321,9 +321,12 @@ export class Cluster {
       return
     }
     const { missed, orphans } = difference
-    for (const { id, from, token, command } of missed) {
+    for (const entry of missed) {
+      const { id, from, token } = entry
+      const command = commandOf(entry)
       this.#token = token
-      this.#deliver({ command, from, isOwn: this.#queue.isOwn(id) })
+      if (command === undefined) this.malformed++
+      else this.#deliver({ command, from, isOwn: this.#queue.isOwn(id) })
       this.#queue.settle(id)
     }
     for (const { id, bytes } of orphans) if (this.#queue.isOwn(id)) this.#queue.orphaned(id, bytes)

@@ -14,10 +14,17 @@ export interface Entry {
   readonly from: string
   /** The token of its message: its place in the order of all commands. */
   readonly token: number
-  readonly command: Command
+  /** Read it with `commandOf`. Decoding a whole snapshot at once would stall a joining server. */
+  decoded?: Command | undefined
   readonly bytes: Uint8Array
   /** When this server received it. */
   readonly atMs: number
+}
+
+/** Undefined if it is malformed. */
+export function commandOf(entry: Entry): Command | undefined {
+  entry.decoded ??= decodeCommand(entry.bytes)
+  return entry.decoded
 }
 
 interface SavedSession {
@@ -145,10 +152,7 @@ export class History {
   static restore(bytes: Uint8Array, keepMs: number, nowMs: number): History {
     const history = new History(keepMs)
     const [state, ...rows] = decodeValues(bytes) as [State, ...Row[]]
-    for (const [id, from, token, ageMs, bytes] of rows) {
-      const command = decodeCommand(bytes)
-      if (command !== undefined) history.add({ id, from, token, command, bytes, atMs: nowMs - ageMs })
-    }
+    for (const [id, from, token, ageMs, bytes] of rows) history.add({ id, from, token, bytes, atMs: nowMs - ageMs })
     if (history.#before === '') history.#before = state.before
     history.#cut = Math.max(history.#cut, state.cut)
     for (const server of state.servers) history.servers.add(server)

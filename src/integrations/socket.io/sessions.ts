@@ -1,7 +1,7 @@
 import { performance } from 'node:perf_hooks'
 import type { Cluster } from './cluster.js'
 import { type Command, matches, type Session, type Target } from './command.js'
-import type { Entry } from './history.js'
+import { commandOf, type Entry } from './history.js'
 import { copyValue, shareable } from './values.js'
 
 /** A packet of Socket.IO. */
@@ -161,10 +161,11 @@ export class Sessions {
 }
 
 /** The event of an entry, with its offset as the last argument; none if a client in these rooms does not receive it. */
-function eventsFor(rooms: readonly string[], nsp: string, { command, token }: Entry): unknown[][] {
-  if (command.type !== 'broadcast' || command.nsp !== nsp) return []
+function eventsFor(rooms: readonly string[], nsp: string, entry: Entry): unknown[][] {
+  const command = commandOf(entry)
+  if (command?.type !== 'broadcast' || command.nsp !== nsp) return []
   const { to, data } = command
-  return matches(to, rooms) ? [[...data, String(token)]] : []
+  return matches(to, rooms) ? [[...data, String(entry.token)]] : []
 }
 
 /** The rooms that mean something at another server. A socket can join any value, also one that its client has sent. */
