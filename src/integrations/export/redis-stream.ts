@@ -1,4 +1,5 @@
 import { TuttiError } from 'tutti'
+import { type TransactionClient, transactionWriter } from './redis-transaction.js'
 import type { ExportStream } from './stream.js'
 
 type Argument = string | Buffer
@@ -14,7 +15,11 @@ interface NodeRedis {
 }
 
 /** A client of `ioredis` or of `redis` (node-redis). */
-export type RedisClient = IoRedis | NodeRedis
+export type RedisClient = IoRedis | NodeRedis | TransactionClient
+
+type Writer = Pick<ExportStream, 'last' | 'append'>
+
+const FORBIDDEN = /NOPERM|unknown command|user executing the script|ACL failure/i
 
 // Scripts get the client's key prefix, which XINFO does not always, and have the same reply in RESP2 and RESP3. Unlike MULTI, they stop at the first
 // error, and do not interfere with a WATCH of the application.
@@ -40,13 +45,35 @@ return #ARGV / 3`
  * not higher than the last one, even if that entry is deleted. So no message comes twice.
  */
 export function redisStream(redis: RedisClient, key: string): ExportStream {
-  if (typeof redis?.eval !== 'function')
+  const hasScripts = typeof (redis as IoRedis)?.eval === 'function'
+  const hasTransactions = typeof (redis as TransactionClient)?.xinfo === 'function'
+  if (!hasScripts && !hasTransactions)
     throw new TuttiError(
       'ERR_TUTTI_OPTION',
       'redisStream needs a client of ioredis or redis. If it is a promise, await it',
     )
   if (typeof key !== 'string') throw new TuttiError('ERR_TUTTI_OPTION', 'redisStream needs the key of a stream')
+  const fallback = transactionWriter(redis as TransactionClient, key)
+  let writer = hasScripts ? scriptWriter(redis as IoRedis | NodeRedis, key) : fallback
 
+  async function attempt<T>(step: (writer: Writer) => Promise<T>): Promise<T> {
+    try {
+      return await step(writer)
+    } catch (error) {
+      if (writer === fallback || !hasTransactions || !FORBIDDEN.test(String(error))) throw error
+      writer = fallback
+      return step(writer)
+    }
+  }
+
+  return {
+    name: `redis ${key}`,
+    last: () => attempt(writer => writer.last()),
+    append: messages => attempt(writer => writer.append(messages)),
+  }
+}
+
+function scriptWriter(redis: IoRedis | NodeRedis, key: string): Writer {
   /** Returns the digits with which the reply begins. */
   async function run(script: string, args: Argument[]): Promise<string> {
     const reply = await ('xAdd' in redis
@@ -58,7 +85,6 @@ export function redisStream(redis: RedisClient, key: string): ExportStream {
   }
 
   return {
-    name: `redis ${key}`,
     last: async () => BigInt(await run(LAST, [])),
     async append(messages) {
       const args = messages.flatMap(({ token, from, data }) => [

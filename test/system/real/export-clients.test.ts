@@ -70,6 +70,19 @@ describe.skipIf(!isInstalled(redis))('Redis', () => {
     await admin.xtrim(keyPrefix + key, 'MAXLEN', 0)
     expect(await stream.last()).toBe(MESSAGES[39].token)
   })
+
+  test('a user who may not run scripts exports with transactions', async () => {
+    await admin.acl('SETUSER', 'writer', 'on', '>secret', '~*', '+@all', '-@scripting')
+    const client = admin.duplicate({ username: 'writer', password: 'secret' })
+    onTestFinished(() => client.disconnect())
+    const stream = redisStream(client, 'restricted')
+    expect(await stream.last()).toBe(0n)
+    await client.watch('watched')
+    await admin.incr('watched')
+    await expect(stream.append(MESSAGES)).rejects.toThrow('aborted')
+    await Promise.all([fill(stream, 3), fill(stream, 7)])
+    expect((await admin.xrangeBuffer('restricted', '-', '+')).map(([, fields]) => fields[3])).toEqual(DATA)
+  })
 })
 
 describe.skipIf(!isInstalled(nats))('JetStream', () => {
