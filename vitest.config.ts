@@ -31,7 +31,7 @@ if (isBuilt) alias.push({ find: /^(?:\.\.\/)+((?:src|bench)\/.*\.js)$/, replacem
  */
 const REAL_TIME = [
   'test/{cli,node,system}/**/*.test.ts',
-  'test/compat/{deprecated,old-logs,payloads}.test.ts',
+  'test/compat/{byzantine-logs,deprecated,old-logs,payloads}.test.ts',
   'test/integrations/**/*.test.ts',
   'test/log/{processes,repair,tools}.test.ts',
 ]

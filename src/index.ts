@@ -31,7 +31,14 @@ export async function join(group: string, options: JoinOptions = {}): Promise<Gr
   const signals = checkSignals(options.leaveOn)
   const signatures = checked.byzantine && openSignatures(checked.name, checked.byzantine.key, checked.byzantine.members)
   const visited = new PersistentState()
-  const log = checked.log && (await openFileLog({ ...checked.log, group, visit: records => visited.takeAll(records) }))
+  const log =
+    checked.log &&
+    (await openFileLog({
+      ...checked.log,
+      group,
+      isByzantine: signatures !== undefined,
+      visit: records => visited.takeAll(records),
+    }))
   const network = await openNetwork(checked, random).catch(async error => {
     await log?.close()
     throw error

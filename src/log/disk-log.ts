@@ -5,7 +5,7 @@ import { loadCheckpoint, saveCheckpoint } from './checkpoint.js'
 import { type Disk, type DiskFile, damageRemedy, naming, type Timer } from './disk.js'
 import { LogWriter, type WriterSettings } from './log-writer.js'
 import { type Fault, type LogScan, type Segment, scanLog } from './scan.js'
-import { FILE_HEADER_BYTES, fileName } from './segment.js'
+import { BYZANTINE_LOG_VERSION, FILE_HEADER_BYTES, fileName, LOG_VERSION } from './segment.js'
 import { createFile, type LogIdentity, SegmentFiles } from './segment-files.js'
 
 const SEGMENT_BYTES = 67_108_864
@@ -13,6 +13,8 @@ const SEGMENT_BYTES = 67_108_864
 export interface LogSettings extends WriterSettings {
   /** Name of the group. */
   readonly group: string
+  /** Decides the format of a new log. */
+  readonly isByzantine?: boolean
   /** 32 random bits, for a new log. */
   readonly salt: number
   /** Size at which a segment is full. Default: 64 MiB. */
@@ -33,7 +35,8 @@ export interface LogSettings extends WriterSettings {
 export async function openLog(disk: Disk, timer: Timer, settings: LogSettings): Promise<LogPort> {
   const scan = await naming(disk, '', () => scanLog(disk, ({ records }) => settings.visit?.(records), settings.group))
   if (scan.fault?.isTorn === false) throw corrupt(disk, scan.fault)
-  const identity = { group: settings.group, salt: scan.header?.salt ?? settings.salt }
+  const version = scan.header?.version ?? (settings.isByzantine ? BYZANTINE_LOG_VERSION : LOG_VERSION)
+  const identity = { group: settings.group, version, salt: scan.header?.salt ?? settings.salt }
   const segments = [...scan.segments]
   const file = await naming(disk, '', () => repair(disk, scan, segments, identity))
   const files = new SegmentFiles(disk, identity, settings.segmentBytes ?? SEGMENT_BYTES, segments, file)

@@ -2,7 +2,14 @@ import { TuttiError } from '../errors.js'
 import { type Block, validBlocks } from './block.js'
 import { blocksIn } from './block-reader.js'
 import type { Disk } from './disk.js'
-import { decodeFileHeader, FILE_HEADER_BYTES, type FileHeader, fileName, LOG_VERSION, numberIn } from './segment.js'
+import {
+  BYZANTINE_LOG_VERSION,
+  decodeFileHeader,
+  FILE_HEADER_BYTES,
+  type FileHeader,
+  fileName,
+  numberIn,
+} from './segment.js'
 
 /** A segment, up to the end of its last good block. */
 export interface Segment {
@@ -105,10 +112,10 @@ export const numbered = (
 
 async function headerOf(disk: Disk, name: string): Promise<FileHeader | undefined> {
   const header = decodeFileHeader(await disk.read(name, 0, FILE_HEADER_BYTES))
-  if (header !== undefined && header.version > LOG_VERSION) {
+  if (header !== undefined && header.version > BYZANTINE_LOG_VERSION) {
     throw new TuttiError(
       'ERR_TUTTI_UNSUPPORTED',
-      `${disk.path}/${name} has version ${header.version} of the log's format, and this release reads version ${LOG_VERSION}: update tutti.`,
+      `${disk.path}/${name} has version ${header.version} of the log's format, and this release reads up to version ${BYZANTINE_LOG_VERSION}: update tutti.`,
     )
   }
   return header

@@ -1,7 +1,7 @@
 import { BLOCK_HEADER_BYTES, type EncodedBlock } from './block.js'
 import { type Disk, type DiskFile, isFullError, logError, naming } from './disk.js'
 import type { Segment } from './scan.js'
-import { encodeFileHeader, FILE_HEADER_BYTES, type FileKind, fileName, LOG_VERSION } from './segment.js'
+import { encodeFileHeader, FILE_HEADER_BYTES, type FileKind, fileName } from './segment.js'
 
 /** Number of full segments that may wait for their sync. Then the next segment waits too. */
 const FULL_MAX = 2
@@ -13,6 +13,7 @@ export interface LogIdentity {
   /** Name of the group. */
   readonly group: string
   readonly salt: number
+  readonly version: number
 }
 
 interface OpenFile {
@@ -110,14 +111,14 @@ export async function createFile(
   name: string,
   kind: FileKind,
   first: number,
-  { group, salt }: LogIdentity,
+  { group, salt, version }: LogIdentity,
 ): Promise<DiskFile> {
   // An earlier attempt on a full disk may have left a header, but nothing more.
   if (kind === 'segment' && (await disk.list()).some(entry => entry.name === name && entry.bytes > FILE_HEADER_BYTES))
     throw logError(disk, name, 'the file exists already, and is not part of this log')
   const file = await disk.open(name, 0)
   try {
-    await file.write([encodeFileHeader({ kind, version: LOG_VERSION, group, salt, first })], 0)
+    await file.write([encodeFileHeader({ kind, version, group, salt, first })], 0)
     await naming(disk, name, () => file.sync())
     await naming(disk, name, () => disk.sync())
     return file

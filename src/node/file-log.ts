@@ -10,6 +10,7 @@ export interface FileLogOptions extends Pick<LogSettings, 'segmentBytes' | 'visi
   readonly dir: string
   /** Name of the group. */
   readonly group: string
+  readonly isByzantine?: boolean
   /** Default: 'interval'. */
   readonly sync?: SyncLevel
 }
