@@ -1,10 +1,9 @@
 import { TuttiError } from 'tutti'
+import { isKey } from '../services/machines/map.js'
 
-/** Members compare keys and names by value, which only primitives allow. */
 export function checkKey(key: unknown, what: string): void {
-  const type = typeof key
-  if (type === 'string' || type === 'number' || type === 'bigint' || type === 'boolean' || key === null) return
-  throw new TuttiError('ERR_TUTTI_OPTION', `${what} must be a string or a number, but its type is ${type}`)
+  if (isKey(key)) return
+  throw new TuttiError('ERR_TUTTI_OPTION', `${what} must be a string or a number, but its type is ${typeof key}`)
 }
 
 export function checkFunction(value: unknown, call: string): void {

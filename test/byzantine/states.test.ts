@@ -74,6 +74,19 @@ describe('replicated states', () => {
       expect(Object.fromEntries(await open(app))).toEqual({ first: new Date(5), large: 'x'.repeat(70_000), n: 4 })
   })
 
+  test('a map takes the same keys as in an ordinary group', async () => {
+    const world = new World()
+    const [a, b, c] = await world.join()
+    const [map] = await Promise.all([a, b].map(open))
+    const keys = [7, '7', 8n, false, null] as string[]
+    // Large enough for a snapshot.
+    for (const key of keys) expect(await world.sim.until(map.add(key, 'x'.repeat(14_000)))).toBe(true)
+    await world.sim.run(100)
+    expect([...(await open(c)).keys()]).toEqual(keys)
+    await world.sim.until(Promise.all(keys.map(key => map.delete(key))))
+    expect([map.size, a.warnings, a.errors]).toEqual([0, [], []])
+  })
+
   test('a snapshot replaces the changes, even if one holder lies', async () => {
     const world = new World()
     const [a, b, c, d] = await world.join()
@@ -92,7 +105,7 @@ describe('replicated states', () => {
     const world = new World()
     const [a, b] = await world.join()
     const map = await open(b)
-    const changes = [null, 7, { value: 1 }, { set: 5, value: 1 }, { set: 'k', extra: 1 }].map(change => pack(change))
+    const changes = [null, 7, { value: 1 }, { set: [5], value: 1 }, { set: 'k', extra: 1 }].map(change => pack(change))
     const messages = [
       ...[...changes, Uint8Array.of(0xc1)].map(change => ['change', 'map m', 1, change]),
       ['attest', 'map m', 0, 'x', 2 ** 40],

@@ -3,7 +3,7 @@ import { TuttiError } from '../../errors.js'
 import type { Reporter } from '../../runtime/context.js'
 import type { Member } from '../../types.js'
 import { messageOf } from '../chunks.js'
-import { MAP_MACHINE } from '../machines/map.js'
+import { isKey, MAP_MACHINE } from '../machines/map.js'
 import { packChange, packState, unpackState } from '../msgpack/index.js'
 import { decoderOf, type Machine, snapshotOf } from '../replica/machine.js'
 import { Replica, type ReplicaBackend } from '../replica/replica.js'
@@ -95,7 +95,7 @@ export class LocalCopy {
     const change = Buffer.compare(canonical, bytes) === 0 ? decoded : unpackState(canonical)
     if (this.#machine.apply !== MAP_MACHINE.apply) return change
     const { set, delete: deleted, clear } = change as Record<string, unknown>
-    if (typeof (set ?? deleted) !== 'string' && clear !== true) throw new TypeError('the key is not a string')
+    if (!isKey(set) && !isKey(deleted) && clear !== true) throw new TypeError('the key is not a primitive')
     return change
   }
 

@@ -12,6 +12,12 @@ export type MapChange<V = unknown> =
   | { readonly delete: string }
   | { readonly clear: true }
 
+/** Members compare keys by value, which only primitives allow. */
+export function isKey(key: unknown): boolean {
+  const type = typeof key
+  return type === 'string' || type === 'number' || type === 'bigint' || type === 'boolean' || key === null
+}
+
 export const MAP_MACHINE: ReplicaOptions<MapEntries, MapChange> = {
   initial: () => new Map(),
   apply,
