@@ -58,8 +58,14 @@ export class Vote {
     if (thrown >= needed || this.electorate.length === 0) return this.#failure()
     const best = Math.max(thrown, ...this.#candidates.map(({ votes }) => votes))
     if (best + this.awaited.length >= needed) return undefined
+    const absent = size - this.electorate.length
+    const shortfall = absent > 0 ? `; the electorate is ${absent} short of electorateMin` : ''
     const ballots = this.electorate.map(member => `${member.name} ${this.#describe(member)}`).join(', ')
-    return new CallError('ERR_TUTTI_NO_MAJORITY', `no answer can get ${needed} of ${size} votes: ${ballots}`, answers)
+    return new CallError(
+      'ERR_TUTTI_NO_MAJORITY',
+      `no answer can get ${needed} of ${size} votes: ${ballots}${shortfall}`,
+      answers,
+    )
   }
 
   tally(winner: Buffer): Tally {
