@@ -123,7 +123,10 @@ function checkText(what: string, value: unknown): void {
   if (typeof value !== 'string' || value === '') throw wrong(`${what} must be a string that is not empty`, value)
 }
 
-function signalOf(options: WaitOptions | undefined): AbortSignal | undefined {
-  checkSignal(options?.signal)
-  return options?.signal
+function signalOf(options: WaitOptions = {}): AbortSignal | undefined {
+  if (typeof options !== 'object' || options === null || options instanceof AbortSignal)
+    throw wrong('the options must be an object such as { signal }', options)
+  for (const key in options) if (key !== 'signal') throw wrong('the only option of this call is signal', key)
+  checkSignal(options.signal)
+  return options.signal
 }

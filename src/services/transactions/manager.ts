@@ -323,12 +323,13 @@ export class TransactionManager implements SessionOwner {
     const { id, decision } = entry
     const asked = this.session.coordination.machines.get(id)?.awaited ?? []
     const sites = awaitedSites(entry)
-    const members = decision !== null ? [this.#self] : asked.length > 0 ? asked : namesOf(sites)
-    const isBlocked = decision === null && asked.length === 0 && sites.every(({ isGone }) => isGone)
-    const handler = decision === null ? 'prepare' : decision === 'committed' ? 'commit' : 'abort'
+    const isPreparing = this.resource?.branches.get(id)?.deadlineMs !== undefined
+    const members = decision !== null || isPreparing ? [this.#self] : asked.length > 0 ? asked : namesOf(sites)
+    const isBlocked = decision === null && !isPreparing && asked.length === 0 && sites.every(({ isGone }) => isGone)
+    const handler = decision === null || isPreparing ? 'prepare' : decision === 'committed' ? 'commit' : 'abort'
     const advice = isBlocked
       ? 'start that member again, or give it up with forget() or `tutti state --forget`'
-      : `a \`${handler}\` handler has not finished`
+      : `the \`${handler}\` handler has not finished`
     const remedy = `transaction ${id} of ${this.name} waits for ${members.join(', ')}: ${advice}`
     return { subject: entry, members, remedy, isBlocked }
   }

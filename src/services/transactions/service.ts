@@ -1,4 +1,5 @@
-import { abortable } from '../../async.js'
+import { inspect } from 'node:util'
+import { abortable, deferred } from '../../async.js'
 import type { Message } from '../../delivery.js'
 import { TuttiError } from '../../errors.js'
 import type { MemberContext } from '../../runtime/context.js'
@@ -31,6 +32,8 @@ export class CommitService implements Service, CommitHost {
   pending: Pending | null = null
   readonly #blocked: (members: readonly string[]) => void
   readonly #managers = new Map<string, TransactionManager>()
+  /** The running `recover` handlers, each with the function that ends the wait for it. */
+  readonly #recovering = new Map<Stall, (error: TuttiError) => void>()
   /** As of the last poll. */
   #stalls: Stall[] = []
   #blockers: readonly string[] = []
@@ -53,7 +56,7 @@ export class CommitService implements Service, CommitHost {
 
   /** Resolves when this member is registered in the table. */
   async open(settings: Settings, signal: AbortSignal | undefined): Promise<TransactionManager> {
-    const { name, participant, scope } = settings
+    const { name } = settings
     const { lifecycle } = this.context
     this.context.requireTrust('transactions()')
     lifecycle.check(signal)
@@ -61,7 +64,7 @@ export class CommitService implements Service, CommitHost {
       throw new TuttiError('ERR_TUTTI_OPTION', `this member has opened the transactions ${name} already`)
     if (this.channel.payloadBytesMax < MESSAGE_BYTES_MIN)
       throw new TuttiError('ERR_TUTTI_MESSAGE_SIZE', 'transactions need a limits.messageBytesMax of at least 2048')
-    const held = [...((await abortable(participant?.recover?.(scope), signal)) ?? [])]
+    const held = await this.#recover(settings, signal)
     const replica = await this.replicas.open(TRANSACTIONS_PREFIX + name, { ...TRANSACTIONS_MACHINE, signal })
     lifecycle.check(undefined)
     const manager = new TransactionManager(this, replica, settings, held)
@@ -114,12 +117,29 @@ export class CommitService implements Service, CommitHost {
 
   close(error: TuttiError): void {
     for (const manager of this.#managers.values()) manager.close(error)
+    for (const fail of this.#recovering.values()) fail(error)
+  }
+
+  /** Resolves to the ids of the transactions that the resource holds. */
+  async #recover({ name, participant, scope }: Settings, signal: AbortSignal | undefined): Promise<string[]> {
+    if (participant?.recover === undefined) return []
+    const closed = deferred<never>()
+    const remedy = `the transactions ${name} cannot open: the \`recover\` handler has not finished`
+    const stall = { subject: closed, members: [this.context.self.name], remedy, isBlocked: false }
+    this.#recovering.set(stall, closed.reject)
+    this.watch()
+    try {
+      return idsOf((await abortable(Promise.race([participant.recover(scope), closed.promise]), signal)) ?? [])
+    } finally {
+      this.#recovering.delete(stall)
+    }
   }
 
   /** Reports what has waited since the last poll. */
   #poll(): void {
     this.#isWatching = false
     const stalls = [...this.#managers.values()].flatMap(({ stall }) => stall ?? [])
+    stalls.push(...this.#recovering.keys())
     const lasting = stalls.filter(({ subject }) => this.#stalls.some(former => former.subject === subject))
     const blockers = [...new Set(lasting.flatMap(({ isBlocked, members }) => (isBlocked ? members : [])))]
     if (blockers.join() !== this.#blockers.join()) this.#blocked(blockers)
@@ -132,4 +152,11 @@ export class CommitService implements Service, CommitHost {
     this.pending = { call: 'send', reason: 'commit', members, remedy, subject }
     this.context.waits.begin()
   }
+}
+
+function idsOf(held: Iterable<string>): string[] {
+  const ids = typeof held === 'object' && Symbol.iterator in held ? [...held] : undefined
+  if (ids?.every(id => typeof id === 'string')) return ids
+  const shown = inspect(ids ?? held, { depth: 1, maxArrayLength: 3, maxStringLength: 60 })
+  throw new TuttiError('ERR_TUTTI_OPTION', `participant.recover must return a list of transaction ids, not ${shown}`)
 }
