@@ -27,6 +27,7 @@ export class ByzantineJournal {
   readonly blocks = new Map<string, Uint8Array>()
   readonly #port: LogPort
   readonly #roster: Roster
+  readonly #owner: number
   #sink!: JournalSink
   /** By height at which a checkpoint is due: the number of the decision's record. */
   readonly #boundaries = new Map<number, number>()
@@ -37,14 +38,15 @@ export class ByzantineJournal {
   #saves = 0
   #saving = Promise.resolve()
 
-  /** @throws TuttiError if the log belongs to another list of members, or to a crash-tolerant group */
-  static async open(port: LogPort, roster: Roster): Promise<ByzantineJournal> {
-    const journal = new ByzantineJournal(port, roster)
+  /** @throws TuttiError if the log belongs to another member, another list of members, or to a crash-tolerant group */
+  static async open(port: LogPort, roster: Roster, name: string): Promise<ByzantineJournal> {
+    const journal = new ByzantineJournal(port, roster, roster.names.indexOf(name))
     await journal.#recover()
     return journal
   }
 
-  private constructor(port: LogPort, roster: Roster) {
+  private constructor(port: LogPort, roster: Roster, owner: number) {
+    this.#owner = owner
     this.#port = port
     this.#roster = roster
     this.#written = port.last
@@ -135,7 +137,7 @@ export class ByzantineJournal {
   }
 
   #record(voter: VoterRecord | null, decision: Certified | null): LogEntry {
-    const body = JOURNAL_RECORD.encode({ roster: this.#roster.digest, voter, decision })
+    const body = JOURNAL_RECORD.encode({ roster: this.#roster.digest, owner: this.#owner, voter, decision })
     return { type: RECORD_TYPES.byzantine, body: [body] }
   }
 
@@ -161,6 +163,7 @@ export class ByzantineJournal {
     const record = type === RECORD_TYPES.byzantine ? JOURNAL_RECORD.decode(body) : null
     if (record === null) throw foreign('a crash-tolerant group')
     if (record.roster !== this.#roster.digest) throw foreign('a Byzantine group with other members, keys or settings')
+    if (record.owner !== this.#owner) throw foreign(`the member ${this.#roster.names[record.owner]}`)
     // An empty record marks the place of an installed checkpoint.
     if (record.voter === null && record.decision === null) this.blocks.clear()
     this.voter = record.voter ?? this.voter

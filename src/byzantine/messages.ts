@@ -93,7 +93,12 @@ const position = struct({
   sessions: list(id),
 })
 const voterRecord = struct({ height: count, round: count, change: optional(change), batch: optional(batch), lock })
-const journalRecord = struct({ roster: digest, voter: optional(voterRecord), decision: optional(certified) })
+const journalRecord = struct({
+  roster: digest,
+  owner: count,
+  voter: optional(voterRecord),
+  decision: optional(certified),
+})
 
 export type CheckpointId = ReturnType<typeof checkpoint>
 export type SignedStatus = ReturnType<typeof signedStatus>

@@ -16,6 +16,6 @@ export function rosterOf(options: CheckedOptions, { signatures, log }: Ports): R
 /** Prepares a member of a Byzantine group, and reads its log. */
 export async function openMembership(options: CheckedOptions, ports: Ports): Promise<Membership> {
   const roster = rosterOf(options, ports)
-  const journal = ports.log && (await ByzantineJournal.open(ports.log, roster))
+  const journal = ports.log && (await ByzantineJournal.open(ports.log, roster, options.name))
   return { roster, journal, signatures: ports.signatures!, roundTimeoutMs: options.byzantine!.roundTimeoutMs }
 }

@@ -118,7 +118,7 @@ test('B10: a vote leaves when it is on disk, and a restart keeps the lock', () =
 
 test('B10: the journal releases a vote when it is synced, not when it is written', async () => {
   const port = { last: 0, checkpoints: [], read: () => [], start: vi.fn(), append: vi.fn(() => 1) }
-  const journal = await ByzantineJournal.open(port as never, notary.roster)
+  const journal = await ByzantineJournal.open(port as never, notary.roster, notary.roster.names[notary.rank])
   const stored = vi.fn()
   journal.start({ progressed() {}, full() {}, checkpointFailed() {}, failed() {} })
   journal.vote(blankRecord(HEIGHT), [], stored)

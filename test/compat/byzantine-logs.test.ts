@@ -14,14 +14,22 @@ const ENTRIES = new Map<string, unknown>([
   ...Array.from({ length: 12 }, (_, i) => [`key ${i}`, i] as const),
 ])
 
-async function withMaps(dir: string, use: (maps: ReplicatedMap<unknown>[]) => Promise<unknown>) {
-  const { failureTimeoutMs: _, ...network } = loopback()
+function start(dir: string, name: string, { port } = loopback(), log = name) {
   const members = Object.fromEntries(NAMES.map(name => [name, readFileSync(`${dir}/keys/${name}.pub`)]))
-  const start = (name: string) => {
-    const byzantine = { key: readFileSync(`${dir}/keys/${name}.key`), members, checkpointBytes: 65_536 }
-    return join('ledger', { ...network, name, byzantine, receive: false, log: { dir: `${dir}/${name}` } })
-  }
-  const groups = await Promise.all(NAMES.map(start))
+  const byzantine = { key: readFileSync(`${dir}/keys/${name}.key`), members, checkpointBytes: 65_536 }
+  return join('ledger', {
+    interface: '127.0.0.1',
+    port,
+    name,
+    byzantine,
+    receive: false,
+    log: { dir: `${dir}/${log}` },
+  })
+}
+
+async function withMaps(dir: string, use: (maps: ReplicatedMap<unknown>[]) => Promise<unknown>) {
+  const network = loopback()
+  const groups = await Promise.all(NAMES.map(name => start(dir, name, network)))
   try {
     await use(await Promise.all(groups.map(group => ReplicatedMap.open(group, 'entries'))))
   } finally {
@@ -33,6 +41,7 @@ test('logs of format 2 open whole, and can be continued', async () => {
   if (process.env.RECORD_BYZANTINE) await record()
   const dir = temporaryDirectory()
   execFileSync('tar', ['-xzf', FIXTURE, '-C', dir])
+  await expect(start(dir, 'a', loopback(), 'b')).rejects.toThrow('the log belongs to the member b')
   await withMaps(dir, async maps => {
     await maps[0].set('new', true)
     await until(() => maps.every(map => map.has('new')))
