@@ -97,6 +97,8 @@ async function query(
     return [json ? toJson({ dropped: resolve(drop) }) : printable(`dropped ${resolve(drop)}`)]
   }
   if (acceptLoss !== undefined) {
+    if (states.find(({ name }) => name === resolve(acceptLoss))?.awaited.length === 0)
+      throw new TuttiError('ERR_TUTTI_STATE', `${resolve(acceptLoss)} is not waiting for any absent holder`)
     await group.acceptLoss(resolve(acceptLoss), { signal })
     return [
       json

@@ -34,17 +34,13 @@ async function runWitness(name: string, flags: WitnessFlags): Promise<void> {
   const group = await join(name, {
     ...joinOptionsOf(flags),
     witness: true,
-    receive: false,
+    // A log has to hold the group's messages too.
+    receive: flags.log !== undefined,
     log: flags.log === undefined ? undefined : { dir: flags.log },
     signal: stop.signal,
     waiting: ({ remedy }: Waiting) => print(`waiting: ${remedy}`),
   }).catch(error => (stop.signal.aborted ? undefined : Promise.reject(error)))
   if (group === undefined) return
-  if (!group.self.voter) {
-    process.stderr.write('tutti: this group keeps logs, and a witness without one has no vote: pass --log DIR\n')
-    process.exitCode = FAILED
-    return group.leave()
-  }
   group.on('view', ({ id, members }) => print(`view ${id}: ${members.map(member => member.name).join(', ')}`))
   group.on('excluded', (_incarnation, reason) => print(`excluded (${reason}), rejoining`))
   group.on('error', ({ message, code }) => process.stderr.write(`tutti: ${printable(message)} (${code})\n`))

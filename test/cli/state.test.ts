@@ -4,7 +4,8 @@ import { once } from 'node:events'
 import { join } from 'tutti'
 import { lock } from 'tutti/lock'
 import { ReplicatedMap } from 'tutti/map'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { temporaryDirectory } from '../compat/loopback.js'
 import { FULL } from '../tier.js'
 import { runTutti } from './pipe-process.js'
 
@@ -47,6 +48,23 @@ test.runIf(FULL)(
     expect(await once(witness, 'exit')).toEqual([0, null])
   },
 )
+
+test('a witness with a log votes, and gives its log to a server that has lost its disk', async () => {
+  const args = ['witness', 'logged', '--log', temporaryDirectory(), ...where]
+  const witness = spawn(process.execPath, ['dist/src/cli/main.js', ...args])
+  onTestFinished(() => void witness.kill('SIGKILL'))
+  const options = { interface: '127.0.0.1', port, expect: 2, failureTimeoutMs: 10_000, waiting() {} }
+  const prices: unknown[] = []
+  for (const price of [3, 4]) {
+    const group = await join('logged', { ...options, log: { dir: temporaryDirectory() } })
+    const map = await ReplicatedMap.open(group, 'prices')
+    prices.push(map.get('tea'))
+    await map.set('tea', price)
+    await vi.waitUntil(() => group.view.members.every(({ voter }) => voter), 30_000)
+    await group.leave()
+  }
+  expect(prices).toEqual([undefined, 3])
+})
 
 test('tutti state founds no group, and gives up', async () => {
   const result = await runTutti(['state', 'nobody', '--timeout', '0.5', ...where])

@@ -40,5 +40,5 @@ export interface LocalStates {
 
 export const needsLog = (name: string): StateBlocker => ({
   members: [],
-  remedy: `no member with a log has opened the replicated state ${name}: open it there, or pass the option \`log\` here`,
+  remedy: `no member with a log has opened the replicated state ${name}: open it at one of them, or keep a log here; a witness opens any map`,
 })
