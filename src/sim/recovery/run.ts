@@ -228,8 +228,9 @@ class RecoveryRun {
 
   async #judge(): Promise<Violation[]> {
     await this.#gather()
-    // On a slow network, messages may still be under way. A violation stays.
-    if (this.#check().length > 0 && this.#isSlow) await this.#sim.run(5_000)
+    if (this.#check().length === 0) return []
+    // Messages may still be under way on a slow network, and a full disk is retried once a second. A violation stays.
+    await this.#sim.run(5_000)
     return this.#check()
   }
 
