@@ -49,7 +49,7 @@ test('a listener for `recovered` alone receives it', async () => {
 })
 
 // A member with less than 1,000 records receives new messages already.
-test.each(byTier([500], [500, 1_500]))(
+test.each(byTier([500], [500], [500, 1_500]))(
   'a member that is excluded while it reads its log of %s messages misses none',
   async count => {
     // The messages that it has missed arrive slowly.

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { byTier, FULL } from '../tier.js'
+import { byTier, SOAK } from '../tier.js'
 
 const MAIN = fileURLToPath(new URL('../../dist/src/cli/main.js', import.meta.url))
 const MINUTE_MS = 60_000
@@ -28,7 +28,7 @@ it(
   'equal seeds give equal runs in separate processes',
   async () => {
     const seeds = byTier(2, 3, 20)
-    const size = FULL ? ['--members', '5'] : ['--members', '3', '--seconds', '20']
+    const size = SOAK ? ['--members', '5'] : ['--members', '3', '--seconds', '20']
     const args = ['--seed', '1000', '--seeds', String(seeds), ...size, '--json']
     const [one, other] = await Promise.all([1, 2].map(() => sim(...args)))
     expect(one.code).toBe(0)

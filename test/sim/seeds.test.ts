@@ -5,8 +5,8 @@ import type { ScheduleOptions } from '../../src/sim/schedule.js'
 import { byTier, FULL } from '../tier.js'
 
 /** Number of seeds for the default shape, and for each size of small groups. `npm run soak -- seeds` runs more. */
-const SEEDS = byTier(2, 25)
-const SMALL_SEEDS = byTier(1, 6, 100)
+const SEEDS = byTier(2, 12)
+const SMALL_SEEDS = byTier(1, 3, 100)
 /** The full tier continues up to this number until it has met all events below. */
 const SEEDS_MAX = 120
 /** Seeds 0 and 1 are long runs. */

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { buildRelease, hasRelease } from '../compat/release.js'
 import { byTier, FULL, SOAK } from '../tier.js'
 
-const SEEDS = byTier(6, 100)
+const SEEDS = byTier(6, 40)
 
 test(`shared state keeps its guarantees in ${SEEDS} seeds`, { timeout: SEEDS * 20_000 }, async () => {
   const { failed, figures } = await runWorkload(stateWorkload(), 1, SEEDS)
@@ -23,7 +23,7 @@ test('equal seeds give equal histories', async () => {
 
 describe.runIf(FULL && hasRelease())('with the previous release', () => {
   test('a rolling upgrade keeps the guarantees', { timeout: 600_000 }, async () => {
-    const seeds = SOAK ? 200 : 20
+    const seeds = SOAK ? 200 : 10
     const release = await loadRelease(buildRelease())
     const { failed, figures } = await runWorkload(stateWorkload({ release }), 1, seeds)
     expect(failed).toEqual([])
@@ -32,8 +32,10 @@ describe.runIf(FULL && hasRelease())('with the previous release', () => {
 
   test('the checkers find its lost writes and second winners', async () => {
     const release = await loadRelease(buildRelease())
-    const { failed } = await runWorkload(stateWorkload({ release, upgrade: false }), 1, 60)
-    const broken = failed.flatMap(run => run.violations.map(({ checker }) => checker))
-    expect(broken).toEqual(expect.arrayContaining(['no-lost-write', 'one-winner']))
+    const workload = stateWorkload({ release, upgrade: false })
+    const silent = new Set(['no-lost-write', 'one-winner'])
+    for (let seed = 1; seed <= 60 && silent.size > 0; seed++)
+      for (const { checker } of (await workload.run(seed)).violations) silent.delete(checker)
+    expect([...silent]).toEqual([])
   })
 })

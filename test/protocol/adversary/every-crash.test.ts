@@ -70,7 +70,7 @@ test.each(cases)('$name: $victim dies at any one packet', ({ story, victim }) =>
   expect(faults).toEqual([])
   const found = sample(packets, 7).flatMap((at, i) =>
     Object.entries(fates)
-      .filter((_, n) => process.env.FULL || n === i % 4)
+      .filter((_, n) => process.env.SOAK || n === i % 4)
       .flatMap(([fate, copies]) =>
         faultsOf(`${packets[at]} ${fate}`, play(story, killing(victim, at, copies)), ms + LIMIT_MS),
       ),

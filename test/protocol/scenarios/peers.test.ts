@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { Story } from './story.js'
 
 const NAMES = [...'abcde']
-const SEEDS = Number(process.env.SEEDS ?? (process.env.FULL ? 200 : 15))
+const SEEDS = Number(process.env.SEEDS ?? (process.env.SOAK ? 200 : 15))
 
 /** The lists form a random tree. Of two neighbours in it, only one lists the other. */
 function withSparseLists(seed: number): Story {

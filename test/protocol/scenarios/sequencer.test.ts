@@ -32,7 +32,7 @@ test('undisturbed', () => {
 test.each(['a', 'b', 'd'])('%s dies at any one packet', victim => {
   const found = sample(packets, 16).flatMap((at, i) =>
     [[0], []]
-      .filter((_, n) => process.env.FULL || n === i % 2)
+      .filter((_, n) => process.env.SOAK || n === i % 2)
       .flatMap(copies => faultsOf(packets[at], play(sending, killing(victim, at, copies)), 3_000)),
   )
   expect(found).toEqual([])
