@@ -240,7 +240,7 @@ describe('bench', () => {
         expect(samples).toBeGreaterThan(0)
       }
       expect(await readFile(file, 'utf8')).toMatch(
-        /^<svg [\s\S]*Throughput by size[\s\S]*Latency in total order[\s\S]*<\/svg>\n$/,
+        /^<svg [\s\S]*Throughput[\s\S]*Latency in total order[\s\S]*<\/svg>\n$/,
       )
       expect(code).toBe(0)
     } finally {

@@ -40,7 +40,7 @@ describe.runIf(process.env.FULL === '1')('tutti log (FULL=1)', () => {
 
     const { code, stdout } = await runTutti(['log', dirOf('a'), '--reform'])
     expect(stdout.replaceAll('\n', ' ')).toMatch(
-      /^The next start of a founds .* up to index 1. Start it before [bc], [bc]: /,
+      /^The next start of a re-forms .* up to index 1. Start it before [bc], [bc]: /,
     )
     expect(code).toBe(0)
     const again = start('a')

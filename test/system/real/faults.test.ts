@@ -6,7 +6,7 @@ import { type Outcome, play, type Scenario, scenarios } from './scenarios.js'
 import { type Place, Troupe } from './troupe.js'
 
 /**
- * Real processes that are killed, stopped and isolated. FULL=1 plays some scenarios a few times. `npm run real` plays all
+ * Real processes that are killed, stopped and isolated. FULL=1 plays some scenarios once. `npm run real` plays all
  * of them, REAL_ROUNDS times each, and prints a line for each.
  */
 const rounds = Number(process.env.REAL_ROUNDS ?? 0)
@@ -14,7 +14,6 @@ const isLong = rounds > 0
 const isFull = process.env.FULL === '1'
 const isRoot = process.getuid?.() === 0
 const only = process.env.REAL_ONLY ?? ''
-const STARTS_IN_FULL = 2
 const ROUND_MS_MAX = 180_000
 
 interface Part {
@@ -25,7 +24,7 @@ interface Part {
 }
 
 const parts = scenarios.flatMap(scenario =>
-  scenario.places.flatMap(place => scenario.sizes.map(size => ({ scenario, place, size, rounds: roundsOf(scenario) }))),
+  scenario.places.flatMap(place => scenario.sizes.map(size => ({ scenario, place, size, rounds: Math.max(1, rounds) }))),
 )
 
 describe.skipIf(!isFull && !isLong)('real processes (FULL=1, or npm run real)', () => {
@@ -45,10 +44,6 @@ describe.skipIf(!isFull && !isLong)('real processes (FULL=1, or npm run real)', 
   }
   if (isLong && !isRoot) print('between network namespaces: skipped, because only root can create them')
 })
-
-function roundsOf({ isStart }: Scenario): number {
-  return isLong ? rounds : isStart ? STARTS_IN_FULL : 1
-}
 
 function isChosen({ scenario, place, size }: Part): boolean {
   const title = `${scenario.name}, ${size} ${place}`

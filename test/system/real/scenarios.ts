@@ -47,7 +47,6 @@ export const scenarios: readonly Scenario[] = [
     name: 'ten start at once',
     places: ['loopback'],
     sizes: [10],
-    full: ['10 loopback'],
     isStart: true,
     play: async () => {},
   },
@@ -78,7 +77,6 @@ export const scenarios: readonly Scenario[] = [
     name: 'kill -9 of a member',
     places: BOTH,
     sizes: [4, 8],
-    full: ['4 namespaces'],
     play: async troupe => troupe.crash(anyOf(troupe.seniority.slice(1))),
   },
   {
@@ -122,7 +120,6 @@ export const scenarios: readonly Scenario[] = [
     name: 'restart of a member at once, with the same name',
     places: BOTH,
     sizes: [4, 8],
-    full: ['4 loopback'],
     play: async troupe => {
       const name = anyOf(troupe.seniority.slice(1))
       troupe.crash(name)
@@ -193,7 +190,6 @@ export const scenarios: readonly Scenario[] = [
     places: NETWORK,
     sizes: [4, 8],
     exclusions: () => 1,
-    full: ['4 namespaces'],
     play: async troupe => {
       const one = anyOf(troupe.seniority)
       await split(troupe, [one], without(troupe.seniority, one))
