@@ -27,31 +27,32 @@ const LAYERS = {
   ordering: { layers: ['wire'] },
   paxos: { layers: ['errors'] },
   commit: {},
+  seal: { layers: ['types', 'errors', 'slab', 'ports', 'wire'], node: ['crypto'], packages: ['lru-cache'] },
   membership: { layers: ['types', 'wire', 'paxos'], packages: ['lru-cache'] },
   log: { layers: ['types', 'errors', 'ports', 'wire'], node: ['zlib'] },
   view: { layers: [...BASICS, 'multicast', 'ordering', 'membership'] },
   engine: { layers: [...BASICS, 'membership', 'view'] },
   byzantine: { layers: [...BASICS, 'message', 'ports', 'log', 'view', 'engine'], node: ['crypto'] },
 
-  runtime: { layers: [...BELOW_RUNTIME, 'multicast', 'engine', 'byzantine'], node: true, packages: ['pino'] },
+  runtime: { layers: [...BELOW_RUNTIME, 'seal', 'multicast', 'engine', 'byzantine'], node: true, packages: ['pino'] },
   services: {
     layers: [...BELOW_RUNTIME, 'runtime', 'paxos', 'commit', 'byzantine'],
     node: true,
     packages: ['@msgpack/msgpack'],
   },
-  group: { layers: [...BELOW_RUNTIME, 'engine', 'byzantine', 'runtime', 'services'], node: true },
+  group: { layers: [...BELOW_RUNTIME, 'seal', 'engine', 'byzantine', 'runtime', 'services'], node: true },
 
   node: {
-    layers: ['types', 'errors', 'slab', 'ports', 'wire', 'log', 'byzantine'],
+    layers: ['types', 'errors', 'slab', 'ports', 'wire', 'seal', 'log', 'byzantine'],
     node: true,
     packages: ['dgram-as-promised', 'koffi'],
   },
   sim: {
-    layers: [...BELOW_RUNTIME, 'paxos', 'commit', 'byzantine', 'runtime', 'services', 'group', 'recipes'],
+    layers: [...BELOW_RUNTIME, 'seal', 'paxos', 'commit', 'byzantine', 'runtime', 'services', 'group', 'recipes'],
     node: true,
     packages: ['pino'],
   },
-  index: { layers: [...BELOW_RUNTIME, 'byzantine', 'runtime', 'services', 'group', 'node'], node: true },
+  index: { layers: [...BELOW_RUNTIME, 'seal', 'byzantine', 'runtime', 'services', 'group', 'node'], node: true },
   'log-directory': { layers: ['errors', 'ports', 'log', 'node'] },
   recipes: { layers: ['async', 'services', 'commit'], api: true, node: true },
   integrations: {

@@ -9,6 +9,7 @@ import { openFileLog } from './node/file-log.js'
 import { familyOfHost } from './node/interfaces.js'
 import { checkSignals, leaveOn } from './node/leave-on.js'
 import { openMovingNetwork } from './node/moving-network.js'
+import { loadCipher } from './node/native-cipher.js'
 import { NodeClock } from './node/node-clock.js'
 import { NodeRandom } from './node/node-random.js'
 import { openSignatures } from './node/signatures.js'
@@ -30,6 +31,7 @@ export async function join(group: string, options: JoinOptions = {}): Promise<Gr
   const random = new NodeRandom()
   const signals = checkSignals(options.leaveOn)
   const signatures = checked.byzantine && openSignatures(checked.name, checked.byzantine.key, checked.byzantine.members)
+  const cipher = checked.keyring && (await loadCipher())
   const visited = new PersistentState()
   const log =
     checked.log &&
@@ -43,17 +45,26 @@ export async function join(group: string, options: JoinOptions = {}): Promise<Gr
     await log?.close()
     throw error
   })
-  return openChecked(checked, { network, clock, random, log, signatures }, group => leaveOn(signals, group), visited)
+  return openChecked(
+    checked,
+    { network, clock, random, log, signatures, cipher },
+    group => leaveOn(signals, group),
+    visited,
+  )
 }
 
-export type ObserverOptions = Pick<JoinOptions, 'interface' | 'address' | 'port' | 'ttl' | 'peers'>
+export type ObserverOptions = Pick<
+  JoinOptions,
+  'interface' | 'address' | 'port' | 'ttl' | 'peers' | 'secret' | 'plaintext'
+>
 
 /** Opens an observer of the group with the name `group`. The options are those of `join`. */
 export async function openObserver(group: string, options: ObserverOptions = {}): Promise<Observer> {
   const checked = checkOptions(group, options, 'observer', defaultAddress)
+  const cipher = checked.keyring && (await loadCipher())
   const port = checked.peers ? 0 : checked.port
   const network = await openUdpNetwork({ ...checked, port, trains: false, isObserver: true })
-  return new Observer(group, network, new NodeRandom())
+  return new Observer(group, { network, cipher, clock: new NodeClock(), random: new NodeRandom() }, checked.keyring)
 }
 
 /** Containers share host names and process ids, and worker threads the process id. */
@@ -81,12 +92,13 @@ export { Observer } from './group/observer.js'
 export { openGroup } from './group/open-group.js'
 export { type InterfaceReport, type ProbeReport, probe } from './node/probe.js'
 export { verifyProof } from './node/signatures.js'
-export type { ClockPort, NetworkHandler, NetworkPort, Ports, RandomPort, SignaturePort } from './ports.js'
+export type { CipherPort, ClockPort, NetworkHandler, NetworkPort, Ports, RandomPort, SignaturePort } from './ports.js'
 export type { ByzantineOptions } from './runtime/byzantine-options.js'
 export type { JoinOptions, Limits, LogOptions } from './runtime/join-options.js'
 export type { SendOptions, TellOptions } from './runtime/send-options.js'
 export type { Sent } from './runtime/send-queue.js'
 export type { Waiting } from './runtime/wait-monitor.js'
+export type { Plaintext, Secret } from './seal/keyring.js'
 export {
   type Answer,
   type AnswerOptions,

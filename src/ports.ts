@@ -14,6 +14,17 @@ export interface Ports {
   readonly log?: LogPort
   /** Required in a Byzantine group. */
   readonly signatures?: SignaturePort
+  /** Used with a `secret`. Default: `node:crypto`. */
+  readonly cipher?: CipherPort
+}
+
+/** AES-128-GCM between `length` plain bytes and the sealed packet at `at`, whose header holds the nonce (proto/sealing.md). */
+export interface CipherPort {
+  /** For sessions and challenges. Unlike a `RandomPort`, it must never repeat itself on a real network. */
+  randomBytes(length: number): Uint8Array
+  seal(key: Uint8Array, plain: Uint8Array, plainAt: number, length: number, sealed: Uint8Array, at: number): void
+  /** Returns whether the packet is authentic. If it is not, the bytes written to `plain` must be ignored. */
+  open(key: Uint8Array, plain: Uint8Array, plainAt: number, length: number, sealed: Uint8Array, at: number): boolean
 }
 
 /** Signs with this member's key, and verifies with those of the members. */
@@ -37,6 +48,8 @@ export interface NetworkHandler {
    *   once nobody holds it. Without a slab, the port never writes to `bytes` again
    */
   datagram(bytes: Uint8Array, from: Endpoint, multicast: boolean, slab?: Slab): void
+  /** In a closed group: whether a holder of the secret wrote this datagram. A port asks before it acts on one itself. */
+  isAuthentic?(bytes: Uint8Array): boolean
   /** The system reported a failure, such as an interface that went down or a refused send. The port stays usable. */
   failed(error: Error): void
   /** The host of a probed endpoint answered that no process uses that port. */

@@ -84,6 +84,8 @@ export interface MemberReport {
   readonly version: string
   /** Whether the member votes in its view; null: its release does not report that. */
   readonly voter: boolean | null
+  /** Present if the member sends and accepts sealed packets only. */
+  readonly sealed?: true
   /** Time of the member's own clock, in milliseconds. Two reports give the rates of the counters between them. */
   readonly atMs: number
   /** The place of the member in its view; null: it has no view. */
@@ -165,6 +167,8 @@ export interface Stats {
   fragmentsRepaired: number
   /** `trains`: up to 64 KB of packets in one system call; `datagrams`: one packet in each call. */
   path: 'trains' | 'datagrams'
+  /** This member sends and accepts sealed packets only: it has a `secret`, and no `plaintext`. */
+  sealed: boolean
 }
 
 /** The state of an application: bytes or text, or parts of it that are produced one after the other. */

@@ -8,6 +8,7 @@ type Read = (bytes: Uint8Array, offset: number, length: number) => void
 /** A member process of the throughput benchmarks. Command `send`: start to send. Command `sample`: report the counters. */
 async function main(settings: RunSettings & { readonly rank: number }): Promise<void> {
   const { members, senders, bytes, trains, order, safe, rank, port, log } = settings
+  if (settings.addons === false) process.dlopen = refuseAddon
   const program = programOf(settings)
   const group = await join(settings.group, {
     name: `member-${rank}`,
@@ -17,6 +18,7 @@ async function main(settings: RunSettings & { readonly rank: number }): Promise<
     trains,
     order,
     safe,
+    secret: settings.secret,
     log: log && { checkpointBytes: Number.POSITIVE_INFINITY, ...log, dir: `${log.dir}/${rank}` },
   })
   // Fields and not variables of the closure: V8 allocates an object for each new value of such a variable above 31 bits.
@@ -49,6 +51,10 @@ async function main(settings: RunSettings & { readonly rank: number }): Promise<
   })
   process.on('disconnect', () => process.exit())
   process.send!(sample())
+}
+
+function refuseAddon(): never {
+  throw new Error('this run measures tutti without native addons')
 }
 
 function receive(group: Group, program: Program, read: Read): void {

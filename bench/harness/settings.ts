@@ -29,6 +29,10 @@ export interface Way extends ApiOption {
   readonly program?: Program
   /** Undefined: the members keep no message logs. The log of each member is in a directory inside `dir`. */
   readonly log?: LogOptions
+  /** A throwaway secret: it is visible in the arguments of the member processes. */
+  readonly secret?: string
+  /** false: the members cannot load koffi. Default true. */
+  readonly addons?: boolean
 }
 
 export const programOf = ({ program, api }: Way): Program => program ?? api ?? 'batch'

@@ -5,6 +5,7 @@ import type { FailoverResult } from '../workloads/failover.js'
 import type { LatencyResult } from '../workloads/latency.js'
 import type { LogResult } from '../workloads/logging.js'
 import type { LossResult } from '../workloads/loss.js'
+import type { SealingResult } from '../workloads/sealing.js'
 import type { TransactionResult } from '../workloads/transactions.js'
 
 /** Results of the workloads that ran. */
@@ -15,6 +16,7 @@ export interface BenchReport {
   failover?: FailoverResult
   loss?: LossResult | { readonly skipped: string }
   byzantine?: ByzantineResult[]
+  sealing?: SealingResult[]
   logs?: LogResult[]
   transactions?: TransactionResult[]
 }

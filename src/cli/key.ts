@@ -1,4 +1,5 @@
-import { Command } from 'commander'
+import { randomBytes } from 'node:crypto'
+import { Command, Option } from 'commander'
 import { type FaultProof, TuttiError, verifyProof } from 'tutti'
 import { endWithReader, FAILED } from './exit.js'
 import { readPublicKeys, readText, writeKeyPairs } from './key-files.js'
@@ -6,28 +7,34 @@ import { printable } from './terminal.js'
 
 interface KeyFlags {
   readonly dir: string
+  readonly secret?: boolean
   readonly verify?: string
 }
 
 export function keyCommand(): Command {
   return new Command('key')
-    .description('create key pairs for a Byzantine group, or verify a proof against a member')
+    .description('create a secret, or key pairs for a Byzantine group, or verify a proof')
     .argument('[names...]', 'members, each of which gets NAME.key and NAME.pub')
+    .addOption(new Option('--secret', 'print a new secret for a closed group').conflicts(['dir', 'verify']))
     .option('--dir <dir>', 'directory of the keys', '.')
     .option('--verify <file>', 'check the proof of a faulty event with the public keys')
     .addHelpText(
       'after',
       `
 Examples:
+  (umask 077; tutti key --secret > secret)   a file for --secret-file
   tutti key alice --dir keys                 keys/alice.key and keys/alice.pub
   tutti key --verify proof.json --dir keys
 
 Every member needs all .pub files. A .key file stays on its member's host.`,
     )
-    .action((names: string[], { dir, verify }: KeyFlags) => {
+    .action((names: string[], { dir, verify, secret }: KeyFlags) => {
       endWithReader()
+      if (secret && names.length > 0)
+        throw new TuttiError('ERR_TUTTI_OPTION', '--secret takes no name: redirect its output to a file')
+      if (secret) return void process.stdout.write(`${randomBytes(32).toString('base64url')}\n`)
       if ((verify === undefined) === (names.length === 0))
-        throw new TuttiError('ERR_TUTTI_OPTION', 'pass either the names of members or --verify')
+        throw new TuttiError('ERR_TUTTI_OPTION', 'pass either the names of members or --verify, or --secret')
       const lines = verify === undefined ? writeKeyPairs(dir, names) : judge(readProof(verify), dir)
       process.stdout.write(`${lines.map(line => printable(line)).join('\n')}\n`)
     })

@@ -1,5 +1,6 @@
 import { type Command, InvalidArgumentError } from 'commander'
-import type { JoinOptions, ObserverOptions } from 'tutti'
+import type { JoinOptions, ObserverOptions, Plaintext } from 'tutti'
+import { readSecrets } from './secrets.js'
 
 /** The command-line options for finding a group. */
 export interface NetworkFlags {
@@ -7,6 +8,8 @@ export interface NetworkFlags {
   readonly address?: string
   readonly port?: number
   readonly peers?: string
+  readonly secretFile?: string
+  readonly plaintext?: Plaintext
 }
 
 /** The command-line options for joining a group. */
@@ -29,6 +32,8 @@ export function addNetworkOptions(command: Command): Command {
     .option('--address <address>', "multicast address (default: derived from the group's name)")
     .option('--port <port>', 'UDP port (default: 7475)', wholeNumber)
     .option('--peers <peers>', 'HOST[:PORT],... of the members, for networks without multicast')
+    .option('--secret-file <file>', 'secrets of a closed group, one per line (default: those in $TUTTI_SECRET)')
+    .option('--plaintext <step>', 'send, then accept: the steps that close a running group')
 }
 
 /** Converts the options for `join`, which checks their values. */
@@ -38,8 +43,8 @@ export function joinOptionsOf(flags: MemberFlags): JoinOptions {
 
 /** Converts the options for `openObserver`. */
 export function networkOptionsOf(flags: NetworkFlags): ObserverOptions {
-  const { address, port, peers } = flags
-  return { interface: flags.interface, address, port, peers }
+  const { address, port, peers, plaintext } = flags
+  return { interface: flags.interface, address, port, peers, secret: readSecrets(flags.secretFile), plaintext }
 }
 
 export function wholeNumber(text: string): number {

@@ -41,6 +41,7 @@ interface SimFlags {
   readonly messages?: number
   readonly faults?: number | readonly FaultKind[]
   readonly orders?: readonly Order[]
+  readonly sealed?: boolean
   readonly seed?: number
   readonly seeds: number
   readonly trace?: string
@@ -67,6 +68,7 @@ export function simCommand(): Command {
       `orders of the messages, from ${ORDERS.join(', ')}; some messages are also safe`,
       ordersOf,
     )
+    .option('--sealed', 'give the members a secret, and rotate it every three seconds')
     .option('--release <dir>', 'workload state: start with this older build of tutti, and upgrade member by member')
     .option('--no-upgrade', 'with --release: all members keep the older build')
     .option(
@@ -164,12 +166,13 @@ async function judge(file: string, flags: SimFlags): Promise<boolean> {
   return held
 }
 
-const optionsOf = ({ members, seconds, messages, faults, orders }: SimFlags): ScheduleOptions => ({
+const optionsOf = ({ members, seconds, messages, faults, orders, sealed }: SimFlags): ScheduleOptions => ({
   members,
   seconds,
   messages,
   faults,
   orders,
+  sealed,
 })
 
 /** Turns an error of the simulator about its options into an error of usage. */

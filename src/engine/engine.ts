@@ -236,6 +236,10 @@ export class Engine {
     return this.#current === null || !this.#membership.hasQuorum
   }
 
+  get isSealed(): boolean {
+    return this.#config.isSealed?.() ?? false
+  }
+
   /** Whether the members of the group keep logs. */
   get isLogged(): boolean {
     return this.#views.isLogged ?? this.#config.rules.logged

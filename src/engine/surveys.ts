@@ -16,6 +16,7 @@ interface SurveyedEngine {
   readonly status: MemberStatus
   readonly counters: Counters
   readonly outbox: Outbox
+  readonly isSealed: boolean
 }
 
 /** Shortest time between two answers to one endpoint. */
@@ -68,6 +69,7 @@ export class Surveys {
       endpoint,
       version: PACKAGE_VERSION,
       voter,
+      ...(this.#engine.isSealed && { sealed: true }),
       atMs: nowMs,
       place,
       waiting,

@@ -2,6 +2,7 @@ import type { Deferred } from '../async.js'
 import type { Membership } from '../byzantine/agreement.js'
 import { ByzantineEngine } from '../byzantine/engine.js'
 import type { ByzantineJournal } from '../byzantine/journal.js'
+import { groupTagOf as byzantineTagOf } from '../byzantine/packets.js'
 import type { DeliveredEvent, StateEvent } from '../delivery.js'
 import { Engine, type EngineConfig, type EngineEvent } from '../engine/engine.js'
 import { TuttiError } from '../errors.js'
@@ -12,12 +13,16 @@ import { MemberContext } from '../runtime/context.js'
 import { Dispatcher } from '../runtime/dispatcher.js'
 import { Driver, type DriverSink } from '../runtime/driver.js'
 import type { EventQueue } from '../runtime/event-queue.js'
+import type { JoinOptions } from '../runtime/join-options.js'
 import type { Lifecycle } from '../runtime/lifecycle.js'
-import { type CheckedOptions, checkName, engineConfigOf } from '../runtime/options.js'
+import { type CheckedOptions, checkKeys, checkName, engineConfigOf } from '../runtime/options.js'
 import { ReadAhead } from '../runtime/read-ahead.js'
 import { SendManager } from '../runtime/send-manager.js'
 import { ServiceRegistry } from '../runtime/service-registry.js'
 import type { Transfer, TransferListener } from '../runtime/transfer.js'
+import { checkKeyring, type Secret } from '../seal/keyring.js'
+import { Mismatches } from '../seal/mismatches.js'
+import { SealedNetwork } from '../seal/sealed-network.js'
 import { CheckpointTransfer } from '../services/byzantine/checkpoint-transfer.js'
 import { BYZANTINE_STATES_CHANNEL, ByzantineReplicas } from '../services/byzantine/replicas.js'
 import { outsideHandlers } from '../services/calls/nesting.js'
@@ -38,6 +43,7 @@ import { SNAPSHOT_CHANNEL, SnapshotTransfer } from '../services/transfer/snapsho
 import type { ExclusionReason, Member, MemberReport, Stats, View, ViewEvent } from '../types.js'
 import { randomId } from '../wire/bytes.js'
 import { channelTag } from '../wire/channel-tags.js'
+import { isSealedFor } from '../wire/sealed.js'
 import { headcount, lacksVoters } from '../wire/view-codec.js'
 import { Channel } from './channel.js'
 import { Diagnostics } from './diagnostics.js'
@@ -61,6 +67,8 @@ export class Group extends Messenger {
   readonly #ready: Deferred<Group>
   readonly #config: EngineConfig
   readonly #diagnostics: Diagnostics
+  readonly #mismatches: Mismatches
+  readonly #sealed: SealedNetwork | undefined
   readonly #driver: Driver
   readonly #context: MemberContext
   readonly #lifecycle: Lifecycle
@@ -95,15 +103,36 @@ export class Group extends Messenger {
     this.#ports = ports
     this.#ready = ready
     this.#diagnostics = new Diagnostics(this, options, this.outlet)
+    this.#mismatches = new Mismatches(ports.clock, (code, text) => this.#diagnostics.warn(code, text))
+    this.#sealed =
+      options.keyring &&
+      new SealedNetwork(ports.network, {
+        group: options.group,
+        plainTag: byzantine && byzantineTagOf(options.group),
+        keyring: options.keyring,
+        cipher: ports.cipher,
+        clock: ports.clock,
+        mismatches: this.#mismatches,
+        dropped: (cause, from) => this.#driver.dropped(cause, from),
+      })
     this.#config = {
       ...engineConfigOf(options, ports, persisted),
       mayVote: incarnation => this.#replicas.mayVote(incarnation),
+      isSealed: () => this.#isSealed,
       hasChanges: () => this.#replicas.hasChanges,
     }
     const engine = byzantine
       ? new ByzantineEngine(this.#config, byzantine, ports.clock.now())
       : new Engine(this.#config, randomId(this.#config.random), ports.clock.now())
-    this.#driver = new Driver(engine, ports, this.#driverSink(), options.heldBytesMax, persisted)
+    const { clock, random, log } = ports
+    const network = this.#sealed ?? ports.network
+    this.#driver = new Driver(
+      engine,
+      { network, clock, random, log },
+      this.#driverSink(),
+      options.heldBytesMax,
+      persisted,
+    )
     const pending = () => pendingCall(this.#context, this.#sends, this.#services, this.#transfer)
     const context = new MemberContext(options, this.#driver, ports.clock, this.#diagnostics, pending)
     const sends = new SendManager(context, {
@@ -301,8 +330,24 @@ export class Group extends Messenger {
     this.#driver.reform()
   }
 
+  /**
+   * Replaces this member's options `secret` and `plaintext`, without a view change. To rotate, add the new secret at every member, then
+   * put it first everywhere, then remove the old one.
+   */
+  rekey(secret: Secret | readonly Secret[], options: Pick<JoinOptions, 'plaintext'> = {}): void {
+    if (this.#sealed === undefined)
+      throw new TuttiError(
+        'ERR_TUTTI_OPTION',
+        "this member joined without a secret: restart it with `secret` and plaintext: 'send'",
+      )
+    // `checkKeys` would quote a second secret in its error.
+    if (typeof options === 'string') throw new TuttiError('ERR_TUTTI_OPTION', 'pass several secrets as an array')
+    checkKeys('options', options, new Set(['plaintext']))
+    this.#sealed.rekey(checkKeyring(this.name, secret, options.plaintext))
+  }
+
   stats(): Stats {
-    return this.#driver.stats()
+    return { ...this.#driver.stats(), sealed: this.#isSealed }
   }
 
   /**
@@ -329,6 +374,10 @@ export class Group extends Messenger {
     if (name === 'drain' && this.#sends.isOfferRefused) this.#messaging.readAhead.begin()
   }
 
+  get #isSealed(): boolean {
+    return this.#sealed?.isSealed ?? false
+  }
+
   #messenger(tag: number): Messenger | undefined {
     return tag === 0 ? this : this.#channels.get(tag)
   }
@@ -339,6 +388,9 @@ export class Group extends Messenger {
       event: event => outsideHandlers(() => this.#handle(event)),
       failed: error => this.#diagnostics.networkFailed(error),
       diskFull: isFull => this.#diagnostics.diskFull(isFull),
+      sealedReceived: (bytes, from) => {
+        if (isSealedFor(this.name, bytes)) this.#mismatches.report('missing', from)
+      },
       logFailed: error => this.#close(error),
     }
   }

@@ -5,7 +5,7 @@ import type { PersistentState } from '../log/persistent-state.js'
 import { readPersistentState } from '../log/read-persistent-state.js'
 import type { Ports } from '../ports.js'
 import type { JoinOptions } from '../runtime/join-options.js'
-import { type CheckedOptions, checkOptions } from '../runtime/options.js'
+import { type CheckedOptions, checkOptions, checkRoomForSeal } from '../runtime/options.js'
 import { openMembership } from './byzantine.js'
 import { Group } from './group.js'
 
@@ -35,6 +35,7 @@ export async function openChecked(
   let persisted: PersistentState | undefined
   let membership: Membership | undefined
   try {
+    checkRoomForSeal(options, ports)
     if (options.byzantine !== undefined) membership = await openMembership(options, ports)
     else persisted = ports.log && (await readPersistentState(ports.log, visited))
     if (persisted?.isSalvaged) throw salvaged(options.log?.dir)

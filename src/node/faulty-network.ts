@@ -100,6 +100,7 @@ export class FaultyNetwork implements NetworkPort {
       datagram: (bytes, from, multicast) => {
         this.#receive(bytes, arrived => handler.datagram(arrived, from, multicast))
       },
+      isAuthentic: bytes => handler.isAuthentic?.(bytes) ?? true,
       failed: error => handler.failed(error),
       overflowed: datagrams => handler.overflowed(datagrams),
       refused: endpoint => handler.refused(endpoint),

@@ -103,6 +103,7 @@ class MovingNetwork implements NetworkPort {
     const handler = this.#handler
     current.start({
       datagram: (bytes, from, isMulticast, slab) => this.#receive(bytes, from, isMulticast, slab),
+      isAuthentic: bytes => handler.isAuthentic?.(bytes) ?? true,
       failed: error => handler.failed(error),
       refused: endpoint => handler.refused(endpoint),
       overflowed: datagrams => handler.overflowed(datagrams),
@@ -117,13 +118,13 @@ class MovingNetwork implements NetworkPort {
   #receive(bytes: Uint8Array, from: Endpoint, isMulticast: boolean, slab: Slab | undefined): void {
     if (isMulticast) {
       this.#multicasts++
-      if (this.#isAlone && this.#mayChoose && this.#isElsewhere(from)) return
+      if (this.#isAlone && this.#mayChoose && this.#isElsewhere(bytes, from)) return
     }
     this.#handler.datagram(bytes, from, isMulticast, slab)
   }
 
   /** Whether the datagram came from another interface. If so, the port moves there soon. */
-  #isElsewhere({ address }: Endpoint): boolean {
+  #isElsewhere(bytes: Uint8Array, { address }: Endpoint): boolean {
     let at: InterfaceAddress | undefined
     try {
       at = interfaceTo(address)
@@ -131,6 +132,8 @@ class MovingNetwork implements NetworkPort {
       this.#lookFailed(error)
     }
     if (at === undefined || at.loopback || at.name === this.#current.at.name) return false
+    // The handler drops such a datagram, and may warn about it.
+    if (this.#handler.isAuthentic?.(bytes) === false) return false
     this.#next ??= { at, atMs: performance.now() + Math.random() * HESITATION_MS_MAX }
     return true
   }

@@ -1,6 +1,7 @@
+import type { NetworkHandler } from '../ports.js'
 import type { Endpoint } from '../types.js'
 import { isSame } from '../wire/endpoints.js'
-import { CONTROL, groupTagOf, HEADER_BYTES, kindOf, readU16, viewTagOf, writeU16 } from '../wire/header.js'
+import { groupTagOf, HEADER_BYTES, readU16, writeU16 } from '../wire/header.js'
 import { hostOf } from './interfaces.js'
 import { portRange } from './port-range.js'
 
@@ -92,12 +93,12 @@ export class PeerSearch {
   }
 
   /** Returns the datagram without its envelope, or undefined if it is meant for a member with another `port`. */
-  receive(datagram: Uint8Array, from: Endpoint, now: () => number): Uint8Array | undefined {
+  receive(datagram: Uint8Array, from: Endpoint, now: () => number, handler?: NetworkHandler): Uint8Array | undefined {
     if (datagram.length >= ENVELOPE_BYTES + HEADER_BYTES && readU16(datagram, 0) === ENVELOPE_MAGIC)
       return readU16(datagram, 2) === this.#listedPort ? datagram.subarray(ENVELOPE_BYTES) : undefined
     if (this.isAlone && groupTagOf(datagram, 0) === this.#groupTag) {
       const candidate = this.#candidates.get(keyOf(from))
-      if (candidate !== undefined) candidate.heardAtMs = now()
+      if (candidate !== undefined && handler?.isAuthentic?.(datagram) !== false) candidate.heardAtMs = now()
     }
     return datagram
   }
@@ -114,9 +115,5 @@ export class PeerSearch {
     return this.#members.some(member => isSame(member, endpoint))
   }
 }
-
-/** Whether the packet at `at` belongs to no view, so that it concerns processes that the sender does not know. */
-export const isSearch = (bytes: Uint8Array, at: number, length: number): boolean =>
-  length >= HEADER_BYTES && kindOf(bytes, at) === CONTROL && viewTagOf(bytes, at) === 0
 
 const keyOf = ({ address, port }: Endpoint): string => `${hostOf(address)} ${port}`

@@ -2,6 +2,7 @@ import { invariant, TuttiError } from '../errors.js'
 import type { NetworkHandler, NetworkPort } from '../ports.js'
 import type { Slab } from '../slab.js'
 import type { Endpoint } from '../types.js'
+import { isSearch } from '../wire/sealed.js'
 import { keepFreedMemory } from './allocator.js'
 import { DatagramSender } from './datagram-sender.js'
 import { FailureReports } from './failure-reports.js'
@@ -19,7 +20,7 @@ import {
 import { NativeReceiver } from './native-receiver.js'
 import { loadNative } from './native-socket.js'
 import { resolvePeers } from './peer-addresses.js'
-import { isSearch, PeerSearch } from './peer-search.js'
+import { PeerSearch } from './peer-search.js'
 import { isTaken, portRange } from './port-range.js'
 import { ProbeSockets } from './probe-sockets.js'
 import { remedies } from './remedies.js'
@@ -280,7 +281,7 @@ export class UdpNetwork implements NetworkPort {
     const unfiltered = multicast && !this.#ownFiltered
     const deliver = (bytes: Uint8Array, from: Endpoint, slab?: Slab) => {
       if (unfiltered && this.#isOwn(from)) return
-      const packets = this.#search === undefined ? bytes : this.#search.receive(bytes, from, now)
+      const packets = this.#search === undefined ? bytes : this.#search.receive(bytes, from, now, this.#handler)
       if (packets !== undefined) this.#handler?.datagram(packets, from, multicast, slab)
     }
     const receiver = native && new NativeReceiver(native, this.at, deliver)

@@ -6,8 +6,10 @@ import type { PersistentState } from '../log/persistent-state.js'
 import type { Ports } from '../ports.js'
 import type { Slab } from '../slab.js'
 import type { Endpoint, MemberReport, Stats } from '../types.js'
+import { countDrop, noteSource } from '../view/counters.js'
 import { isSame } from '../wire/endpoints.js'
 import { lengthOf } from '../wire/header.js'
+import { isSealed } from '../wire/sealed.js'
 import { Journal } from './journal.js'
 
 /** A shorter suspension of the host does not matter: every timeout is longer. */
@@ -22,6 +24,8 @@ export interface DriverSink {
   event(event: EngineEvent): void
   /** A port reports a failure. */
   failed(error: Error): void
+  /** A sealed datagram has arrived, although this member has no secret. */
+  sealedReceived?(bytes: Uint8Array, from: Endpoint): void
   /** The disk of the log is full, or has room again. */
   diskFull(isFull: boolean): void
   /** The log cannot be written any more. A member that forgets its votes can harm the group, so it ends now. */
@@ -184,7 +188,13 @@ export class Driver {
     this.#wake()
   }
 
-  stats(): Stats {
+  /** Counts a packet that the port has dropped. */
+  dropped(cause: string, from: Endpoint): void {
+    countDrop(this.#engine.counters, cause)
+    noteSource(this.#engine.counters, from, 1)
+  }
+
+  stats(): Omit<Stats, 'sealed'> {
     const { counters } = this.#engine
     const { dropped, droppedFrom } = counters
     return { ...counters, dropped: { ...dropped }, droppedFrom: { ...droppedFrom }, path: this.#ports.network.path }
@@ -209,6 +219,7 @@ export class Driver {
 
   #receive(bytes: Uint8Array, from: Endpoint, slab: Slab | undefined): void {
     if (this.#isClosed) return
+    if (isSealed(bytes, 0)) this.#sink.sealedReceived?.(bytes, from)
     this.#engine.receive(bytes, from, this.#ports.clock.now(), slab)
     if (this.#engine.isTurnDue) this.#endTurn()
     else this.#wake()

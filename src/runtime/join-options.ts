@@ -1,4 +1,5 @@
 import type { Logger } from 'pino'
+import type { Plaintext, Secret } from '../seal/keyring.js'
 import type { Endpoint, GroupState, Order } from '../types.js'
 import type { ByzantineOptions } from './byzantine-options.js'
 import type { Waiting } from './wait-monitor.js'
@@ -51,6 +52,13 @@ export interface JoinOptions {
    * addresses, and is looked up again while the member is alone. One running member among them is enough.
    */
   peers?: string | readonly (string | Endpoint)[] | undefined
+  /**
+   * Closes the group: every packet is encrypted and authenticated. Create one with `tutti key --secret`. In a list, the first secret
+   * seals and all of them open. Default: none, so anyone on the network can join.
+   */
+  secret?: Secret | readonly Secret[] | undefined
+  /** Only while closing a running group: set 'send' at all members, then 'accept', then remove it. Until then the group is open. */
+  plaintext?: Plaintext | undefined
   /** Default order of this member's messages. Default 'fifo'. */
   order?: Order | undefined
   /** Whether this member's messages are safe by default. Default false. */

@@ -4,6 +4,7 @@ import { MEMBERS_MAX as BYZANTINE_MEMBERS_MAX } from '../byzantine/roster.js'
 import type { EngineConfig, Memory } from '../engine/engine.js'
 import { TuttiError } from '../errors.js'
 import type { Ports } from '../ports.js'
+import { checkKeyring, type Keyring } from '../seal/keyring.js'
 import type { Endpoint, GroupState, Order } from '../types.js'
 import { hash32 } from '../wire/checksum.js'
 import { FEATURES } from '../wire/features.js'
@@ -16,6 +17,7 @@ import {
 } from '../wire/limits.js'
 import { ORDERS } from '../wire/order.js'
 import type { Role } from '../wire/profile.js'
+import { SEAL_BYTES } from '../wire/sealed.js'
 import type { GroupRules } from '../wire/view-codec.js'
 import { type CheckedByzantineOptions, untrusted } from './byzantine-options.js'
 import type { JoinOptions, LogOptions } from './join-options.js'
@@ -56,6 +58,7 @@ export interface CheckedOptions {
   readonly state: GroupState | undefined
   readonly log: CheckedLogOptions | undefined
   readonly byzantine: CheckedByzantineOptions | undefined
+  readonly keyring: Keyring | undefined
   readonly waiting: ((waiting: Waiting) => void) | undefined
   readonly logger: Logger | undefined
   readonly signal: AbortSignal | undefined
@@ -77,11 +80,12 @@ const KNOWN = new Set([
     'witness',
     'voter',
     'byzantine',
+    'secret',
+    'plaintext',
   ],
   ...['payloadChecksum', 'trains', 'faults', 'seed', 'limits', 'logger', 'signal'],
 ])
 const KNOWN_LIMITS = new Set(['messageBytesMax', 'windowBytesMax', 'waitingSendsMax', 'heldBytesMax'])
-const LATER = new Set(['secret'])
 
 /**
  * Checks the options, and reads each one once.
@@ -103,6 +107,8 @@ export function checkOptions(
     order = options.byzantine ? 'total' : 'fifo',
     partition = 'majority',
     limits = {},
+    secret,
+    plaintext,
   } = options
   checkName('name', name)
   checkKeys('limits', limits, KNOWN_LIMITS)
@@ -142,10 +148,17 @@ export function checkOptions(
     state: stateOf(options),
     log: logOf(options),
     byzantine: byzantineOf(options),
+    keyring: secret === undefined && plaintext === undefined ? undefined : checkKeyring(group, secret, plaintext),
     waiting: listener('waiting', options.waiting),
     logger: logger(options.logger),
     signal: signal(options.signal),
   }
+}
+
+/** @throws TuttiError if the seal would leave less than the smallest packet */
+export function checkRoomForSeal({ keyring, packetBytes }: CheckedOptions, { network }: Ports): void {
+  const bytes = Math.min(packetBytes, network.packetBytes)
+  if (keyring) whole('with a secret, packetBytes', bytes, PACKET_BYTES_MIN + SEAL_BYTES, TRAIN_BYTES_MAX)
 }
 
 /** The configuration of the engine, from a member's options and its ports. */
@@ -160,7 +173,7 @@ export function engineConfigOf(
     group,
     name,
     endpoint,
-    packetBytes: Math.min(options.packetBytes, network.packetBytes),
+    packetBytes: Math.min(options.packetBytes, network.packetBytes) - (options.keyring ? SEAL_BYTES : 0),
     receiveBufferBytes,
     checkBodies: payloadChecksum,
     messageBytesMax,
@@ -243,7 +256,6 @@ export function checkKeys(what: string, given: unknown, known: ReadonlySet<strin
   const prefix = what === 'options' ? '' : `${what}.`
   // Without `Object.keys`, which would allocate an array for each message.
   for (const key in given) {
-    if (LATER.has(key)) throw unsupported(`the option ${key}`)
     if (!known.has(key)) throw wrong(`unknown option ${prefix}${key}; known are ${[...known].join(', ')}`)
   }
 }
@@ -406,8 +418,4 @@ function show(value: unknown): string {
 
 function wrong(message: string): TuttiError {
   return new TuttiError('ERR_TUTTI_OPTION', message)
-}
-
-export function unsupported(what: string): TuttiError {
-  return new TuttiError('ERR_TUTTI_UNSUPPORTED', `this release does not have ${what} yet`)
 }

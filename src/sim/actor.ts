@@ -5,6 +5,7 @@ import type { Group } from '../group/group.js'
 import type { JoinOptions } from '../runtime/join-options.js'
 import type { View } from '../types.js'
 import { Replicator } from './replicator.js'
+import { joinRotating } from './rotation.js'
 import type { Schedule, ScheduledMember, ScheduledMessage } from './schedule.js'
 import type { Simulation } from './simulation.js'
 import type { ScheduledReplica } from './state-plan.js'
@@ -213,7 +214,8 @@ export class Actor {
 
   async #join(tally: Tally | undefined): Promise<Group> {
     try {
-      return await this.#sim.join(GROUP, { ...this.#options, state: tally })
+      const options = { ...this.#options, state: tally }
+      return await (this.#schedule.sealed ? joinRotating(this.#sim, GROUP, options) : this.#sim.join(GROUP, options))
     } catch (error) {
       if (this.doing === 'join') this.#restartWithoutState(error as TuttiError)
       throw error

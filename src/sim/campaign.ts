@@ -55,5 +55,9 @@ export function replayOf(seed: number, options: ScheduleOptions = {}): string {
   const faults = typeof options.faults === 'object' ? options.faults.join(',') : options.faults
   const flags = { members, seconds, messages, faults, orders: orders?.join(',') }
   const given = Object.entries(flags).filter(([, value]) => value !== undefined)
-  return [`tutti sim --seed ${seed}`, ...given.map(([name, value]) => `--${name} ${value}`)].join(' ')
+  return [
+    `tutti sim --seed ${seed}`,
+    ...given.map(([name, value]) => `--${name} ${value}`),
+    ...(options.sealed ? ['--sealed'] : []),
+  ].join(' ')
 }

@@ -1,11 +1,12 @@
 import type { Endpoint } from '../types.js'
 import { HEADER_BYTES, lengthOf, readU32, seal, writeU32 } from '../wire/header.js'
+import { isSealed } from '../wire/sealed.js'
 import type { SeededRandom } from './random.js'
 
 /** The outsider's own endpoint. It cannot forge source addresses. */
 const ENDPOINT: Endpoint = { address: '10.9.9.9', port: 9 }
 const CAPTURED_MAX = 500
-/** Offsets of the fields that it changes: tag of the view, number, number up to which all members hold the stream. */
+/** Offsets of the fields that it changes: tag of the view, number, number up to which all members hold the stream. If sealed: counter and session. */
 const FIELDS = [8, 16, 20]
 
 /** A process that has joined the multicast group, but no view. It captures packets, and sends them again, some with changed fields. */
@@ -33,7 +34,7 @@ export class Outsider {
     if (this.#random.chance(0.5)) return packet
     const at = this.#random.pick(FIELDS)
     writeU32(packet, at, readU32(packet, at) + this.#random.below(5) - 2)
-    seal(packet, 0, packet.length)
+    if (!isSealed(packet, 0)) seal(packet, 0, packet.length)
     return packet
   }
 }

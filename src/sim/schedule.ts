@@ -19,6 +19,8 @@ export interface Schedule {
   /** Undefined: the members' applications have no state. */
   readonly state: ScheduledState | undefined
   readonly replicas: readonly ScheduledReplica[]
+  /** See `ScheduleOptions`. */
+  readonly sealed?: boolean
 }
 
 export interface ScheduledMember {
@@ -52,6 +54,8 @@ export interface ScheduleOptions {
   readonly faults?: number | readonly FaultKind[]
   /** Order classes of the messages. Default: all. Some seeds use only one of them. */
   readonly orders?: readonly Order[]
+  /** The members have a secret, and rotate it every three seconds. Default: false. */
+  readonly sealed?: boolean
 }
 
 /** The longest duration of a burst. */
@@ -86,6 +90,7 @@ export function scheduleOf(seed: number, options: ScheduleOptions = {}): Schedul
     faults,
     windowBytesMax: random.chance(0.3) ? 16_384 * (1 + random.below(4)) : undefined,
     payloadChecksum: random.chance(0.1) || faults.some(fault => fault.kind === 'corrupt'),
+    sealed: options.sealed,
     state: stateOf(states),
     replicas: replicasOf(names, durationMs, states),
   }

@@ -5,6 +5,7 @@ import type { Conditions, Way } from './conditions.js'
 import type { SeededRandom } from './random.js'
 import type { Packet } from './receive-buffer.js'
 import type { RunDigest } from './run-digest.js'
+import { SimCipher } from './sim-cipher.js'
 import type { SimProcess } from './sim-process.js'
 import { Act, type SimWorld } from './sim-world.js'
 import { StepWatches } from './step-watches.js'
@@ -45,7 +46,7 @@ export class SimNetwork {
   readonly #dead = new Set<string>()
   readonly watches = new StepWatches()
   /** Called for everything that leaves a port. */
-  onTransmit: (from: SimNetworkPort, bytes: Uint8Array) => void = () => {}
+  onTransmit: (from: SimNetworkPort, bytes: Uint8Array, plain: Uint8Array) => void = () => {}
   #opened = 0
 
   constructor(
@@ -152,8 +153,9 @@ export class SimNetwork {
     this.#digest.number(from.endpoint.port)
     const sent = bytes.subarray(offset, offset + length)
     this.#digest.bytes(sent)
-    this.onTransmit(from, sent)
-    const isWatched = this.watches.see(from, sent)
+    const plain = from.cipher.plainOf(sent)
+    this.onTransmit(from, sent, plain)
+    const isWatched = this.watches.see(from, plain)
     const leavesMs = Math.max(this.#world.nowMs, from.leftMs)
     from.leftMs = leavesMs + length / bytesPerMs
     for (const port of to) {
@@ -263,6 +265,7 @@ export class SimNetworkPort implements NetworkPort {
   readonly receiveBufferBytes: number
   readonly path: 'trains' | 'datagrams'
   readonly process: SimProcess
+  readonly cipher: SimCipher
   readonly group: Set<SimNetworkPort>
   /** When the interface has sent everything handed to it so far. */
   leftMs = 0
@@ -274,6 +277,7 @@ export class SimNetworkPort implements NetworkPort {
   constructor(network: SimNetwork, process: SimProcess, endpoint: Endpoint, group: Set<SimNetworkPort>) {
     this.#network = network
     this.process = process
+    this.cipher = new SimCipher(process.random)
     this.endpoint = endpoint
     this.group = group
     this.path = process.path

@@ -92,11 +92,11 @@ export class Simulation {
     this.#disks = new Disks(this, seed)
     const network = { latencyMs, bytesPerMs, packetBytes, receiveBufferBytes }
     this.#network = new SimNetwork(network, this.#world, this.#random.fork(), this.#conditions, this.#digest)
-    this.#network.onTransmit = (from, bytes) => {
+    this.#network.onTransmit = (from, bytes, plain) => {
       this.#outsider?.capture(bytes)
       const { tap, recorder, audit } = this.#lifeOf.get(from)!
-      if (audit !== undefined) return audit.transmitted(bytes)
-      for (const event of tap.read(bytes)) recorder.agreement(event)
+      if (audit !== undefined) return audit.transmitted(plain)
+      for (const event of tap.read(plain)) recorder.agreement(event)
     }
   }
 
@@ -176,7 +176,7 @@ export class Simulation {
       audit?.joined(opened)
       return recorder.attach(opened)
     }
-    return { ports: { network: port, clock: process.clock, random, signatures }, attach }
+    return { ports: { network: port, clock: process.clock, random, signatures, cipher: port.cipher }, attach }
   }
 
   /** Lets simulated time pass. */

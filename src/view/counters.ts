@@ -1,7 +1,7 @@
 import type { Endpoint, Stats } from '../types.js'
 
-/** The counters of the engine. The driver adds `path`, which only it knows. */
-export type Counters = Omit<Stats, 'path'>
+/** The counters of the engine. Only the ports know `path` and `sealed`. */
+export type Counters = Omit<Stats, 'path' | 'sealed'>
 
 export function newCounters(): Counters {
   return {

@@ -42,6 +42,8 @@ export interface EngineConfig {
   readonly timeOfDayMs: () => number
   /** Returns 32 random bits as an unsigned integer. */
   readonly random: () => number
+  /** For this member's reports. */
+  readonly isSealed?: () => boolean
 }
 
 /** The parts that all streams of one member share, in every view. */

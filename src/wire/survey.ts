@@ -64,6 +64,7 @@ export function encodeReport(report: MemberReport, nonce: number, bytesMax: numb
     voter,
     ...counters,
   }
+  if (report.sealed) surveyed.sealed = true
   if (waiting !== null) surveyed.reason = waiting.reason
   if (place !== null) {
     const { lineage, view, size, rank, leader } = place
@@ -95,6 +96,7 @@ function decodeReport(surveyed: tutti.Surveyed.$Properties, endpoint: Endpoint):
     endpoint: { address: endpoint.address, port: endpoint.port },
     version: surveyed.version || UNREPORTED_VERSION,
     voter: surveyed.voter ?? null,
+    ...(surveyed.sealed && { sealed: true }),
     atMs: now ?? 0,
     place,
     waiting: reason ? { reason, members: waiting ?? [] } : null,

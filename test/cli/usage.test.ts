@@ -72,7 +72,7 @@ describe('usage', () => {
     ['draw', /missing required argument/],
     ['draw party --http-port 70000', /at most 65535/],
     ['bench --members 1', /2 to 32/],
-    ['bench w9', /w0, w1, w2, w3, w4, w5, w6/],
+    ['bench w99', /w0, w1, w2, w3, w4, w5, w6/],
     ['bench --loss 80', /0 to 50/],
     ['bench --loss few', /whole number/],
     ['bench --samples 0', /at least 1/],
@@ -106,7 +106,7 @@ describe('usage', () => {
     ['--faults loss=2', /ERR_TUTTI_OPTION/],
     ['--partition both', /ERR_TUTTI_OPTION/],
     ['--sync always', /--sync needs --log/],
-    ['--secret-file file', /ERR_TUTTI_UNSUPPORTED/],
+    ['--secret-file file', /readable text file/],
   ]
   it.concurrent.each(refused)('tutti pipe orders %s: exit code 2', async (options, message) => {
     const { code, stderr } = await runTutti(['pipe', 'orders', ...options.split(' ')])

@@ -92,12 +92,16 @@ describe('a wrong name is refused', () => {
   })
 })
 
-describe('an option that this release does not support is refused, never ignored', () => {
-  test.each<[names: string, options: unknown]>([['secret', { secret: 'x' }]])('%s', async (names, options) => {
-    const error = await refusal('orders', options)
-    expect(error.code).toBe('ERR_TUTTI_UNSUPPORTED')
-    expect(error.message).toContain(names)
-  })
+test.each<object>([
+  ...['', ' '.repeat(20), 'hunter2', [], ['long enough to be a secret', 'hunter2'], new Uint8Array(15), null, 7].map(
+    secret => ({ secret }),
+  ),
+  { plaintext: 'send' },
+])('a bad secret is refused without being quoted: %o', async options => {
+  const { code, message } = await refusal('orders', options)
+  expect(code).toBe('ERR_TUTTI_OPTION')
+  expect(message).toContain('tutti key --secret')
+  expect(message).not.toMatch(/hunter2|long enough/)
 })
 
 test.each<[JoinOptions['peers'], string]>([

@@ -8,10 +8,11 @@ import { version } from '../version.js'
 import { byzantineTable } from './byzantine.js'
 import { failoverTable } from './failover.js'
 import { type BenchFlags, runWorkloads, WORKLOADS, type Workload } from './run.js'
+import { sealingTable } from './sealing.js'
 import { latencyTable, logTable, lossTable, programTable, throughputTable, transactionTable } from './tables.js'
 
 const WORDS =
-  'w0: ordinary programs, w1: throughput, w2: by order, w3: latency, w4: failover and joins, w5: goodput under loss, w6: message logs, w7: transactions, w8: Byzantine mode'
+  'w0: ordinary programs, w1: throughput, w2: by order, w3: latency, w4: failover and joins, w5: goodput under loss, w6: message logs, w7: transactions, w8: Byzantine mode, w9: closed groups'
 
 export function benchCommand(): Command {
   return new Command('bench')
@@ -19,7 +20,7 @@ export function benchCommand(): Command {
     .addArgument(new Argument('[workloads...]', WORDS).choices(WORKLOADS).default(WORKLOADS, 'all'))
     .option(
       '--sizes <bytes>',
-      'message sizes, comma-separated (default: 100,1000 in w0; 100,1000,8000 in w1, w2; 1000 in w6)',
+      'message sizes, comma-separated (default: 100,1000 in w0; 100,1000,8000 in w1, w2; 1000 in w6, w9)',
       sizesOf,
     )
     .option('--loss <percents>', 'packet loss in w5, in percent, comma-separated', lossesOf, [0, 1, 5, 10])
@@ -66,6 +67,8 @@ W7: transactions with each commit protocol, interleaved with map.set: always
 W8: the Byzantine mode with 1,000 bytes, compared with total order; with a
     faulty member whose key runs in two processes; and the pause after the
     primary is killed. --members is rounded down to 4, 7, 10 ...
+W9: FIFO order with a secret, compared with an open group; with koffi and
+    without it.
 
 Examples:
   tutti bench w0 --sizes 1000 --seconds 1 --repetitions 1
@@ -96,6 +99,7 @@ function tablesOf({
   logs,
   transactions,
   byzantine,
+  sealing,
 }: BenchReport): string[] {
   const tables: string[] = []
   if (programs.length > 0) tables.push(programTable(programs))
@@ -106,6 +110,7 @@ function tablesOf({
   if (logs !== undefined) tables.push(logTable(logs))
   if (transactions !== undefined) tables.push(transactionTable(transactions))
   if (byzantine !== undefined) tables.push(byzantineTable(byzantine))
+  if (sealing !== undefined) tables.push(sealingTable(sealing))
   return tables
 }
 

@@ -16,6 +16,8 @@ import {
   runW5,
   runW6,
   runW7,
+  runW9,
+  type SealingResult,
   type TransactionResult,
   type W1Options,
   type WorkloadResult,
@@ -25,7 +27,7 @@ import { thousands } from '../columns.js'
 import { byzantine } from './byzantine.js'
 import { Progress } from './progress.js'
 
-export const WORKLOADS = ['w0', 'w1', 'w2', 'w3', 'w4', 'w5', 'w6', 'w7', 'w8'] as const
+export const WORKLOADS = ['w0', 'w1', 'w2', 'w3', 'w4', 'w5', 'w6', 'w7', 'w8', 'w9'] as const
 export type Workload = (typeof WORKLOADS)[number]
 
 export interface BenchFlags {
@@ -62,6 +64,8 @@ const LOSS_ORDERS = 2
 const LOG_BYTES = 1000
 const LOG_LEVELS = 4
 const W7_RUNS = 4
+const W9_RUNS = 4
+const SEALED_BYTES = 1000
 
 /** Runs workloads in the order of their numbers. */
 export async function runWorkloads(workloads: readonly Workload[], flags: BenchFlags): Promise<BenchReport> {
@@ -76,6 +80,7 @@ export async function runWorkloads(workloads: readonly Workload[], flags: BenchF
   if (workloads.includes('w7')) report.transactions = await transactions(flags)
   if (workloads.includes('w8'))
     report.byzantine = await byzantine({ repetitions: REPETITIONS, ...flags, warmUpSeconds: warmUpOf(flags) })
+  if (workloads.includes('w9')) report.sealing = await sealing(flags)
   return report
 }
 
@@ -187,6 +192,16 @@ async function transactions(flags: BenchFlags): Promise<TransactionResult[]> {
   const progress = new Progress('W7', runs, secondsOf(W7_RUNS, flags) + (runs - W7_RUNS) * (seconds + 1))
   const onRun = (subject: string, perSecond: number) => progress.step(`W7, ${subject}: ${thousands(perSecond)} calls/s`)
   const results = await runW7({ seconds, warmUpSeconds: warmUpOf(flags), repetitions, onRun })
+  progress.end()
+  return results
+}
+
+async function sealing(flags: BenchFlags): Promise<SealingResult[]> {
+  const { sizes = [SEALED_BYTES], members, repetitions = REPETITIONS } = flags
+  const runs = sizes.length * repetitions * W9_RUNS
+  const progress = new Progress('W9', runs, secondsOf(runs, flags))
+  const results: SealingResult[] = []
+  for (const bytes of sizes) results.push(...(await runW9({ ...optionsOf(flags, 'W9', bytes, progress), members })))
   progress.end()
   return results
 }

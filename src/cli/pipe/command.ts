@@ -18,14 +18,10 @@ interface PipeFlags extends MemberFlags {
   readonly log?: string
   readonly sync?: string
   readonly state?: boolean
-  readonly secretFile?: string
 }
 
 /** How long the process waits for a reader that reads nothing, after this member has left. */
 const READ_MS_MAX = 4_500
-
-/** Options that are specified, but not in this release. They are refused with their own error. */
-const LATER_FLAGS = { secretFile: '--secret-file' } as const
 
 export function pipeCommand(): Command {
   const command = new Command('pipe')
@@ -52,7 +48,6 @@ docs/reference/pipe.md describes every field.`,
     .option('--stay', 'stay in the group after the end of standard input')
     .option('--faults <spec>', 'injected faults for received packets: loss=0.1,duplicate=0.01,delay=5..20ms')
     .option('--seed <n>', 'seed from which the faults are drawn', wholeNumber)
-    .addOption(command.createOption('--secret-file <file>').hideHelp())
   for (const extension of EXTENSIONS) extension.addOptions?.(command)
   return command.action(runPipe)
 }
@@ -84,9 +79,6 @@ function unwritten(error: NodeJS.ErrnoException): TuttiError {
 }
 
 function pipeOptionsOf(flags: PipeFlags, output: EventOutput): JoinOptions {
-  for (const [key, flag] of Object.entries(LATER_FLAGS)) {
-    if (key in flags) throw new TuttiError('ERR_TUTTI_UNSUPPORTED', `this release does not have the option ${flag} yet`)
-  }
   const { order, expect, partition, faults, seed, log: dir, sync } = flags
   if (sync !== undefined && dir === undefined) throw new TuttiError('ERR_TUTTI_OPTION', '--sync needs --log')
   // `join` checks the level.

@@ -23,13 +23,20 @@ export function linesOf({ group, views, outside, waits }: Overview): string[] {
     return wrapped(`No member of ${printable(group)} answers. \`tutti probe\` tests the network.`)
   }
   const sizes = views.map(({ id, members }) => `${members.length} member${members.length > 1 ? 's' : ''} in view ${id}`)
-  const heading = `${printable(group)}: ${[...sizes, 'rates per second'].join(', ')}`
   const tables = [...views.map(({ members }) => members), outside].filter(({ length }) => length > 0)
+  const heading = `${printable(group)}: ${[...sizes, ...sealingOf(tables.flat()), 'rates per second'].join(', ')}`
   return [
     heading,
     ...waits.flatMap(noticeOf),
     ...tables.flatMap(members => ['', ...tableOf(members), '', ...identitiesOf(members)]),
   ]
+}
+
+function sealingOf(members: readonly MemberOverview[]): string[] {
+  const reports = members.flatMap(({ report }) => report ?? [])
+  const count = reports.filter(({ sealed }) => sealed).length
+  if (count === 0) return []
+  return [count === reports.length ? 'sealed' : `only ${count} sealed`]
 }
 
 function noticeOf({ members, waiting, problem, remedy }: Wait): string[] {

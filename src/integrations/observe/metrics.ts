@@ -21,7 +21,7 @@ interface Value {
 
 /** The names of the counters, with their descriptions. `droppedPackets` is the sum of `dropped`. */
 const COUNTERS: Record<
-  Exclude<keyof Stats, 'dropped' | 'droppedPackets' | 'droppedFrom' | 'path'>,
+  Exclude<keyof Stats, 'dropped' | 'droppedPackets' | 'droppedFrom' | 'path' | 'sealed'>,
   [string, string]
 > = {
   messagesIn: ['messages_delivered', 'Messages that this member has delivered, its own included'],

@@ -4,6 +4,7 @@ import { commitMutants } from './commit-mutants.mjs'
 import { groupMutants } from './group-mutants.mjs'
 import { logMutants } from './log-mutants.mjs'
 import { orderMutants } from './order-mutants.mjs'
+import { sealMutants } from './seal-mutants.mjs'
 import { stateMutants } from './state-mutants.mjs'
 import { viewMutants } from './view-mutants.mjs'
 
@@ -20,6 +21,7 @@ export const mutants = [
   ...stateMutants,
   ...callMutants,
   ...commitMutants,
+  ...sealMutants,
   {
     name: 'forgets which packets it has received',
     file: 'src/multicast/receive-window.ts',

@@ -1,0 +1,111 @@
+// `createCipheriv` spends most of its time on the objects that it creates for each packet. This cipher calls the OpenSSL
+// inside Node.js directly, and reuses two contexts.
+import { invariant } from '../errors.js'
+import type { CipherPort } from '../ports.js'
+import { portableCipher } from '../seal/cipher.js'
+import { HEADER_BYTES } from '../wire/header.js'
+import { SEAL_BYTES, TAG_BYTES } from '../wire/sealed.js'
+
+const GET_TAG = 0x10
+const SET_TAG = 0x11
+
+type Koffi = typeof import('koffi').default
+type Call = (...args: number[]) => number
+
+let loading: Promise<CipherPort> | undefined
+
+/** The native cipher if it is available and agrees with the portable one, else the portable one. */
+export function loadCipher(): Promise<CipherPort> {
+  loading ??= load()
+  return loading
+}
+
+async function load(): Promise<CipherPort> {
+  if (process.platform !== 'linux') return portableCipher
+  try {
+    const cipher = nativeCipher((await import('koffi')).default)
+    return agrees(cipher) ? cipher : portableCipher
+  } catch {
+    return portableCipher // koffi is not installed, or this build of Node.js does not export OpenSSL
+  }
+}
+
+/** Whether a cipher seals like the portable one, opens the result, and rejects a wrong tag. */
+export function agrees(cipher: CipherPort): boolean {
+  return [1, 32, 1_353].every(length => {
+    const [key, plain, sealed] = [16, length, length + SEAL_BYTES].map(
+      n => new Uint8Array(portableCipher.randomBytes(n)),
+    )
+    const expected = sealed.slice()
+    const opened = new Uint8Array(length)
+    portableCipher.seal(key, plain, 0, length, expected, 0)
+    cipher.seal(key, plain, 0, length, sealed, 0)
+    if (Buffer.compare(sealed, expected) !== 0) return false
+    if (!cipher.open(key, opened, 0, length, sealed, 0) || Buffer.compare(opened, plain) !== 0) return false
+    sealed[sealed.length - 1] ^= 1
+    return !cipher.open(key, opened, 0, length, sealed, 0)
+  })
+}
+
+/** The address of the array that was used last. It keeps that array alive, and looks the address up once per train. */
+class Pin {
+  bytes: Uint8Array | undefined
+  readonly #koffi: Koffi
+  #address = 0
+
+  constructor(koffi: Koffi) {
+    this.#koffi = koffi
+  }
+
+  at(bytes: Uint8Array, at: number, length: number): number {
+    invariant(at >= 0 && length > 0 && at + length <= bytes.length, 'native code stays within an array')
+    if (bytes !== this.bytes) {
+      // Reading `buffer` takes a small array off V8's heap, where the collector would move it.
+      this.#address = Number(this.#koffi.address(bytes.buffer)) + bytes.byteOffset
+      this.bytes = bytes
+    }
+    return this.#address + at
+  }
+}
+
+function nativeCipher(koffi: Koffi): CipherPort {
+  const lib = koffi.load(null)
+  const create: Call = lib.func('uintptr_t EVP_CIPHER_CTX_new()')
+  const aes: Call = lib.func('uintptr_t EVP_aes_128_gcm()')
+  const init: Call = lib.func('int EVP_CipherInit_ex(uintptr_t, uintptr_t, uintptr_t, uintptr_t, uintptr_t, int)')
+  const update: Call = lib.func('int EVP_CipherUpdate(uintptr_t, uintptr_t, uintptr_t, uintptr_t, int)')
+  const final: Call = lib.func('int EVP_CipherFinal_ex(uintptr_t, uintptr_t, uintptr_t)')
+  const control: Call = lib.func('int EVP_CIPHER_CTX_ctrl(uintptr_t, int, int, uintptr_t)')
+
+  const direction = (encrypts: 0 | 1): CipherPort['open'] => {
+    const context = create()
+    invariant(context !== 0 && init(context, aes(), 0, 0, 0, encrypts) === 1, 'OpenSSL has AES-128-GCM')
+    const [keyPin, plainPin, sealedPin, countPin] = Array.from({ length: 4 }, () => new Pin(koffi))
+    const countBytes = new Uint8Array(4)
+    return (key, plain, plainAt, length, sealed, at) => {
+      const header = sealedPin.at(sealed, at, length + SEAL_BYTES)
+      const body = header + HEADER_BYTES
+      const text = plainPin.at(plain, plainAt, length)
+      const count = countPin.at(countBytes, 0, 4)
+      invariant(
+        init(context, 0, 0, key === keyPin.bytes ? 0 : keyPin.at(key, 0, 16), header, encrypts) === 1,
+        'OpenSSL takes the key and the nonce',
+      )
+      return encrypts
+        ? update(context, body, count, text, length) === 1 &&
+            final(context, body, count) === 1 &&
+            control(context, GET_TAG, TAG_BYTES, body + length) === 1
+        : update(context, text, count, body, length) === 1 &&
+            control(context, SET_TAG, TAG_BYTES, body + length) === 1 &&
+            final(context, text, count) === 1
+    }
+  }
+
+  const encrypt = direction(1)
+  return {
+    randomBytes: portableCipher.randomBytes,
+    seal: (key, plain, plainAt, length, sealed, at) =>
+      invariant(encrypt(key, plain, plainAt, length, sealed, at), 'OpenSSL seals a packet'),
+    open: direction(0),
+  }
+}

@@ -1,0 +1,27 @@
+const WORDS = 256
+
+/** Remembers which of the last 8,192 counters have arrived, in a ring of words (RFC 6479). */
+export class ReplayWindow {
+  readonly #seen = new Int32Array(WORDS)
+  readonly #floor: number
+  #topWord = 0
+
+  /** @param floor  the lowest counter that it accepts */
+  constructor(floor: number) {
+    this.#floor = floor
+  }
+
+  isFresh(counter: number): boolean {
+    const word = counter >>> 5
+    if (counter < this.#floor || word <= this.#topWord - WORDS) return false
+    return word > this.#topWord || (this.#seen[word % WORDS] & (1 << counter)) === 0
+  }
+
+  /** Call it only for a fresh and authentic packet. */
+  add(counter: number): void {
+    const word = counter >>> 5
+    for (let next = Math.max(this.#topWord, word - WORDS) + 1; next <= word; next++) this.#seen[next % WORDS] = 0
+    if (word > this.#topWord) this.#topWord = word
+    this.#seen[word % WORDS] |= 1 << counter
+  }
+}

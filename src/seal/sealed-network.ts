@@ -1,0 +1,326 @@
+import type { CipherPort, ClockPort, NetworkHandler, NetworkPort } from '../ports.js'
+import { SlabPool } from '../slab.js'
+import type { Endpoint } from '../types.js'
+import { keyOf } from '../wire/endpoints.js'
+import { groupTagOf, HEADER_BYTES, judge, kindOf, lengthOf, OK, readU32, versionOf, writeU32 } from '../wire/header.js'
+import { TRAIN_BYTES_MAX } from '../wire/limits.js'
+import {
+  CHALLENGE,
+  counterOf,
+  EPOCH_ID_BYTES,
+  epochIdOf,
+  isSealed,
+  isSearch,
+  NOTICE,
+  PACKET,
+  PROBE,
+  RESPONSE,
+  SEAL_BYTES,
+  SEALED_VERSION,
+  SEARCH,
+  SESSION_BYTES,
+  sealedTagOf,
+  secretIdOf,
+  writeSealedHeader,
+} from '../wire/sealed.js'
+import { portableCipher } from './cipher.js'
+import type { Keyring } from './keyring.js'
+import type { Mismatch, Mismatches } from './mismatches.js'
+import { type Held, Sender, TOKEN_BYTES } from './sender.js'
+import { Senders } from './senders.js'
+import { Session } from './session.js'
+
+const SLAB_BYTES = 262_144
+const SLABS_MAX = 64
+const CHALLENGE_BYTES = TOKEN_BYTES + EPOCH_ID_BYTES
+const RESPONSE_BYTES = TOKEN_BYTES + 4
+/** In each period, this many endpoints get one notice. */
+const NOTICE_MS = 250
+const NOTICES_MAX = 16
+/** Drops the rest of a datagram, so that a forged one costs one key derivation and not hundreds. */
+const STOP = -1
+
+export interface SealOptions {
+  readonly group: string
+  /** The group tag of plain packets, if it is not the usual one. */
+  readonly plainTag?: number
+  readonly keyring: Keyring
+  readonly cipher?: CipherPort
+  readonly clock: Pick<ClockPort, 'now'>
+  readonly mismatches: Mismatches
+  dropped?(cause: string, from: Endpoint): void
+}
+
+/**
+ * A network port that encrypts and authenticates each packet, and passes on only fresh packets of live senders. Trains stay
+ * trains. It needs no timer: each further packet of an unproven sender repeats the challenge. See proto/sealing.md.
+ */
+export class SealedNetwork implements NetworkPort {
+  readonly #network: NetworkPort
+  readonly #options: SealOptions
+  readonly #cipher: CipherPort
+  readonly #groupTag: number
+  readonly #session: Session
+  readonly #senders = new Senders()
+  readonly #scratch = new Uint8Array(65_536)
+  /** Opened packets lie side by side in a slab, up to `#filled`. */
+  readonly #pool = new SlabPool(SLAB_BYTES, SLABS_MAX, bytes => new Uint8Array(bytes))
+  #slab = this.#pool.take()
+  #filled = 0
+  readonly #released: Held[] = []
+  readonly #notified = new Set<string>()
+  #notifiedUntilMs = Number.NEGATIVE_INFINITY
+  #keyring: Keyring
+  #handler: NetworkHandler | undefined
+
+  constructor(network: NetworkPort, options: SealOptions) {
+    this.#network = network
+    this.#options = options
+    this.#cipher = options.cipher ?? portableCipher
+    this.#keyring = options.keyring
+    this.#groupTag = sealedTagOf(options.group)
+    this.#session = new Session(this.#cipher, this.#groupTag, options.keyring.secrets[0])
+  }
+
+  get endpoint(): Endpoint {
+    return this.#network.endpoint
+  }
+
+  get packetBytes(): number {
+    return this.#network.packetBytes - SEAL_BYTES
+  }
+
+  get receiveBufferBytes(): number {
+    return this.#network.receiveBufferBytes
+  }
+
+  get path(): 'trains' | 'datagrams' {
+    return this.#network.path
+  }
+
+  /** Whether it sends and accepts sealed packets only. */
+  get isSealed(): boolean {
+    return this.#keyring.plaintext === undefined
+  }
+
+  rekey(keyring: Keyring): void {
+    this.#keyring = keyring
+    this.#session.rekey(keyring.secrets[0])
+    this.#senders.retain(keyring.secrets)
+  }
+
+  start(handler: NetworkHandler): void {
+    this.#handler = handler
+    this.#network.start({
+      datagram: (bytes, from, isMulticast) => {
+        this.#receive(bytes, from, isMulticast)
+        if (this.#released.length === 0) return
+        for (const held of this.#released.splice(0)) this.#receive(held.bytes, held.from, held.isMulticast)
+      },
+      isAuthentic: bytes => !this.isSealed || this.#isAuthentic(bytes),
+      failed: error => handler.failed(error),
+      overflowed: datagrams => handler.overflowed(datagrams),
+      refused: endpoint => handler.refused(endpoint),
+      moved: endpoint => handler.moved?.(endpoint),
+    })
+  }
+
+  multicast(bytes: Uint8Array, offset: number, length: number, packetBytes = this.packetBytes): void {
+    if (this.#keyring.plaintext === 'send') this.#network.multicast(bytes, offset, length, packetBytes)
+    else this.#send(null, isSearch(bytes, offset, length) ? SEARCH : PACKET, bytes, offset, length, packetBytes)
+  }
+
+  unicast(to: Endpoint, bytes: Uint8Array, offset: number, length: number, packetBytes = this.packetBytes): void {
+    if (this.#keyring.plaintext === 'send') this.#network.unicast(to, bytes, offset, length, packetBytes)
+    else this.#send(to, PACKET, bytes, offset, length, packetBytes)
+  }
+
+  probe(to: Endpoint, bytes: Uint8Array): void {
+    if (this.#keyring.plaintext === 'send') return this.#network.probe(to, bytes)
+    const sealed = new Uint8Array(bytes.length + SEAL_BYTES)
+    this.#session.advance(this.#options.clock.now())
+    this.#session.seal(PROBE, bytes, 0, bytes.length, sealed, 0)
+    this.#network.probe(to, sealed)
+  }
+
+  reach(endpoints: readonly Endpoint[]): void {
+    this.#network.reach(endpoints)
+  }
+
+  close(): Promise<void> {
+    this.#handler = undefined
+    return this.#network.close()
+  }
+
+  /** A full train outgrows a datagram when it is sealed, and leaves as two. */
+  #send(
+    to: Endpoint | null,
+    kind: number,
+    bytes: Uint8Array,
+    offset: number,
+    length: number,
+    packetBytes: number,
+  ): void {
+    const train = this.#scratch
+    const end = offset + length
+    this.#session.advance(this.#options.clock.now())
+    for (let at = offset, filled = 0; at < end; ) {
+      const part = Math.min(packetBytes, end - at)
+      this.#session.seal(kind, bytes, at, part, train, filled)
+      at += part
+      filled += part + SEAL_BYTES
+      if (at < end && filled + Math.min(packetBytes, end - at) + SEAL_BYTES <= TRAIN_BYTES_MAX) continue
+      if (to === null) this.#network.multicast(train, 0, filled, packetBytes + SEAL_BYTES)
+      else this.#network.unicast(to, train, 0, filled, packetBytes + SEAL_BYTES)
+      filled = 0
+    }
+  }
+
+  #receive(bytes: Uint8Array, from: Endpoint, isMulticast: boolean): void {
+    // Nothing can be sent to this port, and dgram throws at the attempt.
+    if (from.port === 0) return void this.#drop('source', from)
+    if (this.#filled + bytes.length > SLAB_BYTES) {
+      this.#slab.release()
+      this.#slab = this.#pool.take()
+      this.#filled = 0
+    }
+    const begin = this.#filled
+    for (let at = 0; at < bytes.length; at += lengthOf(bytes, at)) {
+      const taken = isSealed(bytes, at)
+        ? this.#takeSealed(bytes, at, from, isMulticast)
+        : this.#takePlain(bytes, at, from)
+      if (taken === STOP) break
+      this.#filled += taken
+    }
+    if (this.#filled > begin)
+      this.#handler?.datagram(this.#slab.bytes.subarray(begin, this.#filled), from, isMulticast, this.#slab)
+  }
+
+  /** Like `#takeSealed`, it returns the number of bytes to pass on from the slab, or STOP. */
+  #takePlain(bytes: Uint8Array, at: number, from: Endpoint): number {
+    if (judge(bytes, at, bytes.length, this.#options.plainTag ?? this.#groupTag) !== OK)
+      return this.#drop('foreign', from, STOP)
+    if (this.isSealed) return this.#refuse('plain', from)
+    const length = lengthOf(bytes, at)
+    this.#slab.bytes.set(bytes.subarray(at, at + length), this.#filled)
+    return length
+  }
+
+  #takeSealed(bytes: Uint8Array, at: number, from: Endpoint, isMulticast: boolean): number {
+    const flaw = this.#flawOf(bytes, at)
+    if (flaw === 'secret') this.#options.mismatches.report('refused', from)
+    if (flaw !== undefined) return this.#drop(flaw, from, STOP)
+    const length = lengthOf(bytes, at) - SEAL_BYTES
+    const counter = counterOf(bytes, at)
+    const plain = this.#slab.bytes
+    let sender = this.#senders.find(bytes, at)
+    if (sender === undefined) {
+      if (this.#isOwn(bytes, at)) return this.#drop('replayed', from)
+      if (!this.#hasSecret(secretIdOf(bytes, at))) return this.#refuse('different', from)
+      sender = this.#openFirst(bytes, at, plain, this.#filled)
+      if (sender === undefined) return this.#drop('forged', from, STOP)
+      this.#senders.add(sender)
+    } else {
+      if (sender.window?.isFresh(counter) === false) return this.#drop('replayed', from)
+      if (!this.#cipher.open(sender.key, plain, this.#filled, length, bytes, at)) return this.#drop('forged', from)
+    }
+    const kind = kindOf(bytes, at)
+    if (kind === CHALLENGE) this.#respond(sender, plain.subarray(this.#filled, this.#filled + length), from)
+    else if (kind === RESPONSE) this.#confirm(sender, plain.subarray(this.#filled, this.#filled + length), from)
+    // Each probe may come from a new socket.
+    else if (sender.window !== undefined && (kind === PROBE || sender.isAt(from))) {
+      sender.window.add(counter)
+      return length
+    } else {
+      const packet = { bytes: new Uint8Array(bytes.subarray(at, at + length + SEAL_BYTES)), from, isMulticast }
+      for (const evicted of sender.hold(packet)) this.#drop('unproven', evicted.from)
+      this.#challenge(sender, from)
+    }
+    return 0
+  }
+
+  /** Why the header at `at` is not that of a packet to open. */
+  #flawOf(bytes: Uint8Array, at: number): string | undefined {
+    if (bytes.length - at < HEADER_BYTES) return 'truncated'
+    if (groupTagOf(bytes, at) !== this.#groupTag) return 'foreign'
+    if (versionOf(bytes, at) !== SEALED_VERSION) return 'version'
+    const kind = kindOf(bytes, at)
+    const length = lengthOf(bytes, at)
+    if (kind === NOTICE && length === HEADER_BYTES) return 'secret'
+    if (kind < PACKET || kind > RESPONSE) return 'kind'
+    return length <= SEAL_BYTES || length > bytes.length - at ? 'truncated' : undefined
+  }
+
+  #hasSecret(id: number): boolean {
+    return this.#keyring.secrets.some(secret => secret.id === id)
+  }
+
+  #isOwn(bytes: Uint8Array, at: number): boolean {
+    return epochIdOf(bytes, at).every((byte, i) => i >= SESSION_BYTES || byte === this.#session.epochId[i])
+  }
+
+  #isAuthentic(bytes: Uint8Array): boolean {
+    if (!isSealed(bytes, 0) || this.#flawOf(bytes, 0) !== undefined || this.#isOwn(bytes, 0)) return false
+    return this.#openFirst(bytes, 0, this.#scratch, 0) !== undefined
+  }
+
+  /** Opens a packet whose key is not known yet. Two secrets may have the same id. */
+  #openFirst(bytes: Uint8Array, at: number, plain: Uint8Array, plainAt: number): Sender | undefined {
+    return this.#keyring.secrets
+      .filter(({ id }) => id === secretIdOf(bytes, at))
+      .map(secret => new Sender(secret, epochIdOf(bytes, at)))
+      .find(({ key }) => this.#cipher.open(key, plain, plainAt, lengthOf(bytes, at) - SEAL_BYTES, bytes, at))
+  }
+
+  #challenge(sender: Sender, to: Endpoint): void {
+    const token = sender.challenge(to, this.#options.clock.now(), this.#cipher)
+    if (token !== undefined)
+      this.#send(to, CHALLENGE, Uint8Array.of(...token, ...sender.epochId), 0, CHALLENGE_BYTES, CHALLENGE_BYTES)
+  }
+
+  /** Answers every copy of a challenge. Otherwise an outsider that sends its copy first would get the only response. */
+  #respond(sender: Sender, challenge: Uint8Array, from: Endpoint): void {
+    if (Buffer.compare(challenge.subarray(TOKEN_BYTES), this.#session.epochId) !== 0)
+      return void this.#drop('replayed', from)
+    const response = challenge.slice(0, RESPONSE_BYTES)
+    this.#session.advance(this.#options.clock.now())
+    writeU32(response, TOKEN_BYTES, this.#session.recent)
+    this.#send(from, RESPONSE, response, 0, RESPONSE_BYTES, RESPONSE_BYTES)
+    if (sender.window === undefined) this.#challenge(sender, from)
+  }
+
+  #confirm(sender: Sender, response: Uint8Array, from: Endpoint): void {
+    if (response.length !== RESPONSE_BYTES) return void this.#drop('malformed', from)
+    const released = sender.confirm(
+      response.subarray(0, TOKEN_BYTES),
+      readU32(response, TOKEN_BYTES),
+      this.#options.clock.now(),
+    )
+    // A repeated challenge has several responses.
+    if (released === undefined) return
+    this.#senders.add(sender)
+    this.#released.push(...released)
+  }
+
+  /** Tells both sides. An observer, or a joiner that no `peers` list names, would otherwise hear nothing from the group. */
+  #refuse(mismatch: Mismatch, from: Endpoint): number {
+    this.#options.mismatches.report(mismatch, from)
+    const nowMs = this.#options.clock.now()
+    if (nowMs >= this.#notifiedUntilMs) {
+      this.#notified.clear()
+      this.#notifiedUntilMs = nowMs + NOTICE_MS
+    }
+    if (this.#notified.size < NOTICES_MAX && !this.#notified.has(keyOf(from))) {
+      this.#notified.add(keyOf(from))
+      const notice = new Uint8Array(HEADER_BYTES)
+      writeSealedHeader(notice, 0, NOTICE, this.#groupTag, 0, 0, HEADER_BYTES)
+      this.#network.unicast(from, notice, 0, HEADER_BYTES)
+    }
+    return this.#drop('secret', from, STOP)
+  }
+
+  #drop(cause: string, from: Endpoint, result = 0): number {
+    this.#options.dropped?.(cause, from)
+    return result
+  }
+}

@@ -1,0 +1,66 @@
+/** Edits that break closed groups; see mutants.mjs. */
+export const sealMutants = [
+  {
+    name: 'sealing: never marks a counter',
+    file: 'src/seal/sealed-network.ts',
+    find: 'sender.window.add(counter)',
+    replace: '',
+    tests: ['test/seal/network.test.ts'],
+  },
+  {
+    name: 'sealing: accepts a session from any endpoint',
+    file: 'src/seal/sealed-network.ts',
+    find: 'kind === PROBE || sender.isAt(from)',
+    replace: 'true',
+    tests: ['test/seal/network.test.ts'],
+  },
+  {
+    name: 'sealing: accepts plain packets',
+    file: 'src/seal/sealed-network.ts',
+    find: "if (this.isSealed) return this.#refuse('plain', from)",
+    replace: '',
+    tests: ['test/seal/group.test.ts'],
+  },
+  {
+    name: 'sealing: keeps the keys of a removed secret',
+    file: 'src/seal/sealed-network.ts',
+    find: 'this.#senders.retain(keyring.secrets)',
+    replace: '',
+    tests: ['test/seal/network.test.ts'],
+  },
+  {
+    name: 'sealing: takes any response',
+    file: 'src/seal/sender.ts',
+    find: 'Buffer.compare(each.token, token) === 0',
+    replace: 'each.token.length === token.length',
+    tests: ['test/seal/network.test.ts'],
+  },
+  {
+    name: 'sealing: accepts old packets of a live sender',
+    file: 'src/seal/sender.ts',
+    find: 'new ReplayWindow(floor)',
+    replace: 'new ReplayWindow(0 * floor)',
+    tests: ['test/seal/network.test.ts'],
+  },
+  {
+    name: 'sealing: trusts an earlier epoch',
+    file: 'src/seal/senders.ts',
+    find: 'epoch < sender.epoch',
+    replace: 'epoch !== sender.epoch',
+    tests: ['test/seal/network.test.ts'],
+  },
+  {
+    name: 'sealing: restarts the counter under the same key',
+    file: 'src/seal/session.ts',
+    find: 'writeU32(this.epochId, SESSION_BYTES, epoch)',
+    replace: '',
+    tests: ['test/seal/cipher.test.ts'],
+  },
+  {
+    name: 'sealing: ignores the tag',
+    file: 'src/seal/cipher.ts',
+    find: 'decipher.final()',
+    replace: '',
+    tests: ['test/seal/network.test.ts'],
+  },
+]

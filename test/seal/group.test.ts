@@ -1,0 +1,190 @@
+import { inspect } from 'node:util'
+import { pino } from 'pino'
+import { type Endpoint, type Group, type JoinOptions, type NetworkHandler, openGroup } from 'tutti'
+import { ReplicatedMap } from 'tutti/map'
+import { runCampaign, Simulation } from 'tutti/sim'
+import { expect, test } from 'vitest'
+import { control } from '../protocol/hostile/forge.js'
+import { byTier } from '../tier.js'
+
+const [OLD, NEW] = ['the old secret of a test', 'the new secret of a test']
+const NAMES = ['annabel', 'bernard', 'cordelia']
+
+/** Simulated members whose datagrams are captured, and can be sent to them again under any source address. */
+class World {
+  readonly sim = new Simulation()
+  readonly captured: [bytes: Uint8Array, from: Endpoint][] = []
+  readonly warnings: string[] = []
+  readonly #handlers = new Map<string, NetworkHandler>()
+
+  async join(name: string, options: JoinOptions = { secret: OLD }): Promise<Group> {
+    const logger = pino({ level: 'warn' }, { write: line => this.warnings.push(`${name}: ${line}`) })
+    const open: typeof openGroup = (group, options, ports) => {
+      const { network } = ports
+      const [start, multicast, unicast] = [
+        network.start.bind(network),
+        network.multicast.bind(network),
+        network.unicast.bind(network),
+      ]
+      network.start = handler => {
+        this.#handlers.set(name, handler)
+        start(handler)
+      }
+      network.multicast = (bytes, at, length, size) => {
+        this.captured.push([bytes.slice(at, at + length), network.endpoint])
+        multicast(bytes, at, length, size)
+      }
+      network.unicast = (to, bytes, at, length, size) => {
+        this.captured.push([bytes.slice(at, at + length), network.endpoint])
+        unicast(to, bytes, at, length, size)
+      }
+      return openGroup(group, options, ports)
+    }
+    const group = await this.sim.until(this.sim.launch(name, 'test', { ...options, name, logger }, open))
+    return group.on('message', () => {}).on('view', () => {})
+  }
+
+  assemble(options: JoinOptions = { secret: OLD }): Promise<Group[]> {
+    return Promise.all(NAMES.map(name => this.join(name, { ...options, expect: 3 })))
+  }
+
+  replay(datagrams = [...this.captured]): void {
+    for (const handler of this.#handlers.values())
+      for (const [bytes, from] of datagrams) handler.datagram(bytes, from, true)
+  }
+
+  /** Rejects if the group pauses. */
+  async talk(groups: readonly Group[]): Promise<void> {
+    await this.sim.until(
+      Promise.all(groups.map(group => group.send(`confidential ${this.sim.nowMs}`, { safe: true }))),
+      50,
+    )
+    await this.sim.run(20)
+  }
+}
+
+const viewsOf = (groups: readonly Group[]) => groups.map(({ view }) => view.id)
+
+test.each([OLD, undefined])('a capture shows names and payloads only without a secret: %s', async secret => {
+  const world = new World()
+  const groups = await world.assemble({ secret })
+  await world.talk(groups)
+  await world.sim.until(groups[0].send('long'.repeat(1_000), { safe: true }))
+  const capture = Buffer.concat(world.captured.map(([bytes]) => bytes))
+  for (const text of [...NAMES, 'confidential', 'longlong']) expect(capture.includes(text)).toBe(!secret)
+  expect([groups[0].stats().sealed, groups[0].survey().sealed ?? false]).toEqual([!!secret, !!secret])
+  expect(inspect([groups, world.sim.trace], { depth: 9, showHidden: true })).not.toContain(OLD)
+})
+
+test('replays and forgeries change no view and cause no pause, even at a later member', async () => {
+  const world = new World()
+  const groups = await world.assemble()
+  await world.talk(groups)
+  await world.sim.until(groups.shift()!.leave())
+  await world.sim.run(1_000)
+  groups.push(await world.join('latecomer'))
+  await world.sim.run(100)
+  const views = viewsOf(groups)
+  world.sim.intrude()
+  world.replay()
+  for (let i = 0; i < 20; i++) await world.talk(groups)
+  expect([viewsOf(groups), world.sim.check()]).toEqual([views, []])
+  expect(Object.keys(groups[2].stats().dropped)).toEqual(expect.arrayContaining(['replayed', 'forged']))
+})
+
+test('plain beacons and the recording of a dead group do not delay a join', async () => {
+  const world = new World()
+  const { sim } = world
+  await world.assemble()
+  await sim.run(600)
+  for (const name of NAMES) sim.crash(name)
+  const recording = [...world.captured]
+  recording.push([control('test', { hail: { canDecide: true } })[0], recording[0][1]])
+  const startMs = sim.nowMs
+  for (const ms of [10, 250]) sim.at(startMs + ms, () => world.replay(recording))
+  await world.join('founder')
+  expect(sim.nowMs - startMs).toBeLessThan(310)
+})
+
+test('a rotation drops no packet, and neither it nor a rejoin repeats a nonce', async () => {
+  const world = new World()
+  const groups = await world.assemble()
+  await world.sim.run(500)
+  const state = () => [viewsOf(groups), groups.map(group => group.stats().droppedPackets)]
+  const before = state()
+  for (const secrets of [[OLD, NEW], [NEW, OLD], [NEW]]) {
+    for (const group of groups) {
+      group.rekey(secrets)
+      await world.talk(groups)
+    }
+  }
+  expect([state(), world.warnings]).toEqual([before, []])
+  world.sim.pause(NAMES[2], 3_000)
+  await world.sim.run(5_000)
+  await world.talk(groups)
+  expect(groups[2].stats().exclusions).toBe(1)
+  const nonces = world.captured.map(([bytes]) => `${bytes.subarray(8, 12)} ${bytes.subarray(16, 32)}`)
+  expect(new Set(nonces).size).toBe(nonces.length)
+  expect((await world.join('former', { secret: OLD })).view.members).toHaveLength(1)
+})
+
+test.each([
+  [OLD, NEW, /stranger: .*TUTTI_SECRET_MISMATCH.*different secret/],
+  [OLD, undefined, /stranger: .*this process has none/],
+  [undefined, OLD, /stranger: .*without a secret/],
+])('a group with %s and a joiner with %s stay apart, with a warning', async (secret, own, warning) => {
+  const world = new World()
+  await world.join('member', { secret })
+  const [stranger] = await Promise.all([world.join('stranger', { secret: own }), world.sim.run(2_000)])
+  expect(stranger.view.members).toHaveLength(1)
+  expect(world.warnings.join('')).toMatch(warning)
+  expect(world.warnings.join('')).not.toContain('secret of a test')
+})
+
+test.each([undefined, { dir: 'log' }])('a running group is closed, and keeps its state: log %o', async log => {
+  const world = new World()
+  const { sim } = world
+  const groups = await world.assemble({ log })
+  const mapOf = (group: Group) => sim.until(ReplicatedMap.open(group, 'prices'))
+  const [map] = await Promise.all(groups.map(mapOf))
+  await sim.until(map.set('tea', 3))
+  expect(() => groups[0].rekey(OLD)).toThrow(/restart it/)
+  for (const plaintext of ['send', 'accept', undefined] as const) {
+    for (const [i, name] of NAMES.entries()) {
+      await sim.until(groups[i].leave())
+      groups[i] = await world.join(name, { secret: OLD, plaintext, log })
+      expect((await mapOf(groups[i])).get('tea')).toBe(3)
+      expect([groups[i].view.members.length, groups[i].stats().sealed]).toEqual([3, plaintext === undefined])
+    }
+  }
+  expect(world.warnings).toEqual([])
+})
+
+test('a Byzantine group is closed by rekey', async () => {
+  const world = new World()
+  const members = { a: 'a', b: 'b', c: 'c', d: 'd' }
+  const groups = await Promise.all(
+    Object.keys(members).map(key =>
+      world.join(key, { secret: OLD, plaintext: 'send', expect: 4, byzantine: { key, members } }),
+    ),
+  )
+  for (const plaintext of ['accept', undefined] as const) {
+    for (const group of groups) {
+      group.rekey(OLD, { plaintext })
+      await world.sim.until(group.send(`${plaintext}`.repeat(2_000)), 200)
+    }
+  }
+  await world.sim.run(500)
+  expect([groups[0].stats().sealed, world.sim.check(), world.warnings]).toEqual([true, [], []])
+})
+
+test('the seal must fit into a packet', async () => {
+  await expect(new World().join('a', { secret: OLD, packetBytes: 559 })).rejects.toThrow(/from 560/)
+})
+
+test('seeds with faults and rotation keep every guarantee, and are reproducible', async () => {
+  const options = { sealed: true, members: 3, seconds: 10, messages: 30 }
+  const { failed, hashes } = await runCampaign(1, byTier(1, 20, 200), options)
+  expect(failed).toEqual([])
+  expect((await runCampaign(1, 1, options)).hashes).toEqual([hashes[0]])
+})
