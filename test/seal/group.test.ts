@@ -5,7 +5,7 @@ import { ReplicatedMap } from 'tutti/map'
 import { runCampaign, Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { control } from '../protocol/hostile/forge.js'
-import { byTier } from '../tier.js'
+import { FULL, SOAK } from '../tier.js'
 
 const [OLD, NEW] = ['the old secret of a test', 'the new secret of a test']
 const NAMES = ['annabel', 'bernard', 'cordelia']
@@ -141,24 +141,27 @@ test.each([
   expect(world.warnings.join('')).not.toContain('secret of a test')
 })
 
-test.each([undefined, { dir: 'log' }])('a running group is closed, and keeps its state: log %o', async log => {
-  const world = new World()
-  const { sim } = world
-  const groups = await world.assemble({ log })
-  const mapOf = (group: Group) => sim.until(ReplicatedMap.open(group, 'prices'))
-  const [map] = await Promise.all(groups.map(mapOf))
-  await sim.until(map.set('tea', 3))
-  expect(() => groups[0].rekey(OLD)).toThrow(/restart it/)
-  for (const plaintext of ['send', 'accept', undefined] as const) {
-    for (const [i, name] of NAMES.entries()) {
-      await sim.until(groups[i].leave())
-      groups[i] = await world.join(name, { secret: OLD, plaintext, log })
-      expect((await mapOf(groups[i])).get('tea')).toBe(3)
-      expect([groups[i].view.members.length, groups[i].stats().sealed]).toEqual([3, plaintext === undefined])
+test.each(FULL ? [undefined, { dir: 'log' }] : [undefined])(
+  'a running group is closed, and keeps its state: log %o',
+  async log => {
+    const world = new World()
+    const { sim } = world
+    const groups = await world.assemble({ log })
+    const mapOf = (group: Group) => sim.until(ReplicatedMap.open(group, 'prices'))
+    const [map] = await Promise.all(groups.map(mapOf))
+    await sim.until(map.set('tea', 3))
+    expect(() => groups[0].rekey(OLD)).toThrow(/restart it/)
+    for (const plaintext of ['send', 'accept', undefined] as const) {
+      for (const [i, name] of NAMES.entries()) {
+        await sim.until(groups[i].leave())
+        groups[i] = await world.join(name, { secret: OLD, plaintext, log })
+        expect((await mapOf(groups[i])).get('tea')).toBe(3)
+        expect([groups[i].view.members.length, groups[i].stats().sealed]).toEqual([3, plaintext === undefined])
+      }
     }
-  }
-  expect(world.warnings).toEqual([])
-})
+    expect(world.warnings).toEqual([])
+  },
+)
 
 test('a Byzantine group is closed by rekey', async () => {
   const world = new World()
@@ -182,9 +185,9 @@ test('the seal must fit into a packet', async () => {
   await expect(new World().join('a', { secret: OLD, packetBytes: 559 })).rejects.toThrow(/from 560/)
 })
 
-test('seeds with faults and rotation keep every guarantee, and are reproducible', async () => {
+test.runIf(FULL)('seeds with faults and rotation keep every guarantee, and are reproducible', async () => {
   const options = { sealed: true, members: 3, seconds: 10, messages: 30 }
-  const { failed, hashes } = await runCampaign(1, byTier(1, 20, 200), options)
+  const { failed, hashes } = await runCampaign(1, SOAK ? 200 : 20, options)
   expect(failed).toEqual([])
   expect((await runCampaign(1, 1, options)).hashes).toEqual([hashes[0]])
 })

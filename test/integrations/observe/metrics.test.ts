@@ -23,7 +23,7 @@ beforeEach(async () => {
 
 /** The counters of the group that are single numbers. */
 const counted = (): number[] => {
-  const { dropped, droppedFrom, droppedPackets, path, ...counters } = group.stats()
+  const { dropped, droppedFrom, droppedPackets, path, sealed, ...counters } = group.stats()
   return Object.values(counters).sort()
 }
 
