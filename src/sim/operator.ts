@@ -53,6 +53,8 @@ export class Operator {
     } catch (error) {
       // A quorum is back, and its messages are on the way: the group continues by itself.
       if ((error as TuttiError).code === 'ERR_TUTTI_QUORUM') return
+      // The survivor is leaving. The operator looks again once it has gone.
+      if ((error as TuttiError).code === 'ERR_TUTTI_LEFT') return
       throw error
     }
     this.reforms++
