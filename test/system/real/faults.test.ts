@@ -24,7 +24,9 @@ interface Part {
 }
 
 const parts = scenarios.flatMap(scenario =>
-  scenario.places.flatMap(place => scenario.sizes.map(size => ({ scenario, place, size, rounds: Math.max(1, rounds) }))),
+  scenario.places.flatMap(place =>
+    scenario.sizes.map(size => ({ scenario, place, size, rounds: Math.max(1, rounds) })),
+  ),
 )
 
 describe.skipIf(!isFull && !isLong)('real processes (FULL=1, or npm run real)', () => {
