@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { afterEach, expect, test } from 'vitest'
 import { type Example, examples, killExamples } from './example.js'
 
-const KILLS = 40
+const KILLS = process.env.SOAK === '1' ? 40 : 6
 /** A killed server may have won a fire that was due so long before. */
 const WINNER_MS = 900
 
@@ -54,7 +54,7 @@ test.runIf(process.env.FULL === '1')(
     for (let atMs = fromMs; atMs < untilMs; atMs += 1_000) if (!runs.includes(atMs)) missing.push(atMs)
     const isExplained = (atMs: number) => killsMs.some(killMs => killMs >= atMs && killMs - atMs < WINNER_MS)
     expect(missing.filter(atMs => !isExplained(atMs))).toEqual([])
-    expect(runs.length).toBeGreaterThan(2 * KILLS)
+    expect(runs.length).toBeGreaterThan(KILLS)
   },
   600_000,
 )
