@@ -1,4 +1,4 @@
-import type { Group, JoinOptions, Waiting } from 'tutti'
+import { type Group, type JoinOptions, pack, type Waiting } from 'tutti'
 import { lock } from 'tutti/lock'
 import { ReplicatedMap } from 'tutti/map'
 import { runOnce } from 'tutti/run-once'
@@ -236,6 +236,18 @@ describe('a copy', () => {
     sim.impair({ delayMs: [100, 100] })
     await sim.until(old.leave())
     expect((await sim.until(opening)).size).toBe(300)
+  })
+
+  test('holds its last holder back for longer than unsent messages would', async () => {
+    const old = await start('old')
+    // Empty parts take turns of the event loop, during which no message holds the leaver back.
+    const snapshot = (state: unknown[]) => [...Array(2_000).fill(new Uint8Array()), pack(state)]
+    await sim.until((await sim.until(old.replicate('list', { ...list, snapshot }))).send('x'.repeat(3_000_000)))
+    const opening = (await start('new')).replicate('list', list)
+    await sim.run(2)
+    sim.impair({ delayMs: [250, 250] }, { from: 'new', to: 'old' })
+    await sim.until(old.leave())
+    expect((await sim.until(opening)).state).toHaveLength(1)
   })
 
   test('is not ended by a second close of an earlier one', async () => {

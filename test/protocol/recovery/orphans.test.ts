@@ -13,6 +13,7 @@ beforeEach(async () => {
 
 /** a delivers the messages of `send`. The others lose them with their power, and continue without a. */
 async function orphan(send: () => Promise<unknown>): Promise<Application> {
+  const before = [...a.texts]
   await world.run(100)
   world.stall('write', 'b', 'c')
   send().catch(() => {})
@@ -22,7 +23,7 @@ async function orphan(send: () => Promise<unknown>): Promise<Application> {
   others = await world.restart('b', 'c')
   const [b] = others
   await world.confirm(b, 'two')
-  expect(b.texts).toEqual(['one', 'two'])
+  expect(b.texts).toEqual([...before, 'two'])
   return b
 }
 
@@ -84,6 +85,17 @@ test('a member whose checkpoint has orphans receives the whole log again (R18)',
   // Only a can give the log to the next joiner.
   for (const { group } of others) await world.until(group.leave())
   expect((await world.restart('d'))[0].texts).toEqual(['one', 'two'])
+})
+
+test('a member that has trimmed its log up to a checkpoint with orphans loses no earlier message (R18)', async () => {
+  await world.fill(a)
+  await world.confirm(a, 'kept')
+  const expected = [...a.texts, 'two']
+  await orphan(() => a.group.send('lost'))
+  for (let i = 0; i < 2; i++) await world.until(a.group.checkpoint())
+  await world.run(500)
+  await rejoin()
+  expect(a.texts).toEqual(expected)
 })
 
 test('a restarted member does not replay its orphans (R10, R12)', async () => {

@@ -63,6 +63,22 @@ describe('a view that closes while a message waits to be safe', () => {
 })
 
 describe('a message is safe only if all members hold', () => {
+  test('the message itself, also after the packet numbers have wrapped', () => {
+    const story = new Story()
+    const [a, b] = story.group('a', 'b', 'c')
+    for (let i = 0; i < 20; i++) {
+      a.send('plain', null, fifo)
+      story.run(2)
+    }
+    story.run(600)
+    const repair = story.losing(({ is, to }) => is === 'data' && to === 'c')
+    a.send('safe', null, safe(fifo))
+    story.run(60)
+    expect(deliveriesOf(b)).not.toContain('- a: safe!')
+    repair()
+    story.until(() => deliveriesOf(b).includes('- a: safe!'), 2_000)
+  })
+
   test('its causal past, which may be lost if one member alone holds it (C8 i)', () => {
     // 1. a's question reaches b alone. 2. b answers, safe; all hold the answer. 3. a and b die.
     const story = new Story()

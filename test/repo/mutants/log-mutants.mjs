@@ -247,11 +247,11 @@ export const logMutants = [
     'protocol/recovery/orphans',
   ),
   mutant(
-    'replaces the changes of a map that is not open',
+    'replaces the changes of a state that is not open',
     'services/checkpoint/checkpointer.ts',
     'pinning.length === 0 ? 0 : index - from',
     '0',
-    'protocol/recovery/checkpoints',
+    'services/saved-maps',
   ),
   mutant(
     'keeps a map with orphans',
