@@ -66,6 +66,8 @@ const everyStage = {
   // Modules are loaded, and compiled, once a worker and not once a file: that is more than half of all time.
   isolate: false,
   testTimeout: 120_000,
+  // Hooks start servers and delete installed packages, which takes long on a busy disk.
+  hookTimeout: 120_000,
   setupFiles: process.env.MUTANT === '1' ? ['test/repo/mutants/cpu-limit.mjs'] : [],
 }
 
