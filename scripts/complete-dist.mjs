@@ -13,5 +13,6 @@ chmodSync('dist/src/cli/main.js', 0o755)
 for (const name of readdirSync('dist', { recursive: true })) {
   if (!name.endsWith('.js')) continue
   const source = readFileSync(`dist/${name}`, 'utf8')
-  writeFileSync(`dist/${name}`, source.replace(/^[ \t]*(\/\*\*[\s\S]*?\*\/|\/\/.*)\n/gm, ''))
+  const stripped = source.replace(/^[ \t]*(\/\*\*[\s\S]*?\*\/|\/\/.*)\n/gm, '')
+  if (stripped !== source) writeFileSync(`dist/${name}`, stripped)
 }
