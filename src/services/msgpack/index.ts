@@ -18,17 +18,22 @@ const OLD_CHANGE: Dialect = { ...MESSAGE, hasTags: false, depthMax: 98 }
 /** Undefined while in use: a getter or `toJSON` may call `pack` too. */
 let idle: Writer | undefined
 
-function encode(value: unknown, dialect: Dialect): Uint8Array {
+function withWriter(use: (writer: Writer) => Uint8Array): Uint8Array {
   const writer = idle ?? new Writer()
   idle = undefined
   try {
-    writer.write(value, dialect)
-    return writer.bytes()
+    return use(writer)
   } finally {
     writer.reset()
     idle = writer
   }
 }
+
+const encode = (value: unknown, dialect: Dialect): Uint8Array =>
+  withWriter(writer => {
+    writer.write(value, dialect)
+    return writer.bytes()
+  })
 
 /**
  * Encodes a value as the data of a message. It may consist of primitives, objects, arrays, maps, sets, dates, buffers and typed arrays. An instance of a class
@@ -47,6 +52,15 @@ export const unpackInPlace = <T>(bytes: Uint8Array): T => new Reader(bytes, 'vie
 /** Encodes a change of a replicated state. Whatever it accepts also fits into a snapshot. */
 export const packChange = (change: unknown, { forOldMembers }: PackOptions): Uint8Array =>
   encode(change, forOldMembers ? OLD_CHANGE : CHANGE)
+
+/** The bytes of `pack([...head, packChange(change, options)])`, in one pass and in pooled memory. */
+export const packEnvelope = (head: readonly string[], change: unknown, { forOldMembers }: PackOptions): Uint8Array =>
+  withWriter(writer => {
+    writer.arrayHeader(head.length + 1)
+    for (const field of head) writer.write(field, MESSAGE)
+    writer.embed(change, forOldMembers ? OLD_CHANGE : CHANGE)
+    return writer.pooledBytes()
+  })
 
 export const packState = (state: unknown): Uint8Array => encode(state, STATE)
 

@@ -7,8 +7,8 @@ export class Truncated extends RangeError {}
 /** How a Uint8Array is returned: as a copy of that type, as a copy in a Buffer, or as a view of the input. */
 type Binaries = 'exact' | 'buffer' | 'view'
 
-/** Recent short keys of objects, by hash. Most objects repeat the same few. */
-const KEYS = new Array<string>(1_024).fill('')
+/** Recent short keys of objects and strings of envelopes, by hash. Most messages repeat the same few. */
+const NAMES = new Array<string>(1_024).fill('')
 
 /** Decodes what `Writer` encodes. Bytes of release 0.1 keep their meaning, because logs contain them. */
 export class Reader {
@@ -41,7 +41,8 @@ export class Reader {
     if (code < 0x80) return code
     if (code < 0x90) return this.#object(code - 0x80, depth)
     if (code < 0xa0) return this.#array(code - 0x90, depth)
-    if (code < 0xc0) return this.#string(start, code - 0xa0)
+    if (code < 0xc0)
+      return this.#binaries === 'view' ? this.#name(start, code - 0xa0) : this.#string(start, code - 0xa0)
     if (code === 0xc0) return null
     if (code === 0xc1) throw malformed('it has a reserved type')
     if (code <= 0xc3) return code === 0xc3
@@ -99,27 +100,26 @@ export class Reader {
   }
 
   #key(depth: number): string {
-    const buffer = this.#buffer
-    const start = this.#at + 1
-    const size = buffer[this.#at] - 0xa0
-    const isShort = size > 0 && size < 32 && start + size <= buffer.length
-    let slot = 0
-    if (isShort) {
-      for (let i = 0; i < size; i++) slot = (31 * slot + buffer[start + i]) & (KEYS.length - 1)
-      const known = KEYS[slot]
-      let isSame = known.length === size
-      for (let i = 0; isSame && i < size; i++)
-        isSame = buffer[start + i] < 0x80 && known.charCodeAt(i) === buffer[start + i]
-      if (isSame) {
-        this.#at = start + size
-        return known
-      }
-    }
+    const code = this.#buffer[this.#at]
+    if (code >= 0xa0 && code < 0xc0 && depth < DEPTH_MAX) return this.#name(this.#advance(1), code - 0xa0)
     const key = this.read(depth)
     if (typeof key === 'number') return String(key)
     if (typeof key !== 'string') throw malformed('a key is neither a string nor a number')
-    if (isShort) KEYS[slot] = key
     return key
+  }
+
+  /** A short string that has probably occurred before. */
+  #name(start: number, size: number): string {
+    const buffer = this.#buffer
+    const at = this.#at
+    let slot = 0
+    for (let i = 0; i < size; i++) slot = (31 * slot + buffer[at + i]) & (NAMES.length - 1)
+    const known = NAMES[slot]
+    let isSame = known.length === size
+    for (let i = 0; isSame && i < size; i++) isSame = buffer[at + i] < 0x80 && known.charCodeAt(i) === buffer[at + i]
+    if (isSame) this.#at += size
+    else NAMES[slot] = this.#string(start, size)
+    return NAMES[slot]
   }
 
   /** @param start  offset of the string's header */

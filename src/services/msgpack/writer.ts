@@ -21,6 +21,7 @@ const EXACT_TEXT_LENGTH_MAX = 50
 const LONE_SURROGATE = /\p{Surrogate}/u
 const FIXED_EXTENSION_SIZES = [1, 2, 4, 8, 16]
 const EXTENSION_HEADER_BYTES_MAX = 6
+const BINARY_HEADER_BYTES_MAX = 5
 
 /** Checks and encodes values in one pass, so it reads each getter once. A general encoder would silently alter the values that MessagePack lacks. */
 export class Writer {
@@ -42,6 +43,13 @@ export class Writer {
     return bytes
   }
 
+  /** Like `bytes`, but much cheaper. The copy keeps a block of Node's buffer pool in memory, so it should not live long. */
+  pooledBytes(): Buffer {
+    const bytes = Buffer.allocUnsafe(this.#at)
+    this.#buffer.copy(bytes, 0, 0, this.#at)
+    return bytes
+  }
+
   reset(): void {
     this.#at = 0
     if (this.#parents.length > 0) this.#parents.length = this.#path.length = 0
@@ -57,6 +65,15 @@ export class Writer {
       const why = cause instanceof Error ? cause.message : String(cause)
       throw new TuttiError('ERR_TUTTI_OPTION', `cannot encode ${describe(this.#path)}: ${why}`, { cause })
     }
+  }
+
+  /** Appends the encoding of a value as a byte array. */
+  embed(value: unknown, dialect: Dialect): void {
+    const start = this.#advance(BINARY_HEADER_BYTES_MAX)
+    const body = this.#at
+    this.write(value, dialect)
+    const size = this.#at - body
+    this.#replaceHeader(start, body, () => this.#unsigned(0xc4, size))
   }
 
   arrayHeader(length: number): void {

@@ -6,11 +6,10 @@ import { hasFeature, SHARED_STATE } from '../../wire/features.js'
 import { isGone, messageOf } from '../chunks.js'
 import { LOCK_STATE } from '../machines/lock.js'
 import { RUN_ONCE_STATE } from '../machines/run-once.js'
-import { pack, packChange } from '../msgpack/index.js'
+import { packEnvelope } from '../msgpack/index.js'
 import { Copy, type CopyListener } from './copy.js'
 import type { LocalStates, Locator } from './locator.js'
 import type { Machine } from './machine.js'
-import type { ToAll } from './messages.js'
 import type { ChangeOptions, ChangeOrigin, ReplicaOptions } from './options.js'
 import { Replica } from './replica.js'
 import type { ReplicaLog } from './replica-log.js'
@@ -162,8 +161,8 @@ export class OpenState implements CopyListener, WriteTarget {
     context.lifecycle.check(options.signal)
     checkFlag('safe', options.safe ?? true)
     checkSignal(options.signal)
-    const bytes = packChange(change, { forOldMembers: !hasFeature(position.view, SHARED_STATE) })
-    const message = pack(['change', this.copy.name, bytes] satisfies ToAll)
+    const forOldMembers = !hasFeature(position.view, SHARED_STATE)
+    const message = packEnvelope(['change', this.copy.name], change, { forOldMembers })
     if (message.length > channel.payloadBytesMax) throw tooLarge(message.length, channel.payloadBytesMax)
     return this.writes.add(message, options)
   }
