@@ -1,19 +1,33 @@
 /** Interval of status messages in milliseconds. Information that is not urgent waits for the next one. */
 export const STATUS_MS = 250
 
+/** Delay of the first probe on a path that loses nothing. Each probe wakes every receiver. */
+export const LOSSLESS_PROBE_MS = 10
+/** How long a path counts as lossy after a NACK. */
+export const LOSSY_MS = 10_000
+/** The same after the first packet, which may arrive before its receiver knows the stream. */
+export const UNTRIED_MS = 1_000
+
 /**
  * Finds lost packets at the end of a burst, which no later packet reveals. The sender sends its last packet number
  * after 1, 2, 4, ... milliseconds, and at most STATUS_MS apart, until every receiver is known to have that packet
- * (compare the tail loss probe of RFC 8985).
+ * (compare the tail loss probe of RFC 8985). Without recent loss, the intervals begin at LOSSLESS_PROBE_MS.
  */
 export class TailProbe {
   deadlineMs = Number.POSITIVE_INFINITY
   #stepMs = 1
+  #lossyUntilMs: number | undefined
 
-  /** The sender sent new packets. */
-  sent(nowMs: number): void {
-    this.#stepMs = 1
-    this.deadlineMs = nowMs + 1
+  /** The sender sent new packets. @param isHeld  its window is closed, and the probe requests the reports that open it */
+  sent(nowMs: number, isHeld = false): void {
+    this.#lossyUntilMs ??= nowMs + UNTRIED_MS
+    this.#stepMs = isHeld || nowMs < this.#lossyUntilMs ? 1 : LOSSLESS_PROBE_MS
+    this.deadlineMs = nowMs + this.#stepMs
+  }
+
+  /** A receiver has requested packets. */
+  nacked(nowMs: number): void {
+    this.#lossyUntilMs = nowMs + LOSSY_MS
   }
 
   /** Whether to send a tail probe now. */

@@ -129,7 +129,10 @@ export class DirectStream {
     } else if (report != null) {
       const { received, consumed } = report
       if (this.out.acknowledge(0, serial(received ?? 0), serial(consumed ?? 0))) this.#sealed()
-    } else if (nack != null) this.#recovery.nacked(PEER, nack, nowMs)
+    } else if (nack != null) {
+      this.#tailProbe.nacked(nowMs)
+      this.#recovery.nacked(PEER, nack, nowMs)
+    }
   }
 
   endTurn(nowMs: number): void {
@@ -139,7 +142,7 @@ export class DirectStream {
     out.emit()
     if (out.window.last !== this.#probed) {
       this.#probed = out.window.last
-      this.#tailProbe.sent(nowMs)
+      this.#tailProbe.sent(nowMs, out.isHeld)
     }
     this.#recovery.due(nowMs)
     if (incoming.isReportDue) {

@@ -155,6 +155,7 @@ export class ViewStreams {
   control(rank: number, { nack, report, announce, beat, suspect }: Control, nowMs: number): boolean {
     if (announce || beat || suspect) this.contacts.multicast(rank, nowMs)
     if (nack) {
+      this.#tailProbe.nacked(nowMs)
       this.contacts.nacked(rank, nack, nowMs)
       this.recovery.nacked(rank, nack, nowMs)
     } else if (report) {
@@ -212,7 +213,7 @@ export class ViewStreams {
       }
       if (out.window.last !== this.#probed) {
         this.#probed = out.window.last
-        if (this.view.members.length > 1) this.#tailProbe.sent(nowMs)
+        if (this.view.members.length > 1) this.#tailProbe.sent(nowMs, out.isHeld)
       }
     }
     this.recovery.due(nowMs)

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { STATUS_MS } from '../../src/multicast/tail-probe.js'
+import { LOSSLESS_PROBE_MS, STATUS_MS, UNTRIED_MS } from '../../src/multicast/tail-probe.js'
 import { Harness, type Member } from './harness.js'
 
 const messages = ({ log }: Member, from: string) => log.filter(line => line.startsWith(`${from}:`))
@@ -64,6 +64,21 @@ test('a member that lost the tail of a burst requests it after the tail probe, w
   expect(steps).toBeLessThanOrEqual(6)
   expect(steps).toBeLessThan(STATUS_MS)
   expect(b.engine.counters.tailsRecovered).toBe(1)
+})
+
+test('after a time without loss, only the first lost tail waits for a late probe', () => {
+  const net = new Harness()
+  const [a, b] = net.group('a', 'b')
+  a.send('arrives')
+  net.run(2 * UNTRIED_MS)
+  const [first, second] = [2, 3].map(count => {
+    let lost = 0
+    net.loses = ({ is }) => is === 'beat' || (is === 'data' && lost++ === 0)
+    a.send('lost')
+    return net.until(() => b.log.length === count)
+  })
+  expect(first).toBeGreaterThan(LOSSLESS_PROBE_MS)
+  expect(second).toBeLessThanOrEqual(6)
 })
 
 test('a sender repeats its tail probe until the receivers have the tail', () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { STATUS_MS, TailProbe } from '../../src/multicast/tail-probe.js'
+import { LOSSY_MS, STATUS_MS, TailProbe, UNTRIED_MS } from '../../src/multicast/tail-probe.js'
 
 /** The times of the first `count` tail probes from `fromMs` on, if `due` is called at each deadline. */
 function announcements(announcer: TailProbe, count: number): number[] {
@@ -44,4 +44,18 @@ test('there is no tail probe before the first packet, nor after all members have
   announcer.sent(1000)
   announcer.stop()
   expect(announcer.due(1e9)).toBe(false)
+})
+
+test('probes begin later while nothing is lost and the window is open', () => {
+  const probe = new TailProbe()
+  const delaysAt = (nowMs: number, isHeld = false) => {
+    probe.sent(nowMs, isHeld)
+    return announcements(probe, 2).map(atMs => atMs - nowMs)
+  }
+  expect(delaysAt(0)).toEqual([1, 3])
+  expect(delaysAt(UNTRIED_MS)).toEqual([10, 30])
+  expect(delaysAt(2_000, true)).toEqual([1, 3])
+  probe.nacked(3_000)
+  expect(delaysAt(2_900 + LOSSY_MS)).toEqual([1, 3])
+  expect(delaysAt(3_000 + LOSSY_MS)).toEqual([10, 30])
 })

@@ -67,8 +67,8 @@ export const mutants = [
   {
     name: 'never sends a tail probe',
     file: 'src/multicast/tail-probe.ts',
-    find: 'this.deadlineMs = nowMs + 1\n',
-    replace: '\n',
+    find: 'LOSSLESS_PROBE_MS\n    this.deadlineMs = nowMs + this.#stepMs\n',
+    replace: 'LOSSLESS_PROBE_MS\n',
     tests: ['test/multicast', 'test/engine'],
   },
   {
