@@ -1,82 +1,70 @@
-// Three servers in processes of their own have one client each. All clients are in this process and receive every broadcast.
+// Runs a cluster for each adapter. They take turns in short slices, so that a change of the machine's speed affects all.
 import { randomInt } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
-import { io } from 'socket.io-client'
-import { Forked } from '../../dist/bench/harness/forked.js'
+import { latencyOf } from '../../dist/bench/harness/figures.js'
 import { LineProcess } from '../peers/line-process.mjs'
+import { Cluster, sum } from './cluster.mjs'
 
-const SERVERS = 3
-/** Broadcasts that each client has under way while it measures the throughput. */
-const WINDOW = 100
-const TEXT = 'x'.repeat(100)
+export const SETTINGS = { coldSamples: 240, warmUpSamples: 3_000, warmUpSeconds: 1, samples: 600, seconds: 2 }
+const SLICES = 4
+/** Between single broadcasts, so that each finds the processes asleep. */
+const PAUSE_MS = 2
 
-export const measureTutti = settings => measure('tutti', randomInt(20_000, 32_000), settings)
-
-export async function measureRedis(settings) {
+/** One round. Returns the figures by adapter. */
+export async function compareAdapters(settings) {
   const folder = mkdtempSync(`${tmpdir()}/tutti-bench-`)
   const port = await freePort()
   const options = ['--port', port, '--bind', '127.0.0.1', '--save', '', '--appendonly', 'no', '--dir', folder]
   const redis = new LineProcess(['redis-server', ...options.map(String)])
+  const groupPort = randomInt(20_000, 32_000)
+  const setups = {
+    tutti: { kind: 'tutti', port: groupPort },
+    redis: { kind: 'redis', port },
+  }
+  const clusters = Object.values(setups).map(() => new Cluster())
   try {
     await redis.line(/Ready to accept connections/)
-    return await measure('redis', port, settings)
+    for (const [i, setup] of Object.values(setups).entries()) await clusters[i].start(setup)
+    const figures = await measure(clusters, settings)
+    return Object.fromEntries(Object.keys(setups).map((name, i) => [name, figures[i]]))
   } finally {
+    await Promise.all(clusters.map(cluster => cluster.stop()))
     await redis.stop()
     rmSync(folder, { recursive: true })
   }
 }
 
-async function measure(kind, port, { seconds, samples }) {
-  const servers = Array.from(
-    { length: SERVERS },
-    () => new Forked(new URL('./server.mjs', import.meta.url), { kind, port, servers: SERVERS }),
-  )
-  const ports = await Promise.all(servers.map(server => server.next()))
-  const clients = ports.map(port => io(`http://127.0.0.1:${port}`, { transports: ['websocket'], forceNew: true }))
-  try {
-    await Promise.all(clients.map(client => new Promise(resolve => client.on('connect', resolve))))
-    await new Promise(resolve => setTimeout(resolve, 500))
-    const latencies = await latenciesOf(clients, samples)
-    const at = share => Number(latencies[Math.floor(latencies.length * share)].toFixed(2))
-    return { 'broadcasts/s': await throughputOf(clients, seconds), 'p50 ms': at(0.5), 'p99 ms': at(0.99) }
-  } finally {
-    for (const client of clients) client.close()
-    await Promise.all(servers.map(server => server.stop()))
+async function measure(clusters, { coldSamples, warmUpSamples, warmUpSeconds, samples, seconds }) {
+  const singles = count => interleave(clusters, cluster => cluster.singles(Math.ceil(count / SLICES), PAUSE_MS))
+  const cold = await singles(coldSamples)
+  for (const cluster of clusters) {
+    await cluster.flood(warmUpSeconds)
+    await cluster.singles(warmUpSamples, 0)
   }
+  const floods = await interleave(clusters, cluster => cluster.flood(seconds / SLICES))
+  const warm = await singles(samples)
+  return clusters.map((_, i) => {
+    const total = key => sum(floods[i].map(flood => flood[key]))
+    const { p50Ms, p99Ms } = latencyOf(Float64Array.from(warm[i].flat()))
+    return {
+      perSecond: (1_000 * total('broadcasts')) / total('ms'),
+      cpuMicros: total('cpuMicros') / total('broadcasts'),
+      coldP50Ms: latencyOf(Float64Array.from(cold[i].flat())).p50Ms,
+      p50Ms,
+      p99Ms,
+    }
+  })
 }
 
-/** Milliseconds from the 'say' of the first client until the last one, at another server, receives it. */
-async function latenciesOf([first, , last], samples) {
-  const latencies = []
-  for (let i = 0; i < samples; i++) {
-    const beginMs = performance.now()
-    const received = new Promise(resolve => last.once('say', resolve))
-    first.emit('say', -1, TEXT)
-    await received
-    latencies.push(performance.now() - beginMs)
-    await new Promise(resolve => setTimeout(resolve, 2))
-  }
-  return latencies.sort((a, b) => a - b)
-}
-
-/** Each client speaks again when it has received what it said. Returns the broadcasts per second that all clients receive. */
-async function throughputOf(clients, seconds) {
-  let received = 0
-  for (const [i, client] of clients.entries()) {
-    client.on('say', from => {
-      received++
-      if (from === i) client.emit('say', i, TEXT)
-    })
-    for (let sent = 0; sent < WINDOW; sent++) client.emit('say', i, TEXT)
-  }
-  await new Promise(resolve => setTimeout(resolve, 1_000))
-  const before = received
-  const beginMs = performance.now()
-  await new Promise(resolve => setTimeout(resolve, seconds * 1_000))
-  return Math.round((received - before) / SERVERS / ((performance.now() - beginMs) / 1_000))
+/** Returns the results of each cluster's slices. */
+async function interleave(clusters, run) {
+  const results = clusters.map(() => [])
+  for (let slice = 0; slice < SLICES; slice++)
+    for (const [i, cluster] of clusters.entries()) results[i].push(await run(cluster))
+  return results
 }
 
 async function freePort() {
