@@ -1,6 +1,7 @@
 import { Adapter, type BroadcastOptions, type Session } from 'socket.io-adapter'
 import type { Cluster, Namespace, Received } from './cluster.js'
 import { type Command, decodeCommand, type Target } from './command.js'
+import { corkFlushes } from './cork.js'
 import { Outbox } from './outbox.js'
 import { namesOf, type Packet, type Restored, Sessions, type Socket, type SocketNamespace } from './sessions.js'
 import { encodeValue, shareable } from './values.js'
@@ -165,6 +166,7 @@ export class TuttiAdapter extends Adapter implements Namespace {
   override addAll(id: string, rooms: Set<string>): void {
     // A socket joins its own room at the moment when it connects.
     const socket = this.#nsp.sockets.get(id)
+    if (socket !== undefined) corkFlushes(socket.conn)
     if (socket?.recovered) this.#outbox.recovered(socket)
     super.addAll(id, rooms)
     this.#sessions?.changed(id)

@@ -306,7 +306,7 @@ export class Cluster {
       return { command, from, isOwn }
     }
     if (isRepeated && history.has(id)) return undefined
-    history.add({ id, from, token, decoded: command, bytes: bytes as Uint8Array, atMs })
+    history.add({ id, from, token, bytes: bytes as Uint8Array, atMs })
     // The clients of this server have it already.
     if (this.#orphans.delete(id)) return undefined
     return { command, from, isOwn }

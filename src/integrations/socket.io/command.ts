@@ -1,5 +1,5 @@
 import type { BroadcastOptions } from 'socket.io-adapter'
-import { decodeValues, encodeValue, isObject } from './values.js'
+import { decodeValue, encodeValue, isObject } from './values.js'
 
 /** The sockets to which a command applies, as `BroadcastOptions` without sets. */
 export interface Target {
@@ -63,10 +63,11 @@ const maybe =
   (check: Check): Check =>
   value =>
     value === undefined || check(value)
-const having =
-  (checks: Checks): Check =>
-  value =>
-    isObject(value) && Object.entries(checks).every(([field, check]) => check(value[field]))
+
+function having(checks: Checks): Check {
+  const fields = Object.entries(checks).map(([name, check]) => ({ name, check }))
+  return value => isObject(value) && fields.every(({ name, check }) => check(value[name]))
+}
 
 const isTarget = having({ rooms: Array.isArray, except: Array.isArray, flags: isObject })
 const isSession = having({ sid: isText, pid: isText, rooms: Array.isArray })
@@ -103,8 +104,8 @@ export const decodeAnswer = (bytes: unknown): Answer | undefined =>
 
 function decodeChecked<T>(bytes: unknown, check: (value: unknown) => value is T): T | undefined {
   try {
-    const [value, ...rest] = decodeValues(bytes as Uint8Array)
-    return rest.length === 0 && check(value) ? value : undefined
+    const value = decodeValue(bytes as Uint8Array)
+    return check(value) ? value : undefined
   } catch {
     return undefined
   }

@@ -14,7 +14,7 @@ export interface Entry {
   readonly from: string
   /** The token of its message: its place in the order of all commands. */
   readonly token: number
-  /** Read it with `commandOf`. Decoding a whole snapshot at once would stall a joining server. */
+  /** Read it with `commandOf`. Few entries are ever read, and their objects would burden the garbage collector. */
   decoded?: Command | undefined
   readonly bytes: Uint8Array
   /** When this server received it. */

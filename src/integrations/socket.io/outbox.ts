@@ -94,6 +94,7 @@ export class Outbox {
 
   /** Closed sockets that still need another server's event, because the offset of a held one would skip it. */
   closing(to: Target): Socket[] {
+    if (this.#closing.size === 0) return []
     return [...this.#closing].flatMap(([socket, rooms]) => (matches(to, rooms) ? [socket] : []))
   }
 

@@ -1,6 +1,7 @@
 import { performance } from 'node:perf_hooks'
 import type { Cluster } from './cluster.js'
 import { type Command, matches, type Session, type Target } from './command.js'
+import type { Corkable } from './cork.js'
 import { commandOf, type Entry } from './history.js'
 import { copyValue, shareable } from './values.js'
 
@@ -21,7 +22,7 @@ export interface Socket {
   readonly data: unknown
   readonly acks: Map<number, unknown>
   readonly recovered: boolean
-  readonly conn: { close(discard?: boolean): void }
+  readonly conn: Corkable & { close(discard?: boolean): void }
   readonly client: { writeToEngine(parts: readonly unknown[], options: object): void }
   packet(packet: Packet, flags?: Target['flags']): void
   notifyOutgoingListeners(packet: Packet): void

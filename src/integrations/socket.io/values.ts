@@ -5,6 +5,7 @@ import { TuttiError } from 'tutti'
 const DEPTH_MAX = 1_000
 /** The decoder refuses the key `__proto__`, so keys of this form travel with one more leading NUL. */
 const ESCAPED = /^\0*__proto__$/
+const ESCAPED_BYTES = Buffer.from('\0__proto__')
 
 /** Shared, because each encoder allocates a buffer of its own. */
 const encoder = new Encoder({ ignoreUndefined: true, maxDepth: 2 * DEPTH_MAX })
@@ -17,16 +18,33 @@ export const isObject = (value: unknown): value is Record<string, unknown> =>
  * Encodes the value as JSON has it, because clients receive JSON. Binary data and dates remain.
  * @throws TuttiError if it is nested too deeply, which a client can cause; another error for a bigint or a cycle
  */
-export const encodeValue = (value: unknown): Uint8Array => encoder.encode(plain(value, []))
+export const encodeValue = (value: unknown): Uint8Array => encodePlain(plain(value, []))
 
-export function decodeValues(bytes: Uint8Array): unknown[] {
-  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
-  const values = [...decoder.decodeMulti(buffer)]
-  return buffer.includes('\0__proto__') ? values.map(unescaped) : values
+/** The copy comes from Node's pool, because allocating memory for each value takes longer than encoding it. */
+function encodePlain(value: unknown): Uint8Array {
+  const { buffer, byteOffset, length } = Buffer.from(encoder.encodeSharedRef(value))
+  return new Uint8Array(buffer, byteOffset, length)
 }
 
+/** @throws unless the bytes are exactly one value */
+export function decodeValue(bytes: Uint8Array): unknown {
+  const buffer = bufferOf(bytes)
+  const value = decoder.decode(buffer)
+  return buffer.includes(ESCAPED_BYTES) ? unescaped(value) : value
+}
+
+export function decodeValues(bytes: Uint8Array): unknown[] {
+  const buffer = bufferOf(bytes)
+  const values = [...decoder.decodeMulti(buffer)]
+  return buffer.includes(ESCAPED_BYTES) ? values.map(unescaped) : values
+}
+
+/** The decoder returns binary data in the class of its input. */
+const bufferOf = (bytes: Uint8Array): Buffer =>
+  Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+
 /** The value as another server would receive it. */
-export const copyValue = <T>(value: T): T => decodeValues(encodeValue(value))[0] as T
+export const copyValue = <T>(value: T): T => decodeValue(encodeValue(value)) as T
 
 /** The value without the fields that cannot be encoded. */
 export function shareable(value: unknown, what: string, report: (error: Error) => void): unknown {
@@ -47,6 +65,7 @@ export function shareable(value: unknown, what: string, report: (error: Error) =
 }
 
 function plain(original: unknown, parents: object[]): unknown {
+  if (typeof original === 'string' || typeof original === 'number' || original === undefined) return original
   if (original instanceof Date) return Number.isNaN(original.getTime()) ? null : original
   if (ArrayBuffer.isView(original)) return original
   if (original instanceof ArrayBuffer) return new Uint8Array(original)
@@ -58,13 +77,15 @@ function plain(original: unknown, parents: object[]): unknown {
   if (parents.includes(value)) throw new TypeError('Socket.IO cannot send a circular structure')
   if (parents.push(value) > DEPTH_MAX)
     throw new TuttiError('ERR_TUTTI_OPTION', `the Socket.IO adapter drops data with more than ${DEPTH_MAX} levels`)
-  const result = Array.isArray(value)
-    ? value.map(item => plain(item, parents))
-    : Object.fromEntries(
-        Object.entries(value).map(([key, item]) => [ESCAPED.test(key) ? `\0${key}` : key, plain(item, parents)]),
-      )
+  const result = Array.isArray(value) ? value.map(item => plain(item, parents)) : plainFields(value, parents)
   parents.pop()
   return result
+}
+
+function plainFields(value: Record<string, unknown>, parents: object[]): Record<string, unknown> {
+  const fields: Record<string, unknown> = {}
+  for (const key of Object.keys(value)) fields[ESCAPED.test(key) ? `\0${key}` : key] = plain(value[key], parents)
+  return fields
 }
 
 function unescaped(value: unknown): unknown {

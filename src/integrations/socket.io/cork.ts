@@ -1,0 +1,25 @@
+import type { Writable } from 'node:stream'
+
+/** The parts of an Engine.IO connection that corking uses. */
+export interface Corkable {
+  /** Only `ws` has `_socket`. Other transports are left alone. */
+  readonly transport: { readonly socket?: { readonly _socket?: Partial<Writable> | null } }
+  on(event: 'flush', listener: (packets: readonly unknown[]) => void): unknown
+}
+
+/** Namespaces share connections. */
+const CORKED = new WeakSet<Corkable>()
+
+/** Engine.IO makes a system call for each packet. This makes it one for all the packets that it flushes together. */
+export function corkFlushes(conn: Corkable): void {
+  if (CORKED.has(conn)) return
+  CORKED.add(conn)
+  conn.on('flush', cork)
+}
+
+function cork(this: Corkable, packets: readonly unknown[]): void {
+  const stream = this.transport.socket?._socket
+  if (packets.length < 2 || stream?.cork === undefined) return
+  stream.cork()
+  process.nextTick(() => stream.uncork!())
+}
