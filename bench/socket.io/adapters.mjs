@@ -8,7 +8,7 @@ import { latencyOf } from '../../dist/bench/harness/figures.js'
 import { LineProcess } from '../peers/line-process.mjs'
 import { Cluster, sum } from './cluster.mjs'
 
-export const SETTINGS = { coldSamples: 240, warmUpSamples: 3_000, warmUpSeconds: 1, samples: 600, seconds: 2 }
+export const SETTINGS = { coldSamples: 120, warmUpSamples: 2_000, warmUpSeconds: 1, samples: 360, seconds: 2 }
 const SLICES = 4
 /** Between single broadcasts, so that each finds the processes asleep. */
 const PAUSE_MS = 2
@@ -22,6 +22,7 @@ export async function compareAdapters(settings) {
   const groupPort = randomInt(20_000, 32_000)
   const setups = {
     tutti: { kind: 'tutti', port: groupPort },
+    fifo: { kind: 'tutti', port: groupPort + 1, options: { order: 'fifo' } },
     redis: { kind: 'redis', port },
   }
   const clusters = Object.values(setups).map(() => new Cluster())

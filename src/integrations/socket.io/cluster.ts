@@ -3,6 +3,7 @@ import { emitWarning } from 'node:process'
 import { setTimeout } from 'node:timers/promises'
 import { type Channel, type Group, type Replica, TuttiError } from 'tutti'
 import { type Answer, type Command, decodeAnswer, decodeCommand, encodeAnswer, encodeCommand } from './command.js'
+import { FifoRoute } from './fifo-route.js'
 import { commandOf, History } from './history.js'
 import { type Answered, Requests } from './requests.js'
 import { type Change, SendQueue } from './send-queue.js'
@@ -23,6 +24,7 @@ export interface Namespace {
 export interface ClusterOptions {
   /** Servers with this name in one group form one cluster. */
   readonly name: string
+  readonly order: 'total' | 'fifo'
   /** Without a majority of the group, commands wait, or apply to this server alone. */
   readonly whenBlocked: 'wait' | 'local'
   /** Clients can recover their connections, so no crash may change the order of what they have received. */
@@ -48,13 +50,14 @@ const REPORT_MS = 60_000
 const isMissing = (error: unknown): boolean =>
   error instanceof TuttiError && (error.code === 'ERR_TUTTI_EXCLUDED' || error.code === 'ERR_TUTTI_FATE_UNKNOWN')
 
-/** Connects the namespaces of this server with those of the others. All servers apply all commands in one order. */
+/** Connects the namespaces of this server with those of the others. All servers apply all commands in one order, unless they take the FifoRoute. */
 export class Cluster {
   /** Number of malformed messages that this server has dropped. */
   malformed = 0
   readonly #options: ClusterOptions
   readonly #namespaces = new Map<string, Namespace>()
   readonly #requests = new Requests()
+  readonly #fifo: FifoRoute | undefined
   #group: Group | undefined
   #channel: Channel | undefined
   #replica: Replica<History, Change> | undefined
@@ -82,6 +85,14 @@ export class Cluster {
 
   constructor(group: Promise<Group>, options: ClusterOptions) {
     this.#options = options
+    if (options.order === 'fifo')
+      this.#fifo = new FifoRoute({
+        received: (command, from) => {
+          if (command === undefined) this.malformed++
+          else this.#deliver({ command, from, isOwn: false })
+        },
+        report: this.report,
+      })
     this.#opened = this.#open(group)
     this.#ready = this.#opened.then(replica => this.#announce(replica))
     this.#ready.catch(error => this.#failed(error))
@@ -122,6 +133,7 @@ export class Cluster {
     if (this.#namespaces.get(namespace.name) === namespace) this.#namespaces.delete(namespace.name)
     if (this.#namespaces.size > 0) return
     const leave = async (replica: Replica<History, Change>) => {
+      if (this.#fifo !== undefined) await this.#fifo.close()
       await new Promise<void>(resolve => this.#queue.add(encodeCommand({ type: 'close', nsp: '' }), false, resolve))
       this.#group?.off('quorum', this.#quorumChanged).off('left', this.#isolate)
       replica.close()
@@ -146,8 +158,14 @@ export class Cluster {
 
   /** Like `send`, for the result of `encode`. */
   sendEncoded(bytes: Uint8Array, isKept: boolean, done?: () => void): void {
-    if (!this.#isAlone) return this.#queue.add(bytes, isKept, done)
-    this.#isolate()
+    if (this.#isAlone) this.#isolate()
+    else if (this.#fifo === undefined) return this.#queue.add(bytes, isKept, done)
+    else {
+      this.#fifo.send(bytes)
+      // Servers without the option, and those of release 0.1, read only the total order.
+      if (!this.#isReady || !this.#fifo.reaches(this.#history!.servers))
+        this.#queue.add(encodeCommand({ ...decodeCommand(bytes)!, isCopy: true }), isKept)
+    }
     done?.()
   }
 
@@ -209,6 +227,7 @@ export class Cluster {
     })
     channel.on('view', (_, { stayed }) => this.#viewed(stayed.length === 0))
     this.#channel = channel
+    this.#fifo?.open(group, name)
     const replica = await group.replicate<History, Change>(`socket.io ${name}`, {
       expendable: true,
       initial: () => new History(keepMs),
@@ -240,6 +259,11 @@ export class Cluster {
     if (!isNewLife || this.#replica === undefined) return
     this.#requests.fail(new Error('the group has excluded this server: try again'))
     this.#renew(this.#replica)
+    if (this.#fifo === undefined) return
+    const why =
+      "this Socket.IO server was separated from the others, and with order: 'fifo' their calls of that time are lost"
+    this.report(new TuttiError('ERR_TUTTI_EXCLUDED', why))
+    for (const namespace of this.#namespaces.values()) namespace.missed()
   }
 
   readonly #quorumChanged = (): void => {
@@ -260,6 +284,7 @@ export class Cluster {
   /** This server cannot enter the cluster. Its commands fail too, instead of piling up. */
   #failed(error: unknown): void {
     this.#queue.resume()
+    this.#fifo?.resume()
     this.report(error)
   }
 
@@ -273,6 +298,7 @@ export class Cluster {
     }
     this.#isReady = true
     this.#queue.resume()
+    this.#fifo?.resume()
     for (const namespace of this.#namespaces.values()) namespace.renewed()
   }
 
@@ -302,6 +328,7 @@ export class Cluster {
     this.#token = token
     if (!isKept) {
       history.change(command, from, atMs)
+      if (command.type === 'open') this.#fifo?.greet()
       if (command.type === 'close') this.#requests.keep(server => server !== from)
       return { command, from, isOwn }
     }
@@ -335,6 +362,7 @@ export class Cluster {
 
   #deliver(received: Received): void {
     const { command, from, isOwn } = received
+    if (command.isCopy && this.#fifo !== undefined) return
     const namespace = this.#namespaces.get(command.nsp)
     try {
       if (namespace !== undefined) namespace.deliver(received)

@@ -23,7 +23,11 @@ export interface Session {
 }
 
 /** Changes sockets of a namespace, or asks its servers. `request` is the number that the answers have. */
-export type Command = { readonly nsp: string } & (
+export type Command = {
+  readonly nsp: string
+  /** Servers with `order: 'fifo'` receive the original on their own route. */
+  readonly isCopy?: boolean | undefined
+} & (
   | {
       readonly type: 'broadcast'
       readonly to: Target

@@ -9,6 +9,11 @@ export interface AdapterOptions {
   /** Servers with the same name in one group work together. Default: 'main' */
   readonly name?: string | undefined
   /**
+   * 'total' (default): all clients receive broadcasts in one order. 'fifo' is faster, but keeps only the order of each server's calls, does not
+   * repeat what a separated server has missed, and rules out `connectionStateRecovery`.
+   */
+  readonly order?: 'total' | 'fifo' | undefined
+  /**
    * The fate of broadcasts while this server cannot reach a majority of the group. 'wait' (default): they arrive when it can, in one order for all clients. 'local':
    * the clients of this server receive them at once, and those of the others never do.
    */
@@ -22,10 +27,12 @@ const UNNOTICED_MS = 60_000
 
 /**
  * Connects a Socket.IO server with the other servers whose processes are members of the group: `new Server(http, { adapter: createAdapter(join('chat')) })`.
- * All clients of all servers receive broadcasts in one order. Clients connect once this server has joined the group; if it cannot join, they receive the error.
+ * By default, all clients of all servers receive broadcasts in one order. Clients connect once this server has joined the group; if it cannot join, they receive the error.
  */
 export function createAdapter(group: Group | Promise<Group>, options: AdapterOptions = {}): (nsp: object) => Adapter {
-  const { name = 'main', whenBlocked = 'wait' } = options
+  const { name = 'main', order = 'total', whenBlocked = 'wait' } = options
+  if (order !== 'total' && order !== 'fifo')
+    throw new TuttiError('ERR_TUTTI_OPTION', `order is 'total' or 'fifo', not ${order}`)
   if (whenBlocked !== 'wait' && whenBlocked !== 'local')
     throw new TuttiError('ERR_TUTTI_OPTION', `whenBlocked is 'wait' or 'local', not ${whenBlocked}`)
   const joining = Promise.resolve(group)
@@ -37,10 +44,15 @@ export function createAdapter(group: Group | Promise<Group>, options: AdapterOpt
   function adapterOf(nsp: object): Adapter {
     const namespace = nsp as SocketNamespace
     const { connectionStateRecovery: recovery } = namespace.server.opts
+    if (recovery && order === 'fifo')
+      throw new TuttiError(
+        'ERR_TUTTI_OPTION',
+        "connectionStateRecovery needs one order of broadcasts: remove it, or order: 'fifo'",
+      )
     const keepMs = recovery ? recovery.maxDisconnectionDuration + UNNOTICED_MS : ABSENCE_MS
     if (cluster === undefined || server !== namespace.server) {
       server = namespace.server
-      cluster = new Cluster(joining, { name, whenBlocked, isSafe: recovery !== undefined, keepMs })
+      cluster = new Cluster(joining, { name, order, whenBlocked, isSafe: recovery !== undefined, keepMs })
     }
     return new TuttiAdapter(namespace, cluster)
   }

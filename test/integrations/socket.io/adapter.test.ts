@@ -1,7 +1,7 @@
 import type { Server } from 'socket.io'
 import type { Group } from 'tutti'
 import type { Simulation } from 'tutti/sim'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { membersOf, newWorld } from '../../group/world.js'
 import { client, closeAll, serve, settled, until } from './world.js'
 
@@ -58,6 +58,27 @@ test('every client receives the same values, whichever server it uses', async ()
   const received = { bytes: Buffer.from([1, 2]), date: '1970-01-01T00:00:00.000Z', text: 'as JSON', list: [null, 1] }
   for (const { log } of clients) expect(log[0]).toEqual(received)
   expect(() => servers[1].emit('x', 1n)).toThrow()
+})
+
+test('a burst reaches a client in a few writes', async () => {
+  const stream = servers[0].sockets.sockets.get(clients[0].id!)!.request.socket
+  const writes = vi.spyOn(stream as Required<typeof stream>, '_writev')
+  const numbers = Array.from({ length: 50 }, (_, i) => i)
+  await receiversOf(servers[0], () => {
+    for (const number of numbers) servers[0].local.emit('x', number)
+  })
+  expect(clients[0].log).toEqual([...numbers, 'end'])
+  expect(writes.mock.calls.length).toBeOneOf([2, 3])
+})
+
+test('a burst arrives although the connection is closed right after it', async () => {
+  servers[0].once('connection', socket => {
+    for (let i = 0; i < 50; i++) socket.emit('x', i)
+    socket.disconnect(true)
+  })
+  const kicked = client(ports[0])
+  await settled(sim, new Promise(resolve => kicked.on('disconnect', resolve)))
+  expect(kicked.log).toHaveLength(50)
 })
 
 test('all clients acknowledge a broadcast, and all other servers an event', async () => {

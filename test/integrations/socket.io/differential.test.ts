@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto'
 import { setImmediate } from 'node:timers/promises'
 import { Server } from 'socket.io'
 import { Simulation } from 'tutti/sim'
-import { createAdapter } from 'tutti/socket.io'
+import { type AdapterOptions, createAdapter } from 'tutti/socket.io'
 import { expect, test } from 'vitest'
 import { membersOf } from '../../group/world.js'
 import { byTier } from '../../tier.js'
@@ -97,7 +97,7 @@ async function run(seed: number, servers: readonly Server[], settled: () => Prom
   return { logs: clients.map(({ log }) => log.map(entry => JSON.stringify(entry))), results }
 }
 
-test.for(Array.from({ length: byTier(10, 60, 500) }, (_, i) => i + 1))(
+test.for(Array.from({ length: byTier(4, 60, 500) }, (_, i) => i + 1))(
   'clients see the same as with the default adapter: seed %i',
   async seed => {
     const options = () => (seed % 2 === 0 ? { connectionStateRecovery: {} } : {})
@@ -105,10 +105,16 @@ test.for(Array.from({ length: byTier(10, 60, 500) }, (_, i) => i + 1))(
     const expected = await run(seed, [single, single, single], () => setImmediate())
     expect(expected.logs.flat().length).toBeGreaterThan(STEPS)
 
-    const sim = new Simulation({ seed })
-    const groups = await membersOf(sim, ['a', 'b', 'c'])
-    const servers = groups.map(group => new Server({ ...options(), adapter: createAdapter(group) }))
-    await settle(sim)
-    expect(await run(seed, servers, () => settle(sim))).toEqual(expected)
+    const setups: AdapterOptions['order'][][] = [['total', 'total', 'total']]
+    if (seed % 2 === 1) setups.push(['fifo', 'fifo', seed % 4 === 1 ? 'fifo' : 'total'])
+    for (const orders of setups) {
+      const sim = new Simulation({ seed })
+      const groups = await membersOf(sim, ['a', 'b', 'c'])
+      const servers = groups.map(
+        (group, i) => new Server({ ...options(), adapter: createAdapter(group, { order: orders[i] }) }),
+      )
+      await settle(sim)
+      expect(await run(seed, servers, () => settle(sim)), orders.join()).toEqual(expected)
+    }
   },
 )

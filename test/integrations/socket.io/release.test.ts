@@ -7,9 +7,14 @@ import { hasRelease, importRelease } from '../../compat/release.js'
 import { FULL } from '../../tier.js'
 import { MemoryClient } from './memory-client.js'
 
-test.runIf(FULL && hasRelease()).for(['old', 'new'])(
-  'a server of the previous release shares a cluster with a current one; the %s one starts first (FULL=1)',
-  async first => {
+test.runIf(FULL && hasRelease()).for([
+  ['old', 'total'],
+  ['new', 'total'],
+  ['old', 'fifo'],
+  ['new', 'fifo'],
+] as const)(
+  'a server of the previous release shares a cluster with a current one; the %s one starts first; order: %s (FULL=1)',
+  async ([first, order]) => {
     const old = {
       ...(await importRelease<typeof import('tutti')>('tutti')),
       ...(await importRelease<typeof import('tutti/socket.io')>('tutti/socket.io')),
@@ -22,7 +27,8 @@ test.runIf(FULL && hasRelease()).for(['old', 'new'])(
       const name = `m${servers.length}`
       const group = await release.join('chat', { ...network, name, expect: servers.length + 1 })
       onTestFinished(() => group.leave())
-      const server = new Server({ adapter: release.createAdapter(group), connectionStateRecovery: {} })
+      const recovery = order === 'total' ? { connectionStateRecovery: {} } : {}
+      const server = new Server({ adapter: release.createAdapter(group, { order }), ...recovery })
       server.on('connection', socket => socket.recovered || socket.emit('welcome'))
       server.on('ask', answer => answer('here'))
       const client = new MemoryClient(name).connect(server)
@@ -38,6 +44,8 @@ test.runIf(FULL && hasRelease()).for(['old', 'new'])(
     }
     for (let i = 0; i < 100; i++) servers[i % 2].to('room').emit('x', i)
     await until(() => clients.every(({ log }) => log.length === 104))
+    expect(clients[1].log.toSorted()).toEqual(clients[0].log.toSorted())
+    if (order === 'fifo') return
     for (const client of clients) client.loseConnection()
     for (const server of servers) server.to('room').emit('missed')
     for (const server of servers) await server.fetchSockets()
