@@ -4,7 +4,7 @@ import { setTimeout } from 'node:timers/promises'
 import { type Channel, type Group, type Replica, TuttiError } from 'tutti'
 import { type Answer, type Command, decodeAnswer, decodeCommand, encodeAnswer, encodeCommand } from './command.js'
 import { FifoRoute } from './fifo-route.js'
-import { commandOf, History } from './history.js'
+import { commandOf, type Entry, History } from './history.js'
 import { type Answered, Requests } from './requests.js'
 import { type Change, SendQueue } from './send-queue.js'
 
@@ -313,30 +313,41 @@ export class Cluster {
     }
   }
 
-  /** Adds a change to the history. Returns its command; undefined if it is malformed, or was received before. */
+  /** Adds a change to the history. Returns its command; undefined if it is malformed, or was applied before. */
   #add(history: History, change: unknown, from: string, token: number): Received | undefined {
     const [id, isRepeated, bytes]: unknown[] = Array.isArray(change) ? change : []
     const isKept = typeof id === 'string'
     const isOwn = isKept ? this.#queue.isOwn(id) : from === this.#self
     this.#returned = isOwn ? id : undefined
+    // This server has applied its own command within the call, and need not decode it.
+    if (isKept && isOwn && bytes instanceof Uint8Array) {
+      this.#keep(history, { id, from, token, bytes, atMs: performance.now() }, isRepeated)
+      return undefined
+    }
     const command = decodeCommand(bytes)
     if (command === undefined) {
       this.malformed++
       return undefined
     }
     const atMs = performance.now()
+    const received = { command, from, isOwn }
+    if (isKept)
+      return this.#keep(history, { id, from, token, bytes: bytes as Uint8Array, atMs }, isRepeated)
+        ? received
+        : undefined
     this.#token = token
-    if (!isKept) {
-      history.change(command, from, atMs)
-      if (command.type === 'open') this.#fifo?.greet()
-      if (command.type === 'close') this.#requests.keep(server => server !== from)
-      return { command, from, isOwn }
-    }
-    if (isRepeated && history.has(id)) return undefined
-    history.add({ id, from, token, bytes: bytes as Uint8Array, atMs })
-    // The clients of this server have it already.
-    if (this.#orphans.delete(id)) return undefined
-    return { command, from, isOwn }
+    history.change(command, from, atMs)
+    if (command.type === 'open') this.#fifo?.greet()
+    if (command.type === 'close') this.#requests.keep(server => server !== from)
+    return received
+  }
+
+  /** Returns whether the entry is new to the clients of this server. */
+  #keep(history: History, entry: Entry, isRepeated: unknown): boolean {
+    this.#token = entry.token
+    if (isRepeated && history.has(entry.id)) return false
+    history.add(entry)
+    return !this.#orphans.delete(entry.id)
   }
 
   /** The group has continued without this server, or two groups have merged. This server has the history of the others now. */
