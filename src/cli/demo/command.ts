@@ -141,12 +141,13 @@ class Demo {
   async #join(name: string): Promise<void> {
     const joiner = this.#start(name, 1)
     const haveAllVotes = () => joiner.view?.members.every(({ voter }) => voter) ?? false
-    const endMs = performance.now() + SETTLE_MS_MAX
+    const startMs = performance.now()
     while (!haveAllVotes()) {
-      if (performance.now() > endMs) throw notInTime(`${name} did not join the group`)
+      const waitedMs = performance.now() - startMs
+      if (waitedMs > SETTLE_MS_MAX) throw notInTime(`${name} did not join the group`)
       await this.#sendFor(TICK_MS)
-      // A busy machine needs time for the joiner, which reads all earlier messages.
-      await delay(3 * TICK_MS, undefined, { signal: this.#stopped.signal })
+      // The joiner reads all earlier messages. On a busy machine it catches up only if the others slow down.
+      await delay(Math.max(3 * TICK_MS, waitedMs / 8), undefined, { signal: this.#stopped.signal })
     }
   }
 
