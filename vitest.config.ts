@@ -68,6 +68,8 @@ const everyStage = {
   testTimeout: 120_000,
   // Hooks start servers and delete installed packages, which takes long on a busy disk.
   hookTimeout: 120_000,
+  // The default of one second is less than a process needs to start on a busy machine.
+  expect: { poll: { timeout: 60_000, interval: 20 } },
   setupFiles: process.env.MUTANT === '1' ? ['test/repo/mutants/cpu-limit.mjs'] : [],
 }
 

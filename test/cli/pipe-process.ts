@@ -3,6 +3,7 @@ import { EventEmitter, once } from 'node:events'
 import { fileURLToPath } from 'node:url'
 import { parseTrace, type TraceLine } from '../../src/sim/trace.js'
 import type { Order } from '../../src/types.js'
+import { freePort } from '../ports.js'
 
 const MAIN = fileURLToPath(new URL('../../dist/src/cli/main.js', import.meta.url))
 
@@ -11,12 +12,10 @@ export type Line = ReturnType<typeof JSON.parse>
 
 const SENDS_AT_ONCE = 100
 
-/** Each test process has its own ports, so that test files can run at the same time. */
-let nextPort = 22_000 + (process.pid % 2_000) * 10
-
 /** A unique group name and port for one test, on loopback. */
 export function ownGroup(): string[] {
-  return [`test-${process.pid}-${nextPort}`, '--interface', '127.0.0.1', '--port', String(nextPort++)]
+  const port = freePort()
+  return [`test-${process.pid}-${port}`, '--interface', '127.0.0.1', '--port', String(port)]
 }
 
 export interface Ended {

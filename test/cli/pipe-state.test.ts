@@ -28,9 +28,7 @@ async function answer(member: PipeProcess): Promise<void> {
   }
 }
 
-test('a program gives its state to a joiner, which receives it before the first view', {
-  timeout: 30_000,
-}, async () => {
+test('a program gives its state to a joiner, which receives it before the first view', async () => {
   const group = ownGroup()
   const a = program('a', group)
   answer(a).catch(() => {})
@@ -53,7 +51,7 @@ test('a program gives its state to a joiner, which receives it before the first 
   expect(stateAfter(c.events)).toEqual(stateAfter(b.events))
 })
 
-test('wrong answers are refused, and the request remains open', { timeout: 30_000 }, async () => {
+test('wrong answers are refused, and the request remains open', async () => {
   const group = ownGroup()
   const a = program('a', group)
   await a.first('view')

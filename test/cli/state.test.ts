@@ -1,15 +1,15 @@
 import { spawn } from 'node:child_process'
-import { randomInt } from 'node:crypto'
 import { once } from 'node:events'
 import { join } from 'tutti'
 import { lock } from 'tutti/lock'
 import { ReplicatedMap } from 'tutti/map'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { temporaryDirectory } from '../compat/loopback.js'
+import { freePort } from '../ports.js'
 import { FULL } from '../tier.js'
 import { runTutti } from './pipe-process.js'
 
-const port = randomInt(20_000, 30_000)
+const port = freePort()
 const where = ['--interface', '127.0.0.1', '--port', String(port)]
 const state = (...args: string[]) => runTutti(['state', 'shop', ...args, ...where])
 

@@ -1,15 +1,15 @@
-import { randomInt } from 'node:crypto'
 import { join } from 'tutti'
 import { transactions } from 'tutti/transactions'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { PipeProcess } from '../../dist/src/cli/demo/stage.js'
+import { freePort } from '../ports.js'
 import { FULL } from '../tier.js'
 import { runTutti } from './pipe-process.js'
 
 const full = test.runIf(FULL)
 
 full('a pipe calls and votes; tutti state lists what it leaves in doubt, and forgets it (FULL=1)', async () => {
-  const port = randomInt(20_000, 30_000)
+  const port = freePort()
   const where = ['shop', '--interface', '127.0.0.1', '--port', String(port)]
   const group = await join('shop', { name: 'a', interface: '127.0.0.1', port, failureTimeoutMs: 10_000, waiting() {} })
   onTestFinished(() => group.leave())
@@ -41,9 +41,9 @@ full('a pipe calls and votes; tutti state lists what it leaves in doubt, and for
   await expect(orders.transaction({ p: new Map() })).rejects.toThrow('JSON cannot represent')
 
   const doubtful = await begin({ a: 1, p: 1 })
-  await vi.waitUntil(() => participant.prepare.mock.calls.length)
+  await expect.poll(() => participant.prepare).toHaveBeenCalled()
   pipe.kill()
-  await expect.poll(() => orders.participants, { timeout: 30_000 }).toEqual(['a'])
+  await expect.poll(() => orders.participants).toEqual(['a'])
   expect((await runTutti(['state', ...where])).stdout).toMatch(
     new RegExp(`^${doubtful.tx} +orders +two-phase +in-doubt +p +p$`, 'm'),
   )

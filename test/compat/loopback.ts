@@ -1,14 +1,14 @@
-import { randomInt } from 'node:crypto'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { JoinOptions } from 'tutti'
 import { onTestFinished, vi } from 'vitest'
+import { freePort } from '../ports.js'
 
 /** Options for the members of one group on real sockets. The long timeout tolerates a busy machine. */
 export const loopback = (): JoinOptions => ({
   interface: '127.0.0.1',
-  port: randomInt(20_000, 30_000),
+  port: freePort(),
   failureTimeoutMs: 10_000,
   waiting() {},
 })

@@ -220,9 +220,9 @@ describe('an export that fails', () => {
     const failures = failuresOf(own)
     stream.failure = new Error('read only')
     for (const text of ['1', '2', '3']) await sim.until(a.send(text, SAFE))
-    await expect.poll(async () => sim.run(10).then(() => failures), { timeout: 5_000 }).toEqual(['read only'])
+    await expect.poll(async () => sim.run(10).then(() => failures)).toEqual(['read only'])
     stream.failure = undefined
-    await expect.poll(async () => sim.run(10).then(() => stream.texts), { timeout: 5_000 }).toEqual(['1', '2', '3'])
+    await expect.poll(async () => sim.run(10).then(() => stream.texts)).toEqual(['1', '2', '3'])
     expect(failures).toHaveLength(1)
   })
 

@@ -45,7 +45,7 @@ test('clients of two brokers receive the QoS 1 messages of both in the order of 
   await Promise.all(both.map(client => client.subscribeAsync('machine/+', { qos: 1 })))
   const numbers = Array.from({ length: 200 }, (_, i) => String(i))
   await Promise.all(both.flatMap((client, i) => numbers.map(n => client.publishAsync(`machine/${i}`, n, { qos: 1 }))))
-  await expect.poll(() => logs.map(({ length }) => length), { timeout: 20_000 }).toEqual([400, 400])
+  await expect.poll(() => logs.map(({ length }) => length)).toEqual([400, 400])
   for (const log of logs) {
     for (const i of [0, 1]) {
       const expected = numbers.map(n => `machine/${i} ${n}`)

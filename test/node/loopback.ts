@@ -1,25 +1,11 @@
 import { readdirSync, readlinkSync } from 'node:fs'
 import { interfaceAddresses } from '../../src/node/interfaces.js'
 import { openUdpNetwork, type UdpNetworkOptions } from '../../src/node/udp-network.js'
+import { freePort } from '../ports.js'
 import type { PortPair } from './network-suite.js'
 
 /** The name of the loopback interface. */
 export const LOOPBACK = interfaceAddresses().find(({ loopback }) => loopback)!.name
-
-let last = 30_000 + (process.pid % 900) * 20
-
-/** A port that no other test of this run uses. */
-export function freePort(): number {
-  return last++
-}
-
-let lastRange = 10_000 + (process.pid % 25) * 320
-
-/** The first of 32 such ports. They lie below those that the system hands out. */
-export function freeRange(): number {
-  lastRange += 32
-  return lastRange
-}
 
 /** Two ports of one group on loopback. */
 export async function pairOf(options: Partial<UdpNetworkOptions>): Promise<PortPair> {

@@ -1,11 +1,11 @@
 import { generateKeyPairSync } from 'node:crypto'
 import { type Endpoint, type Group, type JoinOptions, join, openObserver } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
-import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { afterEach, describe, expect, onTestFinished, test } from 'vitest'
 import { PeerSearch, type SearchGoal } from '../../src/node/peer-search.js'
 import { HEADER_BYTES } from '../../src/wire/header.js'
 import { runTutti } from '../cli/pipe-process.js'
-import { freeRange } from './loopback.js'
+import { freeRange } from '../ports.js'
 
 describe('members on one host with one list of peers', () => {
   const groups: Group[] = []
@@ -34,7 +34,7 @@ describe('members on one host with one list of peers', () => {
     onTestFinished(() => observer.close())
     const names = new Set<string>()
     observer.on('report', ({ name }) => names.add(name)).survey()
-    await vi.waitFor(() => expect(names).toEqual(new Set([b.self.name, c.self.name])), 10_000)
+    await expect.poll(() => names).toEqual(new Set([b.self.name, c.self.name]))
 
     expect((await start(port)).view.lineage).toBe(b.view.lineage)
   })

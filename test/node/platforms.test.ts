@@ -12,7 +12,7 @@ import { sockFprog } from '../../src/node/native-socket.js'
 import { isTaken } from '../../src/node/port-range.js'
 import { explain } from '../../src/node/socket-errors.js'
 import { multicastInterface, openSocket } from '../../src/node/udp-socket.js'
-import { freePort } from './loopback.js'
+import { freePort } from '../ports.js'
 
 /** These tests imitate other systems, after the sources of libuv and of the macOS kernel. */
 

@@ -4,7 +4,8 @@ import { chooseInterface } from '../../src/node/interfaces.js'
 import { NodeClock } from '../../src/node/node-clock.js'
 import { NodeRandom } from '../../src/node/node-random.js'
 import { probe } from '../../src/node/probe.js'
-import { freePort, LOOPBACK } from './loopback.js'
+import { freePort } from '../ports.js'
+import { LOOPBACK } from './loopback.js'
 
 describe('the clock of Node.js', () => {
   const clock = new NodeClock()

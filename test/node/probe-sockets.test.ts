@@ -4,7 +4,8 @@ import { DgramAsPromised } from 'dgram-as-promised'
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest'
 import { ProbeSockets } from '../../src/node/probe-sockets.js'
 import type { Endpoint } from '../../src/types.js'
-import { freePort, sockets } from './loopback.js'
+import { freePort } from '../ports.js'
+import { sockets } from './loopback.js'
 
 const PROBE = Uint8Array.from([1, 2, 3])
 

@@ -5,7 +5,8 @@ import { TuttiError } from '../../src/errors.js'
 import { resolvePeers } from '../../src/node/peer-addresses.js'
 import { openUdpNetwork, type UdpNetworkOptions } from '../../src/node/udp-network.js'
 import type { NetworkPort } from '../../src/ports.js'
-import { freePort, freeRange, LOOPBACK, pairOf, sockets } from './loopback.js'
+import { freePort, freeRange } from '../ports.js'
+import { LOOPBACK, pairOf, sockets } from './loopback.js'
 import { networkPortSuite } from './network-suite.js'
 
 networkPortSuite('UDP with trains', () => pairOf({}))

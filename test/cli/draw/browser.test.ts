@@ -13,7 +13,7 @@ const MIDDLE: Place = [0.5, 0.4]
 const LOWER_LEFT: Place = [0.2, 0.8]
 const UPPER_RIGHT: Place = [0.8, 0.2]
 
-const soon = <T>(value: () => T) => expect.poll(value, { timeout: 20_000, interval: 50 })
+const soon = <T>(value: () => T) => expect.poll(value)
 
 /** A browser window with the page of one member. */
 class Sheet {

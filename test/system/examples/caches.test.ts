@@ -15,7 +15,7 @@ test.runIf(process.env.FULL === '1')(
 
     const entriesOf = (url: string) => Promise.all(paths.map(async path => (await fetch(url + path)).text()))
     const differentCaches = async () => new Set((await Promise.all(urls.map(entriesOf))).map(String)).size
-    await expect.poll(differentCaches, { timeout: 10_000 }).toBe(1)
+    await expect.poll(differentCaches).toBe(1)
     expect((await entriesOf(urls[0])).every(entry => entry.startsWith('from http'))).toBe(true)
   },
 )

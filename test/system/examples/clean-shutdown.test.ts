@@ -30,9 +30,7 @@ test.runIf(process.env.FULL === '1')(
     await new Promise(resolve => order.on('continue', resolve))
     order.write('two ')
     server.kill('SIGTERM')
-    await expect
-      .poll(() => fetch(`http://127.0.0.1:${port}`).catch(() => 'refused'), { timeout: 10_000 })
-      .toBe('refused')
+    await expect.poll(() => fetch(`http://127.0.0.1:${port}`).catch(() => 'refused')).toBe('refused')
     order.end('apples')
 
     const response = await answer

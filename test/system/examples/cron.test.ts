@@ -15,7 +15,7 @@ const runsOf = ({ output }: Example): number[] =>
 test('one of two servers runs a fire, and both finish on a signal', async () => {
   const run = examples()
   const servers = [run('cron/jobs.mjs'), run('cron/jobs.mjs')]
-  await expect.poll(() => servers.flatMap(runsOf), { timeout: 30_000, interval: 20 }).not.toEqual([])
+  await expect.poll(() => servers.flatMap(runsOf)).not.toEqual([])
   expect(await Promise.all(servers.map(server => server.kill('SIGTERM')))).toEqual([0, 0])
   const runs = servers.flatMap(runsOf)
   expect(new Set(runs).size).toBe(runs.length)

@@ -60,7 +60,7 @@ export class Example {
 
   /** Resolves when the output has the text, with the first match and its groups. */
   async shows(text: string | RegExp): Promise<readonly string[]> {
-    await expect.poll(() => this.output, { timeout: 60_000, interval: 20 }).toMatch(text)
+    await expect.poll(() => this.output).toMatch(text)
     return typeof text === 'string' ? [text] : text.exec(this.output)!
   }
 

@@ -12,7 +12,7 @@ test.runIf(process.env.FULL === '1')(
     const tokens: bigint[] = []
     for (const signal of ['SIGKILL', 'SIGTERM'] as const) {
       const polling = () => all.filter(({ output }) => output.includes('polls') && !output.includes('stopped'))
-      await expect.poll(polling, { timeout: 30_000, interval: 20 }).toHaveLength(1)
+      await expect.poll(polling).toHaveLength(1)
       const [machine] = polling()
       tokens.push(BigInt((await machine.shows(/token (\d+)/))[1]))
       await machine.kill(signal)
@@ -20,6 +20,6 @@ test.runIf(process.env.FULL === '1')(
       all.splice(all.indexOf(machine), 1)
     }
     expect(tokens).toEqual(tokens.toSorted((a, b) => (a < b ? -1 : 1)))
-    await expect.poll(() => all.filter(({ output }) => output.includes('polls')), { timeout: 30_000 }).toHaveLength(1)
+    await expect.poll(() => all.filter(({ output }) => output.includes('polls'))).toHaveLength(1)
   },
 )

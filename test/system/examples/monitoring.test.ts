@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { type Browser, chromium, type Page } from 'playwright-core'
 import { afterEach, describe, expect, test } from 'vitest'
-import { freePort } from '../../node/loopback.js'
+import { freePort } from '../../ports.js'
 import { examples, killExamples } from './example.js'
 
 const CHROMIUM = '/usr/bin/chromium'
@@ -44,11 +44,9 @@ describe.skipIf(isSkipped)('in a browser (FULL=1, Chromium)', () => {
     const errors: Error[] = []
     page.on('pageerror', error => errors.push(error))
     await page.goto(members[0].url)
-    await expect
-      .poll(async () => (await names(page)).toSorted(), { timeout: 30_000 })
-      .toEqual(['anna', 'bruno', 'cello'])
+    await expect.poll(async () => (await names(page)).toSorted()).toEqual(['anna', 'bruno', 'cello'])
     await members[2].example.kill()
-    await expect.poll(async () => (await names(page)).toSorted(), { timeout: 30_000 }).toEqual(['anna', 'bruno'])
+    await expect.poll(async () => (await names(page)).toSorted()).toEqual(['anna', 'bruno'])
     expect(errors).toEqual([])
   })
 
@@ -59,7 +57,7 @@ describe.skipIf(isSkipped)('in a browser (FULL=1, Chromium)', () => {
     for (const colorScheme of ['light', 'dark'] as const) {
       const page = await browser.newPage({ colorScheme, viewport: { width: 360, height: 640 } })
       await page.goto(url)
-      await expect.poll(() => names(page), { timeout: 30_000 }).toHaveLength(2)
+      await expect.poll(() => names(page)).toHaveLength(2)
       expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(360)
       grounds.push(await page.evaluate('getComputedStyle(document.body).backgroundColor'))
     }

@@ -16,8 +16,8 @@ test.runIf(process.env.FULL === '1')(
     const servers = [run('shared-map/settings.mjs'), run('shared-map/settings.mjs')]
     const [first, second] = await Promise.all(servers.map(urlOf))
     const save = async () => (await fetch(`${first}/dark-mode`, { method: 'PUT', body: 'on' })).text()
-    await expect.poll(save, { timeout: 10_000 }).toBe('saved at all servers\n')
-    await expect.poll(async () => (await fetch(`${second}/dark-mode`)).text(), { timeout: 10_000 }).toBe('on\n')
+    await expect.poll(save).toBe('saved at all servers\n')
+    await expect.poll(async () => (await fetch(`${second}/dark-mode`)).text()).toBe('on\n')
 
     await servers[0].kill()
     const returned = await urlOf(run('shared-map/settings.mjs'))

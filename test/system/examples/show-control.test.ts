@@ -13,7 +13,7 @@ test.runIf(process.env.FULL === '1')(
     desk.type('3 Curtain up, cold light')
     await Promise.all([desk.shows('has changed cue 3'), booth.shows('has changed cue 3')])
     const areRunning = () => [desk, booth].filter(({ output }) => output.includes('here: House'))
-    await expect.poll(areRunning, { timeout: 10_000, interval: 20 }).toHaveLength(1)
+    await expect.poll(areRunning).toHaveLength(1)
     const [failing, other, name] = areRunning()[0] === desk ? [desk, booth, 'desk'] : [booth, desk, 'booth']
 
     await failing.kill()

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { chromium, type Page } from 'playwright-core'
 import { io } from 'socket.io-client'
 import { afterEach, expect, test } from 'vitest'
-import { freePort } from '../../node/loopback.js'
+import { freePort } from '../../ports.js'
 import { type Example, examples, killExamples } from './example.js'
 
 const CHROMIUM = '/usr/bin/chromium'
@@ -45,8 +45,7 @@ test.skipIf(process.env.FULL !== '1' || !existsSync(CHROMIUM))(
     try {
       const pages = await Promise.all(ports.map(() => browser.newPage({ viewport: { width: 380, height: 600 } })))
       const expectMessages = async (...messages: string[]) => {
-        for (const page of pages)
-          await expect.poll(() => page.locator('li').allTextContents(), { timeout: 10_000 }).toEqual(messages)
+        for (const page of pages) await expect.poll(() => page.locator('li').allTextContents()).toEqual(messages)
       }
       for (const [i, page] of pages.entries()) await page.goto(`http://127.0.0.1:${ports[i]}`)
       for (const page of pages) await page.getByText('connected to').waitFor()

@@ -1,7 +1,7 @@
 import { io } from 'socket.io-client'
 import { afterEach, expect, onTestFinished, test } from 'vitest'
 import { balance, closeAll } from '../../integrations/socket.io/world.js'
-import { freePort } from '../../node/loopback.js'
+import { freePort } from '../../ports.js'
 import { examples, killExamples } from './example.js'
 
 afterEach(killExamples)

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import ts from 'typescript'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import manifest from '../../../package.json' with { type: 'json' }
-import { freePort } from '../../node/loopback.js'
+import { freePort } from '../../ports.js'
 
 const root = join(import.meta.dirname, '../../..')
 const entries = Object.entries(manifest.exports).flatMap(([path, entry]) =>

@@ -95,7 +95,7 @@ describe.runIf(process.env.FULL === '1' && isRoot).each(Object.entries(SOURCES))
 
     test('npx tutti demo ends with equal digests', () => {
       expect(runOnHost('npx', ['tutti', 'demo', '--seconds', '3'])).toMatch(/equal/i)
-    }, 60_000)
+    })
 
     // Both sources install the same files.
     if (!isTarball) return
@@ -103,7 +103,7 @@ describe.runIf(process.env.FULL === '1' && isRoot).each(Object.entries(SOURCES))
     test('the README example runs from JavaScript', () => {
       writeFileSync(join(folder, 'example.mjs'), readmeExample())
       expect(runTwice('example.mjs')).toHaveLength(4)
-    }, 60_000)
+    })
 
     test('the README example compiles and runs from TypeScript', () => {
       writeFileSync(join(folder, 'example.ts'), readmeExample())
@@ -128,7 +128,7 @@ describe.runIf(process.env.FULL === '1' && isRoot).each(Object.entries(SOURCES))
       )
       run('node', [join(root, 'node_modules/typescript/bin/tsc'), '-p', folder])
       expect(runTwice('out/example.js')).toHaveLength(4)
-    }, 60_000)
+    })
 
     test('can be loaded with require() from CommonJS', () => {
       writeFileSync(join(folder, 'example.cjs'), "console.log(typeof require('tutti').join)")
@@ -140,6 +140,6 @@ describe.runIf(process.env.FULL === '1' && isRoot).each(Object.entries(SOURCES))
         rmSync(join(folder, 'node_modules', name), { recursive: true, force: true })
       expect(runOnHost('npx', ['tutti', 'demo', '--seconds', '3'])).toMatch(/equal/i)
       expect(runTwice('example.mjs')).toHaveLength(4)
-    }, 60_000)
+    })
   },
 )

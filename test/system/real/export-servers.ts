@@ -1,13 +1,14 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
-import { connect as connectTo, createServer } from 'node:net'
+import { connect as connectTo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Redis } from 'ioredis'
 import { connect, nanos } from 'nats'
 import { type ExportStream, jetStream, redisStream } from 'tutti/export'
 import { vi } from 'vitest'
+import { freePort } from '../../ports.js'
 
 /** How long NATS remembers the IDs of messages: as short as possible. */
 export const DUPLICATE_WINDOW_MS = 100
@@ -90,10 +91,10 @@ export class RunningServer {
   }
 
   static async start({ program, args }: Server): Promise<RunningServer> {
-    const port = await freePort()
+    const port = freePort()
     const folder = mkdtempSync(join(tmpdir(), 'tutti-export-'))
     const server = new RunningServer(spawn(program, args(port, folder), { stdio: 'ignore' }), port, folder)
-    await vi.waitFor(() => reach(port), { timeout: 10_000, interval: 20 })
+    await vi.waitFor(() => reach(port), { timeout: 60_000, interval: 20 })
     return server
   }
 
@@ -103,15 +104,6 @@ export class RunningServer {
     await closed
     rmSync(this.#folder, { recursive: true, force: true })
   }
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  const { port } = server.address() as { port: number }
-  server.close()
-  await once(server, 'close')
-  return port
 }
 
 /** Rejects if no server listens there yet. */

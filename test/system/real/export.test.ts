@@ -34,7 +34,7 @@ class Member {
   }
 
   async sees(members: number): Promise<void> {
-    await expect.poll(() => this.view, { timeout: 20_000, interval: 20 }).toHaveLength(members)
+    await expect.poll(() => this.view).toHaveLength(members)
   }
 
   kill(): Promise<unknown> {
@@ -80,7 +80,7 @@ describe.each([redis, nats])('$program', server => {
         for (const member of members.values())
           member.type(Array.from({ length: MESSAGES }, (_, i) => `${member.name} ${round} ${i}`))
         const count = () => witness.received.length - before
-        await expect.poll(count, { timeout: 60_000, interval: 20 }).toBeGreaterThan(MESSAGES)
+        await expect.poll(count).toBeGreaterThan(MESSAGES)
         const [leader] = witness.view
         await members.get(leader)!.kill()
         await witness.sees(2)

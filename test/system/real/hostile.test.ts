@@ -4,6 +4,7 @@ import { fileURLToPath } from 'node:url'
 import { type Group, join } from 'tutti'
 import { expect, test } from 'vitest'
 import { hash32 } from '../../../src/wire/checksum.js'
+import { freePort } from '../../ports.js'
 import { byTier } from '../../tier.js'
 
 const SECONDS = byTier(1, 3, 10)
@@ -14,7 +15,7 @@ test('a group drops random and forged packets at full rate, and still delivers a
   timeout: 60_000,
 }, async () => {
   const group = `hostile-${process.pid}`
-  const where = { interface: '127.0.0.1', address: '239.193.77.1', port: 17_601 }
+  const where = { interface: '127.0.0.1', address: '239.193.77.1', port: freePort() }
   const members = await Promise.all(['a', 'b', 'c'].map(name => join(group, { name, expect: 3, ...where })))
   const received = members.map(member => {
     const texts: string[] = []

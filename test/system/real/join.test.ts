@@ -1,6 +1,6 @@
 import { join } from 'tutti'
 import { expect, test } from 'vitest'
-import { freePort } from '../../node/loopback.js'
+import { freePort } from '../../ports.js'
 
 test('join accepts options from an object with private fields and getters', async () => {
   class Settings {

@@ -3,6 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { describe, expect, it } from 'vitest'
 import { Forked } from '../../../bench/harness/forked.js'
 import type { RunSettings, Sample } from '../../../bench/harness/settings.js'
+import { freePort } from '../../ports.js'
 
 /** Duration of the test, set by `npm run real -- --load`. */
 const SECONDS = Number(process.env.REAL_LOAD_SECONDS ?? 0)
@@ -61,7 +62,7 @@ describe.skipIf(SECONDS === 0)('a loaded group (npm run real -- --load)', () => 
 const WAY = { order: 'fifo', safe: false } as const
 
 function start(bytes: number): Forked<Sample>[] {
-  const port = 23_000 + (process.pid % 1_000) * 10 + BYTES.indexOf(bytes)
+  const port = freePort()
   const group = { group: `load-${process.pid}-${bytes}`, interface: '127.0.0.1', port }
   const settings: RunSettings = { members: MEMBERS, senders: MEMBERS, bytes, trains: true, ...WAY, ...group }
   return Array.from({ length: MEMBERS }, (_, rank) => new Forked<Sample>('member.js', { ...settings, rank }))

@@ -1,11 +1,11 @@
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { chownSync, existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
-import { type AddressInfo, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import pg from 'pg'
 import { vi } from 'vitest'
+import { freePort } from '../../ports.js'
 
 const ROOT = '/usr/lib/postgresql'
 const bin = (existsSync(ROOT) ? readdirSync(ROOT) : [])
@@ -35,7 +35,7 @@ export class PostgresServer {
   /** Starts the server, or restarts it. */
   async start(preparedMax: number): Promise<void> {
     await this.#stop()
-    this.#port ||= await freePort()
+    this.#port ||= freePort()
     const args = [
       '-D',
       this.#dir,
@@ -70,11 +70,3 @@ export class PostgresServer {
 }
 
 const idOf = (flag: string): number => Number(execFileSync('id', [flag, 'postgres'], { encoding: 'utf8' }))
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  const { port } = server.address() as AddressInfo
-  await once(server.close(), 'close')
-  return port
-}

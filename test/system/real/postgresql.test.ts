@@ -9,13 +9,13 @@ import { postgres, type Work } from 'tutti/postgresql'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { deferred } from '../../../src/async.js'
 import { PROTOCOLS } from '../../../src/commit/decision.js'
+import { freePort } from '../../ports.js'
 import { FULL, SOAK } from '../../tier.js'
 import { examples, killExamples } from '../examples/example.js'
 import { hasPostgres, PostgresServer } from './postgresql-server.js'
 
 const ROUNDS = SOAK ? 30 : 3
 const BANKS = ['east', 'west']
-const PATIENCE = { timeout: 60_000 }
 const scope = "'; DROP TABLE accounts; --"
 const newTx = (signal = new AbortController().signal) => ({
   id: `${randomUUID()}\\'; DROP TABLE accounts; --`,
@@ -114,7 +114,7 @@ describe.runIf(hasPostgres && (FULL || process.env.MUTANT === '1'))('with a Post
   })
 
   test.runIf(FULL)('the example of the guide transfers money, and refuses an overdraft', async () => {
-    const [cwd, port, before] = [temporaryDir(), randomInt(20_000, 30_000), await sumOf('west')]
+    const [cwd, port, before] = [temporaryDir(), freePort(), await sumOf('west')]
     onTestFinished(killExamples)
     const options = { port, failureTimeoutMs: 10_000 }
     const [east, west] = BANKS.map(bank =>
@@ -132,7 +132,7 @@ describe.runIf(hasPostgres && (FULL || process.env.MUTANT === '1'))('with a Post
   })
 
   test.runIf(FULL)(`transfers keep the total through ${ROUNDS} rounds of kill -9`, { timeout: 600_000 }, async () => {
-    const [dir, port, before] = [temporaryDir(), randomInt(20_000, 30_000), await total()]
+    const [dir, port, before] = [temporaryDir(), freePort(), await total()]
     const names = ['caller', ...BANKS]
     const running = new Map<string, ChildProcess>()
     const confirmed: (string | null)[] = []
@@ -149,8 +149,7 @@ describe.runIf(hasPostgres && (FULL || process.env.MUTANT === '1'))('with a Post
     }
     const kill = (victims: string[]) =>
       Promise.all(victims.map(name => running.get(name)!.kill('SIGKILL') && once(running.get(name)!, 'exit')))
-    const progress = (goal = confirmed.length + 10) =>
-      expect.poll(() => confirmed.length, PATIENCE).toBeGreaterThan(goal)
+    const progress = (goal = confirmed.length + 10) => expect.poll(() => confirmed.length).toBeGreaterThan(goal)
     onTestFinished(async () => void (await kill(names)))
 
     let inDoubt = 0
@@ -165,8 +164,8 @@ describe.runIf(hasPostgres && (FULL || process.env.MUTANT === '1'))('with a Post
     }
     await progress()
     running.get('caller')!.send('stop')
-    await expect.poll(() => confirmed.at(-1), PATIENCE).toBeNull()
-    await expect.poll(prepared, PATIENCE).toEqual([])
+    await expect.poll(() => confirmed.at(-1)).toBeNull()
+    await expect.poll(prepared).toEqual([])
 
     const [east, west] = await Promise.all(BANKS.map(bank => server.query(bank, 'SELECT id FROM bookings ORDER BY id')))
     const booked = new Set(east.map(({ id }) => id))
