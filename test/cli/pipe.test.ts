@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import { checkTrace } from '../../src/sim/checkers/index.js'
-import { FULL } from '../tier.js'
+import { byTier, FULL } from '../tier.js'
 import { killAll, type Line, ownGroup, PipeProcess, runTutti, traceOf } from './pipe-process.js'
 
 afterEach(killAll)
@@ -13,27 +13,30 @@ const linesOf = (stdout: string): Line[] =>
 
 const areVoters = ({ members }: Line) => members.every(({ voter }: Line) => voter)
 
-describe('tutti pipe with real processes', { timeout: 120_000 }, () => {
-  it('delivers every message once and in order to all members, in spite of packet loss', async () => {
-    const group = ownGroup()
-    const members = ['a', 'b', 'c', 'd'].map(
-      (name, i) => new PipeProcess(name, [...group, '--expect', '4', '--faults', 'loss=0.1', '--seed', String(i)]),
-    )
-    await Promise.all(members.map(member => member.first('view')))
-    const sent = await Promise.all(members.map(member => member.sendFor(0.5)))
-    const all = sent.reduce((sum, count) => sum + count)
-    await Promise.all(members.map(member => member.until(() => member.of('message').length >= all)))
-    const stats = await Promise.all(members.map(member => member.stats()))
-    for (const receiver of members) {
-      members.forEach((sender, i) => {
-        const from = receiver.of('message').filter(line => line.from === sender.name)
-        expect(from.map(line => line.data)).toEqual(Array.from({ length: sent[i] }, (_, n) => `${sender.name} ${n} `))
-      })
-    }
-    expect(stats.reduce((sum, each) => sum + each.repairsSent, 0)).toBeGreaterThan(0)
-    expect(checkTrace(traceOf(members))).toEqual([])
-    for (const member of members) expect(await member.leave()).toBe(0)
-  })
+describe('tutti pipe with real processes', () => {
+  it.runIf(FULL)(
+    'delivers every message once and in order to all members, in spite of packet loss (FULL=1)',
+    async () => {
+      const group = ownGroup()
+      const members = ['a', 'b', 'c', 'd'].map(
+        (name, i) => new PipeProcess(name, [...group, '--expect', '4', '--faults', 'loss=0.1', '--seed', String(i)]),
+      )
+      await Promise.all(members.map(member => member.first('view')))
+      const sent = await Promise.all(members.map(member => member.sendFor(0.5)))
+      const all = sent.reduce((sum, count) => sum + count)
+      await Promise.all(members.map(member => member.until(() => member.of('message').length >= all)))
+      const stats = await Promise.all(members.map(member => member.stats()))
+      for (const receiver of members) {
+        members.forEach((sender, i) => {
+          const from = receiver.of('message').filter(line => line.from === sender.name)
+          expect(from.map(line => line.data)).toEqual(Array.from({ length: sent[i] }, (_, n) => `${sender.name} ${n} `))
+        })
+      }
+      expect(stats.reduce((sum, each) => sum + each.repairsSent, 0)).toBeGreaterThan(0)
+      expect(checkTrace(traceOf(members))).toEqual([])
+      for (const member of members) expect(await member.leave()).toBe(0)
+    },
+  )
 
   it('sends a `tell` to one member only', async () => {
     const group = ownGroup()
@@ -107,7 +110,7 @@ describe('tutti pipe with real processes', { timeout: 120_000 }, () => {
     },
   )
 
-  it('makes the senders wait for a slow reader, and loses nothing', async () => {
+  it.runIf(FULL)('makes the senders wait for a slow reader, and loses nothing (FULL=1)', async () => {
     const group = ownGroup()
     const [fast, slow] = ['fast', 'slow'].map(name => new PipeProcess(name, [...group, '--expect', '2']))
     // Each view begins with an empty window, so the test waits for the last view.
@@ -126,7 +129,7 @@ describe('tutti pipe with real processes', { timeout: 120_000 }, () => {
     for (const member of [fast, slow]) expect(await member.leave()).toBe(0)
   })
 
-  it.each(['SIGTERM', 'SIGINT', 'SIGHUP'] as const)(
+  it.each(byTier<NodeJS.Signals[]>(['SIGTERM'], ['SIGTERM', 'SIGINT', 'SIGHUP']))(
     'leaves in order on %s, also if the signal comes many times',
     async signal => {
       const group = ownGroup()
@@ -262,7 +265,7 @@ describe('tutti pipe with real processes', { timeout: 120_000 }, () => {
     },
   )
 
-  it('refuses a second member with the same name', async () => {
+  it.runIf(FULL)('refuses a second member with the same name (FULL=1)', async () => {
     const group = ownGroup()
     const first = new PipeProcess('a', group)
     await first.first('view')

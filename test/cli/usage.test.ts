@@ -1,32 +1,12 @@
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { describe, expect, it, vi } from 'vitest'
-import { run } from '../../src/cli/program.js'
-import { type Ended, ownGroup, runTutti } from './pipe-process.js'
+import { describe, expect, it } from 'vitest'
+import { byTier, FULL } from '../tier.js'
+import { ownGroup, runTutti } from './pipe-process.js'
+import { runHere } from './run-here.js'
 
-const FULL = process.env.FULL === '1'
 const COMMANDS = ['demo', 'draw', 'chat', 'pipe', 'probe', 'bench', 'log', 'sim']
-
-/** Runs the command line in this process, which is faster. For commands that start no member. */
-async function runHere(...args: string[]): Promise<Ended> {
-  const written = { stdout: '', stderr: '' }
-  const spies = (['stdout', 'stderr'] as const).map(name =>
-    vi.spyOn(process[name], 'write').mockImplementation(text => {
-      written[name] += text
-      return true
-    }),
-  )
-  const before = process.exitCode
-  process.exitCode = 0
-  try {
-    await run(args)
-    return { code: process.exitCode, ...written }
-  } finally {
-    process.exitCode = before
-    for (const spy of spies) spy.mockRestore()
-  }
-}
 
 describe('usage', () => {
   it.each(COMMANDS)('tutti %s --help has an example', async command => {
@@ -48,7 +28,7 @@ describe('usage', () => {
   })
 
   it('tutti --version prints the version', async () => {
-    expect(await runTutti(['--version'])).toEqual({
+    expect(await runHere('--version')).toEqual({
       code: 0,
       stdout: expect.stringMatching(/^\d+\.\d+\.\d+\n$/),
       stderr: '',
@@ -108,12 +88,15 @@ describe('usage', () => {
     ['--sync always', /--sync needs --log/],
     ['--secret-file file', /readable text file/],
   ]
-  it.concurrent.each(refused)('tutti pipe orders %s: exit code 2', async (options, message) => {
-    const { code, stderr } = await runTutti(['pipe', 'orders', ...options.split(' ')])
-    expect(stderr).toMatch(message)
-    expect(stderr).not.toMatch(/^ {4}at /m)
-    expect(code).toBe(2)
-  })
+  it.concurrent.each(byTier(refused.slice(0, 1), refused))(
+    'tutti pipe orders %s: exit code 2',
+    async (options, message) => {
+      const { code, stderr } = await runTutti(['pipe', 'orders', ...options.split(' ')])
+      expect(stderr).toMatch(message)
+      expect(stderr).not.toMatch(/^ {4}at /m)
+      expect(code).toBe(2)
+    },
+  )
 
   it('a failure is one line on standard error, and exit code 1', async () => {
     const { code, stderr } = await runTutti(['pipe', 'orders', '--interface', 'nothing0'])
@@ -124,7 +107,7 @@ describe('usage', () => {
 
 describe('demo', () => {
   it('explains itself in lines of 80 columns, without colour when piped, and shows equal digests', async () => {
-    const { code, stdout, stderr } = await runTutti(['demo', '--seconds', '2'])
+    const { code, stdout, stderr } = await runTutti(['demo', '--seconds', '1', '--members', '3'])
     expect(stderr).toBe('')
     expect(stdout).toMatch(/view \d+: /)
     expect(stdout).toMatch(/cello is killed \(kill -9\)\n[\s\S]*cello starts again, and reads its log\n/)
@@ -135,7 +118,7 @@ describe('demo', () => {
     expect(code).toBe(0)
   })
 
-  it('ends without an error when its reader closes the output', async () => {
+  it.runIf(FULL)('ends without an error when its reader closes the output (FULL=1)', async () => {
     const { code, stderr } = await runTutti(['demo', '--seconds', '2', '--members', '3'], { reads: 'some' })
     expect(stderr).toBe('')
     expect(code).toBe(1)
@@ -176,7 +159,7 @@ describe('chat with a closed output', () => {
   })
 })
 
-describe('commands whose output is closed', () => {
+describe.runIf(FULL)('commands whose output is closed (FULL=1)', () => {
   it.each([
     ['chat', ...ownGroup(), '--name', 'alice'],
     ['sim', '--seed', '1', '--members', '2', '--seconds', '10', '--messages', '5'],
@@ -281,13 +264,13 @@ describe('bench', () => {
 
 describe('probe', () => {
   it('reports that multicast works on loopback', async () => {
-    const { code, stdout } = await runTutti(['probe', '--interface', '127.0.0.1', '--seconds', '0.3'])
+    const { code, stdout } = await runHere('probe', '--interface', '127.0.0.1', '--seconds', '0.3')
     expect(stdout).toMatch(/\(127\.0\.0\.1\b.*: multicast works/)
     expect(code).toBe(0)
   })
 
   it('fails with advice if no interface works', async () => {
-    const { code, stdout } = await runTutti(['probe', '--interface', 'nothing0', '--seconds', '0.3', '--json'])
+    const { code, stdout } = await runHere('probe', '--interface', 'nothing0', '--seconds', '0.3', '--json')
     const { interfaces } = JSON.parse(stdout)
     expect(interfaces).toMatchObject([{ multicast: false, advice: [expect.stringContaining('nothing0')] }])
     expect(code).toBe(1)

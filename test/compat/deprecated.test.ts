@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { SlabPool } from 'tutti'
 import { type BenchOutput, HEADLINE_API, lossSeries, throughputGroups } from 'tutti/bench'
 import { describe, expect, test } from 'vitest'
+import { SOAK } from '../tier.js'
 import { ROOT } from './release.js'
 
 test('a kept slab never returns to its pool', () => {
@@ -27,13 +28,13 @@ describe.runIf(process.env.FULL === '1')('tutti bench --api (FULL=1)', () => {
     expect(throughputGroups(results)).toMatchObject([{ kinds: [{ name: 'fifo' }, { name: 'fifo, message listener' }] }])
   })
 
-  test('message applies to w2 and w3', () => {
+  test.runIf(SOAK)('message applies to w2 and w3 (SOAK=1)', () => {
     const { results, latency } = bench('w2 w3 --api message --samples 5')
     expect(results.map(({ api }) => api)).toEqual(Array(4).fill('message'))
     expect(latency!.points[0].p50Ms).toBeGreaterThan(0)
   })
 
-  test('message applies to w5', ({ skip }) => {
+  test.runIf(SOAK)('message applies to w5 (SOAK=1)', ({ skip }) => {
     const loss = bench('w5 --api message --loss 0').loss!
     if ('skipped' in loss) return skip(loss.skipped)
     expect(loss.points.map(({ api }) => api)).toEqual(['message', 'message'])

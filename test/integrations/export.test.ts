@@ -83,7 +83,7 @@ describe('an export', () => {
     expect(stream.messages.every(({ from, data }) => Buffer.from(data).toString().startsWith(from))).toBe(true)
   })
 
-  test.each(Array.from({ length: byTier(3, 10) }, (_, i) => i))(
+  test.each(Array.from({ length: byTier(1, 4, 10) }, (_, i) => i))(
     'goes on exactly where a crashed exporter has stopped, seed %i',
     async seed => {
       const random = new SeededRandom(seed)

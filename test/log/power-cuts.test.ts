@@ -5,7 +5,7 @@ import { byTier } from '../tier.js'
 import { type SimHost, simHost } from './hosts.js'
 import { chunksIn, chunksOf, entry, Progress, readAll, textsOf } from './log-suite.js'
 
-const SEEDS = byTier(120, 200, 3_000)
+const SEEDS = byTier(60, 200, 3_000)
 const LIVES = 8
 const SEGMENT_BYTES = 3_000
 

@@ -6,7 +6,7 @@ import { messagesRecord } from '../../src/log/messages-record.js'
 import { encodeRecord } from '../../src/log/record.js'
 import { inspectLog, salvageLog } from '../../src/log-directory.js'
 import { tutti } from '../../src/wire/generated/control.js'
-import { runTutti } from '../cli/pipe-process.js'
+import { runHere } from '../cli/run-here.js'
 import { type FileHost, fileHost } from './hosts.js'
 import { entry, Progress } from './log-suite.js'
 
@@ -64,13 +64,13 @@ describe('tutti log', () => {
         ],
       },
     ])
-    const { code, stdout } = await runTutti(['log', host.dir])
+    const { code, stdout } = await runHere('log', host.dir)
     expect(code).toBe(0)
     expect(stdout).toMatch(/^orders\nrecords 1 to 5 in \d files?, \d+\.\d kB\ncheckpoint up to message 4, \d+ B\n/)
     expect(stdout).toMatch(
       /view 2 of lineage abababababababab +messages.*\n +alice +2 .*\n +bob +8 .*\n\nThe log is intact\.\n$/,
     )
-    expect(JSON.parse((await runTutti(['log', host.dir, '--json'])).stdout)).toMatchObject({ intact: true, last: 5 })
+    expect(JSON.parse((await runHere('log', host.dir, '--json')).stdout)).toMatchObject({ intact: true, last: 5 })
   })
 
   it('works while a member uses the log', async () => {
@@ -95,7 +95,7 @@ describe('tutti log', () => {
     await writeFile(join(host.dir, second), bytes)
     await rm(join(host.dir, third))
 
-    const { code, stdout } = await runTutti(['log', host.dir, '--verify'])
+    const { code, stdout } = await runHere('log', host.dir, '--verify')
     expect(stdout.replaceAll('\n', ' ')).toMatch(new RegExp(`^${second} is damaged at offset \\d+\\. .* --salvage OUT`))
     expect(code).toBe(1)
 

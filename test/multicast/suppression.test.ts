@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { Experiment, expectedNacks, summary, withoutSuppression } from '../../bench/suppression/experiment.js'
+import { byTier } from '../tier.js'
 
 const TRIALS = 500
 const K = 4
@@ -8,7 +9,7 @@ test('the formula of RFC 5401 gives 1.6, 2.3 and 3.3 NACKs for 10, 100 and 1,000
   expect([10, 100, 1000].map(receivers => expectedNacks(receivers, K).toFixed(1))).toEqual(['1.6', '2.3', '3.3'])
 })
 
-describe.each([10, 100, 1000])('%i receivers', receivers => {
+describe.each(byTier([10, 100], [10, 100, 1000]))('%i receivers', receivers => {
   test('that all lose one packet send as many NACKs as RFC 5401 expects, and wait for two round trips', () => {
     const { nacks, medianRecovery } = summary(new Experiment(receivers, 1), TRIALS, () => receivers)
     const expected = expectedNacks(receivers, K)

@@ -2,6 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { CausalOrder } from '../../src/ordering/causal.js'
 import { distance, plus } from '../../src/wire/seqno.js'
+import { byTier } from '../tier.js'
 
 const BEFORE = -5
 const SIZE = 4
@@ -112,7 +113,7 @@ describe('causal order, for any packets that arrive in any order', () => {
           expect([delivered.length, order.waiting]).toEqual([all, 0])
         }
       }),
-      { numRuns: 400 },
+      { numRuns: byTier(100, 400) },
     )
   })
 

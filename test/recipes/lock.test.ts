@@ -255,7 +255,7 @@ async function ordeal(seed: number): Promise<Holders> {
   return holders
 }
 
-test.each(byTier([2, 3], [1, 2, 3, 4, 5, 6, 7, 8]))(
+test.each(byTier([2], [1, 2, 3, 4], [1, 2, 3, 4, 5, 6, 7, 8]))(
   'under faults, no two members hold a lock, and its tokens rise (seed %i)',
   async seed => {
     const holders = await ordeal(seed)

@@ -3,6 +3,7 @@ import type { Group, SendOptions } from 'tutti'
 import { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { listen, membersOf, newWorld } from '../group/world.js'
+import { byTier } from '../tier.js'
 
 /** Loops that read a group and wait for their own sends. */
 
@@ -56,7 +57,7 @@ const bySender = (lines: readonly string[], names: readonly string[]) =>
 describe('members that await a send for each request that they read', () => {
   const names = ['a', 'b', 'c']
   const ways: SendOptions[] = [{}, { order: 'causal' }, { order: 'total' }, { order: 'total', safe: true }]
-  const runs = ways.flatMap(how => [1, 2].map(seed => ({ how, seed })))
+  const runs = ways.flatMap(how => byTier([2], [1, 2]).map(seed => ({ how, seed })))
 
   test.each(runs)('lose and repeat no message: $how, seed $seed', async ({ how, seed }) => {
     sim = new Simulation({ seed, packetBytes: 512, receiveBufferBytes: 65_536, loss: seed === 2 ? 0.02 : 0 })

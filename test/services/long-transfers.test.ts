@@ -1,6 +1,7 @@
 import type { Group } from 'tutti'
 import { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
+import { byTier } from '../tier.js'
 
 const HELD_BYTES_MAX = 2_000
 
@@ -31,32 +32,35 @@ describe('a joiner that receives a long log while the others send', () => {
     ['and another member crashes', () => sim.crash('b')],
     ['and crashes, and returns', () => sim.crash('c')],
   ]
-  test.each(disturbances)('keeps few of their messages, and has all in the end %s', async (_, disturb) => {
-    const [a, b] = [await open('a'), await open('b')]
-    for (let i = 0; i < 200; i++) await sim.until(a.group.send(`${i}`.padEnd(2_000)))
-    let c: Opened | undefined
-    const join = () =>
-      open('c').then(
-        opened => (c = opened),
-        () => {},
-      )
-    void join()
-    await sim.runUntil(() => a.group.view.members.length === 3)
-    let sent = 0
-    for (let i = 0; c === undefined; i++) {
-      if (a.group.offer(`new ${i}`.padEnd(200))) sent++
-      if (i === 30) {
-        await disturb()
-        if (disturb === disturbances[3][1]) void join()
+  test.each(byTier(disturbances.slice(1, 3), disturbances))(
+    'keeps few of their messages, and has all in the end %s',
+    async (_, disturb) => {
+      const [a, b] = [await open('a'), await open('b')]
+      for (let i = 0; i < 200; i++) await sim.until(a.group.send(`${i}`.padEnd(2_000)))
+      let c: Opened | undefined
+      const join = () =>
+        open('c').then(
+          opened => (c = opened),
+          () => {},
+        )
+      void join()
+      await sim.runUntil(() => a.group.view.members.length === 3)
+      let sent = 0
+      for (let i = 0; c === undefined; i++) {
+        if (a.group.offer(`new ${i}`.padEnd(200))) sent++
+        if (i === 30) {
+          await disturb()
+          if (disturb === disturbances[3][1]) void join()
+        }
+        await sim.run(2)
       }
-      await sim.run(2)
-    }
-    expect(200 * sent).toBeGreaterThan(2 * HELD_BYTES_MAX)
-    await sim.until(a.group.send('last'))
-    await sim.runUntil(() => c!.lines.at(-1)?.endsWith('last') ?? false)
-    expect(c!.lines).toEqual(a.lines)
-    expect(b.lines).toEqual(a.lines.slice(0, b.lines.length))
-  })
+      expect(200 * sent).toBeGreaterThan(2 * HELD_BYTES_MAX)
+      await sim.until(a.group.send('last'))
+      await sim.runUntil(() => c!.lines.at(-1)?.endsWith('last') ?? false)
+      expect(c!.lines).toEqual(a.lines)
+      expect(b.lines).toEqual(a.lines.slice(0, b.lines.length))
+    },
+  )
 })
 
 test('an application that reads the log catches up with a faster sender, and holds no window closed before it reads', async () => {

@@ -1,6 +1,7 @@
 import { callsWorkload, runWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { type CallRecord, checkCalls } from '../../src/sim/calls/checkers.js'
+import { byTier } from '../tier.js'
 
 const good: CallRecord = {
   request: 'q',
@@ -39,7 +40,7 @@ test.each<[string, string, Partial<CallRecord>]>([
 })
 
 test('2k + 1 replicas mask k wrong ones', async () => {
-  const { failed, figures } = await runWorkload(callsWorkload(), 1, process.env.FULL === '1' ? 60 : 4)
+  const { failed, figures } = await runWorkload(callsWorkload(), 1, byTier(4, 25, 60))
   expect(failed).toEqual([])
   expect(figures['outvoted answers']).toBeGreaterThan(0)
 })

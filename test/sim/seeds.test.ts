@@ -5,8 +5,8 @@ import type { ScheduleOptions } from '../../src/sim/schedule.js'
 import { byTier, FULL } from '../tier.js'
 
 /** Number of seeds for the default shape, and for each size of small groups. `npm run soak -- seeds` runs more. */
-const SEEDS = byTier(2, 12)
-const SMALL_SEEDS = byTier(1, 3, 100)
+const SEEDS = byTier(1, 8, 12)
+const SMALL_SEEDS = byTier(1, 2, 100)
 /** The full tier continues up to this number until it has met all events below. */
 const SEEDS_MAX = 120
 /** Seeds 0 and 1 are long runs. */
@@ -60,7 +60,7 @@ it(`at least ${SEEDS} seeds keep every promise`, { timeout: SEEDS_MAX * RUN_MS_M
 })
 
 /** Small groups lose their quorum through faults that a larger group survives. */
-it.each([2, 3, 4])(
+it.each(byTier([2], [2, 3, 4]))(
   'groups of %j keep every promise, too',
   async members => {
     const shape = { members, faults: 6 }

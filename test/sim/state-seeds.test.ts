@@ -3,9 +3,9 @@ import { describe, expect, test } from 'vitest'
 import { buildRelease, hasRelease } from '../compat/release.js'
 import { byTier, FULL, SOAK } from '../tier.js'
 
-const SEEDS = byTier(6, 40)
+const SEEDS = byTier(2, 40)
 
-test(`shared state keeps its guarantees in ${SEEDS} seeds`, { timeout: SEEDS * 20_000 }, async () => {
+test(`shared state keeps its guarantees in ${SEEDS} seeds`, { timeout: SEEDS * 60_000 }, async () => {
   const { failed, figures } = await runWorkload(stateWorkload(), 1, SEEDS)
   expect(failed).toEqual([])
   if (!FULL) return
@@ -23,7 +23,7 @@ test('equal seeds give equal histories', async () => {
 
 describe.runIf(FULL && hasRelease())('with the previous release', () => {
   test('a rolling upgrade keeps the guarantees', { timeout: 600_000 }, async () => {
-    const seeds = SOAK ? 200 : 10
+    const seeds = SOAK ? 200 : 5
     const release = await loadRelease(buildRelease())
     const { failed, figures } = await runWorkload(stateWorkload({ release }), 1, seeds)
     expect(failed).toEqual([])

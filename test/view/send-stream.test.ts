@@ -13,6 +13,7 @@ import { CAUSAL, ORDER_RUNS, SAFE_CLASS } from '../../src/wire/order.js'
 import { readRuns } from '../../src/wire/order-runs.js'
 import { PREFIX_BYTES, trainSlabs } from '../../src/wire/packer.js'
 import { distance, plus } from '../../src/wire/seqno.js'
+import { byTier } from '../tier.js'
 
 const PACKET_BYTES = 512
 const FIRST = -16
@@ -165,7 +166,7 @@ describe('messages of all classes in one stream', () => {
       expect(got.messages).toEqual(sent)
       expect(got.runs).toHaveLength(runs)
     })
-    fc.assert(property, { numRuns: 200 })
+    fc.assert(property, { numRuns: byTier(80, 200) })
   })
 
   test('a causal one says all that was delivered before it was taken', () => {

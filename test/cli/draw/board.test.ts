@@ -4,6 +4,7 @@ import { beforeEach, expect, test } from 'vitest'
 import { Board, type News } from '../../../src/cli/draw/board.js'
 import type { Change } from '../../../src/cli/draw/drawing.js'
 import { SeededRandom } from '../../../src/sim/random.js'
+import { byTier } from '../../tier.js'
 
 let sim: Simulation
 beforeEach(() => {
@@ -139,24 +140,27 @@ test('strokes under way reach the other pages, and malformed messages change not
   expect(errors).toEqual([])
 })
 
-test.each([1, 2, 3, 4])('no stroke is lost and none returns, whatever the network does (seed %d)', async seed => {
-  sim = new Simulation({ seed, loss: 0.02 })
-  const random = new SeededRandom(seed)
-  const desks: Desk[] = []
-  for (const name of ['ann', 'ben', 'cem', 'dan']) desks.push(await Desk.open(name))
-  const sides = [['ann'], ['ben'], ['ann', 'ben'], ['ann', 'dan']]
-  const expected: number[] = []
-  const sends: Promise<void>[] = []
-  for (let x = 1; x <= 60; x++) {
-    const desk = desks[random.below(desks.length)]
-    sends.push(desk.send({ colour: 1, width: 20, points: [x, 5] }))
-    if (random.chance(0.3)) sends.push(desk.send({ undo: desk.sent }))
-    else expected.push(x)
-    if (random.chance(0.3)) sim.heal()
-    if (random.chance(0.3)) sim.partition(sides[random.below(sides.length)])
-    await sim.run(random.chance(0.3) ? 4_000 : 200)
-  }
-  sim.heal()
-  await sim.until(Promise.all(sends))
-  await haveAll(desks, expected)
-})
+test.each(byTier([2], [1, 2, 3, 4]))(
+  'no stroke is lost and none returns, whatever the network does (seed %d)',
+  async seed => {
+    sim = new Simulation({ seed, loss: 0.02 })
+    const random = new SeededRandom(seed)
+    const desks: Desk[] = []
+    for (const name of ['ann', 'ben', 'cem', 'dan']) desks.push(await Desk.open(name))
+    const sides = [['ann'], ['ben'], ['ann', 'ben'], ['ann', 'dan']]
+    const expected: number[] = []
+    const sends: Promise<void>[] = []
+    for (let x = 1; x <= 60; x++) {
+      const desk = desks[random.below(desks.length)]
+      sends.push(desk.send({ colour: 1, width: 20, points: [x, 5] }))
+      if (random.chance(0.3)) sends.push(desk.send({ undo: desk.sent }))
+      else expected.push(x)
+      if (random.chance(0.3)) sim.heal()
+      if (random.chance(0.3)) sim.partition(sides[random.below(sides.length)])
+      await sim.run(random.chance(0.3) ? 4_000 : 200)
+    }
+    sim.heal()
+    await sim.until(Promise.all(sends))
+    await haveAll(desks, expected)
+  },
+)

@@ -1,6 +1,7 @@
 import { text } from 'node:stream/consumers'
 import type { JoinOptions } from 'tutti'
 import { expect, test, vi } from 'vitest'
+import { byTier } from '../../tier.js'
 import { type Application, World } from './world.js'
 
 const log = { dir: 'log', checkpointBytes: 3_000 }
@@ -36,20 +37,20 @@ class SmallLogs extends World {
 
 const stateless = { state: undefined }
 
-test.each([
-  [1, 600],
-  [50, 12],
-])('the log of a map stays small over %d runs with %d writes each', async (runs, writes) => {
-  const world = new SmallLogs()
-  for (let run = 0; run < runs; run++) {
-    const a = await world.start('a', stateless)
-    await world.count(a, writes)
-    await world.until(a.group.leave())
-    expect(world.logBytes('a')).toBeLessThan(20_000)
-  }
-  expect((await world.openMap(await world.start('a', stateless))).get('n')).toBe(600)
-  expect(world.warnings).toEqual([])
-})
+test.each([[1, 600], byTier([20, 30], [50, 12])])(
+  'the log of a map stays small over %d runs with %d writes each',
+  async (runs, writes) => {
+    const world = new SmallLogs()
+    for (let run = 0; run < runs; run++) {
+      const a = await world.start('a', stateless)
+      await world.count(a, writes)
+      await world.until(a.group.leave())
+      expect(world.logBytes('a')).toBeLessThan(20_000)
+    }
+    expect((await world.openMap(await world.start('a', stateless))).get('n')).toBe(600)
+    expect(world.warnings).toEqual([])
+  },
+)
 
 test('a program without `state` keeps the messages that follow a checkpoint, also through a witness', async () => {
   const world = new SmallLogs()

@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest'
+import { byTier } from '../../tier.js'
 import { Story, viewsOf } from './story.js'
 
-const SEEDS = process.env.FULL ? 10 : 3
+const SEEDS = byTier(1, 4, 10)
 
 describe('a promise', () => {
   test('ends the reports of a member, so no packet beyond it counts as stable (C1)', () => {

@@ -3,8 +3,8 @@ import { byTier } from '../../tier.js'
 import { play } from './play.js'
 import { plotOf, shrink } from './plot.js'
 
-const SEEDS = byTier(60, 300, 2_000)
-const SHARDS = byTier(2, 3, 20)
+const SEEDS = byTier(16, 150, 2_000)
+const SHARDS = byTier(1, 3, 20)
 
 /** For each fault the seed, and the smallest plot that leads to one. */
 function explore(first: number, count: number): string[] {

@@ -2,6 +2,7 @@ import type { openGroup } from 'tutti'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { FEATURES } from '../../../src/wire/features.js'
 import { hasRelease, importRelease } from '../../compat/release.js'
+import { FULL } from '../../tier.js'
 import { Cluster } from './cluster.js'
 import { Story } from './story.js'
 
@@ -27,7 +28,7 @@ test('a feature of a later release stays off, and causes no view changes', () =>
   expect(a.engine.view).toMatchObject({ id: 2, features: FEATURES })
 })
 
-describe.skipIf(!hasRelease())('with members of the last release', () => {
+describe.runIf(FULL && hasRelease())('with members of the last release (FULL=1)', () => {
   let old: typeof openGroup
   beforeAll(async () => {
     old = (await importRelease<typeof import('tutti')>('tutti')).openGroup

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { Leadership, unknownLeases } from '../../../src/membership/leadership.js'
 import type { Member } from '../../engine/harness.js'
+import { byTier } from '../../tier.js'
 import { viewOf } from '../recovery/views.js'
 import { Story } from './story.js'
 
@@ -16,7 +17,7 @@ describe('at any time at most one member leads', () => {
     ['cannot receive', (story: Story) => story.losing(({ to }) => to === 'a')],
     ['stands still', (story: Story) => story.sleeps('a', 5_000)],
   ])('while the leader %s', (_, fault) => {
-    for (let seed = 1; seed <= 5; seed++) {
+    for (let seed = 1; seed <= byTier(1, 5); seed++) {
       const story = new Story({ seed })
       const members = story.group('a', 'b', 'c', 'd', 'e')
       story.run(500 + 37 * seed)
@@ -27,10 +28,7 @@ describe('at any time at most one member leads', () => {
           member => leaderOf(story, member) === member.engine.self.name && story.nowMs >= member.pausedUntilMs,
         )
       const startMs = story.nowMs
-      while (story.nowMs < startMs + 8_000) {
-        story.run(1)
-        expect(leading().length).toBeLessThanOrEqual(1)
-      }
+      while (story.nowMs < startMs + 8_000 && leading().length <= 1) story.run(1)
       expect(leading().map(({ engine }) => engine.self.name)).toEqual(['b'])
     }
   })

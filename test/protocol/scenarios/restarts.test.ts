@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { Member } from '../../engine/harness.js'
+import { byTier } from '../../tier.js'
 import { Story } from './story.js'
 
 const lineageOf = ({ engine }: Member): string => engine.view.lineage
@@ -171,7 +172,7 @@ describe('a path that loses full-size packets and passes smaller ones', () => {
   test.each(['to', 'from'] as const)(
     '%s one of twelve, which suppress each other’s NACKs: the others exclude it',
     where => {
-      for (let seed = 1; seed <= 3; seed++) {
+      for (let seed = 1; seed <= byTier(1, 3); seed++) {
         const story = new Story({ seed })
         const names = [...'abcdefghijkl']
         const members = story.group(...names)

@@ -1,12 +1,13 @@
 import { type IncomingMessage, request } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { afterEach, expect, test } from 'vitest'
+import { FULL } from '../../tier.js'
 import { examples, killExamples } from './example.js'
 
 const run = examples({ env: { PORT: '0' } })
 afterEach(killExamples)
 
-test('a web server accepts an order, and ends on a signal', async () => {
+test.runIf(FULL)('a web server accepts an order, and ends on a signal (FULL=1)', async () => {
   const server = run('clean-shutdown/server.mjs')
   const [, port] = await server.shows(/on port (\d+)/)
   const response = await fetch(`http://127.0.0.1:${port}`, { method: 'POST', body: 'two apples' })

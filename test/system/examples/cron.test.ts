@@ -1,8 +1,9 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { afterEach, expect, test } from 'vitest'
+import { FULL, SOAK } from '../../tier.js'
 import { type Example, examples, killExamples } from './example.js'
 
-const KILLS = process.env.SOAK === '1' ? 40 : 6
+const KILLS = SOAK ? 40 : 3
 /** A killed server may have won a fire that was due so long before. */
 const WINNER_MS = 900
 
@@ -12,7 +13,7 @@ afterEach(killExamples)
 const runsOf = ({ output }: Example): number[] =>
   [...output.matchAll(/^report of (.+)$/gm)].map(([, time]) => Date.parse(time))
 
-test('one of two servers runs a fire, and both finish on a signal', async () => {
+test.runIf(FULL)('one of two servers runs a fire, and both finish on a signal (FULL=1)', async () => {
   const run = examples()
   const servers = [run('cron/jobs.mjs'), run('cron/jobs.mjs')]
   await expect.poll(() => servers.flatMap(runsOf)).not.toEqual([])

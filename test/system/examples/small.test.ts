@@ -1,10 +1,11 @@
 import { afterEach, expect, test } from 'vitest'
+import { FULL } from '../../tier.js'
 import { examples, killExamples } from './example.js'
 
 const isFull = process.env.FULL === '1'
 afterEach(killExamples)
 
-test('chat: each terminal shows the lines of the others', async () => {
+test.runIf(FULL)('chat: each terminal shows the lines of the others (FULL=1)', async () => {
   const run = examples()
   const [alice, bob] = [run('chat/chat.mjs', 'alice'), run('chat/chat.mjs', 'bob')]
   await Promise.all([alice, bob].map(chat => chat.shows(/here: (alice, bob|bob, alice)\)/)))

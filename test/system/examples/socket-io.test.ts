@@ -3,6 +3,7 @@ import { chromium, type Page } from 'playwright-core'
 import { io } from 'socket.io-client'
 import { afterEach, expect, test } from 'vitest'
 import { freePort } from '../../ports.js'
+import { FULL } from '../../tier.js'
 import { type Example, examples, killExamples } from './example.js'
 
 const CHROMIUM = '/usr/bin/chromium'
@@ -22,7 +23,7 @@ async function say(page: Page, name: string, text: string): Promise<void> {
   await page.click('button')
 }
 
-test('a client of one server receives the message of a client of the other one', async () => {
+test.runIf(FULL)('a client of one server receives the message of a client of the other one (FULL=1)', async () => {
   const ports = [freePort(), freePort()]
   await Promise.all(ports.map(start))
   const clients = ports.map(port => io(`http://127.0.0.1:${port}`, { transports: ['websocket'] }))

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
+import { FULL } from '../../tier.js'
 import { type Example, examples, killExamples } from '../examples/example.js'
 import { DUPLICATE_WINDOW_MS, isInstalled, nats, RunningServer, redis } from './export-servers.js'
 
@@ -53,9 +54,7 @@ class Member {
 /** Messages that each member sends between two crashes. */
 const MESSAGES = 120
 
-const isFull = process.env.FULL === '1'
-
-describe.each([redis, nats])('$program', server => {
+describe.runIf(FULL).each([redis, nats])('$program (FULL=1)', server => {
   const isMissing = !isInstalled(server)
   describe.skipIf(isMissing)(isMissing ? `(skipped: ${server.program} is not installed)` : 'as the stream', () => {
     let host: RunningServer
@@ -64,7 +63,7 @@ describe.each([redis, nats])('$program', server => {
     })
     afterAll(() => host.stop())
 
-    test.runIf(isFull)('has each message once and in order, although two exporters are killed (FULL=1)', async () => {
+    test('has each message once and in order, although two exporters are killed', async () => {
       const run = examples({ env: { [server.variable]: host.url } })
       const members = new Map<string, Member>()
       const start = (name: string) => {
