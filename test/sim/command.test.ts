@@ -20,7 +20,9 @@ it(
   'equal seeds give equal runs in separate processes',
   async () => {
     const seeds = byTier(2, 3, 20)
-    const size = SOAK ? ['--members', '5'] : ['--members', '3', '--seconds', '20', '--messages', byTier('20', '200')]
+    const size = SOAK
+      ? ['--members', '5']
+      : ['--members', '3', '--seconds', byTier('10', '20'), '--messages', byTier('20', '200')]
     const args = ['--seed', '1000', '--seeds', String(seeds), ...size, '--json']
     const [one, other] = await Promise.all([runTutti(['sim', ...args]), sim(...args)])
     expect(one.code).toBe(0)

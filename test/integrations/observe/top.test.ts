@@ -1,11 +1,11 @@
 import { spawn } from 'node:child_process'
-import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { get } from 'node:http'
 import { fileURLToPath } from 'node:url'
 import type { Overview } from 'tutti/observe'
 import { afterEach, expect, test } from 'vitest'
 import { killAll, ownGroup, PipeProcess, runTutti } from '../../cli/pipe-process.js'
+import { freeRange } from '../../ports.js'
 import { FULL } from '../../tier.js'
 
 /** `tutti top` and groups of real processes. */
@@ -62,18 +62,9 @@ test.runIf(FULL)('top names the member that does not read, with the remedy (FULL
   expect(stdout).toMatch(/^! b /m)
 })
 
-/** Two different UDP ports on loopback that no process uses. */
-async function unusedPorts(): Promise<number[]> {
-  const sockets = [createSocket('udp4'), createSocket('udp4')]
-  for (const socket of sockets) await once(socket.bind(0, '127.0.0.1'), 'listening')
-  const ports = sockets.map(socket => socket.address().port)
-  await Promise.all(sockets.map(socket => once(socket.close(), 'close')))
-  return ports
-}
-
 test.runIf(FULL)('without multicast, top sends to the peers (FULL=1)', async () => {
   const [group] = ownGroup()
-  const ports = await unusedPorts()
+  const ports = [freeRange(), freeRange()]
   const peers = ['--interface', '127.0.0.1', '--peers', ports.map(port => `127.0.0.1:${port}`).join()]
   const members = ports.map(
     own => new PipeProcess(`m${own}`, [group, ...peers, '--port', String(own), '--expect', '2', '--stay']),

@@ -12,7 +12,7 @@ test.runIf(process.env.FULL === '1')(
     const statusOf = async (url: string) => (await fetch(url)).status
     const statuses = await Promise.all(Array.from({ length: 180 }, (_, i) => statusOf(urls[i % 3])))
     expect(statuses.filter(status => status === 200).length).toBeGreaterThanOrEqual(100)
-    // Each of them has received 60 requests, so it would accept more if it counted alone.
-    for (const url of urls) await expect.poll(() => statusOf(url), { interval: 100 }).toBe(429)
+    // Each of them has received 60 requests, so it would accept 40 more if it counted alone. The poll makes fewer.
+    for (const url of urls) await expect.poll(() => statusOf(url), { interval: 500, timeout: 15_000 }).toBe(429)
   },
 )
