@@ -2,6 +2,8 @@ import type { Attacker } from './attacker.js'
 
 export interface Attack {
   readonly name: string
+  /** The groups in which it runs with FULL=1. With SOAK=1 it runs in both. */
+  readonly sample?: 'open' | 'closed'
   /** Share of the packets that the genuine members lose meanwhile. */
   readonly lossPercent?: number
   /** The attack begins before the members start. */

@@ -19,6 +19,7 @@ import {
 } from '../../../src/wire/header.js'
 import { groupTag, NONE } from '../../wire/reference.js'
 import { type ControlClaim, control, data } from './forge.js'
+import { Wiretap } from './wiretap.js'
 
 export interface Received {
   readonly body: tutti.Control
@@ -31,7 +32,7 @@ const CAPTURED_MAX = 2_000
 const HOST = '127.0.0.1'
 
 /**
- * A process that has joined the multicast group and knows the wire format. It has no secret of a member, and sends from an address of its own.
+ * A process that has joined the multicast group and knows the wire format. It seals nothing, and sends from an address of its own.
  * It counts the bytes that its address receives before it has echoed an invitation.
  */
 export class Attacker {
@@ -53,8 +54,10 @@ export class Attacker {
   readonly #to: Endpoint
   readonly #ear: Socket
   readonly #mouth: Socket
+  readonly #wiretap: Wiretap | undefined
 
-  private constructor(group: string, port: number) {
+  private constructor(group: string, port: number, secret?: string) {
+    this.#wiretap = secret === undefined ? undefined : new Wiretap(group, secret)
     this.#group = group
     this.#to = { address: addressOf(group), port }
     const own = { type: 'udp4', sendBufferSize: 1 << 20, recvBufferSize: 4 << 20 } as const
@@ -62,10 +65,17 @@ export class Attacker {
     this.#mouth = createSocket(own)
   }
 
-  static async open({ group, port }: { readonly group: string; readonly port: number }): Promise<Attacker> {
-    const attacker = new Attacker(group, port)
+  static async open(
+    { group, port }: { readonly group: string; readonly port: number },
+    secret?: string,
+  ): Promise<Attacker> {
+    const attacker = new Attacker(group, port, secret)
     await attacker.#open()
     return attacker
+  }
+
+  get isLockedOut(): boolean {
+    return this.#wiretap !== undefined
   }
 
   async #open(): Promise<void> {
@@ -95,7 +105,8 @@ export class Attacker {
 
   /** Sends packets, each as a datagram, to the group or to an endpoint. */
   send(packets: readonly Uint8Array[], to: Endpoint = this.#to): void {
-    for (const bytes of packets) {
+    for (const packet of packets) {
+      const bytes = this.#wiretap?.disguise(packet) ?? packet
       if (!this.#hasEchoed) this.#bytesOut += bytes.length
       // An error, such as a full queue, costs the attacker one datagram.
       this.#mouth.send(bytes, to.port, to.address, () => {})
@@ -147,15 +158,17 @@ export class Attacker {
   }
 
   close(): void {
+    if (this.isClosed) return
     this.isClosed = true
     this.balance()
     this.#ear.close()
     this.#mouth.close()
   }
 
-  #read(bytes: Buffer, from: Endpoint): void {
+  #read(datagram: Buffer, from: Endpoint): void {
     const index = this.captured.length < CAPTURED_MAX ? this.captured.length : Math.floor(Math.random() * CAPTURED_MAX)
-    this.captured[index] = Buffer.from(bytes)
+    this.captured[index] = Buffer.from(datagram)
+    const bytes = this.#wiretap?.open(datagram) ?? datagram
     const group = groupTag(this.#group)
     for (let at = 0; at < bytes.length && judge(bytes, at, bytes.length, group) === OK; at += lengthOf(bytes, at)) {
       if (kindOf(bytes, at) === DATA) this.#noteData(bytes, at, from)

@@ -2,6 +2,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { ownGroup, type PipeProcess, runTutti } from '../../cli/pipe-process.js'
 import { Troupe } from '../../system/real/troupe.js'
+import { FULL, SOAK } from '../../tier.js'
 import { resealed } from '../../wire/reference.js'
 import type { Attack } from './attack.js'
 import { Attacker } from './attacker.js'
@@ -9,8 +10,7 @@ import { floods } from './floods.js'
 import { forgeries } from './forgeries.js'
 import { joiners } from './joiners.js'
 
-const isFull = process.env.FULL === '1'
-const ATTACK_MS = 4_000
+const ATTACK_MS = SOAK ? 4_000 : 1_500
 /** A member that has given up its group for one that does not exist waits for that one for 10 s. */
 const RECOVERY_MS_MAX = 15_000
 /**
@@ -20,16 +20,84 @@ const RECOVERY_MS_MAX = 15_000
 const MEMORY_BYTES_MAX = 400_000_000
 /** How many bytes an address receives for each byte that it has sent, as long as it has echoed no invitation. */
 const RETURN_MAX = 10
-/** These attacks run at the same time. More of them would overload a machine with two cores. */
-const parts = [forgeries.slice(0, 4), forgeries.slice(4), floods, joiners]
+/** More attacks at the same time would overload a machine with two cores. */
+const CONCURRENT = 2
+const SECRET = 'a secret for tests of closed groups'
 
-describe.skipIf(!isFull)('three members under traffic withstand (FULL=1)', { timeout: 120_000 }, () => {
-  for (const [part, attacks] of parts.entries()) {
-    describe(`part ${part + 1}`, () => {
-      for (const attack of attacks) it.concurrent(attack.name, () => withstand(attack))
+describe.runIf(FULL).each([
+  ['open', withstand],
+  ['closed', ignore],
+] as const)('three members under traffic (FULL=1), %s', { timeout: 120_000 }, (kind, play) => {
+  const attacks = [...forgeries, ...floods, ...joiners].filter(({ sample }) => SOAK || sample === kind)
+  for (let at = 0; at < attacks.length; at += CONCURRENT) {
+    describe(`part ${at / CONCURRENT + 1}`, () => {
+      for (const attack of attacks.slice(at, at + CONCURRENT)) it.concurrent(attack.name, () => play(attack))
     })
   }
 })
+
+/** Plays an attack on a closed group, and then replays its packets to a new member. Only the counts of drops may show it. */
+async function ignore(attack: Attack): Promise<void> {
+  const { lossPercent, isEarly = false } = attack
+  const troupe = new Troupe({ place: 'loopback', size: 3, lossPercent, deliveriesPerSecond: 2_000, secret: SECRET })
+  const attacker = await Attacker.open(troupe.address, SECRET)
+  try {
+    const assembled = troupe.assemble()
+    await (isEarly ? during(assembled, endMs => attack.run(attacker, endMs)) : assembled)
+    troupe.send()
+    await attacker.knows(3)
+    const members = troupe.running
+    const disturbances = () =>
+      members.map(member => ['view', 'blocked', 'excluded', 'error'].flatMap(kind => member.of(kind)))
+    const before = disturbances()
+    const delivered = members.map(member => member.of('message').length)
+    await attack.run(attacker, performance.now() + ATTACK_MS)
+    for (const [i, member] of members.entries()) expect(member.of('message').length).toBeGreaterThan(delivered[i])
+    troupe.stopSending()
+    await troupe.allDeliverAll()
+    expect(disturbances()).toEqual(before)
+    for (const member of members) expect(await refusedBy(member)).toBeGreaterThan(0)
+
+    const recording = [...attacker.captured]
+    const newcomer = troupe.start('newcomer')
+    let next = 0
+    await during(troupe.allDeliverAll(), endMs =>
+      attacker.repeat(1_000, endMs, () => attacker.send([recording[next++ % recording.length]])),
+    )
+    attacker.close()
+    expect(await refusedBy(newcomer)).toBeGreaterThan(0)
+    expect(new Set(newcomer.of('view').map(view => view.members.length))).toEqual(new Set([4]))
+    expect(troupe.exclusions).toBe(0)
+    expect(Buffer.concat(attacker.captured).toString('latin1')).not.toMatch(/newcomer|x{16}|the last one/)
+    await expectUnharmed(troupe, attacker)
+  } finally {
+    attacker.close()
+    await troupe.remove()
+  }
+}
+
+/** Repeats `act` until `work` has ended, so that the work cannot simply outlast it. */
+async function during(work: Promise<void>, act: (endMs: number) => Promise<void>): Promise<void> {
+  let isOver = false
+  const repeat = async () => {
+    while (!isOver) await act(performance.now() + 250)
+  }
+  const end = () => {
+    isOver = true
+  }
+  await Promise.all([work.finally(end), repeat()])
+}
+
+async function refusedBy(member: PipeProcess): Promise<number> {
+  const { secret = 0, forged = 0, replayed = 0, unproven = 0 } = (await member.stats()).dropped
+  return secret + forged + replayed + unproven
+}
+
+async function expectUnharmed(troupe: Troupe, attacker: Attacker): Promise<void> {
+  expect(Math.max(...troupe.running.map(peakBytes))).toBeLessThan(MEMORY_BYTES_MAX)
+  expect(Math.max(0, ...attacker.returns)).toBeLessThanOrEqual(RETURN_MAX)
+  expect(await troupe.faults()).toEqual([])
+}
 
 /** Plays an attack. Afterwards the group must deliver all messages, also those of a new member, and have broken no promise. */
 async function withstand(attack: Attack): Promise<void> {
@@ -50,12 +118,10 @@ async function withstand(attack: Attack): Promise<void> {
     const recoveryMs = performance.now() - endMs
     troupe.start('newcomer')
     await troupe.allDeliverAll()
-    const peaks = troupe.running.map(peakBytes)
     expect(recoveryMs).toBeLessThan(RECOVERY_MS_MAX)
-    expect(Math.max(...peaks)).toBeLessThan(MEMORY_BYTES_MAX)
-    expect(Math.max(0, ...attacker.returns)).toBeLessThanOrEqual(RETURN_MAX)
-    expect(await troupe.faults()).toEqual([])
+    await expectUnharmed(troupe, attacker)
   } finally {
+    attacker.close()
     await troupe.remove()
   }
 }
@@ -76,7 +142,7 @@ function peakBytes({ pid }: PipeProcess): number {
 }
 
 // Only a secret could prove that an answer comes from the group.
-describe.skipIf(!isFull)('a process that joins fails with an error (FULL=1)', { timeout: 60_000 }, () => {
+describe.runIf(FULL)('a process that joins fails with an error (FULL=1)', { timeout: 60_000 }, () => {
   it('after a forged refusal, whose text cannot control the terminal', async () => {
     const reason = 'forged \u001b]0;title\u0007'
     const { code, stdout, stderr } = await joinUnder((attacker, incarnation) =>

@@ -28,6 +28,7 @@ export const forgeries: readonly Attack[] = [
   },
   {
     name: 'an invitation into a group that does not exist, and then a refusal',
+    sample: 'closed',
     async run(attacker, endMs) {
       const lineage = Buffer.from('0000000000000001', 'hex')
       attacker.onControl = ({ body: { join }, from }) => {
@@ -52,6 +53,7 @@ export const forgeries: readonly Attack[] = [
   },
   {
     name: 'forged messages, alone and behind other packets',
+    sample: 'open',
     async run(attacker, endMs) {
       await attacker.repeat(100, endMs, i => {
         const rank = i % RANKS.length
@@ -66,6 +68,7 @@ export const forgeries: readonly Attack[] = [
   {
     // A sender that believes them releases packets that other members still miss.
     name: 'forged acknowledgements',
+    sample: 'open',
     lossPercent: 5,
     async run(attacker, endMs) {
       await attacker.repeat(400, endMs, i => {
@@ -121,6 +124,7 @@ export const forgeries: readonly Attack[] = [
   },
   {
     name: 'captured packets, changed and unchanged',
+    sample: 'closed',
     async run(attacker, endMs) {
       await attacker.repeat(1_000, endMs, i => {
         const bytes = Uint8Array.from(attacker.captured[randomInt(attacker.captured.length)])

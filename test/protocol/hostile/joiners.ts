@@ -30,7 +30,7 @@ export const joiners: readonly Attack[] = [
 ]
 
 /** Resolves when the group has admitted the attacker, which stays a member until it closes its sockets. */
-async function beMute(attacker: Attacker): Promise<void> {
+async function beMute(attacker: Attacker, endMs: number): Promise<void> {
   let life = 1
   let incarnation = invented(life)
   let viewId = 0
@@ -47,7 +47,10 @@ async function beMute(attacker: Attacker): Promise<void> {
     }
     if (probe) attacker.control({ alive: { nonce: probe.nonce, incarnation, view: view?.tag } }, { tag }, from)
   }
-  for (; view === null; await delay(100)) attacker.join('mute', incarnation)
+  for (; view === null; await delay(100)) {
+    if (attacker.isLockedOut && performance.now() > endMs) return
+    attacker.join('mute', incarnation)
+  }
   const beating = setInterval(() => {
     if (attacker.isClosed) clearInterval(beating)
     else if (view === null) attacker.join('mute', incarnation)

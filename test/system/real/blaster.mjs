@@ -1,9 +1,9 @@
 // Sends random bytes and forged packets to a multicast address at full rate, until it receives a message.
-// Arguments: address, port, group tag. Answers with the number of packets.
+// Arguments: address, port, group tag, and the public id of a closed group's secret. Answers with the number of packets.
 import { randomBytes } from 'node:crypto'
 import { createSocket } from 'node:dgram'
 
-const [, , address, port, groupTag] = process.argv
+const [, , address, port, groupTag, secretId] = process.argv
 const socket = createSocket({ type: 'udp4', lookup: (name, _options, done) => done(null, name, 4) })
 let sent = 0
 let isStopping = false
@@ -16,6 +16,9 @@ function forged() {
   packet[3] = 1 + Math.floor(Math.random() * 4)
   packet.writeUInt32BE(Number(groupTag), 4)
   if (Math.random() < 0.9) packet.writeUInt16BE(packet.length, 14)
+  if (secretId === undefined) return packet
+  packet.set([0x74, 0x73, 1])
+  packet.writeUInt16BE(Number(secretId), 12)
   return packet
 }
 

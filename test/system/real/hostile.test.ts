@@ -3,55 +3,67 @@ import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
 import { type Group, join } from 'tutti'
 import { expect, test } from 'vitest'
+import { GroupSecret } from '../../../src/seal/keyring.js'
 import { hash32 } from '../../../src/wire/checksum.js'
 import { freePort } from '../../ports.js'
-import { byTier } from '../../tier.js'
+import { byTier, FULL } from '../../tier.js'
 
-const SECONDS = byTier(1, 3, 10)
+const SECONDS = byTier(1, 1.5, 10)
 /** Far less than the packets that the attacker sends in a second. */
 const GROWTH_BYTES_MAX = 150_000_000
 
-test('a group drops random and forged packets at full rate, and still delivers all its messages', {
-  timeout: 60_000,
-}, async () => {
-  const group = `hostile-${process.pid}`
-  const where = { interface: '127.0.0.1', address: '239.193.77.1', port: freePort() }
-  const members = await Promise.all(['a', 'b', 'c'].map(name => join(group, { name, expect: 3, ...where })))
-  const received = members.map(member => {
-    const texts: string[] = []
-    member.on('message', message => texts.push(`${message.from.name}:${message.text()}`))
-    return texts
-  })
+test.each(FULL ? ['open', 'closed'] : ['open'])(
+  'a group drops random and forged packets at full rate, and still delivers all its messages: %s',
+  {
+    timeout: 60_000,
+  },
+  async kind => {
+    const secret = kind === 'closed' ? 'a secret for tests of closed groups' : undefined
+    const group = `hostile-${process.pid}`
+    const where = { interface: '127.0.0.1', address: '239.193.77.1', port: freePort() }
+    const members = await Promise.all(['a', 'b', 'c'].map(name => join(group, { name, expect: 3, secret, ...where })))
+    const received = members.map(member => {
+      const texts: string[] = []
+      member.on('message', message => texts.push(`${message.from.name}:${message.text()}`))
+      return texts
+    })
 
-  const tag = hash32(new TextEncoder().encode(group))
-  const script = fileURLToPath(new URL('blaster.mjs', import.meta.url))
-  const blaster = fork(script, [where.address, String(where.port), String(tag)])
-  await once(blaster, 'message')
-  const before = process.memoryUsage()
-  const sent = await sendFor(members, SECONDS * 1_000)
-  const after = process.memoryUsage()
-  blaster.send('stop')
-  const [blasted] = await once(blaster, 'message')
+    const views = members.map(({ view }) => view.id)
+    const blocks: string[] = []
+    for (const member of members) member.on('blocked', reason => blocks.push(reason))
 
-  const expected = members.flatMap((member, i) =>
-    Array.from({ length: sent }, (_, n) => `${member.self.name}:${i}-${n}`),
-  )
-  await Promise.all(
-    members.map(async (member, i) => {
-      while (received[i].length < expected.length) await once(member, 'message')
-    }),
-  )
-  for (const texts of received) expect([...texts].sort()).toEqual([...expected].sort())
-  for (const member of members) {
-    const { dropped } = member.stats()
-    expect(dropped.foreign).toBeGreaterThan(0)
-    expect(dropped.corrupt).toBeGreaterThan(0)
-    expect(dropped.truncated).toBeGreaterThan(0)
-  }
-  expect(blasted).toBeGreaterThan(1_000)
-  expect(after.heapUsed + after.external - before.heapUsed - before.external).toBeLessThan(GROWTH_BYTES_MAX)
-  await Promise.all(members.map(member => member.leave()))
-})
+    const tag = hash32(new TextEncoder().encode(group))
+    const script = fileURLToPath(new URL('blaster.mjs', import.meta.url))
+    const secretIds = secret ? [new GroupSecret(group, Buffer.from(secret)).id] : []
+    const blaster = fork(script, [where.address, where.port, tag, ...secretIds].map(String))
+    await once(blaster, 'message')
+    const before = process.memoryUsage()
+    const sent = await sendFor(members, SECONDS * 1_000)
+    const after = process.memoryUsage()
+    blaster.send('stop')
+    const [blasted] = await once(blaster, 'message')
+
+    const expected = members.flatMap((member, i) =>
+      Array.from({ length: sent }, (_, n) => `${member.self.name}:${i}-${n}`),
+    )
+    await Promise.all(
+      members.map(async (member, i) => {
+        while (received[i].length < expected.length) await once(member, 'message')
+      }),
+    )
+    for (const texts of received) expect([...texts].sort()).toEqual([...expected].sort())
+    for (const member of members) {
+      const { dropped } = member.stats()
+      expect(dropped.foreign).toBeGreaterThan(0)
+      expect(secret ? dropped.forged : dropped.corrupt).toBeGreaterThan(0)
+      expect(dropped.truncated).toBeGreaterThan(0)
+    }
+    if (secret) expect([members.map(({ view }) => view.id), blocks]).toEqual([views, []])
+    expect(blasted).toBeGreaterThan(1_000)
+    expect(after.heapUsed + after.external - before.heapUsed - before.external).toBeLessThan(GROWTH_BYTES_MAX)
+    await Promise.all(members.map(member => member.leave()))
+  },
+)
 
 /** All members send numbered messages for the given time. Returns the number of messages of each member. */
 async function sendFor(members: Group[], ms: number): Promise<number> {

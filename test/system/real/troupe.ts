@@ -16,6 +16,7 @@ export interface TroupeOptions {
   readonly guests?: number
   /** At all members together. Default: steady traffic that does not overload the machine. */
   readonly deliveriesPerSecond?: number
+  readonly secret?: string
 }
 
 const DELIVERIES_PER_SECOND = 10_000
@@ -56,7 +57,7 @@ export class Troupe {
   }
 
   start(name: string, more: readonly string[] = []): PipeProcess {
-    const { lossPercent = 0 } = this.#options
+    const { lossPercent = 0, secret } = this.#options
     const [group, , , ...port] = this.#group
     const host = this.#hostOf.get(name) ?? this.#hostOf.size
     this.#hostOf.set(name, host)
@@ -66,7 +67,8 @@ export class Troupe {
     const faults = this.hosts === undefined && lossPercent > 0 ? ['--faults', `loss=${lossPercent / 100}`] : []
     const options = [group, '--interface', at, ...port, ...faults, '--seed', seed, ...more]
     const life = this.lives.filter(earlier => earlier.name === name).length + 1
-    const member = new PipeProcess(name, options, this.hosts?.launcher(host), life === 1 ? name : `${name} (${life})`)
+    const launcher = [...(this.hosts?.launcher(host) ?? []), ...(secret ? ['env', `TUTTI_SECRET=${secret}`] : [])]
+    const member = new PipeProcess(name, options, launcher, life === 1 ? name : `${name} (${life})`)
     this.lives.push(member)
     this.#running.set(name, member)
     if (this.#isSending) this.#sendOn(member)
