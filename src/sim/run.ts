@@ -22,6 +22,8 @@ export interface Run {
 const GRACE_MS = 30_000
 /** Time for the last messages of such a member to arrive. */
 const DRAIN_MS = 5_000
+/** How long a group may need after the last fault, the operator's wait included. A short schedule ends before that. */
+const RECOVERY_MS = 12_000
 
 /** The longest packet that a path with the fault 'small-packets' passes. */
 const SMALL_BYTES = 1_300
@@ -39,12 +41,18 @@ export async function runSchedule(schedule: Schedule): Promise<Run> {
   for (const fault of schedule.faults) strike(sim, fault, actors, onKill)
   for (const actor of actors) void actor.live()
   const isDone = () => actors.every(({ doing, failure }) => doing === null || failure !== null)
-  const failure = await sim
+  const check = () => [...sim.check(), ...operator.violations, ...disagreements(schedule, actors)]
+  let failure = await sim
     .run(schedule.durationMs)
     .then(() => sim.runUntil(isDone, GRACE_MS))
     .then(() => (sim.nowMs > schedule.durationMs ? sim.run(DRAIN_MS) : undefined))
     .then(() => null, String)
-  const violations = [...sim.check(), ...operator.violations, ...disagreements(schedule, actors)]
+  let violations = check()
+  // The second check reads the whole trace again, so it can only clear what was late.
+  if (violations.length > 0 && failure === null && sim.nowMs < healedAtMs + RECOVERY_MS) {
+    failure = await sim.run(healedAtMs + RECOVERY_MS - sim.nowMs).then(() => null, String)
+    if (failure === null) violations = check()
+  }
   for (const actor of actors) {
     if (actor.doing === null) continue
     const what = `could not ${actor.doing}: ${actor.failure ?? failure}`
