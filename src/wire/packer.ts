@@ -173,9 +173,12 @@ export class Packer {
 /** Room after a full train for a control packet. */
 const RIDER_BYTES_MAX = 512
 
+/** As many as fit at the default size. The smaller packets of a closed group grow to that size, and must still be one train. */
+const FULL_TRAIN_PACKETS_MAX = 46
+
 /** Size of a full train. */
 export function trainBytes(packetBytes: number): number {
-  return Math.min(TRAIN_PACKETS_MAX, Math.floor(TRAIN_BYTES_MAX / packetBytes)) * packetBytes
+  return Math.min(FULL_TRAIN_PACKETS_MAX, Math.floor(TRAIN_BYTES_MAX / packetBytes)) * packetBytes
 }
 
 /** How many free slabs a pool keeps: enough for the packets in flight of a window of some megabytes. */
