@@ -21,13 +21,18 @@ const LAYERS = {
   message: { layers: ['types', 'inspect', 'copies'] },
   delivery: { layers: ['types', 'message', 'inspect', 'slab', 'wire'] },
   ports: { layers: ['types', 'errors', 'slab'] },
+  mismatches: { layers: ['types', 'ports'] },
   wire: { layers: ['types', 'slab'], packages: ['lru-cache', 'protobufjs'] },
 
   multicast: { layers: ['types', 'slab', 'wire'], packages: ['lru-cache'] },
   ordering: { layers: ['wire'] },
   paxos: { layers: ['errors'] },
   commit: {},
-  seal: { layers: ['types', 'errors', 'slab', 'ports', 'wire'], node: ['crypto'], packages: ['lru-cache'] },
+  seal: {
+    layers: ['types', 'errors', 'slab', 'ports', 'mismatches', 'wire'],
+    node: ['crypto'],
+    packages: ['lru-cache'],
+  },
   membership: { layers: ['types', 'wire', 'paxos'], packages: ['lru-cache'] },
   log: { layers: ['types', 'errors', 'ports', 'wire'], node: ['zlib'] },
   view: { layers: [...BASICS, 'multicast', 'ordering', 'membership'] },
@@ -40,7 +45,7 @@ const LAYERS = {
     node: true,
     packages: ['@msgpack/msgpack'],
   },
-  group: { layers: [...BELOW_RUNTIME, 'seal', 'engine', 'byzantine', 'runtime', 'services'], node: true },
+  group: { layers: [...BELOW_RUNTIME, 'mismatches', 'seal', 'engine', 'byzantine', 'runtime', 'services'], node: true },
 
   node: {
     layers: ['types', 'errors', 'slab', 'ports', 'wire', 'seal', 'log', 'byzantine'],

@@ -237,7 +237,12 @@ export class ByzantineEngine implements MemberEngine {
 
   #hear(status: SignedStatus, from: Endpoint): void {
     const heard = this.#peers.hear(status, from, this.#ledger.position.lineage, this.#nowMs)
-    if (heard === undefined) return countDrop(this.counters, 'signature')
+    const cause = heard === 'key' ? heard : heard?.peer.mismatch
+    if (cause === 'key' || cause === 'roster') {
+      const name = this.#membership.roster.names.find(each => each === status.name)
+      this.outbox.events.push({ type: 'mismatch', cause, at: from, name })
+    }
+    if (heard === undefined || heard === 'key') return countDrop(this.counters, 'signature')
     if (heard.peer.mismatch !== undefined) this.#checkDissent()
     if (!heard.isNew) return
     this.#windowBytes = this.#window()

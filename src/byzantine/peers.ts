@@ -95,17 +95,19 @@ export class Peers {
     return [own, ...sizes].sort((a, b) => a - b)[this.#roster.faultsMax]
   }
 
-  /** Takes a status. Returns undefined if it is forged, or replayed from another endpoint. */
+  /** Takes a status. Returns 'key' unless its member has signed it, and undefined if it is malformed or replayed from another endpoint. */
   hear(
     signed: SignedStatus,
     from: Endpoint,
     lineage: string,
     nowMs: number,
-  ): { peer: Peer; isNew: boolean } | undefined {
+  ): { peer: Peer; isNew: boolean } | 'key' | undefined {
     const peer = this.all.find(({ name }) => name === signed.name)
     const status = STATUS.decode(signed.status)
-    if (peer === undefined || status === null || !isSame(status, from)) return undefined
-    if (!this.#signatures.verify(peer.name, statusText(signed.status), signed.signature)) return undefined
+    if (status === null || !isSame(status, from)) return undefined
+    if (!this.#roster.names.includes(signed.name)) return 'key'
+    if (!this.#signatures.verify(signed.name, statusText(signed.status), signed.signature)) return 'key'
+    if (peer === undefined) return undefined
     const isNew = status.session !== peer.status?.session || this.at(from) !== peer
     for (const each of this.all) each.endpoints = each.endpoints.filter(endpoint => !isSame(endpoint, from))
     peer.endpoints = [{ address: from.address, port: from.port }, ...peer.endpoints].slice(0, ENDPOINTS_MAX)

@@ -8,6 +8,7 @@ import { Engine, type EngineConfig, type EngineEvent } from '../engine/engine.js
 import { TuttiError } from '../errors.js'
 import { INSPECT, type Inspect, print } from '../inspect.js'
 import type { PersistentState } from '../log/persistent-state.js'
+import { Mismatches } from '../mismatches.js'
 import type { Ports } from '../ports.js'
 import { MemberContext } from '../runtime/context.js'
 import { Dispatcher } from '../runtime/dispatcher.js'
@@ -21,7 +22,6 @@ import { SendManager } from '../runtime/send-manager.js'
 import { ServiceRegistry } from '../runtime/service-registry.js'
 import type { Transfer, TransferListener } from '../runtime/transfer.js'
 import { checkKeyring, type Secret } from '../seal/keyring.js'
-import { Mismatches } from '../seal/mismatches.js'
 import { SealedNetwork } from '../seal/sealed-network.js'
 import { CheckpointTransfer } from '../services/byzantine/checkpoint-transfer.js'
 import { BYZANTINE_STATES_CHANNEL, ByzantineReplicas } from '../services/byzantine/replicas.js'
@@ -43,13 +43,13 @@ import { SNAPSHOT_CHANNEL, SnapshotTransfer } from '../services/transfer/snapsho
 import type { ExclusionReason, Member, MemberReport, Stats, View, ViewEvent } from '../types.js'
 import { randomId } from '../wire/bytes.js'
 import { channelTag } from '../wire/channel-tags.js'
-import { isSealedFor } from '../wire/sealed.js'
 import { headcount, lacksVoters } from '../wire/view-codec.js'
 import { Channel } from './channel.js'
 import { Diagnostics } from './diagnostics.js'
 import { LeaseWaiter } from './lease-waiter.js'
 import { type Messaging, Messenger } from './messenger.js'
 import { pendingCall } from './pending-call.js'
+import { watchStrangers } from './strangers.js'
 
 /** The channels of tutti itself have names that begin like this. */
 const RESERVED = 'tutti:'
@@ -129,7 +129,7 @@ export class Group extends Messenger {
     this.#driver = new Driver(
       engine,
       { network, clock, random, log },
-      this.#driverSink(),
+      this.#driverSink(options),
       options.heldBytesMax,
       persisted,
     )
@@ -382,15 +382,13 @@ export class Group extends Messenger {
     return tag === 0 ? this : this.#channels.get(tag)
   }
 
-  #driverSink(): DriverSink {
+  #driverSink(options: CheckedOptions): DriverSink {
     return {
       deliver: (batch, hasView) => outsideHandlers(() => this.#deliver(batch, hasView)),
       event: event => outsideHandlers(() => this.#handle(event)),
       failed: error => this.#diagnostics.networkFailed(error),
       diskFull: isFull => this.#diagnostics.diskFull(isFull),
-      sealedReceived: (bytes, from) => {
-        if (isSealedFor(this.name, bytes)) this.#mismatches.report('missing', from)
-      },
+      dropped: watchStrangers(options, this.#mismatches),
       logFailed: error => this.#close(error),
     }
   }
@@ -460,6 +458,7 @@ export class Group extends Messenger {
     this.#diagnostics.lost(this.#sends.handle(event), this.#ports.clock)
     this.#diagnostics.handle(event)
     if (event.type === 'blocked') this.#context.waits.begin()
+    else if (event.type === 'mismatch') this.#mismatches.report(event.cause, event.at, event.name)
     else if (event.type === 'abandoned') this.#endLife()
     else if (event.type === 'excluded') this.#rejoin(event.reason)
     else if (event.type === 'closed') this.#close(event.error)

@@ -9,7 +9,6 @@ import type { Endpoint, MemberReport, Stats } from '../types.js'
 import { countDrop, noteSource } from '../view/counters.js'
 import { isSame } from '../wire/endpoints.js'
 import { lengthOf } from '../wire/header.js'
-import { isSealed } from '../wire/sealed.js'
 import { Journal } from './journal.js'
 
 /** A shorter suspension of the host does not matter: every timeout is longer. */
@@ -24,8 +23,8 @@ export interface DriverSink {
   event(event: EngineEvent): void
   /** A port reports a failure. */
   failed(error: Error): void
-  /** A sealed datagram has arrived, although this member has no secret. */
-  sealedReceived?(bytes: Uint8Array, from: Endpoint): void
+  /** The engine has dropped this datagram, or a part of it. */
+  dropped?(bytes: Uint8Array, from: Endpoint): void
   /** The disk of the log is full, or has room again. */
   diskFull(isFull: boolean): void
   /** The log cannot be written any more. A member that forgets its votes can harm the group, so it ends now. */
@@ -219,8 +218,10 @@ export class Driver {
 
   #receive(bytes: Uint8Array, from: Endpoint, slab: Slab | undefined): void {
     if (this.#isClosed) return
-    if (isSealed(bytes, 0)) this.#sink.sealedReceived?.(bytes, from)
+    const { counters } = this.#engine
+    const { droppedPackets } = counters
     this.#engine.receive(bytes, from, this.#ports.clock.now(), slab)
+    if (counters.droppedPackets > droppedPackets) this.#sink.dropped?.(bytes, from)
     if (this.#engine.isTurnDue) this.#endTurn()
     else this.#wake()
   }

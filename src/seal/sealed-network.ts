@@ -1,3 +1,4 @@
+import type { Mismatch, Mismatches } from '../mismatches.js'
 import type { CipherPort, ClockPort, NetworkHandler, NetworkPort } from '../ports.js'
 import { SlabPool } from '../slab.js'
 import type { Endpoint } from '../types.js'
@@ -25,7 +26,6 @@ import {
 } from '../wire/sealed.js'
 import { portableCipher } from './cipher.js'
 import type { Keyring } from './keyring.js'
-import type { Mismatch, Mismatches } from './mismatches.js'
 import { type Held, Sender, TOKEN_BYTES } from './sender.js'
 import { Senders } from './senders.js'
 import { Session } from './session.js'

@@ -50,6 +50,8 @@ export type EngineEvent =
   | { readonly type: 'faulty'; readonly fault: FaultyEvent }
   /** In a Byzantine group: the checkpoint of these members at that index differs from this member's. */
   | { readonly type: 'diverged'; readonly index: number; readonly members: readonly string[] }
+  /** The status of another process does not fit this member's Byzantine options. */
+  | { readonly type: 'mismatch'; readonly cause: 'key' | 'roster'; readonly at: Endpoint; readonly name?: string }
   /** The endpoints of the new view. */
   | { readonly type: 'reach'; readonly endpoints: readonly Endpoint[] }
   /**

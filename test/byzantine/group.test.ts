@@ -1,3 +1,4 @@
+import { pino } from 'pino'
 import { lock } from 'tutti/lock'
 import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
@@ -229,6 +230,33 @@ describe('errors', () => {
     await expect(world.join('a', { a })).rejects.toMatchObject(code('MEMBERS'))
     await world.talk(b, 1)
   })
+
+  test('two members with swapped keys are refused, and the others name them once', async () => {
+    const world = new World()
+    const lines: string[] = []
+    void world.start('c', { logger: pino({ level: 'warn' }, { write: line => lines.push(line) }) })
+    void world.start('d')
+    const swapped = { ...members, a: 'b', b: 'a' }
+    for (const name of ['a', 'b'] as const) {
+      const joining = world.join(name, { [name]: { byzantine: { key: swapped[name], members: swapped } } })
+      await expect(joining).rejects.toMatchObject(code('MEMBERS'))
+      expect(lines.filter(line => line.includes(`claims to be ${name}, signs with a key`))).toHaveLength(1)
+    }
+  })
+
+  test.each([undefined, 'the secret of a test'])(
+    'both sides warn if one omits the option; secret: %s',
+    async secret => {
+      const world = new World({ secret })
+      const [b] = await world.join('bcd')
+      const lines: string[] = []
+      const logger = pino({ level: 'warn' }, { write: line => lines.push(line) })
+      await world.sim.join('g', { name: 'a', secret, logger })
+      await world.sim.run(2_000)
+      expect(lines).toEqual([expect.stringContaining('uses the Byzantine mode, and this process does not')])
+      expect(b.warnings).toEqual(['TUTTI_BYZANTINE_MISMATCH'])
+    },
+  )
 
   test('whatever would trust a single member is refused', async () => {
     const [{ group }] = await new World().join()

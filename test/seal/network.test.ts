@@ -1,10 +1,10 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
+import { Mismatches } from '../../src/mismatches.js'
 import { loadCipher } from '../../src/node/native-cipher.js'
 import type { NetworkHandler, NetworkPort } from '../../src/ports.js'
 import { portableCipher } from '../../src/seal/cipher.js'
 import { checkKeyring } from '../../src/seal/keyring.js'
-import { Mismatches } from '../../src/seal/mismatches.js'
 import { SealedNetwork } from '../../src/seal/sealed-network.js'
 import { byTier } from '../tier.js'
 
