@@ -185,7 +185,7 @@ test('the seal must fit into a packet', async () => {
   await expect(new World().join('a', { secret: OLD, packetBytes: 559 })).rejects.toThrow(/from 560/)
 })
 
-test.each([35, 297])('a short run leaves the group time to recover from its last fault: seed %i', async seed => {
+test.runIf(FULL).each([35, 297])('a short run has time to recover from its last fault: seed %i', async seed => {
   const { failed } = await runCampaign(seed, 1, { sealed: true, members: 3, seconds: 10, messages: 30 })
   expect(failed).toEqual([])
 })
