@@ -419,6 +419,7 @@ export class Group extends Messenger {
 
   #dispatch(batch: (DeliveredEvent | StateEvent)[], hasView: boolean): void {
     const views = hasView ? batch.filter(event => event.type === 'view') : []
+    this.#messaging.durability.delivered(batch)
     this.#dispatcher.push(batch)
     for (const view of views) this.#installed(view)
     this.#begin()

@@ -73,7 +73,7 @@ export abstract class Messenger extends EventEmitter<GroupEvents> {
     const messageClass = this.#classOf(options)
     const sent = await sends.toGroup.send(this.#check(data, options?.signal), messageClass, options?.signal)
     // A Byzantine group decides only what a quorum has on disk.
-    if (options?.durable && this.#messaging.context.options.byzantine === undefined) await durability.confirm()
+    if (options?.durable && this.#messaging.context.options.byzantine === undefined) await durability.confirmOwn()
     return sent
   }
 

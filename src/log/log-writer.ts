@@ -146,6 +146,8 @@ export class LogWriter {
 
   async #writeBlock(): Promise<void> {
     const { entries, sync } = this.#take()
+    // A request for a sync needs no block of its own.
+    if (entries.length === 0 && !this.#isMarkDue) return this.#sync()
     const first = this.#written + 1
     const marked = this.#synced
     const block = encodeBlock(entries, first, marked, this.#salt)

@@ -1,85 +1,134 @@
-import type { Message } from '../delivery.js'
+import { type Deferred, deferred } from '../async.js'
+import type { DeliveredEvent, Message, StateEvent } from '../delivery.js'
 import { TuttiError } from '../errors.js'
 import { isQuorum } from '../paxos/quorum.js'
 import type { MemberContext } from '../runtime/context.js'
 import type { Service } from '../runtime/service.js'
 import type { ServiceChannel } from '../runtime/service-channel.js'
 import type { Pending } from '../runtime/wait-monitor.js'
-import type { View, ViewEvent } from '../types.js'
+import type { Member, View, ViewEvent } from '../types.js'
+import { hasFeature, SYNC_ON_DELIVERY } from '../wire/features.js'
 import { isGone } from './chunks.js'
 import { MessageFormat, number, text } from './formats.js'
 import { pack } from './msgpack/index.js'
 
 export const DURABILITY_CHANNEL = 'tutti:durable'
 
-/** Messages between a sender and the voters. `index`: of the last message that the log must have, or has, on disk. */
-type SyncMessage = ['need' | 'has', tag: string, index: number]
+/** A sender ends its subscription after so many turns that delivered its messages, but no durable one. */
+const PLAIN_TURNS_MAX = 3
 
-const FORMAT = new MessageFormat<SyncMessage>({ need: [text, number], has: [text, number] })
+/** `index`: of the last message that the log must have, or has, on disk. `need` also ends a subscription. */
+type SyncRequest = ['need' | 'subscribe', view: string, index: number]
+type SyncMessage = SyncRequest | ['has', view: string, index: number]
 
-interface Unconfirmed {
+const FORMAT = new MessageFormat<SyncMessage>({ need: [text, number], subscribe: [text, number], has: [text, number] })
+
+interface Unconfirmed extends Deferred<void> {
   readonly index: number
-  readonly resolve: () => void
-  readonly reject: (error: TuttiError) => void
 }
 
 /**
  * Confirms that messages are durable: a quorum of the current view has them on disk, together with that view. Any quorum with which the group could continue
  * after a crash then has a member whose log has them (group-restart.ts).
+ *
+ * A sender asks the voters after the delivery. If it sends durable messages in a row, it subscribes: the voters then sync and answer whenever they
+ * deliver a message of it, which saves a hop.
  */
 export class Durability implements Service {
   readonly #channel: ServiceChannel
   readonly #context: MemberContext
-  #waiting: Unconfirmed[] = []
-  /** By rank: the last message that the voter has on disk; -1: it may not have the view there. */
-  #stored: number[] = []
+  readonly #waiting: Unconfirmed[] = []
   #view: View | null = null
+  /** Distinguishes the views of all lineages. */
+  #name = ''
+  #self = ''
+  #voters: readonly Member[] = []
+  /** For each voter: the last message that it has on disk; -1: it may not have the view there. */
+  #stored: number[] = []
   #isAsking = false
+  #maySubscribe = false
+  #isSubscribed = false
+  /** Turns that have delivered messages of this member since its last durable one. */
+  #plainTurns = 0
+  readonly #subscribers = new Set<string>()
+  /** By incarnation: the index of the sender's last message in `#latestView`, which is ahead of `#view` until `onView`. */
+  readonly #latest = new Map<string, number>()
+  #latestView: View | null = null
   /** By incarnation: the sender's latest request, if it was for another view than this member's. */
-  readonly #early = new Map<string, { readonly view: string; readonly index: number }>()
+  readonly #early = new Map<string, SyncRequest>()
 
   constructor(channel: ServiceChannel, context: MemberContext) {
     this.#channel = channel
     this.#context = context
   }
 
-  onView({ view }: ViewEvent): void {
+  /** Takes the events of all channels, before any service or listener does. */
+  delivered(batch: readonly (DeliveredEvent | StateEvent)[]): void {
+    if (!this.#context.engine.isLogged) return
+    const senders = new Set<string>()
+    for (const event of batch) {
+      if (event.type === 'view') {
+        this.#latestView = event.view
+        this.#latest.clear()
+      } else if (event.type === 'messages' && event.index !== undefined) {
+        this.#latest.set(event.from.incarnation, event.index + event.count - 1)
+        senders.add(event.from.incarnation)
+      }
+    }
+    // In a new view, the senders ask again.
+    if (this.#latestView !== this.#view) return
+    for (const from of senders) if (this.#subscribers.has(from)) this.#store(from, this.#latest.get(from)!)
+    if (senders.has(this.#self) && ++this.#plainTurns > PLAIN_TURNS_MAX && this.#isSubscribed) {
+      this.#isSubscribed = false
+      this.#request(this.#latest.get(this.#self)!)
+    }
+  }
+
+  onView({ view, agreed }: ViewEvent): void {
     this.#view = view
-    this.#stored = view.members.map(() => -1)
+    this.#name = `${view.lineage} ${view.id}`
+    this.#self = this.#context.self.incarnation
+    this.#voters = view.members.filter(({ voter }) => voter)
+    this.#stored = this.#voters.map(() => -1)
+    this.#maySubscribe = hasFeature(agreed, SYNC_ON_DELIVERY)
+    this.#isSubscribed = false
+    this.#subscribers.clear()
     for (const [from, request] of [...this.#early]) {
       this.#early.delete(from)
-      if (view.members.some(({ incarnation }) => incarnation === from)) this.#need(from, request.view, request.index)
+      if (view.members.some(({ incarnation }) => incarnation === from)) this.#requested(from, request)
     }
-    this.#ask()
+    if (this.#waiting.length > 0) this.#request(0)
   }
 
   onTold({ from, data }: Message<'told'>): void {
     const message = FORMAT.read(data)
-    if (message === null) return this.#channel.countMalformed()
-    const [kind, view, index] = message
-    if (kind === 'need') this.#need(from.incarnation, view, index)
-    else if (view === this.#name) this.#has(from.incarnation, index)
+    if (message === null) this.#channel.countMalformed()
+    else this.#receive(from.incarnation, message)
   }
 
   /** Resolves when everything that this member has delivered so far is durable. */
   confirm(): Promise<void> {
-    return new Promise((resolve, reject) => {
-      this.#waiting.push({ index: this.#context.deliveredIndex, resolve, reject })
-      if (this.#context.viewTag === undefined) return this.abandon()
-      this.#context.waits.begin()
-      // All sends of one turn are confirmed together.
-      if (this.#isAsking) return
-      this.#isAsking = true
-      queueMicrotask(() => this.#ask())
-    })
+    this.#askSoon()
+    return this.#whenStored(this.#context.deliveredIndex)
+  }
+
+  /** Resolves when the messages of this member that it has delivered so far are durable, and all before them. */
+  confirmOwn(): Promise<void> {
+    const index = this.#latestOf(this.#self)
+    if (index === undefined) return this.confirm()
+    if (!this.#isSubscribed) {
+      this.#isSubscribed = this.#maySubscribe && this.#plainTurns === 1
+      this.#askSoon()
+    }
+    this.#plainTurns = 0
+    return this.#whenStored(index)
   }
 
   /** The durable send that waits now, or null. */
   get pending(): Pending | null {
     const [first] = this.#waiting
     if (first === undefined || this.#view === null) return null
-    const late = this.#view.members.filter(({ voter }, rank) => voter && this.#stored[rank] < first.index)
-    const members = late.map(({ name }) => name)
+    const members = this.#voters.filter((_, i) => this.#stored[i] < first.index).map(({ name }) => name)
     const remedy = `a durable message is not on disk at ${members.join(', ')}: check the disks there`
     return { call: 'send', reason: 'sync', members, remedy, subject: first }
   }
@@ -90,47 +139,74 @@ export class Durability implements Service {
     for (const { reject } of this.#waiting.splice(0)) reject(new TuttiError('ERR_TUTTI_FATE_UNKNOWN', message))
   }
 
-  /** Distinguishes the views of all lineages. */
-  get #name(): string {
-    return `${this.#view?.lineage} ${this.#view?.id}`
+  #latestOf(sender: string): number | undefined {
+    return this.#latestView === this.#view ? this.#latest.get(sender) : undefined
   }
 
-  #ask(): void {
-    this.#isAsking = false
-    const last = this.#waiting.at(-1)
-    if (last === undefined || this.#view === null) return
-    const { incarnation } = this.#context.self
-    const name = this.#name
-    for (const member of this.#view.members) {
-      if (!member.voter) continue
-      if (member.incarnation !== incarnation) this.#tell(member.incarnation, ['need', name, last.index])
-      else this.#store(last.index, () => name === this.#name && this.#has(incarnation, last.index))
+  #whenStored(index: number): Promise<void> {
+    const isNew = this.#waiting.at(-1)?.index !== index
+    if (isNew) this.#waiting.push({ index, ...deferred<void>() })
+    const { promise } = this.#waiting.at(-1)!
+    if (this.#context.viewTag === undefined) this.abandon()
+    else if (isNew) {
+      this.#context.waits.begin()
+      // The answers to a subscription can precede the delivery here.
+      if (this.#latestView === this.#view) this.#settle()
     }
+    return promise
   }
 
-  /** A request can overtake the decision of its view, and the sender does not repeat it. */
-  #need(from: string, view: string, index: number): void {
-    if (view === this.#name) this.#store(index, () => this.#tell(from, ['has', view, index]))
-    else this.#early.set(from, { view, index })
+  /** All sends of one turn are confirmed together. */
+  #askSoon(): void {
+    if (this.#isAsking) return
+    this.#isAsking = true
+    queueMicrotask(() => {
+      this.#isAsking = false
+      if (this.#waiting.length > 0 || this.#isSubscribed) this.#request(0)
+    })
   }
 
-  #store(index: number, act: () => void): void {
+  /** Asks for all that waits, and at least up to `indexMin`. */
+  #request(indexMin: number): void {
+    const index = this.#waiting.reduce((max, { index }) => Math.max(max, index), indexMin)
+    const kind = this.#isSubscribed ? 'subscribe' : 'need'
+    for (const { incarnation } of this.#voters) this.#tell(incarnation, [kind, this.#name, index])
+  }
+
+  #receive(from: string, message: SyncMessage): void {
+    if (message[0] !== 'has') return this.#requested(from, message)
+    const [, view, index] = message
+    const i = this.#voters.findIndex(({ incarnation }) => incarnation === from)
+    if (view !== this.#name || i < 0) return
+    this.#stored[i] = Math.max(this.#stored[i], index)
+    this.#settle()
+  }
+
+  #requested(from: string, request: SyncRequest): void {
+    const [kind, view, index] = request
+    // A request can overtake the decision of its view, and the sender does not repeat it.
+    if (view !== this.#name) return void this.#early.set(from, request)
+    if (kind === 'subscribe') this.#subscribers.add(from)
+    else this.#subscribers.delete(from)
+    // Messages that rely on a subscription can overtake it.
+    this.#store(from, Math.max(index, this.#latestOf(from) ?? 0))
+  }
+
+  #store(sender: string, index: number): void {
     const { journal } = this.#context
-    journal?.whenDelivered(index, () => journal.sync(act))
+    const answer: SyncMessage = ['has', this.#name, index]
+    journal?.whenDelivered(index, () => journal.sync(() => this.#tell(sender, answer)))
   }
 
   #tell(to: string, message: SyncMessage): void {
+    if (to === this.#self) return this.#receive(to, message)
     // A member that has left needs no answer, and the next view asks again.
     this.#channel.tell(to, pack(message)).catch(error => isGone(error) || this.#context.reporter.alert(error))
   }
 
-  #has(incarnation: string, index: number): void {
-    const { members } = this.#view!
-    const rank = members.findIndex(member => member.incarnation === incarnation)
-    this.#stored[rank] = Math.max(this.#stored[rank], index)
-    const voters = [...members.keys()].filter(rank => members[rank].voter)
-    const isDurable = ({ index }: Unconfirmed) => isQuorum(voters, rank => this.#stored[rank] >= index)
-    const open = this.#waiting.findIndex(waiting => !isDurable(waiting))
-    for (const { resolve } of this.#waiting.splice(0, open < 0 ? this.#waiting.length : open)) resolve()
+  #settle(): void {
+    const waiting = this.#waiting
+    const voters = [...this.#voters.keys()]
+    while (waiting.length > 0 && isQuorum(voters, i => this.#stored[i] >= waiting[0].index)) waiting.shift()!.resolve()
   }
 }

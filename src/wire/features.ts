@@ -9,8 +9,11 @@
 /** Versioned replicated states, roles, `quorumMin`, and merges by substance. */
 export const SHARED_STATE = 1 << 0
 
+/** Voters confirm durable messages to a subscriber without further requests. */
+export const SYNC_ON_DELIVERY = 1 << 2
+
 /** The features of this release. */
-export const FEATURES = SHARED_STATE
+export const FEATURES = SHARED_STATE | SYNC_ON_DELIVERY
 
 export const hasFeature = ({ features }: { readonly features: number }, feature: number): boolean =>
   (features & feature) === feature

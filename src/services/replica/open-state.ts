@@ -99,7 +99,7 @@ export class OpenState implements CopyListener, WriteTarget {
   multicast(message: Uint8Array, safe: boolean, signal: AbortSignal | undefined): Promise<unknown> {
     const { channel, position, durability } = this.#registry
     const sent = channel.multicast(message, { safe, signal })
-    return safe && position.view.logged ? sent.then(() => durability.confirm()) : sent
+    return safe && position.view.logged ? sent.then(() => durability.confirmOwn()) : sent
   }
 
   watchWaits(): void {
