@@ -41,7 +41,7 @@ const LAYERS = {
 
   runtime: { layers: [...BELOW_RUNTIME, 'seal', 'multicast', 'engine', 'byzantine'], node: true, packages: ['pino'] },
   services: {
-    layers: [...BELOW_RUNTIME, 'runtime', 'paxos', 'commit', 'byzantine'],
+    layers: [...BELOW_RUNTIME, 'copies', 'runtime', 'paxos', 'commit', 'byzantine'],
     node: true,
     packages: ['@msgpack/msgpack'],
   },

@@ -1,4 +1,4 @@
-import { copy, type Memory, NO_MEMORY } from './copies.js'
+import { copy, FastBuffer, type Memory, NO_MEMORY } from './copies.js'
 import { INSPECT, type Inspect, print } from './inspect.js'
 import type { Member, Order } from './types.js'
 
@@ -72,9 +72,6 @@ export class MessageReader {
 export const lengthAt = (bytes: Uint8Array, at: number): number =>
   (bytes[at] << 24) | (bytes[at + 1] << 16) | (bytes[at + 2] << 8) | bytes[at + 3]
 
-/** Node's class for a view of existing memory. `Buffer.from` and `subarray` take three times as long. */
-const FastBuffer: new (memory: ArrayBuffer, offset: number, length: number) => Buffer = Buffer[Symbol.species as never]
-
 /** A delivered message, which the application can keep. `told`: it was sent to this member alone. */
 export class Message<Type extends 'message' | 'told' = 'message' | 'told'> {
   readonly type: Type
@@ -123,6 +120,16 @@ export class Message<Type extends 'message' | 'told' = 'message' | 'told'> {
    */
   get token(): bigint | undefined {
     return this.index === undefined ? undefined : BigInt(this.#tokenBase + this.index)
+  }
+
+  /** @internal The byte at that offset of `data`, which this does not create. */
+  byteAt(offset: number): number {
+    return this.#memory.bytes[this.#offset + offset]
+  }
+
+  /** @internal The same as `data.subarray(offset)`. */
+  dataFrom(offset: number): Buffer {
+    return new FastBuffer(this.#memory.buffer, this.#offset + offset, this.length - offset)
   }
 
   /** The data as UTF-8 text. Malformed sequences become U+FFFD. */

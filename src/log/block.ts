@@ -33,7 +33,7 @@ export interface EncodedBlock {
 }
 
 export function encodeBlock(entries: readonly LogEntry[], first: number, synced: number, salt: number): EncodedBlock {
-  const heads = new Uint8Array(BLOCK_HEADER_BYTES + entries.length * RECORD_HEADER_BYTES)
+  const heads = Buffer.allocUnsafe(BLOCK_HEADER_BYTES + entries.length * RECORD_HEADER_BYTES)
   const pieces: Uint8Array[] = []
   let length = 0
   // The header of the first record follows that of the block, in one piece.

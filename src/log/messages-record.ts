@@ -21,12 +21,12 @@ export interface MessagesHead {
 
 /** @param messages  each after its length */
 export function messagesRecord({ rank, safe, channel, count, index }: MessagesHead, messages: Uint8Array): LogEntry {
-  const head = new Uint8Array(MESSAGES_HEAD_BYTES)
+  const head = Buffer.allocUnsafe(MESSAGES_HEAD_BYTES)
   writeU16(head, 0, rank)
   writeU16(head, 2, safe === true ? 1 : 2)
   writeU32(head, 4, channel)
   writeU32(head, 8, count)
-  new DataView(head.buffer).setFloat64(12, index)
+  head.writeDoubleBE(index, 12)
   return { type: RECORD_TYPES.messages, body: [head, messages] }
 }
 

@@ -198,6 +198,7 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
   #changed(change: MapChange, { from, version }: ChangeOrigin): void {
     if ('clear' in change) return void this.emit('clear', from)
     if ('delete' in change) return void this.emit('change', change.delete, undefined, from)
+    if (change.id === undefined && this.listenerCount('change') === 0) return
     const entry = this.#replica.state.get(change.set)
     const isWritten = entry?.index === version && Object.is(entry.value, change.value)
     if (change.id !== undefined) {

@@ -38,12 +38,19 @@ export class ServiceChannel {
   }
 
   /** Sends to all members in total order. Settles as `group.send` does. */
-  async multicast(data: Uint8Array, { safe, signal, isControl }: MulticastOptions): Promise<unknown> {
+  multicast(data: Uint8Array, { safe, signal, isControl }: MulticastOptions): Promise<unknown> {
     const { engine, lifecycle } = this.#context
-    lifecycle.checkOpen()
-    if (signal?.aborted) throw aborted(signal)
-    const messageClass = this.#class + classOf('total', safe || engine.isLogged)
-    return this.#sends.toGroup.send(bytesOf(data, this.payloadBytesMax), messageClass, signal, isControl)
+    // An async function would add two promises to each write.
+    try {
+      lifecycle.checkOpen()
+      if (signal?.aborted) throw aborted(signal)
+      const messageClass = this.#class + classOf('total', safe || engine.isLogged)
+      return Promise.resolve(
+        this.#sends.toGroup.send(bytesOf(data, this.payloadBytesMax), messageClass, signal, isControl),
+      )
+    } catch (error) {
+      return Promise.reject(error)
+    }
   }
 
   async tell(incarnation: string, data: Uint8Array, signal?: AbortSignal): Promise<unknown> {

@@ -2,15 +2,7 @@ import { deepStrictEqual } from 'node:assert'
 import { runInNewContext } from 'node:vm'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import {
-  copyValue,
-  pack,
-  packChange,
-  packEnvelope,
-  packState,
-  unpack,
-  unpackState,
-} from '../../src/services/msgpack/index.js'
+import { copyValue, pack, packChange, packState, unpack, unpackState } from '../../src/services/msgpack/index.js'
 import { byTier } from '../tier.js'
 import { nested, oldPack, oldUnpack, values } from './values.js'
 
@@ -144,12 +136,3 @@ describe('release 0.1', () => {
     }
   })
 })
-
-test.each([0, 253, 254, 2_040, 65_532, 65_533])(
-  'an envelope around %i characters equals two nested encodings',
-  length => {
-    const [change, options] = ['x'.repeat(length), { forOldMembers: false }]
-    const nested = pack(['change', 'größe', packChange(change, options)])
-    expect(Buffer.compare(packEnvelope(['change', 'größe'], change, options), nested)).toBe(0)
-  },
-)

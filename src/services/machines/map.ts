@@ -33,7 +33,8 @@ function apply(entries: MapEntries, change: MapChange, { version }: ChangeOrigin
     entries.set(change.set, { value: change.value, index: version })
 }
 
-const SET_FIELDS = new Set(['set', 'value', 'ifIndex', 'id'])
+const isSetField = (field: string): boolean =>
+  field === 'set' || field === 'value' || field === 'ifIndex' || field === 'id'
 
 /** An application may have given a state of its own the name of a map. */
 function isChange(change: unknown): boolean {
@@ -41,5 +42,5 @@ function isChange(change: unknown): boolean {
   const fields = Object.keys(change)
   if ('clear' in change || 'delete' in change) return fields.length === 1
   // Earlier releases accepted `undefined` as a key, and omitted the field.
-  return change.constructor === Object && fields.every(field => SET_FIELDS.has(field))
+  return change.constructor === Object && fields.every(isSetField)
 }

@@ -53,13 +53,11 @@ export const unpackInPlace = <T>(bytes: Uint8Array): T => new Reader(bytes, 'vie
 export const packChange = (change: unknown, { forOldMembers }: PackOptions): Uint8Array =>
   encode(change, forOldMembers ? OLD_CHANGE : CHANGE)
 
-/** The bytes of `pack([...head, packChange(change, options)])`, in one pass and in pooled memory. */
-export const packEnvelope = (head: readonly string[], change: unknown, { forOldMembers }: PackOptions): Uint8Array =>
+/** `head`, followed by `pack(packChange(change, options))`. For a message that is sent soon: it shares its memory with others. */
+export const packEnvelope = (head: Uint8Array, change: unknown, { forOldMembers }: PackOptions): Uint8Array =>
   withWriter(writer => {
-    writer.arrayHeader(head.length + 1)
-    for (const field of head) writer.write(field, MESSAGE)
-    writer.embed(change, forOldMembers ? OLD_CHANGE : CHANGE)
-    return writer.pooledBytes()
+    writer.write(change, forOldMembers ? OLD_CHANGE : CHANGE)
+    return writer.asBinaryAfter(head)
   })
 
 export const packState = (state: unknown): Uint8Array => encode(state, STATE)

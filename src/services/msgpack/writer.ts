@@ -1,5 +1,6 @@
 import { types } from 'node:util'
 import { ExtData, encode, encodeDateToTimeSpec, encodeTimeSpecToTimestamp } from '@msgpack/msgpack'
+import { FastBuffer, reserve } from '../../copies.js'
 import { TuttiError } from '../../errors.js'
 import { hidesContents } from './instances.js'
 import { EXACT_TEXT_BYTES_MAX, Extension, Tag, VIEWS } from './types.js'
@@ -21,7 +22,6 @@ const EXACT_TEXT_LENGTH_MAX = 50
 const LONE_SURROGATE = /\p{Surrogate}/u
 const FIXED_EXTENSION_SIZES = [1, 2, 4, 8, 16]
 const EXTENSION_HEADER_BYTES_MAX = 6
-const BINARY_HEADER_BYTES_MAX = 5
 
 /** Checks and encodes values in one pass, so it reads each getter once. A general encoder would silently alter the values that MessagePack lacks. */
 export class Writer {
@@ -43,11 +43,18 @@ export class Writer {
     return bytes
   }
 
-  /** Like `bytes`, but much cheaper. The copy keeps a block of Node's buffer pool in memory, so it should not live long. */
-  pooledBytes(): Buffer {
-    const bytes = Buffer.allocUnsafe(this.#at)
-    this.#buffer.copy(bytes, 0, 0, this.#at)
-    return bytes
+  /** `head`, and all that was written as one byte array. Sharing the result's memory with other messages saves an allocation. */
+  asBinaryAfter(head: Uint8Array): Uint8Array {
+    const size = this.#at
+    this.#unsigned(0xc4, size)
+    const headerBytes = this.#at - size
+    const length = head.length + this.#at
+    const { buffer, bytes, used } = reserve(length)
+    const start = used - length
+    bytes.set(head, start)
+    for (let i = 0; i < headerBytes; i++) bytes[start + head.length + i] = this.#buffer[size + i]
+    this.#buffer.copy(bytes, used - size, 0, size)
+    return new FastBuffer(buffer, start, length)
   }
 
   reset(): void {
@@ -65,15 +72,6 @@ export class Writer {
       const why = cause instanceof Error ? cause.message : String(cause)
       throw new TuttiError('ERR_TUTTI_OPTION', `cannot encode ${describe(this.#path)}: ${why}`, { cause })
     }
-  }
-
-  /** Appends the encoding of a value as a byte array. */
-  embed(value: unknown, dialect: Dialect): void {
-    const start = this.#advance(BINARY_HEADER_BYTES_MAX)
-    const body = this.#at
-    this.write(value, dialect)
-    const size = this.#at - body
-    this.#replaceHeader(start, body, () => this.#unsigned(0xc4, size))
   }
 
   arrayHeader(length: number): void {

@@ -12,6 +12,7 @@ import type { Durability } from '../durability.js'
 import { pack } from '../msgpack/index.js'
 import { StateAdministration } from './administration.js'
 import { builtInMachine, isKept } from './built-in.js'
+import type { ChangeEnvelope } from './change-envelope.js'
 import type { Copy } from './copy.js'
 import { DirectoryLocator } from './directory-locator.js'
 import type { Locator, StateBlocker } from './locator.js'
@@ -49,6 +50,8 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
   readonly #search = new SearchLocator(this)
   #incarnation = ''
   #lastId = 0
+  /** Of the last change. The next one is probably for the same state. */
+  #envelope: ChangeEnvelope | undefined
 
   constructor(channel: ServiceChannel, context: MemberContext, durability: Durability) {
     this.durability = durability
@@ -170,9 +173,11 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
   }
 
   onMessage(message: Message<'message'>): void {
-    const { from, data, index } = message
-    const content = TO_ALL.read(data)
-    if (content === null || index === undefined) return this.channel.countMalformed()
+    const { from, index } = message
+    if (index === undefined) return this.channel.countMalformed()
+    const change = this.#envelope?.unwrap(message)
+    const content: ToAll | null = change ? ['change', this.#envelope!.name, change] : TO_ALL.read(message.data)
+    if (content === null) return this.channel.countMalformed()
     this.position.index = index
     if (content[0] === 'change') this.#changed(content[1], content[2], message)
     else if (content[0] === 'drop') this.#dropped(content[1], index)
@@ -264,6 +269,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     const state = this.#open.get(name)
     if (state === undefined) return
     const { copy, writes } = state
+    this.#envelope = state.envelope
     if (from.incarnation === this.#incarnation)
       writes.delivered(message.data, version === null ? 'void' : copy.isCurrent ? 'applied' : 'counted')
     if (version === null) return

@@ -6,7 +6,7 @@ import { hasFeature, SHARED_STATE } from '../../wire/features.js'
 import { isGone, messageOf } from '../chunks.js'
 import { LOCK_STATE } from '../machines/lock.js'
 import { RUN_ONCE_STATE } from '../machines/run-once.js'
-import { packEnvelope } from '../msgpack/index.js'
+import { ChangeEnvelope } from './change-envelope.js'
 import { Copy, type CopyListener } from './copy.js'
 import type { LocalStates, Locator } from './locator.js'
 import type { Machine } from './machine.js'
@@ -37,6 +37,7 @@ interface Handle {
 /** A state that is open at this member. It connects the copy and the writes to the application's `Replica`. */
 export class OpenState implements CopyListener, WriteTarget {
   readonly copy: Copy
+  readonly envelope: ChangeEnvelope
   readonly writes = new WriteQueue(this)
   readonly #registry: StateRegistry
   /** Undefined: this member keeps the state for the others. */
@@ -44,6 +45,7 @@ export class OpenState implements CopyListener, WriteTarget {
 
   constructor(name: string, machine: Machine, registry: StateRegistry) {
     this.#registry = registry
+    this.envelope = new ChangeEnvelope(name)
     this.copy = new Copy(name, registry.nextId(), machine, registry.position, registry.log, registry.context, this)
   }
 
@@ -162,7 +164,7 @@ export class OpenState implements CopyListener, WriteTarget {
     checkFlag('safe', options.safe ?? true)
     checkSignal(options.signal)
     const forOldMembers = !hasFeature(position.view, SHARED_STATE)
-    const message = packEnvelope(['change', this.copy.name], change, { forOldMembers })
+    const message = this.envelope.wrap(change, { forOldMembers })
     if (message.length > channel.payloadBytesMax) throw tooLarge(message.length, channel.payloadBytesMax)
     return this.writes.add(message, options)
   }

@@ -25,15 +25,15 @@ export const logMutants = [
   mutant(
     'confirms a durable send when the operating system has it',
     'services/durability.ts',
-    '() => journal.sync(act))',
-    'act)',
+    '() => journal.sync(() => this.#tell(sender, answer)))',
+    '() => this.#tell(sender, answer))',
     'services/log',
   ),
   mutant(
     'confirms a durable send when one member has it on disk',
     'services/durability.ts',
-    'isQuorum(voters, rank => this.#stored[rank] >= index)',
-    'voters.some(rank => this.#stored[rank] >= index)',
+    'isQuorum(voters, i => this.#stored[i] >= waiting[0].index)',
+    'voters.some(i => this.#stored[i] >= waiting[0].index)',
     'protocol/recovery/rules',
   ),
   mutant(
@@ -200,8 +200,8 @@ export const logMutants = [
   mutant(
     'counts its own copy before it is on disk (R14)',
     'services/durability.ts',
-    'else this.#store(last.index, () =>',
-    'else queueMicrotask(() =>',
+    'return this.#receive(to, message)',
+    "return this.#receive(to, ['has', message[1], message[2]])",
     'protocol/recovery/rules',
   ),
   mutant(
@@ -263,8 +263,8 @@ export const logMutants = [
   mutant(
     'confirms the messages of its log, not those that it has delivered',
     'services/durability.ts',
-    'index: this.#context.deliveredIndex',
-    'index: this.#context.journal?.persisted.index ?? this.#context.deliveredIndex',
+    'return this.#whenStored(index)',
+    'return this.#whenStored(this.#context.journal?.persisted.index ?? index)',
     'protocol/recovery/durable-sends',
   ),
   mutant(
