@@ -3,7 +3,7 @@ import { PassThrough } from 'node:stream'
 import type { Waiting } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 import { describe, expect, test } from 'vitest'
-import { World } from './world.js'
+import { type Application, World } from './world.js'
 
 test('a durable send reports the disks for which it waits', async () => {
   const world = new World()
@@ -42,6 +42,58 @@ test('a member that still receives the log confirms its message only when a quor
   expect([a.texts.includes('early'), isConfirmed]).toEqual([false, false])
   world.heal()
   await world.runUntil(() => isConfirmed)
+})
+
+describe('a sender of durable messages in a row', () => {
+  async function subscribed(seed = 1) {
+    const world = new World({ seed })
+    const [a, b, c] = await world.startThree()
+    for (const text of ['one', 'two', 'three']) await world.confirm(b, text)
+    await world.run(100)
+    return { world, a, b, c }
+  }
+
+  /** How many messages each member sends during `act`, including those to single members. */
+  async function sentDuring(world: World, members: Application[], act: () => Promise<void>) {
+    const before = members.map(({ group }) => group.stats().messagesOut)
+    await act()
+    await world.run(100)
+    return members.map(({ group }, i) => group.stats().messagesOut - before[i])
+  }
+
+  test('gets one answer from each voter without asking, also after a change of the view', async () => {
+    const { world, a, b, c } = await subscribed()
+    const guest = await world.start('guest', { log: undefined, state: undefined })
+    await world.run(1_000)
+    for (const text of ['four', 'five']) await world.confirm(b, text)
+    await world.run(100)
+    expect(await sentDuring(world, [a, b, c, guest], () => world.confirm(b, 'six'))).toEqual([1, 1, 1, 0])
+  })
+
+  test('causes no answers once it sends plain messages', async () => {
+    const { world, a, b, c } = await subscribed()
+    await sentDuring(world, [], () => world.fill(b, 5))
+    expect(await sentDuring(world, [a, b, c], () => world.fill(b, 5))).toEqual([0, 5, 0])
+  })
+
+  test.each(['ab', 'ac', 'bc'])('waits if the disks %s stall', async names => {
+    const { world, b } = await subscribed()
+    world.stall('sync', ...names)
+    expect(await world.isPending(b.group.send('four', { durable: true }))).toBe(true)
+  })
+
+  test.each([1, 2, 3, 4])('loses nothing among plain messages, packet loss and a power cut (seed %i)', async seed => {
+    const { world, b } = await subscribed(seed)
+    world.impair({ loss: 0.15, delayMs: [0, 4] })
+    for (let i = 0; i < 12; i++) {
+      await world.fill(b, i % 6)
+      for (let k = 0; k < 3; k++) await world.confirm(b, `${i}.${k}`)
+    }
+    world.cutPower('a', 'b', 'c')
+    world.impair({ loss: 0 })
+    const [a] = await world.restart('a', 'c')
+    expect(a.texts.at(-1)).toBe('11.2')
+  })
 })
 
 describe('a member without a log in a group with logs', () => {
