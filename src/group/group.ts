@@ -284,6 +284,11 @@ export class Group extends Messenger {
     return this.#continuesApart
   }
 
+  /** @internal For recipes: reports `remedy` if the result of the application's callback takes long. */
+  watchCallback<T>(result: Promise<T>, remedy: string): Promise<T> {
+    return this.#context.callbacks.watch(result, remedy)
+  }
+
   /** @internal For recipes: gives a warning to the logger, or prints it. */
   warn(code: string, text: string): void {
     this.#diagnostics.warn(code, text)

@@ -9,8 +9,3 @@ export function checkKey(key: unknown, what: string): void {
 export function checkFunction(value: unknown, call: string): void {
   if (typeof value !== 'function') throw new TuttiError('ERR_TUTTI_OPTION', `${call} needs a function`)
 }
-
-export function checkSignal(signal: AbortSignal | undefined): void {
-  if (signal !== undefined && typeof signal?.addEventListener !== 'function')
-    throw new TuttiError('ERR_TUTTI_OPTION', 'signal must be an AbortSignal')
-}

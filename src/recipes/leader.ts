@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { type Group, TuttiError } from 'tutti'
-import { abortable } from '../async.js'
-import { checkFunction, checkKey, checkSignal } from './arguments.js'
+import { abortable, checkSignal } from '../async.js'
+import { checkFunction, checkKey } from './arguments.js'
 import { type Lease, type LockOptions, lock } from './lock.js'
 import { checkPrimaryOnly, warnOfBothSides } from './primary-side.js'
 

@@ -1,6 +1,6 @@
 import type { Group } from 'tutti'
-import { abortable } from '../async.js'
-import { checkFunction, checkKey, checkSignal } from './arguments.js'
+import { abortable, checkSignal } from '../async.js'
+import { checkFunction, checkKey } from './arguments.js'
 import { type Lease, locksOf } from './locks.js'
 import { checkPrimaryOnly, type PartitionOptions, warnOfBothSides } from './primary-side.js'
 

@@ -1,9 +1,9 @@
 import { EventEmitter } from 'node:events'
 import { type ChangeOrigin, type Group, type Member, type Replica, TuttiError } from 'tutti'
-import { abortable, throwIfAborted } from '../async.js'
+import { abortable, checkSignal, throwIfAborted } from '../async.js'
 import { MAP_MACHINE, MAP_PREFIX, type MapChange, type MapEntries, type MapEntry } from '../services/machines/map.js'
 import { copyValue } from '../services/msgpack/index.js'
-import { checkFunction, checkKey, checkSignal } from './arguments.js'
+import { checkFunction, checkKey } from './arguments.js'
 import { UpdateTurns } from './update-turns.js'
 
 export interface MapOptions {
@@ -128,7 +128,7 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
       const { state } = this.#replica
       const entry = state.get(key)
       const result = change(copyValue(entry?.value as V | undefined))
-      value = isThenable(result) ? await abortable(result, signal) : result
+      value = isThenable(result) ? await this.#awaitCallback(key, result, signal) : result
       // The versions of a replaced copy mean nothing in the new one. A write that has merely lost a race is sent, so that the winner learns of the conflict.
       return state === this.#replica.state && (await this.#setIf(key, value, entry?.index ?? 0, signal)) === 'written'
     }
@@ -167,6 +167,12 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     const emitter = this as EventEmitter
     emitter.on('newListener', event => isUnheard(event) && this.#replica.on('discarded', forward))
     emitter.on('removeListener', event => isUnheard(event) && this.#replica.off('discarded', forward))
+  }
+
+  #awaitCallback(key: string, result: PromiseLike<V>, signal: AbortSignal | undefined): Promise<V> {
+    const problem = `the callback that updates ${key} in the ${this.#replica.name} has not settled`
+    const remedy = `${problem}: check what it awaits, which must not be another update of that key`
+    return this.#group.watchCallback(abortable(result, signal), remedy)
   }
 
   /** Writes a value if the entry still has the version `ifIndex`. */

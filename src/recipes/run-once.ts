@@ -1,7 +1,7 @@
 import { type Group, TuttiError } from 'tutti'
-import { abortable, type Deferred, deferred, throwIfAborted } from '../async.js'
+import { abortable, checkSignal, type Deferred, deferred, throwIfAborted } from '../async.js'
 import { RUN_ONCE_MACHINE, RUN_ONCE_STATE } from '../services/machines/run-once.js'
-import { checkKey, checkSignal } from './arguments.js'
+import { checkKey } from './arguments.js'
 import { checkPrimaryOnly, type PartitionOptions, untilPrimary, warnOfBothSides } from './primary-side.js'
 import { isConfirmed, oncePerGroup } from './shared-state.js'
 

@@ -1,11 +1,11 @@
 import { inspect } from 'node:util'
 import { type Group, TuttiError } from 'tutti'
-import { abortable } from '../async.js'
+import { abortable, checkSignal } from '../async.js'
 import { type Outcome, PROTOCOLS } from '../commit/decision.js'
 import { describe, type PendingTransaction } from '../commit/entry.js'
 import type { TransactionManager } from '../services/transactions/manager.js'
 import type { Committed, Participant, TransactionsOptions, WaitOptions } from '../services/transactions/types.js'
-import { checkFunction, checkSignal } from './arguments.js'
+import { checkFunction } from './arguments.js'
 
 export type { AbortReason, Outcome, Protocol } from '../commit/decision.js'
 export type { PendingTransaction } from '../commit/entry.js'

@@ -3,6 +3,7 @@ import type { TuttiError } from '../errors.js'
 import type { ClockPort } from '../ports.js'
 import type { Member, View } from '../types.js'
 import { untrusted } from './byzantine-options.js'
+import { CallbackMonitor } from './callback-monitor.js'
 import type { Driver } from './driver.js'
 import type { Journal } from './journal.js'
 import { Lifecycle } from './lifecycle.js'
@@ -30,6 +31,7 @@ export class MemberContext {
   readonly reporter: Reporter
   readonly lifecycle: Lifecycle
   readonly waits: WaitMonitor
+  readonly callbacks: CallbackMonitor
   /** The last installed view. The engine's view can be ahead of it. */
   view: View | null = null
   /** Index of the last message in total order that this member has delivered. */
@@ -51,6 +53,7 @@ export class MemberContext {
     this.reporter = reporter
     this.lifecycle = new Lifecycle(options.group)
     this.waits = new WaitMonitor(driver, pending, waiting => reporter.waiting(waiting))
+    this.callbacks = new CallbackMonitor(driver, waiting => reporter.waiting(waiting))
     this.#incarnation = driver.engine.self.incarnation
   }
 

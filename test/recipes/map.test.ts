@@ -171,3 +171,20 @@ test('a merge hands the losing entries to the listeners', async () => {
   await sim.run(10_000)
   expect(discarded).toEqual([new Map([[maps[0].has('a') ? 'b' : 'a', 1]])])
 })
+
+test('each update whose callback does not settle is reported once, also among other writes', async () => {
+  const {
+    sim,
+    groups,
+    maps: [a],
+  } = await open<number>()
+  const reports: string[] = []
+  groups[0].on('waiting', ({ reason, remedy }) => reports.push(`${reason}: ${remedy}`))
+  void a.update('stuck', () => new Promise(() => {}))
+  void a.update('nested', () => a.update('nested', increment))
+  for (let i = 0; i < 8; i++) {
+    await sim.until(a.update('quick', async count => increment(count)))
+    await sim.run(1_000)
+  }
+  expect(reports).toEqual(['stuck', 'nested'].map(key => expect.stringMatching(`^callback: .* ${key} in the map data`)))
+})

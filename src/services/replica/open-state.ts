@@ -1,4 +1,4 @@
-import { aborted, type Deferred, deferred, onAbort } from '../../async.js'
+import { aborted, checkSignal, type Deferred, deferred, onAbort } from '../../async.js'
 import { TuttiError } from '../../errors.js'
 import { checkFlag, checkName } from '../../runtime/options.js'
 import { tooLarge } from '../../runtime/send-options.js'
@@ -214,9 +214,4 @@ export function checkReplicaOptions<State, Change>(name: string, options: Replic
       `the replicated state ${name} needs the functions \`initial\` and \`apply\``,
     )
   checkSignal(options.signal)
-}
-
-export function checkSignal(signal: AbortSignal | undefined): void {
-  if (signal !== undefined && typeof signal?.addEventListener !== 'function')
-    throw new TuttiError('ERR_TUTTI_OPTION', 'signal must be an AbortSignal')
 }
