@@ -45,6 +45,8 @@ export class Packer {
   #bytes = this.slab.bytes
   /** Highest offset in the slab at which a packet may begin. */
   #lastPacketAt = -1
+  /** Offset of the train that was begun last. */
+  #begunAt = 0
   #body = 0
   #at = 0
   #end = 0
@@ -91,7 +93,10 @@ export class Packer {
 
   /** Opens packet `seq` for messages of one class. The caller has already sent the packets of a full slab. */
   open(seq: number, stable: number, messageClass: number): void {
-    if (this.slabIsFull) {
+    const beginsTrain = this.trainAt === this.packetAt
+    // The end of a slab cuts a train in two. A small window yields trains of equal length, so expect one like the last.
+    const isTight = this.packetAt - this.#begunAt > this.#lastPacketAt + this.#frame.packetBytes - this.packetAt
+    if (this.slabIsFull || (beginsTrain && isTight)) {
       if (this.slab !== NOT_REUSED) this.slab.release()
       this.slab = this.#pool.take()
       this.#bytes = this.slab.bytes
@@ -99,6 +104,7 @@ export class Packer {
       this.trainAt = 0
       this.packetAt = 0
     }
+    if (beginsTrain) this.#begunAt = this.packetAt
     const { kind, groupTag, tag, rank, packetBytes } = this.#frame
     const order = orderOfClass(messageClass)
     const flags = this.#frame.flags | flagsOfClass(messageClass)

@@ -17,6 +17,7 @@ import {
 } from '../../src/wire/header.js'
 import { TRAIN_BYTES_MAX, TRAIN_PACKETS_MAX } from '../../src/wire/limits.js'
 import { Packer, PREFIX_BYTES, trainSlabs } from '../../src/wire/packer.js'
+import { SEAL_BYTES } from '../../src/wire/sealed.js'
 import { plus } from '../../src/wire/seqno.js'
 import { pack } from './reference.js'
 
@@ -207,4 +208,15 @@ describe('a malformed body', () => {
       }),
     )
   })
+})
+
+test('the equal bursts of a small window leave as one train each', () => {
+  const burst = Array.from({ length: 30 }, (_, i) => message(1_000, i))
+  expect(packed([burst, burst, burst, burst], 1_400).trains).toHaveLength(4)
+})
+
+test('a full train still fits into a datagram when it is sealed', () => {
+  const packetBytes = 1_400 - SEAL_BYTES
+  const [first] = packed([[message(100_000, 1)]], packetBytes).trains
+  expect((first / packetBytes) * 1_400).toBeLessThanOrEqual(TRAIN_BYTES_MAX)
 })
