@@ -1,13 +1,15 @@
 // `createCipheriv` spends most of its time on the objects that it creates for each packet. This cipher calls the OpenSSL
 // inside Node.js directly, and reuses two contexts.
+import { endianness } from 'node:os'
 import { invariant } from '../errors.js'
 import type { CipherPort } from '../ports.js'
 import { portableCipher } from '../seal/cipher.js'
 import { HEADER_BYTES } from '../wire/header.js'
 import { SEAL_BYTES, TAG_BYTES } from '../wire/sealed.js'
 
-const GET_TAG = 0x10
-const SET_TAG = 0x11
+const OCTET_STRING = 5
+/** Behind two OSSL_PARAM entries of five words. */
+const NAME_AT = 80
 
 type Koffi = typeof import('koffi').default
 type Call = (...args: number[]) => number
@@ -26,7 +28,7 @@ async function load(): Promise<CipherPort> {
     const cipher = nativeCipher((await import('koffi')).default)
     return agrees(cipher) ? cipher : portableCipher
   } catch {
-    return portableCipher // koffi is not installed, or this build of Node.js does not export OpenSSL
+    return portableCipher // koffi is not installed, this build of Node.js does not export OpenSSL 3, or the CPU is big-endian
   }
 }
 
@@ -68,18 +70,49 @@ class Pin {
   }
 }
 
+/** An OSSL_PARAM list through which OpenSSL reads or writes the tag. `EVP_CIPHER_CTX_ctrl` would build one per packet. */
+class TagParameter {
+  /** Key, type, data, size and returned size; an entry of zeros that ends the list; the key's text. */
+  readonly #words = new DataView(new ArrayBuffer(NAME_AT + 4))
+  readonly #wordBytes: number
+  readonly #address: number
+
+  constructor(koffi: Koffi) {
+    invariant(endianness() === 'LE', 'OSSL_PARAM has the expected layout')
+    this.#wordBytes = koffi.sizeof('void *')
+    this.#address = Number(koffi.address(this.#words.buffer))
+    Buffer.from(this.#words.buffer).write('tag', NAME_AT)
+    this.#set(0, this.#address + NAME_AT)
+    this.#set(1, OCTET_STRING)
+    this.#set(3, TAG_BYTES)
+  }
+
+  /** Returns the address of the list, which now points to the tag at `address`. */
+  at(address: number): number {
+    this.#set(2, address)
+    return this.#address
+  }
+
+  #set(word: number, value: number): void {
+    this.#words.setUint32(this.#wordBytes * word, value, true)
+    if (this.#wordBytes === 8) this.#words.setUint32(8 * word + 4, value / 2 ** 32, true)
+  }
+}
+
 function nativeCipher(koffi: Koffi): CipherPort {
   const lib = koffi.load(null)
   const create: Call = lib.func('uintptr_t EVP_CIPHER_CTX_new()')
   const aes: Call = lib.func('uintptr_t EVP_aes_128_gcm()')
-  const init: Call = lib.func('int EVP_CipherInit_ex(uintptr_t, uintptr_t, uintptr_t, uintptr_t, uintptr_t, int)')
-  const update: Call = lib.func('int EVP_CipherUpdate(uintptr_t, uintptr_t, uintptr_t, uintptr_t, int)')
-  const final: Call = lib.func('int EVP_CipherFinal_ex(uintptr_t, uintptr_t, uintptr_t)')
-  const control: Call = lib.func('int EVP_CIPHER_CTX_ctrl(uintptr_t, int, int, uintptr_t)')
+  const update: Call = lib.func('int EVP_Cipher(uintptr_t, uintptr_t, uintptr_t, unsigned int)')
+  const getParameters: Call = lib.func('int EVP_CIPHER_CTX_get_params(uintptr_t, uintptr_t)')
+  const tag = new TagParameter(koffi)
 
-  const direction = (encrypts: 0 | 1): CipherPort['open'] => {
+  const direction = (verb: 'Encrypt' | 'Decrypt'): CipherPort['open'] => {
+    const init: Call = lib.func(`int EVP_${verb}Init_ex2(uintptr_t, uintptr_t, uintptr_t, uintptr_t, uintptr_t)`)
+    const final: Call = lib.func(`int EVP_${verb}Final_ex(uintptr_t, uintptr_t, uintptr_t)`)
+    const encrypts = verb === 'Encrypt'
     const context = create()
-    invariant(context !== 0 && init(context, aes(), 0, 0, 0, encrypts) === 1, 'OpenSSL has AES-128-GCM')
+    invariant(context !== 0 && init(context, aes(), 0, 0, 0) === 1, 'OpenSSL has AES-128-GCM')
     const [keyPin, plainPin, sealedPin, countPin] = Array.from({ length: 4 }, () => new Pin(koffi))
     const countBytes = new Uint8Array(4)
     return (key, plain, plainAt, length, sealed, at) => {
@@ -87,25 +120,25 @@ function nativeCipher(koffi: Koffi): CipherPort {
       const body = header + HEADER_BYTES
       const text = plainPin.at(plain, plainAt, length)
       const count = countPin.at(countBytes, 0, 4)
+      const newKey = key === keyPin.bytes ? 0 : keyPin.at(key, 0, 16)
+      const parameters = tag.at(body + length)
       invariant(
-        init(context, 0, 0, key === keyPin.bytes ? 0 : keyPin.at(key, 0, 16), header, encrypts) === 1,
+        init(context, 0, newKey, header, encrypts ? 0 : parameters) === 1,
         'OpenSSL takes the key and the nonce',
       )
       return encrypts
-        ? update(context, body, count, text, length) === 1 &&
+        ? update(context, body, text, length) === length &&
             final(context, body, count) === 1 &&
-            control(context, GET_TAG, TAG_BYTES, body + length) === 1
-        : update(context, text, count, body, length) === 1 &&
-            control(context, SET_TAG, TAG_BYTES, body + length) === 1 &&
-            final(context, text, count) === 1
+            getParameters(context, parameters) === 1
+        : update(context, text, body, length) === length && final(context, text, count) === 1
     }
   }
 
-  const encrypt = direction(1)
+  const encrypt = direction('Encrypt')
   return {
     randomBytes: portableCipher.randomBytes,
     seal: (key, plain, plainAt, length, sealed, at) =>
       invariant(encrypt(key, plain, plainAt, length, sealed, at), 'OpenSSL seals a packet'),
-    open: direction(0),
+    open: direction('Decrypt'),
   }
 }

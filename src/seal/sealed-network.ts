@@ -152,7 +152,7 @@ export class SealedNetwork implements NetworkPort {
     return this.#network.close()
   }
 
-  /** A full train outgrows a datagram when it is sealed, and leaves as two. */
+  /** A train of large packets can outgrow a datagram when it is sealed, and then leaves as two. */
   #send(
     to: Endpoint | null,
     kind: number,

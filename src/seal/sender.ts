@@ -1,7 +1,7 @@
 import type { CipherPort } from '../ports.js'
 import type { Endpoint } from '../types.js'
 import { isSame } from '../wire/endpoints.js'
-import { readU32 } from '../wire/header.js'
+import { readI32, readU32 } from '../wire/header.js'
 import { EPOCH_ID_AT, EPOCH_ID_BYTES, SESSION_BYTES, secretIdOf } from '../wire/sealed.js'
 import type { GroupSecret } from './keyring.js'
 import { ReplayWindow } from './replay-window.js'
@@ -35,6 +35,7 @@ export class Sender {
   readonly key: Uint8Array
   /** Undefined until the sender has proved that it is alive. */
   window: ReplayWindow | undefined
+  readonly #epochWords: Int32Array
   #endpoints: Endpoint[] = []
   #challenges: Challenge[] = []
   #held: Held[] = []
@@ -43,6 +44,7 @@ export class Sender {
   constructor(secret: GroupSecret, epochId: Uint8Array) {
     this.secret = secret
     this.epochId = new Uint8Array(epochId)
+    this.#epochWords = new Int32Array(EPOCH_ID_BYTES / 4).map((_, i) => readI32(epochId, 4 * i))
     this.key = secret.keyOf(epochId)
   }
 
@@ -52,8 +54,8 @@ export class Sender {
 
   /** Whether the header at `at` names this sender. */
   matches(bytes: Uint8Array, at: number): boolean {
-    const { epochId } = this
-    for (let i = 0; i < EPOCH_ID_BYTES; i++) if (bytes[at + EPOCH_ID_AT + i] !== epochId[i]) return false
+    for (let i = 0; i < EPOCH_ID_BYTES / 4; i++)
+      if (readI32(bytes, at + EPOCH_ID_AT + 4 * i) !== this.#epochWords[i]) return false
     return secretIdOf(bytes, at) === this.secret.id
   }
 
