@@ -1,20 +1,27 @@
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { getHeapSpaceStatistics } from 'node:v8'
-import { type Group, join } from 'tutti'
+import { type Group, type JoinOptions, join, openGroup } from 'tutti'
+import { openMovingNetwork } from '../../src/node/moving-network.js'
+import { NodeClock } from '../../src/node/node-clock.js'
+import { NodeRandom } from '../../src/node/node-random.js'
+import { checkOptions } from '../../src/runtime/options.js'
 import { type Program, programOf, type RunSettings, type Sample } from './settings.js'
 
 type Read = (bytes: Uint8Array, offset: number, length: number) => void
 
-/** A member process of the throughput benchmarks. Command `send`: start to send. Command `sample`: report the counters. */
+let isStopped = false
+
+/** A member process of the throughput benchmarks. Its commands are `send`, `stop`, and `sample` for the counters. */
 async function main(settings: RunSettings & { readonly rank: number }): Promise<void> {
   const { members, senders, bytes, trains, order, safe, rank, port, log } = settings
   if (settings.addons === false) process.dlopen = refuseAddon
   const program = programOf(settings)
-  const group = await join(settings.group, {
+  const group = await open(settings, {
     name: `member-${rank}`,
     interface: settings.interface,
     expect: members,
     port,
+    peers: settings.unicast ? settings.interface : undefined,
     trains,
     order,
     safe,
@@ -47,10 +54,18 @@ async function main(settings: RunSettings & { readonly rank: number }): Promise<
   }
   process.on('message', command => {
     if (command === 'sample') process.send!(sample())
+    else if (command === 'stop') isStopped = true
     else if (rank < senders) send(group, program, payload)
   })
   process.on('disconnect', () => process.exit())
   process.send!(sample())
+}
+
+/** `join` always requests a large buffer, so a smaller one needs explicit ports. */
+async function open({ group, receiveBufferBytes }: RunSettings, options: JoinOptions): Promise<Group> {
+  if (receiveBufferBytes === undefined) return join(group, options)
+  const network = await openMovingNetwork({ ...checkOptions(group, options), receiveBufferBytes })
+  return openGroup(group, options, { network, clock: new NodeClock(), random: new NodeRandom() })
 }
 
 function refuseAddon(): never {
@@ -71,18 +86,19 @@ async function iterate(group: Group, read: Read): Promise<void> {
   }
 }
 
-/** Sends copies of `payload` as fast as flow control permits, until the process ends. */
+/** Sends copies of `payload` as fast as flow control permits, until the command `stop`. */
 function send(group: Group, program: Program, payload: Uint8Array): void {
+  isStopped = false
   if (program === 'awaited') return void sendAwaited(group, payload)
   const offerAll = () => {
-    while (group.offer(payload));
+    if (!isStopped) while (group.offer(payload));
   }
-  group.on('drain', offerAll)
+  group.removeAllListeners('drain').on('drain', offerAll)
   offerAll()
 }
 
-async function sendAwaited(group: Group, payload: Uint8Array): Promise<never> {
-  for (;;) await group.send(payload)
+async function sendAwaited(group: Group, payload: Uint8Array): Promise<void> {
+  while (!isStopped) await group.send(payload)
 }
 
 await main(JSON.parse(process.argv[2]))

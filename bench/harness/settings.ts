@@ -33,6 +33,10 @@ export interface Way extends ApiOption {
   readonly secret?: string
   /** false: the members cannot load koffi. Default true. */
   readonly addons?: boolean
+  /** true: the members use `peers` instead of multicast. On loopback only. */
+  readonly unicast?: boolean
+  /** The receive buffer that the members request, as if it were the system's limit. Not with `log` or `secret`. */
+  readonly receiveBufferBytes?: number
 }
 
 export const programOf = ({ program, api }: Way): Program => program ?? api ?? 'batch'

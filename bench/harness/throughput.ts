@@ -100,11 +100,7 @@ export async function runTutti(
   { seconds = 5, warmUpSeconds = 3 }: Periods,
   hosts?: Hosts,
 ): Promise<Figures & { readonly stats: readonly Stats[] }> {
-  const settings: RunSettings = { ...shape, ...way, ...freeGroup(), interface: hosts?.interface ?? '127.0.0.1' }
-  const members = Array.from(
-    { length: shape.members },
-    (_, rank) => new Forked<Sample>('member.js', { ...settings, rank }, hosts?.launcher(rank)),
-  )
+  const members = forkMembers(shape, way, hosts)
   try {
     await Promise.all(members.map(member => member.next()))
     for (const member of members) member.tell('send')
@@ -116,6 +112,20 @@ export async function runTutti(
   } finally {
     await Promise.all(members.map(member => member.stop()))
   }
+}
+
+/** Starts the processes of a group. Each sends a sample once it has joined. */
+export function forkMembers(shape: Shape, way: Way, hosts?: Hosts): Forked<Sample>[] {
+  const settings: RunSettings = {
+    ...shape,
+    ...way,
+    ...freeGroup(shape.members),
+    interface: hosts?.interface ?? '127.0.0.1',
+  }
+  return Array.from(
+    { length: shape.members },
+    (_, rank) => new Forked<Sample>('member.js', { ...settings, rank }, hosts?.launcher(rank)),
+  )
 }
 
 type Counted = Pick<Sample, 'atMs' | 'messages' | 'bytes' | 'cpuMicros'>

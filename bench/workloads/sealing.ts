@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
+import { type Compared, Contest } from '../harness/contest.js'
 import { type Figures, median, mediansOf } from '../harness/figures.js'
-import { figuresOf, type Periods, runTutti } from '../harness/throughput.js'
+import { figuresOf, type Periods } from '../harness/throughput.js'
 
 export interface W9Options extends Periods {
   /** Size of a message. */
@@ -23,25 +24,28 @@ export interface SealingResult extends Figures {
 
 /** FIFO order in an open and a sealed group, with and without koffi. */
 export async function runW9(options: W9Options): Promise<SealingResult[]> {
-  const { bytes, members = 4, repetitions = 3, onRun } = options
-  const shape = { members, senders: members, bytes, trains: true }
+  const { bytes, members = 4, repetitions = 3, seconds = 5, warmUpSeconds = 3, onRun } = options
   const results: SealingResult[] = []
   for (const addons of [true, false]) {
     const cases = [undefined, randomBytes(16).toString('hex')].map(secret => ({
       name: `${secret ? 'sealed' : 'open'}${addons ? '' : ', without koffi'}`,
       secret,
-      runs: [] as Figures[],
+      runs: [] as Compared[],
     }))
-    for (let i = 0; i < repetitions; i++) {
-      for (const { name, secret, runs } of cases) {
-        runs.push(figuresOf(await runTutti(shape, { order: 'fifo', safe: false, secret, addons }, options)))
-        onRun?.(name, runs[i])
+    for (let round = 0; round < repetitions; round++) {
+      const contest = new Contest({ members, senders: members, bytes, trains: true })
+      try {
+        for (const { secret } of cases) await contest.add({ order: 'fifo', safe: false, secret, addons }, warmUpSeconds)
+        for (const [i, run] of (await contest.measure(seconds)).entries()) {
+          cases[i].runs.push(run)
+          onRun?.(cases[i].name, figuresOf(run))
+        }
+      } finally {
+        await contest.close()
       }
     }
-    for (const { name, runs } of cases) {
-      const cpuRatio = median(runs.map((run, i) => run.cpuMicrosPerMessage / cases[0].runs[i].cpuMicrosPerMessage))
-      results.push({ name, bytes, ...mediansOf(runs), cpuRatio })
-    }
+    for (const { name, runs } of cases)
+      results.push({ name, bytes, ...mediansOf(runs), cpuRatio: median(runs.map(run => run.cpuRatio)) })
   }
   return results
 }
