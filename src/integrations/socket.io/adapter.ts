@@ -2,17 +2,16 @@ import { Adapter, type BroadcastOptions, type Session } from 'socket.io-adapter'
 import type { Cluster, Namespace, Received } from './cluster.js'
 import { type Command, decodeCommand, type Target } from './command.js'
 import { corkFlushes } from './cork.js'
+import { frameOf } from './frame.js'
 import { Outbox } from './outbox.js'
 import { namesOf, type Packet, type Restored, Sessions, type Socket, type SocketNamespace } from './sessions.js'
 import { encodeValue, shareable } from './values.js'
 
 type Broadcast = Extract<Command, { type: 'broadcast' }>
 
-/** Methods of `Adapter` that its types declare private. */
+/** A method of `Adapter` that its types declare private. */
 interface Internals {
   apply(opts: BroadcastOptions, each: (socket: Socket) => void): void
-  /** Also adds a WebSocket frame for all recipients to the options. */
-  _encode(packet: Packet, options: object): unknown[]
 }
 
 /** The packet type of events. */
@@ -257,9 +256,10 @@ export class TuttiAdapter extends Adapter implements Namespace {
     // The client returns the last argument of the last event when it recovers its connection.
     const hasOffset = this.#sessions !== undefined && id === undefined
     const packet = { type: EVENT, nsp: this.name, data: hasOffset ? [...data, String(this.#cluster.token)] : data, id }
-    const options = { preEncoded: true, volatile: to.flags.volatile, compress: to.flags.compress }
+    const { volatile, compress } = to.flags
     try {
-      const parts = (this as unknown as Internals)._encode(packet, options)
+      const parts = this.#nsp.server.encoder.encode(packet)
+      const options = { preEncoded: true, volatile, compress, wsPreEncodedFrame: frameOf(parts) }
       for (const { client } of sockets) client.writeToEngine(parts, options)
     } catch (error) {
       // The call has returned long ago, so the application could not catch an error of the parser.

@@ -3,8 +3,9 @@ import { emitWarning } from 'node:process'
 import { setTimeout } from 'node:timers/promises'
 import { type Channel, type Group, type Replica, TuttiError } from 'tutti'
 import { type Answer, type Command, decodeAnswer, decodeCommand, encodeAnswer, encodeCommand } from './command.js'
+import { Entry } from './entry.js'
 import { FifoRoute } from './fifo-route.js'
-import { commandOf, type Entry, History } from './history.js'
+import { History } from './history.js'
 import { type Answered, Requests } from './requests.js'
 import { type Change, SendQueue } from './send-queue.js'
 
@@ -321,7 +322,7 @@ export class Cluster {
     this.#returned = isOwn ? id : undefined
     // This server has applied its own command within the call, and need not decode it.
     if (isKept && isOwn && bytes instanceof Uint8Array) {
-      this.#keep(history, { id, from, token, bytes, atMs: performance.now() }, isRepeated)
+      this.#keep(history, new Entry(id, from, token, bytes, performance.now()), isRepeated)
       return undefined
     }
     const command = decodeCommand(bytes)
@@ -332,7 +333,7 @@ export class Cluster {
     const atMs = performance.now()
     const received = { command, from, isOwn }
     if (isKept)
-      return this.#keep(history, { id, from, token, bytes: bytes as Uint8Array, atMs }, isRepeated)
+      return this.#keep(history, new Entry(id, from, token, bytes as Uint8Array, atMs), isRepeated)
         ? received
         : undefined
     this.#token = token
@@ -360,8 +361,7 @@ export class Cluster {
     }
     const { missed, orphans } = difference
     for (const entry of missed) {
-      const { id, from, token } = entry
-      const command = commandOf(entry)
+      const { id, from, token, command } = entry
       this.#token = token
       if (command === undefined) this.malformed++
       else this.#deliver({ command, from, isOwn: this.#queue.isOwn(id) })

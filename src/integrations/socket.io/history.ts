@@ -1,4 +1,5 @@
-import { type Command, decodeCommand, type Session } from './command.js'
+import type { Command, Session } from './command.js'
+import { Entry } from './entry.js'
 import { decodeValues, encodeValue } from './values.js'
 
 /** Commands are dropped beyond this size, the oldest first. */
@@ -6,26 +7,6 @@ const BYTES_MAX = 64 * 1024 * 1024
 /** Each part of a snapshot takes a message of its own, so a part has many entries. */
 const PART_BYTES = 64 * 1024
 const PRUNE_INTERVAL_MS = 1_000
-
-/** A command that servers and clients can receive later. */
-export interface Entry {
-  readonly id: string
-  /** Incarnation of the sender. */
-  readonly from: string
-  /** The token of its message: its place in the order of all commands. */
-  readonly token: number
-  /** Read it with `commandOf`. Few entries are ever read, and their objects would burden the garbage collector. */
-  decoded?: Command | undefined
-  readonly bytes: Uint8Array
-  /** When this server received it. */
-  readonly atMs: number
-}
-
-/** Undefined if it is malformed. */
-export function commandOf(entry: Entry): Command | undefined {
-  entry.decoded ??= decodeCommand(entry.bytes)
-  return entry.decoded
-}
 
 interface SavedSession {
   readonly nsp: string
@@ -67,7 +48,7 @@ export class History {
 
   add(entry: Entry): void {
     this.#entries.push(entry)
-    this.#bytes += entry.bytes.length
+    this.#bytes += entry.byteLength
     if (entry.atMs >= this.#pruneAtMs || this.#bytes > BYTES_MAX) this.#prune(entry.atMs)
   }
 
@@ -152,7 +133,7 @@ export class History {
   static restore(bytes: Uint8Array, keepMs: number, nowMs: number): History {
     const history = new History(keepMs)
     const [state, ...rows] = decodeValues(bytes) as [State, ...Row[]]
-    for (const [id, from, token, ageMs, bytes] of rows) history.add({ id, from, token, bytes, atMs: nowMs - ageMs })
+    for (const [id, from, token, ageMs, bytes] of rows) history.add(new Entry(id, from, token, bytes, nowMs - ageMs))
     if (history.#before === '') history.#before = state.before
     history.#cut = Math.max(history.#cut, state.cut)
     for (const server of state.servers) history.servers.add(server)
@@ -191,7 +172,7 @@ export class History {
       // Once a later entry expires, those that lacked space would have too, so a quiet client can recover again.
       this.#cut = isOld(entry) ? 0 : entry.token
       this.#before = entry.id
-      this.#bytes -= entry.bytes.length
+      this.#bytes -= entry.byteLength
       dropped++
     }
     this.#entries.splice(0, dropped)

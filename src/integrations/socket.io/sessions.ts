@@ -2,7 +2,7 @@ import { performance } from 'node:perf_hooks'
 import type { Cluster } from './cluster.js'
 import { type Command, matches, type Session, type Target } from './command.js'
 import type { Corkable } from './cork.js'
-import { commandOf, type Entry } from './history.js'
+import type { Entry } from './entry.js'
 import { copyValue, shareable } from './values.js'
 
 /** A packet of Socket.IO. */
@@ -163,7 +163,7 @@ export class Sessions {
 
 /** The event of an entry, with its offset as the last argument; none if a client in these rooms does not receive it. */
 function eventsFor(rooms: readonly string[], nsp: string, entry: Entry): unknown[][] {
-  const command = commandOf(entry)
+  const { command } = entry
   if (command?.type !== 'broadcast' || command.nsp !== nsp) return []
   const { to, data } = command
   return matches(to, rooms) ? [[...data, String(entry.token)]] : []

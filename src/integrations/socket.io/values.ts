@@ -1,11 +1,10 @@
 import { Decoder, Encoder } from '@msgpack/msgpack'
-import { TuttiError } from 'tutti'
+import { TuttiError, unpack } from 'tutti'
 
-/** Far below the depth at which an encoder overflows the stack, at this server or at another one. */
+/** The limit of `unpack`, which counts the innermost value as a level. */
 const DEPTH_MAX = 1_000
 /** The decoder refuses the key `__proto__`, so keys of this form travel with one more leading NUL. */
-const ESCAPED = /^\0*__proto__$/
-const ESCAPED_BYTES = Buffer.from('\0__proto__')
+const isEscaped = (key: string): boolean => key.length >= 9 && /^\0*__proto__$/.test(key)
 
 /** Shared, because each encoder allocates a buffer of its own. */
 const encoder = new Encoder({ ignoreUndefined: true, maxDepth: 2 * DEPTH_MAX })
@@ -27,17 +26,9 @@ function encodePlain(value: unknown): Uint8Array {
 }
 
 /** @throws unless the bytes are exactly one value */
-export function decodeValue(bytes: Uint8Array): unknown {
-  const buffer = bufferOf(bytes)
-  const value = decoder.decode(buffer)
-  return buffer.includes(ESCAPED_BYTES) ? unescaped(value) : value
-}
+export const decodeValue = (bytes: Uint8Array): unknown => revived(unpack(bufferOf(bytes)))
 
-export function decodeValues(bytes: Uint8Array): unknown[] {
-  const buffer = bufferOf(bytes)
-  const values = [...decoder.decodeMulti(buffer)]
-  return buffer.includes(ESCAPED_BYTES) ? values.map(unescaped) : values
-}
+export const decodeValues = (bytes: Uint8Array): unknown[] => [...decoder.decodeMulti(bufferOf(bytes))].map(revived)
 
 /** The decoder returns binary data in the class of its input. */
 const bufferOf = (bytes: Uint8Array): Buffer =>
@@ -75,7 +66,7 @@ function plain(original: unknown, parents: object[]): unknown {
   if (typeof value === 'bigint') throw new TypeError('Socket.IO cannot send a bigint')
   if (!isObject(value) || ArrayBuffer.isView(value) || value instanceof Date) return value
   if (parents.includes(value)) throw new TypeError('Socket.IO cannot send a circular structure')
-  if (parents.push(value) > DEPTH_MAX)
+  if (parents.push(value) >= DEPTH_MAX)
     throw new TuttiError('ERR_TUTTI_OPTION', `the Socket.IO adapter drops data with more than ${DEPTH_MAX} levels`)
   const result = Array.isArray(value) ? value.map(item => plain(item, parents)) : plainFields(value, parents)
   parents.pop()
@@ -84,14 +75,25 @@ function plain(original: unknown, parents: object[]): unknown {
 
 function plainFields(value: Record<string, unknown>, parents: object[]): Record<string, unknown> {
   const fields: Record<string, unknown> = {}
-  for (const key of Object.keys(value)) fields[ESCAPED.test(key) ? `\0${key}` : key] = plain(value[key], parents)
+  for (const key of Object.keys(value)) fields[isEscaped(key) ? `\0${key}` : key] = plain(value[key], parents)
   return fields
 }
 
-function unescaped(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(unescaped)
-  if (!isObject(value) || Object.getPrototypeOf(value) !== Object.prototype) return value
-  return Object.fromEntries(
-    Object.entries(value).map(([key, item]) => [ESCAPED.test(key) ? key.slice(1) : key, unescaped(item)]),
-  )
+/** Restores escaped keys, and the integers beyond 32 bits that `unpack` returns as bigints. Changes its argument. */
+function revived(value: unknown): unknown {
+  if (!isObject(value)) return typeof value === 'bigint' ? Number(value) : value
+  if (Array.isArray(value)) {
+    for (let i = 0; i < value.length; i++) value[i] = revived(value[i])
+    return value
+  }
+  if (ArrayBuffer.isView(value)) return value
+  const keys = Object.keys(value)
+  if (keys.some(isEscaped))
+    return Object.fromEntries(keys.map(key => [isEscaped(key) ? key.slice(1) : key, revived(value[key])]))
+  for (const key of keys) {
+    const field = value[key]
+    const result = revived(field)
+    if (result !== field) value[key] = result
+  }
+  return value
 }

@@ -60,6 +60,15 @@ test('every client receives the same values, whichever server it uses', async ()
   expect(() => servers[1].emit('x', 1n)).toThrow()
 })
 
+test('events arrive on both sides of the sizes at which the header of a WebSocket frame grows', async () => {
+  const overhead = Buffer.byteLength('42["x","🎻"]')
+  const texts = [125, 126, 65_535, 65_536].map(size => `🎻${'x'.repeat(size - overhead)}`)
+  await receiversOf(servers[0], () => {
+    for (const text of texts) servers[0].emit('x', text)
+  })
+  for (const { log } of clients) expect(log).toEqual([...texts, 'end'])
+})
+
 test('a burst reaches a client in a few writes', async () => {
   const stream = servers[0].sockets.sockets.get(clients[0].id!)!.request.socket
   const writes = vi.spyOn(stream as Required<typeof stream>, '_writev')
@@ -68,7 +77,7 @@ test('a burst reaches a client in a few writes', async () => {
     for (const number of numbers) servers[0].local.emit('x', number)
   })
   expect(clients[0].log).toEqual([...numbers, 'end'])
-  expect(writes.mock.calls.length).toBeOneOf([2, 3])
+  expect(Math.max(...writes.mock.calls.map(([chunks]) => chunks.length))).toBeGreaterThanOrEqual(49)
 })
 
 test('a burst arrives although the connection is closed right after it', async () => {

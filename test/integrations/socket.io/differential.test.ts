@@ -16,6 +16,7 @@ const ROOMS = ['red', 'green', 'blue']
 const VALUES = [
   ...[null, undefined, -1.5, 2 ** 60, Number.NaN, 'größe 🎻', new Date(0), new Date(Number.NaN), new Map([[1, 2]])],
   { bytes: Buffer.from([1, 2]), list: [undefined, () => {}] },
+  { atMs: 1_800_000_000_000, list: [-(2 ** 40)] },
   { toJSON: () => 'as JSON' },
   JSON.parse('{"__proto__":{"a":1},"\\u0000__proto__":2,"constructor":3,"toJSON":4}'),
   JSON.parse(`${'['.repeat(120)}${']'.repeat(120)}`),

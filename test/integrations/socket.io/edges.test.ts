@@ -137,6 +137,16 @@ test('data that cannot travel is reported, and harms nothing else', async () => 
   expect(clients[0].socket!.data).toEqual(data)
 })
 
+test('around the limit of depth, an event reaches all clients or is reported', async () => {
+  const { sim, servers, clients, errors } = await open()
+  for (let depth = 995; depth <= 1_001; depth++)
+    servers[1].emit(String(depth), JSON.parse(`${'['.repeat(depth)}1${']'.repeat(depth)}`))
+  await settle(sim)
+  for (const client of clients) expect(eventsOf(client)).toEqual(['995', '996', '997'])
+  expect(errors).toEqual([expect.stringContaining('levels')])
+  for (const server of servers) expect(server.of('/').adapter).toHaveProperty('malformed', 0)
+})
+
 test('a local broadcast needs only the acknowledgements of local clients', async () => {
   const { sim, servers } = await open()
   expect(await settled(sim, servers[1].local.timeout(5_000).emitWithAck('poll'))).toEqual(['client 1'])

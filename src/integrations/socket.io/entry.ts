@@ -1,0 +1,46 @@
+import { type Command, decodeCommand } from './command.js'
+
+const BLOCK_BYTES = 64 * 1024
+/** Small commands share blocks, because a buffer for each keeps the garbage collector busy. They expire together. */
+let block = new Uint8Array(0)
+let usedBytes = 0
+
+/** A command that servers and clients can receive later. It stays encoded, because few are ever read. */
+export class Entry {
+  readonly id: string
+  /** Incarnation of the sender. */
+  readonly from: string
+  /** The token of its message: its place in the order of all commands. */
+  readonly token: number
+  /** When this server received it. */
+  readonly atMs: number
+  readonly byteLength: number
+  readonly #memory: Uint8Array
+  readonly #offset: number = 0
+  #command: Command | undefined
+
+  constructor(id: string, from: string, token: number, bytes: Uint8Array, atMs: number) {
+    this.id = id
+    this.from = from
+    this.token = token
+    this.atMs = atMs
+    this.byteLength = bytes.length
+    this.#memory = bytes
+    if (bytes.length > BLOCK_BYTES / 16) return
+    if (usedBytes + bytes.length > block.length) [block, usedBytes] = [new Uint8Array(BLOCK_BYTES), 0]
+    block.set(bytes, usedBytes)
+    this.#memory = block
+    this.#offset = usedBytes
+    usedBytes += bytes.length
+  }
+
+  get bytes(): Uint8Array {
+    return this.#memory.subarray(this.#offset, this.#offset + this.byteLength)
+  }
+
+  /** Undefined if it is malformed. */
+  get command(): Command | undefined {
+    this.#command ??= decodeCommand(this.bytes)
+    return this.#command
+  }
+}
