@@ -98,7 +98,7 @@ async function run(seed: number, servers: readonly Server[], settled: () => Prom
   return { logs: clients.map(({ log }) => log.map(entry => JSON.stringify(entry))), results }
 }
 
-test.for(Array.from({ length: byTier(4, 60, 500) }, (_, i) => i + 1))(
+test.for(Array.from({ length: byTier(3, 60, 500) }, (_, i) => i + 1))(
   'clients see the same as with the default adapter: seed %i',
   async seed => {
     const options = () => (seed % 2 === 0 ? { connectionStateRecovery: {} } : {})

@@ -6,7 +6,7 @@ import { Simulation } from 'tutti/sim'
 import { type AdapterOptions, createAdapter } from 'tutti/socket.io'
 import { afterEach, expect, test, vi } from 'vitest'
 import { membersOf } from '../../group/world.js'
-import { byTier } from '../../tier.js'
+import { byTier, FULL } from '../../tier.js'
 import { MemoryClient } from './memory-client.js'
 import { settle, settled, until } from './world.js'
 
@@ -87,20 +87,23 @@ test('a client recovers after ten quiet minutes', async () => {
   expect(clients[0].log).toEqual([['direct'], ['local', 'no offset'], 'closed', ['missed'], 'recovered'])
 })
 
-test.for([false, true])('a burst beyond the limits of the group arrives in order; excluded: %s', async isExcluded => {
-  const { sim, servers, clients, errors } = await open()
-  const names = Array.from({ length: 3_000 }, (_, i) => `event ${i}`)
-  if (isExcluded) sim.partition(['a', 'b'], ['c'])
-  servers[2].to('nobody').volatile.emit('not repeated')
-  for (const [i, name] of names.entries()) {
-    servers[2].emit(name)
-    if (isExcluded && i === 10) await sim.run(4_000)
-  }
-  sim.heal()
-  await sim.run(4_000)
-  for (const client of clients) expect(eventsOf(client)).toEqual(names)
-  expect(errors).toEqual([])
-})
+test.for(byTier([true], [false, true]))(
+  'a burst beyond the limits of the group arrives in order; excluded: %s',
+  async isExcluded => {
+    const { sim, servers, clients, errors } = await open()
+    const names = Array.from({ length: byTier(1_600, 3_000) }, (_, i) => `event ${i}`)
+    if (isExcluded) sim.partition(['a', 'b'], ['c'])
+    servers[2].to('nobody').volatile.emit('not repeated')
+    for (const [i, name] of names.entries()) {
+      servers[2].emit(name)
+      if (isExcluded && i === 10) await sim.run(4_000)
+    }
+    sim.heal()
+    await sim.run(4_000)
+    for (const client of clients) expect(eventsOf(client)).toEqual(names)
+    expect(errors).toEqual([])
+  },
+)
 
 test("whenBlocked: 'local' releases the events that were on their way, once", async () => {
   const { sim, servers, clients } = await open({ whenBlocked: 'local' })
@@ -158,8 +161,8 @@ test('a server that has closed does not wait for answers', async () => {
   expect(await servers[0].fetchSockets()).toEqual([])
 })
 
-test.for(Array.from({ length: byTier(1, 8, 60) }, (_, i) => i + 1))(
-  'through repeated partitions, each client receives each broadcast once: seed %i',
+test.runIf(FULL).for(Array.from({ length: byTier(1, 8, 60) }, (_, i) => i + 1))(
+  'through repeated partitions, each client receives each broadcast once: seed %i (FULL=1)',
   async seed => {
     const { sim, servers, clients } = await open({ seed, partition: seed % 2 === 0 ? 'continue' : 'majority' })
     const splits = [

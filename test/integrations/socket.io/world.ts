@@ -89,7 +89,7 @@ export async function until(sim: Simulation, condition: () => boolean): Promise<
   const endMs = performance.now() + 20_000
   while (!condition()) {
     if (performance.now() > endMs) throw new Error(`never true: ${condition}`)
-    await sim.run(5)
+    await sim.run(20)
     await setTimeout(1)
   }
 }
