@@ -8,7 +8,7 @@ import { latencyOf } from '../../dist/bench/harness/figures.js'
 import { LineProcess } from '../peers/line-process.mjs'
 import { Cluster, sum } from './cluster.mjs'
 
-export const SETTINGS = { coldSamples: 120, warmUpSamples: 2_000, warmUpSeconds: 1, samples: 360, seconds: 2 }
+export const SETTINGS = { coldSamples: 120, warmUpSamples: 2_000, warmUpSeconds: 3, samples: 360, seconds: 2 }
 const SLICES = 4
 /** Between single broadcasts, so that each finds the processes asleep. */
 const PAUSE_MS = 2

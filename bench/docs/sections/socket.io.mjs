@@ -5,7 +5,8 @@ import { compareAdapters, SETTINGS } from '../../socket.io/adapters.mjs'
 const { devDependencies: versions } = createRequire(import.meta.url)('../../../package.json')
 
 export default {
-  roundSeconds: 28,
+  rounds: 2,
+  roundSeconds: 40,
   settings: SETTINGS,
   smoke: { coldSamples: 8, warmUpSamples: 3, warmUpSeconds: 0.01, samples: 8, seconds: 0.04 },
   columns: {
