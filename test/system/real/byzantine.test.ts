@@ -5,7 +5,7 @@ import { verifyProof } from 'tutti'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { writeKeyPairs } from '../../../src/cli/key-files.js'
 import { killAll, ownGroup, PipeProcess, runTutti } from '../../cli/pipe-process.js'
-import { FULL } from '../../tier.js'
+import { FULL, SOAK } from '../../tier.js'
 
 let dir: string
 beforeEach(() => {
@@ -55,7 +55,7 @@ test('tutti key writes a private file, and never overwrites a key', async () => 
 describe.runIf(FULL)('real processes (FULL=1)', () => {
   const cases = [4, 7].flatMap(size => ['silent', 'killed', 'equivocating'].map(fault => [size, fault] as const))
 
-  test.each(cases)(
+  test.each(cases.filter(([size, fault]) => SOAK || size === 4 || fault === 'equivocating'))(
     '%i members with 5 percent loss deliver one sequence while the primary is %s',
     async (size, fault) => {
       const names = [...'abcdefg'.slice(0, size)]

@@ -7,13 +7,14 @@ import { FULL, SOAK } from '../../tier.js'
 const isRoot = process.getuid?.() === 0
 const MEMBERS = 4
 const SECONDS = SOAK ? 10 : 2
+const LOSS_PERCENTS = SOAK ? [0, 10] : [10]
 const PADDING = 'x'.repeat(1000)
 
 /** Four processes that all send. The checkers examine the trace of their commands and events. */
 describe.skipIf(!FULL)('four processes (FULL=1)', { timeout: 120_000 }, () => {
   afterEach(killAll)
 
-  it.each([0, 10])('on loopback, %i percent loss', async lossPercent => {
+  it.each(LOSS_PERCENTS)('on loopback, %i percent loss', async lossPercent => {
     const faults = ['--faults', `loss=${lossPercent / 100}`, '--seed', '1']
     const members = start(i => [...(lossPercent > 0 ? faults : []), '--seed', String(i)])
     await allDeliverAll(members)
@@ -23,7 +24,7 @@ describe.skipIf(!FULL)('four processes (FULL=1)', { timeout: 120_000 }, () => {
   })
 
   describe.skipIf(!isRoot)('between network namespaces (root only)', () => {
-    it.each([0, 10])('%i percent loss', async lossPercent => {
+    it.each(LOSS_PERCENTS)('%i percent loss', async lossPercent => {
       const hosts = new Namespaces(MEMBERS, lossPercent)
       onTestFinished(() => hosts.remove())
       const members = start(() => [], hosts)

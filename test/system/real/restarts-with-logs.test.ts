@@ -8,7 +8,7 @@ import { FULL, SOAK } from '../../tier.js'
 import { Troupe } from './troupe.js'
 
 /** ROUNDS=200 plays that many groups. */
-const ROUNDS = Number(process.env.ROUNDS ?? (SOAK ? 50 : 2))
+const ROUNDS = Number(process.env.ROUNDS ?? (SOAK ? 50 : 1))
 const NAMES = ['m0', 'm1', 'm2']
 const CRASHES = 2
 const PAUSE_MS_MAX = 1_000

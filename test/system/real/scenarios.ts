@@ -70,7 +70,6 @@ export const scenarios: readonly Scenario[] = [
     name: 'kill -9 of the coordinator',
     places: BOTH,
     sizes: [4, 8],
-    full: ['8 namespaces'],
     play: async troupe => troupe.crash(troupe.seniority[0]),
   },
   {
@@ -98,7 +97,6 @@ export const scenarios: readonly Scenario[] = [
     name: 'kill -9 of two of five at once',
     places: BOTH,
     sizes: [5],
-    full: ['5 loopback'],
     play: async troupe => {
       const [first, ...others] = troupe.seniority
       const second = anyOf(others)
@@ -130,7 +128,6 @@ export const scenarios: readonly Scenario[] = [
     name: 'restart of the coordinator at once',
     places: BOTH,
     sizes: [4, 8],
-    full: ['4 namespaces'],
     play: async troupe => {
       const name = troupe.seniority[0]
       troupe.crash(name)
