@@ -1,7 +1,6 @@
 import type { Group } from 'tutti'
 import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
-import { byTier } from '../tier.js'
 import { listen } from './world.js'
 
 /**
@@ -49,7 +48,7 @@ function atNext(sim: Simulation, step: Parameters<Simulation['onStep']>[0], name
   })
 }
 
-describe.each(byTier([0], [0, 1, 2]))('in world %i', nth => {
+describe.each([0, 1, 2])('in world %i', nth => {
   test('a member accepts an invitation only while it has a reason to, so two lineages never end for each other', async () => {
     // 1. a has no quorum, and requests to join m's lineage. 2. m pauses. 3. a's lineage regains its quorum, and is the one that
     // continues. 4. m resumes, requests to join a's lineage, and reads a's old request.
