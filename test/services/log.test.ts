@@ -421,7 +421,7 @@ describe('a member with a failing disk', () => {
     expect(events).toEqual([['log', ['b']]])
     await sim.run(5_000)
     const before = sent
-    await sim.run(byTier(2_000, 10_000, 60_000))
+    await sim.run(60_000)
     expect(sent).toBe(before)
     expect(sent).toBeLessThan(3_000)
     disk.bytesMax = Number.POSITIVE_INFINITY
