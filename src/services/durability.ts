@@ -84,7 +84,8 @@ export class Durability implements Service {
     }
   }
 
-  onView({ view, agreed }: ViewEvent): void {
+  onView(event: ViewEvent): void {
+    const { view, agreed } = event
     this.#view = view
     this.#name = `${view.lineage} ${view.id}`
     this.#self = this.#context.self.incarnation

@@ -135,7 +135,8 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     return { call: 'send', reason: 'state', ...stateBlocker }
   }
 
-  onView({ view, change, agreed, gone }: ViewEvent): void {
+  onView(event: ViewEvent): void {
+    const { view, change, agreed, gone } = event
     const hasStayed = change.stayed.length > 0 && this.locator !== undefined
     if (!hasStayed) this.#endLife()
     const locator = hasFeature(agreed, SHARED_STATE) ? this.#directory : this.#search
