@@ -36,6 +36,8 @@ test.runIf(FULL && hasRelease()).for([
       servers.push(server)
       clients.push(client)
     }
+    // With order: 'fifo', a server greets its first client before the others have applied its announcement.
+    for (const server of servers) await expect.poll(() => server.sockets.adapter.serverCount()).toBe(2)
     for (const server of servers) {
       server.socketsJoin('room')
       expect(await server.in('room').fetchSockets()).toHaveLength(2)

@@ -29,7 +29,9 @@ test('the example reports its health and its metrics, and leaves on a signal', a
   expect((await fetch(`${url}healthz`)).status).toBe(200)
   expect(await (await fetch(`${url}metrics`)).text()).toMatch(/^tutti_members\{group="orders"\} 2$/m)
   await example.kill('SIGTERM')
-  expect(await (await fetch(`${other.url}metrics`)).text()).toMatch(/^tutti_members\{group="orders"\} 1$/m)
+  await expect
+    .poll(async () => (await fetch(`${other.url}metrics`)).text())
+    .toMatch(/^tutti_members\{group="orders"\} 1$/m)
 })
 
 const isSkipped = process.env.FULL !== '1' || !existsSync(CHROMIUM)

@@ -28,6 +28,10 @@ test.each(FULL ? ['open', 'closed'] : ['open'])(
       return texts
     })
 
+    // The founder's `join` can resolve one view before the one in which the others get their votes.
+    await expect
+      .poll(() => members.map(({ view }) => view.members.filter(({ voter }) => voter).length))
+      .toEqual([3, 3, 3])
     const views = members.map(({ view }) => view.id)
     const blocks: string[] = []
     for (const member of members) member.on('blocked', reason => blocks.push(reason))
