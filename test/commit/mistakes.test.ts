@@ -51,3 +51,13 @@ test.each(PROTOCOLS)('%s: a member whose prepare hangs names itself', async prot
   await sim.run(4_000)
   expect(reports).toMatchObject([{ members: ['a'], remedy: expect.stringContaining('`prepare`') }])
 })
+
+test.each([
+  // Node.js fails like this when it cannot connect to any address of a host name, such as `localhost`.
+  [new AggregateError([new Error('refused ::1'), new Error('refused 127.0.0.1')]), 'refused ::1, refused 127.0.0.1'],
+  [new RangeError(), 'RangeError'],
+])('a refusal has a reason even if its error has no message: %s', async (error, message) => {
+  const { sim, group } = await member()
+  const orders = await sim.until(transactions(group, 'orders', { ...IDLE, prepare: () => Promise.reject(error) }))
+  await expect(sim.until(orders.transaction({ a: 1 }))).rejects.toMatchObject({ reason: 'refused', cause: { message } })
+})

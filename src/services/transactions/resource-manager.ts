@@ -163,6 +163,8 @@ export class ResourceManager {
 
 /** A handler can throw any value, including one that `String` rejects. */
 function textOf(error: unknown): string {
-  const message = error instanceof Error ? error.message : error
+  // A failed connection to a host with several addresses has its reasons only in `errors`.
+  if (error instanceof AggregateError && error.message === '') return error.errors.map(textOf).join(', ')
+  const message = error instanceof Error ? error.message || error.name : error
   return typeof message === 'string' ? message : inspect(message)
 }
