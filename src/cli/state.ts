@@ -1,10 +1,10 @@
 import { once } from 'node:events'
-import { inspect } from 'node:util'
+import { inspect, types } from 'node:util'
 import { Command, Option } from 'commander'
 import { type Group, join, type StateInfo, TuttiError } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 import { describe, type PendingTransaction } from '../commit/entry.js'
-import { LOCK_MACHINE, LOCK_STATE } from '../services/machines/lock.js'
+import { LOCK_MACHINE, LOCK_STATE, spellingsOf } from '../services/machines/lock.js'
 import { MAP_PREFIX } from '../services/machines/map.js'
 import { TRANSACTIONS_MACHINE, TRANSACTIONS_PREFIX } from '../services/machines/transactions.js'
 import { forget } from '../services/transactions/forget.js'
@@ -155,9 +155,15 @@ function transactionLines(transactions: readonly TransactionInfo[]): string[] {
 async function locksOf(group: Group, signal: AbortSignal): Promise<LockInfo[]> {
   const { state } = await group.replicate(LOCK_STATE, { ...LOCK_MACHINE, signal })
   const names = new Map(group.view.members.map(({ incarnation, name }) => [incarnation, name]))
-  return [...state].map(([name, { claims, token }]) => {
-    const [holder, ...waiting] = claims.map(({ by }) => names.get(by) ?? '(former member)')
-    return { name: String(name), holder, token, waiting }
+  return [...state].flatMap(([name, queue]) => {
+    const queues = spellingsOf(name)
+      .flatMap(spelling => state.get(spelling) ?? [])
+      .sort((a, b) => Number(a.token - b.token))
+    if (queues[0] !== queue) return []
+    const [holder, ...waiting] = queues.flatMap(({ claims }) =>
+      claims.map(({ by }) => names.get(by) ?? '(former member)'),
+    )
+    return { name: String(name), holder, token: queue.token, waiting }
   })
 }
 
@@ -202,12 +208,19 @@ function* entryLines(entries: Iterable<[unknown, unknown]>, isJson: boolean): Ge
     yield isJson ? toJson({ key, value }) : printable(`${inspect(key, WHOLE)} => ${inspect(value, WHOLE)}`)
 }
 
-/** Bigints become strings; maps, sets and byte arrays become arrays. Characters that control a terminal are escaped. */
+/** Bigints become strings; maps, sets and binary data become arrays. Characters that control a terminal are escaped. */
 function toJson(value: unknown): string {
-  const json = JSON.stringify(value, (_key, part: unknown) => {
-    if (typeof part === 'bigint') return String(part)
-    return part instanceof Map || part instanceof Set || part instanceof Uint8Array ? [...part] : part
-  })
+  const json = JSON.stringify(
+    value,
+    function (this: Record<string, unknown>, key: string, converted: unknown): unknown {
+      // For a Buffer, `converted` is the result of its `toJSON`.
+      const part = this[key]
+      if (typeof part === 'bigint') return String(part)
+      if (part instanceof ArrayBuffer) return [...new Uint8Array(part)]
+      if (part instanceof DataView) return [...new Uint8Array(part.buffer, part.byteOffset, part.byteLength)]
+      return part instanceof Map || part instanceof Set || types.isTypedArray(part) ? [...part] : converted
+    },
+  )
   return json.replace(
     /[\p{Cc}\p{Bidi_Control}]/gu,
     character => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,

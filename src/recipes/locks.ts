@@ -6,6 +6,7 @@ import {
   type LockChange,
   type LockClaim,
   type LockQueues,
+  spellingsOf,
 } from '../services/machines/lock.js'
 import { warnOfWait } from './primary-side.js'
 import { isConfirmed, oncePerGroup, report } from './shared-state.js'
@@ -233,17 +234,4 @@ export class Locks {
     for (const { name, fail } of this.#waiting.values())
       fail(new TuttiError('ERR_TUTTI_LEFT', `this member has left the group while it waited for the lock ${name}`))
   }
-}
-
-/**
- * The names of one lock: '42', 42 and 42n. Each has its own queue, and the queue with the lowest token goes first. Sending the text alone would be simpler,
- * but a member of release 0.1 would then hold 42 while this one holds '42'.
- */
-function spellingsOf(name: string): string[] {
-  if (typeof name === 'object' || typeof name === 'boolean') return [name]
-  const text = String(name)
-  const spellings: unknown[] = [text]
-  if (String(Number(text)) === text) spellings.push(Number(text))
-  if (/^(0|-?[1-9]\d*)$/.test(text)) spellings.push(BigInt(text))
-  return spellings as string[]
 }

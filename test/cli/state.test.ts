@@ -66,6 +66,38 @@ test('a witness with a log votes, and gives its log to a server that has lost it
   expect(prices).toEqual([undefined, 3])
 })
 
+test.runIf(FULL)(
+  'tutti state shows one holder for the spellings of a lock, and binary data as arrays (FULL=1)',
+  async () => {
+    const group = await join('shop', { name: 'a', interface: '127.0.0.1', port, failureTimeoutMs: 10_000 })
+    onTestFinished(() => group.leave())
+    const map = await ReplicatedMap.open(group, 'files')
+    const { buffer } = Uint8Array.of(1, 2)
+    await map.set('all', [
+      Buffer.of(1, 2),
+      buffer,
+      new DataView(buffer, 1),
+      Float32Array.of(1.5),
+      BigInt64Array.of(7n),
+      new Date(0),
+    ])
+    expect(JSON.parse((await state('files', '--json')).stdout).value).toEqual([
+      [1, 2],
+      [1, 2],
+      [2],
+      [1.5],
+      ['7'],
+      '1970-01-01T00:00:00.000Z',
+    ])
+
+    const [{ token, stdout }] = await Promise.all([
+      lock(group, 42 as never, async ({ token }) => ({ token, ...(await state('--json')) })),
+      lock(group, '42', () => {}),
+    ])
+    expect(JSON.parse(stdout).locks).toEqual([{ name: '42', holder: 'a', token: `${token}`, waiting: ['a'] }])
+  },
+)
+
 test('tutti state founds no group, and gives up', async () => {
   const result = await runTutti(['state', 'nobody', '--timeout', '0.5', ...where])
   expect(result).toMatchObject({
