@@ -46,6 +46,8 @@ async function programFor(wanted: string | undefined): Promise<Command> {
         endWithReader()
         process.stdout.write(text)
       },
+      // The value of an unknown option may be a secret, as in --secret=TEXT.
+      outputError: (text, write) => write(text.replace(/^(error: unknown option '[^=']*)=.*'/s, "$1'")),
     })
     .addHelpText(
       'after',

@@ -6,6 +6,7 @@ import { afterAll, afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import { readSecrets } from '../../src/cli/secrets.js'
 import { FULL } from '../tier.js'
 import { ownGroup, runTutti } from './pipe-process.js'
+import { runHere } from './run-here.js'
 
 const SECRET = 'the secret of a test'
 const dir = mkdtempSync(`${tmpdir()}/tutti-secret-`)
@@ -26,6 +27,12 @@ test('an empty variable is not an open group, and a secret in place of a path is
   vi.stubEnv('TUTTI_SECRET', '')
   expect(readSecrets(undefined)).toEqual([])
   expect(() => readSecrets(SECRET)).toThrow(/^(?!.*of a test).*ENOENT/)
+})
+
+test.each(['--secret', '--secret-fil'])('the value of the unknown option %s is not printed', async flag => {
+  const { code, stderr } = await runHere('chat', 'lobby', `${flag}=${SECRET}`)
+  expect([code, stderr.split('\n')[0]]).toEqual([2, `error: unknown option '${flag}'`])
+  expect(stderr).not.toContain(SECRET)
 })
 
 test.each([{}, { peers: '127.0.0.1' }, { faults: 'loss=0.05,duplicate=0.1,corrupt=0.02', seed: 1 }])(
