@@ -40,7 +40,7 @@ const REAL_TIME = [
 const EXCLUSIVE = [
   'test/compat/rolling-upgrade.test.ts',
   'test/protocol/hostile/attacks.test.ts',
-  'test/system/real/{hostile,load}.test.ts',
+  'test/system/real/{hostile,large-group,load}.test.ts',
 ]
 
 const STAGES = [

@@ -5,12 +5,28 @@ import { Argument, program } from 'commander'
 import { WORKLOADS } from '../dist/src/cli/sim.js'
 
 const sim =
-  workload =>
-  ({ seed, seeds }) => ['dist/src/cli/main.js', 'sim', '--workload', workload, '--seed', seed, '--seeds', seeds]
+  (workload, ...flags) =>
+  ({ seed, seeds }) => [
+    'dist/src/cli/main.js',
+    'sim',
+    '--workload',
+    workload,
+    '--seed',
+    seed,
+    '--seeds',
+    seeds,
+    ...flags,
+  ]
 
 /** For each part, the arguments of `node`. */
 const PARTS = {
   ...Object.fromEntries(WORKLOADS.map(workload => [`seeds:${workload}`, sim(workload)])),
+  ...Object.fromEntries(
+    ['messages', 'state', 'recovery'].map(workload => [
+      `seeds:${workload}-followers`,
+      sim(workload, '--voters-max', '3'),
+    ]),
+  ),
   tests: () => ['node_modules/vitest/vitest.mjs', 'run'],
   real: () => ['test/system/real/run.mjs'],
   field: () => ['test/system/field/run.mjs'],

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { basename } from 'node:path'
-import { pictureOf } from './picture.mjs'
+import { pictureOf, scalePictureOf } from './picture.mjs'
 import { conditionList, headlineTable, sectionTable } from './tables.mjs'
 
 const at = path => new URL(path, import.meta.url)
@@ -18,6 +18,7 @@ export function* documents(results) {
   const tables = [...SECTIONS.keys()].map(name => [name, sectionTable(name, results[name])])
   yield filled('docs/performance.md', [['conditions', conditionList(results)], ...tables])
   yield [at('../../docs/performance.svg'), pictureOf(results), []]
+  yield [at('../../docs/scale.svg'), scalePictureOf(results), []]
   yield filled('README.md', [['headline', headlineTable(results)]])
 }
 

@@ -26,6 +26,20 @@ export function pictureOf({ throughput, latency, peers }) {
   })
 }
 
+/** Draws the table of large groups. */
+export function scalePictureOf({ scale }) {
+  const points = Object.entries(scale?.rows ?? {}).map(([label, row]) => {
+    const [members, votersMax] = label
+      .replace(/(?<=\d),/, '')
+      .match(/\d+/g)
+      .map(Number)
+    const { idleKilobytes, reports, lossless, lossy, viewChangeMs } = medians(row)
+    const transfers = { lossless: { messagesPerSecond: lossless, reports }, lossy: { messagesPerSecond: lossy } }
+    return { members, votersMax, idleBytesPerSecond: idleKilobytes * 1_000, viewChangeMs, ...transfers }
+  })
+  return picture({ title: 'Simulated groups: the table of large groups in docs/performance.md', scale: points })
+}
+
 function bars(rows, labels, bytes) {
   const kinds = Object.entries(labels).flatMap(([name, label]) => {
     const row = rows[`${label}, ${bytes.toLocaleString('en-US')} B`]

@@ -11,7 +11,7 @@ program
   .description('measure, and regenerate the figures of docs/performance.md and README.md')
   .addArgument(new Argument('[sections...]', 'default: all').choices([...SECTIONS.keys()]))
   .option('--rounds <n>', 'number of rounds in each section (default: 3 in most)', positive)
-  .option('--minutes <n>', 'time limit; sections run fewer rounds to keep it', positive, 11.5)
+  .option('--minutes <n>', 'time limit; sections run fewer rounds to keep it', positive, 19.5)
   .option('--smoke', 'run one tiny round, print it, and save nothing')
   .option('--render', 'regenerate the documents from results.json without measuring')
   .parse()

@@ -1,4 +1,5 @@
 import type { WorkloadResult } from '../harness/throughput.js'
+import type { ScalePoint } from '../scale/experiment.js'
 import type { ProgramResult } from '../workloads/api-styles.js'
 import type { ByzantineResult } from '../workloads/byzantine.js'
 import type { FailoverResult } from '../workloads/failover.js'
@@ -19,6 +20,7 @@ export interface BenchReport {
   sealing?: SealingResult[]
   logs?: LogResult[]
   transactions?: TransactionResult[]
+  scale?: ScalePoint[]
 }
 
 /** Output of `tutti bench --json`. */

@@ -16,13 +16,18 @@ export interface NetworkFlags {
 export interface MemberFlags extends NetworkFlags {
   readonly name?: string
   readonly quorumMin?: number
+  readonly votersMax?: number
 }
 
 export function addMemberOptions(command: Command): Command {
   const name = "this member's name, unique in the group (default: host name and a random number)"
   const quorumMin = "fewest voters that may have a leader, grant locks and confirm writes (default: the group's value)"
+  const votersMax = "for large groups: most members that vote (default: the group's value)"
   return addNetworkOptions(
-    command.option('--name <name>', name).option('--quorum-min <voters>', quorumMin, wholeNumber),
+    command
+      .option('--name <name>', name)
+      .option('--quorum-min <voters>', quorumMin, wholeNumber)
+      .option('--voters-max <voters>', votersMax, wholeNumber),
   )
 }
 
@@ -38,7 +43,7 @@ export function addNetworkOptions(command: Command): Command {
 
 /** Converts the options for `join`, which checks their values. */
 export function joinOptionsOf(flags: MemberFlags): JoinOptions {
-  return { name: flags.name, quorumMin: flags.quorumMin, ...networkOptionsOf(flags) }
+  return { name: flags.name, quorumMin: flags.quorumMin, votersMax: flags.votersMax, ...networkOptionsOf(flags) }
 }
 
 /** Converts the options for `openObserver`. */

@@ -9,6 +9,7 @@ import {
   checkTrace,
   FAULT_KINDS,
   type FaultKind,
+  LARGE_GROUP_FAULT_KINDS,
   loadRelease,
   messageWorkload,
   ORDERS,
@@ -42,6 +43,7 @@ interface SimFlags {
   readonly faults?: number | readonly FaultKind[]
   readonly orders?: readonly Order[]
   readonly sealed?: boolean
+  readonly votersMax?: number
   readonly seed?: number
   readonly seeds: number
   readonly trace?: string
@@ -50,6 +52,7 @@ interface SimFlags {
 }
 
 const VIOLATIONS_SHOWN = 10
+const KINDS = [...FAULT_KINDS, ...LARGE_GROUP_FAULT_KINDS]
 
 export function simCommand(): Command {
   return new Command('sim')
@@ -60,7 +63,7 @@ export function simCommand(): Command {
     .option('--messages <n>', 'messages sent (default: 200)', wholeNumber)
     .option(
       '--faults <faults>',
-      `number of faults, or kinds of ${FAULT_KINDS.join(', ')} (default: 3 to 6 faults, drawn from the seed)`,
+      `number of faults, or kinds of ${KINDS.join(', ')} (default: 3 to 6 faults, drawn from the seed)`,
       faultsOf,
     )
     .option(
@@ -69,6 +72,11 @@ export function simCommand(): Command {
       ordersOf,
     )
     .option('--sealed', 'give the members a secret, and rotate it every three seconds')
+    .option(
+      '--voters-max <n>',
+      'the option votersMax of all members, at least 3; the groups then have followers',
+      atLeast(3),
+    )
     .option('--release <dir>', 'workload state: start with this older build of tutti, and upgrade member by member')
     .option('--no-upgrade', 'with --release: all members keep the older build')
     .option(
@@ -123,19 +131,21 @@ async function simulate(flags: SimFlags): Promise<boolean> {
 }
 
 async function workloadOf(flags: SimFlags): Promise<Workload> {
-  const { workload, release, upgrade } = flags
+  const { workload, release, upgrade, votersMax } = flags
   if (release !== undefined && workload !== 'state') throw new Error('--release needs --workload state')
   if (release === undefined && !upgrade) throw new Error('--no-upgrade needs --release')
   if (flags.twins !== undefined && workload !== 'byzantine') throw new Error('--twins needs --workload byzantine')
   if (workload === 'messages') return messageWorkload(optionsOf(flags))
   for (const [name, value] of Object.entries(optionsOf(flags)))
-    if (value !== undefined && !(name === 'members' && workload === 'byzantine'))
+    if (value !== undefined && name !== 'votersMax' && !(name === 'members' && workload === 'byzantine'))
       throw new Error(`--${name} needs --workload messages`)
+  if (votersMax !== undefined && (release !== undefined || (workload !== 'state' && workload !== 'recovery')))
+    throw new Error('--voters-max needs --workload messages, state or recovery, and no --release')
   if (workload === 'byzantine') return byzantineWorkload(flags)
   if (workload === 'calls') return callsWorkload()
   if (workload === 'transactions') return transactionsWorkload()
-  if (workload === 'recovery') return recoveryWorkload()
-  return stateWorkload({ release: release === undefined ? undefined : await loadRelease(release), upgrade })
+  if (workload === 'recovery') return recoveryWorkload({ votersMax })
+  return stateWorkload({ release: release === undefined ? undefined : await loadRelease(release), upgrade, votersMax })
 }
 
 /** The command that repeats one run. */
@@ -166,13 +176,14 @@ async function judge(file: string, flags: SimFlags): Promise<boolean> {
   return held
 }
 
-const optionsOf = ({ members, seconds, messages, faults, orders, sealed }: SimFlags): ScheduleOptions => ({
+const optionsOf = ({ members, seconds, messages, faults, orders, sealed, votersMax }: SimFlags): ScheduleOptions => ({
   members,
   seconds,
   messages,
   faults,
   orders,
   sealed,
+  votersMax,
 })
 
 /** Turns an error of the simulator about its options into an error of usage. */
@@ -242,7 +253,7 @@ function atLeast(min: number): (text: string) => number {
 
 function faultsOf(text: string): number | FaultKind[] {
   if (/^\d+$/.test(text)) return Number(text)
-  return someOf(FAULT_KINDS, text)
+  return someOf(KINDS, text)
 }
 
 const ordersOf = (text: string): Order[] => someOf(ORDERS, text)

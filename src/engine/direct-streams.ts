@@ -23,8 +23,8 @@ const OVERHEAD_BYTES = 512
 export class DirectStreams {
   readonly #options: DirectStreamsOptions
   readonly #streams = new Map<string, DirectStream>()
-  /** By stream tag: the peers at the other end. In a large group several streams can have one tag. */
-  readonly #peers = new Map<number, Peer[]>()
+  /** The stream that was last found for a tag. In a large group several streams can have one tag. */
+  readonly #byTag = new Map<number, DirectStream>()
   /** Deliveries that the application has not read, with their streams. A new stream may have replaced such a stream. */
   readonly #unread = new Map<Delivery, DirectStream>()
   /** Size of the messages to this member itself that its application has not read. */
@@ -53,27 +53,18 @@ export class DirectStreams {
     return this.#isSelfAwaited
   }
 
-  /** Ends the streams to members that are gone, and computes the tags for the others. */
+  /** Ends the streams to members that are gone. */
   install(view: AgreedView, published: View): void {
-    const { incarnation } = this.#options.self
-    const { lineage, members } = view
     this.#view = view
     this.#published = published
-    this.#peers.clear()
-    for (const member of members) {
-      if (member.incarnation === incarnation) continue
-      this.#name(streamTag(incarnation, member.incarnation, lineage), member)
-      this.#name(streamTag(member.incarnation, incarnation, lineage), member)
-    }
-    for (const gone of this.#streams.keys()) {
-      if (!members.some(member => member.incarnation === gone)) this.#part(gone)
-    }
+    if (this.#streams.size === 0) return
+    const staying = new Set(view.members.map(({ incarnation }) => incarnation))
+    for (const incarnation of this.#streams.keys()) if (!staying.has(incarnation)) this.#part(incarnation)
   }
 
   /** This member has left the lineage, to which all its direct streams belong. */
   close(): void {
     this.#view = null
-    this.#peers.clear()
     for (const incarnation of this.#streams.keys()) this.#part(incarnation)
   }
 
@@ -85,13 +76,8 @@ export class DirectStreams {
   #part(incarnation: string): void {
     const stable = this.#streams.get(incarnation)!.out.received.min
     this.#streams.delete(incarnation)
+    this.#byTag.clear()
     this.#options.outbox.events.push({ type: 'parted', incarnation, stable })
-  }
-
-  #name(tag: number, peer: Peer): void {
-    const peers = this.#peers.get(tag)
-    if (peers === undefined) this.#peers.set(tag, [peer])
-    else peers.push(peer)
   }
 
   /** The stream to the member with that incarnation, if it is in the view. */
@@ -102,8 +88,18 @@ export class DirectStreams {
 
   /** The stream of a frame with that tag from `from`, if its member is in the view. */
   of(tag: number, from: Endpoint): DirectStream | undefined {
-    const peer = this.#peers.get(tag)?.find(({ endpoint }) => isSame(endpoint, from))
-    return peer && this.#streamTo(peer)
+    const known = this.#byTag.get(tag)
+    if (known !== undefined && isSame(known.peer.endpoint, from)) return known
+    if (tag === 0 || this.#view === null) return undefined
+    const { members, lineage } = this.#view
+    const self = this.#options.self.incarnation
+    const hasTag = (other: string): boolean =>
+      other !== self && (streamTag(self, other, lineage) === tag || streamTag(other, self, lineage) === tag)
+    const peer = members.find(({ endpoint, incarnation }) => isSame(endpoint, from) && hasTag(incarnation))
+    if (peer === undefined) return undefined
+    const stream = this.#streamTo(peer)
+    this.#byTag.set(tag, stream)
+    return stream
   }
 
   #streamTo(peer: Peer): DirectStream {

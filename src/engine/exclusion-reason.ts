@@ -1,6 +1,5 @@
 import type { ExclusionReason } from '../types.js'
 import type { ViewStreams } from '../view/view-streams.js'
-import { distance } from '../wire/seqno.js'
 
 /** How long after a pause of this process an exclusion counts as its consequence. */
 const AFTERMATH_MS = 5_000
@@ -25,6 +24,5 @@ export function reasonOfExclusion(
   if (pause.ms >= view.failureTimeoutMs / 2 && nowMs - pause.atMs < AFTERMATH_MS) return 'paused'
   if (!hasQuorum) return 'silent'
   if (recovery.isStuck) return 'no-progress'
-  const isUnread = delivery.readers.some(({ upTo, consumed }) => distance(upTo, consumed) > 0)
-  return view.slowMs > 0 && isUnread ? 'slow' : 'silent'
+  return view.slowMs > 0 && delivery.hasUnread ? 'slow' : 'silent'
 }

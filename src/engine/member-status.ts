@@ -62,9 +62,10 @@ export class MemberStatus {
   unanswered(nowMs: number): readonly string[] {
     const { current } = this.#views
     if (current === null) return []
-    const { view, rank, contacts, out } = current
+    const { view, rank, topology, contacts, out } = current
     // The others wait for a quiet member too, so they are not the cause.
-    const quiet = view.members.filter((_, each) => each !== rank && nowMs - contacts.receivedAtMs[each] >= QUIET_MS)
+    const core = view.members.slice(0, topology.coreSize)
+    const quiet = core.filter((_, each) => each !== rank && nowMs - contacts.receivedAtMs[each] >= QUIET_MS)
     if (quiet.length > 0) return quiet.map(({ name }) => name)
     if (out.isWedged) return this.waitingFor('view-change', nowMs)
     return out.isDrained ? [] : out.received.lowest.map(each => view.members[each].name)

@@ -106,7 +106,9 @@ export class Router {
     if (isOurs) {
       const isRank = rank < current.view.members.length && rank !== current.rank
       if (!isRank && !body.alive) return countDrop(counters, 'rank')
-      const isMember = body.alive ? current.contacts.isMember(from) : current.contacts.isFrom(rank, from)
+      const { contacts } = current
+      // The number in a probe is usually the rank, which saves the search.
+      const isMember = contacts.isFrom(body.alive?.nonce ?? rank, from) || (body.alive && contacts.isMember(from))
       if (!isMember && !membership.watch?.believes(body.decide)) return countDrop(counters, 'source')
     }
     if (isOurs && current.control(rank, body, nowMs)) return

@@ -130,7 +130,7 @@ export class Views {
     if (cut === null) events.push({ type: 'abandoned', lineage, stable: settled })
     // This member holds no packet of another one beyond the cut.
     const isCausalKnown =
-      cut === null || incoming.every((each, from) => each === null || distance(each.window.received, cut[from]) <= 0)
+      cut === null || incoming.all.every(each => distance(each.window.received, cut[each.rank]) <= 0)
     const upTo = cut?.[rank] ?? out.window.last
     events.push({ type: 'excluded', lineage, upTo, isCausalKnown, reason })
   }

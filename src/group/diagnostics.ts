@@ -11,7 +11,7 @@ import type { Waiting } from '../runtime/wait-monitor.js'
 import type { Endpoint, ExclusionReason, FaultyEvent, Member, View, ViewChange } from '../types.js'
 import type { AgreedView } from '../wire/view-codec.js'
 import type { GroupEvents, Listeners } from './listeners.js'
-import { ignoredOptions, invisibleDifference } from './option-warnings.js'
+import { ignoredOptions, invisibleDifference, tooManyVoters } from './option-warnings.js'
 
 /** The group whose events these are. */
 type Subject = EventEmitter<GroupEvents> & { readonly name: string; readonly self: Member }
@@ -26,6 +26,7 @@ const excludedChannel = channel('tutti:excluded')
 export class Diagnostics implements Reporter {
   readonly #group: Subject
   readonly #options: CheckedOptions
+  #hasAdvised = false
   readonly #listeners: Listeners
   #hasQuorum = false
   #hasNetworkFailed = false
@@ -48,6 +49,11 @@ export class Diagnostics implements Reporter {
     const ignored = ignoredOptions(this.#options, view)
     if (ignored !== undefined && ignored !== this.#ignored) this.warn('TUTTI_OPTION_IGNORED', ignored)
     this.#ignored = ignored
+    // One member is enough. A member that sets the option waits for the upgrade of the others.
+    const isSenior = view.members[0].incarnation === this.#group.self.incarnation
+    const advice = isSenior && this.#options.votersMax === undefined ? tooManyVoters(view) : undefined
+    if (advice !== undefined && !this.#hasAdvised) this.warn('TUTTI_LARGE_GROUP', advice)
+    this.#hasAdvised ||= advice !== undefined
   }
 
   /** This member has a new view, which the application has not received yet. */

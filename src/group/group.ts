@@ -43,6 +43,7 @@ import { SNAPSHOT_CHANNEL, SnapshotTransfer } from '../services/transfer/snapsho
 import type { ExclusionReason, Member, MemberReport, Stats, View, ViewEvent } from '../types.js'
 import { randomId } from '../wire/bytes.js'
 import { channelTag } from '../wire/channel-tags.js'
+import { isEnrolled } from '../wire/topology.js'
 import { headcount, lacksVoters } from '../wire/view-codec.js'
 import { Channel } from './channel.js'
 import { Diagnostics } from './diagnostics.js'
@@ -88,6 +89,8 @@ export class Group extends Messenger {
   readonly #queues = new Map<number, EventQueue>([[0, this.events]])
   /** Number of members in the view that count for `expect`. */
   #headcount = 0
+  /** The installed view gives this member a vote, or makes it a follower. */
+  #isEnrolled = false
   #continuesApart = false
 
   /** @internal Use `join`, or `openGroup` with your own ports. @param persisted  read from the log, if there is one */
@@ -436,7 +439,7 @@ export class Group extends Messenger {
   #begin(): void {
     // In a group with logs, a member without one never votes.
     const neverVotes = !this.#context.options.voter || (this.#context.engine.isLogged && !this.hasLog)
-    const hasRights = this.self.voter || (this.#context.view !== null && neverVotes)
+    const hasRights = this.#isEnrolled || (this.#context.view !== null && neverVotes)
     const isMissing = this.#transfer.provider !== undefined || !hasRights
     if (this.#lifecycle.hasJoined || isMissing || this.#headcount < this.#context.options.expect) return
     this.#lifecycle.joined()
@@ -454,6 +457,8 @@ export class Group extends Messenger {
     this.#continuesApart = agreed.continues
     if (lacksVoters(agreed)) this.#context.waits.begin()
     this.#context.install(view)
+    const { rank } = this.#context
+    this.#isEnrolled = rank >= 0 && isEnrolled(agreed, rank)
     this.#diagnostics.view(view, change)
     this.#diagnostics.compareOptions(agreed)
     this.#leaseWaiter.poll()

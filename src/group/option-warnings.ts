@@ -28,6 +28,15 @@ export function invisibleDifference(name: string): string | undefined {
   return `the name has ${cause}, ${effect}: pass name.normalize(), unless the other members or a log have this form too`
 }
 
+/** Beyond this, heartbeats are a noticeable load. */
+const UNLIMITED_VOTERS_MAX = 32
+
+/** Recommends `votersMax` if a large group lacks it. */
+export function tooManyVoters({ members, votersMax }: AgreedView): string | undefined {
+  if (votersMax !== undefined || members.length <= UNLIMITED_VOTERS_MAX) return undefined
+  return `all ${members.length} members send heartbeats to each other, which does not scale: set \`votersMax\`, for example to 7`
+}
+
 type GroupWide = Pick<AgreedView, 'failureTimeoutMs' | 'continues' | 'slowMs' | 'messageBytesMax'>
 
 const asWritten = ({ failureTimeoutMs, continues, slowMs, messageBytesMax }: GroupWide) => ({

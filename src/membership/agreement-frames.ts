@@ -3,6 +3,8 @@ import { proposerOf, roundOf } from '../paxos/ballot.js'
 import type { tutti } from '../wire/generated/control.js'
 import { serial } from '../wire/seqno.js'
 import { decodeDecision, type ViewDecision } from '../wire/view-codec.js'
+import type { ClosableStreams } from './effects.js'
+import { decodeHeld } from './held-packets.js'
 import type { ViewAgreement } from './view-agreement.js'
 
 /** The highest round that a frame can have. The rounds above it remain for this member's own ballots. */
@@ -14,10 +16,11 @@ const ROUND_MAX = 2 ** 36
 const ROUNDS_AT_ONCE = 2 ** 20
 const ROUND_MS = 10
 
-/** Checks the control frames of view agreement in a view of `size` members, and passes them to the agreement. */
+/** Checks the control frames of view agreement in one view, and passes them to the agreement. */
 export class AgreementFrames {
   readonly #agreement: ViewAgreement
   readonly #self: number
+  readonly #streams: ClosableStreams
   readonly #size: number
   readonly #installedAtMs: number
   #roundMax = ROUNDS_AT_ONCE
@@ -27,13 +30,14 @@ export class AgreementFrames {
   constructor(
     agreement: ViewAgreement,
     self: number,
-    size: number,
+    streams: ClosableStreams,
     installedAtMs: number,
     areShared: (suspects: readonly number[], proposer: number, nowMs: number) => boolean,
   ) {
     this.#agreement = agreement
     this.#self = self
-    this.#size = size
+    this.#streams = streams
+    this.#size = streams.topology.size
     this.#installedAtMs = installedAtMs
     this.#areShared = areShared
   }
@@ -69,15 +73,16 @@ export class AgreementFrames {
   }
 
   #promise(rank: number, promise: tutti.Promise.$Properties): boolean {
-    const { ballot, received, acceptedBallot, acceptedValue } = promise
-    if (!this.#isBallot(ballot, this.#self) || received?.length !== this.#size) return false
+    const { ballot, acceptedBallot, acceptedValue } = promise
+    const received = decodeHeld(promise, this.#streams)
+    if (!this.#isBallot(ballot, this.#self) || received === undefined) return false
     let accepted: Vote<ViewDecision> | null = null
     if (acceptedValue != null) {
       const value = decodeDecision(acceptedValue, this.#size)
       if (value === undefined || !this.#isBallot(acceptedBallot)) return false
       accepted = { ballot: acceptedBallot, value }
     }
-    this.#agreement.promise(rank, ballot, received.map(serial), accepted)
+    this.#agreement.promise(rank, ballot, received, accepted)
     return true
   }
 

@@ -3,6 +3,7 @@ import { fromHex, toHex } from '../wire/bytes.js'
 import type { ControlBody } from '../wire/control-codec.js'
 import { hasFeature, SHARED_STATE } from '../wire/features.js'
 import { tutti } from '../wire/generated/control.js'
+import { isEnrolled } from '../wire/topology.js'
 import { originOf } from '../wire/view-codec.js'
 import type { MembershipEffects, MembershipOptions } from './effects.js'
 import { type Claim, PROVISIONAL_FORKS, precedes } from './precedence.js'
@@ -10,7 +11,6 @@ import type { Merge } from './requested-changes.js'
 import { marksOf } from './successors.js'
 import { UnknownPeers } from './unknown-peers.js'
 import type { ViewWatch } from './view-watch.js'
-import { votersOf } from './voters.js'
 
 const BEACON_MS = 500
 /** Shortest interval of beacons. It is less than the time for which a joiner looks for a group before it founds one. */
@@ -185,7 +185,8 @@ export class Beacons {
   #claimOf(watch: ViewWatch): Claim {
     const { view } = watch
     const forks = isProvisional(watch) ? PROVISIONAL_FORKS : view.forks
-    const substance = { history: this.#history(watch), voters: votersOf(view).length, logged: view.logged }
+    const voters = view.members.filter((_, rank) => isEnrolled(view, rank)).length
+    const substance = { history: this.#history(watch), voters, logged: view.logged }
     return { lineage: view.lineage, forks, substance: hasFeature(view, SHARED_STATE) ? substance : undefined }
   }
 

@@ -1,5 +1,6 @@
 import type { Endpoint } from '../types.js'
 import type { ControlBody } from '../wire/control-codec.js'
+import { isEnrolled } from '../wire/topology.js'
 import { type AgreedView, encodeDecision, type Peer, type ViewDecision } from '../wire/view-codec.js'
 
 /** Number of closed views whose decisions a member keeps. A member that paused for longer than these learns only that it is excluded. */
@@ -46,9 +47,9 @@ export class DecisionLog {
   readonly #entries = new Map<number, LoggedDecision>()
   /** By lineage: the last view that this member was in. */
   readonly #entered = new Map<string, number>()
-  /** `join` resolves with a vote only. So before this process has had one, its application has received nothing. */
-  hasVoted = false
-  /** This process has voted in a lineage that was not provisional. */
+  /** `join` resolves only once a member is enrolled. Before that, its application has received nothing. */
+  wasEnrolled = false
+  /** This process was enrolled in a lineage that was not provisional. */
   wasEstablished = false
   /** The members of the last view that this process was in. */
   lastMembers: readonly Peer[] = []
@@ -67,9 +68,10 @@ export class DecisionLog {
   }
 
   /** This member has installed a view, in which it has that rank. */
-  entered({ lineage, id, members, expect }: AgreedView, rank: number): void {
-    this.hasVoted ||= members[rank].voter
-    this.wasEstablished ||= members[rank].voter && expect === 0
+  entered(view: AgreedView, rank: number): void {
+    const { lineage, id, members, expect } = view
+    this.wasEnrolled ||= isEnrolled(view, rank)
+    this.wasEstablished ||= isEnrolled(view, rank) && expect === 0
     this.lastMembers = members
     this.#entered.delete(lineage)
     this.#entered.set(lineage, id)

@@ -1,7 +1,8 @@
 import type { Endpoint } from '../types.js'
 import type { ControlBody } from '../wire/control-codec.js'
+import type { Topology } from '../wire/topology.js'
 import type { ViewDecision } from '../wire/view-codec.js'
-import { type DecisionLog, decideFrame, type PastRank } from './decision-log.js'
+import { type DecisionLog, decideFrame, type PastRank, REPEAT_MS } from './decision-log.js'
 import { ResendTimer } from './resend-timer.js'
 import type { ViewWatch } from './view-watch.js'
 
@@ -9,6 +10,10 @@ const DECISION_MS_MIN = 15
 const DECISION_MS_MAX = 240
 /** How long a proposer resends its decision at most. */
 const DECISION_MS_TOTAL = 1_000
+/** For how long followers get a missed decision from the proposer alone, by multicast. It is large, so many miss a part of it. */
+const MULTICAST_ONLY_MS = 500
+/** Frames that arrive this soon were on their way before the decision. */
+const IN_FLIGHT_MS = 10
 /** How often a member that remains alone resends the decision, so that the others can leave. */
 const FAREWELLS = 4
 
@@ -27,6 +32,8 @@ export class DecisionRelay {
   readonly #send: Send
   #resend: DecisionResend | null = null
   #lingering: Lingering | null = null
+  /** The view that this member has closed last. */
+  #closed: { readonly tag: number; readonly topology: Topology; readonly atMs: number } | null = null
 
   constructor(decisions: DecisionLog, send: Send) {
     this.#decisions = decisions
@@ -56,10 +63,15 @@ export class DecisionRelay {
     this.#lingering = { tag, rank, requestAtMs: nowMs, untilMs: nowMs + LINGER_MS }
   }
 
-  /** Sends `decision` about the view `closed` until every member of the next view has been received in it. */
+  /** This member has learnt the decision about the view of `watch`. */
+  closed({ view, streams }: ViewWatch, nowMs: number): void {
+    this.#closed = { tag: view.tag, topology: streams.topology, atMs: nowMs }
+  }
+
+  /** Sends `decision` about the view `closed` until the core of the next view has been received in it, and while followers miss it. */
   resend(closed: PastRank, decision: ViewDecision, nowMs: number): void {
     const timer = new ResendTimer(nowMs, DECISION_MS_MIN, DECISION_MS_MAX)
-    this.#resend = { ...closed, decision, timer, untilMs: nowMs + DECISION_MS_TOTAL, times: 0 }
+    this.#resend = { ...closed, decision, timer, untilMs: nowMs + DECISION_MS_TOTAL, times: 0, isMissed: true }
   }
 
   stopResending(): void {
@@ -81,18 +93,33 @@ export class DecisionRelay {
 
   /** Sends the decision about the view with that tag to its member `rank`, unless it is unknown or was sent there just before. */
   answer(viewTag: number, rank: number, watch: ViewWatch | null, nowMs: number): void {
+    const closed = this.#closed
+    if (closed?.tag === viewTag && closed.topology.isFollower(rank) && nowMs < closed.atMs + MULTICAST_ONLY_MS) {
+      if (rank < closed.topology.size && nowMs >= closed.atMs + IN_FLIGHT_MS) this.#missed(nowMs)
+      return
+    }
     const answer = this.#decisions.answer(viewTag, rank, nowMs)
     if (answer === undefined) return
     this.#send(answer.to, viewTag, answer.rank, decideFrame(answer, isSettled(answer.decision, watch)))
   }
 
+  #missed(nowMs: number): void {
+    const resend = this.#resend
+    if (resend === null) return
+    resend.isMissed = true
+    resend.timer.atMs = Math.min(resend.timer.atMs, nowMs + REPEAT_MS)
+  }
+
   #resendDue(resend: DecisionResend, watch: ViewWatch | null, nowMs: number): void {
     const { tag, rank, decision } = resend
     resend.times++
-    const isInstalled = watch !== null && watch.view.tag === decision.next?.tag && watch.isInstalledByAll
+    const isInstalled = watch !== null && watch.view.tag === decision.next?.tag && watch.isInstalledByCore
     const isAlone = watch?.view.members.length === 1
-    if (nowMs >= resend.untilMs || (isAlone ? resend.times >= FAREWELLS : isInstalled)) this.#resend = null
-    else {
+    const hadFollowers = this.#closed?.topology.hasFollowers === true
+    if (nowMs >= resend.untilMs || (isAlone ? resend.times >= FAREWELLS : isInstalled && !hadFollowers))
+      this.#resend = null
+    else if (isAlone || !isInstalled || resend.isMissed) {
+      resend.isMissed = false
       const frame = decideFrame({ decision, index: this.#decisions.indexOf(tag) }, isSettled(decision, watch))
       this.#send(null, tag, rank, frame)
     }
@@ -104,6 +131,8 @@ interface DecisionResend extends PastRank {
   readonly timer: ResendTimer
   readonly untilMs: number
   times: number
+  /** A follower may lack it. */
+  isMissed: boolean
 }
 
 /** A closed view that this member has left, and for which it still answers. */

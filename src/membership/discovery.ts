@@ -24,6 +24,8 @@ const JOIN_MS_MIN = 30
 const JOIN_MS_MAX = 400
 /** How long a joiner that has accepted an invitation refuses those of other lineages. */
 const INVITATION_MS = 1_000
+/** A joiner that has heard from so many joiners with precedence since its last request does not multicast the next. */
+const CROWD = 32
 
 export interface Invitation {
   readonly lineage: string
@@ -58,6 +60,10 @@ export class Discovery {
   #foundAtMs: number
   /** When a request last answered the status of a member. */
   #answeredAtMs = Number.NEGATIVE_INFINITY
+  /** Their incarnations. */
+  readonly #crowd = new Set<string>()
+  /** The last member that has invited this one or sent a beacon. */
+  #coordinator: Endpoint | undefined
   readonly #signs: Signs = {
     group: false,
     answerAtMs: Number.NEGATIVE_INFINITY,
@@ -88,7 +94,7 @@ export class Discovery {
     this.#deadlineMs = fromMs
     const { self, memory, random, decisions, profile } = options
     // A joiner whose `join` has not resolved has nothing of its group, which may have ended since.
-    const mayStartOver = !decisions.hasVoted && !decisions.lastMembers.some(({ hasLog }) => hasLog) && !isDeaf
+    const mayStartOver = !decisions.wasEnrolled && !decisions.lastMembers.some(({ hasLog }) => hasLog) && !isDeaf
     const hasHistory = memory?.last !== undefined
     // Any other excluded member founds no group (C7): its lineage continues. A lineage that was given up is over.
     const foundAfterMs = {
@@ -126,6 +132,7 @@ export class Discovery {
     if (isElsewhere && nowMs - invitation.atMs < INVITATION_MS) return
     if (invitation?.lineage !== into) this.invitation = { lineage: into, atMs: nowMs }
     this.#defer(nowMs)
+    this.#coordinator = from
     this.#send(from, { willing: { nonce, padding } })
   }
 
@@ -172,6 +179,7 @@ export class Discovery {
     const theirs = toHex((origin?.length ? origin : lineage) ?? new Uint8Array())
     if (this.#origin !== undefined && this.#origin !== theirs) return
     this.#found(nowMs)
+    this.#coordinator = from
     if (nowMs >= this.#fromMs) this.#request(from)
   }
 
@@ -192,7 +200,9 @@ export class Discovery {
 
   /** Another process requests to join. */
   joinerReceived(incarnation: string, nowMs: number): void {
-    if (incarnation < this.#options.self.incarnation) this.#defer(nowMs)
+    if (incarnation >= this.#options.self.incarnation) return
+    this.#defer(nowMs)
+    if (this.#crowd.size < CROWD) this.#crowd.add(incarnation)
   }
 
   /** Whether a decided view has this member. Without an invitation it may only be listed in a lineage that it has left. */
@@ -212,7 +222,9 @@ export class Discovery {
     this.#deadlineMs = nowMs + this.#intervalMs * (0.5 + this.#options.random() / 2 ** 32)
     this.#intervalMs = Math.min(this.#intervalMs * 1.5, JOIN_MS_MAX)
     if (this.#deadlineMs > this.#foundAtMs && nowMs < this.#foundAtMs) this.#deadlineMs = this.#foundAtMs
-    this.#request(null)
+    if (this.#crowd.size < CROWD) this.#request(null)
+    else if (this.#coordinator !== undefined) this.#request(this.#coordinator)
+    this.#crowd.clear()
     return false
   }
 

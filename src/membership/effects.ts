@@ -3,6 +3,7 @@ import type { Ballot } from '../paxos/ballot.js'
 import type { Endpoint, Stats } from '../types.js'
 import type { ControlBody } from '../wire/control-codec.js'
 import type { Profile } from '../wire/profile.js'
+import type { Topology } from '../wire/topology.js'
 import type { AgreedView, GroupRules, Peer } from '../wire/view-codec.js'
 import type { DecisionLog } from './decision-log.js'
 import type { Exclusions } from './exclusions.js'
@@ -12,6 +13,7 @@ import type { Tokens } from './tokens.js'
 
 /** The streams of a view, as far as the change to the next view needs them. */
 export interface ClosableStreams {
+  readonly topology: Topology
   readonly contacts: SignsOfLife & { readonly endpoints: readonly Endpoint[]; isMember(from: Endpoint): boolean }
   /** Index of the last total-order message that was delivered. */
   readonly index: number
@@ -23,6 +25,10 @@ export interface ClosableStreams {
     /** Ranks of the members that keep this one's window closed for longer than the group allows. */
     members(nowMs: number): readonly number[]
   }
+  /** Ranks of the members that keep this one's stream waiting, and answer none of its requests. */
+  unreachable(nowMs: number): readonly number[]
+  /** Every member holds the stream of `rank` up to this packet, as far as this member knows. */
+  stableOf(rank: number): number
   /** Stops sending and delivering. Returns the last packet that this member holds in sequence, by rank of the sender. */
   wedge(): readonly number[]
   /** Requests the packets that are missing up to `cut`. */

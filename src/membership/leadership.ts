@@ -3,7 +3,7 @@ import type { AgreedView } from '../wire/view-codec.js'
 import { NEVER } from './failure-detector.js'
 
 /** How long a lease lasts after the last sign that a quorum follows its holder. A status message and its echo take up to 0.65 s. */
-const LEASE_MS = 1_000
+export const LEASE_MS = 1_000
 /** The part of a lease that the other members wait longer, because the clocks of two hosts may differ in speed. */
 const CLOCK_MARGIN = 0.1
 
@@ -24,6 +24,8 @@ export interface Following {
   reachedAtMs(rank: number): number
   /** By rank: when this member sent the last status message that the other one has echoed in this view, or NEVER. */
   readonly echoedAtMs: ArrayLike<number>
+  /** The lease of a follower. */
+  readonly borrowed?: { readonly untilMs: number } | undefined
 }
 
 /** Since when another member has shared the views of this one, and its last echo in an earlier view. */
@@ -38,7 +40,9 @@ export interface FormerLeases {
   readonly leadersMs: number
   /** Of all members. */
   readonly allMs: number
-  /** Of the members of the view before, by incarnation. */
+  /** Of this member, if it was a follower in the view before. */
+  readonly ownMs: number
+  /** Of the core of the view before, by incarnation. */
   readonly tenures: ReadonlyMap<string, Tenure>
 }
 
@@ -50,6 +54,7 @@ const leaderOf = ({ members }: AgreedView): number =>
 export const unknownLeases = (view: AgreedView, nowMs: number): FormerLeases => ({
   leadersMs: leaderOf(view) === 0 ? nowMs : nowMs + HANDOVER_MS,
   allMs: nowMs + HANDOVER_MS,
+  ownMs: NEVER,
   tenures: new Map(),
 })
 
@@ -68,16 +73,16 @@ export class Leadership {
   readonly #following: Following
   readonly #view: AgreedView
   readonly #leader: number
-  /** By rank. */
+  /** By rank in the core. */
   readonly #tenures: readonly Tenure[]
   readonly former: FormerLeases
 
   constructor(view: AgreedView, following: Following, former: FormerLeases, nowMs: number) {
     this.#view = view
     this.#leader = leaderOf(view)
-    this.#tenures = view.members.map(
-      ({ incarnation }) => former.tenures.get(incarnation) ?? { sinceMs: nowMs, echoedAtMs: NEVER },
-    )
+    this.#tenures = view.members
+      .slice(0, view.votersMax)
+      .map(({ incarnation }) => former.tenures.get(incarnation) ?? { sinceMs: nowMs, echoedAtMs: NEVER })
     this.#following = following
     this.former = former
   }
@@ -92,10 +97,16 @@ export class Leadership {
 
   /** When the lease of this member ends if no further echo arrives. */
   leaseEndMs(nowMs: number): number {
-    const { self, voters, reachedAtMs } = this.#following
+    const { self, voters, reachedAtMs, borrowed } = this.#following
+    if (borrowed !== undefined) return borrowed.untilMs
     const reached = voters.map(rank => (rank === self ? Number.POSITIVE_INFINITY : reachedAtMs(rank)))
     const isFollowedFrom = (atMs: number) => isQuorum([...voters.keys()], i => reached[i] >= atMs)
     return Math.min(Math.max(...reached.filter(isFollowedFrom)), this.#supportedAtMs(nowMs)) + LEASE_MS
+  }
+
+  /** For how long a follower may borrow this member's lease. This member counts itself in its quorum, and may promise a ballot next. */
+  lendableMs(nowMs: number): number {
+    return Math.min(this.leaseEndMs(nowMs) - nowMs, LEASE_MS)
   }
 
   /** The last time at which `quorumMin` voters supported this member. */
@@ -123,7 +134,10 @@ export class Leadership {
     const isDeposed = stayingAs >= 0 && stayingAs !== leaderOf(view)
     const tenureOf = (rank: number): Tenure => ({ ...this.#tenures[rank], echoedAtMs: this.#echoedAtMs(rank) })
     return {
-      tenures: new Map(members.map(({ incarnation }, rank) => [incarnation, tenureOf(rank)])),
+      ownMs: this.#following.borrowed?.untilMs ?? NEVER,
+      tenures: new Map(
+        members.slice(0, this.#view.votersMax).map(({ incarnation }, rank) => [incarnation, tenureOf(rank)]),
+      ),
       leadersMs: remaining.includes(this.#leader) || isDeposed ? untilMs : leadersMs,
       allMs: remaining.length > 0 ? untilMs : allMs,
     }

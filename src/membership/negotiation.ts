@@ -1,5 +1,6 @@
-import { hasFeature, SHARED_STATE } from '../wire/features.js'
+import { FOLLOWERS, hasFeature, SHARED_STATE } from '../wire/features.js'
 import type { Profile } from '../wire/profile.js'
+import { Topology } from '../wire/topology.js'
 import { type AgreedView, headcount, type Peer } from '../wire/view-codec.js'
 import type { Joiner } from './invitations.js'
 
@@ -7,7 +8,7 @@ import type { Joiner } from './invitations.js'
 export type Profiles = ReadonlyMap<string, Profile>
 
 /** The parts of a view that follow from the profiles of its members. */
-export type Terms = Pick<AgreedView, 'members' | 'features' | 'quorumMin' | 'expect'>
+export type Terms = Pick<AgreedView, 'members' | 'features' | 'quorumMin' | 'votersMax' | 'expect'>
 
 /**
  * The features of the view after `view`. Members that leave count too: 1. The last old member leaves. 2. b receives the decision from the
@@ -29,11 +30,7 @@ export function nextTerms(
   const features = nextFeatures(view, profiles, joining)
   if (!hasFeature({ features }, SHARED_STATE))
     return { members: members.map(peer => ({ ...peer, role: undefined })), features, quorumMin: 1, expect: 0 }
-  const announced = [
-    ...members.map(({ incarnation }) => profiles.get(incarnation)),
-    ...joining.map(({ profile }) => profile),
-  ]
-  const quorumMin = Math.max(...announced.map(profile => profile?.quorumMin ?? 0)) || view.quorumMin
+  const quorumMin = highest('quorumMin', members, profiles, joining) ?? view.quorumMin
   // The lineage is established as soon as the application of one member can change a state in it.
   const expects = joining.filter(({ profile }) => profile.role === undefined).map(({ expect }) => expect)
   const expect = Math.max(quorumMin, Math.min(view.expect, ...expects))
@@ -41,12 +38,39 @@ export function nextTerms(
   return { members, features, quorumMin, expect: isProvisional ? expect : 0 }
 }
 
+/** The limit on the voters of the view after `view`, in which `staying` stay. It leaves room for `quorumMin`. */
+export function nextVotersMax(
+  view: AgreedView,
+  staying: readonly Peer[],
+  profiles: Profiles,
+  joining: readonly Joiner[],
+): number | undefined {
+  if (!hasFeature({ features: nextFeatures(view, profiles, joining) }, FOLLOWERS)) return undefined
+  const votersMax = highest('votersMax', staying, profiles, joining) ?? view.votersMax
+  return votersMax && Math.max(votersMax, highest('quorumMin', staying, profiles, joining) ?? view.quorumMin)
+}
+
+/** The highest value that a member or a joiner has announced; undefined: all accept the group's. */
+function highest(
+  term: 'quorumMin' | 'votersMax',
+  members: readonly Peer[],
+  profiles: Profiles,
+  joining: readonly Joiner[],
+): number | undefined {
+  const announced = [
+    ...members.map(({ incarnation }) => profiles.get(incarnation)),
+    ...joining.map(({ profile }) => profile),
+  ]
+  return Math.max(0, ...announced.map(profile => profile?.[term] ?? 0)) || undefined
+}
+
 /** The terms of a view with one member. @param before  the view that it continues, if any */
-export function soleTerms(member: Peer, { features, role, quorumMin }: Profile, before?: AgreedView): Terms {
+export function soleTerms(member: Peer, { features, role, quorumMin, votersMax }: Profile, before?: AgreedView): Terms {
   return {
     members: [{ ...member, role }],
     features,
     quorumMin: quorumMin ?? before?.quorumMin ?? 1,
+    votersMax: votersMax ?? before?.votersMax,
     expect: before?.expect ?? 0,
   }
 }
@@ -56,6 +80,9 @@ export function missingFeature(
   view: AgreedView,
   { profile, lineage }: Pick<Joiner, 'profile' | 'lineage'>,
 ): string | null {
+  // Every follower would have to vote and send heartbeats.
+  if (new Topology(view).hasFollowers && !hasFeature(profile, FOLLOWERS))
+    return 'the group has more members than `votersMax`, which this release of tutti does not have: upgrade this member'
   // Nobody has relied on a provisional lineage, and a member of another one may bring the only copy of a state.
   if (view.expect > 0 && lineage !== null) return null
   if (view.quorumMin > 1 && !hasFeature(profile, SHARED_STATE))

@@ -4,8 +4,9 @@ import { MEMBERS_MAX } from '../wire/limits.js'
 import type { AgreedView, Peer, ViewDecision } from '../wire/view-codec.js'
 import type { ClosableStreams, MembershipOptions } from './effects.js'
 import type { Joiner } from './invitations.js'
-import { missingFeature, nextFeatures, nextTerms, type Profiles, soleTerms } from './negotiation.js'
+import { missingFeature, nextFeatures, nextTerms, nextVotersMax, type Profiles, soleTerms } from './negotiation.js'
 import { assignState } from './state-holders.js'
+import { isAbleToVote, spreadVotes } from './voters.js'
 
 /** A view admits at most as many joiners as members stay, or this number. Invented joiners can so only slow a group down. */
 const JOINERS_MAX_MIN = 64
@@ -27,8 +28,8 @@ export interface Knowledge extends Pick<MembershipOptions, 'mayVote'> {
  * The view after `view`, and the lineages that its joiners have given up for it.
  *
  * At most as many members get a vote as voters stay, so those that stay are a quorum by themselves. (1. {a} admits b and c, and
- * both vote. 2. Both crash. 3. a is one voter of three, and blocks forever.) Votes go by seniority: the voters of a view are
- * always its most senior members. A member without the group's state, or without a log in a group that keeps one, does not vote, and so stands behind those that do.
+ * both vote. 2. Both crash. 3. a is one voter of three, and blocks forever.) Votes go by seniority: the voters of a view
+ * always come first, and `votersMax` limits their number. A member without the group's state, or without a log in a group that keeps one, does not vote, and so stands behind those that do.
  *
  * @param staying  the members of `view` that neither leave nor are excluded, by seniority
  * @param last  the most senior member of `view`. It stays although it wants to leave, if the next view would have no voter, or if no other member has the group's log yet
@@ -49,7 +50,8 @@ export function nextView(
   const withRole = (peer: Peer): Peer => ({ ...peer, role: profiles.get(peer.incarnation)?.role })
   const entering = assignState([...remaining.map(withRole), ...joining.map(({ peer }) => peer)], received)
   const isShared = hasFeature({ features: nextFeatures(view, profiles, joining) }, SHARED_STATE)
-  const members = assignVotes(view, entering, isShared ? knowledge.mayVote : () => true) ?? [withRole(last)]
+  const votersMax = nextVotersMax(view, remaining, profiles, joining)
+  const members = assignVotes(view, entering, isShared ? knowledge.mayVote : () => true, votersMax) ?? [withRole(last)]
   const terms = nextTerms(view, members, profiles, joining)
   const checkBodies = view.checkBodies || joining.some(joiner => joiner.checkBodies)
   const merged = new Set(joining.map(({ lineage }) => lineage).filter(lineage => lineage !== null))
@@ -63,6 +65,7 @@ export function nextView(
   const next = {
     ...view,
     ...terms,
+    votersMax,
     hasMessages,
     id: view.id + 1,
     tag,
@@ -75,15 +78,21 @@ export function nextView(
 }
 
 /** The members with their votes, voters first; null if none of them can vote. */
-function assignVotes({ logged }: AgreedView, members: readonly Peer[], mayVote: Knowledge['mayVote']): Peer[] | null {
-  const able = members.filter(
-    ({ state, hasLog, role }) => state !== 'awaited' && (hasLog || !logged) && role !== 'non-voter',
-  )
+function assignVotes(
+  view: AgreedView,
+  members: readonly Peer[],
+  mayVote: Knowledge['mayVote'],
+  votersMax: number | undefined,
+): Peer[] | null {
+  const able = members.filter(peer => isAbleToVote(view, peer))
   if (able.length === 0) return null
   const ready = able.filter(({ voter, incarnation }) => voter || mayVote(incarnation))
-  const eligible = new Set(ready.length > 0 ? ready : able)
-  const votes = 2 * able.filter(({ voter }) => voter).length || members.length
-  const ranked = [...eligible, ...members.filter(peer => !eligible.has(peer))]
+  const eligible = new Set(spreadVotes(ready.length > 0 ? ready : able, votersMax))
+  const votes = Math.min(2 * able.filter(({ voter }) => voter).length || members.length, votersMax ?? members.length)
+  // Followers request no vote, so a member that will be ready for one must not stand behind those that never are.
+  const ranked = [
+    ...new Set([...eligible, ...(members.length > (votersMax ?? members.length) ? able : []), ...members]),
+  ]
   return ranked.map((peer, i) => ({ ...peer, voter: i < votes && eligible.has(peer) }))
 }
 
@@ -103,7 +112,8 @@ function admissible(view: AgreedView, staying: readonly Peer[], joiners: readonl
   // 1. A joiner repeats its request during the vote on the view that admits it. 2. It enters, and is excluded soon after. 3. Its
   // second request must not bring this same incarnation back: it would believe that it had stayed, though its messages do not
   // count. It must learn that it is excluded.
-  const isNew = ({ incarnation }: Peer) => view.members.every(member => member.incarnation !== incarnation)
+  const present = new Set(view.members.map(({ incarnation }) => incarnation))
+  const isNew = ({ incarnation }: Peer) => !present.has(incarnation)
   // Of two joiners with one name the first enters; the other one repeats its request, and is refused then.
   return joiners
     .filter(joiner => missingFeature(view, joiner) === null)

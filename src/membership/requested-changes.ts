@@ -1,11 +1,13 @@
 import { hasFeature, SHARED_STATE } from '../wire/features.js'
 import type { Profile } from '../wire/profile.js'
 import { FIRST_SEQ, plus } from '../wire/seqno.js'
+import { Topology } from '../wire/topology.js'
 import type { AgreedView, Peer, ViewDecision } from '../wire/view-codec.js'
 import type { MembershipOptions } from './effects.js'
 import type { Joiner } from './invitations.js'
 import { nextFeatures } from './negotiation.js'
 import { isLogLeaving, nextView } from './next-view.js'
+import { isAbleToVote, spreadVotes } from './voters.js'
 
 /** How long the coordinator waits for more requests before it changes the view, so that members that start together enter together. */
 const COLLECT_MS = 20
@@ -13,6 +15,9 @@ const COLLECT_MS = 20
 const COLLECT_MS_MAX = 200
 /** How long it waits for more joiners before it changes the view only to give a member its vote. */
 const PROMOTE_MS = 100
+/** A view with followers lasts at least this long per member, and at most so long, before a request changes it. Every change costs every member time in proportion to the size. */
+const HOLD_MS_PER_MEMBER = 1
+const HOLD_MS_MAX = 500
 /** How long an invitation into another lineage is valid. That lineage may be gone later. */
 const INTO_MS = 1_000
 
@@ -48,8 +53,11 @@ export class RequestedChanges {
   #atMs = Number.POSITIVE_INFINITY
   /** Until when a change waits for invited joiners. */
   #collectUntilMs = 0
+  readonly #heldUntilMs: number
 
-  constructor(view: AgreedView, joiners: Joiners, options: ChangeOptions) {
+  constructor(view: AgreedView, joiners: Joiners, options: ChangeOptions, nowMs: number) {
+    const { hasFollowers, size } = new Topology(view)
+    this.#heldUntilMs = hasFollowers ? nowMs + Math.min(HOLD_MS_PER_MEMBER * size, HOLD_MS_MAX) : nowMs
     this.#view = view
     this.#joiners = joiners
     this.#options = options
@@ -84,6 +92,17 @@ export class RequestedChanges {
   /** The answers of `mayVote` may have changed. */
   reviewVotes(nowMs: number): void {
     if (this.#view.members.some(member => this.#isPromotable(member))) this.#request(nowMs + COLLECT_MS)
+    else if (this.#wouldMoveVote) this.#request(nowMs + PROMOTE_MS)
+  }
+
+  /** Whether the next view would give a follower the place of a member of the core. */
+  get #wouldMoveVote(): boolean {
+    const view = this.#view
+    const { members, votersMax } = view
+    if (votersMax === undefined || members.length <= votersMax) return false
+    const isReady = (peer: Peer) => peer.voter || (isAbleToVote(view, peer) && this.#options.mayVote(peer.incarnation))
+    const core = members.slice(0, votersMax)
+    return spreadVotes(members.filter(isReady), votersMax).some((peer, i) => i < votersMax && !core.includes(peer))
   }
 
   /** Whether the next view would give the member a vote, or record that it holds the state. */
@@ -133,6 +152,6 @@ export class RequestedChanges {
   }
 
   #request(atMs: number): void {
-    this.#atMs = Math.min(this.#atMs, atMs)
+    this.#atMs = Math.min(this.#atMs, Math.max(atMs, this.#heldUntilMs))
   }
 }

@@ -1,4 +1,9 @@
-import type { Peer } from '../wire/view-codec.js'
+import type { AgreedView, Peer } from '../wire/view-codec.js'
+
+/** Whether members wait for the application's state, and only member `rank` has it. */
+export const isSoleProvider = ({ members }: AgreedView, rank: number): boolean =>
+  members.some(({ state }) => state === 'awaited') &&
+  members.every(({ state }, each) => (state === 'held') === (each === rank))
 
 /**
  * Determines which members of the next view hold the application's state, and which member sends it to each of the others. A member keeps its

@@ -9,33 +9,40 @@ const REPORT_MS_MIN = 40
 export const REPORT_MS_MAX = 250
 /** How often a member reports that it suspects nobody any longer. */
 const CLEARED_REPORTS = 3
+/** How long a follower keeps suspicions of the core to itself. If that member has failed, all followers have them, and the core acts sooner. */
+const WITHHOLD_MS = 1_000
 
-/** Reports to all members which of them this one suspects, and evaluates the reports of the others. */
+/** Reports which members this one suspects, and evaluates the reports of the others. */
 export class SuspicionReports {
   readonly #self: number
   readonly #detector: FailureDetector
   readonly #streams: ClosableStreams
   readonly #suspicions: Suspicions
-  readonly #send: (to: null, body: ControlBody) => void
+  readonly #send: (body: ControlBody) => void
+  readonly #isFollower: boolean
   readonly #timer = new ResendTimer(Number.POSITIVE_INFINITY, REPORT_MS_MIN, REPORT_MS_MAX)
   #clearedReports = 0
+  #hasReported = false
+  /** See ClosableStreams. They count as suspected, although some of their packets may arrive. */
+  #unreachable: readonly number[] = []
   /** The members that this one has found slow, and until when it reports that. The others must know it before they vote. */
   #slow: readonly number[] = []
   #slowUntilMs = 0
 
-  /** @param voters  ranks, in order of seniority */
+  /** @param voters  ranks, in order of seniority  @param send  to all members of the core */
   constructor(
     self: number,
     voters: readonly number[],
     detector: FailureDetector,
     streams: ClosableStreams,
-    send: (to: null, body: ControlBody) => void,
+    send: (body: ControlBody) => void,
   ) {
     this.#self = self
     this.#detector = detector
     this.#streams = streams
     this.#suspicions = new Suspicions(streams.contacts.endpoints.length, self, voters)
     this.#send = send
+    this.#isFollower = streams.topology.isFollower(self)
   }
 
   get deadlineMs(): number {
@@ -54,7 +61,11 @@ export class SuspicionReports {
 
   /** @param probe  probes a member */
   due(nowMs: number, probe: (rank: number) => void): void {
-    if (this.#detector.due(nowMs, probe)) this.#changed(nowMs)
+    const unreachable = this.#streams.unreachable(nowMs)
+    const isSame =
+      unreachable.length === this.#unreachable.length && unreachable.every((rank, i) => rank === this.#unreachable[i])
+    this.#unreachable = unreachable
+    if (this.#detector.due(nowMs, probe) || !isSame) this.#changed(nowMs)
     const slow = this.#streams.slow.members(nowMs)
     if (slow.length > 0) {
       this.#suspicions.slow(slow, nowMs)
@@ -71,31 +82,41 @@ export class SuspicionReports {
     this.#suspicions.slow(slow ?? [], nowMs)
     this.#suspicions.reported(reporter, suspects, nowMs)
     const { length } = this.#streams.contacts.endpoints
-    for (const rank of suspects) if (rank < length) this.#detector.doubt(rank, nowMs)
+    for (const rank of suspects) if (rank < length) this.#detector.accused(rank, nowMs)
   }
 
   /**
    * Whether this member agrees with all suspicions of a proposer. Otherwise a proposer with one broken link could exclude a healthy member
-   * (C12). This member probes the others itself.
+   * (C12). This member probes the others itself. A follower leaves that to the voters, because its promise decides nothing.
    */
   areShared(suspects: readonly number[], proposer: number, nowMs: number): boolean {
+    if (this.#isFollower) return true
     const unshared = suspects.filter(rank => !this.#suspicions.isShared(rank, proposer, nowMs))
     for (const rank of unshared) this.#detector.doubt(rank, nowMs)
     return unshared.length === 0
   }
 
+  get #accused(): number[] {
+    return [...new Set([...this.#detector.suspects, ...this.#unreachable])]
+  }
+
   #changed(nowMs: number): void {
-    const { suspects } = this.#detector
-    this.#suspicions.reported(this.#self, suspects, nowMs)
-    this.#timer.restart(nowMs)
+    const accused = this.#accused
+    const { topology } = this.#streams
+    this.#suspicions.reported(this.#self, accused, nowMs)
     this.#clearedReports = 0
+    const isWithheld = this.#isFollower && !this.#hasReported && !accused.some(rank => topology.isFollower(rank))
+    if (!isWithheld) this.#timer.restart(nowMs)
+    else if (accused.length === 0) this.#timer.stop()
+    else this.#timer.atMs = Math.min(this.#timer.atMs, nowMs + WITHHOLD_MS)
     // The cause may have stopped other members too, and a probe finds them at once.
-    if (suspects.size > 0) for (const rank of this.#streams.contacts.endpoints.keys()) this.#detector.doubt(rank, nowMs)
+    if (accused.length > 0) for (let rank = 0; rank < topology.coreSize; rank++) this.#detector.doubt(rank, nowMs)
   }
 
   #report(slow: readonly number[]): void {
-    const accused = [...this.#detector.suspects]
-    this.#send(null, { suspect: { accused, slow: [...slow] } })
-    if (accused.length + slow.length === 0 && ++this.#clearedReports >= CLEARED_REPORTS) this.#timer.stop()
+    const accused = this.#accused
+    this.#send({ suspect: { accused, slow: [...slow] } })
+    this.#hasReported = accused.length + slow.length > 0 || ++this.#clearedReports < CLEARED_REPORTS
+    if (!this.#hasReported) this.#timer.stop()
   }
 }

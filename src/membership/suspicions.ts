@@ -16,33 +16,31 @@ const NOBODY: ReadonlySet<number> = new Set()
 export class Suspicions {
   readonly #self: number
   readonly #voters: readonly number[]
-  /** By reporter: the members that it suspects, and since when. */
-  readonly #since: Map<number, number>[]
-  readonly #reportedAtMs: Float64Array
+  readonly #size: number
+  /** By reporter, in the order of ranks: the members that it suspects, and since when. Members that suspect nobody have no entry. */
+  #since = new Map<number, Map<number, number>>()
+  readonly #reportedAtMs = new Map<number, number>()
   /** By rank: until when the member counts as slow. */
-  readonly #slowUntilMs: Float64Array
-  /** No member suspects another one, which is the usual state. */
-  #isPeaceful = true
+  readonly #slowUntilMs = new Map<number, number>()
 
   /** @param voters  ranks, in order of seniority */
   constructor(size: number, self: number, voters: readonly number[]) {
+    this.#size = size
     this.#self = self
     this.#voters = voters
-    this.#since = Array.from({ length: size }, () => new Map())
-    this.#reportedAtMs = new Float64Array(size)
-    this.#slowUntilMs = new Float64Array(size)
   }
 
   /** Member `reporter` suspects these members, and no others. */
   reported(reporter: number, suspects: Iterable<number>, nowMs: number): void {
-    const before = this.#since[reporter]
+    const before = this.#since.get(reporter)
     const now = new Map<number, number>()
     for (const rank of suspects) {
-      if (rank >= 0 && rank < this.#since.length && rank !== reporter) now.set(rank, before.get(rank) ?? nowMs)
+      if (rank >= 0 && rank < this.#size && rank !== reporter) now.set(rank, before?.get(rank) ?? nowMs)
     }
-    this.#since[reporter] = now
-    this.#reportedAtMs[reporter] = nowMs
-    this.#isPeaceful = this.#since.every(suspects => suspects.size === 0)
+    this.#reportedAtMs.set(reporter, nowMs)
+    if (now.size === 0) this.#since.delete(reporter)
+    else if (before !== undefined) this.#since.set(reporter, now)
+    else this.#since = new Map([...this.#since.set(reporter, now)].sort(([a], [b]) => a - b))
   }
 
   /**
@@ -50,12 +48,16 @@ export class Suspicions {
    * it.
    */
   slow(ranks: readonly number[], nowMs: number): void {
-    for (const rank of ranks) if (rank < this.#slowUntilMs.length) this.#slowUntilMs[rank] = nowMs + VALID_MS
-    if (ranks.length > 0) this.#isPeaceful = false
+    for (const rank of ranks) if (rank < this.#size) this.#slowUntilMs.set(rank, nowMs + VALID_MS)
+  }
+
+  /** No member suspects another one, which is the usual state. */
+  get #isPeaceful(): boolean {
+    return this.#since.size === 0 && this.#slowUntilMs.size === 0
   }
 
   #suspects(reporter: number, rank: number): boolean {
-    return this.#since[reporter].has(rank)
+    return this.#since.get(reporter)?.has(rank) ?? false
   }
 
   /** Whether the members that this one does not suspect are a quorum of the voters. */
@@ -67,23 +69,24 @@ export class Suspicions {
   excludable(nowMs: number): ReadonlySet<number> {
     if (this.#isPeaceful) return NOBODY
     this.#expire(nowMs)
-    const excluded = new Set<number>(this.#since[this.#self].keys())
+    const excluded = new Set<number>(this.#since.get(this.#self)?.keys())
     for (const rank of this.#since.keys()) if (rank !== this.#self && this.#isDeaf(rank, nowMs)) excluded.add(rank)
     // A member that stays after all may confirm the suspicion of others, so repeat until nothing changes.
     for (let before = -1; before !== excluded.size; ) {
       before = excluded.size
       const staying = [...this.#since.keys()].filter(rank => !excluded.has(rank))
+      const reportersMin = Math.min(2, this.#size - excluded.size)
       for (const rank of excluded) {
         const reporters = staying.filter(other => this.#suspects(other, rank)).length
-        if (reporters >= Math.min(2, staying.length)) continue
+        if (reporters >= reportersMin) continue
         if (!this.#isDeaf(rank, nowMs)) excluded.delete(rank)
       }
     }
     for (const rank of this.#disconnected(nowMs)) if (rank !== this.#self) excluded.add(rank)
-    const isSlow = (rank: number) => nowMs < this.#slowUntilMs[rank]
+    const isSlow = (rank: number) => this.#slowUntilMs.has(rank)
     // If no quorum would remain, the group waits for them after all.
     if (isQuorum(this.#voters, rank => !excluded.has(rank) && !isSlow(rank))) {
-      for (const rank of this.#since.keys()) if (isSlow(rank)) excluded.add(rank)
+      for (const rank of this.#slowUntilMs.keys()) excluded.add(rank)
     }
     return excluded
   }
@@ -91,25 +94,24 @@ export class Suspicions {
   /** Whether this member, or another one besides `proposer`, has its own reason to exclude `rank`. */
   isShared(rank: number, proposer: number, nowMs: number): boolean {
     this.#expire(nowMs)
-    if (nowMs < this.#slowUntilMs[rank] || this.#isDeaf(rank, nowMs) || this.#disconnected(nowMs).has(rank)) return true
-    return this.#since.some(
-      (suspects, other) => other !== proposer && suspects.has(rank) && !this.#suspects(this.#self, other),
+    if (this.#slowUntilMs.has(rank) || this.#isDeaf(rank, nowMs) || this.#disconnected(nowMs).has(rank)) return true
+    return [...this.#since].some(
+      ([other, suspects]) => other !== proposer && suspects.has(rank) && !this.#suspects(this.#self, other),
     )
   }
 
   #expire(nowMs: number): void {
-    for (const [reporter, suspects] of this.#since.entries()) {
-      if (reporter !== this.#self && nowMs - this.#reportedAtMs[reporter] > VALID_MS) suspects.clear()
+    for (const reporter of this.#since.keys()) {
+      if (reporter !== this.#self && nowMs - this.#reportedAtMs.get(reporter)! > VALID_MS) this.#since.delete(reporter)
     }
-    const isAnySlow = this.#slowUntilMs.some(untilMs => nowMs < untilMs)
-    this.#isPeaceful = !isAnySlow && this.#since.every(suspects => suspects.size === 0)
+    for (const [rank, untilMs] of this.#slowUntilMs) if (nowMs >= untilMs) this.#slowUntilMs.delete(rank)
   }
 
   /** The member has reported for DEAF_MS that it hears from no quorum. */
   #isDeaf(rank: number, nowMs: number): boolean {
     if (rank === this.#self) return false
     return !isQuorum(this.#voters, other => {
-      const sinceMs = this.#since[rank].get(other)
+      const sinceMs = this.#since.get(rank)?.get(other)
       return sinceMs === undefined || nowMs - sinceMs < DEAF_MS
     })
   }

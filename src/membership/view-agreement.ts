@@ -7,6 +7,7 @@ import type { tutti } from '../wire/generated/control.js'
 import { distance, later } from '../wire/seqno.js'
 import { type AgreedView, encodeDecision, type ViewDecision } from '../wire/view-codec.js'
 import type { ClosableStreams, MembershipCounters } from './effects.js'
+import { encodeHeld } from './held-packets.js'
 import { ResendTimer } from './resend-timer.js'
 import { votersOf } from './voters.js'
 
@@ -17,6 +18,8 @@ const PATIENCE_MS = 1_000
 const PATIENCE_MS_MAX = 16_000
 /** Each member waits this much longer than the next senior one. */
 const STAGGER_MS = 250
+/** The most members to which one repetition goes by unicast. If more are late, the cause is load rather than their paths. */
+const UNICASTS_MAX = 64
 
 /** The parts of its parent that view agreement uses. Ranks are those of the closing view. */
 export interface AgreementEffects {
@@ -24,6 +27,8 @@ export interface AgreementEffects {
   readonly profile: tutti.Profile.$Properties
   /** Sends to one member, or to all (null). */
   send(to: number | null, body: ControlBody): void
+  /** A member is slow to answer, and may have failed together with those that watch it. */
+  overdue(rank: number, nowMs: number): void
   /** The decision to propose if the members in `staying` continue, and packets up to `cut` count. */
   plan(staying: readonly number[], cut: readonly number[], nowMs: number): ViewDecision
   decided(decision: ViewDecision, nowMs: number): void
@@ -173,7 +178,8 @@ export class ViewAgreement {
       this.#counters.ballotsOutbid++
     }
     this.#own = null
-    this.#promise(ballot)
+    // Repeated promises of all followers would crowd out the missing ones.
+    if (isNew || !this.#streams.topology.isFollower(this.#self) || !heard.includes(this.#self)) this.#promise(ballot)
     this.#progress(isNew || heard.includes(this.#self), nowMs)
   }
 
@@ -249,7 +255,13 @@ export class ViewAgreement {
     const acceptedValue = accepted === null ? undefined : encodeDecision(accepted.value)
     const { profile } = this.#effects
     this.#effects.send(proposer, {
-      promise: { ballot, received, acceptedBallot: accepted?.ballot, acceptedValue, profile },
+      promise: {
+        ballot,
+        ...encodeHeld(received, this.#streams),
+        acceptedBallot: accepted?.ballot,
+        acceptedValue,
+        profile,
+      },
     })
   }
 
@@ -321,7 +333,11 @@ export class ViewAgreement {
     // Packets that only an excluded member holds do not count: 1. It promises. 2. It crashes. 3. The last promise arrives. No member could
     // supply these packets, and none of the others would be missing: the fill would wait forever.
     const digests = own.staying.map(rank => own.digests.get(rank)!)
-    own.cut = this.#view.members.map((_, rank) => digests.map(received => received[rank]).reduce(later))
+    // This member holds every stable packet, which promises may leave out (held-packets.ts). If it crashes, so does the ballot.
+    const cut = [...own.digests.get(this.#self)!]
+    for (const received of digests)
+      for (let rank = 0; rank < cut.length; rank++) cut[rank] = later(cut[rank], received[rank])
+    own.cut = cut
     const lacks = (rank: number) => own.digests.get(rank)!.some((held, origin) => distance(own.cut[origin], held) > 0)
     own.lacking = new Set(own.staying.filter(lacks))
     own.phase = 'fill'
@@ -346,9 +362,13 @@ export class ViewAgreement {
     if (own.phase === 'prepare') body = { prepare: { ballot, accused: [...excluded], heard } }
     else if (own.phase === 'fill') body = { fill: { ballot, cut: [...own.cut], heard } }
     else body = { accept: { ballot, value: encodeDecision(proposed!), heard } }
-    this.#effects.send(null, body)
+    // Followers need the next view, which is large, only once it is decided.
+    const isForVoters = own.phase === 'accept' && this.#streams.topology.hasFollowers
+    if (!isForVoters) this.#effects.send(null, body)
     // Multicast may not reach a member that unicast would reach.
-    if (own.timer.intervalMs > 4 * RESEND_MS_MIN)
-      for (const rank of this.waiting(excluded)) this.#effects.send(rank, body)
+    const isOverdue = own.timer.intervalMs > 4 * RESEND_MS_MIN
+    const waiting = isForVoters || isOverdue ? this.waiting(excluded) : []
+    if (isOverdue) for (const rank of waiting) this.#effects.overdue(rank, nowMs)
+    for (const rank of isForVoters ? waiting : waiting.slice(0, UNICASTS_MAX)) this.#effects.send(rank, body)
   }
 }

@@ -1,3 +1,4 @@
+import { Topology } from '../wire/topology.js'
 import type { AgreedView } from '../wire/view-codec.js'
 
 /**
@@ -6,7 +7,8 @@ import type { AgreedView } from '../wire/view-codec.js'
  * of a full network.
  */
 export class FlowControl {
-  readonly windowBytes: number
+  /** Constant, unless a `SharedWindow` adjusts it. */
+  windowBytes: number
   /** The window refused a message, and the application waits for it to open. */
   isAwaited = false
   #consumedBytes = 0
@@ -48,24 +50,35 @@ export function windowBytesFor(
   return Math.max(8 * packetBytes, Math.min(share, bytesMax))
 }
 
+/** The most that the active senders of a view with followers share. Each stream in use has a ring for all of it. */
+const SHARED_BYTES_MAX = 1_048_576
+
 /** The sizes of a view's windows. */
 export interface WindowShape {
   /** How many bytes this member may be ahead. */
   readonly windowBytes: number
+  /** How many bytes all members together may be ahead, if they have the same limits as this one. */
+  readonly totalBytes: number
   /** Packets that a ring holds, a power of two. */
   readonly capacity: number
   /** A receiver sends a report after it has consumed this many packets: a quarter of the window. */
   readonly reportPackets: number
 }
 
-export function windowOf({ members, packetBytes }: AgreedView, windowBytesMax: number): WindowShape {
+export function windowOf(view: AgreedView, windowBytesMax: number): WindowShape {
+  const { members, packetBytes } = view
+  const isShared = new Topology(view).hasFollowers
   const receiveBufferBytes = Math.min(...members.map(member => member.receiveBufferBytes))
-  const bytesFor = (bytesMax: number) => windowBytesFor(members.length, receiveBufferBytes, packetBytes, bytesMax)
+  const bytesFor = (bytesMax: number) =>
+    isShared
+      ? windowBytesFor(1, receiveBufferBytes, packetBytes, Math.min(bytesMax, SHARED_BYTES_MAX))
+      : windowBytesFor(members.length, receiveBufferBytes, packetBytes, bytesMax)
   const windowBytes = bytesFor(windowBytesMax)
   // Each sender chooses its own maximum, so every ring has room for the largest window that a sender can choose.
   const sharePackets = bytesFor(Number.POSITIVE_INFINITY) / packetBytes
   return {
     windowBytes,
+    totalBytes: isShared ? bytesFor(Number.POSITIVE_INFINITY) : members.length * windowBytes,
     capacity: 2 ** Math.ceil(Math.log2(Math.max(64, sharePackets * 1.25))),
     reportPackets: Math.max(1, Math.floor(windowBytes / packetBytes / 4)),
   }

@@ -29,7 +29,7 @@ const TIMEOUTS_A_DOUBLING = 8
 export class RoundTrip {
   /** Whether a member waits for a random time before feedback, and suppresses it if another member sends the same. */
   readonly suppresses: boolean
-  readonly #members: number
+  readonly #measuredPaths: number
   readonly #lambda: number
   readonly #random: () => number
   #groupMs = GROUP_MS_INITIAL
@@ -42,10 +42,11 @@ export class RoundTrip {
   /**
    * @param members  size of the view
    * @param random  returns 32 random bits as an unsigned integer
+   * @param beating  number of members that send status messages
    */
-  constructor(members: number, random: () => number) {
+  constructor(members: number, random: () => number, beating = members) {
     this.suppresses = members > SMALL_GROUP
-    this.#members = members
+    this.#measuredPaths = Math.max(1, beating - 1)
     this.#random = random
     // The sender cannot lose its own packet, so the group that may answer at once is one smaller.
     this.#lambda = Math.log(Math.max(1, members - 1)) + 1
@@ -62,9 +63,14 @@ export class RoundTrip {
    * near the peak (RFC 5401, section 3.7).
    */
   measured(ms: number): void {
-    const weight = ms > this.#groupMs ? 0.75 : 0.25 / Math.max(1, this.#members - 1)
+    const weight = ms > this.#groupMs ? 0.75 : 0.25 / this.#measuredPaths
     this.#groupMs = this.#isMeasured ? this.#groupMs + weight * (ms - this.#groupMs) : ms
     this.#isMeasured = true
+  }
+
+  /** A follower measures no round trips, and takes the estimate of the core. */
+  adopt(ms: number): void {
+    this.#groupMs = ms
   }
 
   /**

@@ -7,9 +7,12 @@ import { distance } from '../wire/seqno.js'
 export class LowWater {
   min: number
   readonly #marks: Int32Array
+  /** Number of members with the lowest number. */
+  #atMin: number
 
   constructor(members: number, start: number) {
     this.min = start
+    this.#atMin = members
     this.#marks = new Int32Array(members).fill(start)
   }
 
@@ -27,12 +30,12 @@ export class LowWater {
     const before = this.#marks[rank]
     if (distance(mark, before) <= 0) return false
     this.#marks[rank] = mark
-    if (before !== this.min) return false
+    if (before !== this.min || --this.#atMin > 0) return false
     let min = mark
     for (const other of this.#marks) if (distance(other, min) < 0) min = other
-    const rose = min !== this.min
+    for (const other of this.#marks) if (other === min) this.#atMin++
     this.min = min
-    return rose
+    return true
   }
 }
 
@@ -68,6 +71,11 @@ export class Stability {
   /** The sender of a stream reports that all members hold it up to `upTo`. */
   told(origin: number, upTo: number): void {
     if (distance(upTo, this.#told[origin]) > 0) this.#told[origin] = upTo
+  }
+
+  /** The highest number that `told` has given for that stream. */
+  of(origin: number): number {
+    return this.#told[origin]
   }
 
   /** `member` holds the stream of `origin` up to `upTo`. */

@@ -42,11 +42,12 @@ export class ProbeSockets {
     this.#onAnswer = onAnswer
   }
 
-  probe(to: Endpoint, bytes: Uint8Array): void {
+  /** Returns false if no socket is left for this endpoint. */
+  probe(to: Endpoint, bytes: Uint8Array): boolean {
     const key = `${to.address} ${to.port}`
     let probing = this.#sockets.get(key)
     if (probing === undefined) {
-      if (this.#sockets.size === SOCKETS_MAX) return
+      if (this.#sockets.size === SOCKETS_MAX) return false
       probing = this.#open(key, to, bytes)
     }
     probing.idle.refresh()
@@ -54,6 +55,7 @@ export class ProbeSockets {
     else probing.waiting = bytes
     if (hostOf(to.address) === this.#host.address)
       probing.binding ??= setTimeout(() => this.#bind(probing, to), BIND_AFTER_MS).unref()
+    return true
   }
 
   async #bind(probing: Probing, to: Endpoint): Promise<void> {

@@ -198,7 +198,9 @@ export class UdpNetwork implements NetworkPort {
   }
 
   probe(to: Endpoint, bytes: Uint8Array): void {
-    if (this.#handler !== undefined) this.#probes.probe(to, bytes)
+    if (this.#handler === undefined || this.#probes.probe(to, bytes)) return
+    // A live member still answers, but a closed port goes unnoticed.
+    this.unicast(to, bytes, 0, bytes.length)
   }
 
   /** The peers to which multicasts go, besides the members of the view. */

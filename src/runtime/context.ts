@@ -34,6 +34,8 @@ export class MemberContext {
   readonly callbacks: CallbackMonitor
   /** The last installed view. The engine's view can be ahead of it. */
   view: View | null = null
+  /** This member's place in `view`, or -1. */
+  rank = -1
   /** Index of the last message in total order that this member has delivered. */
   deliveredIndex = 0
   /** The incarnation that `view` contains. */
@@ -70,9 +72,7 @@ export class MemberContext {
   /** This member as `view` has it. */
   get self(): Member {
     const { name, endpoint } = this.engine.self
-    const incarnation = this.#incarnation
-    const voter = this.view?.members.some(member => member.voter && member.incarnation === incarnation) ?? false
-    return { name, incarnation, endpoint, voter }
+    return { name, incarnation: this.#incarnation, endpoint, voter: this.view?.members[this.rank]?.voter ?? false }
   }
 
   /** Tag of the engine's view; undefined while the member has none. */
@@ -97,6 +97,7 @@ export class MemberContext {
   install(view: View): void {
     this.view = view
     this.#incarnation = this.engine.self.incarnation
+    this.rank = view.members.findIndex(({ incarnation }) => incarnation === this.#incarnation)
   }
 
   /** Resolves in a later turn of the event loop, even if the member closes meanwhile. */

@@ -70,6 +70,11 @@ export interface JoinOptions {
    * and witnesses. The highest value among the current members applies. Default: the group's value, which is 1 at first.
    */
   quorumMin?: number | undefined
+  /**
+   * For large groups: at most this many members vote and send heartbeats, 3 or more. The others follow, with the same guarantees. The group
+   * stops if it loses half of its voters at once. The highest value among the current members applies. Default: the group's value, at first no limit.
+   */
+  votersMax?: number | undefined
   /** true: this member votes and keeps the shared states, but never founds a fresh group and never leads. Default false. */
   witness?: boolean | undefined
   /** false: this member never votes, never founds a group, and does not count for `expect`. For tools that come and go. Default true. */

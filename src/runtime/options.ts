@@ -14,6 +14,7 @@ import {
   NAME_BYTES_MAX,
   PACKET_BYTES_MIN,
   TRAIN_BYTES_MAX,
+  VOTERS_MAX_MIN,
 } from '../wire/limits.js'
 import { ORDERS } from '../wire/order.js'
 import type { Role } from '../wire/profile.js'
@@ -40,6 +41,7 @@ export interface CheckedOptions {
   readonly peers: readonly Endpoint[] | undefined
   readonly expect: number
   readonly quorumMin: number | undefined
+  readonly votersMax: number | undefined
   readonly witness: boolean
   readonly voter: boolean
   readonly receive: boolean
@@ -77,6 +79,7 @@ const KNOWN = new Set([
     'waiting',
     'leaveOn',
     'quorumMin',
+    'votersMax',
     'witness',
     'voter',
     'byzantine',
@@ -179,7 +182,7 @@ export function engineConfigOf(
     messageBytesMax,
     windowBytesMax,
     rules: { ...options.rules, logged: log !== undefined },
-    profile: { features: FEATURES, role: roleOf(options), quorumMin: options.quorumMin },
+    profile: { features: FEATURES, role: roleOf(options), quorumMin: options.quorumMin, votersMax: options.votersMax },
     expect: options.expect,
     hasState: options.state !== undefined || log !== undefined,
     hasLog: log !== undefined,
@@ -208,17 +211,21 @@ export function checkOrder(what: string, value: unknown): Order {
 
 function votingOf({
   quorumMin,
+  votersMax,
   witness = false,
   voter = true,
   log,
-}: JoinOptions): Pick<CheckedOptions, 'quorumMin' | 'witness' | 'voter'> {
+}: JoinOptions): Pick<CheckedOptions, 'quorumMin' | 'votersMax' | 'witness' | 'voter'> {
   checkFlag('witness', witness)
   checkFlag('voter', voter)
   if (quorumMin !== undefined) whole('quorumMin', quorumMin, 1, MEMBERS_MAX)
+  if (votersMax !== undefined) whole('votersMax', votersMax, VOTERS_MAX_MIN, MEMBERS_MAX)
+  if ((quorumMin ?? 0) > (votersMax ?? MEMBERS_MAX))
+    throw wrong(`quorumMin counts voters, so it cannot be ${quorumMin} with votersMax: ${votersMax}`)
   if (!voter && witness) throw wrong('a witness votes, so voter: false is not possible')
   if (!voter && log !== undefined) throw wrong('a member with voter: false cannot keep a log')
   // A non-voter may share its options with the servers, but has no say in the rules of the group.
-  return { quorumMin: voter ? quorumMin : undefined, witness, voter }
+  return { quorumMin: voter ? quorumMin : undefined, votersMax: voter ? votersMax : undefined, witness, voter }
 }
 
 function explicitOf({ failureTimeoutMs, partition, slowMember, limits }: JoinOptions): GroupWideOption[] {
@@ -356,6 +363,7 @@ function refuseInByzantineGroup(options: JoinOptions): void {
     witness: options.witness && fixed,
     'voter: false': options.voter === false && fixed,
     quorumMin: options.quorumMin !== undefined && fixed,
+    votersMax: options.votersMax !== undefined && fixed,
     slowMember: slowMember !== 'wait' && fixed,
     failureTimeoutMs: options.failureTimeoutMs !== undefined && 'see byzantine.roundTimeoutMs',
     'log.checkpointBytes': log?.checkpointBytes !== undefined && common,

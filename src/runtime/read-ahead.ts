@@ -118,7 +118,7 @@ export class ReadAhead {
   /** Size of the windows of all senders together. */
   get #windowsBytes(): number {
     const { view } = this.#context.engine
-    return view.members.length * windowOf(view, this.#context.options.windowBytesMax).windowBytes
+    return windowOf(view, this.#context.options.windowBytesMax).totalBytes
   }
 
   #countAll(): void {

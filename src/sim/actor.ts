@@ -77,11 +77,11 @@ export class Actor {
     this.#messages = schedule.messages.filter(message => message.from === member.name)
     this.#schedule = schedule
     this.#replicas = schedule.replicas.filter(replica => replica.member === member.name)
-    const { windowBytesMax, state } = schedule
+    const { windowBytesMax, state, votersMax } = schedule
     const limits = { windowBytesMax, heldBytesMax: state?.heldBytesMax }
     // Schedules make members wait on purpose.
     const waiting = () => {}
-    this.#options = { name: member.name, payloadChecksum: schedule.payloadChecksum, limits, waiting }
+    this.#options = { name: member.name, payloadChecksum: schedule.payloadChecksum, limits, waiting, votersMax }
   }
 
   /** Whether the member stays to the end of the schedule. */
@@ -115,6 +115,27 @@ export class Actor {
     this.crashes++
     if (this.doing === 'join') this.crashesInJoin++
     this.#sim.crash(this.name, { isSilent })
+    this.#return({ backAtMs, isSilent, againMs })
+  }
+
+  /** Leaves gracefully, and joins again as a new process. */
+  stepOut(backAtMs: number): void {
+    const { group } = this
+    if (group === null || !this.isRunning) return
+    // Nothing else strikes a process that is leaving, and its pending calls may fail.
+    this.isRunning = false
+    this.group = null
+    this.doing = 'leave'
+    this.#leave(group).then(
+      () => this.#return({ backAtMs, isSilent: false }),
+      error => {
+        this.failure = String(error)
+      },
+    )
+  }
+
+  /** The process has ended. */
+  #return({ backAtMs, isSilent, againMs }: Death): void {
     this.group = null
     this.persisted = 'away'
     this.doing = 'come back'

@@ -53,7 +53,7 @@ export function messageWorkload(options: ScheduleOptions = {}): Workload {
 export function replayOf(seed: number, options: ScheduleOptions = {}): string {
   const { members, seconds, messages, orders } = options
   const faults = typeof options.faults === 'object' ? options.faults.join(',') : options.faults
-  const flags = { members, seconds, messages, faults, orders: orders?.join(',') }
+  const flags = { members, seconds, messages, faults, orders: orders?.join(','), 'voters-max': options.votersMax }
   const given = Object.entries(flags).filter(([, value]) => value !== undefined)
   return [
     `tutti sim --seed ${seed}`,

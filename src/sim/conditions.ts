@@ -100,6 +100,17 @@ export class Conditions {
   }
 
   way(from: string, to: string): Way {
+    // A thousand members have a million ways, which mostly are all alike.
+    if (this.#cuts.size + this.#partitions.size === 0 && this.#areUniform) return this.#cached('', '')
+    return this.#cached(from, to)
+  }
+
+  get #areUniform(): boolean {
+    for (const { from, to } of this.#impairments) if (from !== undefined || to !== undefined) return false
+    return true
+  }
+
+  #cached(from: string, to: string): Way {
     let ways = this.#ways.get(from)
     if (ways === undefined) {
       ways = new Map()

@@ -20,7 +20,10 @@ export const FAULT_KINDS = [
   'order-ambush',
 ] as const
 
-export type FaultKind = (typeof FAULT_KINDS)[number]
+/** Drawn only for groups with `votersMax`. */
+export const LARGE_GROUP_FAULT_KINDS = ['head-crash', 'head-cut', 'rack', 'all-send', 'shrink'] as const
+
+export type FaultKind = (typeof FAULT_KINDS | typeof LARGE_GROUP_FAULT_KINDS)[number]
 
 interface During {
   readonly atMs: number
@@ -72,6 +75,15 @@ export type Fault = During &
      * which some receivers miss.
      */
     | { readonly kind: 'order-ambush'; readonly step: OrderStep }
+    /**
+     * `head-crash`: kills the head of a section. `head-cut`: cuts the link from a member to its head. `rack`: the hosts of
+     * consecutive ranks fail together. `place`, from 0 to 1, selects a rank of the view at that time.
+     */
+    | { readonly kind: 'head-crash' | 'head-cut' | 'rack'; readonly place: number; readonly isSilent: boolean }
+    /** Every member sends a message at the same instant. */
+    | { readonly kind: 'all-send' }
+    /** Members leave gracefully until no follower is left, and return at `untilMs`. */
+    | { readonly kind: 'shrink'; readonly members: readonly string[]; readonly spreadMs: number }
   )
 
 /** See Fault. */
@@ -87,6 +99,7 @@ export type OrderStep = (typeof ORDER_STEPS)[number]
 /** Faults that block all packets, or all multicast, between some members. */
 const HARD: ReadonlySet<FaultKind> = new Set([
   ...['cut', 'multicast-cut', 'partition', 'small-packets', 'pause', 'suspend', 'crash', 'ambush', 'order-ambush'],
+  ...['head-crash', 'head-cut', 'rack'],
 ] as FaultKind[])
 /** Short faults end before a member is suspected. Long ones last until the member is excluded and the others continue. */
 const SHORT_MS_MAX = 600
@@ -99,14 +112,20 @@ const STORM = 0.4
 /** The period in which the faults of a storm begin. */
 const STORM_MS = 1_500
 
+/** Share of the faults of large groups among those of a group with `votersMax`. */
+const LARGE = 0.4
+
 /** @param wanted  the number of faults, whose kinds are drawn, or the kinds */
 export function faultsOf(
   wanted: number | readonly FaultKind[],
   names: readonly string[],
   durationMs: number,
   random: SeededRandom,
+  votersMax?: number,
 ): Fault[] {
-  const drawn = typeof wanted === 'number' ? Array.from({ length: wanted }, () => random.pick(FAULT_KINDS)) : wanted
+  const draw = (): FaultKind =>
+    votersMax !== undefined && random.chance(LARGE) ? random.pick(LARGE_GROUP_FAULT_KINDS) : random.pick(FAULT_KINDS)
+  const drawn = typeof wanted === 'number' ? Array.from({ length: wanted }, draw) : wanted
   const lastMs = durationMs * 0.8
   return drawn.map(kind => {
     // Some faults begin while the group is founded.
@@ -115,7 +134,7 @@ export function faultsOf(
       : random.between(FAULTS_FROM_MS, lastMs - SHORT_MS_MAX)
     const hardMsMax = random.chance(LONG) ? LONG_MS_MAX : SHORT_MS_MAX
     const lengthMs = HARD.has(kind) ? random.between(50, hardMsMax) : random.between(500, 10_000)
-    return faultOf(kind, { atMs, untilMs: Math.min(atMs + lengthMs, lastMs) }, names, random)
+    return faultOf(kind, { atMs, untilMs: Math.min(atMs + lengthMs, lastMs) }, names, random, votersMax)
   })
 }
 
@@ -135,7 +154,13 @@ export function inStorms(faults: readonly Fault[], durationMs: number, random: S
   })
 }
 
-function faultOf(kind: FaultKind, during: During, names: readonly string[], random: SeededRandom): Fault {
+function faultOf(
+  kind: FaultKind,
+  during: During,
+  names: readonly string[],
+  random: SeededRandom,
+  votersMax = 1,
+): Fault {
   const from = random.pick(names)
   const other = random.pick(names.filter(name => name !== from))
   const to = random.chance(0.5) ? other : undefined
@@ -184,5 +209,16 @@ function faultOf(kind: FaultKind, during: During, names: readonly string[], rand
       return { kind, ...during, step: random.chance(0.5) ? 'accept' : random.pick(AMBUSH_STEPS) }
     case 'order-ambush':
       return { kind, ...during, step: random.pick(ORDER_STEPS) }
+    case 'head-crash':
+    case 'head-cut':
+    case 'rack':
+      return { kind, ...during, place: random.fraction(), isSilent: kind === 'rack' || random.chance(0.5) }
+    case 'all-send':
+      return { kind, ...during }
+    case 'shrink': {
+      const staying = new Set(Array.from({ length: votersMax }, () => random.pick(names)))
+      const spreadMs = random.chance(0.5) ? 0 : random.between(0, 500)
+      return { kind, ...during, members: names.filter(name => !staying.has(name)), spreadMs }
+    }
   }
 }

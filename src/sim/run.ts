@@ -1,7 +1,8 @@
 import { Actor } from './actor.js'
 import type { Violation } from './checkers/index.js'
-import type { Fault } from './faults.js'
+import type { Fault, LARGE_GROUP_FAULT_KINDS } from './faults.js'
 import { type Figures, figuresOf } from './figures.js'
+import { shrink, strikeRanks } from './large-group-faults.js'
 import { Operator } from './operator.js'
 import type { Schedule } from './schedule.js'
 import { Simulation } from './simulation.js'
@@ -71,9 +72,11 @@ function strike(sim: Simulation, fault: Fault, actors: readonly Actor[], onKill:
     if (fault.kind === 'crash') actor!.crash({ ...fault, backAtMs: fault.untilMs })
     else if (fault.kind === 'ambush' || fault.kind === 'order-ambush') ambush(sim, fault, actors, onKill)
     else if (fault.kind === 'rolling-restart') restart(sim, fault, actors)
+    else if ('place' in fault) strikeRanks(sim, fault, actors)
+    else if (fault.kind === 'shrink') shrink(sim, fault, actors)
     else if (fault.kind === 'pause' || fault.kind === 'suspend' || fault.kind === 'move') {
       if (actor!.isRunning) disturb(sim, fault)
-    } else sim.at(fault.untilMs, begin(sim, fault))
+    } else if (fault.kind !== 'all-send') sim.at(fault.untilMs, begin(sim, fault))
   })
 }
 
@@ -120,7 +123,8 @@ function begin(
   sim: Simulation,
   fault: Exclude<
     Fault,
-    { kind: 'pause' | 'suspend' | 'move' | 'crash' | 'rolling-restart' | 'ambush' | 'order-ambush' }
+    | { kind: 'pause' | 'suspend' | 'move' | 'crash' | 'rolling-restart' | 'ambush' | 'order-ambush' }
+    | { kind: (typeof LARGE_GROUP_FAULT_KINDS)[number] }
   >,
 ): () => void {
   switch (fault.kind) {

@@ -21,6 +21,7 @@ export interface Schedule {
   readonly replicas: readonly ScheduledReplica[]
   /** See `ScheduleOptions`. */
   readonly sealed?: boolean
+  readonly votersMax?: number | undefined
 }
 
 export interface ScheduledMember {
@@ -56,6 +57,8 @@ export interface ScheduleOptions {
   readonly orders?: readonly Order[]
   /** The members have a secret, and rotate it every three seconds. Default: false. */
   readonly sealed?: boolean
+  /** The members' option of that name. It adds the faults of large groups, and the default of `members` is four times as much. */
+  readonly votersMax?: number
 }
 
 /** The longest duration of a burst. */
@@ -65,7 +68,7 @@ const MEMBERS_MIN = 2
 const SECONDS_MIN = 10
 
 export function scheduleOf(seed: number, options: ScheduleOptions = {}): Schedule {
-  const { members: count, seconds = 60, messages = 200 } = options
+  const { members: count, seconds = 60, messages = 200, votersMax } = options
   atLeast('members', count ?? MEMBERS_MIN, MEMBERS_MIN)
   atLeast('seconds', seconds, SECONDS_MIN)
   atLeast('messages', messages, 0)
@@ -75,9 +78,9 @@ export function scheduleOf(seed: number, options: ScheduleOptions = {}): Schedul
   const mix = new OrderMix(options.orders, root.fork())
   const states = root.fork()
   const durationMs = seconds * 1_000
-  const names = namesOf(count ?? sizeOfGroup(random))
+  const names = namesOf(count ?? (votersMax === undefined ? sizeOfGroup(random) : 4 * votersMax))
   const faults = inStorms(
-    faultsOf(options.faults ?? 3 + random.below(4), names, durationMs, random),
+    faultsOf(options.faults ?? 3 + random.below(4), names, durationMs, random, votersMax),
     durationMs,
     random,
   )
@@ -91,6 +94,7 @@ export function scheduleOf(seed: number, options: ScheduleOptions = {}): Schedul
     windowBytesMax: random.chance(0.3) ? 16_384 * (1 + random.below(4)) : undefined,
     payloadChecksum: random.chance(0.1) || faults.some(fault => fault.kind === 'corrupt'),
     sealed: options.sealed,
+    votersMax,
     state: stateOf(states),
     replicas: replicasOf(names, durationMs, states),
   }
@@ -106,7 +110,7 @@ function sizeOfGroup(random: SeededRandom): number {
 }
 
 /** a to z, then z1, z2, ... */
-const namesOf = (count: number): string[] =>
+export const namesOf = (count: number): string[] =>
   Array.from({ length: count }, (_, i) => (i < 26 ? String.fromCharCode(97 + i) : `z${i - 25}`))
 
 function membersOf(
@@ -151,6 +155,12 @@ function messagesOf(
     return random.between(1_000, durationMs * 0.85)
   }
   const messages: ScheduledMessage[] = []
+  for (const { atMs } of faults.filter(({ kind }) => kind === 'all-send')) {
+    for (const { name, joinsAtMs, leavesAtMs } of members) {
+      if (joinsAtMs < atMs && atMs < leavesAtMs)
+        messages.push({ atMs, from: name, bytes: sizeOf(random), to: undefined, ...mix.next() })
+    }
+  }
   while (messages.length < count) {
     const atMs = burstAtMs()
     const present = members.filter(member => member.joinsAtMs < atMs && atMs + SPREAD_MS_MAX < member.leavesAtMs)

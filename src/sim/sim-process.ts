@@ -28,6 +28,8 @@ export class SimProcess implements ClockHost {
   readonly #multicasts: ReceiveBuffer
   readonly #unicasts: ReceiveBuffer
   readonly #onTurn: (process: SimProcess) => void
+  /** Called for each packet that reaches a socket. */
+  onArrival: ((packet: Packet) => void) | undefined
   #handler: NetworkHandler | undefined
   #refusals: Endpoint[] = []
   #deferred: (() => void)[] = []
@@ -117,6 +119,7 @@ export class SimProcess implements ClockHost {
 
   arrive(packet: Packet): void {
     if (this.#stopped || this.#isDeaf) return
+    this.onArrival?.(packet)
     if (packet.multicast) this.#multicasts.put(packet)
     else this.#unicasts.put(packet)
     this.reschedule()

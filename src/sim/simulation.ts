@@ -11,6 +11,7 @@ import { Conditions, type CutOptions, type Impairment, type Scope } from './cond
 import { Disks } from './disks.js'
 import { Outsider } from './outsider.js'
 import { SeededRandom } from './random.js'
+import type { Packet } from './receive-buffer.js'
 import { Recorder } from './recorder.js'
 import { RunDigest } from './run-digest.js'
 import type { SimDisk } from './sim-disk.js'
@@ -249,6 +250,11 @@ export class Simulation {
    */
   onStep(step: string, act: (name: string) => void): () => void {
     return this.#network.watches.add(step, act)
+  }
+
+  /** @internal Calls `count` with each packet that reaches a member. */
+  onArrival(name: string, count: (packet: Packet) => void): void {
+    for (const { process } of this.#livesOf(name)) process.onArrival = count
   }
 
   /** Stops a member's host for a time: it runs no timer and reads no socket. Packets that its sockets cannot hold are lost. */

@@ -11,7 +11,7 @@ export class Contacts implements SignsOfLife {
   readonly receivedAtMs: Float64Array
   readonly multicastAtMs: Float64Array
   readonly echoedAtMs: Float64Array
-  readonly #stuck: StuckWatch
+  readonly stuck: StuckWatch
 
   /** @param has  whether this member holds packet `seq` of `origin` */
   constructor({ members }: AgreedView, has: (origin: number, seq: number) => boolean) {
@@ -19,7 +19,7 @@ export class Contacts implements SignsOfLife {
     this.receivedAtMs = new Float64Array(members.length).fill(NEVER)
     this.multicastAtMs = this.receivedAtMs.slice()
     this.echoedAtMs = this.receivedAtMs.slice()
-    this.#stuck = new StuckWatch(members.length, has)
+    this.stuck = new StuckWatch(members.length, has)
   }
 
   /**
@@ -55,11 +55,11 @@ export class Contacts implements SignsOfLife {
   }
 
   nacked(rank: number, nack: tutti.Nack.$Properties, nowMs: number): void {
-    this.#stuck.nacked(rank, nack, nowMs)
+    this.stuck.nacked(rank, nack, nowMs)
   }
 
   /** Whether the member requests packets again and again, though this one resends them. */
   isStuck(rank: number, nowMs: number): boolean {
-    return this.#stuck.isStuck(rank, nowMs)
+    return this.stuck.isStuck(rank, nowMs)
   }
 }

@@ -15,6 +15,8 @@ import type { Outbox } from './outbox.js'
 export interface RecoveryOptions {
   /** By rank. */
   readonly endpoints: readonly Endpoint[]
+  /** Number of members that send heartbeats. Default: all. */
+  readonly beating?: number
   /** Where a packet goes that several members miss: null is the whole group. */
   readonly everyone: Endpoint | null
   readonly packetBytes: number
@@ -42,7 +44,7 @@ export class LossRecovery {
   constructor(options: RecoveryOptions) {
     const { endpoints, packetBytes, rank, random, outbox, pool } = options
     this.#options = options
-    this.roundTrip = new RoundTrip(endpoints.length, random)
+    this.roundTrip = new RoundTrip(endpoints.length, random, options.beating)
     this.#nacks = new NackScheduler(this.roundTrip)
     this.#repair = new Repair(rank, this.roundTrip)
     this.#trains = new RepairTrains(packetBytes, outbox, pool)

@@ -8,7 +8,7 @@ import type { Slab } from '../slab.js'
 import type { Order, View } from '../types.js'
 import { addVector, behindVector } from '../wire/causal-vector.js'
 import type { Assembly, DeliverySink } from '../wire/fragments.js'
-import { flagsOf, orderOf, SAFE } from '../wire/header.js'
+import { flagsOf, orderOf, REPORT_REQUEST, SAFE } from '../wire/header.js'
 import { CAUSAL, FIFO, ORDER_RUNS, ORDERS, TOTAL } from '../wire/order.js'
 import { readRuns } from '../wire/order-runs.js'
 import { distance, earlier, isMilestone, plus } from '../wire/seqno.js'
@@ -40,6 +40,8 @@ export interface OrderedDeliveryOptions {
   isStable(rank: number, seq: number): boolean
   /** A message of `rank` was assembled from several packets. */
   assembled(rank: number): void
+  /** Packet `seq` of `rank` requests a report. */
+  requested(rank: number, seq: number): void
 }
 
 /**
@@ -47,7 +49,8 @@ export interface OrderedDeliveryOptions {
  * that are not safe are delivered at once if no safe one of the same sender waits.
  */
 export class OrderedDelivery implements DeliverySink {
-  readonly readers: readonly Reader[]
+  /** By rank. Each is created with the first packet of its stream. */
+  readonly #readers: (Reader | undefined)[]
   /** Collects the order runs that this member sends if it has rank 0. */
   readonly sequencer: Sequencer
   readonly causal: CausalOrder
@@ -73,14 +76,12 @@ export class OrderedDelivery implements DeliverySink {
   #last: Delivery | null = null
 
   constructor(options: OrderedDeliveryOptions) {
-    const { view, rank, firstSeq, capacity, messageBytesMax, assembly } = options
+    const { view, rank, firstSeq, capacity } = options
     const size = view.members.length
     this.#options = options
     this.#numbers = { id: view.id, tokenBase: options.tokenBase }
     this.index = options.index
-    this.readers = view.members.map(
-      (_, rank) => new Reader({ rank, firstSeq, capacity, messageBytesMax, assembly }, this),
-    )
+    this.#readers = new Array(size).fill(undefined)
     const isStable = (rank: number, seq: number) => this.#isClosing || options.isStable(rank, seq)
     const deliver = (order: number) => (rank: number, seq: number, isSafe: boolean) =>
       this.#deliver(order, rank, seq, isSafe)
@@ -95,14 +96,34 @@ export class OrderedDelivery implements DeliverySink {
     this.#total = new TotalOrder(size, before, {
       isStable,
       deliver: deliver(TOTAL),
-      hasCome: (rank, seq) => distance(this.readers[rank].upTo, seq) >= 0,
+      hasCome: (rank, seq) => distance(this.reader(rank).upTo, seq) >= 0,
       // A sender is never more than a ring ahead of what any member has consumed.
-      mayBe: (rank, seq) => distance(seq, this.readers[rank].upTo) <= capacity,
+      mayBe: (rank, seq) => distance(seq, this.reader(rank).upTo) <= capacity,
     })
     const classes: Record<Order, OrderClass> = { fifo: this.#fifo, causal: this.causal, total: this.#total }
     this.#orders = ORDERS.map(order => classes[order])
     this.sequencer = new Sequencer(size)
     this.#isSequencer = rank === 0
+  }
+
+  reader(rank: number): Reader {
+    return this.#readers[rank] ?? this.#addReader(rank)
+  }
+
+  #addReader(rank: number): Reader {
+    const { firstSeq, capacity, messageBytesMax, assembly } = this.#options
+    this.#readers[rank] = new Reader({ rank, firstSeq, capacity, messageBytesMax, assembly }, this)
+    return this.#readers[rank]
+  }
+
+  /** Whether a packet has been delivered, or waits in its order, that lies beyond the cut. */
+  isBeyond(cut: readonly number[]): boolean {
+    return this.#readers.some((reader, rank) => reader !== undefined && distance(reader.upTo, cut[rank]) > 0)
+  }
+
+  /** The application has not read all messages. */
+  get hasUnread(): boolean {
+    return this.#readers.some(reader => reader !== undefined && distance(reader.upTo, reader.consumed) > 0)
   }
 
   /** A safe packet waits here. */
@@ -112,7 +133,7 @@ export class OrderedDelivery implements DeliverySink {
 
   /** The next packets of `rank` in sequence, up to packet `last`. */
   packets(rank: number, last: number, source: PacketSource): void {
-    const reader = this.readers[rank]
+    const reader = this.reader(rank)
     for (let left = distance(last, reader.upTo); left > 0; left--) {
       const seq = plus(reader.upTo, 1)
       this.#left = left
@@ -125,9 +146,11 @@ export class OrderedDelivery implements DeliverySink {
   packet(rank: number, seq: number, slab: Slab, at: number): void {
     const { bytes } = slab
     const order = orderOf(bytes, at)
-    const isSafe = (flagsOf(bytes, at) & SAFE) !== 0
-    const reader = this.readers[rank]
+    const flags = flagsOf(bytes, at)
+    const isSafe = (flags & SAFE) !== 0
+    const reader = this.reader(rank)
     reader.upTo = seq
+    if (flags & REPORT_REQUEST) this.#options.requested(rank, seq)
     if (isMilestone(seq)) this.#passed(rank, plus(seq, -this.#options.capacity))
     if (order === FIFO && !isSafe && !this.#fifo.holds(rank)) {
       this.#order = FIFO
@@ -158,7 +181,7 @@ export class OrderedDelivery implements DeliverySink {
 
   /** Last packet of `rank` up to which every packet has been delivered. */
   deliveredUpTo(rank: number): number {
-    let upTo = this.readers[rank].upTo
+    let upTo = this.reader(rank).upTo
     for (const { queues } of this.#orders) {
       const queue = queues[rank]
       if (queue !== undefined && queue.length > 0) upTo = earlier(upTo, plus(queue.first, -1))
@@ -185,7 +208,7 @@ export class OrderedDelivery implements DeliverySink {
 
   #deliver(order: number, rank: number, seq: number, isSafe: boolean): void {
     const { counters } = this.#options
-    const reader = this.readers[rank]
+    const reader = this.reader(rank)
     const source = this.#options.source(rank)
     this.#order = order
     this.#safe = isSafe && this.#isClosing ? 'close' : isSafe
@@ -226,7 +249,8 @@ export class OrderedDelivery implements DeliverySink {
     if (isAssembled) this.#options.assembled(rank)
     const before = this.#last
     const isNext = before !== null && deliveries.length > outbox.logged && deliveries[deliveries.length - 1] === before
-    const { channel } = this.readers[rank]
+    const reader = this.reader(rank)
+    const { channel } = reader
     if (isNext && !isAssembled && before.mayAdd(rank, order, safe, channel, slab)) {
       return before.add(seq, offset, end, count)
     }
@@ -248,6 +272,6 @@ export class OrderedDelivery implements DeliverySink {
     deliveries.push(delivery)
     this.#last = delivery
     // The application reads a delivery as a whole. Until then its first packet is the one that counts as not consumed.
-    this.readers[rank].delivered(seq)
+    reader.delivered(seq)
   }
 }

@@ -17,25 +17,28 @@ function inspectView(this: View, depth: number, options: object, inspect: Inspec
   return print('View', { lineage, id, members: members.map(({ name }) => name), primary }, depth, options, inspect)
 }
 
+function byIncarnation(members: readonly Member[]): Map<string, Member> {
+  const found = new Map<string, Member>()
+  for (const member of members) found.set(member.incarnation, member)
+  return found
+}
+
 /** The changes in `view` for a member whose last view was `last`. @param isFirst  this process had no view before */
 export function changeOf(
   last: { readonly published: View; readonly isOver: boolean } | null,
   view: View,
   isFirst: boolean,
 ): ViewChange {
-  const has = (members: readonly Member[], { incarnation }: Member) =>
-    members.some(member => member.incarnation === incarnation)
   const old = last?.published.members ?? []
   const { members } = view
+  const [before, now] = [byIncarnation(old), byIncarnation(members)]
   // After the end of a lineage each member joins another one by itself, and does not know which others were there until the end.
   const isShared = last?.isOver === true && last.published.lineage === view.lineage
   return {
-    joined: members.filter(member => !has(old, member)),
-    left: old.filter(member => !has(members, member)),
-    stayed: isShared ? members.filter(member => has(old, member)) : [],
-    promoted: members.filter(
-      ({ voter, incarnation }) => voter && old.some(member => member.incarnation === incarnation && !member.voter),
-    ),
+    joined: members.filter(({ incarnation }) => !before.has(incarnation)),
+    left: old.filter(({ incarnation }) => !now.has(incarnation)),
+    stayed: isShared ? members.filter(({ incarnation }) => before.has(incarnation)) : [],
+    promoted: members.filter(({ voter, incarnation }) => voter && before.get(incarnation)?.voter === false),
     isFounder: isFirst && view.id === 1,
   }
 }

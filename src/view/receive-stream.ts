@@ -21,6 +21,7 @@ export interface ReceiveStreamOptions {
 
 /** The receiving side of one stream. It keeps each packet until all members hold it and the application has read it. */
 export class ReceiveStream {
+  readonly rank: number
   readonly window: ReceiveWindow
   readonly reader: Reader
   /** A packet arrived after a later one, and no message has been assembled since. */
@@ -37,6 +38,7 @@ export class ReceiveStream {
 
   constructor(options: ReceiveStreamOptions, reader: Reader) {
     this.window = new ReceiveWindow(options.firstSeq, options.capacity)
+    this.rank = options.rank
     this.reader = reader
     this.#options = options
     this.#reported = plus(options.firstSeq, -1)

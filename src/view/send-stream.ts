@@ -4,13 +4,14 @@ import { LowWater } from '../multicast/stability.js'
 import type { Slab, SlabPool } from '../slab.js'
 import type { Endpoint, View } from '../types.js'
 import { TAG_BYTES, writeTag } from '../wire/channel-tags.js'
-import { HEADER_BYTES } from '../wire/header.js'
+import { HEADER_BYTES, REPORT_REQUEST } from '../wire/header.js'
 import { CAUSAL, CHANNEL_CLASS, ORDER_RUNS, orderOfClass, SAFE_CLASS, TOTAL } from '../wire/order.js'
 import { runsBytes, runsIn, writeRuns } from '../wire/order-runs.js'
 import { Packer, type PackerFrame, PREFIX_BYTES } from '../wire/packer.js'
 import { distance, earlier, isMilestone, later, plus } from '../wire/seqno.js'
 import type { CausalStamp } from './causal-stamp.js'
 import type { Outbox, Progress } from './outbox.js'
+import type { SharedWindow } from './sections/shared-window.js'
 
 /** Results of `submit`. */
 export const REFUSED = 0
@@ -59,6 +60,8 @@ export class SendStream {
   readonly consumed: LowWater
   readonly flow: FlowControl
   readonly to: Endpoint | null
+  /** Null: the window is constant. */
+  share: SharedWindow | null = null
   /** Number of the last packet with safe messages. */
   lastSafe: number
   /** The view is closing: nothing more is sent in it. */
@@ -234,6 +237,7 @@ export class SendStream {
     }
     if (!hasRisen) return false
     this.flow.consumed(window.bytesUpTo(this.consumed.min))
+    this.share?.consumed(this.consumed.min)
     return this.#pending !== null && !this.isWedged && this.#pump()
   }
 
@@ -303,6 +307,7 @@ export class SendStream {
   #seal(): void {
     const packer = this.#packer
     const at = packer.packetAt
+    if (this.share?.requestsReport()) packer.addFlags(REPORT_REQUEST)
     const length = packer.close()
     const { window } = this
     window.push(packer.slab, at, orderOfClass(this.#class) === ORDER_RUNS ? 0 : length)

@@ -3,16 +3,19 @@ import type { SendStream } from './send-stream.js'
 /** Finds members that keep this member's window closed because their applications do not read. */
 export class SlowWatch {
   readonly #out: SendStream
-  readonly #self: number
+  readonly #hasReported: (rank: number) => boolean
   readonly #slowMs: number
   /** Since when nothing has been consumed, and up to which packet. */
   #sinceMs = 0
   #consumed = Number.NaN
 
-  /** @param slowMs  how long a member may keep the window closed; 0: forever */
-  constructor(out: SendStream, self: number, slowMs: number) {
+  /**
+   * @param hasReported  whether the numbers of another member in `out` come from itself
+   * @param slowMs  how long a member may keep the window closed; 0: forever
+   */
+  constructor(out: SendStream, hasReported: (rank: number) => boolean, slowMs: number) {
     this.#out = out
-    this.#self = self
+    this.#hasReported = hasReported
     this.#slowMs = slowMs
   }
 
@@ -26,6 +29,6 @@ export class SlowWatch {
     }
     if (nowMs - this.#sinceMs < this.#slowMs) return []
     // Only a member that reports messages as received and not as read is slow. From any other one no report may have arrived.
-    return consumed.lowest.filter(rank => rank !== this.#self && received.of(rank) !== consumed.of(rank))
+    return consumed.lowest.filter(rank => this.#hasReported(rank) && received.of(rank) !== consumed.of(rank))
   }
 }

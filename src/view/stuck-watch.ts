@@ -20,36 +20,51 @@ interface Request {
 export class StuckWatch {
   readonly #has: (origin: number, seq: number) => boolean
   /** By requester and origin: the lowest packet that is requested. */
-  readonly #requests: readonly Map<number, Request>[]
-  readonly #stuckUntilMs: Float64Array
+  readonly #requests = new Map<number, Map<number, Request>>()
+  /** By rank. */
+  readonly #stuck = new Map<number, { readonly sinceMs: number; readonly untilMs: number }>()
+  readonly #size: number
 
   /** @param has  whether this member holds a packet */
   constructor(size: number, has: (origin: number, seq: number) => boolean) {
     this.#has = has
-    this.#requests = Array.from({ length: size }, () => new Map())
-    this.#stuckUntilMs = new Float64Array(size)
+    this.#size = size
   }
 
   isStuck(rank: number, nowMs: number): boolean {
-    return nowMs < this.#stuckUntilMs[rank]
+    return this.sinceMs(rank, nowMs) !== undefined
+  }
+
+  /** Since when a member has been stuck; undefined: it is not. */
+  sinceMs(rank: number, nowMs: number): number | undefined {
+    const stuck = this.#stuck.get(rank)
+    return stuck !== undefined && nowMs < stuck.untilMs ? stuck.sinceMs : undefined
+  }
+
+  /** Ranks of the members that are stuck. */
+  members(nowMs: number): Iterable<number> {
+    for (const [rank, { untilMs }] of this.#stuck) if (nowMs >= untilMs) this.#stuck.delete(rank)
+    return this.#stuck.keys()
   }
 
   nacked(rank: number, nack: tutti.Nack.$Properties, nowMs: number): void {
     for (const { rank: origin, ranges } of gapsOf(nack) ?? []) {
-      if (origin == null || origin >= this.#requests.length || !ranges?.length) continue
+      if (origin == null || origin >= this.#size || !ranges?.length) continue
       this.#requested(rank, origin, serial(ranges[0]), nowMs)
     }
   }
 
   #requested(rank: number, origin: number, seq: number, nowMs: number): void {
-    const requests = this.#requests[rank]
+    if (!this.#requests.has(rank)) this.#requests.set(rank, new Map())
+    const requests = this.#requests.get(rank)!
     const lowest = requests.get(origin)
     const isOver = lowest === undefined || nowMs - lowest.atMs > AGAIN_MS
     if (isOver || distance(seq, lowest.seq) < 0) {
       requests.set(origin, { seq, sinceMs: nowMs, atMs: nowMs })
     } else if (seq === lowest.seq) {
       lowest.atMs = nowMs
-      if (nowMs - lowest.sinceMs >= STUCK_MS && this.#has(origin, seq)) this.#stuckUntilMs[rank] = nowMs + AGAIN_MS
+      if (nowMs - lowest.sinceMs >= STUCK_MS && this.#has(origin, seq))
+        this.#stuck.set(rank, { sinceMs: this.sinceMs(rank, nowMs) ?? nowMs, untilMs: nowMs + AGAIN_MS })
     }
   }
 }

@@ -5,23 +5,30 @@ import { Stability } from '../multicast/stability.js'
 import { TailProbe } from '../multicast/tail-probe.js'
 import type { Endpoint, View } from '../types.js'
 import { type Control, type ControlBody, encodeControl } from '../wire/control-codec.js'
-import type { tutti } from '../wire/generated/control.js'
 import { BODY_CHECKED, DATA } from '../wire/header.js'
-import { distance, earlier, FIRST_SEQ, plus, serial } from '../wire/seqno.js'
+import { distance, earlier, FIRST_SEQ, plus } from '../wire/seqno.js'
+import { Topology } from '../wire/topology.js'
 import type { Train } from '../wire/train.js'
 import type { AgreedView } from '../wire/view-codec.js'
 import { CausalStamp } from './causal-stamp.js'
 import { Contacts } from './contacts.js'
 import { countDrop } from './counters.js'
 import type { Environment } from './environment.js'
+import type { Feedback } from './feedback.js'
 import { LossRecovery } from './loss-recovery.js'
 import { OrderedDelivery } from './ordered-delivery.js'
 import type { Progress } from './outbox.js'
 import { publish } from './published.js'
 import { ReceiveStream } from './receive-stream.js'
+import { ReceiveStreams } from './receive-streams.js'
 import { Reports, reportsToAll } from './reports.js'
+import { SectionReports } from './sections/section-reports.js'
+import { SharedWindow } from './sections/shared-window.js'
 import { SendStream } from './send-stream.js'
 import { SlowWatch } from './slow-watch.js'
+
+/** The position of a stream without packets. */
+const BEFORE = plus(FIRST_SEQ, -1)
 
 export interface ViewEnvironment extends Environment {
   /** Sends a control frame of this view to one member, or to the whole group (null). */
@@ -33,11 +40,11 @@ export class ViewStreams {
   readonly view: AgreedView
   /** The view as the application receives it. */
   readonly published: View
+  readonly topology: Topology
   readonly rank: number
   readonly contacts: Contacts
   readonly out: SendStream
-  /** By rank; null for this member itself. */
-  readonly incoming: readonly (ReceiveStream | null)[]
+  readonly incoming: ReceiveStreams
   readonly delivery: OrderedDelivery
   /** This member sends and delivers nothing more in this view until it is closed. */
   isWedged = false
@@ -53,7 +60,9 @@ export class ViewStreams {
   /** The last packet that the tail probe knows of. */
   #probed: number
   readonly #stability: Stability
-  readonly #reports: Reports
+  readonly #feedback: Feedback
+  /** The streams that have received packets in this turn. */
+  readonly #receiving: ReceiveStream[] = []
   readonly recovery: LossRecovery
   readonly slow: SlowWatch
   readonly #environment: ViewEnvironment
@@ -63,16 +72,18 @@ export class ViewStreams {
     const { members, packetBytes, messageBytesMax, checkBodies, tag, tokenBase } = view
     const { groupTag, counters, outbox, windowBytesMax, pool, assembly } = environment
     const size = members.length
-    const before = plus(FIRST_SEQ, -1)
+    const topology = new Topology(view)
     this.view = view
+    this.topology = topology
     this.published = publish(view)
     this.rank = members.findIndex(member => member.incarnation === incarnation)
     this.contacts = new Contacts(view, (origin, seq) => this.#windowOf(origin).has(seq))
     this.#environment = environment
-    this.#probed = before
-    this.#stability = new Stability(size, this.rank, before, reportsToAll(size))
+    this.#probed = BEFORE
+    this.#stability = new Stability(size, this.rank, BEFORE, reportsToAll(topology))
 
-    const { windowBytes, capacity, reportPackets } = windowOf(view, windowBytesMax)
+    const windows = windowOf(view, windowBytesMax)
+    const { windowBytes, capacity, reportPackets } = windows
     const shape = { firstSeq: FIRST_SEQ, capacity }
     const isStable = (rank: number, seq: number) => this.#isStable(rank, seq)
     this.delivery = new OrderedDelivery({
@@ -88,8 +99,9 @@ export class ViewStreams {
       source: rank => this.#windowOf(rank),
       isStable,
       assembled: rank => this.#assembled(rank),
+      requested: (rank, seq) => this.#feedback.requested(rank, seq),
     })
-    const { readers, causal } = this.delivery
+    const reader = this.delivery.reader(this.rank)
     const flags = checkBodies ? BODY_CHECKED : 0
     const frame = { kind: DATA, groupTag, tag, rank: this.rank, packetBytes, flags }
     this.out = new SendStream(
@@ -97,14 +109,15 @@ export class ViewStreams {
       outbox,
       {
         sealed: (seq, slab, at) => this.delivery.packet(this.rank, seq, slab, at),
-        consumed: () => readers[this.rank].consumed,
+        consumed: () => reader.consumed,
       },
-      new CausalStamp(causal, this.rank),
+      new CausalStamp(this.delivery.causal, this.rank),
     )
     const { endpoints } = this.contacts
     const control = (to: Endpoint | null, body: ControlBody) => environment.control(to, this, body)
     this.recovery = new LossRecovery({
       endpoints,
+      beating: topology.coreSize,
       everyone: null,
       packetBytes,
       rank: this.rank,
@@ -115,36 +128,53 @@ export class ViewStreams {
       windowOf: rank => this.#windowOf(rank),
       nack: (to, gaps) => control(to, { nack: { gaps } }),
     })
-    this.slow = new SlowWatch(this.out, this.rank, view.slowMs)
-    this.incoming = readers.map((reader, rank) =>
-      rank === this.rank
-        ? null
-        : new ReceiveStream({ ...shape, rank, reportPackets, recovery: this.recovery, counters }, reader),
+    const { recovery, rank, out, delivery, contacts } = this
+    this.incoming = new ReceiveStreams(
+      size,
+      rank => new ReceiveStream({ ...shape, rank, reportPackets, recovery, counters }, delivery.reader(rank)),
     )
-    const { rank, out, delivery, incoming } = this
-    const { random } = environment
-    this.#reports = new Reports({ endpoints, rank, out, delivery, incoming, random, isStable, control }, nowMs)
+    if (topology.hasFollowers) out.share = new SharedWindow(out.flow, out.window, windows, packetBytes, rank)
+    this.#feedback = new (topology.hasFollowers ? SectionReports : Reports)(
+      {
+        topology,
+        rank,
+        contacts,
+        out,
+        incoming: this.incoming,
+        delivery,
+        stability: this.#stability,
+        tailProbe: this.#tailProbe,
+        roundTrip: recovery.roundTrip,
+        counters,
+        random: environment.random,
+        received: origin => this.#received(origin),
+        exists: (origin, last) => this.#exists(origin, last),
+        acknowledge: (member, received, consumed) => this.#acknowledge(member, received, consumed),
+        control,
+      },
+      nowMs,
+    )
+    this.slow = new SlowWatch(out, member => member !== rank && this.#feedback.isExact(member), view.slowMs)
   }
 
   get deadlineMs(): number {
-    const statusAtMs = this.#isQuiet ? Number.POSITIVE_INFINITY : this.#reports.statusAtMs
-    // A wedged view requests no reports.
-    const safeAtMs = this.isWedged ? Number.POSITIVE_INFINITY : this.#reports.safe.deadlineMs
-    return Math.min(statusAtMs, this.#tailProbe.deadlineMs, this.recovery.deadlineMs, safeAtMs)
+    const feedbackAtMs = this.#isQuiet ? Number.POSITIVE_INFINITY : this.#feedback.deadlineMs
+    return Math.min(feedbackAtMs, this.#tailProbe.deadlineMs, this.recovery.deadlineMs)
   }
 
   /** Data packets of this view. */
   data(train: Train, nowMs: number): void {
     const { counters } = this.#environment
     const { rank, count, stable } = train
-    const incoming = this.incoming[rank]
-    if (incoming === undefined || incoming === null) {
-      return countDrop(counters, incoming === null ? 'own' : 'rank', count)
-    }
+    if (rank === this.rank) return countDrop(counters, 'own', count)
+    if (rank >= this.topology.size) return countDrop(counters, 'rank', count)
     // No member could resend such a packet, because it fits into no train of this view.
     if (train.longest > this.view.packetBytes) return countDrop(counters, 'malformed', count)
     this.#stability.told(rank, stable)
+    const incoming = this.incoming.open(rank)
+    if (this.#receiving.at(-1) !== incoming) this.#receiving.push(incoming)
     incoming.receive(train, nowMs)
+    this.#feedback.heard(rank)
     if (incoming.isBroken) this.isBroken = true
     if (this.isWedged) return
     incoming.handOver(incoming.window.received, this.delivery)
@@ -152,56 +182,31 @@ export class ViewStreams {
   }
 
   /** A control frame of the reliable multicast. Returns false if it is of another kind. */
-  control(rank: number, { nack, report, announce, beat, suspect }: Control, nowMs: number): boolean {
+  control(rank: number, body: Control, nowMs: number): boolean {
+    const { nack, announce, beat, suspect } = body
     if (announce || beat || suspect) this.contacts.multicast(rank, nowMs)
-    if (nack) {
-      this.#tailProbe.nacked(nowMs)
-      this.contacts.nacked(rank, nack, nowMs)
-      this.recovery.nacked(rank, nack, nowMs)
-    } else if (report) {
-      this.#acknowledge(rank, serial(report.received ?? 0), serial(report.consumed ?? 0))
-      if (report.asks) this.#reports.safe.isStableWanted = true
-    } else if (announce) {
-      this.#exists(rank, serial(announce.last ?? 0), announce.waiting ?? [])
-      if (announce.stable != null) this.#stability.told(rank, serial(announce.stable))
-    } else if (beat) this.#status(rank, beat, nowMs)
-    else return false
+    if (!nack) return this.#feedback.receive(rank, body, nowMs)
+    this.#tailProbe.nacked(nowMs)
+    this.contacts.nacked(rank, nack, nowMs)
+    this.recovery.nacked(rank, nack, nowMs)
     return true
   }
 
-  /** Member `rank` has sent packets up to `last`. Its window is closed and waits for the members of `waiting`. */
-  #exists(rank: number, last: number, waiting: readonly number[]): void {
-    const incoming = this.incoming[rank]
-    if (incoming == null) return
+  /** Member `rank` has sent packets up to `last`. */
+  #exists(rank: number, last: number): void {
+    if (rank === this.rank || (last === BEFORE && this.incoming.of(rank) === undefined)) return
+    const incoming = this.incoming.open(rank)
+    const before = incoming.window.last
     incoming.exists(last)
     if (incoming.isBroken) this.isBroken = true
-    if (waiting.includes(this.rank)) incoming.isReportWanted = true
-  }
-
-  #status(rank: number, status: tutti.Beat.$Properties, nowMs: number): void {
-    const { received, consumed } = status
-    const size = this.view.members.length
-    const { counters } = this.#environment
-    if (received?.length !== size || consumed?.length !== size) return countDrop(counters, 'malformed')
-    // A member that is cut off from a sender learns here which packets exist, and which member can resend them.
-    for (const [origin, last] of received.entries()) {
-      this.#exists(origin, serial(last), [])
-      this.#stability.holds(rank, origin, serial(last))
-    }
-    this.#acknowledge(rank, serial(received[this.rank]), serial(consumed[this.rank]))
-    for (const { rank: to, stamp } of status.echoes ?? []) {
-      if (to === this.rank) this.contacts.echoed(rank, stamp!, nowMs)
-    }
-    // An echo promises not to exclude the member for a while (membership/survivor.ts). A member that may be excluded gets none.
-    const isStuck = this.contacts.isStuck(rank, nowMs)
-    this.#reports.received(rank, isStuck ? { ...status, stamp: 0 } : status, this.recovery.roundTrip, nowMs)
+    if (incoming.window.last !== before) this.#feedback.heard(rank)
   }
 
   /** Ends a turn: sends what was packed, requests what is missing, and resends what was requested. */
   endTurn(nowMs: number): void {
     const { out, delivery } = this
     this.isTurnDue = false
-    for (const incoming of this.incoming) incoming?.turnEnded()
+    while (this.#receiving.length > 0) this.#receiving.pop()!.turnEnded()
     if (!this.isWedged) {
       // A member that consumes its own packets may open its own window for the rest of a large message. If it is alone, no
       // report would do that later.
@@ -209,7 +214,7 @@ export class ViewStreams {
         this.#seal()
         delivery.drain(this.isTotalHeld)
         last = out.window.last
-        this.#acknowledge(this.rank, last, delivery.readers[this.rank].consumed)
+        this.#acknowledge(this.rank, last, delivery.reader(this.rank).consumed)
       }
       if (out.window.last !== this.#probed) {
         this.#probed = out.window.last
@@ -219,16 +224,17 @@ export class ViewStreams {
     this.recovery.due(nowMs)
     if (this.#tailProbe.due(nowMs)) {
       if (out.received.min === out.window.last && !out.isHeld) this.#tailProbe.stop()
-      else this.#probeTail()
+      else this.#feedback.probeTail(nowMs)
     }
-    if (!this.#isQuiet) this.#report(nowMs)
+    if (!this.#isQuiet) this.#feedback.endTurn(nowMs)
   }
 
   /** Sends one train with the packed messages, the order runs of the sequencer, and the status if one is due soon. */
   #seal(): void {
     const { out } = this
     const { sequencer } = this.delivery
-    const hasStatus = !this.#isQuiet && this.#reports.mayPiggyback(out.trainPackets)
+    const status = this.#isQuiet ? null : this.#feedback.piggybackFor(out.trainPackets)
+    const hasStatus = status !== null
     out.seal(hasStatus || sequencer.hasNews || (this.rank === 0 && out.isOrdered))
     while (sequencer.hasNews && out.hasRoomForRuns) {
       const { ranks, lasts, isSafe } = sequencer.take(out.runsMax)
@@ -239,15 +245,23 @@ export class ViewStreams {
       const { groupTag } = this.#environment
       const { tag: viewTag, packetBytes } = this.view
       const frame = { groupTag, viewTag, rank: this.rank, packetBytes }
-      for (const packet of encodeControl(this.#reports.piggyback(), frame)) out.piggyback(packet)
+      for (const packet of encodeControl(status(), frame)) out.piggyback(packet)
     }
     out.emit()
   }
 
   /** See ClosableStreams. */
   get hasMessages(): boolean {
-    if (this.view.hasMessages || this.index > 0) return true
-    return this.incoming.some(each => (each?.window.received ?? this.out.window.last) !== plus(FIRST_SEQ, -1))
+    if (this.view.hasMessages || this.index > 0 || this.out.window.last !== BEFORE) return true
+    return this.incoming.all.some(({ window }) => window.received !== BEFORE)
+  }
+
+  stableOf(rank: number): number {
+    return this.#stability.of(rank)
+  }
+
+  unreachable(nowMs: number): readonly number[] {
+    return this.#feedback.unreachable(nowMs)
   }
 
   wedge(): number[] {
@@ -255,17 +269,17 @@ export class ViewStreams {
       this.out.wedge()
       this.isWedged = true
     }
-    return this.incoming.map(incoming => incoming?.window.received ?? this.out.window.last)
+    return this.view.members.map((_, rank) => this.#received(rank))
   }
 
   /** Requests the packets that are missing up to the cut. */
   fill(cut: readonly number[]): void {
-    for (const rank of this.incoming.keys()) this.#exists(rank, cut[rank], [])
+    for (const [rank, last] of cut.entries()) this.#exists(rank, last)
   }
 
   /** Whether this member holds every packet up to the cut. */
   isFilled(cut: readonly number[]): boolean {
-    return this.incoming.every((each, rank) => each === null || distance(each.window.received, cut[rank]) >= 0)
+    return cut.every((last, rank) => rank === this.rank || distance(this.#received(rank), last) >= 0)
   }
 
   /**
@@ -273,10 +287,8 @@ export class ViewStreams {
    * and delivers nothing, if this member has already delivered more: the others did not wait for its promise.
    */
   close(cut: readonly number[]): boolean {
-    if (this.delivery.readers.some(({ upTo }, rank) => distance(upTo, cut[rank]) > 0)) return false
-    for (const [rank, incoming] of this.incoming.entries()) {
-      incoming?.handOver(cut[rank], this.delivery)
-    }
+    if (this.delivery.isBeyond(cut)) return false
+    for (const incoming of this.incoming.all) incoming.handOver(cut[incoming.rank], this.delivery)
     this.delivery.close()
     this.isOver = true
     return true
@@ -289,7 +301,7 @@ export class ViewStreams {
 
   /** The application has read the messages that end in packet `seq` of `rank`. */
   consume(rank: number, seq: number): void {
-    this.delivery.readers[rank].consume(seq)
+    this.delivery.reader(rank).consume(seq)
   }
 
   get progress(): Progress {
@@ -311,8 +323,8 @@ export class ViewStreams {
 
   /** A message of `rank` was assembled from several packets. */
   #assembled(rank: number): void {
-    const incoming = this.incoming[rank]
-    if (incoming === null || !incoming.wasRepaired) return
+    const incoming = this.incoming.of(rank)
+    if (!incoming?.wasRepaired) return
     incoming.wasRepaired = false
     this.#environment.counters.fragmentsRepaired++
   }
@@ -324,26 +336,10 @@ export class ViewStreams {
   }
 
   #windowOf(rank: number): ReceiveWindow | SendWindow {
-    return this.incoming[rank]?.window ?? this.out.window
+    return rank === this.rank ? this.out.window : this.incoming.open(rank).window
   }
 
-  #report(nowMs: number): void {
-    const { out } = this
-    const reports = this.#reports
-    if (!this.isWedged) {
-      reports.report(nowMs)
-      if (!reports.areToAll && reports.safe.isStableDue(out.received.min, out.lastSafe)) this.#probeTail()
-    }
-    if (!reports.isStatusDue(nowMs)) return
-    // A wedged member sends no reports: its promise must cover every report that another member has used (C1). It must not
-    // be silent either, or a joiner would found another group.
-    if (this.isWedged) this.#environment.control(null, this, { announce: { last: out.window.last } })
-    else reports.sendStatus(nowMs)
-  }
-
-  #probeTail(): void {
-    const { window, received, waitingFor } = this.out
-    const announce = { last: window.last, waiting: [...waitingFor], stable: received.min }
-    this.#environment.control(null, this, { announce })
+  #received(rank: number): number {
+    return rank === this.rank ? this.out.window.last : (this.incoming.of(rank)?.window.received ?? BEFORE)
   }
 }

@@ -1,9 +1,12 @@
 /** Converts bytes, as packets contain them, to the hexadecimal text of the public types, and back. */
 
+const HEX = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'))
+
 export function toHex(bytes: Uint8Array): string {
-  let hex = ''
-  for (const byte of bytes) hex += byte.toString(16).padStart(2, '0')
-  return hex
+  // `join` makes one flat string. A view keeps one per member, and `+=` would leave a chain of pieces.
+  const digits: string[] = new Array(bytes.length)
+  for (let i = 0; i < bytes.length; i++) digits[i] = HEX[bytes[i]]
+  return digits.join('')
 }
 
 export function fromHex(hex: string): Uint8Array {

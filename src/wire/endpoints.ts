@@ -5,7 +5,7 @@ export function isSame(a: Endpoint, b: Endpoint): boolean {
   return a.port === b.port && (a.address === b.address || hostOf(a.address) === hostOf(b.address))
 }
 
-const hostOf = (address: string): string => address.split('%', 1)[0]
+const hostOf = (address: string): string => (address.includes('%') ? address.split('%', 1)[0] : address)
 
 /** An endpoint as the key of a map. */
 export const keyOf = ({ address, port }: Endpoint): string => `${address} ${port}`

@@ -12,8 +12,11 @@ export const SHARED_STATE = 1 << 0
 /** Voters confirm durable messages to a subscriber without further requests. */
 export const SYNC_ON_DELIVERY = 1 << 2
 
+/** `votersMax`, and views with followers (topology.ts). */
+export const FOLLOWERS = 1 << 3
+
 /** The features of this release. */
-export const FEATURES = SHARED_STATE | SYNC_ON_DELIVERY
+export const FEATURES = SHARED_STATE | SYNC_ON_DELIVERY | FOLLOWERS
 
 export const hasFeature = ({ features }: { readonly features: number }, feature: number): boolean =>
   (features & feature) === feature

@@ -23,6 +23,8 @@ export const BODY_CHECKED = 1
 export const SAFE = 2
 /** DATA and TELL: the tag of a channel precedes the messages of the packet, which belong to it. */
 export const CHANNEL = 8
+/** DATA, in a view with followers: each member reports once its application has read this packet. */
+export const REPORT_REQUEST = 16
 
 /** Results of `judge`, as an index of DROP_CAUSES. */
 export const OK = 0

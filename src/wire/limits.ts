@@ -4,6 +4,8 @@ export const NAME_BYTES_MAX = 255
 /** A shorter silence is normal between two status messages. */
 export const FAILURE_TIMEOUT_MS_MIN = 400
 export const MEMBERS_MAX = 4096
+/** Fewer voters would not survive the loss of any one of them. */
+export const VOTERS_MAX_MIN = 3
 /** The largest message size that a view can have: 1 GiB. */
 export const MESSAGE_BYTES_MAX = 1_073_741_824
 /** Limits of the kernel for one train: packets, and bytes of a UDP payload. */

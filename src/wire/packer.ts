@@ -116,6 +116,11 @@ export class Packer {
     this.isOpen = true
   }
 
+  /** Adds flags to the header of the open packet. */
+  addFlags(flags: number): void {
+    this.#bytes[this.packetAt + 27] |= flags
+  }
+
   /** Reserves `bytes` at the beginning of the open packet's body, before its messages. Returns their offset. */
   reserve(bytes: number): number {
     const at = this.#at

@@ -1,5 +1,5 @@
 import type { tutti } from './generated/control.js'
-import { MEMBERS_MAX } from './limits.js'
+import { MEMBERS_MAX, VOTERS_MAX_MIN } from './limits.js'
 
 /** A witness votes, but neither founds a group nor leads. A non-voter does none of the three. Ordinary members have no role. */
 export type Role = 'witness' | 'non-voter'
@@ -16,18 +16,24 @@ export interface Profile {
   readonly role?: Role | undefined
   /** Undefined: the member accepts the group's value. */
   readonly quorumMin?: number | undefined
+  /** Likewise. */
+  readonly votersMax?: number | undefined
 }
 
-export function encodeProfile({ features, role, quorumMin }: Profile): tutti.Profile.$Properties {
-  return { features, role: encodeRole(role), quorumMin }
+export function encodeProfile({ features, role, quorumMin, votersMax }: Profile): tutti.Profile.$Properties {
+  return { features, role: encodeRole(role), quorumMin, votersMax }
 }
 
 /** A release that sends no profile has no features. */
 export function decodeProfile(profile: tutti.Profile.$Properties | null | undefined): Profile {
-  const { features, role, quorumMin } = profile ?? {}
+  const { features, role, quorumMin, votersMax } = profile ?? {}
   return {
     features: features ?? 0,
     role: decodeRole(role),
     quorumMin: Math.min(quorumMin ?? 0, MEMBERS_MAX) || undefined,
+    votersMax: decodeVotersMax(votersMax),
   }
 }
+
+export const decodeVotersMax = (votersMax: number | null | undefined): number | undefined =>
+  votersMax ? Math.max(VOTERS_MAX_MIN, Math.min(votersMax, MEMBERS_MAX)) : undefined

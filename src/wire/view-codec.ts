@@ -10,7 +10,7 @@ import {
   TRAIN_BYTES_MAX,
 } from './limits.js'
 import type { Member, View } from './members.js'
-import { decodeRole, encodeRole, type Role } from './profile.js'
+import { decodeRole, decodeVotersMax, encodeRole, type Role } from './profile.js'
 import { serial } from './seqno.js'
 
 /** A member, with the data that others need to send to it. */
@@ -68,6 +68,8 @@ export interface AgreedView extends View, GroupRules {
   readonly features: number
   /** A view with fewer voters grants no lease and confirms no write. */
   readonly quorumMin: number
+  /** Members from this rank on are followers (topology.ts). Undefined: there is no limit. */
+  readonly votersMax?: number | undefined
   /** The lineage is provisional until it has this many members; 0: it is established. */
   readonly expect: number
   /** A message was sent to the group in an earlier view. Known in views with the feature SHARED_STATE. */
@@ -119,7 +121,7 @@ export function identityOf(peer: Peer): tutti.Identity.$Properties {
 /** Returns undefined if the identity is malformed. */
 export function peerOf(identity: tutti.Identity.$Properties | null | undefined): Peer | undefined {
   const { name, incarnation, address, port, receiveBufferBytes, voter, packetBytes, state, provider } = identity ?? {}
-  if (!name || utf8.encode(name).length > NAME_BYTES_MAX || incarnation?.length !== 8) return undefined
+  if (!name || isTooLong(name) || incarnation?.length !== 8) return undefined
   if (!address || !port || port > 0xffff || !isPacketSize(packetBytes)) return undefined
   return {
     name,
@@ -134,6 +136,10 @@ export function peerOf(identity: tutti.Identity.$Properties | null | undefined):
     role: decodeRole(identity?.role),
   }
 }
+
+/** A UTF-16 unit takes at most three bytes, so most names need not be encoded. */
+const isTooLong = (name: string): boolean =>
+  3 * name.length > NAME_BYTES_MAX && utf8.encode(name).length > NAME_BYTES_MAX
 
 const isPacketSize = (bytes: number | null | undefined): bytes is number =>
   bytes != null && bytes >= PACKET_BYTES_MIN && bytes <= TRAIN_BYTES_MAX
@@ -159,6 +165,7 @@ export function encodeView(view: AgreedView): tutti.View.$Properties {
     replaced: view.replaced.map(encodeView),
     features: view.features || undefined,
     quorumMin: view.quorumMin > 1 ? view.quorumMin : undefined,
+    votersMax: view.votersMax,
     expect: view.expect || undefined,
     hasMessages: view.hasMessages,
   }
@@ -202,6 +209,7 @@ export function decodeView(view: tutti.View.$Properties | null | undefined, dept
     packetBytes,
     features: view?.features ?? 0,
     quorumMin: view?.quorumMin || 1,
+    votersMax: decodeVotersMax(view?.votersMax),
     expect: view?.expect ?? 0,
     hasMessages: view?.hasMessages || undefined,
   }

@@ -65,7 +65,7 @@ class Bench {
         slabOf: seq => this.#packets.get(rank * 2 ** 32 + seq)!,
         offsetOf: () => 0,
       }),
-      isStable: (rank, seq) => distance(this.delivery.readers[rank].upTo, seq) >= 0,
+      isStable: (rank, seq) => distance(this.delivery.reader(rank).upTo, seq) >= 0,
       assembled: () => {},
     })
     for (; this.#at < MILESTONES; this.#at++) {

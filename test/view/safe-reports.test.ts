@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { SafeReports } from '../../src/view/reports.js'
+import { SafeReports } from '../../src/view/safe-reports.js'
 import { plus } from '../../src/wire/seqno.js'
 
 const BEFORE = -17

@@ -274,6 +274,17 @@ function controls(): GoldenControl[] {
       },
       outsider,
     ),
+    control('a report to the head of a section', {
+      tally: { origins: [0, 900], received: [12, 4_294_967_295], consumed: [11, 4_294_967_290], urgent: true },
+    }),
+    control('the report of a section', { report: { received: 12, consumed: 11, section: true } }),
+    control('a tail probe that asks two sections', { announce: { last: 12, stable: 3, sections: [0, 31] } }),
+    control('a status in a view with followers', {
+      beat: { stamp: 1234.5, received: [12], origins: [900], stable: [3], roundTrip: 1.5 },
+    }),
+    control('a follower asks for a lease', { renew: { stamp: 1234.5 } }),
+    control('the lease', { lease: { stamp: 1234.5, ms: 612.25 } }),
+    control('promise, in a view with followers', { promise: { ballot, received: [12], origins: [900] } }),
     control('a wish to leave', { wish: { leave: true } }),
     control('a wish to vote', { wish: { ready: true } }),
     control('prepare', { prepare: { ballot, accused: [0], heard: [1, 2] } }),

@@ -1,4 +1,5 @@
 import { nameOf, type WorkloadResult } from '../../harness/throughput.js'
+import type { ScalePoint } from '../../scale/experiment.js'
 import { PROGRAM_NAMES, type ProgramResult } from '../../workloads/api-styles.js'
 import type { LatencyResult } from '../../workloads/latency.js'
 import type { LossResult } from '../../workloads/loss.js'
@@ -6,6 +7,7 @@ import type { BenchOutput } from '../report.js'
 import { drawLatency } from './latency-panel.js'
 import { drawLoss, type LossSeries } from './loss-panel.js'
 import { escaped, Panel } from './panel.js'
+import { drawScale } from './scale-panels.js'
 import { drawThroughput, type ThroughputGroup } from './throughput-panel.js'
 
 /** Data of the picture. It has a panel for each field that is present. */
@@ -15,6 +17,7 @@ export interface PictureData {
   readonly throughput?: readonly ThroughputGroup[]
   readonly latency?: LatencyResult
   readonly loss?: { readonly members: number; readonly series: readonly LossSeries[] }
+  readonly scale?: readonly ScalePoint[]
 }
 
 const PANEL_WIDTH = 320
@@ -28,7 +31,7 @@ const TOP = 86
 const BELOW = 120
 
 /** An SVG picture of a run of the benchmarks. */
-export function picture({ title, programs = [], throughput = [], latency, loss }: PictureData): string {
+export function picture({ title, programs = [], throughput = [], latency, loss, scale = [] }: PictureData): string {
   const panels: Panel[] = []
   const next = (name: string) => {
     const left = LEFT + (panels.length % COLUMNS) * COLUMN_WIDTH
@@ -42,6 +45,7 @@ export function picture({ title, programs = [], throughput = [], latency, loss }
     drawThroughput(next(throughput.length > 1 ? 'Throughput by size' : 'Throughput'), throughput)
   if (latency !== undefined) drawLatency(next('Latency in total order'), latency)
   if (loss !== undefined && loss.series.length > 0) drawLoss(next('Goodput under loss'), loss.series, loss.members)
+  if (scale.length > 0) drawScale(next, scale)
   const width = LEFT - 44 + Math.min(panels.length, COLUMNS) * COLUMN_WIDTH
   const rows = Math.max(1, Math.ceil(panels.length / COLUMNS))
   const height = TOP + (rows - 1) * ROW_HEIGHT + PANEL_HEIGHT + BELOW
@@ -54,10 +58,21 @@ ${panels.map(panel => panel.svg).join('\n')}
 }
 
 /** The picture of all results of `tutti bench`. */
-export function reportPicture({ version, machine, members, programs, results, latency, loss }: BenchOutput): string {
+export function reportPicture({
+  version,
+  machine,
+  members,
+  programs,
+  results,
+  latency,
+  loss,
+  scale,
+}: BenchOutput): string {
   const { cpu, cpus, node } = machine
+  const isSimulated = scale !== undefined && programs.length + results.length === 0 && !latency && !loss
   return picture({
-    title: `tutti ${version}, ${members} processes on ${cpus} cores (${cpu}), Node.js ${node}`,
+    title: `tutti ${version}, ${isSimulated ? 'simulated' : `${members} processes on ${cpus} cores (${cpu})`}, Node.js ${node}`,
+    scale,
     programs: programGroups(programs),
     throughput: throughputGroups(results),
     latency,

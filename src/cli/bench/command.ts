@@ -1,23 +1,24 @@
 import { writeFile } from 'node:fs/promises'
 import { cpus } from 'node:os'
 import { Argument, Command, InvalidArgumentError, Option } from 'commander'
-import { type BenchReport, reportPicture } from 'tutti/bench'
+import { type BenchReport, reportPicture, SCALE_SIZES } from 'tutti/bench'
 import { endWithReader } from '../exit.js'
 import { positiveNumber, wholeNumber } from '../member-options.js'
 import { version } from '../version.js'
 import { byzantineTable } from './byzantine.js'
 import { failoverTable } from './failover.js'
 import { type BenchFlags, runWorkloads, WORKLOADS, type Workload } from './run.js'
+import { scaleTable } from './scale.js'
 import { sealingTable } from './sealing.js'
 import { latencyTable, logTable, lossTable, programTable, throughputTable, transactionTable } from './tables.js'
 
 const WORDS =
-  'w0: ordinary programs, w1: throughput, w2: by order, w3: latency, w4: failover and joins, w5: goodput under loss, w6: message logs, w7: transactions, w8: Byzantine mode, w9: closed groups'
+  'w0: ordinary programs, w1: throughput, w2: by order, w3: latency, w4: failover and joins, w5: goodput under loss, w6: message logs, w7: transactions, w8: Byzantine mode, w9: closed groups, scale: large groups'
 
 export function benchCommand(): Command {
   return new Command('bench')
     .description('measure throughput, latency, failover and goodput under loss on this machine')
-    .addArgument(new Argument('[workloads...]', WORDS).choices(WORKLOADS).default(WORKLOADS, 'all'))
+    .addArgument(new Argument('[workloads...]', WORDS).choices([...WORKLOADS, 'scale']).default(WORKLOADS, 'w0 to w9'))
     .option(
       '--sizes <bytes>',
       'message sizes, comma-separated (default: 100,1000 in w0; 100,1000,8000 in w1, w2; 1000 in w6, w9)',
@@ -25,6 +26,8 @@ export function benchCommand(): Command {
     )
     .option('--loss <percents>', 'packet loss in w5, in percent, comma-separated', lossesOf, [0, 1, 5, 10])
     .option('--members <n>', 'number of member processes', membersOf, 4)
+    .option('--groups <sizes>', 'numbers of members in scale, comma-separated', groupsOf, [...SCALE_SIZES])
+    .option('--voters-max <n>', 'the option votersMax in scale', text => within(text, 3, GROUP_MAX), 7)
     .option('--seconds <s>', 'duration of each measurement', positiveNumber, 5)
     .option('--samples <n>', 'number of latencies that w3 measures at each load', atLeastOne, 5000)
     .option('--repetitions <n>', 'number of runs; the result is their median (default: 3; 10 in w4)', atLeastOne)
@@ -33,7 +36,7 @@ export function benchCommand(): Command {
     )
     .option('--no-trains', 'send one packet for each system call in w1 and w2, as on systems without UDP segmentation')
     .option('--json', 'print one JSON object')
-    .option('--svg <file>', 'draw the results of w0, w1 or w2, w3 and w5')
+    .option('--svg <file>', 'draw the results of w0, w1 or w2, w3, w5 and scale')
     .addHelpText(
       'after',
       `
@@ -69,11 +72,16 @@ W8: the Byzantine mode with 1,000 bytes, compared with total order; with a
     primary is killed. --members is rounded down to 4, 7, 10 ...
 W9: FIFO order with a secret, compared with an open group; with koffi and
     without it.
+scale: the real engine in the simulator, with votersMax and, up to 100 members,
+    without it: the start of all members at once, idle traffic, the reports and
+    the goodput of one sender, and the view change after a silent failure. A
+    thousand members take minutes and about 3 GB of memory.
 
 Examples:
   tutti bench w0 --sizes 1000 --seconds 1 --repetitions 1
   tutti bench w2 w3 --json > results.json
   tutti bench w4 --members 8
+  tutti bench scale --groups 10,30,100 --svg scale.svg
   sudo tutti bench w5 --loss 0,5
   sudo tutti bench --svg results.svg`,
     )
@@ -100,6 +108,7 @@ function tablesOf({
   transactions,
   byzantine,
   sealing,
+  scale,
 }: BenchReport): string[] {
   const tables: string[] = []
   if (programs.length > 0) tables.push(programTable(programs))
@@ -111,6 +120,7 @@ function tablesOf({
   if (transactions !== undefined) tables.push(transactionTable(transactions))
   if (byzantine !== undefined) tables.push(byzantineTable(byzantine))
   if (sealing !== undefined) tables.push(sealingTable(sealing))
+  if (scale !== undefined) tables.push(scaleTable(scale))
   return tables
 }
 
@@ -137,10 +147,18 @@ function lossesOf(text: string): number[] {
   return percents.sort((a, b) => a - b)
 }
 
-function membersOf(text: string): number {
-  const members = wholeNumber(text)
-  if (members < 2 || members > 32) throw new InvalidArgumentError('It must be a whole number from 2 to 32.')
-  return members
+/** The largest group that fits into the memory of the simulation. */
+const GROUP_MAX = 1_500
+
+const groupsOf = (text: string): number[] =>
+  [...new Set(text.split(',').map(size => within(size.trim(), 3, GROUP_MAX)))].sort((a, b) => a - b)
+
+const membersOf = (text: string): number => within(text, 2, 32)
+
+function within(text: string, min: number, max: number): number {
+  const value = wholeNumber(text)
+  if (value < min || value > max) throw new InvalidArgumentError(`It must be a whole number from ${min} to ${max}.`)
+  return value
 }
 
 function atLeastOne(text: string): number {

@@ -26,14 +26,17 @@ import {
 import { thousands } from '../columns.js'
 import { byzantine } from './byzantine.js'
 import { Progress } from './progress.js'
+import { scale } from './scale.js'
 
 export const WORKLOADS = ['w0', 'w1', 'w2', 'w3', 'w4', 'w5', 'w6', 'w7', 'w8', 'w9'] as const
-export type Workload = (typeof WORKLOADS)[number]
+export type Workload = (typeof WORKLOADS)[number] | 'scale'
 
 export interface BenchFlags {
   readonly sizes?: readonly number[]
   readonly loss: readonly number[]
   readonly members: number
+  readonly groups: readonly number[]
+  readonly votersMax: number
   readonly seconds: number
   readonly samples: number
   readonly repetitions?: number
@@ -81,6 +84,7 @@ export async function runWorkloads(workloads: readonly Workload[], flags: BenchF
   if (workloads.includes('w8'))
     report.byzantine = await byzantine({ repetitions: REPETITIONS, ...flags, warmUpSeconds: warmUpOf(flags) })
   if (workloads.includes('w9')) report.sealing = await sealing(flags)
+  if (workloads.includes('scale')) report.scale = await scale(flags.groups, flags.votersMax)
   return report
 }
 

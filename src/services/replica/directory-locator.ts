@@ -1,4 +1,5 @@
 import type { Member, View } from '../../types.js'
+import { Topology } from '../../wire/topology.js'
 import { builtInMachine, isKept, TABLES } from './built-in.js'
 import type { Copy } from './copy.js'
 import { Directory } from './directory.js'
@@ -42,6 +43,8 @@ export class DirectoryLocator implements Locator {
   #last: Pick<Report, 'lineage' | 'hasStayed' | 'known'> = { lineage: '', hasStayed: false, known: [] }
   /** Incarnations of the members that have had a directory and its tables. */
   #briefed = new Set<string>()
+  /** Incarnations of the members that have had this member's last directory, and have been in each view since. */
+  #informed: ReadonlySet<string> = new Set()
   #isProbing = false
 
   constructor(states: LocalStates, notices: NoticeStream) {
@@ -53,11 +56,14 @@ export class DirectoryLocator implements Locator {
   /** Ends the round, and keeps what it knew. */
   end(hasStayed: boolean): void {
     const { round } = this
-    if (round?.directory !== undefined)
+    if (round?.directory !== undefined) {
       this.#last = { lineage: round.view.lineage, hasStayed: true, known: round.directory.known }
+      this.#informed = new Set(round.reports.keys())
+    }
     if (!hasStayed) {
       this.#last = { ...this.#last, hasStayed }
       this.#briefed.clear()
+      this.#informed = new Set()
     }
     this.round = undefined
   }
@@ -74,7 +80,9 @@ export class DirectoryLocator implements Locator {
 
   /** There is a new view. @param gone  incarnations of the members that have left gracefully or are dead */
   begin(view: View, gone: readonly string[]): void {
-    this.#briefed = new Set(view.members.map(({ incarnation }) => incarnation).filter(each => this.#briefed.has(each)))
+    const present = view.members.map(({ incarnation }) => incarnation)
+    this.#briefed = new Set(present.filter(each => this.#briefed.has(each)))
+    this.#informed = new Set(present.filter(each => this.#informed.has(each)))
     const known = this.#last.known.map(state => ({
       ...state,
       holders: state.holders.filter(({ incarnation }) => !gone.includes(incarnation)),
@@ -95,7 +103,18 @@ export class DirectoryLocator implements Locator {
     round.hasReported = true
     const statuses = this.#states.copies().map(statusOf)
     const isWitness = this.#states.context.options.witness
-    this.#notices.send(['report', round.id, { ...this.#last, process: this.#process, isWitness, statuses }])
+    const known = this.#isRepresented(round)
+      ? this.#last.known.map(state => ({ ...state, holders: [] }))
+      : this.#last.known
+    this.#notices.send(['report', round.id, { ...this.#last, known, process: this.#process, isWitness, statuses }])
+  }
+
+  /** Whether this is a follower, and a member of the core reports the same holders. Each list can name every member. */
+  #isRepresented({ view, self }: Round): boolean {
+    const core = view.members
+      .slice(0, new Topology(this.#states.position.view).coreSize)
+      .map(({ incarnation }) => incarnation)
+    return !core.includes(self) && core.some(each => this.#informed.has(each))
   }
 
   /** A notice of the current round. */

@@ -1,13 +1,13 @@
 import { pino } from 'pino'
 import { checkers, type Violation } from '../checkers/index.js'
 import { SeededRandom } from '../random.js'
+import { namesOf } from '../schedule.js'
 import { Simulation } from '../simulation.js'
 import { traceText } from '../trace.js'
 import type { Verdict, Workload } from '../workload.js'
 import { checkRecovery, RECOVERY_CHECKERS } from './checkers.js'
 import { Host, type Program } from './host.js'
 
-const NAMES = ['a', 'b', 'c', 'd', 'e']
 const SIZES = [2, 2, 3, 3, 3, 3, 4, 5]
 const STEPS = [3, 5, 8, 14]
 /** A member that was excluded several times waits for up to 30 s. */
@@ -16,10 +16,12 @@ const SETTLE_MS = 35_000
 /**
  * Members with logs send messages while they are killed, lose their power and their network, leave, and restart. Their disks fail, stall, or have no room. In some
  * seeds they also write checkpoints, or change a replicated map.
+ *
+ * With `votersMax`, there are one to four more hosts than that.
  */
-export function recoveryWorkload(): Workload {
+export function recoveryWorkload({ votersMax }: { readonly votersMax?: number | undefined } = {}): Workload {
   const guarantees = [...Object.keys(RECOVERY_CHECKERS), 'no-errors', ...checkers.map(({ name }) => name)]
-  return { guarantees, run: seed => new RecoveryRun(seed).play() }
+  return { guarantees, run: seed => new RecoveryRun(seed, votersMax).play() }
 }
 
 class RecoveryRun {
@@ -37,7 +39,7 @@ class RecoveryRun {
   readonly #written: string[] = []
   #count = 0
 
-  constructor(seed: number) {
+  constructor(seed: number, votersMax: number | undefined) {
     const random = new SeededRandom(seed)
     const isSlow = seed % 2 === 0
     const sim = new Simulation({ seed, packetBytes: 512, ...(isSlow ? { bytesPerMs: 100 } : {}) })
@@ -47,6 +49,7 @@ class RecoveryRun {
     const options = {
       packetBytes: 512,
       log,
+      votersMax,
       limits: isSlow ? { heldBytesMax: 0 } : {},
       logger: pino({ enabled: false }, { write() {} }),
     }
@@ -54,7 +57,8 @@ class RecoveryRun {
     this.#sim = sim
     this.#isSlow = isSlow
     this.#program = { options, hasState, hasMap, mapDelayMs: () => random.pick([0, 0, 1_000]) }
-    this.#hosts = NAMES.slice(0, random.pick(SIZES)).map(name => new Host(name, sim, this.#program))
+    const size = votersMax ? votersMax + 1 + random.below(4) : random.pick(SIZES)
+    this.#hosts = namesOf(size).map(name => new Host(name, sim, this.#program))
     this.#guest = new Host('guest', sim, { ...this.#program, hasState: false, options: { ...options, log: undefined } })
     // Without messages of the group itself, a checkpoint needs no state of the application.
     this.#hasMessages = !hasMap || hasState || random.chance(0.5)
@@ -206,13 +210,17 @@ class RecoveryRun {
     }
   }
 
-  /** Keeps all hosts running, until they have been voters of one view for half a second. */
+  /** Keeps all hosts running, until they have been in one view with all its votes for half a second. */
   async #gather(): Promise<void> {
     const hosts = this.#hosts
+    const votes = this.#program.options.votersMax ?? hosts.length
     const isReady = ({ process }: Host) =>
       process?.group?.hasQuorum &&
       !process.isLeaving &&
-      process.group.view.members.filter(({ voter }) => voter).length === hosts.length &&
+      process.group.view.members.filter(({ voter }) => voter).length === votes &&
+      hosts.every(({ process: other }) =>
+        process.group!.view.members.some(({ incarnation }) => incarnation === other?.group?.self.incarnation),
+      ) &&
       (process.map !== undefined || !this.#program.hasMap)
     const hasGuestArrived = () => {
       const guest = this.#guest.process?.group

@@ -68,10 +68,12 @@ export class Application {
     return this.#group !== undefined && !this.isStopped && !this.#isLeaving && this.#stage.sim.nowMs >= this.#resumeMs
   }
 
-  /** Whether all hosts vote in this member's view, and no call is pending. */
+  /** Whether this member's view has all hosts and all votes, and no call is pending. */
   get isSettled(): boolean {
     if (!this.isActive || this.#pending > 0 || !this.#group!.hasQuorum) return false
-    return this.#group!.view.members.filter(member => member.voter).length === this.#stage.plan.hosts
+    const { hosts, options } = this.#stage.plan
+    const { members } = this.#group!.view
+    return members.length === hosts && members.filter(member => member.voter).length === (options.votersMax ?? hosts)
   }
 
   get hasQuorum(): boolean {

@@ -1,6 +1,7 @@
 import type { JoinOptions } from '../../runtime/join-options.js'
 import type { SeededRandom } from '../random.js'
 import type { Release } from '../release.js'
+import { namesOf } from '../schedule.js'
 import { type Scope, STATES, type StateName } from './history.js'
 
 export interface StateOptions {
@@ -8,6 +9,8 @@ export interface StateOptions {
   readonly release?: Release | undefined
   /** False: all members keep the older build. Default true. */
   readonly upgrade?: boolean | undefined
+  /** The members' option of that name. There are one to four more hosts than that. Not with `release`. */
+  readonly votersMax?: number | undefined
 }
 
 /** What the application on one host uses. */
@@ -37,14 +40,16 @@ export interface Plan extends Scope {
 
 const SMALL_LIMITS = { messageBytesMax: 4_096, windowBytesMax: 65_536, heldBytesMax: 0 }
 
-export function planOf(random: SeededRandom, { release, upgrade = true }: StateOptions): Plan {
+export function planOf(random: SeededRandom, { release, upgrade = true, votersMax }: StateOptions): Plan {
   const isMixed = release !== undefined && upgrade
-  const hosts = random.pick(isMixed ? [3, 3, 4] : [2, 3, 3, 3, 3, 3, 4, 5])
+  const hosts = votersMax
+    ? votersMax + 1 + random.below(4)
+    : random.pick(isMixed ? [3, 3, 4] : [2, 3, 3, 3, 3, 3, 4, 5])
   const majority = Math.floor(hosts / 2) + 1
   const hasLogs = random.chance(0.3)
   const hasWitness = random.chance(0.3) && hosts > 2 && release === undefined
   const isUniform = random.chance(0.3) || isMixed
-  const members = [...'abcde'.slice(0, hosts)].map((name, i): HostPlan => {
+  const members = namesOf(hosts).map((name, i): HostPlan => {
     const isWitness = hasWitness && i === hosts - 1
     const mayOpen = STATES.filter(() => !isWitness && (isUniform || i === 0 || random.chance(0.7)))
     const opens = mayOpen.filter(() => isUniform || random.chance(0.7))
@@ -53,11 +58,12 @@ export function planOf(random: SeededRandom, { release, upgrade = true }: StateO
   return {
     hosts,
     hasLogs,
-    quorumMin: random.chance(0.4) && release === undefined ? majority : 1,
+    quorumMin: random.chance(0.4) && release === undefined && majority <= (votersMax ?? hosts) ? majority : 1,
     isMixed,
     members,
     options: {
       expect: random.chance(0.7) || isMixed ? majority : 1,
+      ...(votersMax && { votersMax }),
       ...(random.chance(0.25) && !isMixed && { limits: SMALL_LIMITS }),
       ...(hasLogs && { log: { dir: 'log', sync: random.pick(['always', 'interval', 'never'] as const) } }),
     },

@@ -50,6 +50,21 @@ describe.runIf(FULL && hasRelease())('with members of the last release (FULL=1)'
     })
   })
 
+  test('votersMax begins after the last old member, and then keeps old members out', async () => {
+    const cluster = new Cluster(1)
+    await cluster.add('o', {}, old)
+    for (const name of 'abcd') await cluster.add(name, { votersMax: 3 })
+    const voters = () => cluster.groups.d.view.members.filter(({ voter }) => voter).length
+    expect(voters()).toBe(5)
+    await cluster.leave('o')
+    await cluster.sim.run(3_000)
+    expect(voters()).toBe(3)
+    await expect(cluster.sim.until(cluster.start('o', {}, old))).rejects.toMatchObject({
+      code: 'ERR_TUTTI_VERSION',
+      message: expect.stringContaining('votersMax'),
+    })
+  })
+
   test.each([1, 2, 3])('all agree on each view while an old member comes and goes under loss (%i)', async seed => {
     const cluster = new Cluster(seed)
     for (const name of 'abw') await cluster.add(name, { witness: name === 'w' })

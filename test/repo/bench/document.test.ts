@@ -27,7 +27,7 @@ describe('the published figures', () => {
 
   it('differ in the page, the picture and the README once a result differs', () => {
     const changed = [...documents({ ...readResults(), latency })]
-    expect(changed.map(([url, text]) => readFileSync(url, 'utf8') === text)).toEqual([false, false, false])
+    expect(changed.map(([url, text]) => readFileSync(url, 'utf8') === text)).toEqual([false, false, true, false])
   })
 
   it('show median, range, method and failures', () => {

@@ -17,8 +17,8 @@ export const groupMutants = [
   {
     name: 'accepts answers to probes from anybody',
     file: 'src/engine/router.ts',
-    find: 'const isMember = body.alive ? current.contacts.isMember(from) : current.contacts.isFrom(rank, from)',
-    replace: 'const isMember = body.alive ? true : current.contacts.isFrom(rank, from)',
+    find: '(body.alive && contacts.isMember(from))',
+    replace: 'body.alive',
     tests: ['test/protocol/hostile/outsider.test.ts'],
   },
   {
@@ -101,8 +101,8 @@ export const groupMutants = [
   {
     name: 'takes a member for slow from which no report has arrived',
     file: 'src/view/slow-watch.ts',
-    find: 'rank !== this.#self && received.of(rank) !== consumed.of(rank)',
-    replace: 'rank !== this.#self',
+    find: ' && received.of(rank) !== consumed.of(rank)',
+    replace: '',
     tests: ['test/protocol/scenarios/exclusions.test.ts'],
   },
   {

@@ -1,6 +1,7 @@
 import { byzantineMutants } from './byzantine-mutants.mjs'
 import { callMutants } from './call-mutants.mjs'
 import { commitMutants } from './commit-mutants.mjs'
+import { followerMutants } from './follower-mutants.mjs'
 import { groupMutants } from './group-mutants.mjs'
 import { logMutants } from './log-mutants.mjs'
 import { orderMutants } from './order-mutants.mjs'
@@ -15,6 +16,7 @@ import { viewMutants } from './view-mutants.mjs'
 export const mutants = [
   ...byzantineMutants,
   ...viewMutants,
+  ...followerMutants,
   ...groupMutants,
   ...orderMutants,
   ...logMutants,
@@ -81,8 +83,8 @@ export const mutants = [
   {
     name: 'installs the next view though packets of this one are missing',
     file: 'src/view/view-streams.ts',
-    find: 'distance(each.window.received, cut[rank]) >= 0',
-    replace: 'distance(each.window.received, cut[rank]) >= -1_000',
+    find: 'distance(this.#received(rank), last) >= 0',
+    replace: 'distance(this.#received(rank), last) >= -1_000',
     tests: ['test/view', 'test/engine', 'test/protocol/scenarios'],
   },
   {
@@ -201,8 +203,8 @@ export const mutants = [
   {
     name: 'finds the sender of a direct message by the tag alone',
     file: 'src/engine/direct-streams.ts',
-    find: '?.find(({ endpoint }) => isSame(endpoint, from))',
-    replace: '?.[from.port * 0]',
+    find: 'known !== undefined && isSame(known.peer.endpoint, from)',
+    replace: 'known !== undefined',
     tests: ['test/engine/tell.test.ts'],
   },
   {
@@ -215,9 +217,9 @@ export const mutants = [
   {
     name: 'delivers its own ordered messages only once a turn, even if it is alone',
     file: 'src/view/view-streams.ts',
-    find: '        delivery.drain(this.isTotalHeld)\n        last = out.window.last\n        this.#acknowledge(this.rank, last, delivery.readers[this.rank].consumed)\n      }\n',
+    find: '        delivery.drain(this.isTotalHeld)\n        last = out.window.last\n        this.#acknowledge(this.rank, last, delivery.reader(this.rank).consumed)\n      }\n',
     replace:
-      '        last = out.window.last\n        this.#acknowledge(this.rank, last, delivery.readers[this.rank].consumed)\n      }\n      delivery.drain(false)\n',
+      '        last = out.window.last\n        this.#acknowledge(this.rank, last, delivery.reader(this.rank).consumed)\n      }\n      delivery.drain(false)\n',
     tests: ['test/group/sending.test.ts'],
   },
   {

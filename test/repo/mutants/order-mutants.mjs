@@ -132,7 +132,7 @@ export const orderMutants = [
   {
     name: 'orders: closes a view as a leaver that has delivered packets beyond the cut',
     file: 'src/view/view-streams.ts',
-    find: 'if (this.delivery.readers.some(({ upTo }, rank) => distance(upTo, cut[rank]) > 0)) return false\n',
+    find: 'if (this.delivery.isBeyond(cut)) return false\n',
     replace: '\n',
     tests: ['test/protocol/scenarios/total.test.ts'],
   },
@@ -215,7 +215,7 @@ export const orderMutants = [
   },
   {
     name: 'orders: never repeats in a large group which of its packets are stable',
-    file: 'src/view/reports.ts',
+    file: 'src/view/safe-reports.ts',
     find: 'if (distance(upTo, this.#sentUpTo) <= 0) return isStableWanted',
     replace: 'if (distance(upTo, this.#sentUpTo) <= 0) return isStableWanted && false',
     tests: ['test/protocol/scenarios/safe.test.ts'],

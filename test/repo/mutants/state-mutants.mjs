@@ -2,9 +2,9 @@
 export const stateMutants = [
   {
     name: 'states: lets a member vote before it has the state',
-    file: 'src/membership/next-view.ts',
-    find: "=> state !== 'awaited' && (hasLog",
-    replace: "=> state !== 'never' && (hasLog",
+    file: 'src/membership/voters.ts',
+    find: "state !== 'awaited' && (hasLog",
+    replace: "state !== 'never' && (hasLog",
     tests: ['test/services/state.test.ts'],
   },
   {

@@ -16,9 +16,9 @@ export const viewMutants = [
   },
   {
     name: 'sends reports after its promise',
-    file: 'src/view/view-streams.ts',
-    find: 'if (!this.isWedged) {\n      reports.report(nowMs)',
-    replace: '{\n      reports.report(nowMs)',
+    file: 'src/view/reports.ts',
+    find: 'if (!out.isWedged) {\n      this.#report(nowMs)',
+    replace: '{\n      this.#report(nowMs)',
     tests: [
       'test/protocol/scenarios/decision.test.ts',
       'test/protocol/scenarios/members.test.ts',
@@ -82,8 +82,8 @@ export const viewMutants = [
   {
     name: 'delivers packets beyond the cut',
     file: 'src/view/view-streams.ts',
-    find: 'incoming?.handOver(cut[rank], this.delivery)',
-    replace: 'incoming?.handOver(incoming.window.received, this.delivery)',
+    find: 'incoming.handOver(cut[incoming.rank], this.delivery)',
+    replace: 'incoming.handOver(incoming.window.received, this.delivery)',
     tests: ['test/protocol/scenarios/decision.test.ts'],
   },
   {
@@ -103,8 +103,8 @@ export const viewMutants = [
   {
     name: 'sets the cut to the fewest packets that a member holds',
     file: 'src/membership/view-agreement.ts',
-    find: '.reduce(later))',
-    replace: '.reduce((a, b) => (later(a, b) === a ? b : a)))',
+    find: 'later(cut[rank], received[rank])',
+    replace: 'later(cut[rank], received[rank]) === cut[rank] ? received[rank] : cut[rank]',
     tests: [
       'test/protocol/scenarios/decision.test.ts',
       'test/protocol/scenarios/members.test.ts',
@@ -145,7 +145,7 @@ export const viewMutants = [
   {
     name: 'excludes a member that only one other suspects',
     file: 'src/membership/suspicions.ts',
-    find: 'if (reporters >= Math.min(2, staying.length)) continue',
+    find: 'if (reporters >= reportersMin) continue',
     replace: 'if (reporters >= 1) continue',
     tests: [
       'test/protocol/scenarios/decision.test.ts',
@@ -208,8 +208,8 @@ export const viewMutants = [
   {
     name: 'counts an answer to a probe as a sign that multicast arrives',
     file: 'src/membership/failure-detector.ts',
-    find: 'Math.max(this.#signs.multicastAtMs[rank], this.#countedFromMs(rank)) + Math.max(PATH_MS, this.#silenceMsMin)',
-    replace: 'Math.max(this.#signs.multicastAtMs[rank], this.#answeredAtMs[rank], this.#sinceMs) + PATH_MS',
+    find: 'return this.#signs.multicastAtMs[rank]',
+    replace: 'return Math.max(this.#signs.multicastAtMs[rank], this.#answeredAtMs[rank])',
     tests: ['test/protocol/scenarios/lone-link.test.ts'],
   },
   {
@@ -299,8 +299,8 @@ export const viewMutants = [
   {
     name: 'clears crashed members of suspicion after its own pause',
     file: 'src/membership/failure-detector.ts',
-    find: 'return this.#suspects.has(rank) ? NEVER : this.#sinceMs',
-    replace: 'return this.#sinceMs',
+    find: 'return this.#suspects.has(rank) ? NEVER : Math.max(',
+    replace: 'return Math.max(',
     tests: ['test/engine/crash.test.ts'],
   },
   {
@@ -341,8 +341,8 @@ export const viewMutants = [
   {
     name: 'gives every joiner a vote at once',
     file: 'src/membership/next-view.ts',
-    find: 'const votes = 2 * able.filter(({ voter }) => voter).length || members.length',
-    replace: 'const votes = members.length',
+    find: '2 * able.filter(({ voter }) => voter).length || members.length',
+    replace: 'members.length',
     tests: ['test/protocol/scenarios/restarts.test.ts'],
   },
   {
@@ -369,7 +369,7 @@ export const viewMutants = [
   {
     name: 'keeps a member that receives no full-size packets',
     file: 'src/view/stuck-watch.ts',
-    find: 'return nowMs < this.#stuckUntilMs[rank]',
+    find: 'return this.sinceMs(rank, nowMs) !== undefined',
     replace: 'return false',
     tests: ['test/protocol/scenarios/restarts.test.ts'],
   },
@@ -480,7 +480,7 @@ export const viewMutants = [
   },
   {
     name: 'gives a non-voter a vote',
-    file: 'src/membership/next-view.ts',
+    file: 'src/membership/voters.ts',
     find: " && role !== 'non-voter'",
     replace: '',
     tests: ['test/protocol/scenarios/roles.test.ts'],

@@ -1,0 +1,26 @@
+import { runScale, SCALE_SIZES } from '../../../dist/bench/workloads/scale.js'
+
+export default {
+  // The simulation is deterministic.
+  rounds: 1,
+  roundSeconds: 200,
+  settings: { sizes: SCALE_SIZES, votersMax: 7 },
+  smoke: { sizes: [10] },
+  columns: {
+    startMs: 'start, ms',
+    idlePacketsPerSecond: 'idle packets/s',
+    idleKilobytes: 'idle kB/s',
+    reports: 'reports per message',
+    lossless: 'messages/s',
+    lossy: 'at 1 % loss',
+    viewChangeMs: 'new view, ms',
+  },
+  method: () => 'One seed; all times are simulated, so the figures are the same on every machine.',
+  async *round(settings) {
+    for (const { members, votersMax, lossless, lossy, idleBytesPerSecond, ...figures } of await runScale(settings)) {
+      const rates = { lossless: lossless.messagesPerSecond, lossy: lossy.messagesPerSecond }
+      const label = `${members.toLocaleString('en-US')} members, ${votersMax ?? 'all'} vote`
+      yield [label, { ...figures, ...rates, idleKilobytes: idleBytesPerSecond / 1_000, reports: lossless.reports }]
+    }
+  },
+}

@@ -1,0 +1,57 @@
+import type { RoundTrip } from '../multicast/round-trip.js'
+import type { Stability } from '../multicast/stability.js'
+import type { TailProbe } from '../multicast/tail-probe.js'
+import type { Endpoint } from '../types.js'
+import type { Control, ControlBody } from '../wire/control-codec.js'
+import type { Topology } from '../wire/topology.js'
+import type { Contacts } from './contacts.js'
+import type { Counters } from './counters.js'
+import type { OrderedDelivery } from './ordered-delivery.js'
+import type { ReceiveStreams } from './receive-streams.js'
+import type { SendStream } from './send-stream.js'
+
+/**
+ * How the members of a view tell each other which packets they hold and have read. Stability, flow control and safe
+ * delivery rest on it. Members report directly (`Reports`), or in a view with followers through sections (`SectionReports`).
+ */
+export interface Feedback {
+  readonly deadlineMs: number
+  /** Packets of `origin` have arrived, or are known to exist. */
+  heard(origin: number): void
+  /** Packet `seq` of `origin` requests a report. */
+  requested(origin: number, seq: number): void
+  /** A control frame of member `rank`. Returns false if it is of another kind. */
+  receive(rank: number, body: Control, nowMs: number): boolean
+  /** The report that leaves with a train of so many packets, if one is due now or soon. */
+  piggybackFor(packets: number): (() => ControlBody) | null
+  /** Some member is not known to have this one's last packet, or the window is closed. */
+  probeTail(nowMs: number): void
+  /** Sends what is due at the end of a turn. */
+  endTurn(nowMs: number): void
+  /** Whether the numbers of a member in this one's stream are its own, and not the lowest of its section. */
+  isExact(rank: number): boolean
+  /** Ranks of the members that keep this one waiting, and do not answer. */
+  unreachable(nowMs: number): readonly number[]
+}
+
+/** The parts of a view's streams that feedback uses. */
+export interface FeedbackOptions {
+  readonly topology: Topology
+  readonly rank: number
+  readonly contacts: Contacts
+  readonly out: SendStream
+  readonly incoming: ReceiveStreams
+  readonly delivery: OrderedDelivery
+  readonly stability: Stability
+  readonly tailProbe: TailProbe
+  readonly roundTrip: RoundTrip
+  readonly counters: Counters
+  readonly random: () => number
+  /** The last packet of `origin` that this member holds in sequence. */
+  received(origin: number): number
+  /** Member `origin` has sent packets up to `last`. */
+  exists(origin: number, last: number): void
+  /** Member `rank` has received and read this one's stream up to these packets. */
+  acknowledge(rank: number, received: number, consumed: number): void
+  control(to: Endpoint | null, body: ControlBody): void
+}

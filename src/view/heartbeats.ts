@@ -1,0 +1,74 @@
+import { STATUS_MS } from '../multicast/tail-probe.js'
+import type { tutti } from '../wire/generated/control.js'
+import type { FeedbackOptions } from './feedback.js'
+
+/** A measured round trip counts as at most this many times the known one. */
+const OUTLIER = 4
+
+/**
+ * Times the periodic status. Each one has a stamp, which the other members of the core echo in theirs. The echoes measure
+ * round trips, and extend leases.
+ */
+export class Heartbeats {
+  /** When the next one is due. */
+  atMs: number
+  readonly #options: FeedbackOptions
+  /** By rank: the last stamp, and when it arrived. */
+  readonly #stamps: Float64Array
+  readonly #stampedAtMs: Float64Array
+
+  constructor(options: FeedbackOptions, nowMs: number) {
+    this.#options = options
+    this.atMs = nowMs
+    this.#stamps = new Float64Array(options.topology.coreSize)
+    this.#stampedAtMs = new Float64Array(options.topology.coreSize)
+  }
+
+  /** Whether one is due. The next one is due after about STATUS_MS. */
+  isDue(nowMs: number): boolean {
+    if (nowMs < this.atMs) return false
+    this.atMs = nowMs + STATUS_MS * (0.75 + this.#options.random() / 2 ** 33)
+    return true
+  }
+
+  /** Multicasts the status with the fields that `digest` returns. */
+  send(digest: () => tutti.Beat.$Properties, nowMs: number): void {
+    const { out, control } = this.#options
+    // A wedged member sends no reports: its promise must cover every report that another member has used (C1). It must not
+    // be silent either, or a joiner would found another group.
+    if (out.isWedged) control(null, { announce: { last: out.window.last } })
+    else control(null, { beat: { ...digest(), stamp: nowMs, echoes: this.#takeEchoes(nowMs) } })
+  }
+
+  /** A status of another member of the core. */
+  received(rank: number, { stamp, echoes }: tutti.Beat.$Properties, nowMs: number): void {
+    const { contacts } = this.#options
+    // An echo promises not to exclude the member for a while (membership/survivor.ts). A member that may be excluded gets none.
+    if (stamp && !contacts.isStuck(rank, nowMs)) {
+      this.#stamps[rank] = stamp
+      this.#stampedAtMs[rank] = nowMs
+    }
+    for (const echo of echoes ?? []) if (echo.rank === this.#options.rank) this.#returned(rank, echo, nowMs)
+  }
+
+  #returned(rank: number, { stamp, held }: tutti.Echo.$Properties, nowMs: number): void {
+    const { contacts, roundTrip } = this.#options
+    contacts.echoed(rank, stamp!, nowMs)
+    const roundTripMs = nowMs - (stamp ?? 0) - (held ?? 0)
+    // NaN fails both comparisons. A longer time is that of a process that stalled, not of a network.
+    if (!(roundTripMs >= 0 && roundTripMs <= STATUS_MS)) return
+    // Timeouts are a multiple of the group's round trip, so the weight of one outlier is limited. A network that has become slower shows
+    // that more than once.
+    roundTrip.measured(Math.min(roundTripMs, OUTLIER * roundTrip.groupMs))
+  }
+
+  #takeEchoes(nowMs: number): tutti.Echo.$Properties[] {
+    const echoes: tutti.Echo.$Properties[] = []
+    for (let rank = 0; rank < this.#stamps.length; rank++) {
+      if (this.#stampedAtMs[rank] === 0) continue
+      echoes.push({ rank, stamp: this.#stamps[rank], held: nowMs - this.#stampedAtMs[rank] })
+      this.#stampedAtMs[rank] = 0
+    }
+    return echoes
+  }
+}

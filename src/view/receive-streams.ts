@@ -1,0 +1,31 @@
+import type { ReceiveStream } from './receive-stream.js'
+
+/** The streams of the other members of a view. Each is created on first use, because in a large view most members send nothing. */
+export class ReceiveStreams {
+  /** Those that exist, in the order of their ranks. */
+  readonly all: ReceiveStream[] = []
+  readonly #byRank: (ReceiveStream | undefined)[]
+  readonly #create: (rank: number) => ReceiveStream
+
+  constructor(members: number, create: (rank: number) => ReceiveStream) {
+    this.#byRank = new Array(members).fill(undefined)
+    this.#create = create
+  }
+
+  /** Undefined: no packet of that member is known, or it is this member. */
+  of(rank: number): ReceiveStream | undefined {
+    return this.#byRank[rank]
+  }
+
+  /** @param rank  of another member */
+  open(rank: number): ReceiveStream {
+    return this.#byRank[rank] ?? this.#add(rank)
+  }
+
+  #add(rank: number): ReceiveStream {
+    const stream = this.#create(rank)
+    this.#byRank[rank] = stream
+    this.all.splice(this.all.findLastIndex(each => each.rank < rank) + 1, 0, stream)
+    return stream
+  }
+}

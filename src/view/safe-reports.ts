@@ -1,0 +1,59 @@
+import { STATUS_MS } from '../multicast/tail-probe.js'
+import { distance, earlier } from '../wire/seqno.js'
+
+/** How long a member waits for the reports of others on a safe message before it requests them. The time doubles with each request. */
+const REQUEST_MS_MIN = 4
+
+/**
+ * Decides when to report for safe messages, which are delivered once all members hold them: at the end of the turn in which one arrived,
+ * when another member requests it, and again while a message waits here, because a report may have been lost.
+ */
+export class SafeReports {
+  deadlineMs = Number.POSITIVE_INFINITY
+  /** Another member requests a report of this one. */
+  isRequested = false
+  /** The next report requests those of the others. */
+  asks = false
+  /** Another member requests the number up to which all members hold this one's stream. */
+  isStableWanted = false
+  #intervalMs = REQUEST_MS_MIN
+  #sentUpTo: number
+
+  constructor(before: number) {
+    this.#sentUpTo = before
+  }
+
+  /** Whether to report now. @param hasNews  a safe message has arrived  @param isWaiting  a safe message waits here */
+  due(hasNews: boolean, isWaiting: boolean, nowMs: number): boolean {
+    const { isRequested } = this
+    this.isRequested = false
+    this.asks = false
+    if (!isWaiting) {
+      this.deadlineMs = Number.POSITIVE_INFINITY
+      return hasNews || isRequested
+    }
+    if (hasNews || this.deadlineMs === Number.POSITIVE_INFINITY) {
+      this.#intervalMs = REQUEST_MS_MIN
+      this.deadlineMs = nowMs + this.#intervalMs
+      return hasNews || isRequested
+    }
+    if (nowMs < this.deadlineMs) return isRequested
+    this.asks = true
+    this.#intervalMs = Math.min(2 * this.#intervalMs, STATUS_MS)
+    this.deadlineMs = nowMs + this.#intervalMs
+    return true
+  }
+
+  /**
+   * Whether to send the number up to which all members hold this one's stream. Up to packet `lastSafe` it is sent whenever it has risen.
+   * Beyond that it is sent on request: a safe message of another sender may depend on those packets.
+   */
+  isStableDue(stable: number, lastSafe: number): boolean {
+    const { isStableWanted } = this
+    this.isStableWanted = false
+    const upTo = earlier(stable, lastSafe)
+    if (distance(upTo, this.#sentUpTo) <= 0) return isStableWanted
+    this.#sentUpTo = upTo
+    return true
+  }
+}

@@ -1,0 +1,109 @@
+import type { tutti } from '../../wire/generated/control.js'
+import { distance } from '../../wire/seqno.js'
+import type { FeedbackOptions } from '../feedback.js'
+
+/** Round trips after which the reports of a section are overdue: data, tally and report make one and a half. */
+const SECTION_ROUND_TRIPS = 3
+/** Time after which the sender bypasses the heads; and the same while nothing waits, and members report once a period. */
+const DIRECT_MS = 100
+const DIRECT_IDLE_MS = 1_000
+/** The most members that one tail probe asks directly. Under overload, all of them would be late for all senders. */
+const DIRECT_MEMBERS_MAX = 64
+/** A member is unreachable if it has answered none of so many direct requests in this time. */
+const UNREACHABLE_REQUESTS = 8
+const UNREACHABLE_MS = 1_500
+
+interface Requests {
+  readonly sinceMs: number
+  count: number
+}
+
+/**
+ * Decides whom a sender asks while its stream makes no progress: first the late sections, then their members one by one.
+ * That bypasses a broken link to a head, and finds the slow member behind a section's minimum.
+ */
+export class OverdueReports {
+  /** Since when the sender has waited without progress; infinite: it does not wait. */
+  sinceMs = Number.POSITIVE_INFINITY
+  readonly #options: FeedbackOptions
+  #received: number
+  #consumed: number
+  #isUrgent = false
+  /** A safe message at another member waits for this stream. */
+  #isAwaited = false
+  /** By rank: direct requests without an answer. */
+  readonly #requests = new Map<number, Requests>()
+  /** By rank: the last packet that a member has reported directly as read. */
+  readonly #exact = new Map<number, number>()
+
+  constructor(options: FeedbackOptions) {
+    this.#options = options
+    this.#received = options.out.received.min
+    this.#consumed = options.out.consumed.min
+  }
+
+  /** A direct report. */
+  answered(rank: number, consumed: number, asks: boolean): void {
+    this.#requests.delete(rank)
+    this.#exact.set(rank, consumed)
+    this.#isAwaited ||= asks
+  }
+
+  isExact(rank: number): boolean {
+    return this.#exact.get(rank) === this.#options.out.consumed.of(rank)
+  }
+
+  /** Notes the progress of the stream. */
+  look(nowMs: number): void {
+    const { out, tailProbe } = this.#options
+    const { window, received, consumed, isHeld, lastSafe } = out
+    const isWaiting = isHeld || received.min !== window.last
+    const hasAdvanced = received.min !== this.#received || consumed.min !== this.#consumed
+    if (hasAdvanced || !isWaiting) this.#isAwaited = false
+    const isUrgent = isHeld || this.#isAwaited || distance(lastSafe, received.min) > 0
+    const begins = hasAdvanced || (isUrgent && !this.#isUrgent) || this.sinceMs === Number.POSITIVE_INFINITY
+    this.#received = received.min
+    this.#consumed = consumed.min
+    this.#isUrgent = isUrgent
+    if (isWaiting && !begins) return
+    this.sinceMs = isWaiting ? nowMs : Number.POSITIVE_INFINITY
+    if (this.#requests.size > 0) this.#requests.clear()
+    // The window can close without a new packet, after the tail probe has ended.
+    if (isHeld) tailProbe.sent(nowMs, true)
+  }
+
+  /** The requests in a tail probe. @param slackMs  extends the times, because many members are sending */
+  requests(nowMs: number, slackMs: number): Pick<tutti.Announce.$Properties, 'sections' | 'waiting'> {
+    const { topology, roundTrip, out } = this.#options
+    const waitedMs = nowMs - this.sinceMs - slackMs
+    if (out.isWedged || waitedMs < (this.#isUrgent ? SECTION_ROUND_TRIPS * roundTrip.groupMs : DIRECT_IDLE_MS))
+      return {}
+    const late = this.#late()
+    const sections = [...new Set(late.map(rank => topology.sectionOf(rank)))]
+    if (waitedMs < DIRECT_MS) return { sections }
+    const waiting = late.slice(0, DIRECT_MEMBERS_MAX)
+    for (const rank of waiting) {
+      if (!this.#requests.has(rank)) this.#requests.set(rank, { sinceMs: nowMs, count: 0 })
+      this.#requests.get(rank)!.count++
+    }
+    return { sections, waiting }
+  }
+
+  unreachable(nowMs: number): number[] {
+    const ranks: number[] = []
+    for (const [rank, { sinceMs, count }] of this.#requests) {
+      if (count >= UNREACHABLE_REQUESTS && nowMs - sinceMs >= UNREACHABLE_MS && this.#isLate(rank)) ranks.push(rank)
+    }
+    return ranks
+  }
+
+  #late(): number[] {
+    return [...this.#options.contacts.endpoints.keys()].filter(rank => this.#isLate(rank))
+  }
+
+  #isLate(rank: number): boolean {
+    const { window, received, consumed, isHeld } = this.#options.out
+    if (rank === this.#options.rank) return false
+    return received.of(rank) !== window.last || (isHeld && consumed.of(rank) === consumed.min)
+  }
+}

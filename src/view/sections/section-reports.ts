@@ -1,0 +1,269 @@
+import { STATUS_MS } from '../../multicast/tail-probe.js'
+import type { Control } from '../../wire/control-codec.js'
+import type { tutti } from '../../wire/generated/control.js'
+import { distance, earlier, serial } from '../../wire/seqno.js'
+import { countDrop } from '../counters.js'
+import type { Feedback, FeedbackOptions } from '../feedback.js'
+import { Heartbeats } from '../heartbeats.js'
+import { SafeReports } from '../safe-reports.js'
+import { OverdueReports } from './overdue-reports.js'
+import { SectionHead } from './section-head.js'
+import { UnstableStreams } from './unstable-streams.js'
+
+/** Each other member that is sending spaces out this one's tail probes by so much, which bounds their rate in the group. */
+const PROBE_SPACING_MS = 0.5
+
+/**
+ * Feedback in a view with followers: docs/internals/large-groups.md.
+ *
+ *      member ── Tally ──▶ head of its section ── Report ──▶ origin ── stable number ──▶ all
+ *
+ * A member reports when a packet or a tail probe requests it, when a safe packet arrives, and once a period while a
+ * stream is unstable.
+ */
+export class SectionReports implements Feedback {
+  readonly #options: FeedbackOptions
+  readonly #heartbeats: Heartbeats
+  readonly #safe: SafeReports
+  readonly #unstable: UnstableStreams
+  readonly #overdue: OverdueReports
+  readonly #isFollower: boolean
+  /** Null unless this member is the head of its section. */
+  readonly #head: SectionHead | null
+  /** Origins with packets that no urgent report has covered. */
+  readonly #fresh = new Set<number>()
+  /** Origins that wait for a report through the head, and for a direct one. */
+  readonly #due = new Set<number>()
+  readonly #dueDirectly = new Set<number>()
+  /** By origin: the unread packets that request a report. */
+  readonly #requests = new Map<number, number[]>()
+  /** The stable number of this member's stream in its last announcement, and the time of that. */
+  #announced: number
+  #announcedAtMs = Number.NEGATIVE_INFINITY
+  #periods = 0
+
+  constructor(options: FeedbackOptions, nowMs: number) {
+    const { topology, rank, out } = options
+    this.#options = options
+    this.#heartbeats = new Heartbeats(options, nowMs)
+    this.#safe = new SafeReports(out.window.last)
+    this.#unstable = new UnstableStreams(options)
+    this.#overdue = new OverdueReports(options)
+    this.#isFollower = topology.isFollower(rank)
+    this.#announced = out.window.last
+    const isHead = topology.headOf(rank) === rank
+    this.#head = isHead ? new SectionHead(topology.firstOf(rank), rank, (...lowest) => this.#forward(...lowest)) : null
+  }
+
+  get deadlineMs(): number {
+    const { atMs } = this.#heartbeats
+    if (this.#isFollower) return this.#unstable.size > 0 ? atMs : Number.POSITIVE_INFINITY
+    return this.#options.out.isWedged ? atMs : Math.min(atMs, this.#safe.deadlineMs)
+  }
+
+  heard(origin: number): void {
+    this.#unstable.add(origin)
+    this.#fresh.add(origin)
+  }
+
+  requested(origin: number, seq: number): void {
+    const { out, rank } = this.#options
+    out.share!.requestedBy(origin)
+    if (origin === rank) return
+    if (!this.#requests.has(origin)) this.#requests.set(origin, [])
+    this.#requests.get(origin)!.push(seq)
+  }
+
+  /** A train goes to all members, and a report does not. */
+  piggybackFor(): null {
+    return null
+  }
+
+  isExact(rank: number): boolean {
+    return this.#overdue.isExact(rank)
+  }
+
+  unreachable(nowMs: number): readonly number[] {
+    return this.#overdue.unreachable(nowMs)
+  }
+
+  receive(rank: number, { tally, report, announce, beat }: Control, nowMs: number): boolean {
+    let isSound = true
+    if (tally) isSound = this.#tallied(rank, tally)
+    else if (report) isSound = this.#reported(rank, report)
+    else if (announce) this.#probed(rank, announce)
+    else if (beat) isSound = this.#status(rank, beat, nowMs)
+    else return false
+    if (!isSound) countDrop(this.#options.counters, 'malformed')
+    return true
+  }
+
+  #tallied(rank: number, { origins, received, consumed, urgent }: tutti.Tally.$Properties): boolean {
+    const { topology, rank: self } = this.#options
+    if (topology.headOf(rank) !== self || !this.#areStreams(origins!, received!, consumed!)) return false
+    if (origins!.includes(rank)) return false
+    for (const [i, origin] of origins!.entries())
+      this.#head!.add(rank, origin, serial(received![i]), serial(consumed![i]), urgent === true)
+    return true
+  }
+
+  #reported(rank: number, report: tutti.Report.$Properties): boolean {
+    const { topology, acknowledge } = this.#options
+    const [received, consumed] = [serial(report.received ?? 0), serial(report.consumed ?? 0)]
+    if (report.section) {
+      if (topology.headOf(rank) !== rank) return false
+      this.#acknowledgeSection(rank, received, consumed)
+    } else {
+      acknowledge(rank, received, consumed)
+      this.#overdue.answered(rank, consumed, report.asks === true)
+      if (report.asks) this.#safe.isStableWanted = true
+    }
+    return true
+  }
+
+  #acknowledgeSection(head: number, received: number, consumed: number): void {
+    const { topology, acknowledge, rank: self } = this.#options
+    for (let rank = topology.firstOf(head); rank <= head; rank++)
+      if (rank !== self) acknowledge(rank, received, consumed)
+  }
+
+  #probed(origin: number, { last, stable, sections, waiting }: tutti.Announce.$Properties): void {
+    const { topology, rank, exists } = this.#options
+    exists(origin, serial(last ?? 0))
+    if (stable != null) this.#unstable.stable(origin, serial(stable))
+    if (waiting?.includes(rank)) this.#dueDirectly.add(origin)
+    if (!sections?.includes(topology.sectionOf(rank))) return
+    this.#due.add(origin)
+    this.#head?.repeat(origin)
+  }
+
+  #status(rank: number, beat: tutti.Beat.$Properties, nowMs: number): boolean {
+    const { origins, received, stable, roundTrip } = beat
+    if (!this.#areStreams(origins!, received!, stable!)) return false
+    if (this.#unstable.merge(origins!, received!, stable!) && this.#isDrained) this.#safe.isStableWanted = true
+    if (this.#options.topology.isFollower(rank)) return true
+    if (!this.#isFollower) this.#heartbeats.received(rank, beat, nowMs)
+    else if (roundTrip! > 0) this.#options.roundTrip.adopt(Math.min(roundTrip!, STATUS_MS))
+    return true
+  }
+
+  /** Whether the lists are parallel, and name members of the view. */
+  #areStreams(origins: readonly number[], ...lists: (readonly number[])[]): boolean {
+    const { size } = this.#options.topology
+    return lists.every(({ length }) => length === origins.length) && origins.every(origin => origin < size)
+  }
+
+  /** Every member holds all packets of this one. */
+  get #isDrained(): boolean {
+    const { received, window } = this.#options.out
+    return received.min === window.last
+  }
+
+  probeTail(nowMs: number): void {
+    this.#overdue.look(nowMs)
+    const spacingMs = PROBE_SPACING_MS * Math.max(0, this.#unstable.size - 1)
+    const { sinceMs } = this.#overdue
+    if (nowMs < Math.max(this.#announcedAtMs, sinceMs <= nowMs ? sinceMs : this.#announcedAtMs) + spacingMs) return
+    this.#announce(this.#overdue.requests(nowMs, spacingMs), nowMs)
+  }
+
+  #announce(requests: tutti.Announce.$Properties, nowMs: number): void {
+    const { out, control } = this.#options
+    this.#announced = out.received.min
+    this.#announcedAtMs = nowMs
+    control(null, { announce: { ...requests, last: out.window.last, stable: this.#announced } })
+  }
+
+  endTurn(nowMs: number): void {
+    const { out, rank } = this.#options
+    if (!this.#isDrained) this.#unstable.add(rank)
+    this.#answerDirectly()
+    if (!out.isWedged) this.#report(nowMs)
+    if (this.#heartbeats.isDue(nowMs)) this.#endPeriod(nowMs)
+    if (out.isWedged) return
+    this.#head?.endTurn()
+    this.#overdue.look(nowMs)
+    const { isStableWanted } = this.#safe
+    this.#safe.isStableWanted = false
+    const isLast = this.#isDrained && this.#announced !== out.received.min
+    if (this.#safe.isStableDue(out.received.min, out.lastSafe) || isLast) this.#announce({}, nowMs)
+    else if (isStableWanted) this.probeTail(nowMs)
+  }
+
+  #report(nowMs: number): void {
+    const { delivery } = this.#options
+    const due = this.#due
+    for (const [origin, packets] of this.#requests) {
+      const { consumed } = delivery.reader(origin)
+      while (packets.length > 0 && distance(consumed, packets[0]) >= 0) {
+        packets.shift()
+        due.add(origin)
+      }
+      if (packets.length === 0) this.#requests.delete(origin)
+    }
+    // A safe message may depend on any packet before it.
+    if (delivery.hasSafeNews) for (const origin of this.#fresh) due.add(origin)
+    this.#safe.due(delivery.hasSafeNews, delivery.isSafeWaiting, nowMs)
+    delivery.hasSafeNews = false
+    // The core asks on behalf of all, and its heartbeats pass the answers on.
+    if (this.#safe.asks && !this.#isFollower) this.#askOrigins()
+    if (due.size === 0) return
+    this.#tally([...due], true)
+    for (const origin of due) this.#fresh.delete(origin)
+    due.clear()
+  }
+
+  #askOrigins(): void {
+    const { incoming, stability, contacts, control } = this.#options
+    for (const origin of this.#unstable.origins) {
+      const stream = incoming.of(origin)
+      if (stream === undefined || stability.isStable(origin, stream.window.received)) continue
+      const report = { received: stream.window.received, consumed: stream.reader.consumed, asks: true }
+      control(contacts.endpoints[origin], { report })
+    }
+  }
+
+  #answerDirectly(): void {
+    if (this.#dueDirectly.size === 0) return
+    const { out, delivery, stability, contacts, control } = this.#options
+    for (const origin of this.#dueDirectly) {
+      // A wedged member reports nothing new (C1), but shows that it is reachable.
+      const received = out.isWedged ? stability.of(origin) : this.#options.received(origin)
+      const consumed = earlier(received, delivery.reader(origin).consumed)
+      control(contacts.endpoints[origin], { report: { received, consumed } })
+    }
+    this.#dueDirectly.clear()
+  }
+
+  #tally(origins: number[], urgent: boolean): void {
+    const { topology, rank, delivery, contacts, control } = this.#options
+    const received = origins.map(this.#options.received)
+    const consumed = origins.map(origin => delivery.reader(origin).consumed)
+    const head = this.#head
+    if (head === null)
+      control(contacts.endpoints[topology.headOf(rank)], { tally: { origins, received, consumed, urgent } })
+    else for (const [i, origin] of origins.entries()) head.add(rank, origin, received[i], consumed[i], urgent)
+  }
+
+  #forward(origin: number, received: number, consumed: number): void {
+    const { rank, contacts, control } = this.#options
+    if (origin === rank) this.#acknowledgeSection(rank, received, consumed)
+    else control(contacts.endpoints[origin], { report: { received, consumed, section: true } })
+  }
+
+  #endPeriod(nowMs: number): void {
+    const { topology, rank, out, roundTrip, contacts, control } = this.#options
+    const unstable = this.#unstable
+    // Streams that have become stable in this period are listed a last time.
+    if (!this.#isFollower) this.#heartbeats.send(() => ({ ...unstable.digest(), roundTrip: roundTrip.groupMs }), nowMs)
+    const unmentioned = unstable.endPeriod()
+    out.share!.endPeriod()
+    if (out.isWedged) return
+    if (this.#isFollower && unmentioned.length > 0)
+      control(contacts.endpoints[(rank + this.#periods++) % topology.coreSize], { beat: unstable.digest(unmentioned) })
+    const { origins } = unstable
+    const others = origins.filter(origin => origin !== rank)
+    if (others.length > 0) this.#tally(others, false)
+    for (const origin of origins) this.#head?.repeat(origin)
+  }
+}

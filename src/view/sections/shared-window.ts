@@ -1,0 +1,79 @@
+import type { FlowControl, WindowShape } from '../../multicast/flow-control.js'
+import type { SendWindow } from '../../multicast/send-window.js'
+import { distance, later, plus } from '../../wire/seqno.js'
+
+/** The window of a sender that begins. Many may begin at once, and none of them knows of the others yet. */
+const INITIAL_PACKETS = 8
+/** A quarter of the window must have room for a packet. */
+const PACKETS_MIN = 4
+
+/**
+ * Divides the receive buffers among the members that are sending, rather than among all members.
+ *
+ * Receivers do not know a sender's window, so the sender requests a report after each quarter of it. The same requests
+ * show who is active. A window begins small, and grows by the bytes that are read, up to its share.
+ */
+export class SharedWindow {
+  readonly #flow: FlowControl
+  readonly #packets: SendWindow
+  readonly #shape: WindowShape
+  readonly #packetBytes: number
+  readonly #self: number
+  /** Ranks of the members that have requested reports in this period, and in the one before. */
+  #active = new Set<number>()
+  #wereActive = new Set<number>()
+  /** The last packet with a request, or the last one that all members have read. */
+  #requested: number
+  #consumedBytes = 0
+
+  constructor(flow: FlowControl, packets: SendWindow, shape: WindowShape, packetBytes: number, self: number) {
+    this.#flow = flow
+    this.#packets = packets
+    this.#shape = shape
+    this.#packetBytes = packetBytes
+    this.#self = self
+    this.#requested = packets.last
+    this.#resize(INITIAL_PACKETS * packetBytes)
+  }
+
+  /** Whether the packet after the last sealed one requests a report. */
+  requestsReport(): boolean {
+    const packets = this.#packets
+    const bytes = packets.sealedBytes - packets.bytesUpTo(this.#requested) + this.#packetBytes
+    const isDue = bytes >= this.#flow.windowBytes / 4 || distance(packets.last, this.#requested) >= packets.capacity / 4
+    if (isDue) this.#requested = plus(packets.last, 1)
+    return isDue
+  }
+
+  /** A packet of member `rank` requests a report. */
+  requestedBy(rank: number): void {
+    if (this.#active.has(rank)) return
+    this.#active.add(rank)
+    this.#resize(this.#flow.windowBytes)
+  }
+
+  /** Every member has read this stream up to packet `seq`. */
+  consumed(seq: number): void {
+    const bytes = this.#packets.bytesUpTo(seq)
+    this.#requested = later(this.#requested, seq)
+    if (this.#isActive) this.#resize(this.#flow.windowBytes + bytes - this.#consumedBytes)
+    this.#consumedBytes = bytes
+  }
+
+  /** A period ends. A sender that has requested nothing for two of them begins again. */
+  endPeriod(): void {
+    if (!this.#isActive) this.#resize(INITIAL_PACKETS * this.#packetBytes)
+    this.#wereActive = this.#active
+    this.#active = new Set()
+  }
+
+  get #isActive(): boolean {
+    return this.#active.has(this.#self) || this.#wereActive.has(this.#self)
+  }
+
+  #resize(bytes: number): void {
+    const { windowBytes, totalBytes } = this.#shape
+    const share = totalBytes / Math.max(1, this.#active.size, this.#wereActive.size)
+    this.#flow.windowBytes = Math.floor(Math.max(PACKETS_MIN * this.#packetBytes, Math.min(bytes, share, windowBytes)))
+  }
+}

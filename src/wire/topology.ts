@@ -1,0 +1,56 @@
+import type { AgreedView } from './view-codec.js'
+
+/**
+ * Who talks to whom in a view: docs/internals/large-groups.md.
+ *
+ *      rank     0  1  2 │ 3  4  5  6  7  8  9 10 11
+ *               core    │ followers
+ *      section  0  0  0  0  1  1  1  1  2  2  2  2
+ *      heads             ▲           ▲           ▲
+ *
+ * The members of the core send heartbeats and watch each other, and only they can have a vote. Followers report through
+ * the head of their section. Without `votersMax`, or with no more members than that, the core is the whole view.
+ */
+export class Topology {
+  readonly size: number
+  readonly coreSize: number
+  /** With the square root of the view's size, a head hears as many members as a sender hears heads. */
+  readonly sectionSize: number
+
+  constructor({
+    members,
+    votersMax,
+  }: { readonly members: ArrayLike<unknown>; readonly votersMax?: number | undefined }) {
+    this.size = members.length
+    this.coreSize = Math.min(this.size, votersMax ?? this.size)
+    this.sectionSize = Math.ceil(Math.sqrt(this.size))
+  }
+
+  get hasFollowers(): boolean {
+    return this.coreSize < this.size
+  }
+
+  isFollower(rank: number): boolean {
+    return rank >= this.coreSize
+  }
+
+  sectionOf(rank: number): number {
+    return Math.floor(rank / this.sectionSize)
+  }
+
+  /** The first rank in the section of `rank`. */
+  firstOf(rank: number): number {
+    return rank - (rank % this.sectionSize)
+  }
+
+  /** The last rank in the section of `rank`. It is not the first, because rank 0 is the sequencer and the coordinator. */
+  headOf(rank: number): number {
+    return Math.min(this.size, this.firstOf(rank) + this.sectionSize) - 1
+  }
+}
+
+/** Whether a member has all that it can get in this group: a vote, or the state and a place behind a full set of voters. */
+export function isEnrolled({ members, votersMax }: AgreedView, rank: number): boolean {
+  const { voter, state } = members[rank]
+  return voter || (votersMax !== undefined && state !== 'awaited' && members[votersMax - 1]?.voter === true)
+}
