@@ -10,7 +10,7 @@ const FILL_MS_MAX = 3_000
  * How a view has ended for this member: it enters the next view, its lineage has ended, it has left gracefully, or the group has excluded it.
  * 'open': packets up to the cut are still missing.
  */
-export type Ending = 'open' | 'next' | 'ended' | 'left' | 'excluded'
+export type CloseResult = 'open' | 'next' | 'ended' | 'left' | 'excluded'
 
 /** Carries out the decision about one view: fetches the packets up to the cut, and delivers them. */
 export class Closing {
@@ -36,7 +36,7 @@ export class Closing {
   }
 
   /** Delivers the view up to the cut if every packet is here. */
-  finish(isLeaving: boolean, nowMs: number): Ending {
+  finish(isLeaving: boolean, nowMs: number): CloseResult {
     const { next, cut } = this.decision
     const isFilled = this.#streams.isFilled(cut)
     // An excluded member needs nothing more of the view.

@@ -29,7 +29,7 @@ const DRAIN_MS_MAX = 1_000
 const PENDING_AFTER_MS = 250
 
 /** This member's time in one lineage, as one incarnation. */
-interface Life {
+interface Enrollment {
   readonly incarnation: string
   readonly ended: AbortController
   view: AgreedView
@@ -51,7 +51,7 @@ export class Calls implements Service, ResponderHost {
   readonly #caller: Caller
   /** By tag. */
   readonly #responders = new Map<number, { readonly responder: Responder; readonly detach: () => void }>()
-  #life: Life | undefined
+  #enrollment: Enrollment | undefined
   #lastId = 0
   #isWatching = false
 
@@ -97,7 +97,7 @@ export class Calls implements Service, ResponderHost {
       throw new TuttiError('ERR_TUTTI_OPTION', 'there is a handler already: abort its signal, or use another channel')
     const responder = new Responder(handler, events, this)
     this.#responders.set(tag, { responder, detach: onAbort(signal, () => this.stopAnswering(tag, aborted(signal!))) })
-    this.#enroll(this.#life)
+    this.#enroll(this.#enrollment)
     return responder.opened.promise
   }
 
@@ -123,9 +123,9 @@ export class Calls implements Service, ResponderHost {
 
   onView(event: ViewEvent): void {
     const { change, agreed: view } = event
-    if (change.stayed.length === 0) this.#endLife()
-    const isFirst = this.#life === undefined
-    this.#life ??= {
+    if (change.stayed.length === 0) this.#endEnrollment()
+    const isFirst = this.#enrollment === undefined
+    this.#enrollment ??= {
       incarnation: this.context.self.incarnation,
       ended: new AbortController(),
       view,
@@ -134,26 +134,26 @@ export class Calls implements Service, ResponderHost {
       announcing: new Map(),
       isEligible: false,
     }
-    this.#life.view = view
-    this.#roster.install(event, this.#life.incarnation)
+    this.#enrollment.view = view
+    this.#roster.install(event, this.#enrollment.incarnation)
     for (const { incarnation } of change.left) this.#caller.lost(incarnation)
-    if (isFirst) this.#enroll(this.#life)
+    if (isFirst) this.#enroll(this.#enrollment)
     this.#caller.pump()
   }
 
   onMessage({ from, data, index }: Message<'message'>): void {
     const { handlers, census, request } = decode(data)
     if (index === undefined || !(handlers || census || request)) return this.#channel.countMalformed()
-    const life = this.#life
-    if (life === undefined) return
-    if (request) return this.#requested(life, from, index, request)
-    const isOwn = from.incarnation === life.incarnation
+    const enrollment = this.#enrollment
+    if (enrollment === undefined) return
+    if (request) return this.#requested(enrollment, from, index, request)
+    const isOwn = from.incarnation === enrollment.incarnation
     if (handlers) {
       this.#roster.set(from.incarnation, handlers.channels)
       if (handlers.number === 1) this.#caller.lost(from.incarnation)
-      if (isOwn) confirm(life, handlers.number)
+      if (isOwn) confirm(enrollment, handlers.number)
       this.#caller.pump()
-    } else if (!isOwn && life.announcing.size === 0) this.#announce()
+    } else if (!isOwn && enrollment.announcing.size === 0) this.#announce()
   }
 
   onTold({ from, data }: Message<'told'>): void {
@@ -175,7 +175,7 @@ export class Calls implements Service, ResponderHost {
   }
 
   abandon(): void {
-    if (this.context.viewTag !== this.#life?.view.tag) this.#endLife()
+    if (this.context.viewTag !== this.#enrollment?.view.tag) this.#endEnrollment()
   }
 
   leave(done: () => void): void {
@@ -183,7 +183,7 @@ export class Calls implements Service, ResponderHost {
     this.#announce()
     const poll = (leftMs: number): void => {
       const isIdle = [...this.#responders.values()].every(({ responder }) => responder.isIdle)
-      if (leftMs <= 0 || (isIdle && !this.#life?.announcing.size)) done()
+      if (leftMs <= 0 || (isIdle && !this.#enrollment?.announcing.size)) done()
       else this.context.driver.after(POLL_MS, () => poll(leftMs - POLL_MS))
     }
     poll(DRAIN_MS_MAX)
@@ -223,7 +223,7 @@ export class Calls implements Service, ResponderHost {
     })
   }
 
-  #requested({ incarnation }: Life, from: Member, index: number, request: RequestPayload): void {
+  #requested({ incarnation }: Enrollment, from: Member, index: number, request: RequestPayload): void {
     const { id, channel: tag } = request
     if (from.incarnation === incarnation) this.#caller.delivered(id, index, this.#roster.electorate(tag))
     if (!this.#roster.answers(incarnation, tag)) return
@@ -233,18 +233,18 @@ export class Calls implements Service, ResponderHost {
   }
 
   /** Announces the handlers as soon as this member has the state. */
-  #enroll(life: Life | undefined): void {
-    if (life === undefined || life !== this.#life || !this.isAnswering) return
-    life.isEligible ||= this.hasState()
-    if (life.isEligible) this.#announce()
-    else this.context.driver.after(POLL_MS, () => this.#enroll(life))
+  #enroll(enrollment: Enrollment | undefined): void {
+    if (enrollment === undefined || enrollment !== this.#enrollment || !this.isAnswering) return
+    enrollment.isEligible ||= this.hasState()
+    if (enrollment.isEligible) this.#announce()
+    else this.context.driver.after(POLL_MS, () => this.#enroll(enrollment))
   }
 
   #announce(): void {
-    const life = this.#life
-    if (life === undefined) return
-    const listed = life.isEligible && !this.context.lifecycle.isLeaving ? [...this.#responders] : []
-    const handlers = { channels: listed.map(([tag]) => tag), number: life.lastList + 1 }
+    const enrollment = this.#enrollment
+    if (enrollment === undefined) return
+    const listed = enrollment.isEligible && !this.context.lifecycle.isLeaving ? [...this.#responders] : []
+    const handlers = { channels: listed.map(([tag]) => tag), number: enrollment.lastList + 1 }
     const bytes = encode({ handlers })
     if (bytes.length > this.#channel.payloadBytesMax && listed.length > 0) {
       const problem = `limits.messageBytesMax is too small to announce ${listed.length} handlers`
@@ -252,39 +252,39 @@ export class Calls implements Service, ResponderHost {
       this.context.reporter.alert(error)
       return this.stopAnswering(handlers.channels.at(-1)!, error)
     }
-    life.announcing.set(
-      ++life.lastList,
+    enrollment.announcing.set(
+      ++enrollment.lastList,
       listed.map(([, { responder }]) => responder),
     )
-    this.#multicast(life, bytes, () => this.#announce())
+    this.#multicast(enrollment, bytes, () => this.#announce())
   }
 
   /** Returns whether this member knows the handlers of all members. If not, it asks for them. */
   #ensureRoster(): boolean {
-    const life = this.#life
-    if (life === undefined) return false
+    const enrollment = this.#enrollment
+    if (enrollment === undefined) return false
     const { unknown } = this.#roster
-    if (unknown.length > 0 && !life.hasAskedCensus) {
-      life.hasAskedCensus = true
-      const census = (): void => this.#multicast(life, encode({ census: {} }), census)
+    if (unknown.length > 0 && !enrollment.hasAskedCensus) {
+      enrollment.hasAskedCensus = true
+      const census = (): void => this.#multicast(enrollment, encode({ census: {} }), census)
       census()
-      if (!hasFeature(life.view, SHARED_STATE)) for (const member of unknown) this.#probe(life, member)
+      if (!hasFeature(enrollment.view, SHARED_STATE)) for (const member of unknown) this.#probe(enrollment, member)
     }
     return unknown.length === 0
   }
 
   /** A member of release 0.1 ignores the census, but gives itself away by having no listener for this request. */
-  #probe(life: Life, member: Member): void {
+  #probe(enrollment: Enrollment, member: Member): void {
     this.#requests.ask(this.#channel.tag, member, '').catch((error: TuttiError) => {
-      if (isDisplaced(error)) return this.#probe(life, member)
+      if (isDisplaced(error)) return this.#probe(enrollment, member)
       // Any other error means that one of the two has left.
-      if (life !== this.#life || error.code !== 'ERR_TUTTI_NO_LISTENER') return
+      if (enrollment !== this.#enrollment || error.code !== 'ERR_TUTTI_NO_LISTENER') return
       this.#roster.set(member.incarnation, [])
       this.#caller.pump()
     })
   }
 
-  #multicast({ ended: { signal } }: Life, bytes: Uint8Array, retry: () => void): void {
+  #multicast({ ended: { signal } }: Enrollment, bytes: Uint8Array, retry: () => void): void {
     this.#channel.multicast(bytes, { safe: true, signal, isControl: true }).catch(error => {
       if (signal.aborted || isGone(error)) return
       if (isDisplaced(error)) retry()
@@ -300,17 +300,17 @@ export class Calls implements Service, ResponderHost {
     return entry !== undefined
   }
 
-  #endLife(): void {
-    const life = this.#life
-    this.#life = undefined
-    life?.ended.abort()
+  #endEnrollment(): void {
+    const enrollment = this.#enrollment
+    this.#enrollment = undefined
+    enrollment?.ended.abort()
     this.#caller.abandon()
     for (const { responder } of this.#responders.values()) responder.abandon()
   }
 }
 
 /** This member's list of handlers with that number is delivered. */
-function confirm({ announcing }: Life, number: number): void {
+function confirm({ announcing }: Enrollment, number: number): void {
   for (const { opened } of announcing.get(number) ?? []) opened.resolve()
   for (const earlier of announcing.keys()) if (earlier <= number) announcing.delete(earlier)
 }

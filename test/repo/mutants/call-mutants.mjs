@@ -31,8 +31,8 @@ export const callMutants = [
   {
     name: 'calls: counts on a replica that lacks the state',
     file: 'src/services/calls/service.ts',
-    find: 'life.isEligible ||= this.hasState()',
-    replace: 'life.isEligible = true',
+    find: 'enrollment.isEligible ||= this.hasState()',
+    replace: 'enrollment.isEligible = true',
     tests: ['test/services/calls.test.ts'],
   },
   {
