@@ -437,11 +437,14 @@ export class Group extends Messenger {
 
   /** Resolves `join` if nothing is missing any longer. */
   #begin(): void {
+    if (this.#lifecycle.hasJoined) return
     // In a group with logs, a member without one never votes.
     const neverVotes = !this.#context.options.voter || (this.#context.engine.isLogged && !this.hasLog)
     const hasRights = this.#isEnrolled || (this.#context.view !== null && neverVotes)
+    // The vote depends on every member's report, which may wait behind messages that only `join` lets the application read.
+    if (!hasRights && this.#replicas.awaitsReports) this.#messaging.readAhead.setAsideAll(this.events)
     const isMissing = this.#transfer.provider !== undefined || !hasRights
-    if (this.#lifecycle.hasJoined || isMissing || this.#headcount < this.#context.options.expect) return
+    if (isMissing || this.#headcount < this.#context.options.expect) return
     this.#lifecycle.joined()
     this.events.begin()
     this.#ready.resolve(this)

@@ -211,6 +211,12 @@ export class EventQueue {
     return unread
   }
 
+  /** The deliveries that wait behind the last one for which `isKnown` holds. For use before the application reads. */
+  after(isKnown: (delivery: Delivery) => boolean): Delivery[] {
+    const last = this.#held.findLastIndex(event => event instanceof Delivery && isKnown(event))
+    return this.#held.slice(last + 1).filter(event => event instanceof Delivery)
+  }
+
   end(): void {
     this.#hasEnded = true
     this.#wake?.()

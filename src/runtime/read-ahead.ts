@@ -142,6 +142,11 @@ export class ReadAhead {
     this.setAside(delivery)
   }
 
+  /** Sets aside the messages that have come for `sequence` since the last call, whatever their size. */
+  setAsideAll(sequence: EventQueue): void {
+    for (const delivery of sequence.after(delivery => this.#ahead.has(delivery))) this.setAside(delivery)
+  }
+
   /** Copies unread messages, and counts them as consumed. Returns their bytes. */
   setAside(delivery: Delivery): number {
     const bytes = delivery.moveOut() + DELIVERY_BYTES

@@ -211,6 +211,11 @@ export class DirectoryLocator implements Locator {
     return (round.directory?.entries.size ?? this.#last.known.length) === 0
   }
 
+  /** Whether a joiner's vote may depend on a report that has not come. A joiner cannot know whether the group has states. */
+  get awaitsReports(): boolean {
+    return this.round !== undefined && this.round.directory === undefined && !this.#states.position.view.logged
+  }
+
   /** Whether a member that wants a state could be left without it if this one left now. */
   get isNeeded(): boolean {
     const { round } = this

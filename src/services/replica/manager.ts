@@ -104,6 +104,10 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     return this.#directory.mayVote(incarnation)
   }
 
+  get awaitsReports(): boolean {
+    return this.#directory.awaitsReports
+  }
+
   /** Whether every state that the application holds is up to date. */
   get isCurrent(): boolean {
     for (const { isUsed, isOpening, copy } of this.#open.values())
