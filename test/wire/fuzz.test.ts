@@ -190,6 +190,7 @@ class Fuzzer {
     return random.pick([
       () => this.bytes(random.below(300)),
       () => this.mutant(),
+      () => resealed(this.near(1, this.body(), { ...old, rank, seq: 1 }).with(2, random.pick([0, 2, 4, 255]))),
       () => this.near(1, this.body(), { ...old, rank: absent, seq: this.number() }),
       () => this.near(1, this.body(), { ...old, rank, seq: (0x20000000 + random.below(0x20000000)) >>> 0 }),
       () => this.near(2, this.body(), { tag: random.next(), rank: absent, seq: this.number(), stable: this.number() }),
