@@ -98,6 +98,7 @@ const BROKEN: [checker: string, title: string, steps: Step[], scope?: Partial<Sc
 const EXCUSED: [Exception, steps: Step[], scope?: Partial<Scope>][] = [
   ['write lost with its last holder', [['a', ...set(1), STOP], ['b', copy('final')]]],
   ['write lost in a merge', [['a', ...set(1)], ['c', ...set(2)], LOSS]],
+  ['write lost in a merge', [['b', ...set(2)], ['a', view('Y')], ['a', ...set(1)], ['a', view('X')], LOSS]],
   ['write lost by acceptLoss', [['a', ...set(1)], ['b', call(3, 'acceptLoss'), done(3), ...set(2)], LOSS]],
   ['second winner in another lineage', [['a', ...add(1)], ['c', ...add(2)]]],
   ['second winner after a loss', [['a', ...add(1), STOP], ['b', ...add(2)]]],

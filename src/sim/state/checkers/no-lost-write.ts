@@ -57,9 +57,10 @@ function excuseOf(
     const lineage = history.lineageAt(change)
     if (change.state !== write.state || change.atMs > atMs || known.includes(change.write)) return false
     if (lineage === history.lineageAt(write.outcome!)) return false
-    // A change that was requested after the holder had arrived is not that of another group.
+    // A change that was requested after the holder had arrived with the write is not that of another group.
     const calledMs = history.calls.get(change.write)!.atMs
-    return history.all('view', holder).findLast(view => view.atMs < calledMs)?.lineage !== lineage
+    const view = history.all('view', holder).findLast(view => view.atMs < calledMs)
+    return view?.lineage !== lineage || view!.atMs < write.atMs
   }
   if (history.all('apply').some(isRival)) return 'write lost in a merge'
   return isLossAccepted(history, write, atMs) ? 'write lost by acceptLoss' : undefined
