@@ -103,7 +103,7 @@ export class ByzantineEngine implements MemberEngine {
     this.#session = randomId(config.random)
     this.#nowMs = this.#statusDueMs = nowMs
     this.#groupTag = groupTagOf(group)
-    this.#writer = new PacketWriter(this.outbox, group, config.packetBytes, config.checkBodies)
+    this.#writer = new PacketWriter(this.outbox, config)
     this.#peers = new Peers(roster, rank, signatures)
     this.#windowBytes = this.#window()
     this.#claimant = new Claimant(this.#session)
@@ -246,6 +246,7 @@ export class ByzantineEngine implements MemberEngine {
     if (heard.peer.mismatch !== undefined) this.#checkDissent()
     if (!heard.isNew) return
     this.#windowBytes = this.#window()
+    this.#writer.fit(this.#peers.packetBytes)
     this.outbox.events.push({ type: 'reach', endpoints: this.#peers.all.flatMap(({ endpoints }) => endpoints) })
     this.#announce()
   }
@@ -412,6 +413,7 @@ export class ByzantineEngine implements MemberEngine {
       convicted: [...this.#convictions.keys()],
       isVoter: this.#agreement.isVoter,
       isStalled: this.#isBusy,
+      packetBytes: this.#config.packetBytes,
     }
     this.#send(null, { status: signStatus(this.self.name, status, signatures) })
     this.#statusSentMs = this.#nowMs

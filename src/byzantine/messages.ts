@@ -60,6 +60,7 @@ const status = struct({
   convicted: list(count),
   isVoter: flag,
   isStalled: flag,
+  packetBytes: count,
 })
 const claim = struct({ sender: count, session: id, number: count, digest, length: count, signature })
 const batch = struct({ height: count, previous: digest, author: count, claims: list(claim) })

@@ -1,6 +1,7 @@
 // Frames travel in CONTROL packets, blocks and checkpoints in DATA packets. Both have the usual header, with a group tag
 // of their own, so that a crash-tolerant group of the same name ignores them.
 import type { Endpoint } from '../types.js'
+import type { EngineConfig } from '../view/environment.js'
 import type { Outbox } from '../view/outbox.js'
 import { hash32 } from '../wire/checksum.js'
 import {
@@ -16,7 +17,7 @@ import {
   stableOf,
   writeHeader,
 } from '../wire/header.js'
-import { CONTROL_BYTES_MAX, TRAIN_BYTES_MAX } from '../wire/limits.js'
+import { CONTROL_BYTES_MAX, controlBytesOf, TRAIN_BYTES_MAX } from '../wire/limits.js'
 import { trainBytes } from '../wire/packer.js'
 import { allocate } from './block.js'
 import { FRAME, type Frame } from './messages.js'
@@ -34,32 +35,44 @@ export const groupTagOf = (group: string): number => hash32(Buffer.from(`tutti:b
 export const tagOf = (digest: string, word: 0 | 1): number =>
   Number.parseInt(digest.slice(8 * word, 8 * word + 8), 16) | 0
 
+const dataBytesOf = (packetBytes: number): number => Math.floor((packetBytes - HEADER_BYTES) / UNIT_BYTES) * UNIT_BYTES
+
+type WriterConfig = Pick<EngineConfig, 'group' | 'packetBytes' | 'overheadBytes' | 'checkBodies'>
+
 export class PacketWriter {
   readonly #outbox: Outbox
   readonly #groupTag: number
-  readonly #frameBytes: number
-  readonly #dataBytes: number
+  readonly #packetBytes: number
+  readonly #controlBytes: number
   readonly #dataFlags: number
   /** Memory for trains. It is used again once the outbox is empty. */
   readonly #trains: Uint8Array[] = []
+  #dataBytes: number
   #train = 0
   #at = 0
 
-  constructor(outbox: Outbox, group: string, packetBytes: number, checkBodies: boolean) {
+  constructor(outbox: Outbox, { group, packetBytes, overheadBytes, checkBodies }: WriterConfig) {
     this.#outbox = outbox
     this.#groupTag = groupTagOf(group)
-    this.#frameBytes = Math.min(packetBytes, CONTROL_BYTES_MAX) - HEADER_BYTES
-    this.#dataBytes = Math.floor((packetBytes - HEADER_BYTES) / UNIT_BYTES) * UNIT_BYTES
+    this.#packetBytes = packetBytes
+    this.#controlBytes = controlBytesOf(packetBytes, overheadBytes)
+    this.#dataBytes = dataBytesOf(packetBytes)
     this.#dataFlags = checkBodies ? BODY_CHECKED : 0
+  }
+
+  /** Makes data packets fit the smallest MTU. They stay as large as control packets, or a faulty member could throttle the group. */
+  fit(packetBytes: number): void {
+    this.#dataBytes = dataBytesOf(Math.min(this.#packetBytes, Math.max(this.#controlBytes, packetBytes)))
   }
 
   /** @param to  null: all members */
   frame(to: Endpoint | null, frame: Frame): void {
     const bytes = FRAME.encode(frame)
-    const count = Math.ceil(bytes.length / this.#frameBytes)
+    const room = this.#controlBytes - HEADER_BYTES
+    const count = Math.ceil(bytes.length / room)
     const id = count === 1 ? 0 : hash32(bytes)
     for (let i = 0; i < count; i++) {
-      const body = bytes.subarray(i * this.#frameBytes, (i + 1) * this.#frameBytes)
+      const body = bytes.subarray(i * room, (i + 1) * room)
       const length = HEADER_BYTES + body.length
       const train = this.#reserve(length)
       const at = this.#at

@@ -95,6 +95,11 @@ export class Peers {
     return [own, ...sizes].sort((a, b) => a - b)[this.#roster.faultsMax]
   }
 
+  /** The largest packet that reaches every member that has been heard. */
+  get packetBytes(): number {
+    return Math.min(...this.all.flatMap(({ status }) => status?.packetBytes ?? []))
+  }
+
   /** Takes a status. Returns 'key' unless its member has signed it, and undefined if it is malformed or replayed from another endpoint. */
   hear(
     signed: SignedStatus,

@@ -1,11 +1,12 @@
 import type { Endpoint } from '../types.js'
+import type { EngineConfig } from '../view/environment.js'
 import type { Outbox } from '../view/outbox.js'
 import { fromHex } from '../wire/bytes.js'
 import { type ControlBody, ControlReader, encodeControl } from '../wire/control-codec.js'
 import { keyOf } from '../wire/endpoints.js'
 import type { tutti } from '../wire/generated/control.js'
 import { CONTROL, groupTagOf, HEADER_BYTES, judge, kindOf, NO_RANK, OK, viewTagOf } from '../wire/header.js'
-import { CONTROL_BYTES_MAX } from '../wire/limits.js'
+import { controlBytesOf } from '../wire/limits.js'
 
 /** A probe is short, and so is every answer to one. */
 const PROBE_BYTES_MAX = 64
@@ -15,6 +16,8 @@ const BEACON_SOURCES_MAX = 64
 
 /** Puts control frames into the outbox, each in as many packets as it needs. */
 export class ControlSender {
+  /** The size of control packets, which reach members with a smaller MTU too. */
+  readonly controlBytes: number
   readonly #groupTag: number
   readonly #packetBytes: number
   readonly #outbox: Outbox
@@ -23,7 +26,8 @@ export class ControlSender {
   /** Length of the last beacon. It counts only if a request answers it, because others may be answered by a beacon. */
   #beaconBytes = 0
 
-  constructor(groupTag: number, packetBytes: number, outbox: Outbox) {
+  constructor(groupTag: number, { packetBytes, overheadBytes }: EngineConfig, outbox: Outbox) {
+    this.controlBytes = controlBytesOf(packetBytes, overheadBytes)
     this.#groupTag = groupTag
     this.#packetBytes = packetBytes
     this.#outbox = outbox
@@ -87,7 +91,7 @@ export class ControlSender {
   #packets(viewTag: number, rank: number, body: ControlBody): Uint8Array[] {
     // These two find out whether full-size packets pass.
     const isFullSize = body.invite != null || body.willing != null
-    const packetBytes = isFullSize ? this.#packetBytes : Math.min(this.#packetBytes, CONTROL_BYTES_MAX)
+    const packetBytes = isFullSize ? this.#packetBytes : this.controlBytes
     return encodeControl(body, { groupTag: this.#groupTag, viewTag, rank, packetBytes })
   }
 }

@@ -85,7 +85,7 @@ export class Engine {
     const { counters, outbox, self } = this
     const environment = environmentOf(config, counters, outbox)
     const { groupTag } = environment
-    const sender = new ControlSender(groupTag, packetBytes, outbox)
+    const sender = new ControlSender(groupTag, config, outbox)
     this.#sender = sender
     const control = (to: Endpoint, tag: number, body: ControlBody) => sender.send(to, tag, NO_RANK, body)
     this.#direct = new DirectStreams({ ...environment, self, control })

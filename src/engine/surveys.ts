@@ -42,13 +42,13 @@ export class Surveys {
 
   /** Requests the reports of all other members. */
   begin(): void {
-    this.#sender.send(null, 0, NO_RANK, this.#surveyor.request(this.#engine.self.packetBytes))
+    this.#sender.send(null, 0, NO_RANK, this.#surveyor.request(this.#sender.controlBytes))
   }
 
   /** A request arrived in a packet of `bytes`. */
   answer({ nonce }: tutti.Survey.$Properties, bytes: number, from: Endpoint, nowMs: number): void {
     if (!this.#isDue(from, nowMs)) return
-    const bytesMax = Math.min(bytes, this.#engine.self.packetBytes)
+    const bytesMax = Math.min(bytes, this.#sender.controlBytes)
     this.#sender.reply(from, bytesMax, encodeReport(this.report(nowMs), nonce ?? 0, bytesMax))
   }
 

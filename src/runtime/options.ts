@@ -172,11 +172,13 @@ export function engineConfigOf(
 ): EngineConfig {
   const { group, name, payloadChecksum, messageBytesMax, windowBytesMax } = options
   const { endpoint, receiveBufferBytes } = network
+  const overheadBytes = options.keyring ? SEAL_BYTES : 0
   return {
     group,
     name,
     endpoint,
-    packetBytes: Math.min(options.packetBytes, network.packetBytes) - (options.keyring ? SEAL_BYTES : 0),
+    packetBytes: Math.min(options.packetBytes, network.packetBytes) - overheadBytes,
+    overheadBytes,
     receiveBufferBytes,
     checkBodies: payloadChecksum,
     messageBytesMax,

@@ -18,6 +18,8 @@ export interface EngineConfig {
   readonly name: string
   readonly endpoint: Endpoint
   readonly packetBytes: number
+  /** What the network adds to each packet. Default: 0. */
+  readonly overheadBytes?: number
   readonly receiveBufferBytes: number
   readonly checkBodies: boolean
   readonly messageBytesMax: number

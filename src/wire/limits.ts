@@ -19,5 +19,8 @@ export const NACK_RANGES_MAX = 256
  * admits it, whatever the packet size of the group.
  */
 export const CONTROL_BYTES_MAX = 1_232
+/** The size of a member's control packets. @param overheadBytes  what the network adds to each packet, such as a seal */
+export const controlBytesOf = (packetBytes: number, overheadBytes = 0): number =>
+  Math.min(packetBytes, CONTROL_BYTES_MAX - overheadBytes)
 /** Fragments of one control message: enough for a view of MEMBERS_MAX members. */
 export const CONTROL_FRAGMENTS_MAX = 1_280

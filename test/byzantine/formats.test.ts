@@ -9,6 +9,7 @@ import { FrameReader, PacketWriter } from '../../src/byzantine/packets.js'
 import { digestOf, MEMBERS_MAX } from '../../src/byzantine/roster.js'
 import { openSignatures } from '../../src/node/signatures.js'
 import { Outbox } from '../../src/view/outbox.js'
+import { lengthOf } from '../../src/wire/header.js'
 import { byTier } from '../tier.js'
 import { batchOf, Council } from './council.js'
 import { World } from './world.js'
@@ -90,9 +91,17 @@ describe('wire format', () => {
     const lock = council.certified(Array(21).fill(1), 1, { ...batchOf(0), claims: Array(MEMBERS_MAX).fill(claim) })
     const proposal = council.proposal(2, lock.batch, Array(21).fill(council.change(1, 2)), lock)
     const [outbox, reader] = [new Outbox(), new FrameReader()]
-    new PacketWriter(outbox, 'g', 512, false).frame(null, { proposal })
+    new PacketWriter(outbox, { group: 'g', packetBytes: 512, checkBodies: false }).frame(null, { proposal })
     const frames = outbox.offsets.toReversed().map(at => reader.read(outbox.bytes[0], at))
     expect(frames.at(-1)?.proposal?.batch.claims).toHaveLength(MEMBERS_MAX)
+  })
+
+  test('a member that asks for tiny packets gets ones of the control size', () => {
+    const outbox = new Outbox()
+    const writer = new PacketWriter(outbox, { group: 'g', packetBytes: 1_400, checkBodies: false })
+    writer.fit(1)
+    writer.data(null, 'f'.repeat(64), new Uint8Array(5_000), 0, 5_000)
+    expect(lengthOf(outbox.bytes[0], 0)).toBe(1_184)
   })
 
   test('a member that garbles its frames stops nobody', async () => {

@@ -25,6 +25,16 @@ describe('order', () => {
     expect(world.sim.check()).toEqual([])
   })
 
+  test('a member behind a smaller MTU receives long messages', async () => {
+    const world = new World()
+    const joining = world.join('abcd', { d: { packetBytes: 1_232 } })
+    world.sim.impair({ bytesMax: 1_232 }, { to: 'd' })
+    const [a, , , d] = await joining
+    await world.sim.until(a.group.send('x'.repeat(5_000)))
+    await world.sim.run(10)
+    expect(d.texts).toEqual(['x'.repeat(5_000)])
+  })
+
   test('a crashed primary costs less than a second, once', async () => {
     const world = new World()
     const [, b] = await world.join()

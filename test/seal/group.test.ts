@@ -181,6 +181,17 @@ test('a Byzantine group is closed by rekey', async () => {
   expect([groups[0].stats().sealed, world.sim.check(), world.warnings]).toEqual([true, [], []])
 })
 
+test('a member behind the smallest MTU of IPv6 joins a group whose view needs several packets', async () => {
+  const world = new World()
+  const names = [...'abcdef'].map(letter => letter.repeat(200))
+  const groups = await Promise.all(names.map(name => world.join(name, { secret: OLD, expect: names.length })))
+  const joining = world.join('tunnel', { secret: OLD, packetBytes: 1_232 })
+  world.sim.impair({ bytesMax: 1_232 }, { to: 'tunnel' })
+  const joiner = await joining
+  await world.talk([...groups, joiner])
+  expect([joiner.view.members.length, joiner.stats().exclusions]).toEqual([7, 0])
+})
+
 test('the seal must fit into a packet', async () => {
   await expect(new World().join('a', { secret: OLD, packetBytes: 559 })).rejects.toThrow(/from 560/)
 })

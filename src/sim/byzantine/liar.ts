@@ -63,7 +63,11 @@ export class Liar implements NetworkPort {
     this.#roster = roster
     this.#name = name
     this.#random = random
-    this.#writer = new PacketWriter(this.#outbox, roster.settings.group, network.packetBytes, false)
+    this.#writer = new PacketWriter(this.#outbox, {
+      group: roster.settings.group,
+      packetBytes: network.packetBytes,
+      checkBodies: false,
+    })
   }
 
   get notary(): Notary {
@@ -152,6 +156,7 @@ export class Liar implements NetworkPort {
       oldest: this.#random.pick([1, 2 ** 40]),
       checkpoints: this.#random.pick([this.#oldCheckpoints, invented]),
       receiveBufferBytes: 1,
+      packetBytes: 1,
     }
     return { status: signStatus(this.#name, { ...truth, ...lie }, this.#ports.signatures!) }
   }
