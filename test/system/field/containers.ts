@@ -50,7 +50,8 @@ export const containers: Scenario[] = [
       const [host] = lab.lan(1).hosts
       const lock = 'mount --bind / /; mount -o remount,bind,ro /'
       const user = 'setpriv --reuid=65534 --regid=65534 --clear-groups env -i LC_ALL=tr_TR.UTF-8 HOME=/nonexistent'
-      const hardened = ['unshare', '--mount', 'sh', '-ec', `${lock}; exec ${user} "$0" "$@"`]
+      const secret = process.env.TUTTI_SECRET === undefined ? '' : 'TUTTI_SECRET="$TUTTI_SECRET"'
+      const hardened = ['unshare', '--mount', 'sh', '-ec', `${lock}; exec ${user} ${secret} "$0" "$@"`]
       const x = lab.member(host, 'x')
       await lab.inOneView([x, lab.member(host, 'y', [], { through: hardened })])
     },

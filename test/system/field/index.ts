@@ -9,6 +9,7 @@ import { probes } from './probes.js'
 import { processes } from './processes.js'
 import { restarts } from './restarts.js'
 import type { Scenario } from './scenario.js'
+import { secrets } from './secrets.js'
 import { slowHosts } from './slow-hosts.js'
 
 export const scenarios: readonly Scenario[] = [
@@ -23,4 +24,5 @@ export const scenarios: readonly Scenario[] = [
   ...containers,
   ...processes,
   ...names,
+  ...secrets,
 ]

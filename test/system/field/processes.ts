@@ -52,14 +52,17 @@ export const processes: Scenario[] = [
   },
   {
     // A member needs descriptors for its probes when another one has failed.
-    name: 'members work with 64 file descriptors',
+    name: 'members start with 128 file descriptors, and work with 64',
+    needs: ['prlimit'],
     seconds: 6,
     inFull: false,
     async play(lab) {
       const [host] = lab.lan(1).hosts
-      const through = ['sh', '-c', 'ulimit -n 64; exec "$0" "$@"']
+      // Node.js opens about a hundred modules at once while it starts.
+      const through = ['sh', '-c', 'ulimit -n 128; exec "$0" "$@"']
       const members = Array.from({ length: 8 }, (_, i) => lab.member(host, `m${i}`, [], { through }))
       await lab.inOneView(members)
+      for (const { pid } of members) host.sh(`prlimit --pid ${pid} --nofile=64`)
       await members[0].seesVoters()
       members[7].kill('SIGKILL')
       await lab.inOneView(members.slice(0, 7))

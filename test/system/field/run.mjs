@@ -1,5 +1,5 @@
-// Plays all scenarios and prints a line for each: `npm run field [-- --only TEXT] [--jobs N] [--details]`. Needs root.
-// With --details, the members of a wrong scenario follow its line.
+// Plays all scenarios and prints a line for each: `npm run field [-- --only TEXT] [--jobs N] [--details] [--sealed]`. Needs root.
+// With --details, the members of a wrong scenario follow its line. With --sealed, every group has a secret.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -14,13 +14,19 @@ const { values } = parseArgs({
     only: { type: 'string', default: '' },
     jobs: { type: 'string', default: '3' },
     details: { type: 'boolean', default: false },
+    sealed: { type: 'boolean', default: false },
   },
 })
 const reporter = '--reporter=./test/system/real/line-reporter.mjs'
 const vitest = ['node_modules/vitest/vitest.mjs', 'run', 'test/system/real/field.test.ts', reporter]
 const child = spawn(process.execPath, [...vitest, `--maxConcurrency=${values.jobs}`], {
   cwd: root,
-  env: { ...process.env, FIELD_ONLY: values.only, FIELD_DETAILS: values.details ? '1' : '0' },
+  env: {
+    ...process.env,
+    FIELD_ONLY: values.only,
+    FIELD_DETAILS: values.details ? '1' : '0',
+    TUTTI_SECRET: values.sealed ? 'the secret of the lab' : undefined,
+  },
   stdio: ['ignore', 'inherit', 'inherit'],
   detached: true,
 })
