@@ -22,12 +22,11 @@ const sim =
 const PARTS = {
   ...Object.fromEntries(WORKLOADS.map(workload => [`seeds:${workload}`, sim(workload)])),
   ...Object.fromEntries(
-    ['messages', 'state', 'recovery'].map(workload => [
-      `seeds:${workload}-followers`,
-      sim(workload, '--voters-max', '3'),
+    ['messages', 'state', 'recovery'].flatMap(workload => [
+      [`seeds:${workload}-followers`, sim(workload, '--voters-max', '3')],
+      [`seeds:${workload}-sealed`, sim(workload, '--sealed')],
     ]),
   ),
-  'seeds:messages-sealed': sim('messages', '--sealed', '--seconds', '10'),
   tests: () => ['node_modules/vitest/vitest.mjs', 'run'],
   real: () => ['test/system/real/run.mjs'],
   field: () => ['test/system/field/run.mjs'],

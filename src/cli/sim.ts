@@ -71,7 +71,7 @@ export function simCommand(): Command {
       `orders of the messages, from ${ORDERS.join(', ')}; some messages are also safe`,
       ordersOf,
     )
-    .option('--sealed', 'give the members a secret, and rotate it every three seconds')
+    .option('--sealed', 'give the members a secret; workload messages rotates it every three seconds')
     .option(
       '--voters-max <n>',
       'the option votersMax of all members, at least 3; the groups then have followers',
@@ -131,21 +131,32 @@ async function simulate(flags: SimFlags): Promise<boolean> {
 }
 
 async function workloadOf(flags: SimFlags): Promise<Workload> {
-  const { workload, release, upgrade, votersMax } = flags
+  const { workload, release, upgrade, votersMax, sealed } = flags
   if (release !== undefined && workload !== 'state') throw new Error('--release needs --workload state')
   if (release === undefined && !upgrade) throw new Error('--no-upgrade needs --release')
   if (flags.twins !== undefined && workload !== 'byzantine') throw new Error('--twins needs --workload byzantine')
   if (workload === 'messages') return messageWorkload(optionsOf(flags))
   for (const [name, value] of Object.entries(optionsOf(flags)))
-    if (value !== undefined && name !== 'votersMax' && !(name === 'members' && workload === 'byzantine'))
+    if (
+      value !== undefined &&
+      name !== 'votersMax' &&
+      name !== 'sealed' &&
+      !(name === 'members' && workload === 'byzantine')
+    )
       throw new Error(`--${name} needs --workload messages`)
-  if (votersMax !== undefined && (release !== undefined || (workload !== 'state' && workload !== 'recovery')))
-    throw new Error('--voters-max needs --workload messages, state or recovery, and no --release')
+  const flag = votersMax !== undefined ? '--voters-max' : sealed && '--sealed'
+  if (flag && (release !== undefined || (workload !== 'state' && workload !== 'recovery')))
+    throw new Error(`${flag} needs --workload messages, state or recovery, and no --release`)
   if (workload === 'byzantine') return byzantineWorkload(flags)
   if (workload === 'calls') return callsWorkload()
   if (workload === 'transactions') return transactionsWorkload()
-  if (workload === 'recovery') return recoveryWorkload({ votersMax })
-  return stateWorkload({ release: release === undefined ? undefined : await loadRelease(release), upgrade, votersMax })
+  if (workload === 'recovery') return recoveryWorkload({ votersMax, sealed })
+  return stateWorkload({
+    release: release === undefined ? undefined : await loadRelease(release),
+    upgrade,
+    votersMax,
+    sealed,
+  })
 }
 
 /** The command that repeats one run. */

@@ -11,7 +11,7 @@ export { FAULT_KINDS, type Fault, type FaultKind, LARGE_GROUP_FAULT_KINDS } from
 export { FIGURES, type Figures } from './figures.js'
 export { ORDERS } from './order-mix.js'
 export { SeededRandom } from './random.js'
-export { recoveryWorkload } from './recovery/run.js'
+export { type RecoveryOptions, recoveryWorkload } from './recovery/run.js'
 export { loadRelease, type Release } from './release.js'
 export { type Run, runSchedule } from './run.js'
 export { type Schedule, type ScheduleOptions, scheduleOf } from './schedule.js'

@@ -2,10 +2,10 @@ import { inspect } from 'node:util'
 import { pino } from 'pino'
 import { type Endpoint, type Group, type JoinOptions, type NetworkHandler, openGroup } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
-import { runCampaign, Simulation } from 'tutti/sim'
+import { recoveryWorkload, runCampaign, runWorkload, Simulation, stateWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { control } from '../protocol/hostile/forge.js'
-import { FULL, SOAK } from '../tier.js'
+import { byTier, FULL, SOAK } from '../tier.js'
 
 const [OLD, NEW] = ['the old secret of a test', 'the new secret of a test']
 const NAMES = ['annabel', 'bernard', 'cordelia']
@@ -207,3 +207,12 @@ test.runIf(FULL)('seeds with faults and rotation keep every guarantee, and are r
   expect(failed).toEqual([])
   expect((await runCampaign(1, 1, options)).hashes).toEqual([hashes[0]])
 })
+
+test.runIf(FULL).each(Object.entries({ state: stateWorkload, recovery: recoveryWorkload }))(
+  'the %s workload keeps its guarantees with a secret',
+  async (_, workloadOf) => {
+    const { failed, hashes } = await runWorkload(workloadOf({ sealed: true }), 1, byTier(1, 4, 200))
+    expect(failed).toEqual([])
+    expect((await runWorkload(workloadOf(), 1, 1)).hashes).not.toEqual([hashes[0]])
+  },
+)

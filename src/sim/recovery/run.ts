@@ -1,6 +1,9 @@
 import { pino } from 'pino'
+import { PACKET_BYTES_MIN } from '../../wire/limits.js'
+import { SEAL_BYTES } from '../../wire/sealed.js'
 import { checkers, type Violation } from '../checkers/index.js'
 import { SeededRandom } from '../random.js'
+import { secretOf } from '../rotation.js'
 import { namesOf } from '../schedule.js'
 import { Simulation } from '../simulation.js'
 import { traceText } from '../trace.js'
@@ -13,15 +16,20 @@ const STEPS = [3, 5, 8, 14]
 /** A member that was excluded several times waits for up to 30 s. */
 const SETTLE_MS = 35_000
 
+export interface RecoveryOptions {
+  /** The members' option of that name. There are one to four more hosts than that. */
+  readonly votersMax?: number | undefined
+  /** The members have a secret. */
+  readonly sealed?: boolean | undefined
+}
+
 /**
  * Members with logs send messages while they are killed, lose their power and their network, leave, and restart. Their disks fail, stall, or have no room. In some
  * seeds they also write checkpoints, or change a replicated map.
- *
- * With `votersMax`, there are one to four more hosts than that.
  */
-export function recoveryWorkload({ votersMax }: { readonly votersMax?: number | undefined } = {}): Workload {
+export function recoveryWorkload(options: RecoveryOptions = {}): Workload {
   const guarantees = [...Object.keys(RECOVERY_CHECKERS), 'no-errors', ...checkers.map(({ name }) => name)]
-  return { guarantees, run: seed => new RecoveryRun(seed, votersMax).play() }
+  return { guarantees, run: seed => new RecoveryRun(seed, options).play() }
 }
 
 class RecoveryRun {
@@ -39,15 +47,17 @@ class RecoveryRun {
   readonly #written: string[] = []
   #count = 0
 
-  constructor(seed: number, votersMax: number | undefined) {
+  constructor(seed: number, { votersMax, sealed }: RecoveryOptions) {
     const random = new SeededRandom(seed)
     const isSlow = seed % 2 === 0
-    const sim = new Simulation({ seed, packetBytes: 512, ...(isSlow ? { bytesPerMs: 100 } : {}) })
+    const packetBytes = PACKET_BYTES_MIN + (sealed ? SEAL_BYTES : 0)
+    const sim = new Simulation({ seed, packetBytes, ...(isSlow ? { bytesPerMs: 100 } : {}) })
     const checkpointBytes = random.pick([undefined, undefined, 500, 3_000])
     const log = { dir: 'log', sync: random.pick(['always', 'interval', 'never'] as const), checkpointBytes }
     const [hasState, hasMap] = [random.chance(0.5), random.chance(0.3)]
     const options = {
-      packetBytes: 512,
+      packetBytes,
+      secret: sealed ? secretOf(0) : undefined,
       log,
       votersMax,
       limits: isSlow ? { heldBytesMax: 0 } : {},

@@ -1,6 +1,7 @@
 import type { JoinOptions } from '../../runtime/join-options.js'
 import type { SeededRandom } from '../random.js'
 import type { Release } from '../release.js'
+import { secretOf } from '../rotation.js'
 import { namesOf } from '../schedule.js'
 import { type Scope, STATES, type StateName } from './history.js'
 
@@ -11,6 +12,8 @@ export interface StateOptions {
   readonly upgrade?: boolean | undefined
   /** The members' option of that name. There are one to four more hosts than that. Not with `release`. */
   readonly votersMax?: number | undefined
+  /** The members have a secret. Not with `release`. */
+  readonly sealed?: boolean | undefined
 }
 
 /** What the application on one host uses. */
@@ -40,7 +43,7 @@ export interface Plan extends Scope {
 
 const SMALL_LIMITS = { messageBytesMax: 4_096, windowBytesMax: 65_536, heldBytesMax: 0 }
 
-export function planOf(random: SeededRandom, { release, upgrade = true, votersMax }: StateOptions): Plan {
+export function planOf(random: SeededRandom, { release, upgrade = true, votersMax, sealed }: StateOptions): Plan {
   const isMixed = release !== undefined && upgrade
   const hosts = votersMax
     ? votersMax + 1 + random.below(4)
@@ -64,6 +67,7 @@ export function planOf(random: SeededRandom, { release, upgrade = true, votersMa
     options: {
       expect: random.chance(0.7) || isMixed ? majority : 1,
       ...(votersMax && { votersMax }),
+      ...(sealed && { secret: secretOf(0) }),
       ...(random.chance(0.25) && !isMixed && { limits: SMALL_LIMITS }),
       ...(hasLogs && { log: { dir: 'log', sync: random.pick(['always', 'interval', 'never'] as const) } }),
     },
