@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
+import { warn } from './group/diagnostics.js'
 import type { Group } from './group/group.js'
 import { Observer } from './group/observer.js'
 import { openChecked } from './group/open-group.js'
@@ -27,6 +28,7 @@ import { address6Of, addressOf, type CheckedOptions, checkOptions } from './runt
  */
 export async function join(group: string, options: JoinOptions = {}): Promise<Group> {
   const checked = checkOptions(group, options, defaultName(), defaultAddress)
+  if (process.env.TUTTI_SECRET && !('secret' in options)) warnOfUnusedSecret(checked)
   const clock = new NodeClock()
   const random = new NodeRandom()
   const signals = checkSignals(options.leaveOn)
@@ -67,6 +69,12 @@ export async function openObserver(group: string, options: ObserverOptions = {})
   return new Observer(group, { network, cipher, clock: new NodeClock(), random: new NodeRandom() }, checked.keyring)
 }
 
+/** Whoever has set the variable believes that the group is closed. */
+function warnOfUnusedSecret(options: CheckedOptions): void {
+  const remedy = 'pass `secret: process.env.TUTTI_SECRET`, or `secret: undefined` to keep it open'
+  warn(options, 'TUTTI_SECRET_UNUSED', `the group is open, because only commands read TUTTI_SECRET: ${remedy}`)
+}
+
 /** Containers share host names and process ids, and worker threads the process id. */
 const defaultName = (): string => `${hostname()}-${randomBytes(3).toString('hex')}`
 
@@ -98,7 +106,7 @@ export type { JoinOptions, Limits, LogOptions } from './runtime/join-options.js'
 export type { SendOptions, TellOptions } from './runtime/send-options.js'
 export type { Sent } from './runtime/send-queue.js'
 export type { Waiting } from './runtime/wait-monitor.js'
-export type { Plaintext, Secret } from './seal/keyring.js'
+export type { Secret } from './seal/secrets.js'
 export {
   type Answer,
   type AnswerOptions,
@@ -126,6 +134,7 @@ export type {
   MemberReport,
   MergedEvent,
   Order,
+  Plaintext,
   RecoveredEvent,
   ReportedCounter,
   Snapshot,

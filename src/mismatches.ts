@@ -1,10 +1,11 @@
 import type { ClockPort } from './ports.js'
 import type { Endpoint } from './types.js'
+import { textOf } from './wire/endpoints.js'
 
 const SECRET = {
-  missing: 'uses a secret, and this process has none: pass it as `secret`, --secret-file or TUTTI_SECRET',
+  missing: 'uses a secret, and this process has none: pass the option `secret`, or for a command --secret-file',
   different: 'uses a different secret, so it is ignored: give all members the same one',
-  plain: 'sends without a secret, so it is ignored: give it the secret, or use `plaintext` to close a running group',
+  plain: 'sends without a secret: give it the secret, or pass `plaintext` here until a running group is closed',
   refused: "refuses this process's packets: it has a different secret, or no longer accepts plaintext",
 }
 const BYZANTINE = {
@@ -15,6 +16,7 @@ const BYZANTINE = {
 }
 const TEXTS = { ...SECRET, ...BYZANTINE }
 const REPEAT_MS = 60_000
+const RECENT_MS = 5_000
 
 export type Mismatch = keyof typeof TEXTS
 
@@ -23,20 +25,27 @@ export class Mismatches {
   readonly #clock: Pick<ClockPort, 'now'>
   readonly #warn: (code: string, text: string) => void
   readonly #quietUntilMs = new Map<string, number>()
+  #secretsDifferedAtMs = Number.NEGATIVE_INFINITY
 
   constructor(clock: Pick<ClockPort, 'now'>, warn: (code: string, text: string) => void) {
     this.#clock = clock
     this.#warn = warn
   }
 
+  /** Whether a process with another secret, or none, has been heard lately. */
+  get secretsDiffer(): boolean {
+    return this.#clock.now() - this.#secretsDifferedAtMs < RECENT_MS
+  }
+
   /** @param name  the listed member that the process claims to be */
-  report(mismatch: Mismatch, { address, port }: Endpoint, name?: string): void {
+  report(mismatch: Mismatch, from: Endpoint, name?: string): void {
     const nowMs = this.#clock.now()
+    if (mismatch in SECRET) this.#secretsDifferedAtMs = nowMs
     const claim = name === undefined ? '' : `, which claims to be ${name},`
     const cause = mismatch + claim
     if (nowMs < (this.#quietUntilMs.get(cause) ?? nowMs)) return
     this.#quietUntilMs.set(cause, nowMs + REPEAT_MS)
     const code = mismatch in SECRET ? 'TUTTI_SECRET_MISMATCH' : 'TUTTI_BYZANTINE_MISMATCH'
-    this.#warn(code, `the process at ${address}:${port}${claim} ${TEXTS[mismatch]}`)
+    this.#warn(code, `the process at ${textOf(from)}${claim} ${TEXTS[mismatch]}`)
   }
 }

@@ -75,6 +75,9 @@ export interface FaultyEvent {
   readonly proof: FaultProof
 }
 
+/** The steps from an open group to a closed one. In both, the member accepts plain packets; with 'send' it also sends them. */
+export type Plaintext = 'send' | 'accept'
+
 /** State and counters of a member, which it reports even without a quorum. */
 export interface MemberReport {
   readonly name: string
@@ -86,6 +89,8 @@ export interface MemberReport {
   readonly voter: boolean | null
   /** Present if the member sends and accepts sealed packets only. */
   readonly sealed?: true
+  /** The member's option of that name, while a running group is being closed. */
+  readonly plaintext?: Plaintext
   /** Time of the member's own clock, in milliseconds. Two reports give the rates of the counters between them. */
   readonly atMs: number
   /** The place of the member in its view; null: it has no view. */

@@ -18,6 +18,8 @@ export class Forked<Answer> {
   constructor(file: string | URL, settings: unknown, launcher: readonly string[] = []) {
     const [execPath, ...execArgv] = [...launcher, process.execPath]
     this.#process = fork(typeof file === 'string' ? compiled(file) : file, [JSON.stringify(settings)], {
+      // The settings alone decide whether a group is closed.
+      env: { ...process.env, TUTTI_SECRET: undefined },
       execPath,
       execArgv,
     })

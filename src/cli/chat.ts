@@ -22,6 +22,10 @@ good, /reform continues without them.`,
     const abort = () => stop.abort(WANTED)
     process.on('SIGINT', abort).on('SIGTERM', abort).on('SIGHUP', abort)
     process.stdout.on('error', error => stop.abort(error))
+    let secretsDiffer = false
+    process.on('warning', warning => {
+      secretsDiffer ||= (warning as NodeJS.ErrnoException).code === 'TUTTI_SECRET_MISMATCH'
+    })
     let group: Group
     try {
       if (process.stdout.isTTY) process.stdout.write(`${style('dim', `joining ${printable(groupName)} ...`)}\n`)
@@ -31,7 +35,10 @@ good, /reform continues without them.`,
       throw stop.signal.aborted ? stop.signal.reason : error
     }
     try {
-      await new Chat(group, stop).run()
+      const chat = new Chat(group, stop)
+      await chat.run()
+      if (secretsDiffer && !chat.hadCompany)
+        throw new TuttiError('ERR_TUTTI_LEFT', 'nobody received the input, because the secrets of the members differ')
     } finally {
       // Output that is never read would keep the process alive forever.
       setTimeout(() => process.exit(), READ_MS_MAX).unref()
@@ -51,6 +58,8 @@ const SEND_MS_MAX = 3_500
 const READ_MS_MAX = 2_000
 
 class Chat {
+  /** Whether any view has had another member. */
+  hadCompany = false
   readonly #group: Group
   /** Aborted when this member has to leave. */
   readonly #stop: AbortController
@@ -139,6 +148,7 @@ class Chat {
   }
 
   #viewChanged(view: View, { joined, left }: ViewChange): void {
+    this.hadCompany ||= view.members.length > 1
     const isFirst = joined.some(member => member.incarnation === this.#group.self.incarnation)
     const { address, port } = this.#group.self.endpoint
     const place = this.#isTerminal ? ` (at ${address}, port ${port})` : ''

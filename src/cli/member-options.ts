@@ -8,7 +8,7 @@ export interface NetworkFlags {
   readonly address?: string
   readonly port?: number
   readonly peers?: string
-  readonly secretFile?: string
+  readonly secretFile?: readonly string[]
   readonly plaintext?: Plaintext
 }
 
@@ -37,7 +37,11 @@ export function addNetworkOptions(command: Command): Command {
     .option('--address <address>', "multicast address (default: derived from the group's name)")
     .option('--port <port>', 'UDP port (default: 7475)', wholeNumber)
     .option('--peers <peers>', 'HOST[:PORT],... of the members, for networks without multicast')
-    .option('--secret-file <file>', 'secrets of a closed group, one per line (default: those in $TUTTI_SECRET)')
+    .option(
+      '--secret-file <file>',
+      'secrets of a closed group, one per line (default: those in $TUTTI_SECRET)',
+      (file: string, earlier: string[] = []) => [...earlier, file],
+    )
     .option('--plaintext <step>', 'send, then accept: the steps that close a running group')
 }
 

@@ -1,21 +1,28 @@
-import { readFileSync } from 'node:fs'
-import { TuttiError } from 'tutti'
+import { closeSync, openSync, readSync } from 'node:fs'
+import { type Secret, TuttiError } from 'tutti'
 
-/** The secrets in the file, or else in the environment, one per line. An empty source gives an empty list, which `join` refuses. */
-export function readSecrets(file: string | undefined): string[] | undefined {
-  const text = file === undefined ? process.env.TUTTI_SECRET : textOf(file)
-  return text?.split(/[\r\n]/).filter(line => line.trim() !== '')
+/** More than `join` accepts, so that it refuses a longer file. The file may be a device that never ends. */
+const FILE_BYTES_MAX = 1 << 17
+
+/** The contents of the files, or else of the environment variable. `join` refuses an empty one. */
+export function readSecrets(files: readonly string[] | undefined): Secret | Secret[] | undefined {
+  return files === undefined ? process.env.TUTTI_SECRET : files.map(contentsOf)
 }
 
-function textOf(file: string): string {
+function contentsOf(file: string): Uint8Array {
+  const bytes = new Uint8Array(FILE_BYTES_MAX)
+  let length = 0
+  let fd: number | undefined
   try {
-    const bytes = readFileSync(file)
-    // Windows PowerShell redirects output as UTF-16.
-    const encoding = bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf-16le' : 'utf-8'
-    return new TextDecoder(encoding, { fatal: true }).decode(bytes)
+    fd = openSync(file, 'r')
+    for (let count = 1; count > 0 && length < bytes.length; length += count)
+      count = readSync(fd, bytes, length, bytes.length - length, null)
+    return bytes.subarray(0, length)
   } catch (error) {
     // Without the path, which may be the secret itself by mistake.
-    const problem = `--secret-file must name a readable text file (${(error as NodeJS.ErrnoException).code})`
+    const problem = `--secret-file must name a readable file (${(error as NodeJS.ErrnoException).code})`
     throw new TuttiError('ERR_TUTTI_OPTION', `${problem}; create one with \`tutti key --secret > FILE\``)
+  } finally {
+    if (fd !== undefined) closeSync(fd)
   }
 }

@@ -8,7 +8,7 @@ import { Tokens } from '../membership/tokens.js'
 import { Slab } from '../slab.js'
 import type { Endpoint } from '../types.js'
 import { type Counters, countDrop, newCounters, noteSource } from '../view/counters.js'
-import { type EngineConfig, environmentOf } from '../view/environment.js'
+import { type EngineConfig, environmentOf, type Sealing } from '../view/environment.js'
 import { Outbox, type Progress } from '../view/outbox.js'
 import { REFUSED, TAKEN } from '../view/send-stream.js'
 import type { ViewStreams } from '../view/view-streams.js'
@@ -236,8 +236,8 @@ export class Engine {
     return this.#current === null || !this.#membership.hasQuorum
   }
 
-  get isSealed(): boolean {
-    return this.#config.isSealed?.() ?? false
+  get sealing(): Sealing | undefined {
+    return this.#config.sealing?.()
   }
 
   /** Whether the members of the group keep logs. */

@@ -1,5 +1,6 @@
 import type { Endpoint, MemberReport, View } from '../types.js'
 import type { Counters } from '../view/counters.js'
+import type { Sealing } from '../view/environment.js'
 import type { Outbox } from '../view/outbox.js'
 import type { tutti } from '../wire/generated/control.js'
 import { NO_RANK } from '../wire/header.js'
@@ -16,7 +17,7 @@ interface SurveyedEngine {
   readonly status: MemberStatus
   readonly counters: Counters
   readonly outbox: Outbox
-  readonly isSealed: boolean
+  readonly sealing: Sealing | undefined
 }
 
 /** Shortest time between two answers to one endpoint. */
@@ -69,7 +70,7 @@ export class Surveys {
       endpoint,
       version: PACKAGE_VERSION,
       voter,
-      ...(this.#engine.isSealed && { sealed: true }),
+      ...this.#engine.sealing,
       atMs: nowMs,
       place,
       waiting,

@@ -9,6 +9,7 @@ import type { Lost } from '../runtime/in-flight.js'
 import type { CheckedOptions } from '../runtime/options.js'
 import type { Waiting } from '../runtime/wait-monitor.js'
 import type { Endpoint, ExclusionReason, FaultyEvent, Member, View, ViewChange } from '../types.js'
+import { textOf } from '../wire/endpoints.js'
 import type { AgreedView } from '../wire/view-codec.js'
 import type { GroupEvents, Listeners } from './listeners.js'
 import { ignoredOptions, invisibleDifference, tooManyVoters } from './option-warnings.js'
@@ -21,6 +22,12 @@ const blockedChannel = channel('tutti:blocked')
 const waitingChannel = channel('tutti:waiting')
 const lostChannel = channel('tutti:lost')
 const excludedChannel = channel('tutti:excluded')
+
+/** Something that the operator should know. Without a logger, the process prints a warning. */
+export function warn({ group, logger }: CheckedOptions, code: string, text: string): void {
+  if (logger !== undefined) logger.warn({ code }, text)
+  else emitWarning(`group ${group}: ${text}`.replace(/\p{Cc}/gu, ''), { type: 'TuttiWarning', code })
+}
 
 /** Reports the state of a group to its listeners, its logger, and diagnostics channels. Views and messages take their own way (EventQueue). */
 export class Diagnostics implements Reporter {
@@ -133,14 +140,14 @@ export class Diagnostics implements Reporter {
     this.#listeners.safely(() => this.#group.emit('quorum', hasQuorum))
   }
 
-  #outdated({ address, port }: Endpoint): void {
-    const problem = `another group of this name, with a member at ${address}:${port}, runs a release without quorumMin`
+  #outdated(at: Endpoint): void {
+    const problem = `another group of this name, with a member at ${textOf(at)}, runs a release without quorumMin`
     this.warn('TUTTI_OUTDATED', `${problem} and cannot join: upgrade its members`)
   }
 
-  #conflict({ address, port }: Endpoint): void {
+  #conflict(at: Endpoint): void {
     const remedy = 'stop the members of one, run `tutti log DIR --adopt` for their logs, and start them again'
-    const problem = `another group named ${this.#group.name}, with a member at ${address}:${port}, has a log of its own`
+    const problem = `another group named ${this.#group.name}, with a member at ${textOf(at)}, has a log of its own`
     this.alert(new TuttiError('ERR_TUTTI_LINEAGE', `${problem}, and neither can join the other: ${remedy}`))
   }
 
@@ -181,11 +188,8 @@ export class Diagnostics implements Reporter {
     else emitWarning(`group ${this.#group.name}: ${error.message}`, { type: 'TuttiWarning', code: error.code })
   }
 
-  /** Something that the operator should know. Without a logger, the process prints a warning. */
   warn(code: string, text: string): void {
-    const { logger } = this.#options
-    if (logger !== undefined) logger.warn({ code }, text)
-    else emitWarning(`group ${this.#group.name}: ${text}`.replace(/\p{Cc}/gu, ''), { type: 'TuttiWarning', code })
+    warn(this.#options, code, text)
   }
 
   /** The first failure is never silent, because a member that cannot send looks like one that is alone. */

@@ -21,8 +21,9 @@ import { ReadAhead } from '../runtime/read-ahead.js'
 import { SendManager } from '../runtime/send-manager.js'
 import { ServiceRegistry } from '../runtime/service-registry.js'
 import type { Transfer, TransferListener } from '../runtime/transfer.js'
-import { checkKeyring, type Secret } from '../seal/keyring.js'
+import { checkKeyring } from '../seal/keyring.js'
 import { SealedNetwork } from '../seal/sealed-network.js'
+import type { Secret } from '../seal/secrets.js'
 import { CheckpointTransfer } from '../services/byzantine/checkpoint-transfer.js'
 import { BYZANTINE_STATES_CHANNEL, ByzantineReplicas } from '../services/byzantine/replicas.js'
 import { outsideHandlers } from '../services/calls/nesting.js'
@@ -49,7 +50,7 @@ import { Channel } from './channel.js'
 import { Diagnostics } from './diagnostics.js'
 import { LeaseWaiter } from './lease-waiter.js'
 import { type Messaging, Messenger } from './messenger.js'
-import { pendingCall } from './pending-call.js'
+import { blamingSecrets, pendingCall } from './pending-call.js'
 import { watchStrangers } from './strangers.js'
 
 /** The channels of tutti itself have names that begin like this. */
@@ -121,7 +122,7 @@ export class Group extends Messenger {
     this.#config = {
       ...engineConfigOf(options, ports, persisted),
       mayVote: incarnation => this.#replicas.mayVote(incarnation),
-      isSealed: () => this.#isSealed,
+      sealing: () => this.#sealed?.sealing,
       hasChanges: () => this.#replicas.hasChanges,
     }
     const engine = byzantine
@@ -136,7 +137,10 @@ export class Group extends Messenger {
       options.heldBytesMax,
       persisted,
     )
-    const pending = () => pendingCall(this.#context, this.#sends, this.#services, this.#transfer)
+    const pending = () => {
+      const call = pendingCall(this.#context, this.#sends, this.#services, this.#transfer)
+      return this.#mismatches.secretsDiffer ? blamingSecrets(call) : call
+    }
     const context = new MemberContext(options, this.#driver, ports.clock, this.#diagnostics, pending)
     const sends = new SendManager(context, {
       held: () => {
@@ -355,7 +359,7 @@ export class Group extends Messenger {
   }
 
   stats(): Stats {
-    return { ...this.#driver.stats(), sealed: this.#isSealed }
+    return { ...this.#driver.stats(), sealed: this.#sealed?.isSealed ?? false }
   }
 
   /**
@@ -382,10 +386,6 @@ export class Group extends Messenger {
     if (name === 'drain' && this.#sends.isOfferRefused) this.#messaging.readAhead.begin()
   }
 
-  get #isSealed(): boolean {
-    return this.#sealed?.isSealed ?? false
-  }
-
   #messenger(tag: number): Messenger | undefined {
     return tag === 0 ? this : this.#channels.get(tag)
   }
@@ -396,7 +396,7 @@ export class Group extends Messenger {
       event: event => outsideHandlers(() => this.#handle(event)),
       failed: error => this.#diagnostics.networkFailed(error),
       diskFull: isFull => this.#diagnostics.diskFull(isFull),
-      dropped: watchStrangers(options, this.#mismatches),
+      dropped: watchStrangers(options, this.#ports, this.#mismatches),
       logFailed: error => this.#close(error),
     }
   }

@@ -26,6 +26,24 @@ export function pendingCall(
   )
 }
 
+/** A member with another secret looks like one that is down or behind a firewall, and `reform` would then split the group. */
+const ABSENCES: readonly Waiting['reason'][] = [
+  'no-quorum',
+  'view-change',
+  'answers',
+  'multicast',
+  'members',
+  'search',
+  'voters',
+  'unanswered',
+]
+
+export function blamingSecrets(pending: Pending | null): Pending | null {
+  if (pending === null || !ABSENCES.includes(pending.reason)) return pending
+  const problem = "a process with this group's name has a different secret, or only one side has any"
+  return { ...pending, remedy: `${problem}: compare the secrets first. Otherwise, ${pending.remedy}` }
+}
+
 /** Writes, locks and leaders wait while the view is smaller than `quorumMin`. */
 function tooFewVoters(call: Waiting['call'], { engine }: MemberContext): Pending | null {
   if (call !== 'send' || !lacksVoters(engine.view)) return null

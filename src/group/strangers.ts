@@ -1,19 +1,25 @@
 import { groupTagOf as byzantineTagOf } from '../byzantine/packets.js'
 import type { Mismatches } from '../mismatches.js'
+import type { Ports } from '../ports.js'
 import type { CheckedOptions } from '../runtime/options.js'
+import { Notices } from '../seal/notices.js'
 import type { Endpoint } from '../types.js'
-import { judge, OK } from '../wire/header.js'
-import { isSealedFor, sealedTagOf } from '../wire/sealed.js'
+import { judge, kindOf, OK } from '../wire/header.js'
+import { HAS_NO_SECRET, isSealedFor, NOTICE, sealedTagOf } from '../wire/sealed.js'
 
 /** Returns a check for dropped datagrams, which warns if their sender has this group's name, but a secret or the other mode. */
 export function watchStrangers(
   { group, byzantine }: CheckedOptions,
+  { network, clock }: Ports,
   mismatches: Mismatches,
 ): (bytes: Uint8Array, from: Endpoint) => void {
   const otherTag = byzantine ? sealedTagOf(group) : byzantineTagOf(group)
   const otherMode = byzantine ? 'ordinary' : 'byzantine'
+  const notices = new Notices(group, HAS_NO_SECRET, network, clock)
   return (bytes, from) => {
-    if (isSealedFor(group, bytes)) mismatches.report('missing', from)
-    else if (judge(bytes, 0, bytes.length, otherTag) === OK) mismatches.report(otherMode, from)
+    if (isSealedFor(group, bytes)) {
+      mismatches.report('missing', from)
+      if (kindOf(bytes, 0) !== NOTICE) notices.send(from)
+    } else if (judge(bytes, 0, bytes.length, otherTag) === OK) mismatches.report(otherMode, from)
   }
 }

@@ -1,7 +1,7 @@
 import type { Endpoint } from '../types.js'
 import { toHex } from '../wire/bytes.js'
 import type { ControlBody } from '../wire/control-codec.js'
-import { isSame } from '../wire/endpoints.js'
+import { isSame, textOf } from '../wire/endpoints.js'
 import type { tutti } from '../wire/generated/control.js'
 import { VERSION } from '../wire/header.js'
 import type { AgreedView } from '../wire/view-codec.js'
@@ -191,11 +191,11 @@ export class Discovery {
   }
 
   /** A process of this group's name uses another version of the protocol: this member would found a second group. */
-  otherVersionReceived(version: number, { address, port }: Endpoint): void {
+  otherVersionReceived(version: number, from: Endpoint): void {
     // Any process can send such a packet, so it ends only a `join`.
     if (this.#lineage !== null) return
     const advice = 'run the same release of tutti at all members, or join a group of another name'
-    this.conflict = `${address}:${port} uses version ${version} of the protocol, this release ${VERSION}; ${advice}`
+    this.conflict = `${textOf(from)} uses version ${version} of the protocol, this release ${VERSION}; ${advice}`
   }
 
   /** Another process requests to join. */

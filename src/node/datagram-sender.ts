@@ -1,6 +1,7 @@
 import type { Socket } from 'node:dgram'
 import { getSystemErrorName } from 'node:util'
 import type { Endpoint } from '../types.js'
+import { textOf } from '../wire/endpoints.js'
 import type { InterfaceAddress } from './interfaces.js'
 import { type NativeSocket, sockaddr } from './native-socket.js'
 
@@ -116,7 +117,7 @@ export class DatagramSender {
   ): void {
     if (code === undefined) return
     if (FULL.has(code)) return this.#queueEach(bytes, offset, length, packetBytes, to)
-    this.#failed(Object.assign(new Error(`send ${code} ${to.address}:${to.port}`), { code, syscall: 'send' }))
+    this.#failed(Object.assign(new Error(`send ${code} ${textOf(to)}`), { code, syscall: 'send' }))
   }
 
   #queueEach(bytes: Uint8Array, offset: number, length: number, packetBytes: number, to: Endpoint): void {

@@ -1,6 +1,6 @@
 import type { Logger } from 'pino'
-import type { Plaintext, Secret } from '../seal/keyring.js'
-import type { Endpoint, GroupState, Order } from '../types.js'
+import type { Secret } from '../seal/secrets.js'
+import type { Endpoint, GroupState, Order, Plaintext } from '../types.js'
 import type { ByzantineOptions } from './byzantine-options.js'
 import type { Waiting } from './wait-monitor.js'
 

@@ -2,7 +2,7 @@ import type { Mismatch, Mismatches } from '../mismatches.js'
 import type { CipherPort, ClockPort, NetworkHandler, NetworkPort } from '../ports.js'
 import { SlabPool } from '../slab.js'
 import type { Endpoint } from '../types.js'
-import { keyOf } from '../wire/endpoints.js'
+import type { Sealing } from '../view/environment.js'
 import { groupTagOf, HEADER_BYTES, judge, kindOf, lengthOf, OK, readU32, versionOf, writeU32 } from '../wire/header.js'
 import { TRAIN_BYTES_MAX } from '../wire/limits.js'
 import {
@@ -10,6 +10,8 @@ import {
   counterOf,
   EPOCH_ID_BYTES,
   epochIdOf,
+  HAS_NO_SECRET,
+  HAS_SECRET,
   isSealed,
   isSearch,
   NOTICE,
@@ -22,10 +24,10 @@ import {
   SESSION_BYTES,
   sealedTagOf,
   secretIdOf,
-  writeSealedHeader,
 } from '../wire/sealed.js'
 import { portableCipher } from './cipher.js'
 import type { Keyring } from './keyring.js'
+import { Notices } from './notices.js'
 import { type Held, Sender, TOKEN_BYTES } from './sender.js'
 import { Senders } from './senders.js'
 import { Session } from './session.js'
@@ -34,9 +36,6 @@ const SLAB_BYTES = 262_144
 const SLABS_MAX = 64
 const CHALLENGE_BYTES = TOKEN_BYTES + EPOCH_ID_BYTES
 const RESPONSE_BYTES = TOKEN_BYTES + 4
-/** In each period, this many endpoints get one notice. */
-const NOTICE_MS = 250
-const NOTICES_MAX = 16
 /** Drops the rest of a datagram, so that a forged one costs one key derivation and not hundreds. */
 const STOP = -1
 
@@ -68,8 +67,7 @@ export class SealedNetwork implements NetworkPort {
   #slab = this.#pool.take()
   #filled = 0
   readonly #released: Held[] = []
-  readonly #notified = new Set<string>()
-  #notifiedUntilMs = Number.NEGATIVE_INFINITY
+  readonly #notices: Notices
   #keyring: Keyring
   #handler: NetworkHandler | undefined
 
@@ -79,6 +77,7 @@ export class SealedNetwork implements NetworkPort {
     this.#cipher = options.cipher ?? portableCipher
     this.#keyring = options.keyring
     this.#groupTag = sealedTagOf(options.group)
+    this.#notices = new Notices(options.group, HAS_SECRET, network, options.clock)
     this.#session = new Session(this.#cipher, this.#groupTag, options.keyring.secrets[0])
   }
 
@@ -101,6 +100,11 @@ export class SealedNetwork implements NetworkPort {
   /** Whether it sends and accepts sealed packets only. */
   get isSealed(): boolean {
     return this.#keyring.plaintext === undefined
+  }
+
+  get sealing(): Sealing {
+    const { plaintext } = this.#keyring
+    return plaintext === undefined ? { sealed: true } : { plaintext }
   }
 
   rekey(keyring: Keyring): void {
@@ -208,7 +212,8 @@ export class SealedNetwork implements NetworkPort {
 
   #takeSealed(bytes: Uint8Array, at: number, from: Endpoint, isMulticast: boolean): number {
     const flaw = this.#flawOf(bytes, at)
-    if (flaw === 'secret') this.#options.mismatches.report('refused', from)
+    if (flaw === 'secret')
+      this.#options.mismatches.report(secretIdOf(bytes, at) === HAS_NO_SECRET ? 'plain' : 'refused', from)
     if (flaw !== undefined) return this.#drop(flaw, from, STOP)
     const length = lengthOf(bytes, at) - SEAL_BYTES
     const counter = counterOf(bytes, at)
@@ -302,20 +307,10 @@ export class SealedNetwork implements NetworkPort {
     this.#released.push(...released)
   }
 
-  /** Tells both sides. An observer, or a joiner that no `peers` list names, would otherwise hear nothing from the group. */
+  /** Tells both sides. */
   #refuse(mismatch: Mismatch, from: Endpoint): number {
     this.#options.mismatches.report(mismatch, from)
-    const nowMs = this.#options.clock.now()
-    if (nowMs >= this.#notifiedUntilMs) {
-      this.#notified.clear()
-      this.#notifiedUntilMs = nowMs + NOTICE_MS
-    }
-    if (this.#notified.size < NOTICES_MAX && !this.#notified.has(keyOf(from))) {
-      this.#notified.add(keyOf(from))
-      const notice = new Uint8Array(HEADER_BYTES)
-      writeSealedHeader(notice, 0, NOTICE, this.#groupTag, 0, 0, HEADER_BYTES)
-      this.#network.unicast(from, notice, 0, HEADER_BYTES)
-    }
+    this.#notices.send(from)
     return this.#drop('secret', from, STOP)
   }
 

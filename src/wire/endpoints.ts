@@ -9,3 +9,7 @@ const hostOf = (address: string): string => (address.includes('%') ? address.spl
 
 /** An endpoint as the key of a map. */
 export const keyOf = ({ address, port }: Endpoint): string => `${address} ${port}`
+
+/** An endpoint as people write it. */
+export const textOf = ({ address, port }: Endpoint): string =>
+  address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`

@@ -20,8 +20,11 @@ export const SEARCH = 2
 export const PROBE = 3
 export const CHALLENGE = 4
 export const RESPONSE = 5
-/** A bare header, which tells a process that it lacks the secret. It proves nothing, so it only causes a warning. */
+/** A bare header, which tells a process that the secrets differ. It proves nothing, so it only causes a warning. */
 export const NOTICE = 6
+/** What a notice says about its sender, in place of the secret id. */
+export const HAS_SECRET = 0
+export const HAS_NO_SECRET = 1
 
 export const sealedTagOf = (group: string): number => hash32(new TextEncoder().encode(group)) | 0
 export const isSealed = (b: Uint8Array, at: number): boolean => readU16(b, at) === MAGIC

@@ -65,6 +65,7 @@ export function encodeReport(report: MemberReport, nonce: number, bytesMax: numb
     ...counters,
   }
   if (report.sealed) surveyed.sealed = true
+  if (report.plaintext) surveyed.plaintext = report.plaintext
   if (waiting !== null) surveyed.reason = waiting.reason
   if (place !== null) {
     const { lineage, view, size, rank, leader } = place
@@ -83,7 +84,7 @@ export function encodeReport(report: MemberReport, nonce: number, bytesMax: numb
 
 /** Returns undefined if the report is malformed. */
 function decodeReport(surveyed: tutti.Surveyed.$Properties, endpoint: Endpoint): MemberReport | undefined {
-  const { name, incarnation, now, reason, waiting } = surveyed
+  const { name, incarnation, now, reason, waiting, plaintext } = surveyed
   if (!name || utf8.encode(name).length > NAME_BYTES_MAX || incarnation?.length !== 8) return undefined
   const counters = reportedCounters(surveyed)
   if (![now ?? 0, ...Object.values(counters)].every(number => number >= 0 && number <= Number.MAX_SAFE_INTEGER))
@@ -97,6 +98,7 @@ function decodeReport(surveyed: tutti.Surveyed.$Properties, endpoint: Endpoint):
     version: surveyed.version || UNREPORTED_VERSION,
     voter: surveyed.voter ?? null,
     ...(surveyed.sealed && { sealed: true }),
+    ...((plaintext === 'send' || plaintext === 'accept') && { plaintext }),
     atMs: now ?? 0,
     place,
     waiting: reason ? { reason, members: waiting ?? [] } : null,

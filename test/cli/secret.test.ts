@@ -1,6 +1,7 @@
 import { once } from 'node:events'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
+import { pino } from 'pino'
 import { join, openObserver } from 'tutti'
 import { afterAll, afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import { readSecrets } from '../../src/cli/secrets.js'
@@ -14,19 +15,37 @@ const file = `${dir}/secret`
 afterAll(() => rmSync(dir, { recursive: true }))
 afterEach(() => void vi.unstubAllEnvs())
 
-test.each([SECRET, `${SECRET}\n`, `\ufeff${SECRET}\r\n\r\n`, Buffer.from(`\ufeff${SECRET}\r\n`, 'utf16le')])(
-  'line ends and byte order marks change nothing: %#',
-  content => {
-    writeFileSync(file, content)
-    vi.stubEnv('TUTTI_SECRET', 'one\ntwo')
-    expect([readSecrets(file), readSecrets(undefined)]).toEqual([[SECRET], ['one', 'two']])
-  },
-)
+test('files are read whole, in their order, and instead of the variable', () => {
+  writeFileSync(file, 'one\r\n')
+  writeFileSync(`${file}2`, Uint8Array.of(0, 255))
+  vi.stubEnv('TUTTI_SECRET', 'three')
+  expect(readSecrets([file, `${file}2`])).toEqual([new TextEncoder().encode('one\r\n'), Uint8Array.of(0, 255)])
+  expect(readSecrets(undefined)).toBe('three')
+})
+
+test.runIf(existsSync('/dev/zero'))('a file without an end is refused', async () => {
+  const { code, stderr } = await runHere('top', ...ownGroup(), '--secret-file', '/dev/zero')
+  expect([code, stderr]).toEqual([2, expect.stringContaining('longer than 65536 bytes')])
+})
 
 test('an empty variable is not an open group, and a secret in place of a path is not printed', () => {
   vi.stubEnv('TUTTI_SECRET', '')
-  expect(readSecrets(undefined)).toEqual([])
-  expect(() => readSecrets(SECRET)).toThrow(/^(?!.*of a test).*ENOENT/)
+  expect(readSecrets(undefined)).toBe('')
+  expect(() => readSecrets([SECRET])).toThrow(/^(?!.*of a test).*ENOENT/)
+})
+
+test.each([
+  [{}, 1],
+  [{ secret: undefined }, 0],
+  [{ secret: SECRET }, 0],
+])('a program that ignores TUTTI_SECRET is warned: %o', async (options, count) => {
+  vi.stubEnv('TUTTI_SECRET', SECRET)
+  const [name, , , , port] = ownGroup()
+  const lines: string[] = []
+  const logger = pino({ level: 'warn' }, { write: line => lines.push(line) })
+  const group = await join(name, { interface: '127.0.0.1', port: Number(port), logger, ...options })
+  await group.leave()
+  expect(lines.filter(line => line.includes('TUTTI_SECRET_UNUSED'))).toHaveLength(count)
 })
 
 test.each(['--secret', '--secret-fil'])('the value of the unknown option %s is not printed', async flag => {
@@ -73,8 +92,29 @@ test.runIf(FULL)('commands reach a closed group with its secret, and say why the
   ])
   expect(top.stdout).toContain(', sealed, ')
   expect(blind).toMatchObject({ code: 1, stderr: expect.stringContaining('this process has none') })
+  const lonely = await runTutti(['chat', ...args], { input: 'hello\n' })
+  expect(lonely).toMatchObject({ code: 1, stderr: expect.stringContaining('nobody received the input') })
   vi.stubEnv('TUTTI_SECRET', secret)
   const [[message]] = await Promise.all([once(group, 'message'), runTutti(['chat', ...args], { input: 'hello\n' })])
   expect(message.text()).toContain('hello')
   expect(await runTutti(['state', ...args])).toMatchObject({ code: 0 })
+})
+
+test.runIf(FULL)('top with a secret says that a group is open, and follows the steps that close it', async () => {
+  writeFileSync(file, SECRET)
+  const args = ownGroup()
+  const start = async (options: object) => {
+    const group = await join(args[0], { interface: '127.0.0.1', port: Number(args[4]), ...options })
+    onTestFinished(() => group.leave())
+    return group
+  }
+  const top = (...flags: string[]) => runTutti(['top', ...args, '--secret-file', file, ...flags])
+  const open = await start({})
+  expect(await top()).toMatchObject({ code: 1, stderr: expect.stringContaining('sends without a secret') })
+  const first = await start({ secret: SECRET, plaintext: 'send' })
+  expect((await top('--plaintext', 'send')).stdout).toContain(', 1 open, 1 plaintext send, ')
+  await open.leave()
+  await start({ secret: SECRET, plaintext: 'accept' })
+  first.rekey(SECRET)
+  expect((await top('--plaintext', 'accept')).stdout).toContain(', 1 plaintext accept, 1 sealed, ')
 })

@@ -4,6 +4,7 @@ import { type Endpoint, type Group, type JoinOptions, type NetworkHandler, openG
 import { ReplicatedMap } from 'tutti/map'
 import { recoveryWorkload, runCampaign, runWorkload, Simulation, stateWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
+import { isSealed } from '../../src/wire/sealed.js'
 import { control } from '../protocol/hostile/forge.js'
 import { byTier, FULL, SOAK } from '../tier.js'
 
@@ -139,6 +140,32 @@ test.each([
   expect(stranger.view.members).toHaveLength(1)
   expect(world.warnings.join('')).toMatch(warning)
   expect(world.warnings.join('')).not.toContain('secret of a test')
+})
+
+test('a member that skips a step of a rotation is told to compare the secrets, not to re-form', async () => {
+  const world = new World()
+  const [hasty, ...others] = await world.assemble()
+  await world.sim.run(500)
+  hasty.rekey([NEW, OLD])
+  await world.sim.run(8_000)
+  const waits = world.warnings.filter(line => line.includes(' waits: '))
+  expect(waits).not.toEqual([])
+  expect(waits.filter(line => !line.includes('compare the secrets first'))).toEqual([])
+  for (const group of others) group.rekey([OLD, NEW])
+  await world.sim.runUntil(() => [hasty, ...others].every(({ view }) => view.members.length === 3 && view.id > 2))
+})
+
+test('an open member answers sealed packets with one notice, and a notice with none', async () => {
+  const world = new World()
+  await world.join('closed')
+  const recording = world.captured.splice(0)
+  world.sim.crash('closed')
+  await world.join('open', {})
+  const notices = () => world.captured.filter(([bytes]) => isSealed(bytes, 0))
+  world.replay(recording)
+  await world.sim.run(300)
+  world.replay(notices())
+  expect(notices().map(([bytes]) => bytes.length)).toEqual([32])
 })
 
 test.each(FULL ? [undefined, { dir: 'log' }] : [undefined])(

@@ -426,7 +426,8 @@ describe('a member with a failing disk', () => {
     expect(sent).toBeLessThan(3_000)
     disk.bytesMax = Number.POSITIVE_INFINITY
     await sim.until(sender)
-    await sim.runUntil(() => messages(b).length === 3_000)
+    await sim.runUntil(() => b.log.at(-1)!.startsWith('3000 '))
+    expect(messages(b)).toHaveLength(3_000)
     expect(events).toEqual([['log', ['b']], 'log'])
   })
 

@@ -41,7 +41,8 @@ export class DemoMember {
   readonly #child: ChildProcessWithoutNullStreams
   readonly #onChange: () => void
   #line = ''
-  #failure = ''
+  #stderr = ''
+  #error = ''
 
   /** @param onChange  called after every output of the member */
   constructor(name: string, pipeArguments: readonly string[], onChange: () => void) {
@@ -50,7 +51,7 @@ export class DemoMember {
     const main = fileURLToPath(new URL('../main.js', import.meta.url))
     this.#child = spawn(process.execPath, [main, 'pipe', ...pipeArguments, '--name', name], { stdio: 'pipe' })
     this.#child.stderr.setEncoding('utf8').on('data', (text: string) => {
-      this.#failure = (this.#failure + text).slice(-500)
+      this.#stderr = (this.#stderr + text).slice(-500)
     })
     this.#child.stdout.setEncoding('utf8').on('data', (text: string) => this.#read(text))
     // A failed member is reported by `exited`.
@@ -114,7 +115,9 @@ export class DemoMember {
     const [code, signal] = await once(this.#child, 'close')
     if (this.isKilled && this.view !== undefined) this.unfinished.add(this.view.id)
     if (this.isKilled || (code === 0 && this.hasLeft)) return
-    throw new Error(`member ${this.name} failed (${signal ?? `exit code ${code}`}): ${this.#failure.trim()}`)
+    throw new Error(
+      `member ${this.name} failed (${signal ?? `exit code ${code}`}): ${this.#stderr.trim() || this.#error}`,
+    )
   }
 
   #read(text: string): void {
@@ -133,7 +136,7 @@ export class DemoMember {
     else if (line.event === 'excluded') this.#exclude(line.incarnation)
     else if (line.event === 'stats') this.stats = line
     else if (line.event === 'left') this.hasLeft = true
-    else if (line.event === 'error') this.#failure = line.message
+    else if (line.event === 'error') this.#error = line.message
   }
 
   #exclude(incarnation: string): void {

@@ -93,8 +93,9 @@ function greeting(group: Group, listen: string, port: number): string {
   const { address } = group.self.endpoint
   const host = EVERY_ADDRESS.includes(listen) ? address : listen
   const url = `http://${host.includes(':') ? `[${host}]` : host}:${port}`
+  const secret = group.stats().sealed ? ' --secret-file FILE' : ''
   const lines = ['', `The whiteboard is open at ${style('bold', url)}`, '']
-  lines.push(`On other machines of this network:  tutti draw ${printable(group.name)}`)
+  lines.push(`On other machines of this network:  tutti draw ${printable(group.name)}${secret}`)
   if (!LOOPBACK.test(host)) lines.push('On phones: type the address above. Everyone who can reach it can draw.')
   else if (!LOOPBACK.test(address)) lines.push(`For phones, start it with:           --listen ${address}`)
   return [...lines, style('dim', 'Ctrl-C leaves.'), ''].join('\n')

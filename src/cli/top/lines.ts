@@ -1,4 +1,4 @@
-import type { ReportedCounter } from 'tutti'
+import type { MemberReport, ReportedCounter } from 'tutti'
 import type { MemberOverview, Overview, Wait } from 'tutti/observe'
 import { columns, shortened, thousands, wrapped } from '../columns.js'
 import { printable, styler } from '../terminal.js'
@@ -33,11 +33,14 @@ export function linesOf({ group, views, outside, waits }: Overview): string[] {
 }
 
 function sealingOf(members: readonly MemberOverview[]): string[] {
-  const reports = members.flatMap(({ report }) => report ?? [])
-  const count = reports.filter(({ sealed }) => sealed).length
-  if (count === 0) return []
-  return [count === reports.length ? 'sealed' : `only ${count} sealed`]
+  const steps = members.flatMap(({ report }) => (report === undefined ? [] : stepOf(report)))
+  const kinds = [...new Set(steps)].sort()
+  if (kinds.length === 1) return kinds[0] === 'open' ? [] : kinds
+  return kinds.map(kind => `${steps.filter(step => step === kind).length} ${kind}`)
 }
+
+const stepOf = ({ sealed, plaintext }: MemberReport): string =>
+  plaintext ? `plaintext ${plaintext}` : sealed ? 'sealed' : 'open'
 
 function noticeOf({ members, waiting, problem, remedy }: Wait): string[] {
   const style = styler(process.stdout)

@@ -63,4 +63,25 @@ export const sealMutants = [
     replace: '',
     tests: ['test/seal/network.test.ts'],
   },
+  {
+    name: 'sealing: takes any line of a file for a secret',
+    file: 'src/seal/secrets.ts',
+    find: 'entries.length > 1 && stray >= 0',
+    replace: 'false',
+    tests: ['test/seal/secrets.test.ts'],
+  },
+  {
+    name: 'sealing: forgets the seal in the size of control packets',
+    file: 'src/wire/limits.ts',
+    find: 'CONTROL_BYTES_MAX - overheadBytes',
+    replace: 'CONTROL_BYTES_MAX',
+    tests: ['test/seal/group.test.ts'],
+  },
+  {
+    name: 'sealing: answers a notice with a notice',
+    file: 'src/group/strangers.ts',
+    find: 'if (kindOf(bytes, 0) !== NOTICE) ',
+    replace: '',
+    tests: ['test/seal/group.test.ts'],
+  },
 ]
