@@ -21,7 +21,7 @@ const LAYERS = {
   message: { layers: ['types', 'inspect', 'copies'] },
   delivery: { layers: ['types', 'message', 'inspect', 'slab', 'wire'] },
   ports: { layers: ['types', 'errors', 'slab'] },
-  mismatches: { layers: ['types', 'ports'] },
+  mismatches: { layers: ['types', 'ports', 'wire'] },
   wire: { layers: ['types', 'slab'], packages: ['lru-cache', 'protobufjs'] },
 
   multicast: { layers: ['types', 'slab', 'wire'], packages: ['lru-cache'] },

@@ -78,6 +78,9 @@ export interface FaultyEvent {
 /** The steps from an open group to a closed one. In both, the member accepts plain packets; with 'send' it also sends them. */
 export type Plaintext = 'send' | 'accept'
 
+/** How a member with a secret treats plain packets. */
+export type Sealing = Pick<MemberReport, 'sealed' | 'plaintext'>
+
 /** State and counters of a member, which it reports even without a quorum. */
 export interface MemberReport {
   readonly name: string

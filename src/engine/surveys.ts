@@ -1,6 +1,5 @@
-import type { Endpoint, MemberReport, View } from '../types.js'
+import type { Endpoint, MemberReport, Sealing, View } from '../types.js'
 import type { Counters } from '../view/counters.js'
-import type { Sealing } from '../view/environment.js'
 import type { Outbox } from '../view/outbox.js'
 import type { tutti } from '../wire/generated/control.js'
 import { NO_RANK } from '../wire/header.js'

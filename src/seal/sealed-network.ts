@@ -1,8 +1,7 @@
 import type { Mismatch, Mismatches } from '../mismatches.js'
 import type { CipherPort, ClockPort, NetworkHandler, NetworkPort } from '../ports.js'
 import { SlabPool } from '../slab.js'
-import type { Endpoint } from '../types.js'
-import type { Sealing } from '../view/environment.js'
+import type { Endpoint, Sealing } from '../types.js'
 import { groupTagOf, HEADER_BYTES, judge, kindOf, lengthOf, OK, readU32, versionOf, writeU32 } from '../wire/header.js'
 import { TRAIN_BYTES_MAX } from '../wire/limits.js'
 import {

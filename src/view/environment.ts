@@ -1,6 +1,6 @@
 import type { Memory } from '../membership/group-restart.js'
 import { SlabPool } from '../slab.js'
-import type { Endpoint, MemberReport } from '../types.js'
+import type { Endpoint, Sealing } from '../types.js'
 import { hash32 } from '../wire/checksum.js'
 import { Assembly } from '../wire/fragments.js'
 import { trainSlabs } from '../wire/packer.js'
@@ -12,9 +12,6 @@ import type { Outbox } from './outbox.js'
 /** Size and number of the slabs in which messages are assembled that arrive in several packets. */
 const ASSEMBLY_BYTES = 262_144
 const ASSEMBLY_SLABS_MAX = 64
-
-/** How a member with a secret treats plain packets. */
-export type Sealing = Pick<MemberReport, 'sealed' | 'plaintext'>
 
 export interface EngineConfig {
   readonly group: string
