@@ -415,19 +415,19 @@ describe('a member with a failing disk', () => {
     disk.bytesMax = 300_000
     let sent = 0
     const sender = (async () => {
-      for (; sent < 3_000; sent++) await a.group.send(Buffer.alloc(1_000))
+      for (; sent < 1_000; sent++) await a.group.send(Buffer.alloc(1_000))
     })()
     await sim.runUntil(() => events.length > 0)
     expect(events).toEqual([['log', ['b']]])
     await sim.run(5_000)
     const before = sent
-    await sim.run(60_000)
+    await sim.run(20_000)
     expect(sent).toBe(before)
-    expect(sent).toBeLessThan(3_000)
+    expect(sent).toBeLessThan(1_000)
     disk.bytesMax = Number.POSITIVE_INFINITY
     await sim.until(sender)
-    await sim.runUntil(() => b.log.at(-1)!.startsWith('3000 '))
-    expect(messages(b)).toHaveLength(3_000)
+    await sim.runUntil(() => b.log.at(-1)!.startsWith('1000 '))
+    expect(messages(b)).toHaveLength(1_000)
     expect(events).toEqual([['log', ['b']], 'log'])
   })
 

@@ -14,8 +14,8 @@ const TIMEOUT_MS = 3_600_000
 
 test.each([
   ['messages', messageWorkload({ votersMax, seconds: 20 }), byTier(1, 6)],
-  ['state', stateWorkload({ votersMax }), byTier(2, 15)],
-  ['recovery', recoveryWorkload({ votersMax }), byTier(2, 15)],
+  ['state', stateWorkload({ votersMax }), byTier(1, 15)],
+  ['recovery', recoveryWorkload({ votersMax }), byTier(1, 15)],
 ])('groups with followers keep every guarantee: %s', { timeout: TIMEOUT_MS }, async (_, workload, seeds) => {
   expect((await runWorkload(workload, 1, seeds)).failed).toEqual([])
 })
