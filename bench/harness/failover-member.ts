@@ -13,6 +13,7 @@ const nowMs = () => Number(process.hrtime.bigint()) / 1e6
  * the longest time between two deliveries.
  */
 async function main({ group: groupName, ...options }: FailoverSettings): Promise<void> {
+  process.on('disconnect', () => process.exit())
   let deliveredAtMs = 0
   let gapMs = 0
   const report = (message: FailoverReport) => process.send!(message)
@@ -40,7 +41,6 @@ async function main({ group: groupName, ...options }: FailoverSettings): Promise
       report({ kind: 'gap', ms })
     }
   })
-  process.on('disconnect', () => process.exit())
   report({ kind: 'idle' })
 }
 

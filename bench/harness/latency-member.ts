@@ -10,6 +10,7 @@ const TICK_MS = 1
 
 /** A member process of the latency benchmark. */
 async function main(settings: RunSettings & { readonly rank: number }): Promise<void> {
+  process.on('disconnect', () => process.exit())
   const { members, order, safe, rank, port } = settings
   const group = await join(settings.group, {
     name: `member-${rank}`,
@@ -38,7 +39,6 @@ async function main(settings: RunSettings & { readonly rank: number }): Promise<
     else if (command.kind === 'probe') probe.begin(command.samples, command.msMax)
     else reply({ kind: 'count', atMs: performance.now(), messages })
   })
-  process.on('disconnect', () => process.exit())
   const { incarnation } = group.self
   reply({ kind: 'ready', rank: group.view.members.findIndex(member => member.incarnation === incarnation) })
 }

@@ -13,6 +13,7 @@ let isStopped = false
 
 /** A member process of the throughput benchmarks. Its commands are `send`, `stop`, and `sample` for the counters. */
 async function main(settings: RunSettings & { readonly rank: number }): Promise<void> {
+  process.on('disconnect', () => process.exit())
   const { members, senders, bytes, trains, order, safe, rank, port, log } = settings
   if (settings.addons === false) process.dlopen = refuseAddon
   const program = programOf(settings)
@@ -57,7 +58,6 @@ async function main(settings: RunSettings & { readonly rank: number }): Promise<
     else if (command === 'stop') isStopped = true
     else if (rank < senders) send(group, program, payload)
   })
-  process.on('disconnect', () => process.exit())
   process.send!(sample())
 }
 
