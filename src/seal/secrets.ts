@@ -15,6 +15,8 @@ const SOURCE_BYTES_MAX = 65_536
 const ENCODED = /^[\w+/-]{16,}={0,2}$/
 /** Base64 can begin with a slash too, but then has capitals within its words. */
 const PATH = /^([A-Za-z]:\\|[.~]{0,2}(\/[A-Z]?[a-z\d_.-]+){2,}$)/
+/** Such as `${SECRET}` or `$(cat file)`, in a place where no shell replaces it. */
+const PLACEHOLDER = /^\$(\{.*\}|\(.*\)|[A-Z_]+)$/
 
 /** @throws TuttiError, whose message never quotes a value */
 export function secretsIn(given: unknown): Uint8Array[] {
@@ -35,6 +37,8 @@ function read(source: unknown): Uint8Array[] {
     throw wrongSecret(text.includes('#') ? 'the secret is only a comment' : 'the secret is empty')
   if (entries.some(entry => PATH.test(entry)))
     throw wrongSecret("the secret looks like a path: pass the file's contents, or use --secret-file")
+  if (entries.some(entry => PLACEHOLDER.test(entry)))
+    throw wrongSecret('the secret looks like a variable or a command that was not expanded')
   const stray = lines.findIndex(line => !line.every(entry => ENCODED.test(entry)))
   if (entries.length > 1 && stray >= 0)
     throw wrongSecret(`line ${stray + 1} of the secrets is neither a # comment nor 16 or more digits of hex or Base64`)

@@ -47,6 +47,8 @@ test.each<[unknown, RegExp]>([
   ['/run/secrets/tutti_secret', /path/],
   ['~/Library/Keys/tutti.txt', /path/],
   ['C:\\ProgramData\\tutti\\secret', /path/],
+  ['TUTTI_SECRET=$(cat /run/secrets/tutti)', /not expanded/],
+  ['"$PRODUCTION_SECRET"', /not expanded/],
   ['TUTTI_SECRET=', /16 random bytes/],
   [new Uint8Array(32), /16 random bytes/],
   [A.repeat(3_000), /longer than/],

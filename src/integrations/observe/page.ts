@@ -160,6 +160,8 @@ export const HTML: string = `<!doctype html>
     remember(all)
     const max = Math.max(1, ...[...history.values()].flat())
     const sizes = views.map(({ id, members }) => \`\${members.length} member\${members.length === 1 ? '' : 's'} in view \${id}\`)
+    const reports = all.flatMap(({ report }) => report ?? [])
+    if (reports.length > 0 && reports.every(({ sealed }) => sealed)) sizes.push('sealed')
     const notices = waits.map(notice)
     if (views.length > 1) notices.push(element('p', {}, 'The members are parted. Their groups merge when they receive each other.'))
     if (notices.length === 0 && all.length > 0) notices.push(element('small', {}, 'No member holds up the group.'))
