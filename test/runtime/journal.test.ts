@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { PersistentState } from '../../src/log/persistent-state.js'
 import { Journal } from '../../src/runtime/journal.js'
 import { simHost } from '../log/hosts.js'
@@ -57,3 +57,17 @@ test.each([false, true])(
     expect(again.last).toBe(1)
   },
 )
+
+test('a written message is not consumed while the disk is full', async () => {
+  const host = simHost()
+  const port = await host.until(host.open({ sync: 'never' }))
+  const start = vi.spyOn(port, 'start')
+  const journal = new Journal(port, new PersistentState(), 1_000, { progressed() {}, full() {}, failed() {} })
+  const [[disk]] = start.mock.calls
+  const consume = vi.fn()
+  disk.full(true)
+  journal.whenReady(consume)
+  expect(consume).not.toHaveBeenCalled()
+  disk.full(false)
+  expect(consume).toHaveBeenCalledOnce()
+})

@@ -423,7 +423,8 @@ describe('a member with a failing disk', () => {
     const before = sent
     await sim.run(20_000)
     expect(sent).toBe(before)
-    expect(sent).toBeLessThan(1_000)
+    // What fits on the disk, and one window.
+    expect(sent).toBeLessThan(400)
     disk.bytesMax = Number.POSITIVE_INFINITY
     await sim.until(sender)
     await sim.runUntil(() => b.log.at(-1)!.startsWith('1000 '))

@@ -55,7 +55,7 @@ export const logMutants = [
     'runtime/journal.ts',
     'this.#unroomed === null ? act()',
     'true ? act()',
-    'services/log',
+    'runtime/journal',
   ),
   mutant(
     'remains a member when its log has failed',
