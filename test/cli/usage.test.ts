@@ -86,7 +86,7 @@ describe('usage', () => {
     ['--faults loss=2', /ERR_TUTTI_OPTION/],
     ['--partition both', /ERR_TUTTI_OPTION/],
     ['--sync always', /--sync needs --log/],
-    ['--secret-file file', /readable text file/],
+    ['--secret-file file', /readable file \(ENOENT\)/],
   ]
   it.concurrent.each(byTier(refused.slice(0, 1), refused))(
     'tutti pipe orders %s: exit code 2',
