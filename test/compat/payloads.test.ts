@@ -7,7 +7,7 @@ import * as runOnce from 'tutti/run-once'
 import { describe, expect, test } from 'vitest'
 import { FULL } from '../tier.js'
 import { CONVERSATIONS, type Library } from './conversations.js'
-import { hasRelease, importRelease, RELEASE, ROOT } from './release.js'
+import { hasRelease, importRelease, RELEASES, type Release, ROOT, V0_1 } from './release.js'
 import { isPacked, type Payload, Wiretap } from './wiretap.js'
 
 interface Vector extends Payload {
@@ -57,6 +57,10 @@ function isSubjectOf(conversation: string, { channel, means }: Vector): boolean 
   return conversation !== 'logs' && /^\[ '(change|part)'/.test(means)
 }
 
+/** Later releases find a state in the directory instead of searching, and hand built-in states over earlier. */
+const appliesTo = (commit: Release, { channel, hex }: Payload): boolean =>
+  commit === V0_1 || channel !== 'tutti:replicas' || core.unpack<unknown[]>(bytesOf(hex))[0] === 'change'
+
 /** Joins the parts of each snapshot, because a sender may split it anywhere. */
 function withWholeSnapshots(payloads: readonly Payload[], { pack, unpack }: Library): Payload[] {
   const parts: Uint8Array[] = []
@@ -72,15 +76,22 @@ function withWholeSnapshots(payloads: readonly Payload[], { pack, unpack }: Libr
   })
 }
 
+async function libraryOf(commit: Release): Promise<Library> {
+  const entries = ['tutti', 'tutti/lock', 'tutti/map', 'tutti/run-once']
+  return Object.assign({}, ...(await Promise.all(entries.map(entry => importRelease(entry, commit)))))
+}
+
 /** By shape: what a member that runs `tutti` sends to one of the release, first as founder and then as joiner. */
-async function sentBy(tutti: Library, release: Library, conversation: string): Promise<Map<string, Vector>> {
+async function sentBy(tutti: Library, commit: Release, conversation: string): Promise<Map<string, Vector>> {
+  const release = await libraryOf(commit)
   const speaker = { name: 'speaker', tutti }
   const listener = { name: 'listener', tutti: release }
-  const tap = new Wiretap(release)
+  const tap = new Wiretap(commit, release)
   await tap.listen(speaker.name)
   await CONVERSATIONS[conversation](speaker, listener, tap)
   await CONVERSATIONS[conversation](listener, speaker, tap)
-  const sent = withWholeSnapshots(tap.payloads, release).map(each => ({
+  const payloads = tap.payloads.filter(payload => appliesTo(commit, payload))
+  const sent = withWholeSnapshots(payloads, release).map(each => ({
     ...each,
     means: print(fieldsOf(each, release)),
   }))
@@ -102,17 +113,19 @@ test('the packed vectors decode to their meaning, and encode to their bytes', ()
   }
 })
 
-describe.runIf(FULL && hasRelease())(`with a member of ${RELEASE} (FULL=1, git history)`, () => {
-  test.each(Object.keys(CONVERSATIONS))('a member sends and understands the payloads of %s', async conversation => {
-    const entries = ['tutti', 'tutti/lock', 'tutti/map', 'tutti/run-once']
-    const release: Library = Object.assign({}, ...(await Promise.all(entries.map(entry => importRelease(entry)))))
-    if (process.env.RECORD_PAYLOADS === '1') {
-      const recorded = await sentBy(release, release, conversation)
+describe.each(RELEASES)('with a member of %s (FULL=1, git history)', commit => {
+  const eachConversation = test.runIf(FULL && hasRelease(commit)).each(Object.keys(CONVERSATIONS))
+
+  eachConversation('a member sends and understands the payloads of %s', async conversation => {
+    if (process.env.RECORD_PAYLOADS === '1' && commit === V0_1) {
+      const recorded = await sentBy(await libraryOf(commit), commit, conversation)
       vectors[conversation] = [...recorded.values()].filter(vector => isSubjectOf(conversation, vector))
       return writeFileSync(FILE, `${JSON.stringify(vectors, null, 2)}\n`)
     }
-    const sent = await sentBy(current, release, conversation)
-    const missing = vectors[conversation].map(shapeOf).filter(shape => !sent.has(shape))
+    const sent = await sentBy(current, commit, conversation)
+    const expected = vectors[conversation].filter(vector => appliesTo(commit, vector))
+    expect(expected).not.toEqual([])
+    const missing = expected.map(shapeOf).filter(shape => !sent.has(shape))
     expect(missing, `sent:\n${[...sent.keys()].join('\n')}\nmissing`).toEqual([])
   })
 })

@@ -6,18 +6,22 @@ import { fileURLToPath, pathToFileURL } from 'node:url'
 
 /** Builds an earlier release from the git history, for tests that run it beside the current code. */
 
-/** The oldest release whose members share a group with current ones. */
-export const RELEASE = 'ebd9a3f'
+export const V0_1 = 'ebd9a3f'
+export const V0_2 = 'eedddce'
+/** The releases whose members share a group with current ones. The functions below default to the oldest. */
+export const RELEASES = [V0_1, V0_2] as const
+export type Release = (typeof RELEASES)[number]
+
 export const ROOT = fileURLToPath(new URL('../..', import.meta.url))
 /** Below node_modules, a release finds the installed dependencies, and the test runner loads it untransformed. */
 const CACHE = join(ROOT, 'node_modules/.cache/tutti-releases')
 
 /** False in a shallow clone or a source archive, where the tests that need the release are skipped. */
-export const hasRelease = (commit = RELEASE): boolean =>
+export const hasRelease = (commit: Release = V0_1): boolean =>
   spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: ROOT }).status === 0
 
 /** The directory of the built release. The first call takes several seconds. */
-export function buildRelease(commit = RELEASE): string {
+export function buildRelease(commit: Release = V0_1): string {
   const dir = join(CACHE, commit)
   if (existsSync(dir)) return dir
   if (!hasRelease(commit)) throw new Error(`the git history lacks the release ${commit}: run git fetch --unshallow`)
@@ -36,7 +40,7 @@ export function buildRelease(commit = RELEASE): string {
 }
 
 /** An entry point of the release: `await importRelease<typeof import('tutti/map')>('tutti/map')`. */
-export const importRelease = <Module>(entry: string, commit = RELEASE): Promise<Module> =>
+export const importRelease = <Module>(entry: string, commit: Release = V0_1): Promise<Module> =>
   import(pathToFileURL(requireIn(buildRelease(commit)).resolve(entry)).href)
 
 function build(commit: string, dir: string): void {

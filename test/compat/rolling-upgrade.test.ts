@@ -1,8 +1,9 @@
 import { type ChildProcess, fork } from 'node:child_process'
 import type { JoinOptions } from 'tutti'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { FULL } from '../tier.js'
 import { loopback, temporaryDirectory, until } from './loopback.js'
-import { buildRelease, hasRelease, RELEASE, ROOT } from './release.js'
+import { buildRelease, hasRelease, RELEASES, ROOT } from './release.js'
 
 const NAMES = ['a', 'b', 'c']
 const ROUNDS_PER_STAGE = 5
@@ -74,49 +75,46 @@ class Server {
   }
 }
 
-describe.runIf(process.env.FULL === '1' && hasRelease())(
-  `a rolling upgrade from ${RELEASE} (FULL=1, git history)`,
-  () => {
-    test.each(['without logs', 'with logs'])('loses nothing %s', async mode => {
-      const logs = mode === 'with logs' ? temporaryDirectory() : undefined
-      const network = loopback()
-      const start = (build: string, name: string) =>
-        new Server(build, { ...network, name, log: logs ? { dir: `${logs}/${name}` } : undefined })
+describe.each(RELEASES)('a rolling upgrade from %s (FULL=1, git history)', release => {
+  test.runIf(FULL && hasRelease(release)).each(['without logs', 'with logs'])('loses nothing %s', async mode => {
+    const logs = mode === 'with logs' ? temporaryDirectory() : undefined
+    const network = loopback()
+    const start = (build: string, name: string) =>
+      new Server(build, { ...network, name, log: logs ? { dir: `${logs}/${name}` } : undefined })
 
-      const old = NAMES.map(name => start(buildRelease(), name))
-      const running = [...old]
+    const old = NAMES.map(name => start(buildRelease(release), name))
+    const running = [...old]
+    await Promise.all(running.map(server => server.work()))
+    for (const [i, name] of NAMES.entries()) {
+      await running[i].leave()
+      running[i] = start(ROOT, name)
       await Promise.all(running.map(server => server.work()))
-      for (const [i, name] of NAMES.entries()) {
-        await running[i].leave()
-        running[i] = start(ROOT, name)
-        await Promise.all(running.map(server => server.work()))
-      }
-      await Promise.all(running.map(server => server.rest()))
-      for (const server of running) await server.leave()
+    }
+    await Promise.all(running.map(server => server.rest()))
+    for (const server of running) await server.leave()
 
-      const servers = [...old, ...running]
-      expect(new Set(servers.map(({ end }) => end!.lineage)).size, 'lineages').toBe(1)
+    const servers = [...old, ...running]
+    expect(new Set(servers.map(({ end }) => end!.lineage)).size, 'lineages').toBe(1)
 
-      const rounds = servers.flatMap(server => server.rounds).sort((x, y) => x.count - y.count)
-      expect(
-        rounds.map(({ count }) => count),
-        'counts under the lock',
-      ).toEqual(rounds.map((_, i) => i + 1))
-      for (let i = 1; i < rounds.length; i++) expect(rounds[i].token).toBeGreaterThan(rounds[i - 1].token)
+    const rounds = servers.flatMap(server => server.rounds).sort((x, y) => x.count - y.count)
+    expect(
+      rounds.map(({ count }) => count),
+      'counts under the lock',
+    ).toEqual(rounds.map((_, i) => i + 1))
+    for (let i = 1; i < rounds.length; i++) expect(rounds[i].token).toBeGreaterThan(rounds[i - 1].token)
 
-      const won = rounds.filter(({ hasWon }) => hasWon).map(({ number }) => number)
-      expect(won.sort(), 'run-once keys').toEqual([...new Set(rounds.map(({ number }) => number))].sort())
+    const won = rounds.filter(({ hasWon }) => hasWon).map(({ number }) => number)
+    expect(won.sort(), 'run-once keys').toEqual([...new Set(rounds.map(({ number }) => number))].sort())
 
-      const entries = new Map(rounds.map(({ id, value }) => [id, value])).set('counter', rounds.length)
-      for (const { end } of running) expect(end!.entries).toStrictEqual(entries)
+    const entries = new Map(rounds.map(({ id, value }) => [id, value])).set('counter', rounds.length)
+    for (const { end } of running) expect(end!.entries).toStrictEqual(entries)
 
-      const sequence = [...new Map(servers.flatMap(({ messages }) => messages))].sort(([x], [y]) => x - y)
-      expect(sequence.map(([, id]) => id).sort()).toEqual(rounds.map(({ id }) => id).sort())
-      for (const server of servers) {
-        const first = logs ? 0 : sequence.findIndex(([index]) => index === server.messages[0][0])
-        const end = running.includes(server) ? sequence.length : first + server.messages.length
-        expect(server.messages).toEqual(sequence.slice(first, end))
-      }
-    })
-  },
-)
+    const sequence = [...new Map(servers.flatMap(({ messages }) => messages))].sort(([x], [y]) => x - y)
+    expect(sequence.map(([, id]) => id).sort()).toEqual(rounds.map(({ id }) => id).sort())
+    for (const server of servers) {
+      const first = logs ? 0 : sequence.findIndex(([index]) => index === server.messages[0][0])
+      const end = running.includes(server) ? sequence.length : first + server.messages.length
+      expect(server.messages).toEqual(sequence.slice(first, end))
+    }
+  })
+})

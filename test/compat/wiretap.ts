@@ -3,7 +3,7 @@ import { pathToFileURL } from 'node:url'
 import type { Delivery } from 'tutti'
 import { onTestFinished } from 'vitest'
 import type { Library, Party } from './conversations.js'
-import { buildRelease } from './release.js'
+import { buildRelease, type Release, V0_1, V0_2 } from './release.js'
 
 export interface Payload {
   readonly channel: string
@@ -14,28 +14,43 @@ const CHANNELS = ['tutti:requests', 'tutti:state', 'tutti:durable', 'tutti:histo
 
 export const isPacked = (channel: string): boolean => channel !== 'tutti:requests' && channel !== 'tutti:state'
 
-const internal = (path: string) => import(pathToFileURL(join(buildRelease(), 'dist/src', path)).href)
+type Place = readonly [file: string, name: string]
+
+/** The classes of each release into which the tap hooks. */
+const CLASSES: Record<Release, Record<'snapshots' | 'logs' | 'logSender', Place>> = {
+  [V0_1]: {
+    snapshots: ['group/state-transfer.js', 'StateTransfer'],
+    logs: ['group/history.js', 'History'],
+    logSender: ['group/log-giver.js', 'LogGiver'],
+  },
+  [V0_2]: {
+    snapshots: ['services/transfer/snapshot-transfer.js', 'SnapshotTransfer'],
+    logs: ['services/transfer/log-transfer.js', 'LogTransfer'],
+    logSender: ['services/transfer/log-sender.js', 'LogSender'],
+  },
+}
 
 /** Records what members of the release receive from one member. It hooks into the release only, whose code is frozen. */
 export class Wiretap {
   readonly payloads: Payload[] = []
   /** A further member of the release. */
   readonly bystander: Party
+  readonly #commit: Release
   readonly #hooks = new Map<string, () => void>()
   #beforeLogTransfer = async (): Promise<unknown> => undefined
 
-  constructor(release: Library) {
+  constructor(commit: Release, release: Library) {
+    this.#commit = commit
     this.bystander = { name: 'bystander', tutti: release }
   }
 
   /** Listens to the member with that name until the test ends. */
   async listen(name: string): Promise<void> {
-    const { channelTag } = await internal('wire/channel-tags.js')
-    const { StateTransfer } = await internal('group/state-transfer.js')
-    const { History } = await internal('group/history.js')
-    const { LogGiver } = await internal('group/log-giver.js')
+    const { snapshots, logs, logSender } = CLASSES[this.#commit]
+    const channelTag = await this.#load(['wire/channel-tags.js', 'channelTag'])
     // Every delivery of a channel is offered to the transfer first.
-    for (const { prototype } of [StateTransfer, History]) {
+    for (const transfer of [snapshots, logs]) {
+      const { prototype } = await this.#load(transfer)
       intercept(prototype, 'received', (proceed, delivery: Delivery & { channel: number }) => {
         const channel = CHANNELS.find(each => channelTag(each) === delivery.channel)
         if (channel && delivery.from.name === name)
@@ -43,7 +58,8 @@ export class Wiretap {
         return proceed()
       })
     }
-    intercept(LogGiver.prototype, 'requested', (proceed, _: string, [kind]: string[]) =>
+    const { prototype } = await this.#load(logSender)
+    intercept(prototype, 'requested', (proceed, _: string, [kind]: string[]) =>
       kind === 'after' ? this.#beforeLogTransfer().then(proceed) : proceed(),
     )
   }
@@ -56,6 +72,10 @@ export class Wiretap {
   /** A member of the release awaits `act` before it sends its log. */
   beforeLogTransfer(act: () => Promise<unknown>): void {
     this.#beforeLogTransfer = act
+  }
+
+  async #load([file, name]: Place) {
+    return (await import(pathToFileURL(join(buildRelease(this.#commit), 'dist/src', file)).href))[name]
   }
 
   #heard(channel: string, data: Buffer): void {
