@@ -196,4 +196,32 @@ export const groupMutants = [
     replace: '',
     tests: ['test/protocol/recovery/rules.test.ts'],
   },
+  {
+    name: 'joiners: founds no group after an exclusion before `join` has resolved',
+    file: 'src/membership/discovery.ts',
+    find: 'mayStartOver && !hasHistory ?',
+    replace: 'false ?',
+    tests: ['test/protocol/scenarios/unfinished-joins.test.ts'],
+  },
+  {
+    name: 'joiners: keeps the messages from before a gap',
+    file: 'src/runtime/event-queue.ts',
+    find: 'next.change.stayed.length === 0 && held.some(isOfLineage)',
+    replace: 'false',
+    tests: ['test/protocol/scenarios/unfinished-joins.test.ts'],
+  },
+  {
+    name: 'joiners: leaves at once although it has admitted a joiner that needs its state',
+    file: 'src/membership/membership.ts',
+    find: 'isSoleProvider(view, rank) ?',
+    replace: 'false ?',
+    tests: ['test/protocol/scenarios/unfinished-joins.test.ts'],
+  },
+  {
+    name: 'joiners: keeps the window closed while its vote waits for a report',
+    file: 'src/group/group.ts',
+    find: '!hasRights && this.#replicas.awaitsReports',
+    replace: 'false',
+    tests: ['test/protocol/scenarios/unfinished-joins.test.ts'],
+  },
 ]

@@ -1,0 +1,159 @@
+import { text } from 'node:stream/consumers'
+import type { Group, GroupState, JoinOptions } from 'tutti'
+import { ReplicatedMap } from 'tutti/map'
+import { Simulation } from 'tutti/sim'
+import { expect, test } from 'vitest'
+
+/** What can happen between a joiner's first view and the moment at which its `join` resolves. */
+
+/** A member whose `join` may still be pending. */
+interface Joiner {
+  /** Set when `join` resolves. */
+  group?: Group
+  readonly texts: string[]
+}
+
+function start(sim: Simulation, name: string, options: JoinOptions = {}): Joiner {
+  const joiner: Joiner = { texts: [] }
+  void sim.launch(name, 'shop', { ...options, name, waiting() {} }).then(group => {
+    joiner.group = group.on('message', message => joiner.texts.push(message.text().trim()))
+  })
+  return joiner
+}
+
+const join = async (sim: Simulation, name: string, options: JoinOptions = {}): Promise<Group> =>
+  (await sim.join('shop', { ...options, name, waiting() {} })).on('message', () => {})
+
+/** The members of a view, with those that have no vote in parentheses. */
+const viewOf = ({ view }: Group): string =>
+  view.members.map(({ name, voter }) => (voter ? name : `(${name})`)).join(' ')
+
+/** Resolves when a member sends that control message. */
+function step(sim: Simulation, message: string, sender: string): Promise<void> {
+  return new Promise(resolve => {
+    const unwatch = sim.onStep(message, name => {
+      if (name !== sender) return
+      unwatch()
+      resolve()
+    })
+  })
+}
+
+/** An application's state that is one text. */
+const stateOf = (value: string): GroupState & { value: string } => ({
+  value,
+  snapshot() {
+    return this.value
+  },
+  async restore(chunks) {
+    this.value = await text(chunks)
+  },
+})
+
+const SEEDS = [1, 2, 3]
+
+test.each(SEEDS)('a joiner founds a group if its own has excluded it and has ended (%i)', async seed => {
+  const sim = new Simulation({ seed })
+  // The snapshot never comes, so the joiner stays without a vote.
+  const a = await join(sim, 'a', { state: { ...stateOf('a'), snapshot: () => new Promise(() => {}) } })
+  const { lineage } = a.view
+  const j = start(sim, 'j', { state: stateOf('j') })
+  await sim.run(1_000)
+  expect(viewOf(a)).toBe('a (j)')
+
+  // The joiner still hears a, and so learns of its exclusion.
+  sim.cut('j', 'a')
+  await sim.runUntil(() => viewOf(a) === 'a')
+  await sim.run(500)
+  sim.crash('a')
+  expect(j.group).toBeUndefined()
+
+  await sim.runUntil(() => j.group !== undefined)
+  expect(j.group!.stats().exclusions).toBe(1)
+  expect(viewOf(j.group!)).toBe('j')
+  expect(j.group!.view.lineage).not.toBe(lineage)
+})
+
+test.each(SEEDS)('a joiner that enters its group twice receives nothing from before the gap (%i)', async seed => {
+  const sim = new Simulation({ seed })
+  const a = await join(sim, 'a')
+  const b = await join(sim, 'b')
+  // In a group with a state, a joiner's vote needs its own report too, which is cut off.
+  await sim.until(ReplicatedMap.open(a, 'prices'))
+  const j = start(sim, 'j')
+  await sim.runUntil(() => viewOf(a) === 'a b (j)')
+  sim.cut('j', 'a')
+  sim.cut('j', 'b')
+  const early = 100
+  for (let i = 0; i < early; i++) void a.send('before')
+  await sim.run(200)
+  expect(viewOf(a)).toBe('a b (j)')
+  const { incarnation } = a.view.members[2]
+
+  // The joiner does not learn of its exclusion. It gives the view up, and requests to join as the same incarnation.
+  sim.partition(['j'])
+  await sim.until(step(sim, 'join', 'j'))
+  expect(viewOf(a)).toBe('a b')
+  await sim.until(a.send('in the gap'))
+  expect(j.group).toBeUndefined()
+  sim.heal()
+
+  await sim.runUntil(() => j.group !== undefined && viewOf(b) === 'a b j')
+  expect(j.group!.self.incarnation).toBe(incarnation)
+  expect(j.group!.stats().messagesIn).toBeGreaterThanOrEqual(early)
+  await sim.until(a.send('after'))
+  await sim.run(1_000)
+  expect(j.texts).toEqual(['after'])
+})
+
+test.each(SEEDS)('a last survivor that is leaving hands its state to joiners first (%i)', async seed => {
+  const sim = new Simulation({ seed })
+  await join(sim, 'a', { state: stateOf('stock') })
+  // A snapshot takes longer than the agreement on a view without b would.
+  const slowState = { ...stateOf(''), snapshot: (): Promise<string> => sim.sleep(500).then(() => slowState.value) }
+  const b = await join(sim, 'b', { state: slowState })
+  await sim.run(1_000)
+  sim.crash('a')
+  await sim.runUntil(() => !b.hasQuorum)
+  const leaving = b.leave()
+
+  // b continues alone, and stays while it resends that decision. It admits a joiner that asks meanwhile.
+  await sim.runUntil(() => viewOf(b) === 'b')
+  const state = stateOf('empty')
+  const j = start(sim, 'j', { state })
+  await sim.runUntil(() => viewOf(b) === 'b (j)')
+
+  await sim.until(leaving)
+  await sim.runUntil(() => j.group !== undefined && viewOf(j.group) === 'j')
+  expect(state.value).toBe('stock')
+})
+
+test.each(SEEDS)('a joiner gets its vote although a report waits behind a closed window (%i)', async seed => {
+  const sim = new Simulation({ seed })
+  const limits = { windowBytesMax: 16_384 }
+  const a = await join(sim, 'a', { limits })
+  const b = await sim.join('shop', { name: 'b', limits })
+  await sim.until(ReplicatedMap.open(a, 'prices'))
+
+  // Nothing reads at b, so the window closes with a backlog of many windows behind it.
+  const backlog = Array.from({ length: 500 }, (_, i) => `${i}`)
+  let accepted = 0
+  for (const each of backlog) void a.send(each.padEnd(1_000)).then(() => accepted++)
+  await sim.run(1_000)
+
+  // The report of a for the view with the joiner goes to the end of that backlog.
+  const j = start(sim, 'j', { limits })
+  await sim.run(1_000)
+  expect(viewOf(a)).toBe('a b (j)')
+  expect(j.group).toBeUndefined()
+  const waiting = backlog.slice(accepted)
+  expect(waiting.length * 1_000).toBeGreaterThan(10 * limits.windowBytesMax)
+
+  // Now only the joiner, whose application cannot read before `join` resolves, could keep the window closed.
+  b.on('message', () => {})
+  await sim.runUntil(() => j.group !== undefined && accepted === backlog.length)
+  await sim.run(1_000)
+  expect(viewOf(a)).toBe('a b j')
+  expect(j.texts.slice(-waiting.length)).toEqual(waiting)
+  expect(sim.check()).toEqual([])
+})
