@@ -6,7 +6,7 @@ import { HEADER_BYTES } from './header.js'
 import { CONTROL_BYTES_MAX, MEMBERS_MAX, NAME_BYTES_MAX } from './limits.js'
 
 /** The version in package.json, which a bundle cannot read. */
-export const PACKAGE_VERSION = '0.2.0'
+export const PACKAGE_VERSION = '0.3.0'
 /** The release whose reports have no version. */
 const UNREPORTED_VERSION = '0.1.0'
 
