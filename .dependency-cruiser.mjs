@@ -25,6 +25,7 @@ const LAYERS = {
   wire: { layers: ['types', 'slab'], packages: ['lru-cache', 'protobufjs'] },
 
   multicast: { layers: ['types', 'slab', 'wire'], packages: ['lru-cache'] },
+  congestion: { layers: ['wire', 'multicast'] },
   ordering: { layers: ['wire'] },
   paxos: { layers: ['errors'] },
   commit: {},
@@ -35,8 +36,8 @@ const LAYERS = {
   },
   membership: { layers: ['types', 'wire', 'paxos'], packages: ['lru-cache'] },
   log: { layers: ['types', 'errors', 'ports', 'wire'], node: ['zlib'] },
-  view: { layers: [...BASICS, 'multicast', 'ordering', 'membership'] },
-  engine: { layers: [...BASICS, 'membership', 'view'] },
+  view: { layers: [...BASICS, 'multicast', 'congestion', 'ordering', 'membership'] },
+  engine: { layers: [...BASICS, 'congestion', 'membership', 'view'] },
   byzantine: { layers: [...BASICS, 'message', 'ports', 'log', 'view', 'engine'], node: ['crypto'] },
 
   runtime: { layers: [...BELOW_RUNTIME, 'seal', 'multicast', 'engine', 'byzantine'], node: true, packages: ['pino'] },

@@ -60,6 +60,7 @@ export class DirectStreams {
     if (this.#streams.size === 0) return
     const staying = new Set(view.members.map(({ incarnation }) => incarnation))
     for (const incarnation of this.#streams.keys()) if (!staying.has(incarnation)) this.#part(incarnation)
+    for (const stream of this.#streams.values()) stream.adopt(view)
   }
 
   /** This member has left the lineage, to which all its direct streams belong. */

@@ -1,10 +1,11 @@
+import { CONGESTION, hasFeature } from '../wire/features.js'
 import { Topology } from '../wire/topology.js'
 import type { AgreedView } from '../wire/view-codec.js'
 
 /**
  * The window: how many bytes a sender may be ahead of the member that has consumed the least. Repairs, order runs, tail
- * probes and control packets do not count against it. Packet loss does not narrow it, because a random loss is not a sign
- * of a full network.
+ * probes and control packets do not count against it. It bounds memory; what the network carries is left to congestion
+ * control.
  */
 export class FlowControl {
   /** Constant, unless a `SharedWindow` adjusts it. */
@@ -28,11 +29,11 @@ export class FlowControl {
   }
 
   /**
-   * Whether the window has opened for an application that waits. The window opens only when a quarter of it is free: a
-   * writer with that much room fills trains, but a writer with room for one packet sends single packets.
+   * Whether to wake an application that waits. The window opens only when a quarter of it is free: a writer with that
+   * much room fills trains, but a writer with room for one packet sends single packets.
    */
-  opens(sealedBytes: number): boolean {
-    return this.isAwaited && this.room(sealedBytes) >= this.windowBytes / 4
+  isOpen(sealedBytes: number): boolean {
+    return this.room(sealedBytes) >= this.windowBytes / 4
   }
 }
 
@@ -53,6 +54,15 @@ export function windowBytesFor(
 /** The most that the active senders of a view with followers share. Each stream in use has a ring for all of it. */
 const SHARED_BYTES_MAX = 1_048_576
 
+/**
+ * Congestion control keeps the receive buffers from overflowing, so the window need not fit into them. It has room for
+ * the packets that leave while a gap is repaired: so much for each sender, and less in a large view.
+ */
+const REPAIR_ROOM_BYTES = 2_097_152
+const REPAIR_ROOM_TOTAL_BYTES = 33_554_432
+/** In a view with followers the active senders share the room, so only their rings add up. */
+const SHARED_RINGS_BYTES = 134_217_728
+
 /** The sizes of a view's windows. */
 export interface WindowShape {
   /** How many bytes this member may be ahead. */
@@ -63,16 +73,21 @@ export interface WindowShape {
   readonly capacity: number
   /** A receiver sends a report after it has consumed this many packets: a quarter of the window. */
   readonly reportPackets: number
+  /** How many bytes the smallest receive buffer holds. */
+  readonly bufferBytes: number
 }
 
 export function windowOf(view: AgreedView, windowBytesMax: number): WindowShape {
   const { members, packetBytes } = view
   const isShared = new Topology(view).hasFollowers
   const receiveBufferBytes = Math.min(...members.map(member => member.receiveBufferBytes))
+  const shareBytes = isShared
+    ? windowBytesFor(1, receiveBufferBytes, packetBytes, SHARED_BYTES_MAX)
+    : windowBytesFor(members.length, receiveBufferBytes, packetBytes, Number.POSITIVE_INFINITY)
+  const totalBytes = isShared ? SHARED_RINGS_BYTES : REPAIR_ROOM_TOTAL_BYTES
+  const roomBytes = hasFeature(view, CONGESTION) ? Math.min(REPAIR_ROOM_BYTES, totalBytes / members.length) : 0
   const bytesFor = (bytesMax: number) =>
-    isShared
-      ? windowBytesFor(1, receiveBufferBytes, packetBytes, Math.min(bytesMax, SHARED_BYTES_MAX))
-      : windowBytesFor(members.length, receiveBufferBytes, packetBytes, bytesMax)
+    Math.max(8 * packetBytes, Math.min(Math.floor(Math.max(shareBytes, roomBytes)), bytesMax))
   const windowBytes = bytesFor(windowBytesMax)
   // Each sender chooses its own maximum, so every ring has room for the largest window that a sender can choose.
   const sharePackets = bytesFor(Number.POSITIVE_INFINITY) / packetBytes
@@ -81,5 +96,6 @@ export function windowOf(view: AgreedView, windowBytesMax: number): WindowShape 
     totalBytes: isShared ? bytesFor(Number.POSITIVE_INFINITY) : members.length * windowBytes,
     capacity: 2 ** Math.ceil(Math.log2(Math.max(64, sharePackets * 1.25))),
     reportPackets: Math.max(1, Math.floor(windowBytes / packetBytes / 4)),
+    bufferBytes: receiveBufferBytes / 2,
   }
 }

@@ -159,14 +159,21 @@ export class Repair {
     if (answer !== undefined) this.#answered(key, answer, nowMs)
   }
 
-  /** The caller calls this at the end of every turn, and when `deadlineMs` has passed. */
-  due(nowMs: number, emit: RepairEmit): void {
+  /**
+   * The caller calls this at the end of every turn, and when `deadlineMs` has passed.
+   * @param admitsAtMs  when the next repair may leave. The others wait behind it
+   */
+  due(nowMs: number, emit: RepairEmit, admitsAtMs = (): number => nowMs): void {
     if (nowMs < this.deadlineMs) return
     this.deadlineMs = Number.POSITIVE_INFINITY
     for (const [key, answer] of this.#pending) {
       if (answer.atMs > nowMs) {
         this.deadlineMs = Math.min(this.deadlineMs, answer.atMs)
         continue
+      }
+      if (admitsAtMs() > nowMs) {
+        this.deadlineMs = admitsAtMs()
+        return
       }
       this.#answered(key, answer, nowMs)
       emit(answer.rank, answer.seq, answer.to, answer.round)

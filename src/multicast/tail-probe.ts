@@ -18,10 +18,14 @@ export class TailProbe {
   #stepMs = 1
   #lossyUntilMs: number | undefined
 
-  /** The sender sent new packets. @param isHeld  its window is closed, and the probe requests the reports that open it */
-  sent(nowMs: number, isHeld = false): void {
+  /**
+   * The sender sent new packets.
+   * @param isHeld  its window is closed, and the probe requests the reports that open it
+   * @param reportsMs  how long these reports may take without a probe
+   */
+  sent(nowMs: number, isHeld = false, reportsMs = 0): void {
     this.#lossyUntilMs ??= nowMs + UNTRIED_MS
-    this.#stepMs = isHeld || nowMs < this.#lossyUntilMs ? 1 : LOSSLESS_PROBE_MS
+    this.#stepMs = isHeld || nowMs < this.#lossyUntilMs ? Math.max(1, reportsMs) : LOSSLESS_PROBE_MS
     this.deadlineMs = nowMs + this.#stepMs
   }
 

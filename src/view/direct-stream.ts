@@ -1,12 +1,15 @@
+import { CongestionControl } from '../congestion/congestion-control.js'
 import { TailProbe } from '../multicast/tail-probe.js'
 import type { Slab } from '../slab.js'
 import type { Endpoint } from '../types.js'
 import { fromHex } from '../wire/bytes.js'
 import { hash32 } from '../wire/checksum.js'
 import type { ControlBody } from '../wire/control-codec.js'
+import { CONGESTION, hasFeature } from '../wire/features.js'
 import type { DeliverySink } from '../wire/fragments.js'
 import type { tutti } from '../wire/generated/control.js'
-import { BODY_CHECKED, NO_RANK, seqOf, stableOf, TELL, viewTagOf } from '../wire/header.js'
+import { ARRIVAL_REQUEST, BODY_CHECKED, flagsOf, NO_RANK, seqOf, stableOf, TELL, viewTagOf } from '../wire/header.js'
+import { MEMBERS_MAX } from '../wire/limits.js'
 import { FIFO } from '../wire/order.js'
 import { distance, FIRST_SEQ, plus, serial } from '../wire/seqno.js'
 import type { AgreedView, Peer } from '../wire/view-codec.js'
@@ -17,6 +20,7 @@ import type { Progress } from './outbox.js'
 import { Reader } from './reader.js'
 import { ReceiveStream } from './receive-stream.js'
 import { SendStream } from './send-stream.js'
+import { initialWindow, throttleOf } from './throttles.js'
 
 /** Smallest window of a direct stream. */
 export const DIRECT_WINDOW_BYTES = 262_144
@@ -64,6 +68,8 @@ export class DirectStream {
   readonly #tailProbe = new TailProbe()
   /** The last packet that the tail probe knows of. */
   #probed: number
+  /** A packet has requested a report on its arrival. */
+  #isRequested = false
   readonly #environment: DirectEnvironment
 
   constructor(peer: Peer, environment: DirectEnvironment, sink: DeliverySink) {
@@ -76,8 +82,9 @@ export class DirectStream {
     this.#environment = environment
     const frame = { kind: TELL, groupTag, tag: this.outTag, rank: NO_RANK, packetBytes, flags: BODY_CHECKED }
     const shape = { firstSeq: FIRST_SEQ, capacity: WINDOW_PACKETS }
+    const throttle = throttleOf(environment, packetBytes)
     this.out = new SendStream(
-      { ...shape, frame, receivers: 1, windowBytes: windowBytesTo(peer), to: endpoint, pool },
+      { ...shape, frame, receivers: 1, windowBytes: windowBytesTo(peer), to: endpoint, pool, throttle },
       outbox,
       { sealed: () => {}, consumed: () => this.out.window.last },
       null,
@@ -91,6 +98,7 @@ export class DirectStream {
       outbox,
       pool,
       random,
+      throttle,
       windowOf: rank => (rank === SELF ? this.out.window : this.incoming.window),
       nack: (to, gaps) =>
         environment.control(to!, this.inTag, { nack: { gaps: gaps.map(gap => ({ ...gap, rank: 0 })) } }),
@@ -100,6 +108,18 @@ export class DirectStream {
     const recovery = this.#recovery
     this.incoming = new ReceiveStream({ ...shape, rank: PEER, reportPackets, recovery, counters }, reader)
     this.#probed = this.out.window.last
+    this.adopt(environment.view())
+  }
+
+  /** Begins congestion control once a view shows that the peer reports for it. */
+  adopt(view: AgreedView): void {
+    const { throttle, window: packets, flow } = this.out
+    if (throttle.congestion !== null || !hasFeature(view, CONGESTION)) return
+    const { packetBytes, bulkStreams } = this.#environment
+    const bufferBytes = this.peer.receiveBufferBytes / 2
+    const window = initialWindow(bufferBytes / view.members.length, packetBytes)
+    const path = { window, receivers: 1, bufferBytes, streams: bulkStreams, stream: this.outTag }
+    throttle.congestion = new CongestionControl({ ...path, packets, packetBytes, bytesMax: flow.windowBytes })
   }
 
   get progress(): Progress {
@@ -107,7 +127,7 @@ export class DirectStream {
   }
 
   get deadlineMs(): number {
-    return Math.min(this.#tailProbe.deadlineMs, this.#recovery.deadlineMs)
+    return Math.min(this.#tailProbe.deadlineMs, this.#recovery.deadlineMs, this.out.deadlineMs)
   }
 
   data(slab: Slab, at: number, nowMs: number): void {
@@ -117,6 +137,7 @@ export class DirectStream {
     if (viewTagOf(bytes, at) !== this.inTag) return countDrop(this.#environment.counters, 'own')
     incoming.stable(stableOf(bytes, at))
     incoming.receivePacket(seqOf(bytes, at), slab, at, nowMs)
+    if (flagsOf(bytes, at) & ARRIVAL_REQUEST) this.#isRequested = true
     this.#read()
   }
 
@@ -124,11 +145,13 @@ export class DirectStream {
   control(tag: number, { announce, report, nack }: tutti.Control, nowMs: number): void {
     if (tag === this.inTag) {
       if (announce == null) return
-      this.incoming.exists(serial(announce.last ?? 0))
+      this.incoming.exists(serial(announce.last ?? 0), true)
       this.incoming.isReportWanted = true
     } else if (report != null) {
-      const { received, consumed } = report
-      if (this.out.acknowledge(0, serial(received ?? 0), serial(consumed ?? 0))) this.#sealed()
+      const { received, consumed, streams } = report
+      const { congestion } = this.out.throttle
+      if (congestion !== null && streams) congestion.streamsAtReceiver = Math.min(streams, MEMBERS_MAX)
+      if (this.out.acknowledge(0, serial(received ?? 0), serial(consumed ?? 0), report)) this.#sealed()
     } else if (nack != null) {
       this.#tailProbe.nacked(nowMs)
       this.#recovery.nacked(PEER, nack, nowMs)
@@ -137,18 +160,22 @@ export class DirectStream {
 
   endTurn(nowMs: number): void {
     const { out, incoming } = this
-    const { control } = this.#environment
+    const { control, bulkStreams } = this.#environment
+    if (out.beginTurn(nowMs)) this.#sealed()
     out.seal()
     out.emit()
     if (out.window.last !== this.#probed) {
       this.#probed = out.window.last
-      this.#tailProbe.sent(nowMs, out.isHeld)
+      this.#tailProbe.sent(nowMs, out.isHeld, out.reportsMs)
     }
     this.#recovery.due(nowMs)
-    if (incoming.isReportDue) {
-      const report = { received: incoming.window.received, consumed: incoming.reader.consumed }
-      control(this.peer.endpoint, this.inTag, { report })
+    out.throttle.endTurn(nowMs)
+    if (this.#isRequested) bulkStreams.note(this.inTag, nowMs)
+    if (this.#isRequested || incoming.isReportDue) {
+      const streams = this.#isRequested ? bulkStreams.count(nowMs) : undefined
+      control(this.peer.endpoint, this.inTag, { report: { ...incoming.report, streams } })
       incoming.reported()
+      this.#isRequested = false
     }
     if (this.#tailProbe.due(nowMs)) {
       // A direct stream has no periodic status, so only the tail probe replaces a lost report until everything is consumed.

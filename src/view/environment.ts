@@ -1,3 +1,5 @@
+import { BulkStreams } from '../congestion/bulk-streams.js'
+import { RateLimit } from '../congestion/rate-limit.js'
 import type { Memory } from '../membership/group-restart.js'
 import { SlabPool } from '../slab.js'
 import type { Endpoint, Sealing } from '../types.js'
@@ -24,6 +26,8 @@ export interface EngineConfig {
   readonly checkBodies: boolean
   readonly messageBytesMax: number
   readonly windowBytesMax: number
+  /** The most that this member sends of messages and repairs. Default: no limit. */
+  readonly bytesPerSecondMax?: number | undefined
   readonly rules: GroupRules
   /** Default: an ordinary member of this release. */
   readonly profile?: Profile
@@ -52,6 +56,11 @@ export interface EngineConfig {
 export interface Environment {
   readonly groupTag: number
   readonly windowBytesMax: number
+  /** Null: the member has no `bytesPerSecondMax`. */
+  readonly rateLimit: RateLimit | null
+  readonly bulkStreams: BulkStreams
+  /** A multicast leaves once for each other member. */
+  readonly hasPeers: boolean
   readonly counters: Counters
   readonly outbox: Outbox
   /** Slabs for packets that are sent. */
@@ -61,11 +70,14 @@ export interface Environment {
 }
 
 export function environmentOf(config: EngineConfig, counters: Counters, outbox: Outbox): Environment {
-  const { group, windowBytesMax, random } = config
+  const { group, windowBytesMax, bytesPerSecondMax, hasPeers = false, random } = config
   const assembled = new SlabPool(ASSEMBLY_BYTES, ASSEMBLY_SLABS_MAX, bytes => new Uint8Array(bytes))
   return {
     groupTag: hash32(new TextEncoder().encode(group)),
     windowBytesMax,
+    rateLimit: bytesPerSecondMax === undefined ? null : new RateLimit(bytesPerSecondMax),
+    bulkStreams: new BulkStreams(),
+    hasPeers,
     counters,
     outbox,
     pool: trainSlabs(),

@@ -8,7 +8,7 @@ import type { Contacts } from './contacts.js'
 import type { Counters } from './counters.js'
 import type { OrderedDelivery } from './ordered-delivery.js'
 import type { ReceiveStreams } from './receive-streams.js'
-import type { SendStream } from './send-stream.js'
+import type { Arrivals, SendStream } from './send-stream.js'
 
 /**
  * How the members of a view tell each other which packets they hold and have read. Stability, flow control and safe
@@ -20,6 +20,8 @@ export interface Feedback {
   heard(origin: number): void
   /** Packet `seq` of `origin` requests a report. */
   requested(origin: number, seq: number): void
+  /** A packet of `origin` has arrived that requests a report at once. */
+  arrived(origin: number): void
   /** A control frame of member `rank`. Returns false if it is of another kind. */
   receive(rank: number, body: Control, nowMs: number): boolean
   /** The report that leaves with a train of so many packets, if one is due now or soon. */
@@ -49,9 +51,9 @@ export interface FeedbackOptions {
   readonly random: () => number
   /** The last packet of `origin` that this member holds in sequence. */
   received(origin: number): number
-  /** Member `origin` has sent packets up to `last`. */
-  exists(origin: number, last: number): void
+  /** Member `origin` has sent packets up to `last`, according to member `source`. */
+  exists(origin: number, last: number, source: number): void
   /** Member `rank` has received and read this one's stream up to these packets. */
-  acknowledge(rank: number, received: number, consumed: number): void
+  acknowledge(rank: number, received: number, consumed: number, arrivals?: Arrivals): void
   control(to: Endpoint | null, body: ControlBody): void
 }

@@ -1,6 +1,7 @@
+import type { Throttle } from '../congestion/throttle.js'
 import { type GapSource, NackScheduler } from '../multicast/nack-scheduler.js'
 import type { ReceiveWindow } from '../multicast/receive-window.js'
-import { Repair, SENDER_ROUNDS } from '../multicast/repair.js'
+import { Repair, type RepairEmit, SENDER_ROUNDS } from '../multicast/repair.js'
 import { RoundTrip } from '../multicast/round-trip.js'
 import type { SendWindow } from '../multicast/send-window.js'
 import type { Slab, SlabPool } from '../slab.js'
@@ -27,6 +28,8 @@ export interface RecoveryOptions {
   /** Slabs of one train each, for resent packets. */
   readonly pool: SlabPool
   readonly random: () => number
+  /** Of this member's stream, with which all its repairs share the path. */
+  readonly throttle: Throttle
   /** The packets that this member holds of the stream of `rank`. */
   readonly windowOf: (rank: number) => ReceiveWindow | SendWindow
   /** Requests packets from one member, or from the whole group (null). */
@@ -101,13 +104,16 @@ export class LossRecovery {
 
   #resendDue(nowMs: number): void {
     const again: (() => void)[] = []
-    this.#repair.due(nowMs, (origin, seq, to, round) => {
+    const { throttle } = this.#options
+    const admitsAtMs = (): number => throttle.repairAtMs(nowMs)
+    const emit: RepairEmit = (origin, seq, to, round) => {
       this.#resend(origin, seq, to)
-      if (round > 0) again.push(() => this.#resend(origin, seq, to))
-    })
+      if (round > 0 && !throttle.areBytesScarce) again.push(() => this.#resend(origin, seq, to))
+    }
+    this.#repair.due(nowMs, emit, admitsAtMs)
     // A packet that was lost twice delays everything behind it, in total order the messages of all senders. A second copy of
     // these few packets costs little, and only a tenth as many are requested again.
-    for (const resend of again) resend()
+    for (const resend of again) if (admitsAtMs() <= nowMs) resend()
   }
 
   /**
@@ -141,12 +147,13 @@ export class LossRecovery {
 
   /** @param to  rank of the only member that requested the packet; null: several did */
   #resend(origin: number, seq: number, to: number | null): void {
-    const { counters, rank, endpoints, everyone, windowOf } = this.#options
+    const { counters, rank, endpoints, everyone, windowOf, throttle } = this.#options
     const window = windowOf(origin)
     const bytes = window.bytesOf(seq)
     if (bytes === undefined) return
     counters.repairsSent++
     if (origin !== rank) counters.repairsForOthers++
+    throttle.repaired(lengthOf(bytes, window.offsetOf(seq)))
     this.#trains.add(to === null ? everyone : endpoints[to], bytes, window.offsetOf(seq))
   }
 }

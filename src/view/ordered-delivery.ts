@@ -8,10 +8,11 @@ import type { Slab } from '../slab.js'
 import type { Order, View } from '../types.js'
 import { addVector, behindVector } from '../wire/causal-vector.js'
 import type { Assembly, DeliverySink } from '../wire/fragments.js'
-import { flagsOf, orderOf, REPORT_REQUEST, SAFE } from '../wire/header.js'
+import { BULK, flagsOf, orderOf, REPORT_REQUEST, SAFE } from '../wire/header.js'
 import { CAUSAL, FIFO, ORDER_RUNS, ORDERS, TOTAL } from '../wire/order.js'
 import { readRuns } from '../wire/order-runs.js'
 import { distance, earlier, isMilestone, plus } from '../wire/seqno.js'
+import { AnswerDelay } from './answer-delay.js'
 import { type Counters, countDrop } from './counters.js'
 import type { Outbox } from './outbox.js'
 import { Reader } from './reader.js'
@@ -58,6 +59,9 @@ export class OrderedDelivery implements DeliverySink {
   index: number
   /** A safe packet of another member has arrived, and the others wait for a report of it. */
   hasSafeNews = false
+  readonly answers = new AnswerDelay()
+  /** The same news, while `answers` holds them back. */
+  #hasSafeArrived = false
   readonly #options: OrderedDeliveryOptions
   readonly #numbers: ViewNumbers
   readonly #fifo: FifoOrder
@@ -158,13 +162,23 @@ export class OrderedDelivery implements DeliverySink {
       if (!reader.read(FIFO, slab, at, seq)) this.#malformed()
       return
     }
-    if (isSafe && rank !== this.#options.rank) this.hasSafeNews = true
+    const isSafeNews = isSafe && rank !== this.#options.rank
+    if (isSafeNews) this.#hasSafeArrived = true
+    if (isSafeNews || (order === TOTAL && this.#isSequencer)) this.answers.owe((flags & BULK) !== 0)
     if (order === ORDER_RUNS) return this.#orderRuns(rank, seq, bytes, at)
     if (order >= ORDERS.length || (order === CAUSAL && behindVector(bytes, at) < 0)) return this.#malformed()
     reader.waits(seq)
     if (isSafe) this.#safeWaiting++
     this.#orders[order].add(rank, seq, isSafe)
     if (order === TOTAL && this.#isSequencer) this.sequencer.note(rank, seq, isSafe)
+  }
+
+  /** Whether this turn sends the order runs and the reports on safe packets that are owed. */
+  isAnswering(nowMs: number): boolean {
+    if (this.answers.holds(nowMs)) return false
+    this.hasSafeNews ||= this.#hasSafeArrived
+    this.#hasSafeArrived = false
+    return true
   }
 
   #orderRuns(rank: number, seq: number, bytes: Uint8Array, at: number): void {

@@ -1,5 +1,6 @@
 import { BEYOND, DUPLICATE, ReceiveWindow } from '../multicast/receive-window.js'
 import type { Slab } from '../slab.js'
+import type { tutti } from '../wire/generated/control.js'
 import { distance, earlier, plus } from '../wire/seqno.js'
 import type { Train } from '../wire/train.js'
 import { type Counters, countDrop } from './counters.js'
@@ -30,7 +31,11 @@ export class ReceiveStream {
   isReportWanted = false
   /** The sender has released packets that are missing here. No member can resend them. */
   isBroken = false
+  /** Number of packets that did not arrive in their turn. */
+  missed = 0
   readonly #options: ReceiveStreamOptions
+  /** The highest packet that has arrived, or that a later packet of its sender shows to be lost. */
+  #seen: number
   /** Last packet of the last report. */
   #reported: number
   /** Last packet received when the last turn ended. */
@@ -42,7 +47,7 @@ export class ReceiveStream {
     this.reader = reader
     this.#options = options
     this.#reported = plus(options.firstSeq, -1)
-    this.#turned = this.#reported
+    this.#turned = this.#seen = this.#reported
   }
 
   /** Adds the packets of a train. */
@@ -51,6 +56,7 @@ export class ReceiveStream {
     const { first, count, offsets, slab } = train
     this.stable(train.stable)
     const appended = window.append(train)
+    if (appended > 0) this.#seen = window.last
     if (first <= 0 && first + appended > 0) this.#options.counters.sequenceWraps++
     for (let i = appended; i < count; i++) this.#insert(plus(first, i), slab, offsets[i], nowMs)
     this.#requestGaps()
@@ -71,14 +77,34 @@ export class ReceiveStream {
       counters.duplicates++
       return recovery.seen(rank, seq, nowMs)
     }
+    if (distance(seq, this.#seen) > 0) {
+      this.#passed(plus(seq, -1))
+      this.#seen = seq
+    }
     if (seq === 0) counters.sequenceWraps++
     if (!isLate) return
     this.wasRepaired = true
     recovery.filled(rank, seq, nowMs)
   }
 
-  /** The sender has sent packets up to `last`: those that are missing are requested. */
-  exists(last: number): void {
+  /** The packets up to `seq` are no longer on their way. */
+  #passed(seq: number): void {
+    const skipped = distance(seq, this.#seen)
+    if (skipped <= 0) return
+    this.missed = plus(this.missed, skipped)
+    this.#seen = seq
+  }
+
+  /** By how many packets the highest one that was seen follows those that were received in sequence. */
+  get ahead(): number {
+    return distance(this.#seen, this.window.received)
+  }
+
+  /**
+   * The sender has sent packets up to `last`: those that are missing are requested.
+   * @param isFromSender  the news has come the same way as those packets, and cannot have overtaken them
+   */
+  exists(last: number, isFromSender: boolean): void {
     const { counters, capacity } = this.#options
     const before = this.window.last
     if (distance(last, this.reader.upTo) > capacity) return countDrop(counters, 'window')
@@ -86,6 +112,7 @@ export class ReceiveStream {
     // packet that reported it was lost. Without this rule the ring would have no room to request the new ones.
     this.stable(plus(last, -capacity))
     if (!this.window.exists(last)) return countDrop(counters, 'window')
+    if (isFromSender) this.#passed(last)
     if (this.window.last !== before) counters.tailsRecovered++
     this.#requestGaps()
   }
@@ -114,6 +141,12 @@ export class ReceiveStream {
 
   get #unreported(): number {
     return distance(this.reader.consumed, this.#reported)
+  }
+
+  /** The numbers of a report to the sender. */
+  get report(): tutti.Report.$Properties {
+    const { window, reader, ahead, missed } = this
+    return { received: window.received, consumed: reader.consumed, ahead, missed: missed || undefined }
   }
 
   reported(): void {

@@ -22,6 +22,15 @@ export class ReceiveStreams {
     return this.#byRank[rank] ?? this.#add(rank)
   }
 
+  /** What the senders of these streams need for congestion control, as parallel lists; none if nothing was lost. */
+  arrivals(origins: readonly number[]): { ahead?: number[]; missed?: number[] } {
+    if (!origins.some(origin => (this.of(origin)?.missed ?? 0) !== 0)) return {}
+    return {
+      ahead: origins.map(origin => this.of(origin)?.ahead ?? 0),
+      missed: origins.map(origin => this.of(origin)?.missed ?? 0),
+    }
+  }
+
   #add(rank: number): ReceiveStream {
     const stream = this.#create(rank)
     this.#byRank[rank] = stream

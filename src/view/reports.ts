@@ -24,7 +24,7 @@ export const reportsToAll = ({ size, hasFollowers }: Topology): boolean => size 
 
 /**
  * Reports to the other members which packets this one has received, and which ones its application has read.
- * - At the end of a turn, if a quarter of a window was read or a safe message arrived. In a small view, such a report travels with a long
+ * - At the end of a turn, if a packet requests it, a quarter of a window was read or a safe message arrived. In a small view, such a report travels with a long
  *   train that leaves in the same turn, and saves a datagram.
  * - With each heartbeat.
  */
@@ -54,6 +54,10 @@ export class Reports implements Feedback {
   /** Nothing to do: windows are constant, so each receiver knows when to report. */
   requested(): void {}
 
+  arrived(origin: number): void {
+    this.#options.incoming.open(origin).isReportWanted = true
+  }
+
   isExact(): boolean {
     return true
   }
@@ -66,10 +70,10 @@ export class Reports implements Feedback {
   receive(rank: number, { report, announce, beat, tally }: Control, nowMs: number): boolean {
     const { acknowledge, exists, incoming, stability } = this.#options
     if (report) {
-      acknowledge(rank, serial(report.received ?? 0), serial(report.consumed ?? 0))
+      acknowledge(rank, serial(report.received ?? 0), serial(report.consumed ?? 0), report)
       if (report.asks) this.#safe.isStableWanted = true
     } else if (announce) {
-      exists(rank, serial(announce.last ?? 0))
+      exists(rank, serial(announce.last ?? 0), rank)
       if (announce.waiting?.includes(this.#options.rank)) incoming.open(rank).isReportWanted = true
       if (announce.stable != null) stability.told(rank, serial(announce.stable))
     } else if (beat) this.#status(rank, beat, nowMs)
@@ -80,23 +84,23 @@ export class Reports implements Feedback {
 
   /** A status or an urgent report of member `rank`. */
   #status(rank: number, status: tutti.Beat.$Properties, nowMs: number): void {
-    const { received, consumed } = status
+    const { received, consumed, ahead, missed } = status
     const { topology, counters, exists, stability, acknowledge, rank: self } = this.#options
     const { size } = topology
     if (received?.length !== size || consumed?.length !== size) return countDrop(counters, 'malformed')
     // A member that is cut off from a sender learns here which packets exist, and which member can resend them.
     for (const [origin, last] of received.entries()) {
-      exists(origin, serial(last))
+      exists(origin, serial(last), rank)
       stability.holds(rank, origin, serial(last))
     }
-    acknowledge(rank, serial(received[self]), serial(consumed[self]))
+    acknowledge(rank, serial(received[self]), serial(consumed[self]), { ahead: ahead?.[self], missed: missed?.[self] })
     if (status.asks) this.#safe.isRequested = true
     this.#heartbeats.received(rank, status, nowMs)
   }
 
   piggybackFor(packets: number): (() => ControlBody) | null {
-    if (!this.#areToAll || packets < PIGGYBACK_PACKETS_MIN) return null
-    const { delivery, incoming } = this.#options
+    const { delivery, incoming, out } = this.#options
+    if (!this.#areToAll || packets < PIGGYBACK_PACKETS_MIN || out.throttle.areBytesScarce) return null
     if (!this.#isPiggybacked && (delivery.hasSafeNews || this.#safe.isRequested)) return this.#piggyback
     for (const each of incoming.all) if (each.isReportNear) return this.#piggyback
     return null
@@ -134,11 +138,11 @@ export class Reports implements Feedback {
     if (this.#areToAll && (isSafeDue || due > 1)) return control(null, { beat: { ...this.#digest(), asks: safe.asks } })
     if (due === 0 && !isSafeDue) return
     for (const each of incoming.all) {
-      const { window, reader, rank } = each
+      const { window, rank } = each
       const isAwaited = isSafeDue && !stability.isStable(rank, window.received)
       if (!each.isReportDue && !isAwaited) continue
       const asks = isAwaited && safe.asks
-      control(contacts.endpoints[rank], { report: { received: window.received, consumed: reader.consumed, asks } })
+      control(contacts.endpoints[rank], { report: { ...each.report, asks } })
       each.reported()
     }
   }
@@ -149,6 +153,6 @@ export class Reports implements Feedback {
     const received = contacts.endpoints.map((_, rank) => this.#options.received(rank))
     const consumed = received.map((_, rank) => delivery.reader(rank).consumed)
     for (const each of incoming.all) each.reported()
-    return { received, consumed }
+    return { received, consumed, ...incoming.arrivals([...received.keys()]) }
   }
 }

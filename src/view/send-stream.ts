@@ -1,10 +1,11 @@
+import type { Throttle } from '../congestion/throttle.js'
 import { FlowControl } from '../multicast/flow-control.js'
 import { SendWindow } from '../multicast/send-window.js'
 import { LowWater } from '../multicast/stability.js'
 import type { Slab, SlabPool } from '../slab.js'
 import type { Endpoint, View } from '../types.js'
 import { TAG_BYTES, writeTag } from '../wire/channel-tags.js'
-import { HEADER_BYTES, REPORT_REQUEST } from '../wire/header.js'
+import { ARRIVAL_REQUEST, BULK, HEADER_BYTES, REPORT_REQUEST } from '../wire/header.js'
 import { CAUSAL, CHANNEL_CLASS, ORDER_RUNS, orderOfClass, SAFE_CLASS, TOTAL } from '../wire/order.js'
 import { runsBytes, runsIn, writeRuns } from '../wire/order-runs.js'
 import { Packer, type PackerFrame, PREFIX_BYTES } from '../wire/packer.js'
@@ -33,6 +34,13 @@ export interface SendStreamOptions {
   /** null: the whole group. */
   readonly to: Endpoint | null
   readonly pool: SlabPool
+  readonly throttle: Throttle
+}
+
+/** What a receiver reports for congestion control: see `Report` in proto/control.proto. */
+export interface Arrivals {
+  readonly ahead?: number | null | undefined
+  readonly missed?: number | null | undefined
 }
 
 /** How the sender receives its own packets. */
@@ -59,6 +67,7 @@ export class SendStream {
   readonly received: LowWater
   readonly consumed: LowWater
   readonly flow: FlowControl
+  readonly throttle: Throttle
   readonly to: Endpoint | null
   /** Null: the window is constant. */
   share: SharedWindow | null = null
@@ -85,6 +94,7 @@ export class SendStream {
     this.consumed = new LowWater(receivers, plus(firstSeq, -1))
     this.lastSafe = plus(firstSeq, -1)
     this.flow = new FlowControl(options.windowBytes)
+    this.throttle = options.throttle
     this.to = options.to
     this.#packer = new Packer(options.frame, options.pool)
     this.#packetBytes = options.frame.packetBytes
@@ -108,9 +118,32 @@ export class SendStream {
     return this.#pending === null && !this.#packer.isOpen && this.received.min === this.window.last
   }
 
-  /** Ranks of the members for whose consumption the closed window waits. */
+  /** Messages wait until the receivers have read more. */
+  get isFlowHeld(): boolean {
+    return this.isHeld && !this.#isFlowOpen
+  }
+
+  /** Whether a writer can fill trains, as far as flow control and the ring are concerned. */
+  get #isFlowOpen(): boolean {
+    const { window, consumed, flow } = this
+    return flow.isOpen(window.sealedBytes) && distance(window.last, consumed.min) <= (window.capacity * 3) / 4
+  }
+
+  /** Ranks of the members whose reports would open the closed window. */
   get waitingFor(): readonly number[] {
-    return this.isHeld ? this.consumed.lowest : []
+    if (this.isFlowHeld) return this.consumed.lowest
+    const { congestion } = this.throttle
+    return this.isHeld && congestion?.awaitsReports ? congestion.flight.late : []
+  }
+
+  /** How long the sender can do without a tail probe, because it will send more once reports have arrived. */
+  get reportsMs(): number {
+    return this.isHeld && this.#isFlowOpen ? (this.throttle.congestion?.reportsMs ?? 0) : 0
+  }
+
+  /** When messages that wait for their pace may leave. */
+  get deadlineMs(): number {
+    return this.isHeld ? this.throttle.packetAtMs : Number.POSITIVE_INFINITY
   }
 
   progressIn({ lineage, id }: View): Progress {
@@ -120,11 +153,16 @@ export class SendStream {
 
   /** Emits 'drain' once the window has room again, in bytes and in packets. */
   emitDrain(): void {
-    const { window, consumed, flow } = this
-    if (this.isWedged || this.isPaused || this.#pending !== null || !flow.opens(window.sealedBytes)) return
-    if (distance(window.last, consumed.min) > (window.capacity * 3) / 4) return
-    flow.isAwaited = false
+    if (!this.flow.isAwaited || this.isWedged || this.isPaused || this.#pending !== null) return
+    if (!this.#isFlowOpen || !this.throttle.isOpen) return
+    this.flow.isAwaited = false
     this.#outbox.events.push({ type: 'drain' })
+  }
+
+  /** Takes the reports and the time since the last turn into account. Returns true if the pending message is completely packed now. */
+  beginTurn(nowMs: number): boolean {
+    this.throttle.beginTurn(nowMs)
+    return this.#pending !== null && !this.isWedged && this.#pump()
   }
 
   submit(data: Uint8Array, messageClass: number): number {
@@ -136,7 +174,7 @@ export class SendStream {
     }
     // As a signed 32-bit integer: V8 would otherwise calculate with floating-point numbers from here on.
     const length = data.length | 0
-    if (packer.isBetterNext(length)) {
+    if (packer.isBetterNext(length) && !this.throttle.areBytesScarce) {
       this.#fill()
       if (!this.#makeRoom(messageClass)) {
         this.flow.isAwaited = true
@@ -221,7 +259,7 @@ export class SendStream {
    * Member `rank` has received packets up to `received`, and its application has read them up to `consumed`. Returns true if the
    * pending message is completely packed now.
    */
-  acknowledge(rank: number, received: number, consumed: number): boolean {
+  acknowledge(rank: number, received: number, consumed: number, arrivals?: Arrivals): boolean {
     const { window } = this
     const { last, capacity } = window
     // A member that reports packets which this one never sent has received forged ones. The real ones still count, or the window
@@ -230,6 +268,8 @@ export class SendStream {
     if (distance(consumed, received) > 0) consumed = received
     const isKept = (seq: number) => distance(last, seq) >= 0 && distance(last, seq) <= capacity
     if (!isKept(received) || !isKept(consumed)) return false
+    const seen = plus(received, Math.min(arrivals?.ahead ?? 0, capacity))
+    this.throttle.congestion?.flight.reported(rank, seen, arrivals?.missed ?? undefined)
     this.received.raise(rank, received)
     const hasRisen = this.consumed.raise(rank, consumed)
     if (distance(this.received.min, window.released) > 0) {
@@ -271,6 +311,7 @@ export class SendStream {
     const packer = this.#packer
     if (flow.room(window.sealedBytes) < this.#packetBytes) return false
     if (distance(window.last, this.consumed.min) >= window.capacity - window.capacity / RESERVED_SHARE) return false
+    if (!this.throttle.admitsPacket()) return false
     if (packer.slabIsFull) this.emit()
     packer.open(plus(window.last, 1), this.received.min, messageClass)
     this.#class = messageClass
@@ -298,19 +339,24 @@ export class SendStream {
     return false
   }
 
-  /** Seals the open packet at its full size. */
+  /** Seals the open packet so that another one can follow: at its full size or, if bytes are scarce, as the end of a train. */
   #fill(): void {
-    this.#packer.pad()
+    const { areBytesScarce } = this.throttle
+    if (!areBytesScarce) this.#packer.pad()
     this.#seal()
+    if (areBytesScarce) this.emit()
   }
 
   #seal(): void {
     const packer = this.#packer
     const at = packer.packetAt
     if (this.share?.requestsReport()) packer.addFlags(REPORT_REQUEST)
-    const length = packer.close()
-    const { window } = this
-    window.push(packer.slab, at, orderOfClass(this.#class) === ORDER_RUNS ? 0 : length)
+    const { window, throttle } = this
+    const counted = orderOfClass(this.#class) === ORDER_RUNS ? 0 : packer.closedBytes
+    if (counted > 0 && throttle.sealing(counted)) packer.addFlags(ARRIVAL_REQUEST)
+    if (counted === this.#packetBytes && throttle.isLinkLimited) packer.addFlags(BULK)
+    packer.close()
+    window.push(packer.slab, at, counted)
     if (this.#class & SAFE_CLASS) this.lastSafe = window.last
     else if (isMilestone(window.last)) this.lastSafe = later(this.lastSafe, plus(window.last, -window.capacity))
     this.#effects.sealed(window.last, packer.slab, at)

@@ -22,8 +22,8 @@ export class SlowWatch {
   /** Ranks of the members that have kept the window closed for too long. */
   members(nowMs: number): readonly number[] {
     if (this.#slowMs === 0) return []
-    const { consumed, received, isHeld, isWedged, isPaused } = this.#out
-    if (!isHeld || isWedged || isPaused || consumed.min !== this.#consumed) {
+    const { consumed, received, isFlowHeld, isWedged, isPaused } = this.#out
+    if (!isFlowHeld || isWedged || isPaused || consumed.min !== this.#consumed) {
       this.#sinceMs = nowMs
       this.#consumed = consumed.min
     }

@@ -1,3 +1,5 @@
+import { streamOfRank } from '../congestion/bulk-streams.js'
+import type { CongestionWindow } from '../congestion/congestion-window.js'
 import { windowOf } from '../multicast/flow-control.js'
 import type { ReceiveWindow } from '../multicast/receive-window.js'
 import type { SendWindow } from '../multicast/send-window.js'
@@ -5,7 +7,7 @@ import { Stability } from '../multicast/stability.js'
 import { TailProbe } from '../multicast/tail-probe.js'
 import type { Endpoint, View } from '../types.js'
 import { type Control, type ControlBody, encodeControl } from '../wire/control-codec.js'
-import { BODY_CHECKED, DATA } from '../wire/header.js'
+import { ARRIVAL_REQUEST, BODY_CHECKED, DATA } from '../wire/header.js'
 import { distance, earlier, FIRST_SEQ, plus } from '../wire/seqno.js'
 import { Topology } from '../wire/topology.js'
 import type { Train } from '../wire/train.js'
@@ -24,13 +26,16 @@ import { ReceiveStreams } from './receive-streams.js'
 import { Reports, reportsToAll } from './reports.js'
 import { SectionReports } from './sections/section-reports.js'
 import { SharedWindow } from './sections/shared-window.js'
-import { SendStream } from './send-stream.js'
+import { type Arrivals, SendStream } from './send-stream.js'
 import { SlowWatch } from './slow-watch.js'
+import { congestionControlOf, throttleOf } from './throttles.js'
 
 /** The position of a stream without packets. */
 const BEFORE = plus(FIRST_SEQ, -1)
 
 export interface ViewEnvironment extends Environment {
+  /** That of the last view with congestion control, if there was one. */
+  readonly congestionWindow: CongestionWindow | undefined
   /** Sends a control frame of this view to one member, or to the whole group (null). */
   control(to: Endpoint | null, view: ViewStreams, body: ControlBody): void
 }
@@ -63,6 +68,8 @@ export class ViewStreams {
   readonly #feedback: Feedback
   /** The streams that have received packets in this turn. */
   readonly #receiving: ReceiveStream[] = []
+  /** Ranks of the members whose packets have requested a report on their arrival. */
+  readonly #requesting: number[] = []
   readonly recovery: LossRecovery
   readonly slow: SlowWatch
   readonly #environment: ViewEnvironment
@@ -104,8 +111,9 @@ export class ViewStreams {
     const reader = this.delivery.reader(this.rank)
     const flags = checkBodies ? BODY_CHECKED : 0
     const frame = { kind: DATA, groupTag, tag, rank: this.rank, packetBytes, flags }
+    const throttle = throttleOf(environment, packetBytes, environment.hasPeers ? Math.max(1, size - 1) : 1)
     this.out = new SendStream(
-      { ...shape, frame, receivers: size, windowBytes, to: null, pool },
+      { ...shape, frame, receivers: size, windowBytes, to: null, pool, throttle },
       outbox,
       {
         sealed: (seq, slab, at) => this.delivery.packet(this.rank, seq, slab, at),
@@ -113,6 +121,7 @@ export class ViewStreams {
       },
       new CausalStamp(this.delivery.causal, this.rank),
     )
+    throttle.congestion = congestionControlOf(view, this.rank, this.out.window, windows, environment)
     const { endpoints } = this.contacts
     const control = (to: Endpoint | null, body: ControlBody) => environment.control(to, this, body)
     this.recovery = new LossRecovery({
@@ -125,6 +134,7 @@ export class ViewStreams {
       outbox,
       pool,
       random: environment.random,
+      throttle,
       windowOf: rank => this.#windowOf(rank),
       nack: (to, gaps) => control(to, { nack: { gaps } }),
     })
@@ -133,7 +143,7 @@ export class ViewStreams {
       size,
       rank => new ReceiveStream({ ...shape, rank, reportPackets, recovery, counters }, delivery.reader(rank)),
     )
-    if (topology.hasFollowers) out.share = new SharedWindow(out.flow, out.window, windows, packetBytes, rank)
+    if (topology.hasFollowers) out.share = new SharedWindow(out, windows, packetBytes, rank)
     this.#feedback = new (topology.hasFollowers ? SectionReports : Reports)(
       {
         topology,
@@ -148,8 +158,8 @@ export class ViewStreams {
         counters,
         random: environment.random,
         received: origin => this.#received(origin),
-        exists: (origin, last) => this.#exists(origin, last),
-        acknowledge: (member, received, consumed) => this.#acknowledge(member, received, consumed),
+        exists: (origin, last, source) => this.#exists(origin, last, source === origin),
+        acknowledge: (member, received, consumed, arrivals) => this.#acknowledge(member, received, consumed, arrivals),
         control,
       },
       nowMs,
@@ -159,7 +169,8 @@ export class ViewStreams {
 
   get deadlineMs(): number {
     const feedbackAtMs = this.#isQuiet ? Number.POSITIVE_INFINITY : this.#feedback.deadlineMs
-    return Math.min(feedbackAtMs, this.#tailProbe.deadlineMs, this.recovery.deadlineMs)
+    const atMs = Math.min(feedbackAtMs, this.#tailProbe.deadlineMs, this.recovery.deadlineMs)
+    return this.isWedged ? atMs : Math.min(atMs, this.out.deadlineMs, this.delivery.answers.deadlineMs)
   }
 
   /** Data packets of this view. */
@@ -173,7 +184,9 @@ export class ViewStreams {
     this.#stability.told(rank, stable)
     const incoming = this.incoming.open(rank)
     if (this.#receiving.at(-1) !== incoming) this.#receiving.push(incoming)
+    const isNew = !incoming.window.has(train.first) || train.count > 1
     incoming.receive(train, nowMs)
+    if (train.flags & ARRIVAL_REQUEST && isNew && this.#requesting.at(-1) !== rank) this.#requesting.push(rank)
     this.#feedback.heard(rank)
     if (incoming.isBroken) this.isBroken = true
     if (this.isWedged) return
@@ -192,12 +205,12 @@ export class ViewStreams {
     return true
   }
 
-  /** Member `rank` has sent packets up to `last`. */
-  #exists(rank: number, last: number): void {
+  /** Member `rank` has sent packets up to `last`. @param isFromSender  it says so itself */
+  #exists(rank: number, last: number, isFromSender: boolean): void {
     if (rank === this.rank || (last === BEFORE && this.incoming.of(rank) === undefined)) return
     const incoming = this.incoming.open(rank)
     const before = incoming.window.last
-    incoming.exists(last)
+    incoming.exists(last, isFromSender)
     if (incoming.isBroken) this.isBroken = true
     if (incoming.window.last !== before) this.#feedback.heard(rank)
   }
@@ -207,36 +220,52 @@ export class ViewStreams {
     const { out, delivery } = this
     this.isTurnDue = false
     while (this.#receiving.length > 0) this.#receiving.pop()!.turnEnded()
+    // After deliveries the turn ends once more. One report then covers both the arrival and the reading of the packets.
+    const isReportEarly = this.#environment.outbox.deliveries.length > 0
+    if (!isReportEarly) this.#answerRequests(nowMs)
+    if (out.beginTurn(nowMs)) this.#packed()
     if (!this.isWedged) {
       // A member that consumes its own packets may open its own window for the rest of a large message. If it is alone, no
       // report would do that later.
       for (let last = Number.NaN; last !== out.window.last; ) {
-        this.#seal()
+        this.#seal(nowMs)
         delivery.drain(this.isTotalHeld)
         last = out.window.last
         this.#acknowledge(this.rank, last, delivery.reader(this.rank).consumed)
       }
       if (out.window.last !== this.#probed) {
         this.#probed = out.window.last
-        if (this.view.members.length > 1) this.#tailProbe.sent(nowMs, out.isHeld)
+        if (this.view.members.length > 1) this.#tailProbe.sent(nowMs, out.isHeld, out.reportsMs)
       }
     }
     this.recovery.due(nowMs)
+    out.throttle.endTurn(nowMs)
     if (this.#tailProbe.due(nowMs)) {
       if (out.received.min === out.window.last && !out.isHeld) this.#tailProbe.stop()
       else this.#feedback.probeTail(nowMs)
     }
     if (!this.#isQuiet) this.#feedback.endTurn(nowMs)
+    if (isReportEarly) this.#answerRequests(nowMs)
+  }
+
+  #answerRequests(nowMs: number): void {
+    while (this.#requesting.length > 0) {
+      const rank = this.#requesting.pop()!
+      this.#environment.bulkStreams.note(streamOfRank(rank), nowMs)
+      this.#feedback.arrived(rank)
+    }
   }
 
   /** Sends one train with the packed messages, the order runs of the sequencer, and the status if one is due soon. */
-  #seal(): void {
-    const { out } = this
-    const { sequencer } = this.delivery
+  #seal(nowMs: number): void {
+    const { out, delivery } = this
+    const { sequencer } = delivery
+    const isOrdering = this.rank === 0 && out.isOrdered
+    const isAnswering = delivery.isAnswering(nowMs) || isOrdering
     const status = this.#isQuiet ? null : this.#feedback.piggybackFor(out.trainPackets)
     const hasStatus = status !== null
-    out.seal(hasStatus || sequencer.hasNews || (this.rank === 0 && out.isOrdered))
-    while (sequencer.hasNews && out.hasRoomForRuns) {
+    out.seal(hasStatus || isOrdering || (isAnswering && sequencer.hasNews))
+    while (isAnswering && sequencer.hasNews && out.hasRoomForRuns) {
       const { ranks, lasts, isSafe } = sequencer.take(out.runsMax)
       out.sealRuns(ranks, lasts, isSafe, hasStatus || sequencer.hasNews)
       this.#environment.counters.orderRuns += ranks.length
@@ -274,7 +303,7 @@ export class ViewStreams {
 
   /** Requests the packets that are missing up to the cut. */
   fill(cut: readonly number[]): void {
-    for (const [rank, last] of cut.entries()) this.#exists(rank, last)
+    for (const [rank, last] of cut.entries()) this.#exists(rank, last, false)
   }
 
   /** Whether this member holds every packet up to the cut. */
@@ -329,10 +358,15 @@ export class ViewStreams {
     this.#environment.counters.fragmentsRepaired++
   }
 
-  #acknowledge(rank: number, received: number, consumed: number): void {
-    const isSealed = this.out.acknowledge(rank, received, consumed)
+  #acknowledge(rank: number, received: number, consumed: number, arrivals?: Arrivals): void {
+    const isSealed = this.out.acknowledge(rank, received, consumed, arrivals)
     this.#stability.told(this.rank, this.out.received.min)
-    if (isSealed) this.#environment.outbox.events.push({ type: 'sealed', progress: this.progress, to: null })
+    if (isSealed) this.#packed()
+  }
+
+  /** The rest of a large message has been packed. */
+  #packed(): void {
+    this.#environment.outbox.events.push({ type: 'sealed', progress: this.progress, to: null })
   }
 
   #windowOf(rank: number): ReceiveWindow | SendWindow {

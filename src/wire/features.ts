@@ -15,8 +15,11 @@ export const SYNC_ON_DELIVERY = 1 << 2
 /** `votersMax`, and views with followers (topology.ts). */
 export const FOLLOWERS = 1 << 3
 
+/** Members report the arrival of packets, and senders keep a congestion window (src/congestion). */
+export const CONGESTION = 1 << 4
+
 /** The features of this release. */
-export const FEATURES = SHARED_STATE | SYNC_ON_DELIVERY | FOLLOWERS
+export const FEATURES = SHARED_STATE | SYNC_ON_DELIVERY | FOLLOWERS | CONGESTION
 
 export const hasFeature = ({ features }: { readonly features: number }, feature: number): boolean =>
   (features & feature) === feature

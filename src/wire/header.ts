@@ -25,6 +25,10 @@ export const SAFE = 2
 export const CHANNEL = 8
 /** DATA, in a view with followers: each member reports once its application has read this packet. */
 export const REPORT_REQUEST = 16
+/** DATA and TELL, with the feature CONGESTION: each receiver reports when this packet arrives, even behind a gap. */
+export const ARRIVAL_REQUEST = 32
+/** DATA, with the same feature: the packet is part of a transfer that fills a link, so answers to it may be batched. */
+export const BULK = 64
 
 /** Results of `judge`, as an index of DROP_CAUSES. */
 export const OK = 0

@@ -169,6 +169,11 @@ export class Packer {
     return count
   }
 
+  /** The length that the open packet has if it is closed now. */
+  get closedBytes(): number {
+    return (this.room < PREFIX_BYTES ? this.#end : this.#at) - this.packetAt
+  }
+
   /** Seals the open packet and returns its length. A packet without room for another message becomes a full one. */
   close(): number {
     const { room } = this

@@ -1,5 +1,5 @@
 import { NOT_REUSED, type Slab } from '../slab.js'
-import { lengthOf, rankOf, seqOf, signedViewTagOf, stableOf } from './header.js'
+import { flagsOf, lengthOf, rankOf, seqOf, signedViewTagOf, stableOf } from './header.js'
 import { TRAIN_PACKETS_MAX } from './limits.js'
 import { plus } from './seqno.js'
 
@@ -20,6 +20,8 @@ export class Train {
   stable = 0
   /** Size of the longest packet. */
   longest = 0
+  /** The flags of all packets together. */
+  flags = 0
   /** Offset of each packet in the slab. */
   readonly offsets = new Int32Array(TRAIN_PACKETS_MAX)
 
@@ -42,12 +44,14 @@ export class Train {
       this.rank = rank
       this.tag = tag
       this.longest = length
+      this.flags = 0
     } else {
       if (seq !== plus(this.first, count) || rank !== this.rank || tag !== this.tag) return false
       if (count === TRAIN_PACKETS_MAX) return false
       if (length > this.longest) this.longest = length
     }
     this.stable = stableOf(bytes, at)
+    this.flags |= flagsOf(bytes, at)
     this.offsets[count] = at
     this.count = count + 1
     return true

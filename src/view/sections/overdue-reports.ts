@@ -69,7 +69,7 @@ export class OverdueReports {
     this.sinceMs = isWaiting ? nowMs : Number.POSITIVE_INFINITY
     if (this.#requests.size > 0) this.#requests.clear()
     // The window can close without a new packet, after the tail probe has ended.
-    if (isHeld) tailProbe.sent(nowMs, true)
+    if (isHeld) tailProbe.sent(nowMs, true, out.reportsMs)
   }
 
   /** The requests in a tail probe. @param slackMs  extends the times, because many members are sending */
@@ -102,8 +102,8 @@ export class OverdueReports {
   }
 
   #isLate(rank: number): boolean {
-    const { window, received, consumed, isHeld } = this.#options.out
+    const { window, received, consumed, isFlowHeld } = this.#options.out
     if (rank === this.#options.rank) return false
-    return received.of(rank) !== window.last || (isHeld && consumed.of(rank) === consumed.min)
+    return received.of(rank) !== window.last || (isFlowHeld && consumed.of(rank) === consumed.min)
   }
 }

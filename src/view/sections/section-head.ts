@@ -1,40 +1,57 @@
 import { LowWater } from '../../multicast/stability.js'
-import { FIRST_SEQ, plus } from '../../wire/seqno.js'
+import { distance, FIRST_SEQ, plus } from '../../wire/seqno.js'
 
 const BEFORE = plus(FIRST_SEQ, -1)
+
+/** What a member or a whole section has of one stream: see `Report` in proto/control.proto. */
+export interface Position {
+  readonly received: number
+  readonly consumed: number
+  readonly ahead: number
+  readonly missed: number
+}
 
 /** What the members of a section have of one stream, and what its origin has been told. */
 interface Minimum {
   readonly received: LowWater
   readonly consumed: LowWater
-  toldReceived: number
-  toldConsumed: number
+  readonly seen: LowWater
+  /** By member: how many packets it has missed, now and at the last report. */
+  readonly missed: Int32Array
+  readonly missedBefore: Int32Array
+  told: Position
 }
 
 /** Collects the reports of one section, and passes the lowest numbers of each stream on to its origin. */
 export class SectionHead {
   readonly #first: number
   readonly #last: number
-  readonly #forward: (origin: number, received: number, consumed: number) => void
+  readonly #forward: (origin: number, lowest: Position) => void
   /** By origin. */
   readonly #streams = new Map<number, Minimum>()
   readonly #due = new Set<number>()
 
   /** @param first  the lowest rank of the section  @param last  the highest one */
-  constructor(first: number, last: number, forward: (origin: number, received: number, consumed: number) => void) {
+  constructor(first: number, last: number, forward: (origin: number, lowest: Position) => void) {
     this.#first = first
     this.#last = last
     this.#forward = forward
   }
 
   /** A report of `member` on the stream of another member. @param isUrgent  the origin waits for it */
-  add(member: number, origin: number, received: number, consumed: number, isUrgent: boolean): void {
+  add(member: number, origin: number, { received, consumed, ahead, missed }: Position, isUrgent: boolean): void {
     const minimum = this.#minimumOf(origin)
     // The origin does not report on its own stream, so it has no place.
     const place = member - this.#first - (this.#has(origin) && member > origin ? 1 : 0)
     minimum.received.raise(place, received)
     minimum.consumed.raise(place, consumed)
-    const hasNews = minimum.received.min !== minimum.toldReceived || minimum.consumed.min !== minimum.toldConsumed
+    minimum.seen.raise(place, plus(received, ahead))
+    if (distance(missed, minimum.missed[place]) > 0) minimum.missed[place] = missed
+    const { told } = minimum
+    const hasNews =
+      minimum.received.min !== told.received ||
+      minimum.consumed.min !== told.consumed ||
+      minimum.seen.min !== plus(told.received, told.ahead)
     if (isUrgent && hasNews) this.#due.add(origin)
   }
 
@@ -47,9 +64,13 @@ export class SectionHead {
     if (this.#due.size === 0) return
     for (const origin of this.#due) {
       const minimum = this.#streams.get(origin)!
-      minimum.toldReceived = minimum.received.min
-      minimum.toldConsumed = minimum.consumed.min
-      this.#forward(origin, minimum.toldReceived, minimum.toldConsumed)
+      const { received, consumed, seen, missed, missedBefore, told } = minimum
+      // The section counts as one receiver, which always fares as badly as its worst member.
+      const lost = missed.reduce((most, count, place) => Math.max(most, distance(count, missedBefore[place])), 0)
+      missedBefore.set(missed)
+      const ahead = Math.max(0, distance(seen.min, received.min))
+      minimum.told = { received: received.min, consumed: consumed.min, ahead, missed: plus(told.missed, lost) }
+      this.#forward(origin, minimum.told)
     }
     this.#due.clear()
   }
@@ -62,8 +83,14 @@ export class SectionHead {
     let minimum = this.#streams.get(origin)
     if (minimum === undefined) {
       const reporters = this.#last - this.#first + (this.#has(origin) ? 0 : 1)
-      const [received, consumed] = [new LowWater(reporters, BEFORE), new LowWater(reporters, BEFORE)]
-      minimum = { received, consumed, toldReceived: BEFORE, toldConsumed: BEFORE }
+      minimum = {
+        received: new LowWater(reporters, BEFORE),
+        consumed: new LowWater(reporters, BEFORE),
+        seen: new LowWater(reporters, BEFORE),
+        missed: new Int32Array(reporters),
+        missedBefore: new Int32Array(reporters),
+        told: { received: BEFORE, consumed: BEFORE, ahead: 0, missed: 0 },
+      }
       this.#streams.set(origin, minimum)
     }
     return minimum

@@ -6,8 +6,9 @@ import { countDrop } from '../counters.js'
 import type { Feedback, FeedbackOptions } from '../feedback.js'
 import { Heartbeats } from '../heartbeats.js'
 import { SafeReports } from '../safe-reports.js'
+import type { Arrivals } from '../send-stream.js'
 import { OverdueReports } from './overdue-reports.js'
-import { SectionHead } from './section-head.js'
+import { type Position, SectionHead } from './section-head.js'
 import { UnstableStreams } from './unstable-streams.js'
 
 /** Each other member that is sending spaces out this one's tail probes by so much, which bounds their rate in the group. */
@@ -52,7 +53,7 @@ export class SectionReports implements Feedback {
     this.#isFollower = topology.isFollower(rank)
     this.#announced = out.window.last
     const isHead = topology.headOf(rank) === rank
-    this.#head = isHead ? new SectionHead(topology.firstOf(rank), rank, (...lowest) => this.#forward(...lowest)) : null
+    this.#head = isHead ? new SectionHead(topology.firstOf(rank), rank, (...report) => this.#forward(...report)) : null
   }
 
   get deadlineMs(): number {
@@ -72,6 +73,10 @@ export class SectionReports implements Feedback {
     if (origin === rank) return
     if (!this.#requests.has(origin)) this.#requests.set(origin, [])
     this.#requests.get(origin)!.push(seq)
+  }
+
+  arrived(origin: number): void {
+    this.#due.add(origin)
   }
 
   /** A train goes to all members, and a report does not. */
@@ -98,13 +103,22 @@ export class SectionReports implements Feedback {
     return true
   }
 
-  #tallied(rank: number, { origins, received, consumed, urgent }: tutti.Tally.$Properties): boolean {
+  #tallied(rank: number, tally: tutti.Tally.$Properties): boolean {
+    const { origins, received, consumed } = tally
     const { topology, rank: self } = this.#options
     if (topology.headOf(rank) !== self || !this.#areStreams(origins!, received!, consumed!)) return false
     if (origins!.includes(rank)) return false
-    for (const [i, origin] of origins!.entries())
-      this.#head!.add(rank, origin, serial(received![i]), serial(consumed![i]), urgent === true)
+    this.#collect(rank, tally)
     return true
+  }
+
+  /** Passes the tally of a member of this one's section to the head. */
+  #collect(rank: number, { origins, received, consumed, ahead, missed, urgent }: tutti.Tally.$Properties): void {
+    for (const [i, origin] of origins!.entries()) {
+      const arrivals = { ahead: ahead?.[i] ?? 0, missed: serial(missed?.[i] ?? 0) }
+      const position = { received: serial(received![i]), consumed: serial(consumed![i]), ...arrivals }
+      this.#head!.add(rank, origin, position, urgent === true)
+    }
   }
 
   #reported(rank: number, report: tutti.Report.$Properties): boolean {
@@ -112,24 +126,24 @@ export class SectionReports implements Feedback {
     const [received, consumed] = [serial(report.received ?? 0), serial(report.consumed ?? 0)]
     if (report.section) {
       if (topology.headOf(rank) !== rank) return false
-      this.#acknowledgeSection(rank, received, consumed)
+      this.#acknowledgeSection(rank, received, consumed, report)
     } else {
-      acknowledge(rank, received, consumed)
+      acknowledge(rank, received, consumed, { ahead: report.ahead })
       this.#overdue.answered(rank, consumed, report.asks === true)
       if (report.asks) this.#safe.isStableWanted = true
     }
     return true
   }
 
-  #acknowledgeSection(head: number, received: number, consumed: number): void {
+  #acknowledgeSection(head: number, received: number, consumed: number, arrivals: Arrivals): void {
     const { topology, acknowledge, rank: self } = this.#options
     for (let rank = topology.firstOf(head); rank <= head; rank++)
-      if (rank !== self) acknowledge(rank, received, consumed)
+      if (rank !== self) acknowledge(rank, received, consumed, arrivals)
   }
 
   #probed(origin: number, { last, stable, sections, waiting }: tutti.Announce.$Properties): void {
     const { topology, rank, exists } = this.#options
-    exists(origin, serial(last ?? 0))
+    exists(origin, serial(last ?? 0), origin)
     if (stable != null) this.#unstable.stable(origin, serial(stable))
     if (waiting?.includes(rank)) this.#dueDirectly.add(origin)
     if (!sections?.includes(topology.sectionOf(rank))) return
@@ -140,7 +154,7 @@ export class SectionReports implements Feedback {
   #status(rank: number, beat: tutti.Beat.$Properties, nowMs: number): boolean {
     const { origins, received, stable, roundTrip } = beat
     if (!this.#areStreams(origins!, received!, stable!)) return false
-    if (this.#unstable.merge(origins!, received!, stable!) && this.#isDrained) this.#safe.isStableWanted = true
+    if (this.#unstable.merge(rank, origins!, received!, stable!) && this.#isDrained) this.#safe.isStableWanted = true
     if (this.#options.topology.isFollower(rank)) return true
     if (!this.#isFollower) this.#heartbeats.received(rank, beat, nowMs)
     else if (roundTrip! > 0) this.#options.roundTrip.adopt(Math.min(roundTrip!, STATUS_MS))
@@ -225,30 +239,31 @@ export class SectionReports implements Feedback {
 
   #answerDirectly(): void {
     if (this.#dueDirectly.size === 0) return
-    const { out, delivery, stability, contacts, control } = this.#options
+    const { out, incoming, delivery, stability, contacts, control } = this.#options
     for (const origin of this.#dueDirectly) {
       // A wedged member reports nothing new (C1), but shows that it is reachable.
       const received = out.isWedged ? stability.of(origin) : this.#options.received(origin)
       const consumed = earlier(received, delivery.reader(origin).consumed)
-      control(contacts.endpoints[origin], { report: { received, consumed } })
+      const ahead = out.isWedged ? 0 : incoming.of(origin)?.ahead
+      control(contacts.endpoints[origin], { report: { received, consumed, ahead } })
     }
     this.#dueDirectly.clear()
   }
 
   #tally(origins: number[], urgent: boolean): void {
-    const { topology, rank, delivery, contacts, control } = this.#options
+    const { topology, rank, incoming, delivery, contacts, control } = this.#options
     const received = origins.map(this.#options.received)
     const consumed = origins.map(origin => delivery.reader(origin).consumed)
-    const head = this.#head
-    if (head === null)
-      control(contacts.endpoints[topology.headOf(rank)], { tally: { origins, received, consumed, urgent } })
-    else for (const [i, origin] of origins.entries()) head.add(rank, origin, received[i], consumed[i], urgent)
+    const tally = { origins, received, consumed, urgent, ...incoming.arrivals(origins) }
+    if (this.#head === null) control(contacts.endpoints[topology.headOf(rank)], { tally })
+    else this.#collect(rank, tally)
   }
 
-  #forward(origin: number, received: number, consumed: number): void {
+  #forward(origin: number, lowest: Position): void {
     const { rank, contacts, control } = this.#options
-    if (origin === rank) this.#acknowledgeSection(rank, received, consumed)
-    else control(contacts.endpoints[origin], { report: { received, consumed, section: true } })
+    if (origin === rank) this.#acknowledgeSection(rank, lowest.received, lowest.consumed, lowest)
+    else
+      control(contacts.endpoints[origin], { report: { ...lowest, missed: lowest.missed || undefined, section: true } })
   }
 
   #endPeriod(nowMs: number): void {

@@ -1,8 +1,9 @@
 import type { FlowControl, WindowShape } from '../../multicast/flow-control.js'
 import type { SendWindow } from '../../multicast/send-window.js'
 import { distance, later, plus } from '../../wire/seqno.js'
+import type { SendStream } from '../send-stream.js'
 
-/** The window of a sender that begins. Many may begin at once, and none of them knows of the others yet. */
+/** The first window without congestion control. Many senders may begin at once, and none of them knows of the others yet. */
 const INITIAL_PACKETS = 8
 /** A quarter of the window must have room for a packet. */
 const PACKETS_MIN = 4
@@ -19,6 +20,7 @@ export class SharedWindow {
   readonly #shape: WindowShape
   readonly #packetBytes: number
   readonly #self: number
+  readonly #initialBytes: number
   /** Ranks of the members that have requested reports in this period, and in the one before. */
   #active = new Set<number>()
   #wereActive = new Set<number>()
@@ -26,14 +28,15 @@ export class SharedWindow {
   #requested: number
   #consumedBytes = 0
 
-  constructor(flow: FlowControl, packets: SendWindow, shape: WindowShape, packetBytes: number, self: number) {
+  constructor({ flow, window: packets, throttle }: SendStream, shape: WindowShape, packetBytes: number, self: number) {
     this.#flow = flow
     this.#packets = packets
     this.#shape = shape
     this.#packetBytes = packetBytes
     this.#self = self
     this.#requested = packets.last
-    this.#resize(INITIAL_PACKETS * packetBytes)
+    this.#initialBytes = Math.max(INITIAL_PACKETS * packetBytes, throttle.congestion?.window.bytes ?? 0)
+    this.#resize(this.#initialBytes)
   }
 
   /** Whether the packet after the last sealed one requests a report. */
@@ -62,7 +65,7 @@ export class SharedWindow {
 
   /** A period ends. A sender that has requested nothing for two of them begins again. */
   endPeriod(): void {
-    if (!this.#isActive) this.#resize(INITIAL_PACKETS * this.#packetBytes)
+    if (!this.#isActive) this.#resize(this.#initialBytes)
     this.#wereActive = this.#active
     this.#active = new Set()
   }

@@ -39,15 +39,15 @@ export class UnstableStreams {
     if (stream !== undefined && distance(stream.window.received, seq) >= 0) stream.stable(seq)
   }
 
-  /** The list in a status. Returns whether its sender lacks the stable number of this member's own stream. */
-  merge(origins: readonly number[], received: readonly number[], stable: readonly number[]): boolean {
+  /** The list in a status of member `source`. Returns whether its sender lacks the stable number of this member's own stream. */
+  merge(source: number, origins: readonly number[], received: readonly number[], stable: readonly number[]): boolean {
     const { rank, topology, stability, exists } = this.#options
     let isOwnOutdated = false
     for (const [i, origin] of origins.entries()) {
       const isOutdated = distance(stability.of(origin), serial(stable[i])) > 0
       if (origin === rank) isOwnOutdated = isOutdated
       else {
-        exists(origin, serial(received[i]))
+        exists(origin, serial(received[i]), source)
         this.stable(origin, serial(stable[i]))
       }
       // The core answers with its next heartbeat.

@@ -1,0 +1,29 @@
+/** A stream that has requested no report for so long has ended its transfer. */
+const ACTIVE_MS = 300
+
+/**
+ * Counts the streams that carry bulk data from or to this member. They pass the same interface, switch port and receive
+ * buffer, so each congestion window aims at its share of these. Streams are numbered as in `streamOfRank`, or by their
+ * tag.
+ */
+export class BulkStreams {
+  readonly #activeAtMs = new Map<number, number>()
+  #sweptAtMs = Number.NEGATIVE_INFINITY
+
+  /** A packet of that stream has requested a report. */
+  note(stream: number, nowMs: number): void {
+    this.#activeAtMs.set(stream, nowMs)
+  }
+
+  /** The number of active streams, which is at least 1. */
+  count(nowMs: number): number {
+    if (nowMs - this.#sweptAtMs >= ACTIVE_MS / 4) {
+      this.#sweptAtMs = nowMs
+      for (const [stream, atMs] of this.#activeAtMs) if (nowMs - atMs > ACTIVE_MS) this.#activeAtMs.delete(stream)
+    }
+    return Math.max(1, this.#activeAtMs.size)
+  }
+}
+
+/** The number of a member's stream to the group. No tag is negative. */
+export const streamOfRank = (rank: number): number => -1 - rank

@@ -1,0 +1,173 @@
+import type { BulkStreams } from './bulk-streams.js'
+import { type CongestionWindow, PACKETS_MIN } from './congestion-window.js'
+import { Flight, type SentPackets } from './flight.js'
+import { Pacer } from './pacer.js'
+
+/** Packets leave this much faster than a window per round trip, so that the window sets the rate (RFC 9002, 7.7). */
+const PACING_GAIN = 1.25
+/** Timers tick once a millisecond, and may be a tick late. */
+const BURST_MS = 2
+/** No round trip counts as shorter, and none as longer. */
+const ROUND_TRIP_MS_MIN = 0.05
+const ROUND_TRIP_MS_MAX = 250
+/** A small window has two requests, and a large one four, but only if they are this many packets apart. */
+const REQUEST_PACKETS = 8
+/** The first packet of a burst measures the round trip without a queue, at most this often. */
+const BASE_PROBE_MS = 1_000
+
+export interface CongestionOptions {
+  readonly window: CongestionWindow
+  readonly packets: SentPackets
+  readonly receivers: number
+  readonly packetBytes: number
+  /** What the smallest receive buffer holds, for all streams. */
+  readonly bufferBytes: number
+  /** The flow-control window. */
+  readonly bytesMax: number
+  readonly streams: BulkStreams
+  /** The number of this stream in `streams`. */
+  readonly stream: number
+}
+
+/** Decides when the packets and repairs of one stream may leave: within its congestion window, and at its pace. */
+export class CongestionControl {
+  readonly window: CongestionWindow
+  readonly flight: Flight
+  /** Number of streams at the receiver, if there is only one and it has reported that. */
+  streamsAtReceiver = 1
+  readonly #options: CongestionOptions
+  readonly #packets: SentPackets
+  readonly #packetBytes: number
+  readonly #pacer: Pacer
+  readonly #repairPacer: Pacer
+  #streams = 1
+  /** How many bytes may be in flight. */
+  #flightBytesMax = 0
+  /** The window has room as long as the stream has no more bytes than this. */
+  #sealedBytesMax = 0
+  /** The length of the stream at its last request, and the bytes between two requests. */
+  #requestedBytes: number
+  #spacingBytes = 0
+  #isBaseProbeDue = true
+  #baseProbedAtMs = Number.NEGATIVE_INFINITY
+  #wasLimited = false
+
+  constructor(options: CongestionOptions) {
+    const { window, packets, receivers, packetBytes } = options
+    this.window = window
+    this.flight = new Flight(packets, receivers)
+    this.#options = options
+    this.#packets = packets
+    this.#packetBytes = packetBytes
+    this.#requestedBytes = packets.sealedBytes
+    this.#pacer = new Pacer(window.bytes)
+    this.#repairPacer = new Pacer(window.bytes)
+    this.#resize()
+  }
+
+  /** Whether another packet may be opened. */
+  admitsPacket(): boolean {
+    if (this.#packets.sealedBytes <= this.#sealedBytesMax && this.#pacer.hasCredit) return true
+    this.#wasLimited = true
+    return false
+  }
+
+  get admitsRepair(): boolean {
+    return this.#repairPacer.hasCredit
+  }
+
+  /** The window has too little room to wake a writer, and only reports can open it. */
+  get awaitsReports(): boolean {
+    const roomBytes = this.#sealedBytesMax + this.#packetBytes - this.#packets.sealedBytes
+    return roomBytes < Math.max(this.#packetBytes, this.#flightBytesMax / 8)
+  }
+
+  get isOpen(): boolean {
+    return !this.awaitsReports && this.#pacer.hasCredit
+  }
+
+  /** The window is as large as the receivers allow, so it is not the network that fills it. */
+  get isAtMax(): boolean {
+    return this.window.bytes >= this.#bytesMax && !this.window.isLinkLimited
+  }
+
+  /** When the pace admits a packet again; infinite: it does now. */
+  get packetAtMs(): number {
+    return this.#pacer.hasCredit ? Number.POSITIVE_INFINITY : this.#pacer.readyAtMs
+  }
+
+  get repairAtMs(): number {
+    return this.#repairPacer.readyAtMs
+  }
+
+  /** How long the reports on the last packet may take. */
+  get reportsMs(): number {
+    return Math.min(1.25 * this.window.roundTripMs, ROUND_TRIP_MS_MAX)
+  }
+
+  /** A packet of so many bytes follows the last one. Returns whether it requests a report. */
+  sealing(bytes: number): boolean {
+    const { sealedBytes } = this.#packets
+    const { seenBytes } = this.flight
+    this.#pacer.spend(bytes)
+    const isBaseProbe = this.#isBaseProbeDue && bytes === this.#packetBytes && sealedBytes === seenBytes
+    if (isBaseProbe) this.#isBaseProbeDue = false
+    else if (sealedBytes + bytes - Math.max(this.#requestedBytes, seenBytes) < this.#spacingBytes) return false
+    this.#requestedBytes = sealedBytes + bytes
+    this.flight.request()
+    return true
+  }
+
+  /** A packet was resent. */
+  repaired(bytes: number): void {
+    this.#repairPacer.spend(bytes)
+    this.flight.repaired(bytes)
+  }
+
+  /** The packets so far have left. */
+  sent(nowMs: number): void {
+    if (this.flight.sent(nowMs)) this.#options.streams.note(this.#options.stream, nowMs)
+  }
+
+  /** Takes the reports and the time since the last turn into account. */
+  beginTurn(nowMs: number): void {
+    const { window, flight } = this
+    this.sent(nowMs)
+    this.#streams = Math.max(this.#options.streams.count(nowMs), this.streamsAtReceiver)
+    const roundTripMs = flight.evaluate(nowMs)
+    if (roundTripMs >= 0) window.measured(roundTripMs)
+    const round = flight.takeRound()
+    if (round !== null) {
+      window.adjust({ ...round, wasLimited: this.#wasLimited, streams: this.#streams }, this.#bytesMax)
+      this.#wasLimited = false
+    }
+    if (this.#isBaseProbeDue) this.#baseProbedAtMs = nowMs
+    else this.#isBaseProbeDue = nowMs - this.#baseProbedAtMs >= BASE_PROBE_MS
+    this.#resize()
+    this.#refill(nowMs)
+  }
+
+  get #bytesMax(): number {
+    const { bytesMax, bufferBytes } = this.#options
+    return Math.min(bytesMax, bufferBytes / this.#streams)
+  }
+
+  #resize(): void {
+    const { window, flight } = this
+    const packetBytes = this.#packetBytes
+    const bytes = Math.max(PACKETS_MIN * packetBytes, Math.min(window.bytes, this.#bytesMax))
+    this.#flightBytesMax = bytes
+    // New packets keep half of the window, because only their reports show that the repairs have arrived.
+    this.#sealedBytesMax = flight.seenBytes + bytes - Math.min(flight.repairBytes, bytes / 2) - packetBytes
+    const packets = bytes / packetBytes
+    this.#spacingBytes = packetBytes * Math.floor(Math.max(packets / 4, Math.min(packets / 2, REQUEST_PACKETS)))
+  }
+
+  #refill(nowMs: number): void {
+    const { bytes, delayMs, roundTripMs } = this.window
+    const bytesPerMs = (PACING_GAIN * bytes) / Math.max(ROUND_TRIP_MS_MIN, delayMs)
+    this.#pacer.refill(bytesPerMs, Math.max(2 * this.#packetBytes, BURST_MS * bytesPerMs), nowMs)
+    const repairMs = Math.max(ROUND_TRIP_MS_MIN, Math.min(roundTripMs, ROUND_TRIP_MS_MAX))
+    this.#repairPacer.refill(bytes / repairMs, this.#flightBytesMax, nowMs)
+  }
+}

@@ -1,0 +1,157 @@
+import { LowWater } from '../multicast/stability.js'
+import { distance, plus } from '../wire/seqno.js'
+
+/** The packets of a stream, as far as a `Flight` needs them. */
+export interface SentPackets {
+  readonly last: number
+  readonly sealedBytes: number
+  bytesUpTo(seq: number): number
+}
+
+/** A packet that requests a report on its arrival. */
+interface Request {
+  readonly seq: number
+  /** Bytes of all repairs before it. */
+  readonly repairedBytes: number
+  sentMs: number
+}
+
+/** What the reports of one round trip say about the receiver that fared worst. */
+export interface Measurement {
+  readonly delayMs: number
+  readonly sent: number
+  readonly lost: number
+}
+
+/**
+ * The packets of a stream that are on their way. A packet has left the network once every receiver has seen it or a
+ * later one, so a gap keeps nothing in flight. The reports also measure delay and loss, round by round.
+ */
+export class Flight {
+  /** By receiver: the highest packet that it has seen. */
+  readonly seen: LowWater
+  readonly #packets: SentPackets
+  /** Those that some receiver has not answered, oldest first. */
+  readonly #requests: Request[] = []
+  #seenBytes: number
+  #repairedBytes = 0
+  #seenRepairedBytes = 0
+  /** By receiver that has reported progress in this turn: what it had seen before. */
+  readonly #seenBefore = new Map<number, number>()
+  /** By receiver: its least delay in this round; infinite: it has answered no request. */
+  readonly #delaysMs: Float64Array
+  /** By receiver: how many packets it has missed, now and when the round began. */
+  readonly #missed: Int32Array
+  readonly #missedBefore: Int32Array
+  /** All had seen `#roundFrom` when the round began. It ends when they answer a request after `#roundUpTo`. */
+  #roundFrom: number
+  #roundUpTo: number
+  #isRoundOver = false
+
+  constructor(packets: SentPackets, receivers: number) {
+    this.#packets = packets
+    this.#seenBytes = packets.sealedBytes
+    this.#roundFrom = this.#roundUpTo = packets.last
+    this.seen = new LowWater(receivers, packets.last)
+    this.#delaysMs = new Float64Array(receivers).fill(Number.POSITIVE_INFINITY)
+    this.#missed = new Int32Array(receivers)
+    this.#missedBefore = new Int32Array(receivers)
+  }
+
+  /** Every receiver has seen so many bytes of the stream. */
+  get seenBytes(): number {
+    return this.#seenBytes
+  }
+
+  /** Bytes of the repairs that are on their way. */
+  get repairBytes(): number {
+    return this.#repairedBytes - this.#seenRepairedBytes
+  }
+
+  /** The receivers that have not answered the oldest request or, without one, not reported the last packet. */
+  get late(): number[] {
+    const seq = this.#requests[0]?.seq ?? this.#packets.last
+    return [...this.#missed.keys()].filter(receiver => distance(seq, this.seen.of(receiver)) > 0)
+  }
+
+  /** The packet after the last one requests a report. */
+  request(): void {
+    this.#requests.push({ seq: plus(this.#packets.last, 1), repairedBytes: this.#repairedBytes, sentMs: Number.NaN })
+  }
+
+  repaired(bytes: number): void {
+    this.#repairedBytes += bytes
+  }
+
+  /** The packets so far have left. Returns whether a request is among the new ones. */
+  sent(nowMs: number): boolean {
+    const requests = this.#requests
+    let i = requests.length
+    while (i > 0 && Number.isNaN(requests[i - 1].sentMs)) requests[--i].sentMs = nowMs
+    return i < requests.length
+  }
+
+  /** @param missed  how many packets of the stream did not reach the receiver in their turn; undefined: unknown */
+  reported(receiver: number, seen: number, missed: number | undefined): void {
+    const packets = this.#packets
+    if (distance(seen, packets.last) > 0) seen = packets.last
+    const before = this.seen.of(receiver)
+    if (distance(seen, before) <= 0 || distance(packets.last, seen) < 0) return
+    if (missed !== undefined) this.#missed[receiver] = missed
+    if (this.#requests.length > 0 && !this.#seenBefore.has(receiver)) this.#seenBefore.set(receiver, before)
+    if (!this.seen.raise(receiver, seen)) return
+    this.#seenBytes = packets.bytesUpTo(this.seen.min)
+    if (this.seen.min === packets.last) this.#seenRepairedBytes = this.#repairedBytes
+  }
+
+  /** Evaluates the reports of a turn. Returns the round trip of a request that all have answered now, or NaN. */
+  evaluate(nowMs: number): number {
+    if (this.#seenBefore.size === 0) return Number.NaN
+    for (const [receiver, before] of this.#seenBefore) {
+      const delayMs = this.#delayOf(before, this.seen.of(receiver), nowMs)
+      this.#delaysMs[receiver] = Math.min(this.#delaysMs[receiver], delayMs)
+    }
+    this.#seenBefore.clear()
+    const answered = this.#requests.splice(0, this.#countUpTo(this.seen.min)).at(-1)
+    if (answered === undefined) return Number.NaN
+    this.#seenRepairedBytes = Math.max(this.#seenRepairedBytes, answered.repairedBytes)
+    this.#isRoundOver = distance(answered.seq, this.#roundUpTo) > 0
+    return nowMs - answered.sentMs
+  }
+
+  /**
+   * The delay of a receiver that has advanced from packet `before` to `seen` in one turn. A full link spaces requests
+   * out, so they are answered one by one. If several are answered together, one of the two processes has stalled, and
+   * only the age of the next request is known to be the network's.
+   */
+  #delayOf(before: number, seen: number, nowMs: number): number {
+    const [from, to] = [this.#countUpTo(before), this.#countUpTo(seen)]
+    if (to === from) return Number.POSITIVE_INFINITY
+    return nowMs - (this.#requests[to - from === 1 ? from : to]?.sentMs ?? nowMs)
+  }
+
+  /** Number of the open requests up to packet `seq`. */
+  #countUpTo(seq: number): number {
+    const requests = this.#requests
+    let count = 0
+    while (count < requests.length && distance(seq, requests[count].seq) >= 0) count++
+    return count
+  }
+
+  /** Returns the round that is over, and begins the next one. */
+  takeRound(): Measurement | null {
+    if (!this.#isRoundOver) return null
+    const sent = distance(this.seen.min, this.#roundFrom)
+    let [delayMs, lost] = [0, 0]
+    for (let receiver = 0; receiver < this.#missed.length; receiver++) {
+      if (Number.isFinite(this.#delaysMs[receiver])) delayMs = Math.max(delayMs, this.#delaysMs[receiver])
+      lost = Math.max(lost, distance(this.#missed[receiver], this.#missedBefore[receiver]))
+    }
+    this.#delaysMs.fill(Number.POSITIVE_INFINITY)
+    this.#missedBefore.set(this.#missed)
+    this.#isRoundOver = false
+    this.#roundFrom = this.seen.min
+    this.#roundUpTo = this.#packets.last
+    return { delayMs, sent, lost: Math.min(lost, sent) }
+  }
+}

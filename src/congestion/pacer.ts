@@ -1,0 +1,34 @@
+/** A token bucket. It may be overdrawn, so that a packet of any size can leave while some credit is left. */
+export class Pacer {
+  #bytesPerMs = 0
+  #burstBytes: number
+  #creditBytes: number
+  #atMs = Number.NEGATIVE_INFINITY
+
+  constructor(burstBytes: number) {
+    this.#burstBytes = this.#creditBytes = burstBytes
+  }
+
+  get hasCredit(): boolean {
+    return this.#creditBytes > 0
+  }
+
+  /** When the bucket has credit again. */
+  get readyAtMs(): number {
+    return this.#atMs + (1 - this.#creditBytes) / this.#bytesPerMs
+  }
+
+  spend(bytes: number): void {
+    this.#creditBytes -= bytes
+  }
+
+  /** Adds the credit since the last call. @param bytesPerMs  above 0 */
+  refill(bytesPerMs: number, burstBytes: number, nowMs: number): void {
+    // A larger bucket is as full as the smaller one was, or a growing window would wait for time that it has not used.
+    const grownBytes = Math.max(0, burstBytes - this.#burstBytes)
+    this.#creditBytes = Math.min(burstBytes, this.#creditBytes + grownBytes + (nowMs - this.#atMs) * bytesPerMs)
+    this.#bytesPerMs = bytesPerMs
+    this.#burstBytes = burstBytes
+    this.#atMs = nowMs
+  }
+}

@@ -1,0 +1,39 @@
+/** The most that counts as random loss. */
+const RANDOM_MAX = 0.3
+/** The estimates rest on about so many packets. */
+const MEMORY_PACKETS = 1_000
+/** A path counts as lossless at first, with the weight of so many packets. */
+const PRIOR_PACKETS = 50
+
+class LossRate {
+  #sent = PRIOR_PACKETS
+  #lost = 0
+
+  get value(): number {
+    return this.#lost / this.#sent
+  }
+
+  add(sent: number, lost: number): void {
+    const kept = MEMORY_PACKETS / (MEMORY_PACKETS + sent)
+    this.#sent = kept * this.#sent + sent
+    this.#lost = kept * this.#lost + lost
+  }
+}
+
+/** Estimates how many packets a path loses whatever the sender does, to tell congestion from random loss (C23). */
+export class RandomLoss {
+  readonly #calm = new LossRate()
+  /** It ends the estimate of a path that has recovered, on which the sender has no reason to be calm. */
+  readonly #overall = new LossRate()
+
+  /** @param isCalm  the sender has backed off and saw no queue, so it has not caused these losses */
+  add(sent: number, lost: number, isCalm: boolean): void {
+    this.#overall.add(sent, lost)
+    if (isCalm) this.#calm.add(sent, lost)
+  }
+
+  /** How many of so many packets are lost at random. */
+  expected(sent: number): number {
+    return sent * Math.min(RANDOM_MAX, this.#calm.value, this.#overall.value)
+  }
+}

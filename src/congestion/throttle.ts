@@ -1,0 +1,73 @@
+import type { CongestionControl } from './congestion-control.js'
+import type { Allowance } from './rate-limit.js'
+
+/** Everything besides flow control that holds the packets of a stream back. */
+export class Throttle {
+  /** Null: a receiver is of a release that does not report for it. */
+  congestion: CongestionControl | null = null
+  /** Null: the member has no `bytesPerSecondMax`. */
+  readonly allowance: Allowance | null
+
+  constructor(allowance: Allowance | null) {
+    this.allowance = allowance
+  }
+
+  get isLinkLimited(): boolean {
+    return this.congestion?.window.isLinkLimited === true
+  }
+
+  /** Every byte on the wire takes the place of one of a message. */
+  get areBytesScarce(): boolean {
+    return this.allowance !== null || this.isLinkLimited
+  }
+
+  /** Whether another packet may be opened. */
+  admitsPacket(): boolean {
+    return this.allowance?.admitsPacket !== false && this.congestion?.admitsPacket() !== false
+  }
+
+  /** Whether to wake a writer that waits. */
+  get isOpen(): boolean {
+    return this.allowance?.admitsPacket !== false && this.congestion?.isOpen !== false
+  }
+
+  /** When time alone lets a writer that waits continue; infinite: it does not wait for time. */
+  get packetAtMs(): number {
+    const { allowance, congestion } = this
+    if (allowance?.admitsPacket === false) return allowance.deadlineMs
+    return congestion?.packetAtMs ?? Number.POSITIVE_INFINITY
+  }
+
+  /** When the next repair may leave. */
+  repairAtMs(nowMs: number): number {
+    const { allowance, congestion } = this
+    if (allowance?.admitsRepair === false) {
+      allowance.refill(nowMs)
+      if (!allowance.admitsRepair) return allowance.deadlineMs
+    }
+    return congestion?.admitsRepair === false ? congestion.repairAtMs : nowMs
+  }
+
+  /** A packet of so many bytes follows the last one. Returns whether it requests a report on its arrival. */
+  sealing(bytes: number): boolean {
+    this.allowance?.spend(bytes)
+    return this.congestion?.sealing(bytes) ?? false
+  }
+
+  /** A packet of any stream was resent. */
+  repaired(bytes: number): void {
+    this.allowance?.spend(bytes)
+    this.congestion?.repaired(bytes)
+  }
+
+  beginTurn(nowMs: number): void {
+    this.allowance?.refill(nowMs)
+    this.congestion?.beginTurn(nowMs)
+  }
+
+  /** The packets of the turn have left. */
+  endTurn(nowMs: number): void {
+    this.allowance?.refill(nowMs)
+    this.congestion?.sent(nowMs)
+  }
+}
