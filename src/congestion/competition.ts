@@ -4,6 +4,8 @@ const SHARE = 0.5
 const PROBE = 0.5
 /** The most that one measurement changes the window. */
 const STEP_MAX = 2
+/** Loss limits the step. At half of this rate the window no longer grows, whatever its share. */
+const LOSS_RATE_MAX = 0.4
 
 /**
  * Keeps a share of a link whose queue stays long although the sender has backed off. A flow such as TCP fills a queue
@@ -17,14 +19,21 @@ const STEP_MAX = 2
 export class Competition {
   #phase: 'rising' | 'high' | 'low' = 'rising'
   #highMs = 0
+  /** The highest since the last measurement. */
+  #lossRate = 0
 
   /** The round that ends now had the halved window. */
   get isProbing(): boolean {
     return this.#phase === 'low'
   }
 
-  /** The factor for the window after a round with that delay. @param streams  number of those that share SHARE */
-  next(delayMs: number, streams: number): number {
+  /**
+   * The factor for the window after a round with that delay.
+   * @param lossRate  the share of its packets that congestion has lost
+   * @param streams  number of those that share SHARE
+   */
+  next(delayMs: number, lossRate: number, streams: number): number {
+    this.#lossRate = Math.max(this.#lossRate, lossRate)
     switch (this.#phase) {
       case 'rising':
         // The least delay of this round is still that of the window before.
@@ -37,7 +46,9 @@ export class Competition {
       case 'low': {
         this.#phase = 'rising'
         const share = (streams * (1 - delayMs / this.#highMs)) / (1 - PROBE)
-        return Math.max(1 / STEP_MAX, SHARE / Math.max(share, SHARE / STEP_MAX)) / PROBE
+        const stepMax = STEP_MAX * (1 - this.#lossRate / LOSS_RATE_MAX)
+        this.#lossRate = 0
+        return Math.max(1 / STEP_MAX, Math.min(SHARE / Math.max(share, 0), stepMax)) / PROBE
       }
     }
   }

@@ -1,6 +1,6 @@
 import type { BulkStreams } from './bulk-streams.js'
-import { type CongestionWindow, PACKETS_MIN } from './congestion-window.js'
-import { Flight, type SentPackets } from './flight.js'
+import type { CongestionWindow } from './congestion-window.js'
+import { Flight, type Measurement, type SentPackets } from './flight.js'
 import { Pacer } from './pacer.js'
 
 /** Packets leave this much faster than a window per round trip, so that the window sets the rate (RFC 9002, 7.7). */
@@ -10,6 +10,8 @@ const BURST_MS = 2
 /** No round trip counts as shorter, and none as longer. */
 const ROUND_TRIP_MS_MIN = 0.05
 const ROUND_TRIP_MS_MAX = 250
+/** So many packets may always be in flight, or reports would outnumber them. Pacing holds a smaller window's rate. */
+const FLIGHT_PACKETS_MIN = 4
 /** A small window has two requests, and a large one four, but only if they are this many packets apart. */
 const REQUEST_PACKETS = 8
 /** The first packet of a burst measures the round trip without a queue, at most this often. */
@@ -50,6 +52,9 @@ export class CongestionControl {
   #spacingBytes = 0
   #isBaseProbeDue = true
   #baseProbedAtMs = Number.NEGATIVE_INFINITY
+  /** When the round began, and how many packets this member had received then. */
+  #roundAtMs = Number.NEGATIVE_INFINITY
+  #receivedPackets = 0
   #wasLimited = false
 
   constructor(options: CongestionOptions) {
@@ -100,6 +105,11 @@ export class CongestionControl {
     return this.#repairPacer.readyAtMs
   }
 
+  /** How long a repair takes at least, until a request shows that it was lost. */
+  get repairMs(): number {
+    return Math.min(this.window.delayMs, ROUND_TRIP_MS_MAX)
+  }
+
   /** How long the reports on the last packet may take. */
   get reportsMs(): number {
     return Math.min(1.25 * this.window.roundTripMs, ROUND_TRIP_MS_MAX)
@@ -137,14 +147,21 @@ export class CongestionControl {
     const roundTripMs = flight.evaluate(nowMs)
     if (roundTripMs >= 0) window.measured(roundTripMs)
     const round = flight.takeRound()
-    if (round !== null) {
-      window.adjust({ ...round, wasLimited: this.#wasLimited, streams: this.#streams }, this.#bytesMax)
-      this.#wasLimited = false
-    }
+    if (round !== null) this.#endRound(round, nowMs)
     if (this.#isBaseProbeDue) this.#baseProbedAtMs = nowMs
     else this.#isBaseProbeDue = nowMs - this.#baseProbedAtMs >= BASE_PROBE_MS
     this.#resize()
     this.#refill(nowMs)
+  }
+
+  #endRound(round: Measurement, nowMs: number): void {
+    const { receivedPackets } = this.#options.streams
+    const packets = round.sent + receivedPackets - this.#receivedPackets
+    const bytesPerMs = (packets * this.#packetBytes) / (nowMs - this.#roundAtMs)
+    this.window.adjust({ ...round, bytesPerMs, wasLimited: this.#wasLimited, streams: this.#streams }, this.#bytesMax)
+    this.#wasLimited = false
+    this.#roundAtMs = nowMs
+    this.#receivedPackets = receivedPackets
   }
 
   get #bytesMax(): number {
@@ -155,19 +172,21 @@ export class CongestionControl {
   #resize(): void {
     const { window, flight } = this
     const packetBytes = this.#packetBytes
-    const bytes = Math.max(PACKETS_MIN * packetBytes, Math.min(window.bytes, this.#bytesMax))
+    const bytes = Math.max(FLIGHT_PACKETS_MIN * packetBytes, Math.min(window.bytes, this.#bytesMax))
     this.#flightBytesMax = bytes
     // New packets keep half of the window, because only their reports show that the repairs have arrived.
     this.#sealedBytesMax = flight.seenBytes + bytes - Math.min(flight.repairBytes, bytes / 2) - packetBytes
     const packets = bytes / packetBytes
-    this.#spacingBytes = packetBytes * Math.floor(Math.max(packets / 4, Math.min(packets / 2, REQUEST_PACKETS)))
+    // While this stream waits for its reports, the others keep the link busy.
+    const spacingMax = (this.#streams > 1 ? 0.75 : 0.5) * packets
+    this.#spacingBytes = packetBytes * Math.floor(Math.max(packets / 4, Math.min(spacingMax, REQUEST_PACKETS)))
   }
 
   #refill(nowMs: number): void {
     const { bytes, delayMs, roundTripMs } = this.window
     const bytesPerMs = (PACING_GAIN * bytes) / Math.max(ROUND_TRIP_MS_MIN, delayMs)
     this.#pacer.refill(bytesPerMs, Math.max(2 * this.#packetBytes, BURST_MS * bytesPerMs), nowMs)
-    const repairMs = Math.max(ROUND_TRIP_MS_MIN, Math.min(roundTripMs, ROUND_TRIP_MS_MAX))
-    this.#repairPacer.refill(bytes / repairMs, this.#flightBytesMax, nowMs)
+    const windowMs = Math.max(ROUND_TRIP_MS_MIN, Math.min(roundTripMs, ROUND_TRIP_MS_MAX))
+    this.#repairPacer.refill(bytes / windowMs, this.#flightBytesMax, nowMs)
   }
 }

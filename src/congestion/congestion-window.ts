@@ -1,11 +1,13 @@
 import { Competition } from './competition.js'
+import type { Measurement } from './flight.js'
 import { RandomLoss } from './random-loss.js'
 
-/** The smallest window of all streams together, and of each of many. Below the first, pacing sets the rate. */
-export const PACKETS_MIN = 4
+/** The smallest window of all streams together, and of each of many. */
+const PACKETS_MIN = 8
 const SHARED_PACKETS_MIN = 0.25
-/** A sender lets queues grow to this delay, or to a quarter of the round trip if that is longer. */
+/** A sender lets queues grow to this delay, to a quarter of the round trip, or to the length of stalls. */
 const QUEUE_MS = 4
+const STALL_MS_MAX = 50
 /** A shorter delay cannot be told from the jitter of processes. */
 const JITTER_MS = 1
 /** What is left of the window after congestion has lost packets, as in RFC 9438; and after any round. */
@@ -16,19 +18,15 @@ const FOREIGN_ROUNDS = 3
 /** A sender adds nothing to a longer queue, whoever has filled it: heartbeats wait in it. */
 const CONTESTED_MS_MAX = 200
 /** Above gigabit Ethernet, processors limit a stream before a link does. */
-const LINK_BYTES_PER_MS_MAX = 150_000
+const LINK_BYTES_PER_MS_MAX = 160_000
 
-/** What a sender has learnt in one round trip, about the receiver that fared worst. */
-export interface Round {
-  /** The round trip that the network has caused, without the stalls of processes. */
-  readonly delayMs: number
-  /** In packets. */
-  readonly sent: number
-  readonly lost: number
+/** What a sender has learnt in one round trip. */
+export interface Round extends Measurement {
   /** The sender had more to send than the window or its pace allowed. */
   readonly wasLimited: boolean
-  /** Number of streams that share the path, with this one. */
+  /** Number of streams that share the path, with this one, and their rate. */
   readonly streams: number
+  readonly bytesPerMs: number
 }
 
 /**
@@ -43,94 +41,133 @@ export class CongestionWindow {
   /** The delay of the last round, and the smoothed round trip with all stalls; 0: none was measured. */
   delayMs = 0
   roundTripMs = 0
-  /** A link limits the stream rather than a processor, so bytes on the wire are worth more than time. */
+  /** The network limits the stream rather than a processor, so bytes on the wire are worth more than time. */
   isLinkLimited = false
   readonly #packetBytes: number
   readonly #randomLoss = new RandomLoss()
   #competition: Competition | null = null
-  /** The window at the last sign of congestion; 0: there was none. */
+  /** For how long the processes of the path tend to stall. The queue must last that long, or the link runs dry. */
+  #stallMs = 0
+  /** The window at which congestion last lost packets; 0: it never did. */
   #peakBytes = 0
+  #isStarting = true
   /** The losses of this round are those of the window before the last decrease. */
   #isRecovering = false
-  /** Number of rounds in a row with a long queue, and the window before them. */
+  /** Number of rounds in a row with a long queue, and the window and the delay of the first. */
   #longRounds = 0
   #yieldedBytes = 0
-  /** The share of the recent rounds with a sign of a full link. */
-  #fullShare = 0
+  #yieldedMs = 0
+  /** The share of the recent rounds that the network has limited. */
+  #linkShare = 0
 
   constructor(initialBytes: number, packetBytes: number) {
     this.bytes = initialBytes
     this.#packetBytes = packetBytes
   }
 
+  /** The round trip without a queue is at most `ms`. */
+  bound(ms: number): void {
+    this.baseMs = Math.min(this.baseMs, ms)
+  }
+
   /** All receivers have answered a request after `ms`. */
   measured(ms: number): void {
-    this.baseMs = Math.min(this.baseMs, ms)
+    this.bound(ms)
     this.roundTripMs = this.roundTripMs === 0 ? ms : this.roundTripMs + (ms - this.roundTripMs) / 8
   }
 
   /** Ends a round, after `measured`. @param bytesMax  this stream's share of the receive buffers */
   adjust(round: Round, bytesMax: number): void {
     const { sent, lost, streams, wasLimited } = round
-    const delayMs = Math.max(round.delayMs, this.baseMs)
-    const hasQueue = delayMs - this.baseMs > JITTER_MS
-    const isOverflow = !this.#isRecovering && this.#isCongestionLoss(round, hasQueue)
-    const isCalm = !this.#isRecovering && !hasQueue && this.bytes < 0.9 * this.#peakBytes
+    const hadQueue = this.#hasQueue
+    this.delayMs = Math.max(round.delayMs, this.baseMs)
+    const stallMs = Math.min(round.stallMs, STALL_MS_MAX)
+    this.#stallMs += (stallMs - this.#stallMs) / (stallMs > this.#stallMs ? 4 : 16)
+    const isOverflow = !this.#isRecovering && this.#isCongestionLoss(round)
+    const isCalm = !this.#isRecovering && !hadQueue && !this.#hasQueue && this.bytes < 0.9 * this.#peakBytes
     this.#randomLoss.add(sent, lost, isCalm)
     this.#isRecovering = false
-    this.delayMs = delayMs
-    if (wasLimited) this.#judgeLink(isOverflow || delayMs - this.baseMs > JITTER_MS / 2, streams)
+    if (wasLimited) this.#judgeLink(round, isOverflow)
     let bytes = this.bytes
-    if (isOverflow) bytes = this.#decrease(Math.min(AFTER_LOSS, 1 - lost / sent))
-    else if (wasLimited) bytes = this.#next(hasQueue, streams)
+    if (this.#competition !== null && wasLimited) bytes = this.#compete(this.#competition, round, isOverflow)
+    else if (isOverflow) bytes = this.#afterLoss(round)
+    else if (wasLimited) bytes = this.#next(streams)
     const bytesMin = this.#packetBytes * Math.max(SHARED_PACKETS_MIN, PACKETS_MIN / streams)
     this.bytes = Math.max(bytesMin, Math.min(bytes, bytesMax))
   }
 
-  /** With a queue, loss well above the random rate counts. Without one, it must also be more than chance explains. */
-  #isCongestionLoss({ sent, lost }: Round, hasQueue: boolean): boolean {
-    const expected = this.#randomLoss.expected(sent)
-    return lost > 1.5 * expected + 3 * Math.sqrt(expected) + (hasQueue ? 0 : 1)
+  get #queueMs(): number {
+    return this.delayMs - this.baseMs
   }
 
-  #judgeLink(isFull: boolean, streams: number): void {
-    const isSlow = streams * this.bytes < LINK_BYTES_PER_MS_MAX * this.delayMs
-    this.#fullShare += ((isFull && isSlow ? 1 : 0) - this.#fullShare) / 8
-    this.isLinkLimited = this.#fullShare > (this.isLinkLimited ? 0.05 : 0.3)
+  get #hasQueue(): boolean {
+    return this.#queueMs > JITTER_MS
+  }
+
+  get #targetMs(): number {
+    return Math.max(QUEUE_MS, this.baseMs / 4, this.#stallMs)
+  }
+
+  /** With a queue, loss well above the random rate counts. Without one, a single packet never does. */
+  #isCongestionLoss({ sent, lost }: Round): boolean {
+    const expected = this.#randomLoss.expected(sent)
+    return lost > 1.5 * expected + (this.#hasQueue ? 2 * Math.sqrt(expected) : 3 * Math.sqrt(expected) + 1)
+  }
+
+  /** Processors are the limit if the rate is beyond common links, or if processes fall behind while no queue forms. */
+  #judgeLink({ bytesPerMs, stallMs }: Round, isOverflow: boolean): void {
+    const isLink = bytesPerMs < LINK_BYTES_PER_MS_MAX && (isOverflow || this.#hasQueue || stallMs === 0)
+    this.#linkShare += ((isLink ? 1 : 0) - this.#linkShare) / 8
+    this.isLinkLimited = this.#linkShare > (this.isLinkLimited ? 0.1 : 0.4)
+  }
+
+  /** Light loss beside a queue drains the queue, but leaves what fills the path: it may still be random. */
+  #afterLoss({ sent, lost }: Round): number {
+    const drained = this.#hasQueue ? (this.baseMs + JITTER_MS / 2) / this.delayMs : 0
+    this.#peakBytes = this.bytes
+    return this.#decrease(Math.min(Math.max(AFTER_LOSS, drained), 1 - lost / sent))
   }
 
   /** The window after a round that used all of it, and lost no more than usual. */
-  #next(hasQueue: boolean, streams: number): number {
-    const { bytes, delayMs, baseMs } = this
-    const excessMs = delayMs - baseMs - Math.max(QUEUE_MS, baseMs / 4)
-    if (this.#competition !== null) {
-      if (delayMs < CONTESTED_MS_MAX && (excessMs > 0 || (hasQueue && this.#competition.isProbing)))
-        return bytes * this.#competition.next(delayMs, streams)
-      this.#competition = null
-      this.#longRounds = 0
-    }
+  #next(streams: number): number {
+    const { bytes, delayMs } = this
+    const excessMs = this.#queueMs - this.#targetMs
     if (excessMs <= 0) {
       this.#longRounds = 0
-      return bytes + this.#increase(hasQueue, streams)
+      return bytes + this.#increase(streams)
     }
-    if (this.#longRounds++ === 0) this.#yieldedBytes = bytes
+    if (this.#longRounds++ === 0) [this.#yieldedBytes, this.#yieldedMs] = [bytes, delayMs]
     if (this.#longRounds <= FOREIGN_ROUNDS || delayMs >= CONTESTED_MS_MAX)
       return this.#decrease(Math.min(0.9, 1 - excessMs / delayMs))
     this.#competition = new Competition()
-    return Math.max(Math.min(this.#yieldedBytes, 2 * bytes), 2 * PACKETS_MIN * this.#packetBytes)
+    // The sender takes back what has not shortened the queue, and needs a window that can be halved.
+    const takenBytes = this.#yieldedBytes * Math.min(1, delayMs / this.#yieldedMs) ** 2
+    return Math.max(bytes, takenBytes, (2 * PACKETS_MIN * this.#packetBytes) / streams)
   }
 
-  /** All streams together add a packet, like one TCP flow. Without a queue, they move faster far from the last peak. */
-  #increase(hasQueue: boolean, streams: number): number {
-    const stepBytes = this.#packetBytes / streams
-    if (this.#peakBytes === 0) return hasQueue ? Math.max(stepBytes, this.bytes / 8) : this.bytes
-    return hasQueue ? stepBytes : Math.max(stepBytes, Math.abs(this.bytes - this.#peakBytes) / 4)
+  #compete(competition: Competition, round: Round, isOverflow: boolean): number {
+    const { sent, lost, streams } = round
+    const isContested = competition.isProbing ? this.#hasQueue : this.#queueMs > this.#targetMs
+    if (isContested && this.delayMs < CONTESTED_MS_MAX)
+      return this.bytes * competition.next(this.delayMs, isOverflow ? lost / sent : 0, streams)
+    this.#competition = null
+    this.#longRounds = 0
+    return isOverflow ? this.#afterLoss(round) : this.bytes
+  }
+
+  /** All streams together add a packet, like one TCP flow. They add more while the queue is short, except near a loss. */
+  #increase(streams: number): number {
+    const { bytes } = this
+    let fastBytes = 0
+    if (!this.#hasQueue) fastBytes = this.#isStarting ? bytes : bytes / 4
+    else if (this.#queueMs < this.#targetMs / 2) fastBytes = bytes / 8
+    if (this.#peakBytes > 0) fastBytes = Math.min(fastBytes, Math.max(bytes / 32, Math.abs(bytes - this.#peakBytes) / 4))
+    return Math.max(this.#packetBytes / streams, fastBytes)
   }
 
   #decrease(factor: number): number {
-    this.#peakBytes = this.bytes
+    this.#isStarting = false
     this.#isRecovering = true
-    if (this.#competition !== null) this.#competition = new Competition()
     return Math.max(DECREASE_MAX, factor) * this.bytes
   }
 }

@@ -18,7 +18,10 @@ interface Request {
 
 /** What the reports of one round trip say about the receiver that fared worst. */
 export interface Measurement {
+  /** The round trip that the network has caused, and for how long a process was seen to stall. */
   readonly delayMs: number
+  readonly stallMs: number
+  /** In packets. */
   readonly sent: number
   readonly lost: number
 }
@@ -40,6 +43,11 @@ export class Flight {
   readonly #seenBefore = new Map<number, number>()
   /** By receiver: its least delay in this round; infinite: it has answered no request. */
   readonly #delaysMs: Float64Array
+  /** By receiver: when it last answered a request. */
+  readonly #answeredAtMs: Float64Array
+  #stallMs = 0
+  /** The receivers that have reported a loss in this turn. */
+  readonly #losers = new Set<number>()
   /** By receiver: how many packets it has missed, now and when the round began. */
   readonly #missed: Int32Array
   readonly #missedBefore: Int32Array
@@ -54,6 +62,7 @@ export class Flight {
     this.#roundFrom = this.#roundUpTo = packets.last
     this.seen = new LowWater(receivers, packets.last)
     this.#delaysMs = new Float64Array(receivers).fill(Number.POSITIVE_INFINITY)
+    this.#answeredAtMs = new Float64Array(receivers)
     this.#missed = new Int32Array(receivers)
     this.#missedBefore = new Int32Array(receivers)
   }
@@ -97,7 +106,10 @@ export class Flight {
     if (distance(seen, packets.last) > 0) seen = packets.last
     const before = this.seen.of(receiver)
     if (distance(seen, before) <= 0 || distance(packets.last, seen) < 0) return
-    if (missed !== undefined) this.#missed[receiver] = missed
+    if (missed !== undefined && distance(missed, this.#missed[receiver]) > 0) {
+      this.#missed[receiver] = missed
+      this.#losers.add(receiver)
+    }
     if (this.#requests.length > 0 && !this.#seenBefore.has(receiver)) this.#seenBefore.set(receiver, before)
     if (!this.seen.raise(receiver, seen)) return
     this.#seenBytes = packets.bytesUpTo(this.seen.min)
@@ -107,11 +119,9 @@ export class Flight {
   /** Evaluates the reports of a turn. Returns the round trip of a request that all have answered now, or NaN. */
   evaluate(nowMs: number): number {
     if (this.#seenBefore.size === 0) return Number.NaN
-    for (const [receiver, before] of this.#seenBefore) {
-      const delayMs = this.#delayOf(before, this.seen.of(receiver), nowMs)
-      this.#delaysMs[receiver] = Math.min(this.#delaysMs[receiver], delayMs)
-    }
+    for (const [receiver, before] of this.#seenBefore) this.#measure(receiver, before, nowMs)
     this.#seenBefore.clear()
+    if (this.#losers.size > 0) this.#losers.clear()
     const answered = this.#requests.splice(0, this.#countUpTo(this.seen.min)).at(-1)
     if (answered === undefined) return Number.NaN
     this.#seenRepairedBytes = Math.max(this.#seenRepairedBytes, answered.repairedBytes)
@@ -120,14 +130,21 @@ export class Flight {
   }
 
   /**
-   * The delay of a receiver that has advanced from packet `before` to `seen` in one turn. A full link spaces requests
-   * out, so they are answered one by one. If several are answered together, one of the two processes has stalled, and
-   * only the age of the next request is known to be the network's.
+   * A receiver has advanced from packet `before` in one turn. A full link spaces requests
+   * out, so they are answered one by one. If several are answered together although none was lost, one of the two
+   * processes has stalled, and only the age of the next request is known to be the network's.
    */
-  #delayOf(before: number, seen: number, nowMs: number): number {
-    const [from, to] = [this.#countUpTo(before), this.#countUpTo(seen)]
-    if (to === from) return Number.POSITIVE_INFINITY
-    return nowMs - (this.#requests[to - from === 1 ? from : to]?.sentMs ?? nowMs)
+  #measure(receiver: number, before: number, nowMs: number): void {
+    const requests = this.#requests
+    const from = this.#countUpTo(before)
+    const to = this.#countUpTo(this.seen.of(receiver))
+    if (to === from) return
+    const hasStalled = to - from > 1 && !this.#losers.has(receiver)
+    const delayMs = nowMs - (requests[hasStalled ? to : to - 1]?.sentMs ?? nowMs)
+    const silentMs = nowMs - Math.max(this.#answeredAtMs[receiver], requests[from].sentMs)
+    if (hasStalled) this.#stallMs = Math.max(this.#stallMs, silentMs)
+    this.#delaysMs[receiver] = Math.min(this.#delaysMs[receiver], delayMs)
+    this.#answeredAtMs[receiver] = nowMs
   }
 
   /** Number of the open requests up to packet `seq`. */
@@ -147,11 +164,13 @@ export class Flight {
       if (Number.isFinite(this.#delaysMs[receiver])) delayMs = Math.max(delayMs, this.#delaysMs[receiver])
       lost = Math.max(lost, distance(this.#missed[receiver], this.#missedBefore[receiver]))
     }
+    const round = { delayMs, stallMs: this.#stallMs, sent, lost: Math.min(lost, sent) }
+    this.#stallMs = 0
     this.#delaysMs.fill(Number.POSITIVE_INFINITY)
     this.#missedBefore.set(this.#missed)
     this.#isRoundOver = false
     this.#roundFrom = this.seen.min
     this.#roundUpTo = this.#packets.last
-    return { delayMs, sent, lost: Math.min(lost, sent) }
+    return round
   }
 }

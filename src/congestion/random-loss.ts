@@ -4,6 +4,8 @@ const RANDOM_MAX = 0.3
 const MEMORY_PACKETS = 1_000
 /** A path counts as lossless at first, with the weight of so many packets. */
 const PRIOR_PACKETS = 50
+/** The weight of the other rounds, as if they had lost nothing. */
+const FADING = 0.1
 
 class LossRate {
   #sent = PRIOR_PACKETS
@@ -29,7 +31,9 @@ export class RandomLoss {
   /** @param isCalm  the sender has backed off and saw no queue, so it has not caused these losses */
   add(sent: number, lost: number, isCalm: boolean): void {
     this.#overall.add(sent, lost)
+    // The estimate fades unless calm rounds renew it, or losses of other flows' making could count as random for ever.
     if (isCalm) this.#calm.add(sent, lost)
+    else this.#calm.add(FADING * sent, 0)
   }
 
   /** How many of so many packets are lost at random. */

@@ -68,9 +68,8 @@ export class Views {
     const last = before ?? this.#last
     const control = (to: Endpoint | null, { view: { tag }, rank }: ViewStreams, body: ControlBody) =>
       this.#sender.send(to, tag, rank, body)
-    // A window that has measured nothing holds no knowledge, and is sized anew for the next view.
-    const window = last?.out.throttle.congestion?.window
-    const environment = { ...this.#environment, control, congestionWindow: window?.roundTripMs ? window : undefined }
+    const congestionWindow = last?.out.throttle.congestion?.window
+    const environment = { ...this.#environment, control, congestionWindow }
     const streams = new ViewStreams(view, this.#incarnation, index ?? before!.index, environment, nowMs)
     this.current = streams
     this.isLogged = view.logged

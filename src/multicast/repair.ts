@@ -65,6 +65,8 @@ interface PendingRepair {
 export class Repair {
   /** When the caller must call `due`. */
   deadlineMs = Number.POSITIVE_INFINITY
+  /** For how long a repair waits in queues, if the sender knows that. No receiver can have missed it sooner. */
+  queuedMs = 0
   readonly #self: number
   readonly #timing: RepairTiming
   readonly #pending = new Map<number, PendingRepair>()
@@ -140,8 +142,7 @@ export class Repair {
       return
     }
     const answered = this.#lingering?.get(key)
-    const lingers = answered !== undefined && nowMs - answered.atMs < this.#timing.groupMs
-    if (lingers && round <= answered.round) {
+    if (answered !== undefined && this.#wasAskedBefore(answered, round, nowMs)) {
       if (answered.to === null || answered.to === requester) return
       // The repair went to one other member only, so several members miss the packet.
       to = null
@@ -149,6 +150,13 @@ export class Repair {
     if (this.#pending.size === REPAIRS_MAX) return
     this.#pending.set(key, { rank, seq, to, round, atMs })
     this.deadlineMs = Math.min(this.deadlineMs, atMs)
+  }
+
+  /** Whether a request of that round was sent before the repair could arrive. */
+  #wasAskedBefore(answered: PendingRepair, round: number, nowMs: number): boolean {
+    const ageMs = nowMs - answered.atMs
+    if (round > answered.round) return ageMs < this.queuedMs
+    return ageMs < Math.max(this.#timing.groupMs, 2 * this.queuedMs)
   }
 
   /** Packet `seq` of origin `rank` arrived again, so another member has resent it. */

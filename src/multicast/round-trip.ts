@@ -68,9 +68,15 @@ export class RoundTrip {
     this.#isMeasured = true
   }
 
+  /** The same; infinite before the first measurement. */
+  get measuredMs(): number {
+    return this.#isMeasured ? this.groupMs : Number.POSITIVE_INFINITY
+  }
+
   /** A follower measures no round trips, and takes the estimate of the core. */
   adopt(ms: number): void {
     this.#groupMs = ms
+    this.#isMeasured = true
   }
 
   /**

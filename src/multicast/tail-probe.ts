@@ -25,8 +25,8 @@ export class TailProbe {
    */
   sent(nowMs: number, isHeld = false, reportsMs = 0): void {
     this.#lossyUntilMs ??= nowMs + UNTRIED_MS
-    this.#stepMs = isHeld || nowMs < this.#lossyUntilMs ? Math.max(1, reportsMs) : LOSSLESS_PROBE_MS
-    this.deadlineMs = nowMs + this.#stepMs
+    this.#stepMs = isHeld || nowMs < this.#lossyUntilMs ? 1 : LOSSLESS_PROBE_MS
+    this.deadlineMs = nowMs + Math.max(this.#stepMs, reportsMs)
   }
 
   /** A receiver has requested packets. */

@@ -80,7 +80,8 @@ export class LossRecovery {
 
   /** Member `rank` requests packets. */
   nacked(rank: number, nack: tutti.Nack.$Properties, nowMs: number): void {
-    const { endpoints, counters, windowOf } = this.#options
+    const { endpoints, counters, windowOf, throttle } = this.#options
+    this.#repair.queuedMs = throttle.congestion?.repairMs ?? 0
     const gaps = gapsOf(nack)
     if (gaps === null) return countDrop(counters, 'malformed')
     for (const { rank: origin, round, ranges } of gaps) {

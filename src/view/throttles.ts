@@ -34,7 +34,9 @@ export function congestionControlOf(
   const { members, packetBytes } = view
   const receivers = members.length
   if (receivers === 1 || !hasFeature(view, CONGESTION)) return null
-  const window = congestionWindow ?? initialWindow(bufferBytes / receivers, packetBytes)
+  // A window that was never used is sized anew for this view.
+  const window = congestionWindow?.roundTripMs ? congestionWindow : initialWindow(bufferBytes / receivers, packetBytes)
+  if (congestionWindow !== undefined) window.bound(congestionWindow.baseMs)
   const path = { window, receivers, bufferBytes, streams: bulkStreams, stream: streamOfRank(rank) }
   return new CongestionControl({ ...path, packets, packetBytes, bytesMax: windowBytes })
 }

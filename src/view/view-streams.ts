@@ -182,6 +182,7 @@ export class ViewStreams {
     // No member could resend such a packet, because it fits into no train of this view.
     if (train.longest > this.view.packetBytes) return countDrop(counters, 'malformed', count)
     this.#stability.told(rank, stable)
+    this.#environment.bulkStreams.receivedPackets += count
     const incoming = this.incoming.open(rank)
     if (this.#receiving.at(-1) !== incoming) this.#receiving.push(incoming)
     const isNew = !incoming.window.has(train.first) || train.count > 1
@@ -198,6 +199,8 @@ export class ViewStreams {
   control(rank: number, body: Control, nowMs: number): boolean {
     const { nack, announce, beat, suspect } = body
     if (announce || beat || suspect) this.contacts.multicast(rank, nowMs)
+    // Heartbeats know the round trip from before the load, which a sender that begins later could not measure.
+    if (beat) this.out.throttle.congestion?.window.bound(this.recovery.roundTrip.measuredMs)
     if (!nack) return this.#feedback.receive(rank, body, nowMs)
     this.#tailProbe.nacked(nowMs)
     this.contacts.nacked(rank, nack, nowMs)
