@@ -9,6 +9,9 @@ import { SimCipher } from './sim-cipher.js'
 import type { SimProcess } from './sim-process.js'
 import { Act, type SimWorld } from './sim-world.js'
 import { StepWatches } from './step-watches.js'
+import { type Link, Links } from './switch/links.js'
+import { FRAMING_BYTES, Switch } from './switch/switch.js'
+import { TcpFlow } from './switch/tcp-flow.js'
 
 /** The longest delay of a reordered packet, and of the second copy of a duplicated one. */
 const HELD_BACK_MS_MAX = 10
@@ -20,21 +23,49 @@ export interface SimNetworkOptions {
   readonly bytesPerMs: number
   readonly packetBytes: number
   readonly receiveBufferBytes: number
+  readonly links?: Link | undefined
+  readonly multicast?: boolean
 }
 
 /** Sums over all members. */
 export interface Traffic {
   datagrams: number
   packets: number
+  /** For any reason, once for each receiver. A packet that a send queue drops counts once. */
   packetsLost: number
   bytes: number
+  /** Bytes that have left the members' hosts, with the headers of Ethernet, IP and UDP. */
+  wireBytes: number
+  /** Packets of members that did not fit into the queue of a port. */
+  portDrops: number
+  /** Packets that did not fit into the send queue of their host. */
+  sendDrops: number
+  /** Payload that competing TCP flows have delivered. */
+  tcpBytes: number
 }
 
-/** The simulated network. It splits trains into packets, and draws the faults of each packet for each receiver. */
+/**
+ * The simulated network. It splits trains into packets, and draws the faults of each packet for each receiver. Packets pass
+ * the switch only while it has an effect: without it, a packet costs one event instead of three.
+ */
 export class SimNetwork {
   readonly options: SimNetworkOptions
   readonly conditions: Conditions
-  readonly traffic: Traffic = { datagrams: 0, packets: 0, packetsLost: 0, bytes: 0 }
+  readonly traffic: Traffic = {
+    datagrams: 0,
+    packets: 0,
+    packetsLost: 0,
+    bytes: 0,
+    wireBytes: 0,
+    portDrops: 0,
+    sendDrops: 0,
+    tcpBytes: 0,
+  }
+  readonly links: Links
+  readonly #switch: Switch
+  readonly #flows = new Set<TcpFlow>()
+  /** Whether the last packet passed the switch. */
+  #isSwitched = false
   readonly #world: SimWorld
   readonly #random: SeededRandom
   readonly #digest: RunDigest
@@ -61,6 +92,42 @@ export class SimNetwork {
     this.#world = world
     this.#random = random
     this.#digest = digest
+    this.links = new Links(options.bytesPerMs, options.links === undefined ? {} : options.links)
+    this.#switch = new Switch(world, random, this.links)
+  }
+
+  /** Whether there are no faults besides the permanent impairment and the permanent links. */
+  get healed(): boolean {
+    return this.conditions.healed && this.links.healed && this.#flows.size === 0
+  }
+
+  heal(): void {
+    this.conditions.heal()
+    this.links.heal()
+    for (const flow of this.#flows) flow.stop()
+    this.#flows.clear()
+  }
+
+  /** Starts a TCP flow into the port of a host. Returns a function that ends it. */
+  compete(to: string): () => void {
+    const [min, max] = this.options.latencyMs
+    let backAtMs = 0
+    const flow = new TcpFlow(this.#world, {
+      forward: frame => this.#switch.forward(to, frame, false),
+      acknowledgedAtMs: () => {
+        // Acknowledgements stay in order, or the flow would take a late one for a loss.
+        backAtMs = Math.max(backAtMs, this.#world.nowMs + 2 * this.#random.between(min, max))
+        return backAtMs
+      },
+      received: bytes => {
+        this.traffic.tcpBytes += bytes
+      },
+    })
+    this.#flows.add(flow)
+    return () => {
+      flow.stop()
+      this.#flows.delete(flow)
+    }
   }
 
   /** Opens a port for one process at one multicast address. A host keeps its address; every port gets a new number. */
@@ -122,6 +189,7 @@ export class SimNetwork {
   /** Switches off the host of that name: it no longer refuses datagrams. */
   switchOff(name: string): void {
     this.#dead.add(name)
+    this.traffic.packetsLost += this.#switch.switchOff(name)
   }
 
   #hostAt(address: string): string | undefined {
@@ -134,7 +202,7 @@ export class SimNetwork {
     return port?.endpoint.address === endpoint.address ? port : undefined
   }
 
-  /** Sends a datagram or train to some ports. It leaves the sender's interface once for all receivers. */
+  /** Sends a datagram or train to some ports. On a network with multicast, it leaves the sender's interface once for all receivers. */
   transmit(
     from: SimNetworkPort,
     to: Iterable<SimNetworkPort>,
@@ -156,6 +224,8 @@ export class SimNetwork {
     const plain = from.cipher.plainOf(sent)
     this.onTransmit(from, sent, plain)
     const isWatched = this.watches.see(from, plain)
+    if (this.#usesSwitch()) return this.#transmitBySwitch(from, to, multicast, sent, packetBytes, isWatched)
+    this.traffic.wireBytes += length + packets * FRAMING_BYTES
     const leavesMs = Math.max(this.#world.nowMs, from.leftMs)
     from.leftMs = leavesMs + length / bytesPerMs
     for (const port of to) {
@@ -171,6 +241,74 @@ export class SimNetwork {
     }
   }
 
+  #usesSwitch(): boolean {
+    const isNeeded = this.options.links !== undefined || this.options.multicast === false
+    // The queues drain first, so that no packet overtakes those that wait there.
+    this.#isSwitched =
+      isNeeded || !this.links.healed || this.#flows.size > 0 || (this.#isSwitched && !this.#switch.isIdle)
+    return this.#isSwitched
+  }
+
+  #transmitBySwitch(
+    from: SimNetworkPort,
+    to: Iterable<SimNetworkPort>,
+    multicast: boolean,
+    bytes: Uint8Array,
+    packetBytes: number,
+    isWatched: boolean,
+  ): void {
+    const receivers: SimNetworkPort[] = []
+    for (const port of to) {
+      if (port === from) continue
+      if (isWatched && this.#random.chance(0.5)) this.traffic.packetsLost += Math.ceil(bytes.length / packetBytes)
+      else receivers.push(port)
+    }
+    if (!multicast || this.options.multicast !== false) this.#queue(from, receivers, multicast, bytes, packetBytes)
+    else for (const port of receivers) this.#queue(from, [port], false, bytes, packetBytes)
+  }
+
+  /** Puts the packets of a train into the send queue of their host. */
+  #queue(
+    from: SimNetworkPort,
+    to: readonly SimNetworkPort[],
+    multicast: boolean,
+    bytes: Uint8Array,
+    packetBytes: number,
+  ): void {
+    const { name } = from.process
+    let offset = 0
+    do {
+      const length = Math.min(packetBytes, bytes.length - offset)
+      const packet = { bytes, offset, length, from: from.endpoint, multicast }
+      const leave = (): void => {
+        this.traffic.wireBytes += length + FRAMING_BYTES
+        for (const port of to) this.#forward(name, port, packet)
+      }
+      if (!this.#switch.send(name, { bytes: length + FRAMING_BYTES, leave })) {
+        this.traffic.sendDrops++
+        this.traffic.packetsLost++
+      }
+      offset += length
+    } while (offset < bytes.length)
+  }
+
+  /** A packet has reached the switch, and goes to the port of one receiver. */
+  #forward(sender: string, to: SimNetworkPort, { bytes, offset, length, from, multicast }: Packet): void {
+    const { name } = to.process
+    const way = this.conditions.way(sender, name)
+    const leave = (): void =>
+      this.#carry(from, to, way, multicast, bytes, offset, length, this.#world.nowMs + this.#travelMs(way))
+    const isCut = multicast ? way.isMulticastCut : way.isUnicastCut
+    const fate = isCut ? 'lost' : this.#switch.forward(name, { bytes: length + FRAMING_BYTES, leave }, multicast)
+    if (fate !== 'queued') this.traffic.packetsLost++
+    if (fate === 'dropped') this.traffic.portDrops++
+  }
+
+  #travelMs({ delayMinMs, delayMaxMs }: Way): number {
+    const { latencyMs } = this.options
+    return this.#random.between(latencyMs[0], latencyMs[1]) + this.#random.between(delayMinMs, delayMaxMs)
+  }
+
   #travel(
     from: SimNetworkPort,
     to: SimNetworkPort,
@@ -182,32 +320,46 @@ export class SimNetwork {
     packetBytes: number,
     leavesMs: number,
   ): void {
-    const { latencyMs, bytesPerMs } = this.options
-    const random = this.#random
-    const travelMs = random.between(latencyMs[0], latencyMs[1]) + random.between(way.delayMinMs, way.delayMaxMs)
+    const { bytesPerMs } = this.options
+    const travelMs = this.#travelMs(way)
     let sentBytes = 0
     do {
       const packet = Math.min(packetBytes, length - sentBytes)
       const at = offset + sentBytes
       sentBytes += packet
-      if (packet > way.bytesMax || random.chance(way.loss)) {
-        this.traffic.packetsLost++
-        continue
-      }
-      // Packets of one sender stay in order, except reordered ones.
-      const dueMs = Math.max(leavesMs + sentBytes / bytesPerMs + travelMs, to.lastFrom.get(from.endpoint.port) ?? 0)
-      to.lastFrom.set(from.endpoint.port, dueMs)
-      const heldBackMs = random.chance(way.reorder) ? random.between(0, HELD_BACK_MS_MAX) : 0
-      const corrupted = random.chance(way.corrupt)
-      this.#deliver(from, to, multicast, bytes, at, packet, dueMs + heldBackMs, corrupted)
-      if (random.chance(way.duplicate)) {
-        this.#deliver(from, to, multicast, bytes, at, packet, dueMs + random.between(0, HELD_BACK_MS_MAX), false)
-      }
+      this.#carry(from.endpoint, to, way, multicast, bytes, at, packet, leavesMs + sentBytes / bytesPerMs + travelMs)
     } while (sentBytes < length)
   }
 
+  /** Draws the faults of one packet for one receiver. */
+  #carry(
+    from: Endpoint,
+    to: SimNetworkPort,
+    way: Way,
+    multicast: boolean,
+    bytes: Uint8Array,
+    offset: number,
+    length: number,
+    earliestMs: number,
+  ): void {
+    const random = this.#random
+    if (length > way.bytesMax || random.chance(way.loss)) {
+      this.traffic.packetsLost++
+      return
+    }
+    // Packets of one sender stay in order, except reordered ones.
+    const dueMs = Math.max(earliestMs, to.lastFrom.get(from.port) ?? 0)
+    to.lastFrom.set(from.port, dueMs)
+    const heldBackMs = random.chance(way.reorder) ? random.between(0, HELD_BACK_MS_MAX) : 0
+    const corrupted = random.chance(way.corrupt)
+    this.#deliver(from, to, multicast, bytes, offset, length, dueMs + heldBackMs, corrupted)
+    if (random.chance(way.duplicate)) {
+      this.#deliver(from, to, multicast, bytes, offset, length, dueMs + random.between(0, HELD_BACK_MS_MAX), false)
+    }
+  }
+
   #deliver(
-    from: SimNetworkPort,
+    from: Endpoint,
     to: SimNetworkPort,
     multicast: boolean,
     bytes: Uint8Array,
@@ -217,11 +369,10 @@ export class SimNetwork {
     corrupted: boolean,
   ): void {
     this.#digest.number(atMs)
-    const { endpoint } = from
     const { process } = to
-    if (!corrupted) return this.#world.at(atMs, new Arrival(bytes, offset, length, endpoint, multicast, process))
+    if (!corrupted) return this.#world.at(atMs, new Arrival(bytes, offset, length, from, multicast, process))
     const broken = this.#corrupt(bytes, offset, length)
-    this.#world.at(atMs, new Arrival(broken, 0, broken.length, endpoint, multicast, process))
+    this.#world.at(atMs, new Arrival(broken, 0, broken.length, from, multicast, process))
   }
 
   #corrupt(bytes: Uint8Array, offset: number, length: number): Uint8Array {

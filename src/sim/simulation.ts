@@ -18,6 +18,7 @@ import type { SimDisk } from './sim-disk.js'
 import { SimNetwork, type SimNetworkPort, type Traffic } from './sim-network.js'
 import { SimProcess } from './sim-process.js'
 import { Act, SimWorld } from './sim-world.js'
+import type { Link } from './switch/links.js'
 import type { TraceLine } from './trace.js'
 
 /** The fields of `Impairment` apply to every packet of the whole run, also after `heal`. */
@@ -32,6 +33,10 @@ export interface SimulationOptions extends Impairment {
   readonly packetBytes?: number
   /** Buffer size of each of a member's two sockets. Packets that do not fit are lost. Default: 212,992, as on Linux. */
   readonly receiveBufferBytes?: number
+  /** Puts all hosts behind a switch with these links, for the whole run, also after `heal`. Default: no switch. */
+  readonly links?: Link
+  /** False: a switch without multicast. A host sends one copy to each member, as with the option `peers`. Default: true. */
+  readonly multicast?: boolean
 }
 
 export interface CrashOptions {
@@ -83,15 +88,16 @@ export class Simulation {
 
   constructor(options: SimulationOptions = {}) {
     const { seed = 1, latencyMs = [0.05, 0.5], bytesPerMs = 125_000, ...others } = options
-    const { packetBytes = 1400, receiveBufferBytes = 212_992, ...always } = others
+    const { packetBytes = 1400, receiveBufferBytes = 212_992, links, multicast = true, ...always } = others
     if (!Number.isSafeInteger(seed) || seed < 0)
       throw new RangeError(`seed must be an integer from 0 to 2^53 - 1, not ${seed}`)
+    if (typeof multicast !== 'boolean') throw new TypeError(`multicast must be true or false, not ${multicast}`)
     this.seed = seed
     this.#random = new SeededRandom(seed)
     this.#world = new SimWorld(() => this.#lives.some(life => life.process.urgent))
     this.#conditions = new Conditions(always)
     this.#disks = new Disks(this, seed)
-    const network = { latencyMs, bytesPerMs, packetBytes, receiveBufferBytes }
+    const network = { latencyMs, bytesPerMs, packetBytes, receiveBufferBytes, links, multicast }
     this.#network = new SimNetwork(network, this.#world, this.#random.fork(), this.#conditions, this.#digest)
     this.#network.onTransmit = (from, bytes, plain) => {
       this.#outsider?.capture(bytes)
@@ -232,9 +238,23 @@ export class Simulation {
     return this.#conditions.partition(sides)
   }
 
-  /** Ends all cuts, partitions and impairments. The impairment in the options of the simulation remains. */
+  /**
+   * Puts all hosts behind a switch, and changes the links of some hosts, or of all. Fields that `link` omits keep their values.
+   * Returns a function that undoes the change.
+   */
+  shape(link: Link, hosts?: string | readonly string[]): () => void {
+    return this.#network.links.shape(link, hosts)
+  }
+
+  /** Starts an endless TCP transfer to a member's host, which competes for its port of the switch. Returns a function that ends it. */
+  compete(host: string): () => void {
+    if (typeof host !== 'string') throw new TypeError(`compete needs the name of a member, not ${host}`)
+    return this.#network.compete(host)
+  }
+
+  /** Ends all cuts, partitions, impairments, changes of links and TCP flows. What the options of the simulation set remains. */
   heal(): void {
-    this.#conditions.heal()
+    this.#network.heal()
   }
 
   /**
@@ -324,7 +344,7 @@ export class Simulation {
    * this, let the simulation run until everything is delivered.
    */
   check(): Violation[] {
-    const { healed } = this.#conditions
+    const { healed } = this.#network
     const trace = this.trace.filter(({ process }) => !this.auditor.lives.has(process))
     return [...checkTrace(trace, healed), ...this.auditor.check(healed)]
   }
