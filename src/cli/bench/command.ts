@@ -1,5 +1,4 @@
 import { writeFile } from 'node:fs/promises'
-import { cpus } from 'node:os'
 import { Argument, Command, InvalidArgumentError, Option } from 'commander'
 import { type BenchReport, reportPicture, SCALE_SIZES } from 'tutti/bench'
 import { endWithReader } from '../exit.js'
@@ -7,6 +6,8 @@ import { positiveNumber, wholeNumber } from '../member-options.js'
 import { version } from '../version.js'
 import { byzantineTable } from './byzantine.js'
 import { failoverTable } from './failover.js'
+import { linksCommand } from './links.js'
+import { machine } from './machine.js'
 import { type BenchFlags, runWorkloads, WORKLOADS, type Workload } from './run.js'
 import { scaleTable } from './scale.js'
 import { sealingTable } from './sealing.js'
@@ -37,6 +38,7 @@ export function benchCommand(): Command {
     .option('--no-trains', 'send one packet for each system call in w1 and w2, as on systems without UDP segmentation')
     .option('--json', 'print one JSON object')
     .option('--svg <file>', 'draw the results of w0, w1 or w2, w3, w5 and scale')
+    .addCommand(linksCommand().exitOverride())
     .addHelpText(
       'after',
       `
@@ -82,6 +84,7 @@ Examples:
   tutti bench w2 w3 --json > results.json
   tutti bench w4 --members 8
   tutti bench scale --groups 10,30,100 --svg scale.svg
+  tutti bench links '^(one|four)/'
   sudo tutti bench w5 --loss 0,5
   sudo tutti bench --svg results.svg`,
     )
@@ -122,11 +125,6 @@ function tablesOf({
   if (sealing !== undefined) tables.push(sealingTable(sealing))
   if (scale !== undefined) tables.push(scaleTable(scale))
   return tables
-}
-
-function machine() {
-  const [cpu] = cpus()
-  return { cpu: cpu?.model, cpus: cpus().length, node: process.version, platform: process.platform }
 }
 
 /** Largest message that a group accepts by default. */

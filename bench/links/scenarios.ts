@@ -1,0 +1,145 @@
+import type { Order } from 'tutti'
+
+/** A group on one switch. The first `senders` members send as fast as they may. */
+export interface LinkScenario {
+  readonly name: string
+  readonly members: number
+  readonly senders: number
+  /** Rate of every link. */
+  readonly mbit: number
+  /** The link of the last member is this many times slower. */
+  readonly slowdown: number
+  /** Size of the queue of each port of the switch. */
+  readonly queueKiB: number
+  /** Size of each host's own queue. */
+  readonly sendQueueKiB: number
+  /** Without the time in queues and on the wire. */
+  readonly roundTripMs: number
+  /** At each receiver, from 0 to 1. */
+  readonly loss: number
+  /** Mean number of packets that are lost in a row. */
+  readonly burstPackets: number
+  /** Above 1, multicast has its own queue at each port, which is this many times slower. */
+  readonly multicastSlowdown: number
+  readonly multicastLoss: number
+  /** A CUBIC flow competes for the port of the last member. */
+  readonly hasTcp: boolean
+  /** Each member's event loop stalls for up to this long, a third of the time. */
+  readonly stallMsMax: number
+  /** The receive buffer that a socket is granted. Linux doubles it. */
+  readonly bufferKiB: number
+  /** The network has no multicast. */
+  readonly hasPeers: boolean
+  /** `direct`: the senders use `tell` to the last member. */
+  readonly mode: 'open' | 'sealed' | 'direct' | 'byzantine'
+  readonly order: Order
+  readonly votersMax: number | undefined
+  readonly messageBytes: number
+  /** The measurement begins this long after the senders have started, and takes `measureMs`. */
+  readonly warmUpMs: number
+  readonly measureMs: number
+}
+
+type Changes = Partial<Omit<LinkScenario, 'name' | 'bufferKiB'>>
+
+const BASE: Omit<LinkScenario, 'name' | 'bufferKiB'> = {
+  members: 4,
+  senders: 1,
+  mbit: 100,
+  slowdown: 1,
+  queueKiB: 128,
+  sendQueueKiB: 65_536,
+  roundTripMs: 0.2,
+  loss: 0,
+  burstPackets: 1,
+  multicastSlowdown: 1,
+  multicastLoss: 0,
+  hasTcp: false,
+  stallMsMax: 0,
+  hasPeers: false,
+  mode: 'open',
+  order: 'fifo',
+  votersMax: undefined,
+  messageBytes: 1_000,
+  warmUpMs: 500,
+  measureMs: 1_000,
+}
+
+/** The default of Linux, and what the manual recommends. */
+const BUFFERS_KIB = { '208K': 208, '8M': 8_192 }
+
+// Durations follow the rate of the bottleneck, so that each run has some thousands of packets.
+const LONG: Changes = { warmUpMs: 1_000, measureMs: 5_000 }
+const GIGABIT: Changes = { mbit: 1_000, warmUpMs: 50, measureMs: 100 }
+const FOUR: Changes = { members: 6, senders: 4 }
+const SLOW: Changes = { slowdown: 10, ...LONG }
+const TEN: Changes = { ...GIGABIT, members: 10, queueKiB: 1_024, roundTripMs: 0.55 }
+const WIFI: Changes = { multicastSlowdown: 16, multicastLoss: 0.05, roundTripMs: 4, queueKiB: 256, ...LONG }
+
+const withQueues = (name: string, changes: Changes, deep: Changes = {}): Record<string, Changes> => ({
+  [name]: changes,
+  [`${name}-q32`]: { ...changes, queueKiB: 32 },
+  [`${name}-q1024`]: { ...changes, queueKiB: 1_024, ...deep },
+})
+
+const CHANGES: Readonly<Record<string, Changes>> = {
+  ...withQueues('one', {}),
+  'one-4000B': { messageBytes: 4_000 },
+  'one-10M': { mbit: 10, ...LONG },
+  'one-1G': GIGABIT,
+  'one-send-queue': { sendQueueKiB: 128 },
+  'one-stalls': { stallMsMax: 30 },
+  ...withQueues('four', FOUR),
+  'four-10M': { ...FOUR, mbit: 10, ...LONG },
+  'four-1G': { ...FOUR, ...GIGABIT, queueKiB: 512 },
+  ...withQueues('total', { ...FOUR, order: 'total' }),
+  ...withQueues('slow', SLOW),
+  ...withQueues('peers', { hasPeers: true, measureMs: 2_000 }),
+  'peers-slow': { hasPeers: true, ...SLOW },
+  rtt2: { roundTripMs: 2 },
+  rtt20: { roundTripMs: 20 },
+  'loss0.1': { loss: 0.001 },
+  loss1: { loss: 0.01 },
+  loss5: { loss: 0.05 },
+  'loss1-bursts': { loss: 0.01, burstPackets: 10 },
+  'loss1-rtt20': { loss: 0.01, roundTripMs: 20 },
+  // CUBIC needs seconds to fill a deep queue again.
+  ...withQueues('tcp', { hasTcp: true }, { warmUpMs: 2_000, measureMs: 3_000 }),
+  wifi: WIFI,
+  'wifi-peers': { ...WIFI, hasPeers: true, measureMs: 2_000 },
+  ten: TEN,
+  'ten-loss1': { ...TEN, loss: 0.01 },
+  followers: { ...TEN, votersMax: 3 },
+  'followers-loss1': { ...TEN, votersMax: 3, loss: 0.01 },
+  'followers-four': { members: 10, senders: 4, votersMax: 3 },
+  'followers-slow': { members: 10, votersMax: 3, ...SLOW },
+  sealed: { mode: 'sealed' },
+  'sealed-four': { mode: 'sealed', ...FOUR },
+  direct: { mode: 'direct' },
+  'direct-four': { mode: 'direct', ...FOUR },
+  'direct-slow': { mode: 'direct', ...SLOW },
+  byzantine: { mode: 'byzantine', order: 'total' },
+  'byzantine-three': { mode: 'byzantine', order: 'total', senders: 3 },
+  'byzantine-slow': { mode: 'byzantine', order: 'total', ...SLOW },
+}
+
+/** Every scenario with each receive buffer, named like `four-q32/208K`. */
+export const LINK_SCENARIOS: readonly LinkScenario[] = Object.entries(CHANGES).flatMap(([name, changes]) =>
+  Object.entries(BUFFERS_KIB).map(([buffer, bufferKiB]) => ({
+    name: `${name}/${buffer}`,
+    ...BASE,
+    ...changes,
+    bufferKiB,
+  })),
+)
+
+/** The fields in which a scenario differs from one sender among four members at 100 Mbit/s, and its buffer. */
+export const linkChanges = ({ name: _, ...fields }: LinkScenario): Partial<LinkScenario> =>
+  Object.fromEntries(Object.entries(fields).filter(([field, value]) => value !== BASE[field as keyof typeof BASE]))
+
+export const bytesPerMsOf = (mbit: number): number => 125 * mbit
+
+/** The rate at which the slowest receiver could get data. With `peers`, a sender's link carries a copy for each of them. */
+export function bottleneckMbitOf({ mbit, slowdown, multicastSlowdown, hasPeers, members }: LinkScenario): number {
+  return mbit / Math.max(slowdown, hasPeers ? members - 1 : multicastSlowdown)
+}

@@ -1,0 +1,108 @@
+import { Command, InvalidArgumentError } from 'commander'
+import { TuttiError } from 'tutti'
+import { LINK_SCENARIOS, type LinkRunner, type LinkScenario, runLinks, simulateLinks } from 'tutti/bench'
+import { loadRelease, type Release } from 'tutti/sim'
+import { endWithReader } from '../exit.js'
+import { wholeNumber } from '../member-options.js'
+import { version } from '../version.js'
+import { linksList, linksTable } from './links-table.js'
+import { machine } from './machine.js'
+import { Progress } from './progress.js'
+
+interface LinksFlags {
+  readonly list?: boolean
+  readonly seed: number
+  readonly release?: string
+  readonly json?: boolean
+}
+
+/** Rough time to simulate one scenario. */
+const SCENARIO_SECONDS = 3
+
+export function linksCommand(): Command {
+  return new Command('links')
+    .description('measure goodput and latency behind a switch with links of finite rate')
+    .argument('[pattern]', 'a regular expression for the names of the scenarios (default: all)', scenariosOf)
+    .option('--list', 'only print the scenarios')
+    .option('--seed <n>', 'seed of the simulation', seedOf, 1)
+    .option('--release <dir>', 'the last member runs this older build of tutti')
+    .option('--json', 'print one JSON object')
+    .addHelpText(
+      'after',
+      `
+Some members send as fast as they may. One of them, and one other member, also
+send a small message every 10 ms. Unless --list shows otherwise, one of four
+members sends 1,000 bytes at a time, links have 100 Mbit/s, and ports queue
+128 KiB. Each scenario runs with receive buffers of 208 KiB and of 8 MiB.
+
+Mbit/s     the bottleneck
+goodput    payload at the slowest receiver; headers allow about 94 %
+wire       bytes that all hosts transmit for each byte of that payload
+p99        latency of the small messages at the worst receiver, in ms
+TCP        what a competing flow gets of the last member's port
+excluded   members that a view has removed, although all are healthy
+no leader  how often a member was told that the group has no leader
+
+Examples:
+  tutti bench links --list
+  tutti bench links '^(one|four)/'
+  tutti bench links 'loss.*208K' --seed 2 --json`,
+    )
+    .action(async (scenarios: readonly LinkScenario[] | undefined, _: unknown, command: Command) => {
+      refuseFlagsOfParent(command)
+      await measure(scenarios ?? LINK_SCENARIOS, command.optsWithGlobals())
+    })
+}
+
+async function measure(scenarios: readonly LinkScenario[], flags: LinksFlags): Promise<void> {
+  endWithReader()
+  const print = (object: object, text: string): void =>
+    void process.stdout.write(flags.json ? `${JSON.stringify(object)}\n` : text)
+  if (flags.list) return print({ scenarios }, linksList(scenarios))
+  const runner = await runnerOf(flags)
+  const progress = new Progress('links', scenarios.length, SCENARIO_SECONDS * scenarios.length)
+  const links = await runLinks(scenarios, runner, ({ name }) => progress.step(name))
+  progress.end()
+  print({ version, machine: machine(), seed: flags.seed, links }, linksTable(links))
+}
+
+async function runnerOf({ seed, release: dir }: LinksFlags): Promise<LinkRunner> {
+  const release = dir === undefined ? undefined : await releaseIn(dir)
+  return scenario => simulateLinks(scenario, { seed, release })
+}
+
+const releaseIn = (dir: string): Promise<Release> =>
+  loadRelease(dir).catch((cause: Error) => {
+    throw new TuttiError('ERR_TUTTI_OPTION', cause.message, { cause })
+  })
+
+/** `bench` takes its own options wherever they stand, and they would have no effect here. */
+function refuseFlagsOfParent(command: Command): void {
+  const bench = command.parent!
+  for (const option of bench.options) {
+    const isShared = command.options.some(({ long }) => long === option.long)
+    if (!isShared && bench.getOptionValueSource(option.attributeName()) === 'cli')
+      throw new TuttiError('ERR_TUTTI_OPTION', `${option.long} is not an option of \`tutti bench links\``)
+  }
+}
+
+function scenariosOf(text: string): LinkScenario[] {
+  const pattern = patternOf(text)
+  const scenarios = LINK_SCENARIOS.filter(({ name }) => pattern.test(name))
+  if (scenarios.length === 0) throw new InvalidArgumentError('It matches no scenario; --list prints their names.')
+  return scenarios
+}
+
+function patternOf(text: string): RegExp {
+  try {
+    return new RegExp(text)
+  } catch {
+    throw new InvalidArgumentError('It must be a regular expression.')
+  }
+}
+
+function seedOf(text: string): number {
+  const seed = wholeNumber(text)
+  if (!Number.isSafeInteger(seed)) throw new InvalidArgumentError('It must be below 2^53.')
+  return seed
+}
