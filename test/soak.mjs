@@ -21,9 +21,11 @@ const sim =
 /** For each part, the arguments of `node`. */
 const PARTS = {
   ...Object.fromEntries(WORKLOADS.map(workload => [`seeds:${workload}`, sim(workload)])),
+  ...Object.fromEntries(WORKLOADS.map(workload => [`seeds:${workload}-congested`, sim(workload, '--congested')])),
   ...Object.fromEntries(
     ['messages', 'state', 'recovery'].flatMap(workload => [
       [`seeds:${workload}-followers`, sim(workload, '--voters-max', '3')],
+      [`seeds:${workload}-followers-congested`, sim(workload, '--voters-max', '3', '--congested')],
       [`seeds:${workload}-sealed`, sim(workload, '--sealed')],
     ]),
   ),

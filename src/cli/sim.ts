@@ -10,6 +10,7 @@ import {
   FAULT_KINDS,
   type FaultKind,
   LARGE_GROUP_FAULT_KINDS,
+  LINK_FAULT_KINDS,
   loadRelease,
   messageWorkload,
   ORDERS,
@@ -43,6 +44,7 @@ interface SimFlags {
   readonly faults?: number | readonly FaultKind[]
   readonly orders?: readonly Order[]
   readonly sealed?: boolean
+  readonly congested?: boolean
   readonly votersMax?: number
   readonly seed?: number
   readonly seeds: number
@@ -52,7 +54,7 @@ interface SimFlags {
 }
 
 const VIOLATIONS_SHOWN = 10
-const KINDS = [...FAULT_KINDS, ...LARGE_GROUP_FAULT_KINDS]
+const KINDS = [...FAULT_KINDS, ...LINK_FAULT_KINDS, ...LARGE_GROUP_FAULT_KINDS]
 
 export function simCommand(): Command {
   return new Command('sim')
@@ -71,6 +73,8 @@ export function simCommand(): Command {
       `orders of the messages, from ${ORDERS.join(', ')}; some messages are also safe`,
       ordersOf,
     )
+    .option('--congested', 'slow links, small queues and TCP flows in every seed (default: in a third of them)')
+    .option('--no-congested', 'in no seed')
     .option('--sealed', 'give the members a secret; workload messages rotates it every three seconds')
     .option(
       '--voters-max <n>',
@@ -95,6 +99,7 @@ export function simCommand(): Command {
 Examples:
   tutti sim --seeds 100                        a hundred runs
   tutti sim --seed 7 --faults loss,partition   one run with these two faults
+  tutti sim --congested --seeds 100            all runs behind a congested switch
   tutti sim --workload state --seeds 100       maps, locks, leaders and runOnce
   tutti sim --workload recovery --seeds 100    logs, power cuts, failing disks
   tutti sim --workload byzantine --seeds 100   twins, liars and restarts
@@ -131,7 +136,7 @@ async function simulate(flags: SimFlags): Promise<boolean> {
 }
 
 async function workloadOf(flags: SimFlags): Promise<Workload> {
-  const { workload, release, upgrade, votersMax, sealed } = flags
+  const { workload, release, upgrade, votersMax, sealed, congested } = flags
   if (release !== undefined && workload !== 'state') throw new Error('--release needs --workload state')
   if (release === undefined && !upgrade) throw new Error('--no-upgrade needs --release')
   if (flags.twins !== undefined && workload !== 'byzantine') throw new Error('--twins needs --workload byzantine')
@@ -141,6 +146,7 @@ async function workloadOf(flags: SimFlags): Promise<Workload> {
       value !== undefined &&
       name !== 'votersMax' &&
       name !== 'sealed' &&
+      name !== 'congested' &&
       !(name === 'members' && workload === 'byzantine')
     )
       throw new Error(`--${name} needs --workload messages`)
@@ -148,14 +154,15 @@ async function workloadOf(flags: SimFlags): Promise<Workload> {
   if (flag && (release !== undefined || (workload !== 'state' && workload !== 'recovery')))
     throw new Error(`${flag} needs --workload messages, state or recovery, and no --release`)
   if (workload === 'byzantine') return byzantineWorkload(flags)
-  if (workload === 'calls') return callsWorkload()
-  if (workload === 'transactions') return transactionsWorkload()
-  if (workload === 'recovery') return recoveryWorkload({ votersMax, sealed })
+  if (workload === 'calls') return callsWorkload({ congested })
+  if (workload === 'transactions') return transactionsWorkload({ congested })
+  if (workload === 'recovery') return recoveryWorkload({ votersMax, sealed, congested })
   return stateWorkload({
     release: release === undefined ? undefined : await loadRelease(release),
     upgrade,
     votersMax,
     sealed,
+    congested,
   })
 }
 
@@ -187,13 +194,23 @@ async function judge(file: string, flags: SimFlags): Promise<boolean> {
   return held
 }
 
-const optionsOf = ({ members, seconds, messages, faults, orders, sealed, votersMax }: SimFlags): ScheduleOptions => ({
+const optionsOf = ({
   members,
   seconds,
   messages,
   faults,
   orders,
   sealed,
+  congested,
+  votersMax,
+}: SimFlags): ScheduleOptions => ({
+  members,
+  seconds,
+  messages,
+  faults,
+  orders,
+  sealed,
+  congested,
   votersMax,
 })
 

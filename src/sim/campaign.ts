@@ -59,5 +59,6 @@ export function replayOf(seed: number, options: ScheduleOptions = {}): string {
     `tutti sim --seed ${seed}`,
     ...given.map(([name, value]) => `--${name} ${value}`),
     ...(options.sealed ? ['--sealed'] : []),
+    ...(options.congested === undefined ? [] : [options.congested ? '--congested' : '--no-congested']),
   ].join(' ')
 }

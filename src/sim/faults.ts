@@ -1,3 +1,4 @@
+import { type Congestion, congestionOf, LINK_FAULT_KINDS } from './congestion.js'
 import type { SeededRandom } from './random.js'
 
 export const FAULT_KINDS = [
@@ -23,7 +24,7 @@ export const FAULT_KINDS = [
 /** Drawn only for groups with `votersMax`. */
 export const LARGE_GROUP_FAULT_KINDS = ['head-crash', 'head-cut', 'rack', 'all-send', 'shrink'] as const
 
-export type FaultKind = (typeof FAULT_KINDS | typeof LARGE_GROUP_FAULT_KINDS)[number]
+export type FaultKind = (typeof FAULT_KINDS | typeof LARGE_GROUP_FAULT_KINDS | typeof LINK_FAULT_KINDS)[number]
 
 interface During {
   readonly atMs: number
@@ -43,6 +44,7 @@ export type Fault = During &
     | { readonly kind: 'partition'; readonly sides: readonly (readonly string[])[] }
     /** The path loses full-size packets and passes smaller ones. */
     | { readonly kind: 'small-packets'; readonly from: string | undefined; readonly to: string | undefined }
+    | Congestion
     /** A process that is not a member replays and forges packets. */
     | { readonly kind: 'outsider' }
     /** `suspend`: the clock stands still too. */
@@ -154,6 +156,28 @@ export function inStorms(faults: readonly Fault[], durationMs: number, random: S
   })
 }
 
+/** The first fault of a congested seed is one of these, so that it has a queue that can overflow. */
+const QUEUEING = LINK_FAULT_KINDS.filter(kind => kind !== 'burst-loss')
+/** How long before another fault congestion begins, if it accompanies one. */
+const LEAD_MS_MAX = 500
+
+/** The further faults of a congested seed. Half of them begin just before one of the others. */
+export function linkFaultsOf(
+  others: readonly Fault[],
+  names: readonly string[],
+  durationMs: number,
+  random: SeededRandom,
+): Fault[] {
+  const kinds = Array.from({ length: 1 + random.below(3) }, (_, i) =>
+    random.pick(i === 0 ? QUEUEING : LINK_FAULT_KINDS),
+  )
+  return faultsOf(kinds, names, durationMs, random).map(fault => {
+    if (others.length === 0 || random.chance(0.5)) return fault
+    const atMs = Math.max(0, random.pick(others).atMs - random.between(0, LEAD_MS_MAX))
+    return { ...fault, atMs, untilMs: Math.min(atMs + fault.untilMs - fault.atMs, durationMs * 0.8) }
+  })
+}
+
 function faultOf(
   kind: FaultKind,
   during: During,
@@ -185,6 +209,12 @@ function faultOf(
     }
     case 'small-packets':
       return { kind, ...during, ...(random.chance(0.5) ? { from, to: undefined } : { from: undefined, to: from }) }
+    case 'slow-port':
+    case 'small-queues':
+    case 'burst-loss':
+    case 'slow-multicast':
+    case 'tcp-flow':
+      return { ...during, ...congestionOf(kind, names, random) }
     case 'outsider':
       return { kind, ...during }
     case 'pause':

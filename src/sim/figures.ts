@@ -12,6 +12,8 @@ export const FIGURES = [
   'deliveries',
   'datagrams',
   'packetsLost',
+  'portDrops',
+  'sendDrops',
   'views',
   'nacksSent',
   'nacksSuppressed',
@@ -49,6 +51,8 @@ export function figuresOf(sim: Simulation, actors: readonly Actor[]): Figures {
   figures.members = actors.length
   figures.datagrams = sim.traffic.datagrams
   figures.packetsLost = sim.traffic.packetsLost
+  figures.portDrops = sim.traffic.portDrops
+  figures.sendDrops = sim.traffic.sendDrops
   for (const line of sim.trace) {
     if ('op' in line) figures.messages += line.op === 'leave' ? 0 : 1
     else if (line.event === 'message' || line.event === 'told') figures.deliveries++

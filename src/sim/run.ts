@@ -1,5 +1,6 @@
 import { Actor } from './actor.js'
 import type { Violation } from './checkers/index.js'
+import { congest } from './congestion.js'
 import type { Fault, LARGE_GROUP_FAULT_KINDS } from './faults.js'
 import { type Figures, figuresOf } from './figures.js'
 import { shrink, strikeRanks } from './large-group-faults.js'
@@ -127,6 +128,7 @@ function begin(
     | { kind: (typeof LARGE_GROUP_FAULT_KINDS)[number] }
   >,
 ): () => void {
+  if ('link' in fault) return congest(sim, fault)
   switch (fault.kind) {
     case 'loss':
     case 'duplicate':

@@ -1,5 +1,6 @@
 import type { Order } from '../types.js'
-import { FAULTS_FROM_MS, type Fault, type FaultKind, faultsOf, inStorms } from './faults.js'
+import { type CongestionOptions, congestionRandom } from './congestion.js'
+import { FAULTS_FROM_MS, type Fault, type FaultKind, faultsOf, inStorms, linkFaultsOf } from './faults.js'
 import { OrderMix } from './order-mix.js'
 import { SeededRandom } from './random.js'
 import { replicasOf, type ScheduledReplica, type ScheduledState, stateOf } from './state-plan.js'
@@ -44,14 +45,14 @@ export interface ScheduledMessage {
   readonly safe: boolean
 }
 
-export interface ScheduleOptions {
+export interface ScheduleOptions extends CongestionOptions {
   /** At least 2. Default: drawn; 5 to 8, in some seeds 2 to 4, or 10 to 12, so that members suppress NACKs. */
   readonly members?: number
   /** At least 10. Default: 60. */
   readonly seconds?: number
-  /** Default: 200. */
+  /** Default: 200. Each fault of the switch adds a flood of large messages. */
   readonly messages?: number
-  /** The number of faults, or their kinds. Default: a number drawn from 3 to 6. */
+  /** The number of faults, or their kinds. Default: a number drawn from 3 to 6. If it is set, only `congested: true` adds more. */
   readonly faults?: number | readonly FaultKind[]
   /** Order classes of the messages. Default: all. Some seeds use only one of them. */
   readonly orders?: readonly Order[]
@@ -64,6 +65,8 @@ export interface ScheduleOptions {
 /** The longest duration of a burst. */
 const SPREAD_MS_MAX = 20
 const SETTLED_MS = 2_000
+/** Each sender of a flood sends up to this much at once: more than most queues of a congested switch hold. */
+const FLOOD_BYTES_MAX = 300_000
 const MEMBERS_MIN = 2
 const SECONDS_MIN = 10
 
@@ -85,11 +88,16 @@ export function scheduleOf(seed: number, options: ScheduleOptions = {}): Schedul
     random,
   )
   const members = membersOf(names, faults, durationMs, random)
+  const ordinary = messagesOf(messages, members, faults, mix, durationMs, random)
+  const congested = options.congested ?? (options.faults === undefined ? undefined : false)
+  const congestion = congestionRandom(seed, { congested })
+  if (congestion !== undefined) faults.push(...linkFaultsOf(faults, names, durationMs, congestion))
+  const floods = faults.flatMap(fault => ('link' in fault ? floodOf(fault, members, mix, congestion ?? random) : []))
   return {
     seed,
     durationMs,
     members,
-    messages: messagesOf(messages, members, faults, mix, durationMs, random),
+    messages: [...ordinary, ...floods].sort((a, b) => a.atMs - b.atMs),
     faults,
     windowBytesMax: random.chance(0.3) ? 16_384 * (1 + random.below(4)) : undefined,
     payloadChecksum: random.chance(0.1) || faults.some(fault => fault.kind === 'corrupt'),
@@ -179,7 +187,29 @@ function messagesOf(
       messages.push({ atMs: atMs + random.between(0, spreadMs), from, bytes: sizeOf(random), to, ...mix.next() })
     }
   }
-  return messages.sort((a, b) => a.atMs - b.atMs)
+  return messages
+}
+
+/** Up to three members send large messages at the same instant, in the first half of a fault. Some send to one member. */
+function floodOf(
+  fault: Fault,
+  members: readonly ScheduledMember[],
+  mix: OrderMix,
+  random: SeededRandom,
+): ScheduledMessage[] {
+  const atMs = random.between(fault.atMs, (fault.atMs + fault.untilMs) / 2)
+  const present = members.filter(member => member.joinsAtMs < atMs && atMs + SPREAD_MS_MAX < member.leavesAtMs)
+  // The receiver of told messages must be in the view, and stay until it has them.
+  const settled = present.filter(member => member.joinsAtMs + SETTLED_MS < atMs && member.leavesAtMs === Infinity)
+  const messages: ScheduledMessage[] = []
+  for (let senders = Math.min(present.length, 1 + random.below(3)); senders > 0; senders--) {
+    const from = random.pick(present).name
+    const others = settled.filter(member => member.name !== from)
+    const to = random.chance(0.2) && others.length > 0 ? random.pick(others).name : undefined
+    for (let left = random.between(FLOOD_BYTES_MAX / 3, FLOOD_BYTES_MAX); left > 0; left -= messages.at(-1)!.bytes)
+      messages.push({ atMs, from, bytes: Math.floor(random.between(1_000, 40_000)), to, ...mix.next() })
+  }
+  return messages
 }
 
 /** Mostly small messages, some of several packets, a few of many packets. */

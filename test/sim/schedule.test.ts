@@ -1,10 +1,12 @@
 import { expect, it } from 'vitest'
+import { LINK_FAULT_KINDS } from '../../src/sim/congestion.js'
 import { FAULT_KINDS, ORDER_STEPS } from '../../src/sim/faults.js'
 import { ORDERS } from '../../src/sim/order-mix.js'
-import { type ScheduledMessage, scheduleOf } from '../../src/sim/schedule.js'
+import { type Schedule, type ScheduledMessage, scheduleOf } from '../../src/sim/schedule.js'
 
 const seeds = Array.from({ length: 200 }, (_, seed) => seed)
 const schedules = seeds.map(seed => scheduleOf(seed, { orders: ORDERS }))
+const isCongested = ({ faults }: Schedule): boolean => faults.some(fault => 'link' in fault)
 
 it('equal seeds give equal schedules', () => {
   expect(scheduleOf(5)).toEqual(scheduleOf(5))
@@ -12,7 +14,7 @@ it('equal seeds give equal schedules', () => {
 })
 
 it('has two members or more, a minute, 200 messages and three faults or more', () => {
-  for (const { members, durationMs, messages, faults } of schedules) {
+  for (const { members, durationMs, messages, faults } of schedules.filter(each => !isCongested(each))) {
     expect(members.length).toBeGreaterThanOrEqual(2)
     expect(members.length).toBeLessThanOrEqual(12)
     expect(durationMs).toBe(60_000)
@@ -48,7 +50,7 @@ it('lets members send only between their join and their leave', () => {
 
 it('has all kinds of faults, late joiners, leavers, slow readers, small windows, large groups and large messages', () => {
   const kinds = new Set(schedules.flatMap(({ faults }) => faults.map(fault => fault.kind)))
-  expect([...kinds].sort()).toEqual([...FAULT_KINDS].sort())
+  expect([...kinds].sort()).toEqual([...FAULT_KINDS, ...LINK_FAULT_KINDS].sort())
   const members = schedules.flatMap(schedule => schedule.members)
   expect(members.some(member => member.joinsAtMs > 3_000)).toBe(true)
   expect(members.some(member => member.leavesAtMs < 60_000)).toBe(true)
@@ -70,6 +72,23 @@ it('has states and replicated states in about half of the seeds', () => {
   const replicas = schedules.flatMap(({ replicas }) => replicas)
   expect(replicas.some(({ reopensAtMs }) => reopensAtMs < Infinity)).toBe(true)
   expect(schedules.some(schedule => schedule.replicas.length === 0)).toBe(true)
+})
+
+it('congests a third of the seeds, or all, or none, and keeps the rest of their schedules', () => {
+  expect(Math.abs(schedules.filter(isCongested).length / schedules.length - 1 / 3)).toBeLessThan(0.1)
+  for (const seed of seeds.slice(0, 20)) {
+    const [congested, plain] = [true, false].map(congested => scheduleOf(seed, { congested }))
+    expect([isCongested(congested), isCongested(plain)]).toEqual([true, false])
+    expect(congested.faults.filter(fault => !('link' in fault))).toEqual(plain.faults)
+    expect(congested.members).toEqual(plain.members)
+  }
+})
+
+it('floods the group during a fault of the switch', () => {
+  const { faults, messages } = scheduleOf(1, { faults: ['slow-port'], messages: 0 })
+  expect(faults).toMatchObject([{ kind: 'slow-port' }])
+  expect(messages.reduce((sum, { bytes }) => sum + bytes, 0)).toBeGreaterThan(100_000)
+  expect(messages.filter(({ atMs }) => atMs < faults[0].atMs || atMs > faults[0].untilMs)).toEqual([])
 })
 
 it('uses the given options', () => {

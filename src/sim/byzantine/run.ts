@@ -1,5 +1,6 @@
 import { MEMBERS_MAX } from '../../byzantine/roster.js'
 import type { Violation } from '../checkers/index.js'
+import { Congester, type CongestionOptions } from '../congestion.js'
 import { SeededRandom } from '../random.js'
 import { Simulation } from '../simulation.js'
 import { traceText } from '../trace.js'
@@ -8,7 +9,7 @@ import { BYZANTINE_GUARANTEES } from './checkers.js'
 import { Host, type Stage } from './host.js'
 import { LIES } from './liar.js'
 
-export interface ByzantineWorkloadOptions {
+export interface ByzantineWorkloadOptions extends CongestionOptions {
   /** 4, 7, 10 … Default: 4 or 7, drawn from the seed. */
   readonly members?: number | undefined
   /** This many members are twins. More than k are a negative control. Default: up to k twins or liars. */
@@ -39,15 +40,17 @@ class Run implements Stage {
   readonly #twins: Host[]
   /** Without logs, a member that restarts counts as one of the k. */
   readonly #restartable: Host[]
+  readonly #congester: Congester
   #restarts = 0
 
-  constructor(seed: number, { members, twins }: ByzantineWorkloadOptions) {
+  constructor(seed: number, { members, twins, congested }: ByzantineWorkloadOptions) {
     const random = new SeededRandom(seed).fork()
     const size = members ?? (twins === undefined && random.chance(0.15) ? 7 : 4)
     const faultsMax = (size - 1) / 3
     this.sim = new Simulation({ seed })
     this.random = random
     this.names = Array.from({ length: size }, (_, rank) => `m${String(rank).padStart(2, '0')}`)
+    this.#congester = new Congester(this.sim, this.names, { congested })
     this.isLogged = random.chance(0.3)
     this.checkpointBytes = random.pick([65_536, 131_072, 1_048_576])
     const { faulty } = this.sim.auditor
@@ -102,6 +105,7 @@ class Run implements Stage {
   #disturb(): void {
     const { sim, random } = this
     sim.heal()
+    this.#congester.strike()
     if (random.chance(0.5)) sim.impair({ loss: random.pick([0.05, 0.25]), duplicate: 0.02, reorder: 0.05 })
     const side = [...this.#twins, ...this.#honest.filter(() => random.chance(0.35))].map(({ host }) => host)
     if (side.length > 0 && random.chance(0.6)) sim.partition(side)
@@ -152,6 +156,7 @@ class Run implements Stage {
       lockedRoundChanges: rounds(changes.filter(({ lock }) => lock !== null)),
       skipsToCheckpoints: this.#honest.reduce((sum, { group }) => sum + (group?.stats().exclusions ?? 0), 0),
       convictions: new Set(honest.flatMap(({ accused }) => accused)).size,
+      ...this.#congester.figures,
     }
   }
 }

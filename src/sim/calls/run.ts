@@ -3,12 +3,13 @@ import type { Group } from '../../group/group.js'
 import { openGroup } from '../../group/open-group.js'
 import type { GroupState, Member } from '../../types.js'
 import type { Violation } from '../checkers/index.js'
+import { Congester, type CongestionOptions } from '../congestion.js'
 import { SeededRandom } from '../random.js'
 import { Simulation } from '../simulation.js'
 import { traceLine, type Verdict, type Workload } from '../workload.js'
 import { CALL_CHECKERS, type CallRecord, checkCalls } from './checkers.js'
 
-export interface CallsOptions {
+export interface CallsOptions extends CongestionOptions {
   /** The negative control: k + 1 of the 2k + 1 replicas are wrong, and `majority` must fail. */
   readonly tooManyWrong?: boolean
 }
@@ -41,6 +42,7 @@ class CallsRun {
   readonly #random: SeededRandom
   readonly #replicas: readonly string[]
   readonly #correct: string[]
+  readonly #congester: Congester
   readonly #partition: 'majority' | 'continue'
   readonly #running = new Map<string, Application>()
   readonly #registrations: Registration[] = []
@@ -50,13 +52,14 @@ class CallsRun {
   readonly #lines: string[] = []
   readonly #errors: Violation[] = []
 
-  constructor(seed: number, { tooManyWrong }: CallsOptions) {
+  constructor(seed: number, { tooManyWrong, congested }: CallsOptions) {
     const random = new SeededRandom(seed).fork().fork()
     const k = random.pick([1, 1, 1, 2])
     this.#random = random
     this.#sim = new Simulation({ seed })
     this.#partition = random.pick(['majority', 'continue'])
     this.#replicas = [...'abcde'].slice(0, 2 * k + 1)
+    this.#congester = new Congester(this.#sim, [...this.#replicas, CLIENT], { congested })
     this.#correct = [...this.#replicas]
     while (this.#correct.length > (tooManyWrong ? k : k + 1))
       this.#correct.splice(random.below(this.#correct.length), 1)
@@ -68,6 +71,7 @@ class CallsRun {
       if (this.#random.chance(0.2)) await this.#foundApart()
       await this.#settle()
       for (let left = this.#random.pick([1, 1, 1, 2]); left > 0; left--) await this.#inflict(this.#random.pick(FAULTS))
+      if (this.#congester.isCongested) await this.#congest()
       await sim.run(100)
       await this.#settle()
       for (const application of this.#running.values()) this.#call(application, true)
@@ -76,7 +80,8 @@ class CallsRun {
       this.#failed('sim', error)
     }
     const violations = [...this.#errors, ...checkCalls(this.#history)]
-    return { seed: sim.seed, hash: sim.hash, violations, figures: this.#figures, lines: () => this.#lines }
+    const figures = { ...this.#figures, ...this.#congester.figures }
+    return { seed: sim.seed, hash: sim.hash, violations, figures, lines: () => this.#lines }
   }
 
   get #history(): CallRecord[] {
@@ -113,6 +118,14 @@ class CallsRun {
     }
     await this.#work(fault === 'partition' || fault === 'pause' ? 900 : 100)
     sim.heal()
+    await this.#settle()
+  }
+
+  /** Congestion can exclude members. So it strikes alone: together with a crash, the quorum could be lost for good. */
+  async #congest(): Promise<void> {
+    this.#congester.strike(text => this.#lines.push(traceLine(this.#sim.nowMs, 'sim', `fault: ${text}`)))
+    for (const ms of [10, 100, 800]) await this.#work(ms)
+    this.#sim.heal()
     await this.#settle()
   }
 

@@ -2,6 +2,7 @@ import { pino } from 'pino'
 import { PACKET_BYTES_MIN } from '../../wire/limits.js'
 import { SEAL_BYTES } from '../../wire/sealed.js'
 import { checkers, type Violation } from '../checkers/index.js'
+import { Congester, type CongestionOptions } from '../congestion.js'
 import { SeededRandom } from '../random.js'
 import { secretOf } from '../rotation.js'
 import { namesOf } from '../schedule.js'
@@ -16,7 +17,7 @@ const STEPS = [3, 5, 8, 14]
 /** A member that was excluded several times waits for up to 30 s. */
 const SETTLE_MS = 35_000
 
-export interface RecoveryOptions {
+export interface RecoveryOptions extends CongestionOptions {
   /** The members' option of that name. There are one to four more hosts than that. */
   readonly votersMax?: number | undefined
   /** The members have a secret. */
@@ -37,6 +38,7 @@ class RecoveryRun {
   readonly #sim: Simulation
   readonly #program: Program
   readonly #hosts: Host[]
+  readonly #congester: Congester
   /** A member without a log, which runs in some seeds and is never killed. */
   readonly #guest: Host
   /** Transfers of the log take long. Joiners have to request messages again that came meanwhile. */
@@ -47,7 +49,7 @@ class RecoveryRun {
   readonly #written: string[] = []
   #count = 0
 
-  constructor(seed: number, { votersMax, sealed }: RecoveryOptions) {
+  constructor(seed: number, { votersMax, sealed, congested }: RecoveryOptions) {
     const random = new SeededRandom(seed)
     const isSlow = seed % 2 === 0
     const packetBytes = PACKET_BYTES_MIN + (sealed ? SEAL_BYTES : 0)
@@ -69,6 +71,7 @@ class RecoveryRun {
     this.#program = { options, hasState, hasMap, mapDelayMs: () => random.pick([0, 0, 1_000]) }
     const size = votersMax ? votersMax + 1 + random.below(4) : random.pick(SIZES)
     this.#hosts = namesOf(size).map(name => new Host(name, sim, this.#program))
+    this.#congester = new Congester(sim, namesOf(size), { congested })
     this.#guest = new Host('guest', sim, { ...this.#program, hasState: false, options: { ...options, log: undefined } })
     // Without messages of the group itself, a checkpoint needs no state of the application.
     this.#hasMessages = !hasMap || hasState || random.chance(0.5)
@@ -91,6 +94,7 @@ class RecoveryRun {
       'writes confirmed': this.#written.length,
       'messages replayed': events.filter(line => line.event === 'message' && line.replay).length,
       'recoveries with orphans': events.filter(line => line.event === 'recovered' && line.orphans).length,
+      ...this.#congester.figures,
     }
     return { seed, hash, violations, figures, lines: () => trace.map(traceText) }
   }
@@ -103,6 +107,7 @@ class RecoveryRun {
     }
     const stopIntruder = this.#random.chance(0.05) && !this.#isSlow ? this.#sim.intrude() : undefined
     for (let steps = this.#random.pick(STEPS); steps > 0; steps--) {
+      this.#congester.strike()
       await this.#work()
       await this.#wait()
       await this.#disturb()

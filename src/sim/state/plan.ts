@@ -1,11 +1,12 @@
 import type { JoinOptions } from '../../runtime/join-options.js'
+import type { CongestionOptions } from '../congestion.js'
 import type { SeededRandom } from '../random.js'
 import type { Release } from '../release.js'
 import { secretOf } from '../rotation.js'
 import { namesOf } from '../schedule.js'
 import { type Scope, STATES, type StateName } from './history.js'
 
-export interface StateOptions {
+export interface StateOptions extends CongestionOptions {
   /** An older build. The group starts with it, and is upgraded member by member. */
   readonly release?: Release | undefined
   /** False: all members keep the older build. Default true. */

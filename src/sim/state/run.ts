@@ -1,3 +1,4 @@
+import { Congester } from '../congestion.js'
 import { SeededRandom } from '../random.js'
 import { type Release, THIS_RELEASE } from '../release.js'
 import { Simulation } from '../simulation.js'
@@ -39,6 +40,7 @@ class StateRun {
   readonly #random: SeededRandom
   readonly #sim: Simulation
   readonly #stage: Stage
+  readonly #congester: Congester
   readonly #hosts: readonly HostPlan[]
   /** The latest process of each host. */
   readonly #running = new Map<HostPlan, Application>()
@@ -52,6 +54,11 @@ class StateRun {
     this.#sim = new Simulation({ seed, latencyMs: plan.latencyMs })
     this.#stage = { sim: this.#sim, plan, entries: [], calls: 0 }
     this.#hosts = plan.members
+    this.#congester = new Congester(
+      this.#sim,
+      plan.members.map(({ name }) => name),
+      options,
+    )
     this.#installed = new Map(plan.members.map(host => [host, options.release ?? THIS_RELEASE]))
   }
 
@@ -68,7 +75,12 @@ class StateRun {
     const history = new History(plan, entries)
     const { violations, exceptions } = checkHistory(history)
     const faults = FAULTS.map(kind => [`fault: ${kind}`, this.#faults.filter(fault => fault === kind).length])
-    const figures = { ...figuresOf(plan, history), ...Object.fromEntries(faults), ...exceptions }
+    const figures = {
+      ...figuresOf(plan, history),
+      ...Object.fromEntries(faults),
+      ...this.#congester.figures,
+      ...exceptions,
+    }
     return { seed: sim.seed, hash: sim.hash, violations, figures, lines: () => history.lines() }
   }
 
@@ -85,6 +97,7 @@ class StateRun {
     await this.#work(100)
     if (isMixed && !(await this.#upgrade())) return
     for (let i = 0; i < faults; i++) {
+      this.#congester.strike(text => this.#say(`FAULT ${text}`))
       await this.#inflict(random.pick(FAULTS))
       if (random.chance(0.8)) this.#heal()
       await this.#work(random.pick([5, 50, 500, 1_500]))

@@ -1,5 +1,6 @@
 import { PROTOCOLS } from '../../commit/decision.js'
 import type { JoinOptions } from '../../runtime/join-options.js'
+import { Congester, type CongestionOptions } from '../congestion.js'
 import { SeededRandom } from '../random.js'
 import { Simulation } from '../simulation.js'
 import { traceLine, type Verdict, type Workload } from '../workload.js'
@@ -15,17 +16,18 @@ type Fault = (typeof LOGGED_FAULTS)[number]
 const PREPARE_MS_MAX = 100
 
 /** Members run transactions over resources that are slow, refuse and fail, while hosts and the network fail too. */
-export function transactionsWorkload(): Workload {
-  return { guarantees: Object.keys(TRANSACTION_CHECKERS), run: seed => new TransactionRun(seed).play() }
+export function transactionsWorkload(options: CongestionOptions = {}): Workload {
+  return { guarantees: Object.keys(TRANSACTION_CHECKERS), run: seed => new TransactionRun(seed, options).play() }
 }
 
 class TransactionRun {
   readonly #random: SeededRandom
   readonly #stage: Stage
   readonly #hosts: readonly Host[]
+  readonly #congester: Congester
   readonly #faults: Fault[] = []
 
-  constructor(seed: number) {
+  constructor(seed: number, congestion: CongestionOptions) {
     const random = new SeededRandom(seed).fork().fork()
     const names = [...random.pick(['abc', 'abc', 'abcd'])]
     const majority = (names.length >> 1) + 1
@@ -39,6 +41,7 @@ class TransactionRun {
     this.#random = random
     this.#stage = { sim: new Simulation({ seed }), history: [], join, options }
     this.#hosts = names.map(name => new Host(name, this.#stage))
+    this.#congester = new Congester(this.#stage.sim, names, congestion)
   }
 
   async play(): Promise<Verdict> {
@@ -46,8 +49,9 @@ class TransactionRun {
     const [first] = this.#hosts
     first.note({ type: 'note', text: JSON.stringify({ ...join, ...options }) })
     try {
-      let rounds = this.#random.pick([1, 1, 1, 2])
-      while ((await settle(sim, this.#hosts)) && rounds-- > 0) await this.#round()
+      let rounds = this.#random.pick([1, 1, 1, 2]) + Number(this.#congester.isCongested)
+      while ((await settle(sim, this.#hosts)) && rounds-- > 0)
+        await this.#round(this.#congester.isCongested && rounds === 0)
       // A request of a crashed process may still be on its way to the resource.
       await sim.run(2 * PREPARE_MS_MAX)
     } catch (error) {
@@ -58,17 +62,18 @@ class TransactionRun {
     return { seed: sim.seed, hash: sim.hash, violations: checkTransactions(history), figures: this.#figures(), lines }
   }
 
-  /** Several transactions, and a fault soon after one of their steps. */
-  async #round(): Promise<void> {
+  /** Several transactions, and a fault soon after one of their steps. Congestion can exclude members, so only groups with logs get both. */
+  async #round(isCongested: boolean): Promise<void> {
     const random = this.#random
     const { sim, history, join } = this.#stage
     const caller = random.pick(this.#hosts)
+    if (isCongested) this.#congester.strike(text => caller.note({ type: 'note', text: `FAULT ${text}` }))
     for (let i = random.pick([1, 3, 6]); i > 0; i--) this.#call(random.chance(0.7) ? caller : random.pick(this.#hosts))
     const step = history.length + random.below(16)
     for (let i = 0; i < 200 && history.length < step; i++) await sim.run(0.2)
     await sim.run(random.pick([0, 0, 0.3, 1]))
     const durationMs = random.pick([5, 100, 900, 900])
-    this.#inflict(random.pick(join.log ? LOGGED_FAULTS : FAULTS), caller, durationMs)
+    if (join.log || !isCongested) this.#inflict(random.pick(join.log ? LOGGED_FAULTS : FAULTS), caller, durationMs)
     for (let i = 0; i < 2; i++) {
       this.#call(random.pick(this.#hosts))
       await sim.run(durationMs / 2)
@@ -121,6 +126,7 @@ class TransactionRun {
       ['calls of separated members', notes('asks')],
       ['reports of blocking', notes('blocked')],
       ...LOGGED_FAULTS.map(kind => [`fault: ${kind}`, this.#faults.filter(fault => fault === kind).length]),
+      ...Object.entries(this.#congester.figures),
     ])
   }
 }

@@ -1,0 +1,40 @@
+import {
+  byzantineWorkload,
+  callsWorkload,
+  messageWorkload,
+  recoveryWorkload,
+  replayOf,
+  runWorkload,
+  stateWorkload,
+  transactionsWorkload,
+} from 'tutti/sim'
+import { expect, test } from 'vitest'
+import { byTier } from '../tier.js'
+
+const congested = true
+const SEEDS = byTier(1, 5, 100)
+const timeout = SEEDS * 120_000
+
+test('messages keep every guarantee while queues overflow', { timeout }, async () => {
+  const workload = messageWorkload({ congested, ...byTier({ members: 3, seconds: 10, messages: 20 }, {}) })
+  const { failed, figures } = await runWorkload(workload, 1, SEEDS)
+  expect(failed).toEqual([])
+  expect(figures.portDrops).toBeGreaterThan(0)
+})
+
+test.each([
+  ['state', stateWorkload],
+  ['recovery', recoveryWorkload],
+  ['calls', callsWorkload],
+  ['transactions', transactionsWorkload],
+  ['byzantine', byzantineWorkload],
+])('the workload %s keeps every guarantee on congested links', { timeout }, async (_, workload) => {
+  const { failed, figures } = await runWorkload(workload({ congested }), 1, SEEDS)
+  expect(failed).toEqual([])
+  expect(figures.congestions).toBeGreaterThanOrEqual(SEEDS)
+})
+
+test('the command that repeats a run has the flag', () => {
+  expect(replayOf(7, { congested: true })).toBe('tutti sim --seed 7 --congested')
+  expect(replayOf(7, { congested: false })).toBe('tutti sim --seed 7 --no-congested')
+})
