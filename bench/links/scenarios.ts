@@ -74,6 +74,8 @@ const GIGABIT: Changes = { mbit: 1_000, warmUpMs: 50, measureMs: 100 }
 const FOUR: Changes = { members: 6, senders: 4 }
 const SLOW: Changes = { slowdown: 10, ...LONG }
 const TEN: Changes = { ...GIGABIT, members: 10, queueKiB: 1_024, roundTripMs: 0.55 }
+/** It delivers megabytes at a time, so a short measurement would be off by a tenth. */
+const BYZANTINE: Changes = { mode: 'byzantine', order: 'total', measureMs: 4_000 }
 const WIFI: Changes = { multicastSlowdown: 16, multicastLoss: 0.05, roundTripMs: 4, queueKiB: 256, ...LONG }
 
 const withQueues = (name: string, changes: Changes, deep: Changes = {}): Record<string, Changes> => ({
@@ -118,9 +120,9 @@ const CHANGES: Readonly<Record<string, Changes>> = {
   direct: { mode: 'direct' },
   'direct-four': { mode: 'direct', ...FOUR },
   'direct-slow': { mode: 'direct', ...SLOW },
-  byzantine: { mode: 'byzantine', order: 'total' },
-  'byzantine-three': { mode: 'byzantine', order: 'total', senders: 3 },
-  'byzantine-slow': { mode: 'byzantine', order: 'total', ...SLOW },
+  byzantine: BYZANTINE,
+  'byzantine-three': { ...BYZANTINE, senders: 3 },
+  'byzantine-slow': { ...BYZANTINE, ...SLOW },
 }
 
 /** Every scenario with each receive buffer, named like `four-q32/208K`. */

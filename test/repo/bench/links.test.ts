@@ -6,7 +6,7 @@ import { openGroup } from '../../../src/group/open-group.js'
 import { runHere } from '../../cli/run-here.js'
 
 const scenario = (name: string): LinkScenario => LINK_SCENARIOS.find(each => each.name === name)!
-const brief = (name: string): LinkScenario => ({ ...scenario(name), mbit: 20, warmUpMs: 50, measureMs: 150 })
+const brief = (name: string): LinkScenario => ({ ...scenario(name), warmUpMs: 20, measureMs: 60 })
 
 test('the meter counts within its period, and small messages that have not arrived with their age', () => {
   const meter = new Meter(1_000, { warmUpMs: 100, measureMs: 1_000 })
