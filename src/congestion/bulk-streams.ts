@@ -7,8 +7,8 @@ const ACTIVE_MS = 300
  * tag.
  */
 export class BulkStreams {
-  /** Number of data packets that all streams have brought to this member. */
-  receivedPackets = 0
+  /** Bytes that have arrived, here or at this member's receivers. */
+  arrivedBytes = 0
   readonly #activeAtMs = new Map<number, number>()
   #sweptAtMs = Number.NEGATIVE_INFINITY
 

@@ -52,9 +52,11 @@ export class CongestionControl {
   #spacingBytes = 0
   #isBaseProbeDue = true
   #baseProbedAtMs = Number.NEGATIVE_INFINITY
-  /** When the round began, and how many packets this member had received then. */
+  /** When the round began, and how many bytes of all streams had arrived then. */
   #roundAtMs = Number.NEGATIVE_INFINITY
-  #receivedPackets = 0
+  #roundArrivedBytes = 0
+  /** How many bytes of this stream count among them. */
+  #arrivedBytes: number
   #wasLimited = false
 
   constructor(options: CongestionOptions) {
@@ -64,7 +66,7 @@ export class CongestionControl {
     this.#options = options
     this.#packets = packets
     this.#packetBytes = packetBytes
-    this.#requestedBytes = packets.sealedBytes
+    this.#requestedBytes = this.#arrivedBytes = packets.sealedBytes
     this.#pacer = new Pacer(window.bytes)
     this.#repairPacer = new Pacer(window.bytes)
     this.#resize()
@@ -144,6 +146,8 @@ export class CongestionControl {
     const { window, flight } = this
     this.sent(nowMs)
     this.#streams = Math.max(this.#options.streams.count(nowMs), this.streamsAtReceiver)
+    this.#options.streams.arrivedBytes += flight.seenBytes - this.#arrivedBytes
+    this.#arrivedBytes = flight.seenBytes
     const roundTripMs = flight.evaluate(nowMs)
     if (roundTripMs >= 0) window.measured(roundTripMs)
     const round = flight.takeRound()
@@ -155,13 +159,12 @@ export class CongestionControl {
   }
 
   #endRound(round: Measurement, nowMs: number): void {
-    const { receivedPackets } = this.#options.streams
-    const packets = round.sent + receivedPackets - this.#receivedPackets
-    const bytesPerMs = (packets * this.#packetBytes) / (nowMs - this.#roundAtMs)
+    const { arrivedBytes } = this.#options.streams
+    const bytesPerMs = (arrivedBytes - this.#roundArrivedBytes) / (nowMs - this.#roundAtMs)
     this.window.adjust({ ...round, bytesPerMs, wasLimited: this.#wasLimited, streams: this.#streams }, this.#bytesMax)
     this.#wasLimited = false
     this.#roundAtMs = nowMs
-    this.#receivedPackets = receivedPackets
+    this.#roundArrivedBytes = arrivedBytes
   }
 
   get #bytesMax(): number {
@@ -177,9 +180,14 @@ export class CongestionControl {
     // New packets keep half of the window, because only their reports show that the repairs have arrived.
     this.#sealedBytesMax = flight.seenBytes + bytes - Math.min(flight.repairBytes, bytes / 2) - packetBytes
     const packets = bytes / packetBytes
+    this.#spacingBytes = packetBytes * Math.floor(Math.max(packets / 4, this.#spacingMin(packets)))
+  }
+
+  /** How many packets apart the requests in a window of so many should be, to keep the reports few. */
+  #spacingMin(packets: number): number {
     // While this stream waits for its reports, the others keep the link busy.
-    const spacingMax = (this.#streams > 1 ? 0.75 : 0.5) * packets
-    this.#spacingBytes = packetBytes * Math.floor(Math.max(packets / 4, Math.min(spacingMax, REQUEST_PACKETS)))
+    if (this.#streams > 1) return Math.min(0.75 * packets, REQUEST_PACKETS)
+    return Math.min(packets / 2, this.window.isLossy ? REQUEST_PACKETS / 2 : REQUEST_PACKETS)
   }
 
   #refill(nowMs: number): void {

@@ -1,4 +1,4 @@
-import { Competition } from './competition.js'
+import { Competition, type Load } from './competition.js'
 import type { Measurement } from './flight.js'
 import { RandomLoss } from './random-loss.js'
 
@@ -8,11 +8,14 @@ const SHARED_PACKETS_MIN = 0.25
 /** A sender lets queues grow to this delay, to a quarter of the round trip, or to the length of stalls. */
 const QUEUE_MS = 4
 const STALL_MS_MAX = 50
+/** If the smallest windows cause a longer queue, it may grow by this factor. */
+const LEAST_QUEUE_MARGIN = 1.5
 /** A shorter delay cannot be told from the jitter of processes. */
 const JITTER_MS = 1
 /** What is left of the window after congestion has lost packets, as in RFC 9438; and after any round. */
 const AFTER_LOSS = 0.7
 const DECREASE_MAX = 0.5
+const LOSSY = 0.02
 /** A queue that is still long after so many decreases belongs to other traffic. */
 const FOREIGN_ROUNDS = 3
 /** A sender adds nothing to a longer queue, whoever has filled it: heartbeats wait in it. */
@@ -21,12 +24,9 @@ const CONTESTED_MS_MAX = 200
 const LINK_BYTES_PER_MS_MAX = 160_000
 
 /** What a sender has learnt in one round trip. */
-export interface Round extends Measurement {
+export interface Round extends Measurement, Load {
   /** The sender had more to send than the window or its pace allowed. */
   readonly wasLimited: boolean
-  /** Number of streams that share the path, with this one, and their rate. */
-  readonly streams: number
-  readonly bytesPerMs: number
 }
 
 /**
@@ -48,6 +48,8 @@ export class CongestionWindow {
   #competition: Competition | null = null
   /** For how long the processes of the path tend to stall. The queue must last that long, or the link runs dry. */
   #stallMs = 0
+  /** On a slow link, the queue that even the smallest windows cause. */
+  #leastQueueMs = 0
   /** The window at which congestion last lost packets; 0: it never did. */
   #peakBytes = 0
   #isStarting = true
@@ -92,8 +94,16 @@ export class CongestionWindow {
     if (this.#competition !== null && wasLimited) bytes = this.#compete(this.#competition, round, isOverflow)
     else if (isOverflow) bytes = this.#afterLoss(round)
     else if (wasLimited) bytes = this.#next(streams)
-    const bytesMin = this.#packetBytes * Math.max(SHARED_PACKETS_MIN, PACKETS_MIN / streams)
-    this.bytes = Math.max(bytesMin, Math.min(bytes, bytesMax))
+    this.bytes = Math.max(this.#bytesMin(streams), Math.min(bytes, bytesMax))
+  }
+
+  /** The path loses so many packets at random that reports are often missing. */
+  get isLossy(): boolean {
+    return this.#randomLoss.expected(1) > LOSSY
+  }
+
+  #bytesMin(streams: number): number {
+    return this.#packetBytes * Math.max(SHARED_PACKETS_MIN, PACKETS_MIN / streams)
   }
 
   get #queueMs(): number {
@@ -105,13 +115,13 @@ export class CongestionWindow {
   }
 
   get #targetMs(): number {
-    return Math.max(QUEUE_MS, this.baseMs / 4, this.#stallMs)
+    return Math.max(QUEUE_MS, this.baseMs / 4, this.#stallMs, this.#leastQueueMs)
   }
 
-  /** With a queue, loss well above the random rate counts. Without one, a single packet never does. */
+  /** Whether more was lost than chance explains. Without a queue, a single packet never is. */
   #isCongestionLoss({ sent, lost }: Round): boolean {
     const expected = this.#randomLoss.expected(sent)
-    return lost > 1.5 * expected + (this.#hasQueue ? 2 * Math.sqrt(expected) : 3 * Math.sqrt(expected) + 1)
+    return lost > 1.5 * expected + 3 * Math.sqrt(expected) + (this.#hasQueue ? 0 : 1)
   }
 
   /** Processors are the limit if the rate is beyond common links, or if processes fall behind while no queue forms. */
@@ -134,6 +144,7 @@ export class CongestionWindow {
     const excessMs = this.#queueMs - this.#targetMs
     if (excessMs <= 0) {
       this.#longRounds = 0
+      this.#leastQueueMs = Math.min(this.#leastQueueMs, LEAST_QUEUE_MARGIN * 2 * this.#queueMs)
       return bytes + this.#increase(streams)
     }
     if (this.#longRounds++ === 0) [this.#yieldedBytes, this.#yieldedMs] = [bytes, delayMs]
@@ -142,17 +153,28 @@ export class CongestionWindow {
     this.#competition = new Competition()
     // The sender takes back what has not shortened the queue, and needs a window that can be halved.
     const takenBytes = this.#yieldedBytes * Math.min(1, delayMs / this.#yieldedMs) ** 2
-    return Math.max(bytes, takenBytes, (2 * PACKETS_MIN * this.#packetBytes) / streams)
+    return Math.max(bytes, takenBytes, 2 * this.#bytesMin(streams))
   }
 
   #compete(competition: Competition, round: Round, isOverflow: boolean): number {
     const { sent, lost, streams } = round
     const isContested = competition.isProbing ? this.#hasQueue : this.#queueMs > this.#targetMs
-    if (isContested && this.delayMs < CONTESTED_MS_MAX)
-      return this.bytes * competition.next(this.delayMs, isOverflow ? lost / sent : 0, streams)
+    if (!isContested || this.delayMs >= CONTESTED_MS_MAX) {
+      this.#endCompetition()
+      return isOverflow ? this.#afterLoss(round) : this.bytes
+    }
+    const wasProbing = competition.isProbing
+    const bytes = this.bytes * competition.next({ ...round, delayMs: this.delayMs }, isOverflow ? lost / sent : 0)
+    if (wasProbing && !competition.isProbing && competition.isQueueOwn) {
+      if (this.bytes <= this.#bytesMin(streams)) this.#leastQueueMs = LEAST_QUEUE_MARGIN * this.#queueMs
+      this.#endCompetition()
+    }
+    return bytes
+  }
+
+  #endCompetition(): void {
     this.#competition = null
     this.#longRounds = 0
-    return isOverflow ? this.#afterLoss(round) : this.bytes
   }
 
   /** All streams together add a packet, like one TCP flow. They add more while the queue is short, except near a loss. */
@@ -161,7 +183,8 @@ export class CongestionWindow {
     let fastBytes = 0
     if (!this.#hasQueue) fastBytes = this.#isStarting ? bytes : bytes / 4
     else if (this.#queueMs < this.#targetMs / 2) fastBytes = bytes / 8
-    if (this.#peakBytes > 0) fastBytes = Math.min(fastBytes, Math.max(bytes / 32, Math.abs(bytes - this.#peakBytes) / 4))
+    if (this.#peakBytes > 0)
+      fastBytes = Math.min(fastBytes, Math.max(bytes / 32, Math.abs(bytes - this.#peakBytes) / 4))
     return Math.max(this.#packetBytes / streams, fastBytes)
   }
 

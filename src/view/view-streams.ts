@@ -182,7 +182,7 @@ export class ViewStreams {
     // No member could resend such a packet, because it fits into no train of this view.
     if (train.longest > this.view.packetBytes) return countDrop(counters, 'malformed', count)
     this.#stability.told(rank, stable)
-    this.#environment.bulkStreams.receivedPackets += count
+    this.#environment.bulkStreams.arrivedBytes += count * train.longest
     const incoming = this.incoming.open(rank)
     if (this.#receiving.at(-1) !== incoming) this.#receiving.push(incoming)
     const isNew = !incoming.window.has(train.first) || train.count > 1
