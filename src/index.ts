@@ -137,6 +137,8 @@ export type {
   Plaintext,
   RecoveredEvent,
   ReportedCounter,
+  Sending,
+  SendLimit,
   Snapshot,
   StateOrigin,
   Stats,

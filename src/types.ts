@@ -123,12 +123,27 @@ export type ReportedCounter =
   | 'windowClosings'
   | 'droppedPackets'
 
-/** Counters since the member started. `dropped` counts malformed and foreign packets by cause. */
-export interface Stats {
+/** What holds a sender back: the network, a member that reads too slowly, or the sender's own `bytesPerSecondMax`. */
+export type SendLimit = 'network' | 'reader' | 'cap'
+
+/** How a member has sent in the last second. */
+export interface Sending {
+  /** The rate of `bytesOut`. */
+  bytesPerSecond: number
+  /** To the slowest receiver: of the data while the member sends in bulk, else of its heartbeats. Null: none is known. */
+  roundTripMs: number | null
+  /** What has held its messages back for most of that time; null: nothing has. */
+  limitedBy: SendLimit | null
+}
+
+/** Counters since the member started, and how it sends now. `dropped` counts malformed and foreign packets by cause. */
+export interface Stats extends Sending {
   datagramsIn: number
   datagramsOut: number
   packetsIn: number
   packetsOut: number
+  /** Bytes of the packets with messages or repairs, without UDP and IP headers. With `peers`, each copy counts. */
+  bytesOut: number
   messagesIn: number
   messagesOut: number
   nacksSent: number

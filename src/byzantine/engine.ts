@@ -3,8 +3,9 @@ import { BlockWatch } from '../engine/block-watch.js'
 import { LEAVE_MS_MAX } from '../engine/departure.js'
 import type { MemberEngine } from '../engine/member-engine.js'
 import type { Blocker } from '../engine/member-status.js'
+import { SendMeter } from '../engine/send-meter.js'
 import { TuttiError } from '../errors.js'
-import type { Endpoint } from '../types.js'
+import type { Endpoint, Sending } from '../types.js'
 import { countDrop, newCounters, noteSource } from '../view/counters.js'
 import type { EngineConfig } from '../view/environment.js'
 import { Outbox, type Progress, type SendBlockReason } from '../view/outbox.js'
@@ -74,6 +75,7 @@ export class ByzantineEngine implements MemberEngine {
   readonly #claimant: Claimant
   readonly #supplier: Supplier
   readonly #publisher: Publisher
+  readonly #meter: SendMeter
   readonly #blocks = new BlockWatch()
   /** By rank. */
   readonly #convictions = new Map<number, Accusation>()
@@ -104,6 +106,7 @@ export class ByzantineEngine implements MemberEngine {
     this.#nowMs = this.#statusDueMs = nowMs
     this.#groupTag = groupTagOf(group)
     this.#writer = new PacketWriter(this.outbox, config)
+    this.#meter = new SendMeter(config, this.counters, this.outbox.tally, nowMs)
     this.#peers = new Peers(roster, rank, signatures)
     this.#windowBytes = this.#window()
     this.#claimant = new Claimant(this.#session)
@@ -204,6 +207,11 @@ export class ByzantineEngine implements MemberEngine {
     if (nowMs >= this.#statusDueMs) this.#sendStatus(reachable)
     if (this.status.hasView) this.#report(reachable)
     this.#depart(reachable)
+    this.#meter.endTurn(null, this.#membership.roster.size, nowMs)
+  }
+
+  sending(nowMs: number): Sending {
+    return { ...this.#meter.read(nowMs), roundTripMs: null }
   }
 
   #read(bytes: Uint8Array, from: Endpoint): void {

@@ -1,12 +1,20 @@
 import type { CongestionControl } from './congestion-control.js'
 import type { Allowance } from './rate-limit.js'
 
+/** A stream sends in bulk while it requests at least two reports in this time. */
+const BULK_MS = 1_000
+
 /** Everything besides flow control that holds the packets of a stream back. */
 export class Throttle {
   /** Null: a receiver is of a release that does not report for it. */
   congestion: CongestionControl | null = null
   /** Null: the member has no `bytesPerSecondMax`. */
   readonly allowance: Allowance | null
+  /** A packet of this turn requests a report. */
+  #isRequesting = false
+  /** When the last two turns with a request ended. */
+  #requestedAtMs = Number.NEGATIVE_INFINITY
+  #requestedBeforeMs = Number.NEGATIVE_INFINITY
 
   constructor(allowance: Allowance | null) {
     this.allowance = allowance
@@ -19,6 +27,11 @@ export class Throttle {
   /** Every byte on the wire takes the place of one of a message. */
   get areBytesScarce(): boolean {
     return this.allowance !== null || this.isLinkLimited
+  }
+
+  /** The round trip of the stream's packets; 0: it sends too little to measure one. */
+  bulkRoundTripMs(nowMs: number): number {
+    return nowMs - this.#requestedBeforeMs < BULK_MS ? this.congestion!.window.roundTripMs : 0
   }
 
   /** Whether another packet may be opened. */
@@ -51,7 +64,9 @@ export class Throttle {
   /** A packet of so many bytes follows the last one. Returns whether it requests a report on its arrival. */
   sealing(bytes: number): boolean {
     this.allowance?.spend(bytes)
-    return this.congestion?.sealing(bytes) ?? false
+    const isRequest = this.congestion?.sealing(bytes) ?? false
+    this.#isRequesting ||= isRequest
+    return isRequest
   }
 
   /** A packet of any stream was resent. */
@@ -69,5 +84,9 @@ export class Throttle {
   endTurn(nowMs: number): void {
     this.allowance?.refill(nowMs)
     this.congestion?.sent(nowMs)
+    if (!this.#isRequesting) return
+    this.#isRequesting = false
+    this.#requestedBeforeMs = this.#requestedAtMs
+    this.#requestedAtMs = nowMs
   }
 }

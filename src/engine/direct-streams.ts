@@ -1,9 +1,10 @@
 import { Delivery } from '../delivery.js'
 import { Slab } from '../slab.js'
-import type { Endpoint, View } from '../types.js'
+import type { Endpoint, SendLimit, View } from '../types.js'
 import { DIRECT_WINDOW_BYTES, DirectStream, streamTag } from '../view/direct-stream.js'
 import type { Environment } from '../view/environment.js'
 import type { Progress } from '../view/outbox.js'
+import { sendLimitOf } from '../view/send-limit.js'
 import { tagOfClass } from '../wire/channel-tags.js'
 import type { ControlBody } from '../wire/control-codec.js'
 import { isSame } from '../wire/endpoints.js'
@@ -51,6 +52,15 @@ export class DirectStreams {
   get isHeld(): boolean {
     for (const { out } of this.#streams.values()) if (out.isHeld || !out.isDrained) return true
     return this.#isSelfAwaited
+  }
+
+  /** What holds direct messages back now, or null. */
+  get sendLimit(): SendLimit | null {
+    for (const { out } of this.#streams.values()) {
+      const limit = sendLimitOf(out)
+      if (limit !== null) return limit
+    }
+    return this.#isSelfAwaited ? 'reader' : null
   }
 
   /** Ends the streams to members that are gone. */

@@ -6,7 +6,7 @@ import { Exclusions } from '../membership/exclusions.js'
 import { Membership } from '../membership/membership.js'
 import { Tokens } from '../membership/tokens.js'
 import { Slab } from '../slab.js'
-import type { Endpoint, Sealing } from '../types.js'
+import type { Endpoint, Sealing, Sending } from '../types.js'
 import { type Counters, countDrop, newCounters, noteSource } from '../view/counters.js'
 import { type EngineConfig, environmentOf } from '../view/environment.js'
 import { Outbox, type Progress } from '../view/outbox.js'
@@ -23,6 +23,8 @@ import { DirectStreams } from './direct-streams.js'
 import { reasonOfExclusion } from './exclusion-reason.js'
 import { MemberStatus } from './member-status.js'
 import { Router } from './router.js'
+import { SendMeter } from './send-meter.js'
+import { SendWatch } from './send-watch.js'
 import { Surveys } from './surveys.js'
 import { type PastLife, Views } from './views.js'
 
@@ -52,6 +54,7 @@ export class Engine {
   readonly #direct: DirectStreams
   readonly #router: Router
   readonly #sender: ControlSender
+  readonly #sends: SendWatch
   readonly #blocks = new BlockWatch()
   readonly #departure = new Departure()
   #isClosed = false
@@ -128,6 +131,7 @@ export class Engine {
     )
     const [views, direct, membership] = [this.#views, this.#direct, this.#membership]
     this.status = new MemberStatus(membership, views)
+    this.#sends = new SendWatch(new SendMeter(config, counters, outbox.tally, nowMs), direct)
     this.surveys = new Surveys(this, this.#blocks, sender, random)
     this.#router = new Router(
       { groupTag, incarnation, counters, packetBytes, isOpen: () => !this.#isClosed },
@@ -282,6 +286,12 @@ export class Engine {
     }
     this.#current?.out.emitDrain()
     this.#watchBlocks(nowMs)
+    this.#sends.endTurn(this.#current, nowMs)
+  }
+
+  /** How this member has sent in the last second. */
+  sending(nowMs: number): Sending {
+    return this.#sends.read(nowMs)
   }
 
   /** The application has received the group's state, so this member may vote. */
@@ -365,6 +375,7 @@ export class Engine {
     if (error !== undefined && this.#current !== null) this.#views.abandon()
     else if (!error && this.#departure.isCurtailed) error = new TuttiError('ERR_TUTTI_LEAVE_TIMEOUT', CURTAILED)
     this.#direct.close()
+    this.#sends.endTurn(null, this.#nowMs)
     this.outbox.events.push({ type: 'closed', error })
   }
 }

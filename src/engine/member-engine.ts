@@ -2,7 +2,16 @@ import type { Peer } from '../wire/view-codec.js'
 import type { Engine } from './engine.js'
 import type { MemberStatus } from './member-status.js'
 
-type State = 'outbox' | 'counters' | 'view' | 'deadlineMs' | 'messageBytesMax' | 'isTurnDue' | 'isStranded' | 'isLogged'
+type State =
+  | 'sending'
+  | 'outbox'
+  | 'counters'
+  | 'view'
+  | 'deadlineMs'
+  | 'messageBytesMax'
+  | 'isTurnDue'
+  | 'isStranded'
+  | 'isLogged'
 type Inputs = 'receive' | 'submit' | 'progress' | 'consume' | 'moved' | 'overflowed' | 'leave' | 'endTurn'
 /** What only an engine with changing views has. */
 type ViewChanges = 'refused' | 'resumed' | 'probe' | 'reform' | 'stateReceived' | 'reviewVotes' | 'surveys' | 'pastLife'

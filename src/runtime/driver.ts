@@ -196,7 +196,9 @@ export class Driver {
   stats(): Omit<Stats, 'sealed'> {
     const { counters } = this.#engine
     const { dropped, droppedFrom } = counters
-    return { ...counters, dropped: { ...dropped }, droppedFrom: { ...droppedFrom }, path: this.#ports.network.path }
+    const { clock, network } = this.#ports
+    const sending = this.#engine.sending(clock.now())
+    return { ...counters, ...sending, dropped: { ...dropped }, droppedFrom: { ...droppedFrom }, path: network.path }
   }
 
   /** Returns this member's report, and requests those of the others. */

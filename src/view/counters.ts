@@ -1,7 +1,7 @@
-import type { Endpoint, Stats } from '../types.js'
+import type { Endpoint, Sending, Stats } from '../types.js'
 
 /** The counters of the engine. Only the ports know `path` and `sealed`. */
-export type Counters = Omit<Stats, 'path' | 'sealed'>
+export type Counters = Omit<Stats, 'path' | 'sealed' | keyof Sending>
 
 export function newCounters(): Counters {
   return {
@@ -9,6 +9,7 @@ export function newCounters(): Counters {
     datagramsOut: 0,
     packetsIn: 0,
     packetsOut: 0,
+    bytesOut: 0,
     messagesIn: 0,
     messagesOut: 0,
     nacksSent: 0,

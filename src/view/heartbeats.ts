@@ -57,6 +57,7 @@ export class Heartbeats {
     const roundTripMs = nowMs - (stamp ?? 0) - (held ?? 0)
     // NaN fails both comparisons. A longer time is that of a process that stalled, not of a network.
     if (!(roundTripMs >= 0 && roundTripMs <= STATUS_MS)) return
+    contacts.measured(rank, roundTripMs)
     // Timeouts are a multiple of the group's round trip, so the weight of one outlier is limited. A network that has become slower shows
     // that more than once.
     roundTrip.measured(Math.min(roundTripMs, OUTLIER * roundTrip.groupMs))

@@ -2,6 +2,7 @@ import type { DeliveredEvent, StateEvent } from '../delivery.js'
 import type { TuttiError } from '../errors.js'
 import type { Endpoint, ExclusionReason, FaultyEvent, Member, MemberReport } from '../types.js'
 import type { AgreedView } from '../wire/view-codec.js'
+import { DataTally } from './data-tally.js'
 
 /** A promise or a vote on the next view, which must be on disk before it counts. */
 export interface PendingVote {
@@ -92,6 +93,7 @@ export class Outbox {
   readonly events: EngineEvent[] = []
   /** Votes that must be on disk before they count, in the order in which they were cast. */
   pendingVotes: PendingVote[] = []
+  readonly tally = new DataTally()
   /** Some datagrams contain control frames. */
   #hasFrames = false
 
@@ -101,6 +103,7 @@ export class Outbox {
     this.offsets.push(offset)
     this.lengths.push(length)
     this.to.push(to)
+    this.tally.add(to === null, bytes, offset, length)
   }
 
   /** Sends a packet with a control frame. */

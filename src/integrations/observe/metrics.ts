@@ -1,5 +1,5 @@
 import { emitWarning } from 'node:process'
-import type { Group, Stats } from 'tutti'
+import type { Group, Sending, SendLimit, Stats } from 'tutti'
 
 /** A metric of some groups, with a value for each set of labels. */
 export interface Metric {
@@ -21,7 +21,7 @@ interface Value {
 
 /** The names of the counters, with their descriptions. `droppedPackets` is the sum of `dropped`. */
 const COUNTERS: Record<
-  Exclude<keyof Stats, 'dropped' | 'droppedPackets' | 'droppedFrom' | 'path' | 'sealed'>,
+  Exclude<keyof Stats, 'dropped' | 'droppedPackets' | 'droppedFrom' | 'path' | 'sealed' | keyof Sending>,
   [string, string]
 > = {
   messagesIn: ['messages_delivered', 'Messages that this member has delivered, its own included'],
@@ -30,6 +30,7 @@ const COUNTERS: Record<
   datagramsOut: ['datagrams_sent', 'Datagrams that this member has sent'],
   packetsIn: ['packets_received', 'Packets that arrived; a datagram can have several'],
   packetsOut: ['packets_sent', 'Packets that this member has sent'],
+  bytesOut: ['bytes_sent', 'Bytes of the packets with messages or repairs that this member has sent'],
   nacksSent: ['nacks_sent', 'Requests for lost packets'],
   nacksSuppressed: ['nacks_suppressed', 'Requests that were not sent, because another member had sent one'],
   repairsSent: ['repairs_sent', 'Packets that this member has sent again'],
@@ -70,6 +71,8 @@ const gauge = (
   read: group => [{ labels: { group: group.name }, value: Number(read(group)) }],
 })
 
+const SEND_LIMITS: readonly SendLimit[] = ['network', 'reader', 'cap']
+
 /** Reasons for which messages have waited for more than half a second. Filled by `watchBlocks`. */
 const blocks = new WeakMap<Group, Set<string>>()
 
@@ -88,6 +91,34 @@ export const METRICS: readonly Metric[] = [
   gauge('has_quorum', 'min', '1 if this member hears from a quorum of its view', ({ hasQuorum }) => hasQuorum),
   gauge('is_leader', 'sum', '1 at the leader', ({ leader, self }) => leader?.incarnation === self.incarnation),
   gauge('blocked', 'max', '1 if messages have waited for more than half a second', group => !!blocks.get(group)?.size),
+  gauge(
+    'send_bytes_per_second',
+    'sum',
+    'Bytes of messages and repairs in the last second',
+    group => group.stats().bytesPerSecond,
+  ),
+  {
+    name: 'tutti_round_trip_seconds',
+    help: 'Round trip to the slowest receiver',
+    type: 'gauge',
+    aggregator: 'max',
+    read: group => {
+      const { roundTripMs } = group.stats()
+      return roundTripMs === null
+        ? []
+        : [{ labels: { group: group.name }, value: Math.round(1_000 * roundTripMs) / 1e6 }]
+    },
+  },
+  {
+    name: 'tutti_send_limited',
+    help: '1 for what has held this sender back for most of the last second',
+    type: 'gauge',
+    aggregator: 'max',
+    read: group => {
+      const { limitedBy } = group.stats()
+      return SEND_LIMITS.map(by => ({ labels: { group: group.name, by }, value: Number(by === limitedBy) }))
+    },
+  },
   ...Object.entries(COUNTERS).map(
     ([counter, [name, help]]): Metric => ({
       name: `tutti_${name}_total`,

@@ -1,0 +1,45 @@
+import type { Sending } from '../types.js'
+import { sendLimitOf } from '../view/send-limit.js'
+import type { ViewStreams } from '../view/view-streams.js'
+import type { DirectStreams } from './direct-streams.js'
+import type { SendMeter } from './send-meter.js'
+
+/** Watches the stream to the group and the direct streams, for the rate, the round trip and the limit of the member. */
+export class SendWatch {
+  readonly #meter: SendMeter
+  readonly #direct: DirectStreams
+  #current: ViewStreams | null = null
+  /** That of the views before. It counts until the heartbeats of the current view have measured one. */
+  #formerRoundTripMs: number | null = null
+
+  constructor(meter: SendMeter, direct: DirectStreams) {
+    this.#meter = meter
+    this.#direct = direct
+  }
+
+  /** @param current  null: the member has no view */
+  endTurn(current: ViewStreams | null, nowMs: number): void {
+    if (current !== this.#current) {
+      this.#formerRoundTripMs = this.#heartbeatRoundTripMs
+      this.#current = current
+    }
+    const limit = current && (sendLimitOf(current.out) ?? this.#direct.sendLimit)
+    this.#meter.endTurn(limit, current?.view.members.length ?? 1, nowMs)
+  }
+
+  read(nowMs: number): Sending {
+    const streams = this.#current === null ? [] : [this.#current, ...this.#direct.all]
+    const bulkMs = Math.max(0, ...streams.map(({ out }) => out.throttle.bulkRoundTripMs(nowMs)))
+    const roundTripMs = bulkMs > 0 ? bulkMs : this.#heartbeatRoundTripMs
+    // In microseconds: further digits are noise.
+    return { ...this.#meter.read(nowMs), roundTripMs: roundTripMs && Math.round(1_000 * roundTripMs) / 1_000 }
+  }
+
+  get #heartbeatRoundTripMs(): number | null {
+    if (this.#current === null || this.#current.view.members.length === 1) return null
+    const { rank, topology, contacts, recovery } = this.#current
+    // A follower sends no heartbeats, and knows only the estimate of the core.
+    if (rank >= topology.coreSize) return recovery.roundTrip.groupMs
+    return contacts.roundTripMs ?? this.#formerRoundTripMs
+  }
+}
