@@ -1,5 +1,6 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import type { JoinOptions, ObserverOptions, Plaintext } from 'tutti'
+import { bytesPerSecond } from './rates.js'
 import { readSecrets } from './secrets.js'
 
 /** The command-line options for finding a group. */
@@ -17,17 +18,20 @@ export interface MemberFlags extends NetworkFlags {
   readonly name?: string
   readonly quorumMin?: number
   readonly votersMax?: number
+  readonly bytesPerSecondMax?: number
 }
 
 export function addMemberOptions(command: Command): Command {
   const name = "this member's name, unique in the group (default: host name and a random number)"
   const quorumMin = "fewest voters that may have a leader, grant locks and confirm writes (default: the group's value)"
   const votersMax = "for large groups: most members that vote (default: the group's value)"
+  const rate = 'most that this member sends, such as 5MB or 40Mbit (default: no cap)'
   return addNetworkOptions(
     command
       .option('--name <name>', name)
       .option('--quorum-min <voters>', quorumMin, wholeNumber)
-      .option('--voters-max <voters>', votersMax, wholeNumber),
+      .option('--voters-max <voters>', votersMax, wholeNumber)
+      .option('--bytes-per-second-max <rate>', rate, bytesPerSecond),
   )
 }
 
@@ -47,7 +51,8 @@ export function addNetworkOptions(command: Command): Command {
 
 /** Converts the options for `join`, which checks their values. */
 export function joinOptionsOf(flags: MemberFlags): JoinOptions {
-  return { name: flags.name, quorumMin: flags.quorumMin, votersMax: flags.votersMax, ...networkOptionsOf(flags) }
+  const { name, quorumMin, votersMax, bytesPerSecondMax } = flags
+  return { name, quorumMin, votersMax, bytesPerSecondMax, ...networkOptionsOf(flags) }
 }
 
 /** Converts the options for `openObserver`. */

@@ -10,6 +10,8 @@ export class Throttle {
   congestion: CongestionControl | null = null
   /** Null: the member has no `bytesPerSecondMax`. */
   readonly allowance: Allowance | null
+  /** The view is closing. All members wait for the last repairs, so `bytesPerSecondMax` does not apply to them. */
+  isClosing = false
   /** A packet of this turn requests a report. */
   #isRequesting = false
   /** When the last two turns with a request ended. */
@@ -36,27 +38,29 @@ export class Throttle {
 
   /** Whether another packet may be opened. */
   admitsPacket(): boolean {
-    return this.allowance?.admitsPacket !== false && this.congestion?.admitsPacket() !== false
+    return this.#askAllowance() && this.congestion?.admitsPacket() !== false
   }
 
   /** Whether to wake a writer that waits. */
   get isOpen(): boolean {
-    return this.allowance?.admitsPacket !== false && this.congestion?.isOpen !== false
+    return this.#askAllowance() && this.congestion?.isOpen !== false
   }
 
   /** When time alone lets a writer that waits continue; infinite: it does not wait for time. */
   get packetAtMs(): number {
     const { allowance, congestion } = this
     if (allowance?.admitsPacket === false) return allowance.deadlineMs
-    return congestion?.packetAtMs ?? Number.POSITIVE_INFINITY
+    // The refund of another stream may have admitted this one after its part of the turn.
+    const grantAtMs = allowance?.deadlineMs ?? Number.POSITIVE_INFINITY
+    return Math.min(grantAtMs, congestion?.packetAtMs ?? Number.POSITIVE_INFINITY)
   }
 
   /** When the next repair may leave. */
   repairAtMs(nowMs: number): number {
     const { allowance, congestion } = this
-    if (allowance?.admitsRepair === false) {
-      allowance.refill(nowMs)
-      if (!allowance.admitsRepair) return allowance.deadlineMs
+    if (allowance?.admitsRepair === false && !this.isClosing) {
+      allowance.reserve()
+      return allowance.deadlineMs
     }
     return congestion?.admitsRepair === false ? congestion.repairAtMs : nowMs
   }
@@ -71,7 +75,7 @@ export class Throttle {
 
   /** A packet of any stream was resent. */
   repaired(bytes: number): void {
-    this.allowance?.spend(bytes)
+    if (!this.isClosing) this.allowance?.spend(bytes)
     this.congestion?.repaired(bytes)
   }
 
@@ -82,11 +86,18 @@ export class Throttle {
 
   /** The packets of the turn have left. */
   endTurn(nowMs: number): void {
-    this.allowance?.refill(nowMs)
     this.congestion?.sent(nowMs)
     if (!this.#isRequesting) return
     this.#isRequesting = false
     this.#requestedBeforeMs = this.#requestedAtMs
     this.#requestedAtMs = nowMs
+  }
+
+  /** Whether `bytesPerSecondMax` admits a packet. If not, the stream waits for its turn. */
+  #askAllowance(): boolean {
+    const { allowance } = this
+    if (allowance === null || allowance.admitsPacket) return true
+    allowance.reserve()
+    return false
   }
 }

@@ -85,10 +85,11 @@ export class DirectStreams {
   }
 
   #part(incarnation: string): void {
-    const stable = this.#streams.get(incarnation)!.out.received.min
+    const { received, throttle } = this.#streams.get(incarnation)!.out
+    throttle.allowance?.release()
     this.#streams.delete(incarnation)
     this.#byTag.clear()
-    this.#options.outbox.events.push({ type: 'parted', incarnation, stable })
+    this.#options.outbox.events.push({ type: 'parted', incarnation, stable: received.min })
   }
 
   /** The stream to the member with that incarnation, if it is in the view. */

@@ -277,6 +277,7 @@ export class Engine {
     const current = this.#current
     if (current !== null) {
       current.out.isPaused = !this.#membership.hasQuorum
+      current.out.throttle.isClosing = current.isWedged
       current.isTotalHeld = this.#membership.watch?.isWaking ?? false
       current.endTurn(nowMs)
     }

@@ -68,6 +68,7 @@ export class Views {
     const last = before ?? this.#last
     const control = (to: Endpoint | null, { view: { tag }, rank }: ViewStreams, body: ControlBody) =>
       this.#sender.send(to, tag, rank, body)
+    last?.out.throttle.allowance?.release()
     // A window that has measured nothing holds no knowledge, and is sized anew for the next view.
     const window = last?.out.throttle.congestion?.window
     const environment = { ...this.#environment, control, congestionWindow: window?.roundTripMs ? window : undefined }
@@ -103,8 +104,13 @@ export class Views {
     const { events } = this.#environment.outbox
     this.#pending = null
     if (pending === null) return
-    if (pending.data.length > view.messageBytesMax) events.push({ type: 'unfit', bytes: pending.data.length })
-    else if (out.submit(pending.data, pending.class) === TAKEN) {
+    if (pending.data.length > view.messageBytesMax) {
+      events.push({ type: 'unfit', bytes: pending.data.length })
+      return
+    }
+    // The message was accepted before, so nobody would submit it again if the stream refused it.
+    out.throttle.allowance?.admitFirst()
+    if (out.submit(pending.data, pending.class) === TAKEN) {
       events.push({ type: 'sealed', progress: streams.progress, to: null })
     }
   }

@@ -101,6 +101,11 @@ export interface JoinOptions {
    * the interface's MTU is smaller. The group uses the smallest value of its members.
    */
   packetBytes?: number | undefined
+  /**
+   * The most that this member sends of messages and repairs, to the group and to single members together: 10,000 or more. With `peers`, each
+   * copy counts. Default: Infinity, so only the network and the readers limit it.
+   */
+  bytesPerSecondMax?: number | undefined
   /** Adds a checksum to the body of every packet, for networks that corrupt data in spite of UDP's checksum. If one member sets it, all use it. */
   payloadChecksum?: boolean | undefined
   /** false: sends one packet with each system call, even if the system supports trains. Default true. */

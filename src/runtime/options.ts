@@ -49,6 +49,8 @@ export interface CheckedOptions {
   /** The group-wide options that the application has set. */
   readonly explicit: readonly GroupWideOption[]
   readonly packetBytes: number
+  /** Undefined: there is no cap. */
+  readonly bytesPerSecondMax: number | undefined
   readonly payloadChecksum: boolean
   readonly trains: boolean
   readonly faults: string | undefined
@@ -68,6 +70,8 @@ export interface CheckedOptions {
 
 const DEFAULT_PORT = 7475
 const MIB = 1_048_576
+/** Below this, a single packet takes a noticeable time, and the member's services wait behind it. */
+const BYTES_PER_SECOND_MIN = 10_000
 const KNOWN = new Set([
   ...['name', 'interface', 'address', 'port', 'ttl', 'peers', 'order', 'safe', 'expect', 'partition', 'packetBytes'],
   ...[
@@ -86,7 +90,7 @@ const KNOWN = new Set([
     'secret',
     'plaintext',
   ],
-  ...['payloadChecksum', 'trains', 'faults', 'seed', 'limits', 'logger', 'signal'],
+  ...['bytesPerSecondMax', 'payloadChecksum', 'trains', 'faults', 'seed', 'limits', 'logger', 'signal'],
 ])
 const KNOWN_LIMITS = new Set(['messageBytesMax', 'windowBytesMax', 'waitingSendsMax', 'heldBytesMax'])
 
@@ -139,6 +143,7 @@ export function checkOptions(
     },
     explicit: explicitOf(options),
     packetBytes: whole('packetBytes', options.packetBytes ?? 1_400, PACKET_BYTES_MIN, TRAIN_BYTES_MAX),
+    bytesPerSecondMax: capOf(options.bytesPerSecondMax),
     // The port injects corruption after the system has checked UDP's checksum, so only the packet's own one can detect it.
     payloadChecksum: checkFlag('payloadChecksum', options.payloadChecksum ?? /\bcorrupt=/.test(options.faults ?? '')),
     trains: checkFlag('trains', options.trains ?? true),
@@ -170,7 +175,7 @@ export function engineConfigOf(
   { network, random, clock, log }: Ports,
   memory?: Memory,
 ): EngineConfig {
-  const { group, name, payloadChecksum, messageBytesMax, windowBytesMax } = options
+  const { group, name, payloadChecksum, messageBytesMax, windowBytesMax, bytesPerSecondMax } = options
   const { endpoint, receiveBufferBytes } = network
   const overheadBytes = options.keyring ? SEAL_BYTES : 0
   return {
@@ -183,6 +188,7 @@ export function engineConfigOf(
     checkBodies: payloadChecksum,
     messageBytesMax,
     windowBytesMax,
+    bytesPerSecondMax,
     rules: { ...options.rules, logged: log !== undefined },
     profile: { features: FEATURES, role: roleOf(options), quorumMin: options.quorumMin, votersMax: options.votersMax },
     expect: options.expect,
@@ -238,6 +244,14 @@ function explicitOf({ failureTimeoutMs, partition, slowMember, limits }: JoinOpt
 function roleOf({ witness, voter }: CheckedOptions): Role | undefined {
   if (witness) return 'witness'
   return voter ? undefined : 'non-voter'
+}
+
+function capOf(rate: unknown): number | undefined {
+  if (rate === undefined || rate === Number.POSITIVE_INFINITY) return undefined
+  if (typeof rate === 'number' && rate >= BYTES_PER_SECOND_MIN) return rate
+  throw wrong(
+    `bytesPerSecondMax must be a number of at least ${BYTES_PER_SECOND_MIN}, or Infinity for no cap, not ${show(rate)}`,
+  )
 }
 
 function slowMsOf(slowMember: unknown): number {

@@ -75,7 +75,7 @@ export function environmentOf(config: EngineConfig, counters: Counters, outbox: 
   return {
     groupTag: hash32(new TextEncoder().encode(group)),
     windowBytesMax,
-    rateLimit: bytesPerSecondMax === undefined ? null : new RateLimit(bytesPerSecondMax),
+    rateLimit: bytesPerSecondMax === undefined ? null : new RateLimit(bytesPerSecondMax, config.overheadBytes),
     bulkStreams: new BulkStreams(),
     hasPeers,
     counters,
