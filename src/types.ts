@@ -111,6 +111,8 @@ export interface MemberReport {
   } | null
   /** Why the member has not been able to send for half a second, or has no view (docs/reference/events.md), and the names of the members for which it waits. */
   readonly waiting: { readonly reason: string; readonly members: readonly string[] } | null
+  /** Null: its release does not report that. */
+  readonly sending: Readonly<Sending> | null
   readonly counters: Pick<Stats, ReportedCounter>
 }
 
@@ -172,7 +174,7 @@ export interface Stats extends Sending {
   merges: number
   /** Number of 'blocked' events. */
   blocks: number
-  /** How often this member's flow-control window closed. */
+  /** How often this member's messages began to wait: for a reader, the network or its cap. */
   windowClosings: number
   sequenceWraps: number
   /** Causal packets that waited for one that they depend on. */

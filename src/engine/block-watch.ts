@@ -1,4 +1,5 @@
 import type { EngineEvent, SendBlockReason } from '../view/outbox.js'
+import { holdOf } from '../view/send-limit.js'
 import type { SendStream } from '../view/send-stream.js'
 
 /** How long messages must wait before the application gets a 'blocked' event. */
@@ -53,5 +54,7 @@ export class BlockWatch {
 export function reasonOf(hasQuorum: boolean, out: SendStream | undefined): SendBlockReason | null {
   if (!hasQuorum) return 'no-quorum'
   if (out === undefined || !out.isHeld) return null
-  return out.isWedged ? 'view-change' : 'window'
+  if (out.isWedged) return 'view-change'
+  // The cap is the member's own choice, and lets messages through in time.
+  return holdOf(out) === 'cap' ? null : 'window'
 }

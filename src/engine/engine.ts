@@ -10,6 +10,7 @@ import type { Endpoint, Sealing, Sending } from '../types.js'
 import { type Counters, countDrop, newCounters, noteSource } from '../view/counters.js'
 import { type EngineConfig, environmentOf } from '../view/environment.js'
 import { Outbox, type Progress } from '../view/outbox.js'
+import { type Hold, holdOf } from '../view/send-limit.js'
 import { REFUSED, TAKEN } from '../view/send-stream.js'
 import type { ViewStreams } from '../view/view-streams.js'
 import type { ControlBody } from '../wire/control-codec.js'
@@ -256,6 +257,12 @@ export class Engine {
   /** The position of the stream to the group (`to` null) or to a member; undefined if there is none. */
   progress(to: string | null): Progress | undefined {
     return to === null ? this.#current?.progress : this.#direct.progress(to)
+  }
+
+  /** Why messages to the member with that incarnation wait for the window. */
+  holdOf(to: string): Hold {
+    const stream = to === this.self.incarnation ? undefined : this.#direct.to(to)
+    return stream === undefined ? 'window' : holdOf(stream.out)
   }
 
   /** @param doSendsWait  whether refused messages still wait  @param isGiving  whether joiners still receive the state from this member */

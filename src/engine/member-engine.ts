@@ -14,7 +14,16 @@ type State =
   | 'isLogged'
 type Inputs = 'receive' | 'submit' | 'progress' | 'consume' | 'moved' | 'overflowed' | 'leave' | 'endTurn'
 /** What only an engine with changing views has. */
-type ViewChanges = 'refused' | 'resumed' | 'probe' | 'reform' | 'stateReceived' | 'reviewVotes' | 'surveys' | 'pastLife'
+type ViewChanges =
+  | 'refused'
+  | 'resumed'
+  | 'probe'
+  | 'reform'
+  | 'stateReceived'
+  | 'reviewVotes'
+  | 'surveys'
+  | 'pastLife'
+  | 'holdOf'
 
 /** What the runtime drives: the crash-tolerant `Engine`, which documents each part, or the Byzantine one. */
 export interface MemberEngine extends Pick<Engine, State | Inputs>, Partial<Pick<Engine, ViewChanges>> {

@@ -2,13 +2,14 @@ import type { JoinBlockerReason } from '../membership/join-blockers.js'
 import type { Membership } from '../membership/membership.js'
 import type { Member } from '../types.js'
 import type { EngineEvent, SendBlockReason } from '../view/outbox.js'
+import { type Hold, holdOf } from '../view/send-limit.js'
 import type { AgreedView } from '../wire/view-codec.js'
 import { reasonOf } from './block-watch.js'
 import type { Views } from './views.js'
 
 /** Why a member has no view, or cannot send or leave now. */
 export interface Blocker {
-  readonly reason: SendBlockReason | JoinBlockerReason
+  readonly reason: SendBlockReason | Hold | JoinBlockerReason
   /** Names of the members for which this one waits. */
   readonly members: readonly string[]
   /** Replaces the usual remedy for the reason. */
@@ -48,7 +49,13 @@ export class MemberStatus {
     const { current } = this.#views
     if (current === null) return this.#membership.joinBlocker(nowMs)
     const reason = reasonOf(this.#membership.hasQuorum, current.out)
-    return reason === null ? null : { reason, members: this.waitingFor(reason, nowMs) }
+    return reason && this.blockerFor(reason, nowMs)
+  }
+
+  /** Tells a window that readers keep closed from one that the network does. */
+  blockerFor(reason: SendBlockReason, nowMs: number): Blocker {
+    const out = reason === 'window' ? this.#views.current?.out : undefined
+    return { reason: out === undefined ? reason : holdOf(out), members: this.waitingFor(reason, nowMs) }
   }
 
   /** Names of the members for which this one waits. */

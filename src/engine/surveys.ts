@@ -1,4 +1,4 @@
-import type { Endpoint, MemberReport, Sealing, View } from '../types.js'
+import type { Endpoint, MemberReport, Sealing, Sending, View } from '../types.js'
 import type { Counters } from '../view/counters.js'
 import type { Outbox } from '../view/outbox.js'
 import type { tutti } from '../wire/generated/control.js'
@@ -17,6 +17,7 @@ interface SurveyedEngine {
   readonly counters: Counters
   readonly outbox: Outbox
   readonly sealing: Sealing | undefined
+  sending(nowMs: number): Sending
 }
 
 /** Shortest time between two answers to one endpoint. */
@@ -73,6 +74,7 @@ export class Surveys {
       atMs: nowMs,
       place,
       waiting,
+      sending: this.#engine.sending(nowMs),
       counters: reportedCounters(counters),
     }
   }
@@ -92,7 +94,7 @@ export class Surveys {
     const { status } = this.#engine
     if (!status.hasView) return status.blocker(nowMs)
     const { reported } = this.#blocks
-    return reported && { reason: reported, members: status.waitingFor(reported, nowMs) }
+    return reported && status.blockerFor(reported, nowMs)
   }
 
   #isDue({ address, port }: Endpoint, nowMs: number): boolean {

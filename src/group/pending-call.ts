@@ -91,20 +91,28 @@ function blocked(
 }
 
 /** A message to one member waits for its window. */
-function heldTell({ view }: MemberContext, sends: SendManager): Pending | null {
+function heldTell({ view, engine, options }: MemberContext, sends: SendManager): Pending | null {
   for (const { name, incarnation } of view?.members ?? []) {
     const subject = sends.heldFor(incarnation)
     if (subject === undefined) continue
-    const remedy = `${name} has not read the messages to it: add a listener for 'told' there`
-    return { call: 'send', reason: 'window', members: [name], remedy, subject }
+    const reason = engine.holdOf?.(incarnation) ?? 'window'
+    const members = reason === 'cap' ? [] : [name]
+    const remedy =
+      reason === 'window'
+        ? `${name} has not read the messages to it: add a listener for 'told' there`
+        : remedyFor(reason, members, options.port, options.expect)
+    return { call: 'send', reason, members, remedy, subject }
   }
   return null
 }
 
 /** The call only needs answers of other members. */
-function unanswered(call: Waiting['call'], { driver }: MemberContext, sends: SendManager): Pending | null {
+function unanswered(call: Waiting['call'], { driver, options }: MemberContext, sends: SendManager): Pending | null {
   const subject = call === 'send' ? sends.unsafe : undefined
   if (call === 'send' && subject === undefined) return null
+  if (call === 'leave' && driver.stats().limitedBy === 'cap') {
+    return { call, reason: 'cap', members: [], remedy: remedyFor('cap', [], options.port, options.expect) }
+  }
   const members = driver.unanswered
   const remedy = `no answer of ${members.join(', ')} has arrived: check the process and the network there, or lower \`failureTimeoutMs\``
   return { call, reason: 'unanswered', members, remedy, subject }
@@ -130,6 +138,10 @@ function remedyFor(
       return `the group has lost its quorum without ${names}: start them again, or call reform() at a member that is still running`
     case 'window':
       return `${names} ${members.length === 1 ? 'has' : 'have'} not read the messages of the group: add a listener there, or join there with receive: false`
+    case 'network':
+      return `packets reach ${members.join(', ') || 'the others'} too slowly or not at all: check the network and the process there`
+    case 'cap':
+      return 'this member sends as much as its `bytesPerSecondMax` allows: send less, or raise it'
     case 'log':
       return `the disk with the message log of ${names} is full: free space there`
     case 'view-change':

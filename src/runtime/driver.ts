@@ -82,7 +82,7 @@ export class Driver {
   get blocker(): Blocker | null {
     const { status, self } = this.#engine
     const blocker = status.blocker(this.#ports.clock.now())
-    if (blocker?.reason !== 'window') return blocker
+    if (blocker?.reason !== 'window' && blocker?.reason !== 'network') return blocker
     if (!this.#isBlocked) return null
     return this.#journal?.isFull ? { reason: 'log', members: [self.name] } : blocker
   }

@@ -2,14 +2,22 @@ import type { SendLimit } from '../types.js'
 import { distance } from '../wire/seqno.js'
 import type { SendStream } from './send-stream.js'
 
+/** Why a stream takes no messages: `window` if some member has not read the earlier ones. */
+export type Hold = 'window' | 'network' | 'cap'
+
+/** For a stream whose messages wait. */
+export function holdOf(out: SendStream): Hold {
+  if (out.isFlowHeld) return isMostlyUnread(out) ? 'window' : 'network'
+  return out.throttle.allowance?.admitsPacket === false ? 'cap' : 'network'
+}
+
 /** What holds the messages of a stream back now. Null: nothing does, or a view change or a missing quorum does. */
 export function sendLimitOf(out: SendStream): SendLimit | null {
   if (!out.isHeld || out.isWedged || out.isPaused) return null
-  if (out.isFlowHeld) return isMostlyUnread(out) ? 'reader' : 'network'
-  const { allowance, congestion } = out.throttle
-  if (allowance?.admitsPacket === false) return 'cap'
-  if (congestion === null) return null
-  return congestion.isAtMax ? 'reader' : 'network'
+  const hold = holdOf(out)
+  if (hold !== 'network') return hold === 'cap' ? 'cap' : 'reader'
+  // No link is full, so the packets wait in the receive buffers for the processes.
+  return !out.isFlowHeld && out.throttle.congestion?.isAtMax ? 'reader' : 'network'
 }
 
 /** Whether most packets in the flow-control window have arrived everywhere. The rest is on its way, or behind a gap. */

@@ -1,4 +1,4 @@
-import type { Endpoint, MemberReport, ReportedCounter } from '../types.js'
+import type { Endpoint, MemberReport, ReportedCounter, SendLimit } from '../types.js'
 import { fromHex, toHex } from './bytes.js'
 import type { ControlBody } from './control-codec.js'
 import { tutti } from './generated/control.js'
@@ -14,6 +14,7 @@ const COUNTERS: readonly ReportedCounter[] = [
   ...(['messagesIn', 'messagesOut', 'nacksSent', 'nacksSuppressed', 'repairsSent', 'windowClosings'] as const),
   'droppedPackets',
 ]
+const SEND_LIMITS: readonly SendLimit[] = ['network', 'reader', 'cap']
 /** Header, nonce, and the tags and lengths of the message and its padding. */
 const REQUEST_BYTES = HEADER_BYTES + 15
 /** Tag and length of the message. */
@@ -54,7 +55,7 @@ export function reportedCounters(counters: { readonly [name in ReportedCounter]?
 
 /** @param bytesMax  size of the longest packet. The report has as many names as fit into it */
 export function encodeReport(report: MemberReport, nonce: number, bytesMax: number): ControlBody {
-  const { name, incarnation, version, voter, atMs, place, waiting, counters } = report
+  const { name, incarnation, version, voter, atMs, place, waiting, sending, counters } = report
   const surveyed: tutti.Surveyed.$Properties = {
     nonce,
     now: atMs,
@@ -62,6 +63,7 @@ export function encodeReport(report: MemberReport, nonce: number, bytesMax: numb
     incarnation: fromHex(incarnation),
     version,
     voter,
+    ...sending,
     ...counters,
   }
   if (report.sealed) surveyed.sealed = true
@@ -87,8 +89,8 @@ function decodeReport(surveyed: tutti.Surveyed.$Properties, endpoint: Endpoint):
   const { name, incarnation, now, reason, waiting, plaintext } = surveyed
   if (!name || utf8.encode(name).length > NAME_BYTES_MAX || incarnation?.length !== 8) return undefined
   const counters = reportedCounters(surveyed)
-  if (![now ?? 0, ...Object.values(counters)].every(number => number >= 0 && number <= Number.MAX_SAFE_INTEGER))
-    return undefined
+  const numbers = [now ?? 0, surveyed.bytesPerSecond ?? 0, surveyed.roundTripMs ?? 0, ...Object.values(counters)]
+  if (!numbers.every(number => number >= 0 && number <= Number.MAX_SAFE_INTEGER)) return undefined
   const place = surveyed.lineage?.length ? placeOf(surveyed) : null
   if (place === undefined) return undefined
   return {
@@ -102,8 +104,15 @@ function decodeReport(surveyed: tutti.Surveyed.$Properties, endpoint: Endpoint):
     atMs: now ?? 0,
     place,
     waiting: reason ? { reason, members: waiting ?? [] } : null,
+    sending: sendingOf(surveyed),
     counters,
   }
+}
+
+function sendingOf({ bytesPerSecond, roundTripMs, limitedBy }: tutti.Surveyed.$Properties): MemberReport['sending'] {
+  if (bytesPerSecond == null) return null
+  const known = SEND_LIMITS.find(limit => limit === limitedBy)
+  return { bytesPerSecond, roundTripMs: roundTripMs ?? null, limitedBy: known ?? null }
 }
 
 function placeOf({ lineage, view, size, rank, members, leader }: tutti.Surveyed.$Properties) {

@@ -69,7 +69,7 @@ function showLive(observer: Observer): void {
   const block = new LiveBlock(process.stdout)
   block.draw([`looking for ${printable(observer.name)} ...`])
   watch(observer, overview => {
-    const lines = linesOf(overview)
+    const lines = linesOf(overview, process.stdout.columns)
     // The block must fit into the terminal to be drawn again in place.
     const room = process.stdout.rows - 2
     const rest = lines.length - room

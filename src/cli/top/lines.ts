@@ -1,24 +1,47 @@
-import type { MemberReport, ReportedCounter } from 'tutti'
+import type { MemberReport, ReportedCounter, Sending } from 'tutti'
 import type { MemberOverview, Overview, Wait } from 'tutti/observe'
-import { columns, shortened, thousands, wrapped } from '../columns.js'
+import { columns, LINE_CHARS_MAX, shortened, thousands, wrapped } from '../columns.js'
+import { rateText } from '../rates.js'
 import { printable, styler } from '../terminal.js'
 
-/** The columns of rates, with their headings. */
-const RATES: readonly (readonly [ReportedCounter, string])[] = [
-  ['messagesOut', 'sent'],
-  ['messagesIn', 'delivered'],
-  ['nacksSent', 'NACKs'],
-  ['nacksSuppressed', 'suppr.'],
-  ['windowClosings', 'closings'],
+interface Column {
+  readonly heading: string
+  readonly cell: (member: MemberOverview) => string
+}
+
+const rateColumn = (heading: string, counter: ReportedCounter): Column => ({
+  heading,
+  cell: ({ rates }) => figure(rates?.[counter]),
+})
+
+/** A release that does not report how it sends gets a question mark. */
+const sendingColumn = (heading: string, text: (sending: Sending) => string): Column => ({
+  heading,
+  cell: ({ report }) => (report === undefined ? '-' : report.sending === null ? '?' : text(report.sending)),
+})
+
+const RATES: readonly Column[] = [
+  rateColumn('sent', 'messagesOut'),
+  rateColumn('delivered', 'messagesIn'),
+  rateColumn('NACKs', 'nacksSent'),
+  rateColumn('suppr.', 'nacksSuppressed'),
+  rateColumn('closings', 'windowClosings'),
 ]
+const SENDING: readonly Column[] = [
+  sendingColumn('send rate', ({ bytesPerSecond }) => rateText(bytesPerSecond)),
+  sendingColumn('round trip', ({ roundTripMs }) => (roundTripMs === null ? '-' : durationText(roundTripMs))),
+  sendingColumn('limited by', ({ limitedBy }) => limitedBy ?? '-'),
+]
+/** A terminal of this width has room for both in one table. */
+const WIDE_CHARS = 116
 /** The rest of the line is for the rates. */
 const NAME_CHARS_MAX = 34
 const VERSION_CHARS_MAX = 16
 
 const list = (names: readonly string[]): string => names.map(printable).join(', ')
 
-/** An overview as lines for a terminal. */
-export function linesOf({ group, views, outside, waits }: Overview): string[] {
+/** An overview as lines for a terminal of that width. */
+export function linesOf({ group, views, outside, waits }: Overview, lineChars = LINE_CHARS_MAX): string[] {
   if (views.length + outside.length === 0) {
     return wrapped(`No member of ${printable(group)} answers. \`tutti probe\` tests the network.`)
   }
@@ -28,7 +51,7 @@ export function linesOf({ group, views, outside, waits }: Overview): string[] {
   return [
     heading,
     ...waits.flatMap(noticeOf),
-    ...tables.flatMap(members => ['', ...tableOf(members), '', ...identitiesOf(members)]),
+    ...tables.flatMap(members => [...ratesOf(members, lineChars), '', ...identitiesOf(members)]),
   ]
 }
 
@@ -50,10 +73,19 @@ function noticeOf({ members, waiting, problem, remedy }: Wait): string[] {
   return ['', ...[first, ...more].map(line => style('red', line)), ...wrapped(consequence + remedy)]
 }
 
-function tableOf(members: readonly MemberOverview[]): string[] {
+function ratesOf(members: readonly MemberOverview[], lineChars: number): string[] {
+  const parts = lineChars >= WIDE_CHARS ? [[...RATES, ...SENDING]] : [RATES, SENDING]
+  return parts.flatMap(part => ['', ...tableOf(members, part, lineChars)])
+}
+
+function tableOf(members: readonly MemberOverview[], shown: readonly Column[], lineChars: number): string[] {
   const style = styler(process.stdout)
-  const rows = members.map(member => [titleOf(member), ...RATES.map(([counter]) => figure(member.rates?.[counter]))])
-  const [head, ...lines] = columns([['  member by rank', ...RATES.map(([, label]) => label)], ...rows])
+  const headings = shown.map(({ heading }) => heading)
+  const cells = members.map(member => shown.map(({ cell }) => cell(member)))
+  const [{ length: takenChars }] = columns([headings, ...cells].map(row => ['  ', ...row]))
+  const nameChars = Math.min(NAME_CHARS_MAX, lineChars - takenChars)
+  const rows = members.map((member, i) => [titleOf(member, nameChars), ...cells[i]])
+  const [head, ...lines] = columns([['  member by rank', ...headings], ...rows])
   return [
     style('dim', head),
     ...lines.map((line, i) => (members[i].waitedForBy.length > 0 ? style('red', line) : line)),
@@ -75,12 +107,14 @@ function identitiesOf(members: readonly MemberOverview[]): string[] {
 }
 
 /** The name of a member, marked if others wait for it, and its part in the group. */
-function titleOf({ name, rank, isLeader, waitedForBy, report }: MemberOverview): string {
+function titleOf({ name, rank, isLeader, waitedForBy, report }: MemberOverview, charsMax: number): string {
   const notes = [isLeader && 'leader', rank === 0 && 'sequencer', !report && 'no answer'].filter(Boolean)
   const text = notes.length > 0 ? ` (${notes.join(', ')})` : ''
   const mark = waitedForBy.length > 0 ? '! ' : '  '
-  return mark + shortened(printable(name), NAME_CHARS_MAX - text.length) + text
+  return mark + shortened(printable(name), Math.max(1, charsMax - text.length)) + text
 }
+
+const durationText = (ms: number): string => `${ms < 100 ? ms.toFixed(ms < 10 ? 2 : 1) : thousands(ms)} ms`
 
 const figure = (rate: number | undefined): string =>
   rate === undefined ? '-' : rate > 0 && rate < 10 ? rate.toFixed(1) : thousands(rate)

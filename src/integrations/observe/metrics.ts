@@ -41,7 +41,7 @@ const COUNTERS: Record<
     'Losses at the end of a burst that were found by a tail probe or a status message',
   ],
   fragmentsRepaired: ['messages_repaired', 'Messages of several packets, of which some had to be sent again'],
-  windowClosings: ['window_closings', 'How often the flow-control window of this member closed'],
+  windowClosings: ['window_closings', 'How often messages began to wait for a reader, the network or the cap'],
   blocks: ['blocks', "Number of 'blocked' events"],
   views: ['views', 'Views that this member has installed'],
   exclusions: ['exclusions', 'How often the group has excluded this member'],

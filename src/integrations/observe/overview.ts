@@ -137,6 +137,11 @@ const REASONS: Readonly<Record<string, readonly [one: string, several: string, r
     'have not read the messages of the group',
     'Look there for a listener that is slow or waits for something.',
   ],
+  network: [
+    'receives packets too slowly or not at all',
+    'receive packets too slowly or not at all',
+    'Check the network and the process there.',
+  ],
   'view-change': [
     'has not agreed to the next view',
     'have not agreed to the next view',

@@ -19,7 +19,7 @@ export const HTML: string = `<!doctype html>
   }
   * { box-sizing: border-box; margin: 0; }
   body {
-    max-width: 60rem; margin: auto; padding: 2.5rem 1.5rem;
+    max-width: 76rem; margin: auto; padding: 2.5rem 1.5rem;
     background: var(--ground); color: var(--ink);
     font: 1rem/1.5 var(--font); font-variant-numeric: tabular-nums;
   }
@@ -40,8 +40,8 @@ export const HTML: string = `<!doctype html>
   td:first-child { overflow-wrap: anywhere; }
   b + small { margin-left: .5rem; }
   .identity { display: block; }
-  .wide { width: 34%; }
-  .chart { width: 14%; }
+  .wide { width: 23%; }
+  .chart { width: 9%; }
   .zero { color: var(--quiet); }
   svg { display: block; width: 100%; height: 1.25rem; border-bottom: 1px solid var(--line); overflow: visible; }
   path { fill: none; stroke: var(--accent); stroke-width: 1.5; stroke-linejoin: round; vector-effect: non-scaling-stroke; }
@@ -50,7 +50,7 @@ export const HTML: string = `<!doctype html>
   .awaited b, .awaited small { color: var(--alarm); }
   .silent td { color: var(--quiet); }
   .stale table { opacity: .45; }
-  @media (max-width: 44rem) {
+  @media (max-width: 64rem) {
     body { padding: 1.5rem 1rem; }
     thead { display: none; }
     table, tbody { display: block; }
@@ -77,12 +77,24 @@ export const HTML: string = `<!doctype html>
     ['nacksSuppressed', 'NACKs suppressed', 'suppressed'],
     ['windowClosings', 'window closings', 'closings'],
   ]
+  /** Heading, and the text for the field 'sending' of a report; null: there is nothing to tell. */
+  const SENDING = [
+    ['send rate', ({ bytesPerSecond }) => (bytesPerSecond > 0 ? bytes(bytesPerSecond) : null)],
+    ['round trip', ({ roundTripMs }) => (roundTripMs === null ? null : \`\${digits(roundTripMs)} ms\`)],
+    ['limited by', ({ limitedBy }) => limitedBy],
+  ]
   const SAMPLES = 60
   /** By incarnation: the last rates of sending. */
   const history = new Map()
   const at = id => document.getElementById(id)
   const list = new Intl.ListFormat('en-GB')
   const figure = rate => rate.toLocaleString('en', { maximumFractionDigits: rate < 10 ? 1 : 0 })
+  const digits = number => number.toLocaleString('en', { maximumSignificantDigits: 3 })
+
+  function bytes(count) {
+    const power = Math.min(3, Math.floor(Math.log10(count) / 3))
+    return \`\${digits(count / 1000 ** power)} \${['B', 'kB', 'MB', 'GB'][power]}\`
+  }
 
   /** An element with text and other elements, which are never parsed as HTML. */
   function element(name, properties, ...content) {
@@ -108,6 +120,12 @@ export const HTML: string = `<!doctype html>
     return [\`\${host}:\${port}\`, voter !== null && (voter ? 'voter' : 'no vote'), version].filter(Boolean).join(' · ')
   }
 
+  function cell(label, text, isQuiet) {
+    const made = element('td', { className: isQuiet ? 'zero' : '' }, text)
+    made.dataset.label = label
+    return made
+  }
+
   function row({ name, rank, isLeader, waitedForBy, report, rates }, max) {
     const isAwaited = waitedForBy.length > 0
     const notes = [
@@ -119,11 +137,11 @@ export const HTML: string = `<!doctype html>
     const title = element('td', {}, element('b', {}, name), element('small', {}, notes.filter(Boolean).join(', ')))
     if (report) title.append(element('small', { className: 'identity' }, identity(report)))
     const className = \`\${isAwaited ? 'awaited' : ''} \${report ? '' : 'silent'}\`
-    const cells = COLUMNS.map(([counter, , label]) => {
-      const cell = element('td', { className: rates?.[counter] > 0 ? '' : 'zero' }, rates ? figure(rates[counter]) : '–')
-      cell.dataset.label = label
-      return cell
-    })
+    const cells = COLUMNS.map(([counter, , label]) => cell(label, rates ? figure(rates[counter]) : '–', !(rates?.[counter] > 0)))
+    for (const [label, textOf] of SENDING) {
+      const text = report?.sending ? textOf(report.sending) : null
+      cells.push(cell(label, text ?? (report?.sending === null ? 'unknown' : '–'), text === null))
+    }
     const samples = history.get(report?.incarnation) ?? []
     return element('tr', { className }, title, element('td', { className: 'chart' }, samples.length > 1 ? chart(samples, max) : ''), ...cells)
   }
@@ -131,7 +149,7 @@ export const HTML: string = `<!doctype html>
   function table(members, max) {
     const head = element('tr', {}, element('th', { className: 'wide' }, 'member by rank'))
     head.append(element('th', { className: 'chart' }, 'sent, last minute'))
-    head.append(...COLUMNS.map(([, label]) => element('th', {}, label)))
+    head.append(...COLUMNS.map(([, label]) => element('th', {}, label)), ...SENDING.map(([label]) => element('th', {}, label)))
     const rows = members.map(member => row(member, max))
     return element('table', {}, element('thead', {}, head), element('tbody', {}, ...rows))
   }

@@ -9,6 +9,7 @@ import type { Group } from 'tutti'
 import { registerOpenTelemetry, registerPrometheus } from 'tutti/observe'
 import { beforeEach, expect, test } from 'vitest'
 import { METRICS, metricsText } from '../../../src/integrations/observe/metrics.js'
+import { Feed, lanOf } from '../../group/feed.js'
 import { membersOf, newWorld } from '../../group/world.js'
 
 let sim: ReturnType<typeof newWorld>
@@ -23,7 +24,8 @@ beforeEach(async () => {
 
 /** The counters of the group that are single numbers. */
 const counted = (): number[] => {
-  const { dropped, droppedFrom, droppedPackets, path, sealed, ...counters } = group.stats()
+  const { dropped, droppedFrom, droppedPackets, path, sealed, bytesPerSecond, roundTripMs, limitedBy, ...counters } =
+    group.stats()
   return Object.values(counters).sort()
 }
 
@@ -41,6 +43,22 @@ test('a registry of prom-client has the same counters as the group', async () =>
   expect(valueIn('tutti_view_id')).toBe(group.view.id)
   const counters = metrics.filter(({ name }) => name.endsWith('_total') && name !== 'tutti_packets_dropped_total')
   expect(counters.map(({ values }) => values[0].value).sort()).toEqual(counted())
+})
+
+test('gauges tell the rate, the round trip and the limit of a sender', async () => {
+  const lan = await lanOf('ab', { latencyMs: [1, 1] }, { bytesPerSecondMax: 100_000 })
+  const [a] = lan.groups
+  new Feed(a)
+  await lan.sim.run(1_500)
+  const text = metricsText(a)
+  expect(text).toContain(`tutti_send_bytes_per_second{group="orders"} ${a.stats().bytesPerSecond}\n`)
+  expect(text).toMatch(/^tutti_round_trip_seconds\{group="orders"\} 0\.002\d{0,3}$/m)
+  expect(text.match(/^tutti_send_limited.*/gm)).toEqual([
+    'tutti_send_limited{group="orders",by="network"} 0',
+    'tutti_send_limited{group="orders",by="reader"} 0',
+    'tutti_send_limited{group="orders",by="cap"} 1',
+  ])
+  expect(metricsText(await sim.join('stock', { name: 'a', packetBytes: 512 }))).not.toMatch(/^tutti_round_trip/m)
 })
 
 test('the text of the group is that of prom-client', async () => {

@@ -19,5 +19,17 @@ test('a report of release 0.1 leaves the vote open', () => {
     { nonce: 7, name: 'a', incarnation: new Uint8Array(8) },
     { address: '127.0.0.1', port: 1 },
   )
-  expect(report).toMatchObject({ voter: null, version: '0.1.0' })
+  expect(report).toMatchObject({ voter: null, version: '0.1.0', sending: null })
+})
+
+test('a limit of a later release is none, and a rate that is no count spoils the report', () => {
+  const surveyor = new Surveyor(() => 7)
+  surveyor.request()
+  const read = (fields: object) =>
+    surveyor.read({ nonce: 7, name: 'a', incarnation: new Uint8Array(8), ...fields }, { address: '127.0.0.1', port: 1 })
+  const sending = { bytesPerSecond: 0, roundTripMs: null, limitedBy: null }
+  expect(read({ bytesPerSecond: 0, limitedBy: 'disk' })?.sending).toEqual(sending)
+  for (const value of [-1, Number.NaN, Number.POSITIVE_INFINITY]) {
+    expect([read({ bytesPerSecond: value }), read({ roundTripMs: value })]).toEqual([undefined, undefined])
+  }
 })
