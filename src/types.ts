@@ -111,6 +111,8 @@ export interface MemberReport {
   } | null
   /** Why the member has not been able to send for half a second, or has no view (docs/reference/events.md), and the names of the members for which it waits. */
   readonly waiting: { readonly reason: string; readonly members: readonly string[] } | null
+  /** Null: its release does not report that. */
+  readonly sending: Readonly<Sending> | null
   readonly counters: Pick<Stats, ReportedCounter>
 }
 
@@ -123,12 +125,27 @@ export type ReportedCounter =
   | 'windowClosings'
   | 'droppedPackets'
 
-/** Counters since the member started. `dropped` counts malformed and foreign packets by cause. */
-export interface Stats {
+/** What holds a sender back: the network, a member that reads too slowly, or the sender's own `bytesPerSecondMax`. */
+export type SendLimit = 'network' | 'reader' | 'cap'
+
+/** How a member has sent in the last second. */
+export interface Sending {
+  /** The rate of `bytesOut`. */
+  bytesPerSecond: number
+  /** To the slowest receiver: of the data while the member sends in bulk, else of its heartbeats. Null: none is known. */
+  roundTripMs: number | null
+  /** What has held its messages back for most of that time; null: nothing has. */
+  limitedBy: SendLimit | null
+}
+
+/** Counters since the member started, and how it sends now. `dropped` counts malformed and foreign packets by cause. */
+export interface Stats extends Sending {
   datagramsIn: number
   datagramsOut: number
   packetsIn: number
   packetsOut: number
+  /** Bytes of the packets with messages or repairs, without UDP and IP headers. With `peers`, each copy counts. */
+  bytesOut: number
   messagesIn: number
   messagesOut: number
   nacksSent: number
@@ -157,7 +174,7 @@ export interface Stats {
   merges: number
   /** Number of 'blocked' events. */
   blocks: number
-  /** How often this member's flow-control window closed. */
+  /** How often this member's messages began to wait: for a reader, the network or its cap. */
   windowClosings: number
   sequenceWraps: number
   /** Causal packets that waited for one that they depend on. */

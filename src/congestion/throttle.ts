@@ -1,12 +1,22 @@
 import type { CongestionControl } from './congestion-control.js'
 import type { Allowance } from './rate-limit.js'
 
+/** A stream sends in bulk while it requests at least two reports in this time. */
+const BULK_MS = 1_000
+
 /** Everything besides flow control that holds the packets of a stream back. */
 export class Throttle {
   /** Null: a receiver is of a release that does not report for it. */
   congestion: CongestionControl | null = null
   /** Null: the member has no `bytesPerSecondMax`. */
   readonly allowance: Allowance | null
+  /** The view is closing. All members wait for the last repairs, so `bytesPerSecondMax` does not apply to them. */
+  isClosing = false
+  /** A packet of this turn requests a report. */
+  #isRequesting = false
+  /** When the last two turns with a request ended. */
+  #requestedAtMs = Number.NEGATIVE_INFINITY
+  #requestedBeforeMs = Number.NEGATIVE_INFINITY
 
   constructor(allowance: Allowance | null) {
     this.allowance = allowance
@@ -21,29 +31,36 @@ export class Throttle {
     return this.allowance !== null || this.isLinkLimited
   }
 
+  /** The round trip of the stream's packets; 0: it sends too little to measure one. */
+  bulkRoundTripMs(nowMs: number): number {
+    return nowMs - this.#requestedBeforeMs < BULK_MS ? this.congestion!.window.roundTripMs : 0
+  }
+
   /** Whether another packet may be opened. */
   admitsPacket(): boolean {
-    return this.allowance?.admitsPacket !== false && this.congestion?.admitsPacket() !== false
+    return this.#askAllowance() && this.congestion?.admitsPacket() !== false
   }
 
   /** Whether to wake a writer that waits. */
   get isOpen(): boolean {
-    return this.allowance?.admitsPacket !== false && this.congestion?.isOpen !== false
+    return this.#askAllowance() && this.congestion?.isOpen !== false
   }
 
   /** When time alone lets a writer that waits continue; infinite: it does not wait for time. */
   get packetAtMs(): number {
     const { allowance, congestion } = this
     if (allowance?.admitsPacket === false) return allowance.deadlineMs
-    return congestion?.packetAtMs ?? Number.POSITIVE_INFINITY
+    // The refund of another stream may have admitted this one after its part of the turn.
+    const grantAtMs = allowance?.deadlineMs ?? Number.POSITIVE_INFINITY
+    return Math.min(grantAtMs, congestion?.packetAtMs ?? Number.POSITIVE_INFINITY)
   }
 
   /** When the next repair may leave. */
   repairAtMs(nowMs: number): number {
     const { allowance, congestion } = this
-    if (allowance?.admitsRepair === false) {
-      allowance.refill(nowMs)
-      if (!allowance.admitsRepair) return allowance.deadlineMs
+    if (allowance?.admitsRepair === false && !this.isClosing) {
+      allowance.reserve()
+      return allowance.deadlineMs
     }
     return congestion?.admitsRepair === false ? congestion.repairAtMs : nowMs
   }
@@ -51,12 +68,14 @@ export class Throttle {
   /** A packet of so many bytes follows the last one. Returns whether it requests a report on its arrival. */
   sealing(bytes: number): boolean {
     this.allowance?.spend(bytes)
-    return this.congestion?.sealing(bytes) ?? false
+    const isRequest = this.congestion?.sealing(bytes) ?? false
+    this.#isRequesting ||= isRequest
+    return isRequest
   }
 
   /** A packet of any stream was resent. */
   repaired(bytes: number): void {
-    this.allowance?.spend(bytes)
+    if (!this.isClosing) this.allowance?.spend(bytes)
     this.congestion?.repaired(bytes)
   }
 
@@ -67,7 +86,18 @@ export class Throttle {
 
   /** The packets of the turn have left. */
   endTurn(nowMs: number): void {
-    this.allowance?.refill(nowMs)
     this.congestion?.sent(nowMs)
+    if (!this.#isRequesting) return
+    this.#isRequesting = false
+    this.#requestedBeforeMs = this.#requestedAtMs
+    this.#requestedAtMs = nowMs
+  }
+
+  /** Whether `bytesPerSecondMax` admits a packet. If not, the stream waits for its turn. */
+  #askAllowance(): boolean {
+    const { allowance } = this
+    if (allowance === null || allowance.admitsPacket) return true
+    allowance.reserve()
+    return false
   }
 }

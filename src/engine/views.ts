@@ -68,6 +68,7 @@ export class Views {
     const last = before ?? this.#last
     const control = (to: Endpoint | null, { view: { tag }, rank }: ViewStreams, body: ControlBody) =>
       this.#sender.send(to, tag, rank, body)
+    last?.out.throttle.allowance?.release()
     const congestionWindow = last?.out.throttle.congestion?.window
     const environment = { ...this.#environment, control, congestionWindow }
     const streams = new ViewStreams(view, this.#incarnation, index ?? before!.index, environment, nowMs)
@@ -102,8 +103,13 @@ export class Views {
     const { events } = this.#environment.outbox
     this.#pending = null
     if (pending === null) return
-    if (pending.data.length > view.messageBytesMax) events.push({ type: 'unfit', bytes: pending.data.length })
-    else if (out.submit(pending.data, pending.class) === TAKEN) {
+    if (pending.data.length > view.messageBytesMax) {
+      events.push({ type: 'unfit', bytes: pending.data.length })
+      return
+    }
+    // The message was accepted before, so nobody would submit it again if the stream refused it.
+    out.throttle.allowance?.admitFirst()
+    if (out.submit(pending.data, pending.class) === TAKEN) {
       events.push({ type: 'sealed', progress: streams.progress, to: null })
     }
   }
