@@ -19,7 +19,9 @@ const LOSSY = 0.02
 /** A queue that is still long after so many decreases belongs to other traffic. */
 const FOREIGN_ROUNDS = 3
 /** A sender adds nothing to a longer queue, whoever has filled it: heartbeats wait in it. */
-const CONTESTED_MS_MAX = 200
+const CONTESTED_MS_MAX = 150
+/** If the smallest window has met such a delay for so many rounds, it is the path's. */
+const NEW_PATH_ROUNDS = 8
 /** Above gigabit Ethernet, processors limit a stream before a link does. */
 const LINK_BYTES_PER_MS_MAX = 160_000
 
@@ -53,6 +55,7 @@ export class CongestionWindow {
   /** The window at which congestion last lost packets; 0: it never did. */
   #peakBytes = 0
   #isStarting = true
+  #hasNewPath = false
   /** The losses of this round are those of the window before the last decrease. */
   #isRecovering = false
   /** Number of rounds in a row with a long queue, and the window and the delay of the first. */
@@ -67,14 +70,14 @@ export class CongestionWindow {
     this.#packetBytes = packetBytes
   }
 
-  /** The round trip without a queue is at most `ms`. */
+  /** Heartbeats have measured that round trip. They follow a change of the path too slowly to count after one. */
   bound(ms: number): void {
-    this.baseMs = Math.min(this.baseMs, ms)
+    if (!this.#hasNewPath) this.baseMs = Math.min(this.baseMs, ms)
   }
 
   /** All receivers have answered a request after `ms`. */
   measured(ms: number): void {
-    this.bound(ms)
+    this.baseMs = Math.min(this.baseMs, ms)
     this.roundTripMs = this.roundTripMs === 0 ? ms : this.roundTripMs + (ms - this.roundTripMs) / 8
   }
 
@@ -148,18 +151,26 @@ export class CongestionWindow {
       return bytes + this.#increase(streams)
     }
     if (this.#longRounds++ === 0) [this.#yieldedBytes, this.#yieldedMs] = [bytes, delayMs]
-    if (this.#longRounds <= FOREIGN_ROUNDS || delayMs >= CONTESTED_MS_MAX)
-      return this.#decrease(Math.min(0.9, 1 - excessMs / delayMs))
+    const isExcessive = this.#queueMs >= CONTESTED_MS_MAX
+    if (isExcessive && this.#longRounds >= NEW_PATH_ROUNDS && bytes <= this.#bytesMin(streams)) return this.#restart()
+    if (this.#longRounds <= FOREIGN_ROUNDS || isExcessive) return this.#decrease(Math.min(0.9, 1 - excessMs / delayMs))
     this.#competition = new Competition()
     // The sender takes back what has not shortened the queue, and needs a window that can be halved.
     const takenBytes = this.#yieldedBytes * Math.min(1, delayMs / this.#yieldedMs) ** 2
     return Math.max(bytes, takenBytes, 2 * this.#bytesMin(streams))
   }
 
+  #restart(): number {
+    this.baseMs = this.delayMs
+    this.#isStarting = this.#hasNewPath = true
+    this.#peakBytes = this.#longRounds = 0
+    return this.bytes
+  }
+
   #compete(competition: Competition, round: Round, isOverflow: boolean): number {
     const { sent, lost, streams } = round
     const isContested = competition.isProbing ? this.#hasQueue : this.#queueMs > this.#targetMs
-    if (!isContested || this.delayMs >= CONTESTED_MS_MAX) {
+    if (!isContested || this.#queueMs >= CONTESTED_MS_MAX) {
       this.#endCompetition()
       return isOverflow ? this.#afterLoss(round) : this.bytes
     }

@@ -62,7 +62,7 @@ export class Harness {
         receiveBufferBytes: 65_536,
         checkBodies: false,
         messageBytesMax: 1_048_576,
-        windowBytesMax: 65_536,
+        windowBytesMax: 16_384,
         rules: { failureTimeoutMs: 600, slowMs: 0, continues: false, logged: false },
         hasState: false,
         hasLog: false,
@@ -106,6 +106,11 @@ export class Harness {
   run(ms: number): void {
     const endMs = this.nowMs + ms
     while (this.nowMs < endMs) this.#step(endMs)
+  }
+
+  /** Sends until flow control refuses, for a receiver that does not read. */
+  closeWindow(sender: Member, to: Member | null = null): void {
+    while (sender.fill(to) > 0) this.run(20)
   }
 
   /** Lets time pass until the condition holds; returns the milliseconds that this took. */

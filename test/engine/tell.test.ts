@@ -109,8 +109,9 @@ describe('the window of a stream to one member', () => {
     const net = new Harness()
     const [a, b] = net.group('a', 'b')
     b.isReading = false
-    a.fill(b)
+    net.closeWindow(a, b)
     net.run(4 * STATUS_MS)
+    a.log.length = 0
     let lost = 0
     net.loses = ({ from, is }) => from === 'b' && is === 'report' && lost++ === 0
     b.read()

@@ -3,7 +3,7 @@ import { PENDING, REFUSED, TAKEN } from '../../src/engine/engine.js'
 import { STATUS_MS } from '../../src/multicast/tail-probe.js'
 import { Harness } from './harness.js'
 
-/** In the harness: 65,536 bytes of receive buffer, half of it shared by two senders. */
+/** The `windowBytesMax` of the harness. */
 const WINDOW_BYTES = 16_384
 
 describe('a closed window', () => {
@@ -58,7 +58,7 @@ describe('a closed window', () => {
     const net = new Harness()
     const [a, b, c] = net.group('a', 'b', 'c')
     c.isReading = false
-    a.fill()
+    net.closeWindow(a)
     net.until(() => a.log.some(line => line.startsWith('blocked')))
     expect(a.log).toContain('blocked window: c')
     expect(b.log.some(line => line.startsWith('blocked'))).toBe(false)

@@ -122,7 +122,7 @@ describe('an excluded member', () => {
     for (const group of [a, b]) listen(group)
     const iterator = c[Symbol.asyncIterator]()
     const old = 500
-    for (let i = 0; i < old; i++) await a.tell('c', 'x'.repeat(400))
+    for (let i = 0; i < old; i++) await sim.until(a.tell('c', 'x'.repeat(400)))
     await sim.run(100)
     await excludeAndRejoin(c, [a, b])
     let sent = 0

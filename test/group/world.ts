@@ -1,7 +1,9 @@
 import type { Group, JoinOptions, View } from 'tutti'
 import { Simulation } from 'tutti/sim'
 
-/** A simulated network whose members' windows are small, so that they close. */
+/** Windows that close soon. */
+export const SMALL_WINDOW = { windowBytesMax: 16_384 }
+
 export const newWorld = (): Simulation => new Simulation({ seed: 7, packetBytes: 512, receiveBufferBytes: 65_536 })
 
 /** Members of one group, in order of seniority; all of them vote. */
@@ -11,7 +13,8 @@ export async function membersOf(
   options: JoinOptions = {},
 ): Promise<Group[]> {
   const groups: Group[] = []
-  for (const name of names) groups.push(await sim.join('orders', { packetBytes: 512, ...options, name }))
+  const limits = { ...SMALL_WINDOW, ...options.limits }
+  for (const name of names) groups.push(await sim.join('orders', { packetBytes: 512, ...options, limits, name }))
   await sim.runUntil(() => groups.every(({ view }) => view.members.length === names.length))
   return groups
 }

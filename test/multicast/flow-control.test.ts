@@ -15,16 +15,11 @@ describe('the flow-control window', () => {
 
   test('opens for a waiting application when a quarter of it is free, and not before', () => {
     const flow = new FlowControl(10_000)
-    flow.isAwaited = true
-    expect(flow.opens(10_000)).toBe(false)
+    expect(flow.isOpen(10_000)).toBe(false)
     flow.consumed(2_499)
-    expect(flow.opens(10_000)).toBe(false)
+    expect(flow.isOpen(10_000)).toBe(false)
     flow.consumed(2_500)
-    expect(flow.opens(10_000)).toBe(true)
-  })
-
-  test('does not open if no application waits', () => {
-    expect(new FlowControl(10_000).opens(0)).toBe(false)
+    expect(flow.isOpen(10_000)).toBe(true)
   })
 })
 

@@ -2,6 +2,7 @@ import { once } from 'node:events'
 import type { Group, JoinOptions } from 'tutti'
 import { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
+import { SMALL_WINDOW } from '../group/world.js'
 import { byTier } from '../tier.js'
 
 let sim: Simulation
@@ -407,7 +408,7 @@ test('a replicated state survives a crash of all members', async () => {
 
 describe('a member with a failing disk', () => {
   test('holds the senders back while the disk is full', async () => {
-    const [a, b] = [await open('a'), await open('b'), await open('c')]
+    const [a, b] = [await open('a', { limits: SMALL_WINDOW }), await open('b'), await open('c')]
     const events: unknown[] = []
     b.group.on('blocked', (reason, waiting) => events.push([reason, waiting]))
     b.group.on('unblocked', reason => events.push(reason))

@@ -1,6 +1,7 @@
 import type { Group } from 'tutti'
 import { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
+import { SMALL_WINDOW } from '../group/world.js'
 import { byTier } from '../tier.js'
 
 const HELD_BYTES_MAX = 2_000
@@ -18,7 +19,7 @@ interface Opened {
 }
 
 async function open(name: string): Promise<Opened> {
-  const limits = { heldBytesMax: HELD_BYTES_MAX }
+  const limits = { ...SMALL_WINDOW, heldBytesMax: HELD_BYTES_MAX }
   const group = await sim.join('orders', { packetBytes: 512, name, log: { dir: 'log' }, limits })
   const lines: string[] = []
   group.on('message', message => lines.push(`${message.index} ${message.from.name} ${message.text().slice(0, 4)}`))

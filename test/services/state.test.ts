@@ -2,6 +2,7 @@ import { once } from 'node:events'
 import type { Group, GroupState, JoinOptions, StateOrigin } from 'tutti'
 import { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
+import { SMALL_WINDOW } from '../group/world.js'
 
 let sim: Simulation
 beforeEach(() => {
@@ -194,7 +195,7 @@ test('a member whose snapshot fails emits an error, and the joiner fails with it
 })
 
 test('messages that wait for the state hold no window closed up to the limit (C17)', async () => {
-  const a = await open('a')
+  const a = await open('a', { limits: SMALL_WINDOW })
   const late = new Journal()
   let release = () => {}
   const restore = late.restore.bind(late)

@@ -131,8 +131,10 @@ describe('the windows', () => {
     const [a, b, c] = story.group('a', 'b', 'c')
     c.isReading = false
     let ofA = 0
-    while (a.send(`${ofA}`.padEnd(40, '.'), null, total) !== REFUSED) ofA++
-    story.run(50)
+    for (let before = -1; before < ofA; story.run(50)) {
+      before = ofA
+      while (a.send(`${ofA}`.padEnd(40, '.'), null, total) !== REFUSED) ofA++
+    }
     expect(a.send('no', null, total)).toBe(REFUSED)
     for (let i = 0; i < 5; i++) {
       b.send(`b${i}`, null, total)

@@ -69,7 +69,7 @@ export const mutants = [
   {
     name: 'never sends a tail probe',
     file: 'src/multicast/tail-probe.ts',
-    find: 'LOSSLESS_PROBE_MS\n    this.deadlineMs = nowMs + this.#stepMs\n',
+    find: 'LOSSLESS_PROBE_MS\n    this.deadlineMs = nowMs + Math.max(this.#stepMs, reportsMs)\n',
     replace: 'LOSSLESS_PROBE_MS\n',
     tests: ['test/multicast', 'test/engine'],
   },
@@ -174,8 +174,8 @@ export const mutants = [
   {
     name: 'piggybacks a status behind a packet that is not full',
     file: 'src/view/view-streams.ts',
-    find: 'out.seal(hasStatus || sequencer.hasNews',
-    replace: 'out.seal(sequencer.hasNews',
+    find: 'out.seal(hasStatus || isOrdering',
+    replace: 'out.seal(isOrdering',
     tests: ['test/view/reports.test.ts'],
   },
   {

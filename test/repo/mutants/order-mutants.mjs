@@ -160,8 +160,8 @@ export const orderMutants = [
   {
     name: 'orders: counts order runs against the window',
     file: 'src/view/send-stream.ts',
-    find: 'window.push(packer.slab, at, orderOfClass(this.#class) === ORDER_RUNS ? 0 : length)',
-    replace: 'window.push(packer.slab, at, length)',
+    find: 'orderOfClass(this.#class) === ORDER_RUNS ? 0 : packer.closedBytes',
+    replace: 'packer.closedBytes',
     tests: ['test/view/send-stream.test.ts'],
   },
   {
@@ -174,8 +174,8 @@ export const orderMutants = [
   {
     name: 'orders: sends order runs behind a packet that is not full',
     file: 'src/view/view-streams.ts',
-    find: 'out.seal(hasStatus || sequencer.hasNews || (this.rank === 0 && out.isOrdered))',
-    replace: 'out.seal(hasStatus || sequencer.hasNews)',
+    find: 'out.seal(hasStatus || isOrdering ||',
+    replace: 'out.seal(hasStatus ||',
     tests: ['test/protocol/scenarios/total.test.ts'],
   },
   {
