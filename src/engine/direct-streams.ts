@@ -150,7 +150,18 @@ export class DirectStreams {
       delivered: (slab, offset, end, count, _rank, seq, isAssembled) => {
         const { reader } = stream.incoming
         reader.delivered(seq)
-        this.#unread.set(this.#deliver(peer, count, seq, slab, offset, end, isAssembled, reader.channel), stream)
+        const delivery = this.#deliver(
+          peer,
+          count,
+          seq,
+          slab,
+          offset,
+          end,
+          isAssembled,
+          reader.channel,
+          reader.hasSwitched,
+        )
+        this.#unread.set(delivery, stream)
       },
     })
     return stream
@@ -165,6 +176,7 @@ export class DirectStreams {
     end: number,
     isAssembled: boolean,
     channel: number,
+    sharesPacket = false,
   ): Delivery {
     const { counters, outbox } = this.#options
     const { id, members } = this.#published
@@ -182,8 +194,10 @@ export class DirectStreams {
       seq,
       slab,
       isAssembled,
-      undefined,
+      1,
       channel,
+      false,
+      sharesPacket,
     )
     delivery.add(seq, offset, end, count)
     outbox.deliveries.push(delivery)

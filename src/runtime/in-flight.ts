@@ -2,7 +2,7 @@ import type { DeliveredEvent, StateEvent } from '../delivery.js'
 import type { Progress } from '../engine/engine.js'
 import { TuttiError } from '../errors.js'
 import type { Order, View } from '../types.js'
-import { distance } from '../wire/seqno.js'
+import { distance, later } from '../wire/seqno.js'
 import { isSafeClass, orderNameOf } from './send-options.js'
 import type { PendingSend, Sent } from './send-queue.js'
 
@@ -179,7 +179,8 @@ export class InFlight {
 
   /** This member has delivered its own safe messages of that order up to packet `last` of the view. */
   #settleUpTo(order: Order, last: number): void {
-    this.#delivered.set(order, last)
+    // Of the deliveries of several channels from one train, a later one may end in an earlier packet.
+    this.#delivered.set(order, later(last, this.#delivered.get(order) ?? last))
     const queue = this.#safe.get(order)
     if (queue === undefined) return
     const { entries } = queue

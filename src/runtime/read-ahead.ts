@@ -14,6 +14,11 @@ const READER_STUCK_MS = 5_000
 
 /** Memory that a delivery needs besides its messages, which may be empty. */
 const DELIVERY_BYTES = 512
+/**
+ * Small messages on alternating channels can be one delivery each. With that memory counted, the bound would end before one window of
+ * them does, and the window would never open. So it does not count for them until the size of all windows is set aside so many times.
+ */
+const SHARED_PACKETS_WINDOWS = 2
 
 /**
  * Lets a loop that reads the group wait for its own `send`. The window opens when every member has consumed what this
@@ -33,6 +38,8 @@ export class ReadAhead {
   readonly #ahead = new Map<Delivery, number>()
   #bytes = 0
   #allowedBytes = 0
+  /** Up to here, a delivery that shares its packet counts with its messages alone. */
+  #sharedBytesMax = 0
   /** Something is unread that would count if more bytes were allowed. */
   #isFull = false
   #isWatching = false
@@ -58,7 +65,9 @@ export class ReadAhead {
     if (this.#isWatching || this.#context.engine.isStranded) return
     this.#stalledMs = 0
     this.#progress = this.#progressNow
-    if (this.#bytes === 0) this.#allowedBytes = this.#windowsBytes
+    const windowsBytes = this.#windowsBytes
+    if (this.#bytes === 0) this.#allowedBytes = windowsBytes
+    this.#sharedBytesMax = SHARED_PACKETS_WINDOWS * windowsBytes
     this.#watch()
   }
 
@@ -149,7 +158,8 @@ export class ReadAhead {
 
   /** Copies unread messages, and counts them as consumed. Returns their bytes. */
   setAside(delivery: Delivery): number {
-    const bytes = delivery.moveOut() + DELIVERY_BYTES
+    const isShared = delivery.sharesPacket && this.#bytes < this.#sharedBytesMax
+    const bytes = delivery.moveOut() + (isShared ? 0 : DELIVERY_BYTES)
     this.#ahead.set(delivery, bytes)
     this.#bytes += bytes
     this.#context.driver.consume(delivery)

@@ -5,7 +5,7 @@ import type { Endpoint } from '../types.js'
 import { fromHex } from '../wire/bytes.js'
 import { hash32 } from '../wire/checksum.js'
 import type { ControlBody } from '../wire/control-codec.js'
-import { CONGESTION, hasFeature } from '../wire/features.js'
+import { CHANNEL_SWITCHES, CONGESTION, hasFeature } from '../wire/features.js'
 import type { DeliverySink } from '../wire/fragments.js'
 import type { tutti } from '../wire/generated/control.js'
 import { ARRIVAL_REQUEST, BODY_CHECKED, flagsOf, NO_RANK, seqOf, stableOf, TELL, viewTagOf } from '../wire/header.js'
@@ -104,15 +104,17 @@ export class DirectStream {
         environment.control(to!, this.inTag, { nack: { gaps: gaps.map(gap => ({ ...gap, rank: 0 })) } }),
     })
     const reportPackets = Math.floor(windowBytesTo(self) / packetBytes / 4)
-    const reader = new Reader({ ...shape, rank: 0, messageBytesMax, assembly }, sink)
+    // The peer may install a view with switches before this member does.
+    const reader = new Reader({ ...shape, rank: 0, messageBytesMax, assembly, readsSwitches: true }, sink)
     const recovery = this.#recovery
     this.incoming = new ReceiveStream({ ...shape, rank: PEER, reportPackets, recovery, counters }, reader)
     this.#probed = this.out.window.last
     this.adopt(environment.view())
   }
 
-  /** Begins congestion control once a view shows that the peer reports for it. */
+  /** Writes switches while the view has them, and begins congestion control once a view shows that the peer reports for it. */
   adopt(view: AgreedView): void {
+    this.out.writesSwitches = hasFeature(view, CHANNEL_SWITCHES)
     const { throttle, window: packets, flow } = this.out
     if (throttle.congestion !== null || !hasFeature(view, CONGESTION)) return
     const { packetBytes, bulkStreams } = this.#environment

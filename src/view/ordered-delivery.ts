@@ -14,6 +14,7 @@ import { readRuns } from '../wire/order-runs.js'
 import { distance, earlier, isMilestone, plus } from '../wire/seqno.js'
 import { AnswerDelay } from './answer-delay.js'
 import { type Counters, countDrop } from './counters.js'
+import { OpenDeliveries } from './open-deliveries.js'
 import type { Outbox } from './outbox.js'
 import { Reader } from './reader.js'
 
@@ -33,6 +34,8 @@ export interface OrderedDeliveryOptions {
   /** Index of the last message of total order before this view. */
   readonly index: number
   readonly assembly: Assembly
+  /** See ReaderOptions. */
+  readonly readsSwitches: boolean
   readonly counters: Counters
   readonly outbox: Outbox
   /** By rank. */
@@ -76,8 +79,7 @@ export class OrderedDelivery implements DeliverySink {
   #safe: Safe = false
   /** Number of packets that follow in the same call, with the one that is being read; undefined for single packets. */
   #left: number | undefined
-  /** The delivery that was created last. */
-  #last: Delivery | null = null
+  readonly #open: OpenDeliveries
 
   constructor(options: OrderedDeliveryOptions) {
     const { view, rank, firstSeq, capacity } = options
@@ -85,6 +87,7 @@ export class OrderedDelivery implements DeliverySink {
     this.#options = options
     this.#numbers = { id: view.id, tokenBase: options.tokenBase }
     this.index = options.index
+    this.#open = new OpenDeliveries(options.outbox)
     this.#readers = new Array(size).fill(undefined)
     const isStable = (rank: number, seq: number) => this.#isClosing || options.isStable(rank, seq)
     const deliver = (order: number) => (rank: number, seq: number, isSafe: boolean) =>
@@ -115,8 +118,8 @@ export class OrderedDelivery implements DeliverySink {
   }
 
   #addReader(rank: number): Reader {
-    const { firstSeq, capacity, messageBytesMax, assembly } = this.#options
-    this.#readers[rank] = new Reader({ rank, firstSeq, capacity, messageBytesMax, assembly }, this)
+    const { firstSeq, capacity, messageBytesMax, assembly, readsSwitches } = this.#options
+    this.#readers[rank] = new Reader({ rank, firstSeq, capacity, messageBytesMax, assembly, readsSwitches }, this)
     return this.#readers[rank]
   }
 
@@ -243,7 +246,7 @@ export class OrderedDelivery implements DeliverySink {
     countDrop(this.#options.counters, 'malformed')
   }
 
-  /** Messages that end in packet `seq` are delivered. Those of one train become one `Delivery`. */
+  /** Messages that end in packet `seq` are delivered. Those of one train and channel become one `Delivery`. */
   delivered(
     slab: Slab,
     offset: number,
@@ -253,19 +256,17 @@ export class OrderedDelivery implements DeliverySink {
     seq: number,
     isAssembled: boolean,
   ): void {
-    const { view, counters, outbox } = this.#options
+    const { view, counters } = this.#options
     const order = ORDERS[this.#order]
     const safe = this.#safe
-    const { deliveries } = outbox
     const index = this.#order === TOTAL ? this.index + 1 : undefined
     if (index !== undefined) this.index += count
     counters.messagesIn += count
     if (isAssembled) this.#options.assembled(rank)
-    const before = this.#last
-    const isNext = before !== null && deliveries.length > outbox.logged && deliveries[deliveries.length - 1] === before
     const reader = this.reader(rank)
-    const { channel } = reader
-    if (isNext && !isAssembled && before.mayAdd(rank, order, safe, channel, slab)) {
+    const { channel, hasSwitched } = reader
+    const before = this.#open.of(channel)
+    if (before !== null && !isAssembled && before.mayAdd(rank, order, safe, channel, slab)) {
       return before.add(seq, offset, end, count)
     }
     const delivery = new Delivery(
@@ -279,12 +280,13 @@ export class OrderedDelivery implements DeliverySink {
       seq,
       slab,
       isAssembled,
-      isAssembled ? 1 : this.#left,
+      isAssembled ? 1 : hasSwitched ? undefined : this.#left,
       channel,
+      false,
+      hasSwitched,
     )
     delivery.add(seq, offset, end, count)
-    deliveries.push(delivery)
-    this.#last = delivery
+    this.#open.push(delivery)
     // The application reads a delivery as a whole. Until then its first packet is the one that counts as not consumed.
     reader.delivered(seq)
   }

@@ -1,7 +1,7 @@
 import type { Slab } from '../slab.js'
 import { behindVector } from '../wire/causal-vector.js'
 import { readTag, TAG_BYTES } from '../wire/channel-tags.js'
-import { type Assembly, type DeliverySink, Fragments } from '../wire/fragments.js'
+import { type Assembly, type DeliverySink, Fragments, type SwitchSink } from '../wire/fragments.js'
 import { CHANNEL, flagsOf, HEADER_BYTES } from '../wire/header.js'
 import { CAUSAL, ORDERS } from '../wire/order.js'
 import { distance, plus } from '../wire/seqno.js'
@@ -13,23 +13,30 @@ export interface ReaderOptions {
   readonly capacity: number
   readonly messageBytesMax: number
   readonly assembly: Assembly
+  /** False: a switch of the channel is malformed, as it is for the members of older releases. */
+  readonly readsSwitches: boolean
 }
 
 /**
  * Reads the packets of one sender, and tracks which of their messages the application has read. Packets of one order can overtake those
  * of another order that still wait.
  */
-export class Reader {
+export class Reader implements SwitchSink {
   /** Last packet in sequence that was read or given to its order. */
   upTo: number
-  /** Tag of the channel to which the messages of the packet belong that is being read; 0: none. */
+  /** Tag of the channel to which the messages belong that are being read; 0: none. */
   channel = 0
+  /** These messages follow a switch in their packet. */
+  hasSwitched = false
   readonly #options: ReaderOptions
   readonly #sink: DeliverySink
   /** By the code of the order. */
   readonly #fragments: (Fragments | undefined)[] = ORDERS.map(() => undefined)
-  /** By packet: number of reasons why it is not consumed, which are deliveries that are not read and a wait in its order. */
-  readonly #outstanding: Uint8Array
+  /**
+   * By packet: number of reasons why it is not consumed, which are deliveries that are not read and a wait in its order. With a switch
+   * before each message, the largest packet has over 7,000 deliveries.
+   */
+  readonly #outstanding: Uint16Array
   readonly #mask: number
   /** The sum of `#outstanding`. */
   #marks = 0
@@ -41,7 +48,7 @@ export class Reader {
     this.upTo = plus(options.firstSeq, -1)
     this.#consumed = this.upTo
     this.#mask = options.capacity - 1
-    this.#outstanding = new Uint8Array(options.capacity)
+    this.#outstanding = new Uint16Array(options.capacity)
   }
 
   /** Packet `seq` waits in its order. */
@@ -55,6 +62,7 @@ export class Reader {
     let body = order === CAUSAL ? behindVector(bytes, at) : at + HEADER_BYTES
     if (body < 0) return false
     this.channel = 0
+    this.hasSwitched = false
     if (flagsOf(bytes, at) & CHANNEL) {
       this.channel = readTag(bytes, at, body)
       if (this.channel === 0) return false
@@ -62,11 +70,16 @@ export class Reader {
     }
     let fragments = this.#fragments[order]
     if (fragments === undefined) {
-      const { rank, messageBytesMax, assembly } = this.#options
-      fragments = new Fragments(rank, messageBytesMax, assembly, this.#sink)
+      const { rank, messageBytesMax, assembly, readsSwitches } = this.#options
+      fragments = new Fragments(rank, messageBytesMax, assembly, this.#sink, readsSwitches ? this : null)
       this.#fragments[order] = fragments
     }
     return fragments.read(slab, at, body, seq)
+  }
+
+  switched(tag: number): void {
+    this.channel = tag
+    this.hasSwitched = true
   }
 
   /** Messages that end in packet `seq` go to the application. */

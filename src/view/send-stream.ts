@@ -4,7 +4,7 @@ import { SendWindow } from '../multicast/send-window.js'
 import { LowWater } from '../multicast/stability.js'
 import type { Slab, SlabPool } from '../slab.js'
 import type { Endpoint, View } from '../types.js'
-import { TAG_BYTES, writeTag } from '../wire/channel-tags.js'
+import { areAlikeButForChannel, SWITCH_BYTES, TAG_BYTES, writeTag } from '../wire/channel-tags.js'
 import { ARRIVAL_REQUEST, BULK, HEADER_BYTES, REPORT_REQUEST } from '../wire/header.js'
 import { CAUSAL, CHANNEL_CLASS, ORDER_RUNS, orderOfClass, SAFE_CLASS, TOTAL } from '../wire/order.js'
 import { runsBytes, runsIn, writeRuns } from '../wire/order-runs.js'
@@ -77,8 +77,10 @@ export class SendStream {
   isWedged = false
   /** The member has no quorum, so it accepts nothing: it could not tell whether the message will ever be delivered. */
   isPaused = false
+  /** Every receiver reads switches, so messages of different channels can share a packet. */
+  writesSwitches = false
   #pending: Pending | null = null
-  /** Message class of the open packet. */
+  /** Class of the last message in the open packet. */
   #class = 0
   readonly #packer: Packer
   readonly #packetBytes: number
@@ -168,18 +170,28 @@ export class SendStream {
   submit(data: Uint8Array, messageClass: number): number {
     const packer = this.#packer
     if (packer.isOpen && this.#isUnfit(messageClass)) this.#fill()
+    let switchBytes = packer.isOpen && messageClass !== this.#class ? SWITCH_BYTES : 0
+    if (switchBytes > 0 && packer.room < SWITCH_BYTES + PREFIX_BYTES) {
+      // Even if bytes are scarce: a packet that is a few bytes short would end its train.
+      packer.pad()
+      this.#seal()
+      switchBytes = 0
+    }
     if (this.isWedged || this.isPaused || this.#pending !== null || !this.#makeRoom(messageClass)) {
       this.flow.isAwaited = true
       return REFUSED
     }
     // As a signed 32-bit integer: V8 would otherwise calculate with floating-point numbers from here on.
     const length = data.length | 0
-    if (packer.isBetterNext(length) && !this.throttle.areBytesScarce) {
+    if (packer.isBetterNext(switchBytes + length) && !this.throttle.areBytesScarce) {
       this.#fill()
       if (!this.#makeRoom(messageClass)) {
         this.flow.isAwaited = true
         return REFUSED
       }
+    } else if (switchBytes > 0) {
+      packer.switchTo(messageClass)
+      this.#class = messageClass
     }
     packer.begin(length)
     const written = packer.write(data, 0)
@@ -281,9 +293,11 @@ export class SendStream {
     return this.#pending !== null && !this.isWedged && this.#pump()
   }
 
-  /** The open packet cannot take a message of that class: it has another class, or an outdated causal vector. */
+  /** The open packet cannot take a message of that class: it has another class that no switch can change, or an outdated causal vector. */
   #isUnfit(messageClass: number): boolean {
-    return messageClass !== this.#class || (orderOfClass(messageClass) === CAUSAL && this.#stamp!.isStale)
+    if (messageClass !== this.#class && !(this.writesSwitches && areAlikeButForChannel(messageClass, this.#class)))
+      return true
+    return orderOfClass(messageClass) === CAUSAL && this.#stamp!.isStale
   }
 
   /** Opens a packet with room for a message. Returns false while the window is closed. */
@@ -318,7 +332,7 @@ export class SendStream {
     return true
   }
 
-  /** Writes the tag of the channel, if the messages of the open packet belong to one. */
+  /** Writes the tag of the channel, if the first message of the open packet belongs to one. */
   #mark(messageClass: number): true {
     const packer = this.#packer
     if (messageClass & CHANNEL_CLASS) writeTag(packer.slab.bytes, packer.reserve(TAG_BYTES), messageClass)

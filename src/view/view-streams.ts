@@ -7,6 +7,7 @@ import { Stability } from '../multicast/stability.js'
 import { TailProbe } from '../multicast/tail-probe.js'
 import type { Endpoint, View } from '../types.js'
 import { type Control, type ControlBody, encodeControl } from '../wire/control-codec.js'
+import { CHANNEL_SWITCHES, hasFeature } from '../wire/features.js'
 import { ARRIVAL_REQUEST, BODY_CHECKED, DATA } from '../wire/header.js'
 import { distance, earlier, FIRST_SEQ, plus } from '../wire/seqno.js'
 import { Topology } from '../wire/topology.js'
@@ -93,6 +94,7 @@ export class ViewStreams {
     const { windowBytes, capacity, reportPackets } = windows
     const shape = { firstSeq: FIRST_SEQ, capacity }
     const isStable = (rank: number, seq: number) => this.#isStable(rank, seq)
+    const hasSwitches = hasFeature(view, CHANNEL_SWITCHES)
     this.delivery = new OrderedDelivery({
       ...shape,
       view: this.published,
@@ -101,6 +103,7 @@ export class ViewStreams {
       messageBytesMax,
       index,
       assembly,
+      readsSwitches: hasSwitches,
       counters,
       outbox,
       source: rank => this.#windowOf(rank),
@@ -121,6 +124,7 @@ export class ViewStreams {
       },
       new CausalStamp(this.delivery.causal, this.rank),
     )
+    this.out.writesSwitches = hasSwitches
     throttle.congestion = congestionControlOf(view, this.rank, this.out.window, windows, environment)
     const { endpoints } = this.contacts
     const control = (to: Endpoint | null, body: ControlBody) => environment.control(to, this, body)

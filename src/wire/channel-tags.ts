@@ -4,6 +4,12 @@ import { CHANNEL_CLASS } from './order.js'
 
 /** Packets whose messages belong to a channel have its tag in front of them: a hash of the channel's name. */
 export const TAG_BYTES = 4
+/**
+ * A switch stands between two messages of a packet: this byte, with which no length begins, and a tag. The rest of the packet's messages
+ * belong to that channel, or to none if the tag is 0.
+ */
+export const SWITCH = 0x80
+export const SWITCH_BYTES = 1 + TAG_BYTES
 /** A message class holds the tag in its bits 16 to 47, so a queued message needs nothing of its channel. */
 const TAG_UNIT = 0x10000
 
@@ -14,6 +20,10 @@ export const classOfChannel = (tag: number): number => tag * TAG_UNIT + CHANNEL_
 
 /** The tag in a message class; 0: none. */
 export const tagOfClass = (messageClass: number): number => (messageClass / TAG_UNIT) >>> 0
+
+/** Whether two message classes differ in nothing but their channels. */
+export const areAlikeButForChannel = (a: number, b: number): boolean =>
+  ((a ^ b) & (TAG_UNIT - 1) & ~CHANNEL_CLASS) === 0
 
 export const writeTag = (b: Uint8Array, at: number, messageClass: number): void =>
   writeU32(b, at, tagOfClass(messageClass))

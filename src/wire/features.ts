@@ -18,8 +18,11 @@ export const FOLLOWERS = 1 << 3
 /** Members report the arrival of packets, and senders keep a congestion window (src/congestion). */
 export const CONGESTION = 1 << 4
 
+/** Messages of different channels share a packet (channel-tags.ts). */
+export const CHANNEL_SWITCHES = 1 << 5
+
 /** The features of this release. */
-export const FEATURES = SHARED_STATE | SYNC_ON_DELIVERY | FOLLOWERS | CONGESTION
+export const FEATURES = SHARED_STATE | SYNC_ON_DELIVERY | FOLLOWERS | CONGESTION | CHANNEL_SWITCHES
 
 export const hasFeature = ({ features }: { readonly features: number }, feature: number): boolean =>
   (features & feature) === feature

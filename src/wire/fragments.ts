@@ -1,5 +1,6 @@
 import { NOT_REUSED, Slab, type SlabPool } from '../slab.js'
-import { firstOf, lengthOf, NO_FIRST, readI32, writeU32 } from './header.js'
+import { SWITCH, SWITCH_BYTES } from './channel-tags.js'
+import { firstOf, lengthOf, NO_FIRST, readI32, readU32, writeU32 } from './header.js'
 import { PADDING, PREFIX_BYTES } from './packer.js'
 
 /** Receives the messages of a stream as they become complete. */
@@ -17,6 +18,11 @@ export interface DeliverySink {
     seq: number,
     isAssembled: boolean,
   ): void
+}
+
+/** Learns of the switches in a packet, each between the messages before and after it. */
+export interface SwitchSink {
+  switched(tag: number): void
 }
 
 /**
@@ -69,13 +75,22 @@ export class Fragments {
   readonly #messageBytesMax: number
   readonly #sink: DeliverySink
   readonly #assembly: Assembly
+  readonly #switches: SwitchSink | null
   #slab: Slab = NOT_REUSED
   #start = 0
   #filled = 0
   #length = 0
   #isPartial = false
 
-  constructor(rank: number, messageBytesMax: number, assembly: Assembly, sink: DeliverySink) {
+  /** @param switches  null: a switch is malformed */
+  constructor(
+    rank: number,
+    messageBytesMax: number,
+    assembly: Assembly,
+    sink: DeliverySink,
+    switches: SwitchSink | null = null,
+  ) {
+    this.#switches = switches
     this.#rank = rank
     this.#messageBytesMax = messageBytesMax
     this.#assembly = assembly
@@ -100,15 +115,23 @@ export class Fragments {
     const first = firstOf(b, at)
     if (first === NO_FIRST) return end - i < PREFIX_BYTES || readI32(b, i) === PADDING
     if (first !== i - body) return false
-    const begin = i
+    let begin = i
     let count = 0
     let isSound = true
     let straddling = -1
     while (end - i >= PREFIX_BYTES) {
       const length = readI32(b, i)
       if (length < 0 || length > this.#messageBytesMax) {
-        isSound = length === PADDING
-        break
+        if (b[i] !== SWITCH || this.#switches === null || end - i < SWITCH_BYTES) {
+          isSound = length === PADDING
+          break
+        }
+        if (count > 0) this.#sink.delivered(slab, begin, i, count, this.#rank, seq, false)
+        this.#switches.switched(readU32(b, i + 1))
+        i += SWITCH_BYTES
+        begin = i
+        count = 0
+        continue
       }
       if (length > end - i - PREFIX_BYTES) {
         straddling = length

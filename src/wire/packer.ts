@@ -1,4 +1,5 @@
 import { NOT_REUSED, type Slab, SlabPool } from '../slab.js'
+import { SWITCH, SWITCH_BYTES, writeTag } from './channel-tags.js'
 import { HEADER_BYTES, NO_FIRST, seal, writeHeader, writeU16, writeU32 } from './header.js'
 import { TRAIN_BYTES_MAX, TRAIN_PACKETS_MAX } from './limits.js'
 import { flagsOfClass, orderOfClass } from './order.js'
@@ -148,12 +149,22 @@ export class Packer {
 
   /** Writes the length of a message. The caller has checked `room` for it. */
   begin(length: number): void {
-    if (!this.#hasFirst) {
-      this.#hasFirst = true
-      writeU16(this.#bytes, this.packetAt + 24, this.#at - this.#body)
-    }
+    if (!this.#hasFirst) this.#markFirst()
     writeU32(this.#bytes, this.#at, length)
     this.#at += PREFIX_BYTES
+  }
+
+  /** Writes a switch to the channel of that class. The caller has checked `room` for it and for a length. */
+  switchTo(messageClass: number): void {
+    if (!this.#hasFirst) this.#markFirst()
+    this.#bytes[this.#at] = SWITCH
+    writeTag(this.#bytes, this.#at + 1, messageClass)
+    this.#at += SWITCH_BYTES
+  }
+
+  #markFirst(): void {
+    this.#hasFirst = true
+    writeU16(this.#bytes, this.packetAt + 24, this.#at - this.#body)
   }
 
   /**

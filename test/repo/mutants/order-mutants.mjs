@@ -10,8 +10,8 @@ export const orderMutants = [
   {
     name: 'orders: keeps an outdated vector in an open causal packet',
     file: 'src/view/send-stream.ts',
-    find: 'return messageClass !== this.#class || (orderOfClass(messageClass) === CAUSAL && this.#stamp!.isStale)',
-    replace: 'return messageClass !== this.#class',
+    find: 'return orderOfClass(messageClass) === CAUSAL && this.#stamp!.isStale',
+    replace: 'return false',
     tests: ['test/view/send-stream.test.ts'],
   },
   {
