@@ -146,9 +146,16 @@ export class DirectStreams {
   #open(peer: Peer, { messageBytesMax }: AgreedView): DirectStream {
     const packetBytes = Math.min(this.#options.self.packetBytes, peer.packetBytes)
     const environment = { ...this.#options, packetBytes, messageBytesMax, view: () => this.#view! }
+    const { outbox, counters } = this.#options
     const stream: DirectStream = new DirectStream(peer, environment, {
       delivered: (slab, offset, end, count, _rank, seq, isAssembled) => {
         const { reader } = stream.incoming
+        const last = outbox.deliveries.at(-1)
+        const isNext = last instanceof Delivery && this.#unread.get(last) === stream
+        if (isNext && last.mayAdd(last.rank, 'fifo', false, reader.channel, slab)) {
+          counters.messagesIn += count
+          return last.add(seq, offset, end, count)
+        }
         reader.delivered(seq)
         const delivery = this.#deliver(
           peer,
@@ -194,7 +201,7 @@ export class DirectStreams {
       seq,
       slab,
       isAssembled,
-      1,
+      undefined,
       channel,
       false,
       sharesPacket,

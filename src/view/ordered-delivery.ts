@@ -266,7 +266,7 @@ export class OrderedDelivery implements DeliverySink {
     const reader = this.reader(rank)
     const { channel, hasSwitched } = reader
     const before = this.#open.of(channel)
-    if (before !== null && !isAssembled && before.mayAdd(rank, order, safe, channel, slab)) {
+    if (before?.mayAdd(rank, order, safe, channel, slab)) {
       return before.add(seq, offset, end, count)
     }
     const delivery = new Delivery(
@@ -280,7 +280,7 @@ export class OrderedDelivery implements DeliverySink {
       seq,
       slab,
       isAssembled,
-      isAssembled ? 1 : hasSwitched ? undefined : this.#left,
+      isAssembled || hasSwitched ? undefined : this.#left,
       channel,
       false,
       hasSwitched,

@@ -3,6 +3,10 @@ import { SWITCH, SWITCH_BYTES } from './channel-tags.js'
 import { firstOf, lengthOf, NO_FIRST, readI32, readU32, writeU32 } from './header.js'
 import { PADDING, PREFIX_BYTES } from './packer.js'
 
+/** To copy up to so many more bytes of a packet costs less than the deliveries that it saves: see `Fragments`. */
+const COPIED_BYTES_MAX = 2_048
+const NOT_COPIED = -1
+
 /** Receives the messages of a stream as they become complete. */
 export interface DeliverySink {
   /**
@@ -59,6 +63,12 @@ export class Assembly {
     return at
   }
 
+  /** Whether the next places, of `bytes` in all, would follow offset `end` of `slab` without a gap. */
+  hasRoomBehind(slab: Slab, end: number, bytes: number): boolean {
+    const { slabBytes } = this.#pool
+    return slab === this.slab && end === this.#at && bytes <= slabBytes / 4 && end + bytes <= slabBytes
+  }
+
   #swap(slab: Slab): void {
     if (this.slab !== NOT_REUSED) this.slab.release()
     this.slab = slab
@@ -69,6 +79,9 @@ export class Assembly {
  * Reads the messages from one sender's packets of one order, which are given in sequence. A message within one packet
  * stays where it is; a message over several packets is copied together. There is at most one unfinished message, of at
  * most `messageBytesMax`.
+ *
+ * A sender that does not pad splits a message at the end of almost every packet. So the copy of a message's last part takes the rest of
+ * its packet along, if it can. That is one copy for each packet, and the messages lie side by side in one slab, as one delivery.
  */
 export class Fragments {
   readonly #rank: number
@@ -81,6 +94,8 @@ export class Fragments {
   #filled = 0
   #length = 0
   #isPartial = false
+  /** Offset in the packet from which its bytes already lie at the next place of the assembly. */
+  #copiedFrom = NOT_COPIED
 
   /** @param switches  null: a switch is malformed */
   constructor(
@@ -105,6 +120,7 @@ export class Fragments {
     const b = slab.bytes
     const end = at + lengthOf(b, at)
     let i = body
+    this.#copiedFrom = NOT_COPIED
     if (this.#isPartial) {
       i = this.#append(b, i, end)
       if (this.#filled < this.#length) return i === end
@@ -126,7 +142,7 @@ export class Fragments {
           isSound = length === PADDING
           break
         }
-        if (count > 0) this.#sink.delivered(slab, begin, i, count, this.#rank, seq, false)
+        if (count > 0) this.#deliver(slab, begin, i, count, seq)
         this.#switches.switched(readU32(b, i + 1))
         i += SWITCH_BYTES
         begin = i
@@ -140,12 +156,23 @@ export class Fragments {
       i += PREFIX_BYTES + length
       count++
     }
-    if (count > 0) this.#sink.delivered(slab, begin, i, count, this.#rank, seq, false)
+    if (count > 0) this.#deliver(slab, begin, i, count, seq)
     if (straddling >= 0) {
+      const before = this.#slab
       this.#begin(straddling)
-      this.#append(b, i + PREFIX_BYTES, end)
+      if (this.#copiedFrom === i && this.#slab === before) this.#filled = end - i
+      else this.#append(b, i + PREFIX_BYTES, end)
     }
     return isSound
+  }
+
+  /** Delivers whole messages of a packet: from their copy if there is one. */
+  #deliver(slab: Slab, from: number, to: number, count: number, seq: number): void {
+    if (this.#copiedFrom === NOT_COPIED) return this.#sink.delivered(slab, from, to, count, this.#rank, seq, false)
+    const bytes = to - this.#copiedFrom
+    const shift = this.#assembly.place(bytes) - this.#copiedFrom
+    this.#copiedFrom = to
+    this.#sink.delivered(this.#slab, from + shift, to + shift, count, this.#rank, seq, true)
   }
 
   #begin(length: number): void {
@@ -160,7 +187,14 @@ export class Fragments {
   #append(b: Uint8Array, from: number, end: number): number {
     const needed = this.#length - this.#filled
     const to = end - from < needed ? end : from + needed
-    this.#slab.bytes.set(b.subarray(from, to), this.#start + this.#filled)
+    const rest = end - to
+    if (
+      rest > 0 &&
+      rest <= COPIED_BYTES_MAX &&
+      this.#assembly.hasRoomBehind(this.#slab, this.#start + this.#length, rest)
+    )
+      this.#copiedFrom = to
+    this.#slab.bytes.set(b.subarray(from, this.#copiedFrom === to ? end : to), this.#start + this.#filled)
     this.#filled += to - from
     return to
   }

@@ -111,8 +111,8 @@ export const mutants = [
   {
     name: 'adds messages in other memory to a delivery',
     file: 'src/delivery.ts',
-    find: 'return isAlike && this.#slab === slab && !this.isAssembled',
-    replace: 'return isAlike && !this.isAssembled',
+    find: 'return isAlike && this.#slab === slab &&',
+    replace: 'return isAlike &&',
     tests: ['test/engine/memory.test.ts', 'test/engine/loss.test.ts', 'test/engine/window.test.ts'],
   },
   {
