@@ -94,4 +94,57 @@ describe.runIf(FULL && hasRelease(V0_2))(`members of ${V0_2} beside current ones
       }
     })
   })
+
+  test.each(['fifo', 'causal', 'total', 'tell'] as const)(
+    'alternating channels share packets only in views without an old member: %s',
+    async way => {
+      const release = await importRelease<typeof import('tutti')>('tutti', V0_2)
+      const sim = new Simulation({ seed: 1 })
+      const topics = ['x', 'y', 'z']
+      const texts = Array.from({ length: 300 }, (_, i) => `${topics[i % topics.length]} ${i}`)
+      const inboxes = new Map<Group, string[]>()
+      const start = async (name: string, open: typeof openGroup): Promise<Group> => {
+        const group = await sim.until(sim.start('mixed', { name }, open))
+        const inbox: string[] = []
+        for (const topic of topics)
+          for (const event of ['message', 'told'] as const)
+            group.channel(topic).on(event, (message: { text(): string }) => inbox.push(`${topic}: ${message.text()}`))
+        inboxes.set(group, inbox)
+        await sim.run(3_000)
+        return group
+      }
+      /** Returns the number of packets that it took. */
+      const feed = async (from: Group, to: Group): Promise<number> => {
+        const inbox = inboxes.get(to)!
+        inbox.length = 0
+        const before = from.stats().packetsOut
+        for (const text of texts) {
+          const channel = from.channel(text[0])
+          void (way === 'tell' ? channel.tell(to.self.name, text) : channel.send(text, { order: way }))
+        }
+        await sim.runUntil(() => inbox.length === texts.length)
+        for (const topic of topics) {
+          const expected = texts.filter(text => text[0] === topic).map(text => `${topic}: ${text}`)
+          expect(inbox.filter(line => line[0] === topic)).toEqual(expected)
+        }
+        expect(to.stats().dropped.malformed ?? 0).toBe(0)
+        const packets = from.stats().packetsOut - before
+        await sim.run(1_000)
+        return packets
+      }
+
+      const [a, b] = [await start('a', openGroup), await start('b', openGroup)]
+      expect(await feed(a, b)).toBeLessThan(texts.length / 10)
+      const old = await start('old', release.openGroup)
+      for (const [from, to] of [
+        [a, old],
+        [old, a],
+        [a, b],
+      ])
+        expect(await feed(from, to)).toBeGreaterThanOrEqual(texts.length)
+      await sim.until(old.leave())
+      await sim.run(3_000)
+      expect(await feed(a, b)).toBeLessThan(texts.length / 10)
+    },
+  )
 })

@@ -84,6 +84,13 @@ describe('a safe send', () => {
     expect(take(SAFE_TOTAL, 1, 6).fate).toBe('waits')
   })
 
+  test('resolves though the delivery of another channel came later and ended in an earlier packet', () => {
+    const { settle, take } = member()
+    settle(view(1))
+    settle(own(1, 5, 'fifo'), own(1, 4, 'fifo'))
+    expect(take(SAFE_CLASS, 1, 5).fate).toBe('sent in x 1')
+  })
+
   test('resolves though its view was closed before the send is registered', () => {
     const { settle, take } = member()
     settle(view(1))

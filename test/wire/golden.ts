@@ -3,11 +3,13 @@ import { fileURLToPath } from 'node:url'
 import {
   decodeBody,
   encodeBody,
+  groupTag,
   type Header,
   NONE,
   nameOf,
   pack,
   packet,
+  packOnChannels,
   resealed,
   runsOf,
   tellTag,
@@ -37,6 +39,14 @@ export interface GoldenStream {
   readonly vector?: readonly (readonly [rank: number, rise: number])[]
 }
 
+/** Packets of one stream with switches, and their messages, each with the tag of its channel; 0: none. */
+export interface GoldenChannels {
+  readonly name: string
+  readonly packetBytes: number
+  readonly packets: readonly GoldenPacket[]
+  readonly messages: readonly { readonly channel: number; readonly data: Hex }[]
+}
+
 /** A packet of order runs. Each run places all packets of a rank up to a number. */
 export interface GoldenOrder {
   readonly name: string
@@ -61,6 +71,7 @@ export interface GoldenDrop {
 export interface Golden {
   readonly data: readonly GoldenStream[]
   readonly tell: readonly GoldenStream[]
+  readonly channels: readonly GoldenChannels[]
   readonly order: readonly GoldenOrder[]
   readonly control: readonly GoldenControl[]
   readonly dropped: readonly GoldenDrop[]
@@ -111,6 +122,55 @@ function stream(
     return { header, hex: toHex(packet(header, bytes)) }
   })
   return { name, packetBytes: PACKET_BYTES, packets, messages: messages.map(toHex), ...(vector && { vector }) }
+}
+
+/** @param named  messages after the names of their channels; '': none */
+function onChannels(
+  name: string,
+  from: Partial<Header>,
+  named: readonly (readonly [string, Uint8Array])[],
+): GoldenChannels {
+  const start = { ...DATA_HEADER, ...from }
+  // A channel's tag is the same hash of its name as a group's.
+  const messages = named.map(([channel, data]) => ({ channel: channel === '' ? 0 : groupTag(channel), data }))
+  const before = start.order === 1 ? vectorOf([]) : []
+  const packets = packOnChannels(messages, PACKET_BYTES - 32, before).map(({ channel, first, bytes }, i) => {
+    const header = { ...start, seq: (start.seq + i) >>> 0, first, flags: start.flags | (channel === 0 ? 0 : 8) }
+    return { header, hex: toHex(packet(header, bytes)) }
+  })
+  return {
+    name,
+    packetBytes: PACKET_BYTES,
+    packets,
+    messages: messages.map(({ channel, data }) => ({ channel, data: toHex(data) })),
+  }
+}
+
+function channels(): GoldenChannels[] {
+  const small = [
+    ['chat', text('hi')],
+    ['news', text('extra')],
+    ['news', text('')],
+    ['', text('all')],
+  ] as const
+  return [
+    onChannels('a channel, a switch to another, and one to none', {}, small),
+    onChannels('the same in causal order, after an empty vector', { order: 1 }, small),
+    onChannels('the same from alice to bob', { kind: 'tell', tag: tellTag(ALICE, BOB), rank: NONE, flags: 1 }, small),
+    onChannels('a message that continues after a switch, and a switch at which `first` points', { order: 2 }, [
+      ['', text('before')],
+      ['chat', pattern(600)],
+      ['news', text('behind')],
+    ]),
+    onChannels('no room for a switch and a length', {}, [
+      ['', pattern(468)],
+      ['chat', text('')],
+    ]),
+    onChannels('a switch and a length that end their packet', {}, [
+      ['', pattern(467)],
+      ['chat', pattern(500)],
+    ]),
+  ]
 }
 
 function order(name: string, runs: GoldenOrder['runs'], from: Partial<Header> = {}): GoldenOrder {
@@ -424,6 +484,7 @@ export function golden(): Golden {
         text('alone'),
       ]),
     ],
+    channels: channels(),
     control: controls(),
     dropped: drops(),
   }
@@ -437,6 +498,7 @@ export function readGolden(): Golden {
     data: read('data'),
     order: read('order'),
     tell: read('tell'),
+    channels: read('channels'),
     control: read('control'),
     dropped: read('dropped'),
   }

@@ -133,6 +133,50 @@ export function pack(messages: readonly Uint8Array[], bodyBytes: number, before:
   return bodies
 }
 
+/** A message, and the tag of its channel; 0: none. */
+export interface Addressed {
+  readonly channel: number
+  readonly data: Uint8Array
+}
+
+/** The same as `pack` for messages on channels, with switches. A body whose `channel` is not 0 begins with that tag. */
+export function packOnChannels(
+  messages: readonly Addressed[],
+  bodyBytes: number,
+  before: readonly number[] = [],
+): (Body & { readonly channel: number })[] {
+  const bodies: { channel: number; first: number; head: number; bytes: number[] }[] = []
+  let current = 0
+  const room = () => (bodies.length === 0 ? 0 : bodyBytes - bodies.at(-1)!.bytes.length)
+  const put = (...bytes: number[]) => bodies.at(-1)!.bytes.push(...bytes)
+  const fill = () => {
+    if (room() >= 4) put(255, 255, 255, 255)
+    while (room() > 0) put(0)
+  }
+  const open = (channel: number) => {
+    fill()
+    const bytes = [...before, ...(channel === 0 ? [] : u32(channel))]
+    bodies.push({ channel, first: NONE, head: bytes.length, bytes })
+    current = channel
+  }
+  for (const { channel, data } of messages) {
+    const head = channel === current ? 4 : 9
+    const needed = head + data.length
+    if (room() < head || (needed > room() && needed <= bodyBytes && 3 * room() <= bodyBytes)) open(channel)
+    const body = bodies.at(-1)!
+    if (body.first === NONE) body.first = body.bytes.length - body.head
+    if (channel !== current) put(0x80, ...u32(channel))
+    current = channel
+    put(...u32(data.length))
+    for (const byte of data) {
+      if (room() === 0) open(channel)
+      put(byte)
+    }
+    if (room() < 4) fill()
+  }
+  return bodies.map(({ channel, first, bytes }) => ({ channel, first, bytes: Uint8Array.from(bytes) }))
+}
+
 const schema = protobuf.loadSync(fileURLToPath(new URL('../../proto/control.proto', import.meta.url)))
 const Control = schema.lookupType('tutti.Control')
 

@@ -14,11 +14,11 @@ import { fromHex, type GoldenPacket, type GoldenStream, golden, readGolden, toHe
 import { bodyNames, decodeBody, encodeBody, groupTag, KINDS } from './reference.js'
 
 if (process.env.VECTORS === 'write') writeGolden()
-const { data, order, tell, control, dropped } = readGolden()
+const { data, order, tell, channels, control, dropped } = readGolden()
 const from = { address: '192.0.2.7', port: 40_001 }
 
 test('the files of vectors are those that the reference writes', () => {
-  expect({ data, order, tell, control, dropped }).toEqual(golden())
+  expect({ data, order, tell, channels, control, dropped }).toEqual(golden())
 })
 
 /** The bytes of the packet, after a check of every field in its header. */

@@ -1,5 +1,6 @@
 import { byzantineMutants } from './byzantine-mutants.mjs'
 import { callMutants } from './call-mutants.mjs'
+import { channelMutants } from './channel-mutants.mjs'
 import { commitMutants } from './commit-mutants.mjs'
 import { followerMutants } from './follower-mutants.mjs'
 import { groupMutants } from './group-mutants.mjs'
@@ -22,6 +23,7 @@ export const mutants = [
   ...logMutants,
   ...stateMutants,
   ...callMutants,
+  ...channelMutants,
   ...commitMutants,
   ...sealMutants,
   {
