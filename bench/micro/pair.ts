@@ -10,6 +10,7 @@ export type Api = 'batch' | 'message'
 export interface Pair {
   readonly wire: Wire
   readonly sender: Group
+  readonly receiver: Group
   readonly sending: Place
   readonly receiving: Place
   /** Number of messages that the receiver's listener has received. */
@@ -38,7 +39,7 @@ export async function openPair(api: Api, order: Order): Promise<Pair> {
     const changed = once(receiver, 'view')
     while (!(await Promise.race([changed, nextTurn(undefined)]))) wire.step()
   }
-  return { wire, sender, sending, receiving, delivered: counts[1] }
+  return { wire, sender, receiver, sending, receiving, delivered: counts[1] }
 }
 
 function listen(group: Group, api: Api): () => number {

@@ -2,7 +2,7 @@ import type { Order } from 'tutti'
 import { columns } from '../../src/cli/columns.js'
 import type { Api } from './pair.js'
 import { measure, type Subject } from './stopwatch.js'
-import { delivering, down, judging, packing, receiving } from './subjects.js'
+import { alternating, delivering, down, judging, packing, receiving } from './subjects.js'
 
 /**
  * Measures the functions of the hot path one by one, in one thread and without sockets. `npm run bench:micro`, or after a build:
@@ -24,6 +24,7 @@ async function main(): Promise<void> {
   for (const bytes of SIZES) for (const api of APIS) rows.push(report(await down(bytes, api, ORDER)))
   for (const bytes of SIZES) rows.push(report(await receiving(bytes, 'batch', ORDER)))
   for (const bytes of SIZES) for (const api of APIS) rows.push(report(await delivering(bytes, api, ORDER)))
+  for (const channels of [1, 2, 1_000]) rows.push(report(await alternating(channels, ORDER)))
   if (process.stderr.isTTY) process.stderr.write('\r\x1b[K')
   const head = ['per message or packet', 'ns', 'heap bytes', 'array bytes']
   process.stdout.write(

@@ -82,6 +82,23 @@ export async function delivering(bytes: number, api: Api, order: Order): Promise
   return { name: named('deliver', bytes, api, order), perRound, before: () => arrive()(), round: turn, after: settle }
 }
 
+/** Sends small messages to so many channels in turn, and delivers them at both members. */
+export async function alternating(channels: number, order: Order): Promise<Subject> {
+  const pair = await openPair('batch', order)
+  const [own] = [pair.sender, pair.receiver].map(group =>
+    Array.from({ length: channels }, (_, i) => group.channel(`topic ${i}`).on('batch', () => {})),
+  )
+  const message = new Uint8Array(60)
+  const perRound = messagesIn(PACKETS, message.length)
+  const round = () => {
+    for (let i = 0; i < perRound; i++) while (!own[i % channels].offer(message)) pair.wire.step()
+    pair.sending.turn()
+    pair.wire.step()
+  }
+  const name = `send and deliver, ${order}, ${message.length} B, channels: ${channels}`
+  return { name, perRound, round, after: settling(pair) }
+}
+
 /** The steps of a round at the receiver. */
 async function arrival(bytes: number, api: Api, order: Order) {
   const pair = await openPair(api, order)
