@@ -1,5 +1,6 @@
 import { byzantineMutants } from './byzantine-mutants.mjs'
 import { callMutants } from './call-mutants.mjs'
+import { channelMutants } from './channel-mutants.mjs'
 import { commitMutants } from './commit-mutants.mjs'
 import { followerMutants } from './follower-mutants.mjs'
 import { groupMutants } from './group-mutants.mjs'
@@ -22,6 +23,7 @@ export const mutants = [
   ...logMutants,
   ...stateMutants,
   ...callMutants,
+  ...channelMutants,
   ...commitMutants,
   ...sealMutants,
   {
@@ -111,8 +113,8 @@ export const mutants = [
   {
     name: 'adds messages in other memory to a delivery',
     file: 'src/delivery.ts',
-    find: 'return isAlike && this.#slab === slab && !this.isAssembled',
-    replace: 'return isAlike && !this.isAssembled',
+    find: 'return isAlike && this.#slab === slab &&',
+    replace: 'return isAlike &&',
     tests: ['test/engine/memory.test.ts', 'test/engine/loss.test.ts', 'test/engine/window.test.ts'],
   },
   {
