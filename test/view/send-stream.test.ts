@@ -1,5 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
+import { Throttle } from '../../src/congestion/throttle.js'
 import { Slab, SlabPool } from '../../src/slab.js'
 import { CausalStamp } from '../../src/view/causal-stamp.js'
 import { Outbox } from '../../src/view/outbox.js'
@@ -30,7 +31,7 @@ class Bench {
   constructor(windowBytes = 1_048_576, capacity = 4_096) {
     const frame = { kind: wire.DATA, groupTag: 1, tag: 1, rank: 0, packetBytes: PACKET_BYTES, flags: 0 }
     this.out = new SendStream(
-      { frame, firstSeq: FIRST, receivers: 1, windowBytes, capacity, to: null, pool: trainSlabs() },
+      { frame, firstSeq: FIRST, receivers: 1, windowBytes, capacity, to: null, pool: trainSlabs(), throttle: new Throttle(null) },
       this.outbox,
       { sealed: () => {}, consumed: () => this.out.window.last },
       new CausalStamp(this.#causal, 0),

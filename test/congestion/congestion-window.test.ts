@@ -1,0 +1,119 @@
+import { describe, expect, test } from 'vitest'
+import { CongestionWindow } from '../../src/congestion/congestion-window.js'
+import { SeededRandom } from '../../src/sim/random.js'
+
+const PACKET = 1_400
+
+/** One stream on a link, as a fluid: what exceeds the path waits in the queue, and what exceeds that is lost. */
+class Path {
+  readonly window = new CongestionWindow(46 * PACKET, PACKET)
+  bytesPerMs = 12_500
+  baseMs = 0.5
+  queueBytes = 1_048_576
+  foreignBytes = 0
+  loss = 0
+  stallMs = 0
+  wasLimited = true
+  readonly #random = new SeededRandom(1)
+
+  constructor(changes: Partial<Path> = {}) {
+    Object.assign(this, changes)
+    this.window.measured(this.baseMs)
+  }
+
+  /** Means over so many rounds: the share of the link, the delay, and the share of the packets that the queue dropped. */
+  run(rounds: number) {
+    const sums = { share: 0, delayMs: 0, dropped: 0 }
+    for (let i = 0; i < rounds; i++) {
+      const { window, bytesPerMs, stallMs, wasLimited } = this
+      const all = window.bytes + this.foreignBytes
+      const passed = Math.min(all, bytesPerMs * this.baseMs + this.queueBytes)
+      const delayMs = Math.max(this.baseMs, passed / bytesPerMs)
+      const rate = (window.bytes * passed) / all / delayMs
+      const sent = Math.ceil(window.bytes / PACKET)
+      let lost = Math.ceil(sent * (1 - passed / all))
+      sums.dropped += lost / sent / rounds
+      for (let packet = lost; packet < sent; packet++) if (this.#random.chance(this.loss)) lost++
+      window.measured(delayMs)
+      window.adjust({ delayMs, stallMs, sent, lost, wasLimited, streams: 1, bytesPerMs: rate }, 2_097_152)
+      sums.share += rate / bytesPerMs / rounds
+      sums.delayMs += delayMs / rounds
+    }
+    return sums
+  }
+
+  settled() {
+    this.run(300)
+    return this.run(300)
+  }
+}
+
+describe('the congestion window', () => {
+  test.each([1_250, 12_500, 125_000])('fills a link of %i bytes per ms, and keeps a deep queue short', bytesPerMs => {
+    const path = new Path({ bytesPerMs })
+    const { share, delayMs } = path.settled()
+    expect(share).toBeGreaterThan(0.99)
+    expect(delayMs).toBeLessThan(bytesPerMs < 10_000 ? 14 : 5)
+    expect(path.window.isLinkLimited).toBe(true)
+  })
+
+  test('seldom overflows a queue that is too short to be measured', () => {
+    const { share, dropped } = new Path({ bytesPerMs: 125_000, queueBytes: 32_768 }).settled()
+    expect(share).toBeGreaterThan(0.95)
+    expect(dropped).toBeLessThan(0.02)
+  })
+
+  test.each([0.001, 0.01, 0.05, 0.2])('stays open at a random loss of %f (C23)', loss => {
+    expect(new Path({ loss, baseMs: 10 }).settled().share).toBeGreaterThan(0.9)
+  })
+
+  test('takes loss seriously again once the random loss has ended', () => {
+    const path = new Path({ bytesPerMs: 125_000, queueBytes: 32_768, loss: 0.1 })
+    path.settled()
+    path.loss = 0
+    expect(path.settled().dropped).toBeLessThan(0.03)
+  })
+
+  test('takes about half of a link whose queue another flow fills, and drains the queue when that flow ends', () => {
+    const path = new Path({ foreignBytes: 300_000 })
+    expect(path.settled().share).toSatisfy((share: number) => share > 0.35 && share < 0.65)
+    path.foreignBytes = 0
+    path.run(30)
+    expect(path.run(100).delayMs).toBeLessThan(5)
+  })
+
+  test('follows a link that becomes ten times slower, and faster again', () => {
+    const path = new Path({ bytesPerMs: 125_000 })
+    path.settled()
+    path.bytesPerMs = 12_500
+    path.run(20)
+    expect(path.run(50).delayMs).toBeLessThan(6)
+    path.bytesPerMs = 125_000
+    path.run(20)
+    expect(path.run(50).share).toBeGreaterThan(0.99)
+  })
+
+  test.each([20, 200])('fills a path that has become %i ms long', baseMs => {
+    const path = new Path({ bytesPerMs: 5_000 })
+    path.settled()
+    path.baseMs = baseMs
+    expect(path.settled().share).toBeGreaterThan(0.7)
+  })
+
+  test('keeps a queue that lasts as long as processes stall', () => {
+    expect(new Path({ stallMs: 20 }).settled().delayMs).toSatisfy((ms: number) => ms > 15 && ms < 22)
+  })
+
+  test('does not grow while the sender leaves it unused', () => {
+    const path = new Path({ bytesPerMs: 125_000, wasLimited: false })
+    path.run(100)
+    expect(path.window.bytes).toBe(46 * PACKET)
+    expect(path.window.isLinkLimited).toBe(false)
+  })
+
+  test('leaves the padding on where processors are the limit', () => {
+    const path = new Path({ bytesPerMs: 1_000_000, stallMs: 1 })
+    path.settled()
+    expect([path.window.bytes, path.window.isLinkLimited]).toEqual([2_097_152, false])
+  })
+})

@@ -1,0 +1,97 @@
+import { beforeEach, describe, expect, test } from 'vitest'
+import { Flight } from '../../src/congestion/flight.js'
+import { FIRST_SEQ, plus } from '../../src/wire/seqno.js'
+
+const seq = (count: number) => plus(FIRST_SEQ, count - 1)
+let count: number
+let flight: Flight
+
+/** Sends ten packets of 100 bytes, of which the last one requests a report. */
+function sendTen(nowMs: number): void {
+  count += 9
+  flight.request()
+  count++
+  flight.sent(nowMs)
+}
+
+function report(receiver: number, seen: number, nowMs: number, missed = 0): number {
+  flight.reported(receiver, seq(seen), missed)
+  return flight.evaluate(nowMs)
+}
+
+beforeEach(() => {
+  count = 0
+  const packets = {
+    get last() {
+      return seq(count)
+    },
+    get sealedBytes() {
+      return 100 * count
+    },
+    bytesUpTo: (upTo: number) => 100 * (plus(upTo, -FIRST_SEQ) + 1),
+  }
+  flight = new Flight(packets, 2)
+  for (const nowMs of [0, 1, 2]) sendTen(nowMs)
+})
+
+describe('the packets in flight', () => {
+  test('are those that the slowest receiver has not seen, whatever it has missed', () => {
+    report(0, 30, 3)
+    expect([flight.seenBytes, flight.late]).toEqual([0, [1]])
+    report(1, 20, 3, 5)
+    expect(flight.seenBytes).toBe(2_000)
+  })
+
+  test('include repairs until a later request is answered', () => {
+    flight.repaired(300)
+    sendTen(3)
+    sendTen(4)
+    for (const receiver of [0, 1]) report(receiver, 30, 5)
+    expect(flight.repairBytes).toBe(300)
+    for (const receiver of [0, 1]) report(receiver, 40, 6)
+    expect(flight.repairBytes).toBe(0)
+  })
+
+  test('are not changed by an outdated report, and a report of more than was sent counts for what was', () => {
+    for (const receiver of [0, 1]) report(receiver, 20, 3)
+    report(1, 10, 4)
+    expect(flight.seenBytes).toBe(2_000)
+    for (const receiver of [0, 1]) report(receiver, 1_000, 5)
+    expect(flight.seenBytes).toBe(3_000)
+  })
+})
+
+describe('a round', () => {
+  test('ends when all have answered, with the delay and the loss of the worst receiver', () => {
+    expect(report(0, 10, 2, 3)).toBeNaN()
+    expect(flight.takeRound()).toBeNull()
+    expect(report(1, 10, 7, 1)).toBe(7)
+    expect(flight.takeRound()).toEqual({ delayMs: 7, stallMs: 0, sent: 10, lost: 3 })
+  })
+
+  test('lasts until a request is answered that was sent in it, and counts the least delay of each receiver', () => {
+    for (const receiver of [0, 1]) report(receiver, 10, 3)
+    flight.takeRound()
+    sendTen(3)
+    for (const [seen, nowMs] of [
+      [20, 9],
+      [30, 9.5],
+    ])
+      for (const receiver of [0, 1]) report(receiver, seen, nowMs)
+    expect(flight.takeRound()).toBeNull()
+    for (const receiver of [0, 1]) report(receiver, 40, 12)
+    expect(flight.takeRound()).toMatchObject({ delayMs: 7.5, sent: 30 })
+  })
+
+  test('does not blame the network for a receiver that answers all requests at once', () => {
+    report(0, 10, 0.5)
+    report(1, 30, 40)
+    expect(flight.takeRound()).toMatchObject({ delayMs: 0.5, stallMs: 40 })
+  })
+
+  test('does blame it if the earlier requests were lost', () => {
+    report(0, 10, 0.5)
+    report(1, 30, 40, 12)
+    expect(flight.takeRound()).toMatchObject({ delayMs: 38, stallMs: 0 })
+  })
+})
