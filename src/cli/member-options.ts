@@ -25,7 +25,7 @@ export function addMemberOptions(command: Command): Command {
   const name = "this member's name, unique in the group (default: host name and a random number)"
   const quorumMin = "fewest voters that may have a leader, grant locks and confirm writes (default: the group's value)"
   const votersMax = "for large groups: most members that vote (default: the group's value)"
-  const rate = 'most that this member sends, such as 5MB or 40Mbit (default: no cap)'
+  const rate = 'most that this member sends in a second, such as 5MB or 40Mbit (default: no cap)'
   return addNetworkOptions(
     command
       .option('--name <name>', name)

@@ -151,6 +151,14 @@ test('with peers, each copy counts', async () => {
   expect(feed.bytes / CAP).toBeCloseTo(0.97, 1)
 })
 
+test('with peers, repairs stay within the cap too', async () => {
+  const { sim, groups } = await capped('abcd', { multicast: false }, { peers: [] })
+  sim.impair({ loss: 0.05 }, { from: 'a' })
+  new Feed(groups[0])
+  expectAtCap(await ratesOf(sim, groups[0], 3), CAP, 0.85)
+  expect(groups[0].stats().repairsSent).toBeGreaterThan(50)
+})
+
 test('the seal counts', async () => {
   const { sim, groups } = await capped('ab', {}, { secret: SECRET, packetBytes: 560 })
   new Feed(groups[0])

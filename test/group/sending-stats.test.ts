@@ -2,6 +2,7 @@ import { once } from 'node:events'
 import type { Group, SendLimit, Waiting } from 'tutti'
 import type { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
+import { World } from '../byzantine/world.js'
 import { Feed, LINK, lanOf, samples } from './feed.js'
 
 /** `bytesPerSecond`, `roundTripMs` and `limitedBy`. */
@@ -172,4 +173,14 @@ test('a feed at the cap is neither blocked nor reported, though a packet takes o
   await sim.run(6_000)
   expect(waits).toEqual([])
   expect(a.stats()).toMatchObject({ blocks: 0, limitedBy: 'cap' })
+})
+
+test('a member of a Byzantine group has its rate', async () => {
+  const world = new World()
+  const [{ group }] = await world.join()
+  await world.sim.until(group.send(new Uint8Array(50_000)))
+  await world.sim.run(200)
+  expect(group.stats().bytesPerSecond / 50_000).toBeCloseTo(1.05, 1)
+  await world.sim.run(1_200)
+  expect(group.stats().bytesPerSecond).toBe(0)
 })

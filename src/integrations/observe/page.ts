@@ -42,6 +42,7 @@ export const HTML: string = `<!doctype html>
   .identity { display: block; }
   .wide { width: 23%; }
   .chart { width: 9%; }
+  td[data-label] { white-space: nowrap; }
   .zero { color: var(--quiet); }
   svg { display: block; width: 100%; height: 1.25rem; border-bottom: 1px solid var(--line); overflow: visible; }
   path { fill: none; stroke: var(--accent); stroke-width: 1.5; stroke-linejoin: round; vector-effect: non-scaling-stroke; }
@@ -140,7 +141,7 @@ export const HTML: string = `<!doctype html>
     const cells = COLUMNS.map(([counter, , label]) => cell(label, rates ? figure(rates[counter]) : '–', !(rates?.[counter] > 0)))
     for (const [label, textOf] of SENDING) {
       const text = report?.sending ? textOf(report.sending) : null
-      cells.push(cell(label, text ?? (report?.sending === null ? 'unknown' : '–'), text === null))
+      cells.push(cell(label, text ?? (report?.sending === null ? '?' : '–'), text === null))
     }
     const samples = history.get(report?.incarnation) ?? []
     return element('tr', { className }, title, element('td', { className: 'chart' }, samples.length > 1 ? chart(samples, max) : ''), ...cells)
