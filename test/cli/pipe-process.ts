@@ -1,6 +1,8 @@
-import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
-import { EventEmitter, once } from 'node:events'
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
+// From the build, because it starts the command that lies beside it.
+import { PipeChild } from '../../dist/src/cli/demo/pipe-child.js'
 import { parseTrace, type TraceLine } from '../../src/sim/trace.js'
 import type { Order } from '../../src/types.js'
 import { freePort } from '../ports.js'
@@ -66,46 +68,30 @@ export function traceOf(members: readonly PipeProcess[]): TraceLine[] {
 }
 
 /** A `tutti pipe` process, with a record of its commands and events. */
-export class PipeProcess {
-  readonly name: string
+export class PipeProcess extends PipeChild {
   /** Distinguishes processes with the same name. */
   readonly id: string
   readonly events: Line[] = []
   readonly #byKind = new Map<string, Line[]>()
   /** Commands and events in their order. */
   readonly trace: Line[] = []
-  readonly ended: Promise<number | null>
-  stderr = ''
-  readonly #child: ChildProcessWithoutNullStreams
-  readonly #changes = new EventEmitter()
-  #hasEnded = false
-  #rest = ''
   readonly #unanswered = new Set<string>()
 
   /** @param launcher  a command that starts the process, for example in a network namespace */
   constructor(name: string, args: readonly string[], launcher: readonly string[] = [], id = name) {
-    this.name = name
+    super(name, args, launcher)
     this.id = id
-    const [program, ...rest] = [...launcher, process.execPath, MAIN, 'pipe', ...args, '--name', name]
-    this.#child = spawn(program, rest, { stdio: 'pipe' })
     running.add(this)
-    this.#child.stdin.on('error', () => {})
-    this.#child.stderr.setEncoding('utf8').on('data', text => {
-      this.stderr += text
-    })
-    this.#child.stdout.setEncoding('utf8').on('data', text => this.#read(text))
-    this.ended = once(this.#child, 'close').then(([code, signal]) => {
-      this.#hasEnded = true
+    this.on('event', event => this.#record(event))
+    this.child.on('close', (_, signal) => {
       if (signal === 'SIGKILL') this.trace.push({ process: id, event: 'crashed' })
       running.delete(this)
-      this.#changes.emit('change')
-      return code
     })
   }
 
-  command(command: Line): boolean {
+  override command(command: Line): boolean {
     this.trace.push({ process: this.id, ...command })
-    return this.write(`${JSON.stringify(command)}\n`)
+    return super.command(command)
   }
 
   /** Sends with an id, so that the trace has the view of the message. Returns false if the pipe is full. */
@@ -123,42 +109,26 @@ export class PipeProcess {
     return this.#unanswered.size
   }
 
-  get hasEnded(): boolean {
-    return this.#hasEnded
-  }
-
-  write(text: string | Buffer): boolean {
-    return this.#child.stdin.write(text)
-  }
-
-  get isFull(): boolean {
-    return this.#child.stdin.writableNeedDrain
-  }
-
   endInput(): void {
-    this.#child.stdin.end()
+    this.child.stdin.end()
   }
 
   /** Stops reading the output, until `resume`. */
   pause(): void {
-    this.#child.stdout.pause()
+    this.child.stdout.pause()
   }
 
   resume(): void {
-    this.#child.stdout.resume()
+    this.child.stdout.resume()
   }
 
   /** Closes the output, as `| head` does. */
   closeOutput(): void {
-    this.#child.stdout.destroy()
-  }
-
-  kill(signal: NodeJS.Signals): void {
-    this.#child.kill(signal)
+    this.child.stdout.destroy()
   }
 
   get pid(): number {
-    return this.#child.pid!
+    return this.child.pid!
   }
 
   of(event: string): readonly Line[] {
@@ -184,8 +154,8 @@ export class PipeProcess {
   /** Resolves once the condition holds; fails if the process ends before that. */
   async until(condition: () => boolean): Promise<void> {
     while (!condition()) {
-      if (this.#hasEnded) throw new Error(`${this.name} has ended: ${this.stderr}`)
-      await once(this.#changes, 'change')
+      if (this.hasEnded) throw new Error(`${this.name} has ended: ${this.stderr}`)
+      await once(this, 'change')
     }
   }
 
@@ -211,18 +181,12 @@ export class PipeProcess {
     return this.ended
   }
 
-  #read(text: string): void {
-    const lines = (this.#rest + text).split('\n')
-    this.#rest = lines.pop()!
-    for (const line of lines) {
-      const event = JSON.parse(line)
-      this.events.push(event)
-      const kind = this.#byKind.get(event.event)
-      if (kind === undefined) this.#byKind.set(event.event, [event])
-      else kind.push(event)
-      this.trace.push({ process: this.id, ...event })
-      if (event.id !== undefined && event.event !== 'view') this.#unanswered.delete(event.id)
-    }
-    this.#changes.emit('change')
+  #record(event: Line): void {
+    this.events.push(event)
+    const kind = this.#byKind.get(event.event)
+    if (kind === undefined) this.#byKind.set(event.event, [event])
+    else kind.push(event)
+    this.trace.push({ process: this.id, ...event })
+    if (event.id !== undefined && event.event !== 'view') this.#unanswered.delete(event.id)
   }
 }

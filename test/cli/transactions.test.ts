@@ -1,7 +1,7 @@
 import { join } from 'tutti'
 import { transactions } from 'tutti/transactions'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { PipeProcess } from '../../dist/src/cli/demo/stage.js'
+import { Player } from '../../dist/src/cli/demo/stage.js'
 import { freePort } from '../ports.js'
 import { FULL } from '../tier.js'
 import { runTutti } from './pipe-process.js'
@@ -15,10 +15,10 @@ full('a pipe calls and votes; tutti state lists what it leaves in doubt, and for
   onTestFinished(() => group.leave())
   const participant = { prepare: vi.fn(), commit() {}, abort: vi.fn() }
   const orders = await transactions(group, 'orders', participant)
-  const pipe = new PipeProcess('p', [...where, '--transactions', 'orders', '--participant', '--protocol', 'two-phase'])
+  const pipe = new Player('p', [...where, '--transactions', 'orders', '--participant', '--protocol', 'two-phase'])
   onTestFinished(() => pipe.kill())
   const exchange = (command: object, name: string, from = pipe.events.length) => {
-    pipe.write(command)
+    pipe.command(command)
     return vi.waitUntil(() => pipe.events.slice(from).find(({ event }) => event === name), { timeout: 30_000 })
   }
   const begin = (parts: object) => exchange({ op: 'transaction', id: 'call', parts }, 'prepare')
@@ -34,7 +34,7 @@ full('a pipe calls and votes; tutti state lists what it leaves in doubt, and for
   expect((await exchange({ op: 'transaction' }, 'error')).code).toBe('ERR_TUTTI_OPTION')
   expect(await exchange({ op: 'vote', tx, yes: true }, 'committed')).toMatchObject({ id: 'call', tx })
   expect((await exchange({ op: 'done', tx, error: 'busy' }, 'commit')).tx).toBe(tx)
-  pipe.write({ op: 'done', tx })
+  pipe.command({ op: 'done', tx })
   expect((await exchange({ op: 'outcome', tx }, 'outcome')).outcome).toBe('committed')
   const no = { op: 'vote', tx: (await begin({ p: 1 })).tx, yes: false }
   expect(await exchange(no, 'error')).toMatchObject({ code: 'ERR_TUTTI_TRANSACTION', reason: 'refused', by: 'p' })

@@ -3,7 +3,8 @@ import { Command } from 'commander'
 import { type FaultProof, verifyProof } from 'tutti'
 import { keyPaths, readPublicKeys, writeKeyPairs } from '../key-files.js'
 import { styler } from '../terminal.js'
-import { type PipeEvent, type PipeProcess, Stage } from './stage.js'
+import type { PipeEvent } from './pipe-child.js'
+import { type Player, Stage } from './stage.js'
 
 /** The first name in the alphabet is the first primary. */
 const MEMBERS = ['bass', 'cello', 'viola', 'violin']
@@ -20,7 +21,7 @@ export function byzantineDemo(): Command {
     .action(({ json = false }: { json?: boolean }) => Stage.run(stage => perform(stage, json)))
 }
 
-const eventsOf = ({ events }: PipeProcess, name: string): PipeEvent[] => events.filter(({ event }) => event === name)
+const eventsOf = ({ events }: Player, name: string): PipeEvent[] => events.filter(({ event }) => event === name)
 
 async function perform(stage: Stage, isJson: boolean): Promise<boolean> {
   const style = styler(process.stdout)
@@ -53,7 +54,7 @@ async function perform(stage: Stage, isJson: boolean): Promise<boolean> {
   return held
 }
 
-async function start(stage: Stage, name: string): Promise<PipeProcess> {
+async function start(stage: Stage, name: string): Promise<Player> {
   const keys = ['--key', keyPaths(stage.dir, name)[0], '--members', stage.dir]
   const member = stage.start(name, [
     ...keys,
@@ -67,22 +68,19 @@ async function start(stage: Stage, name: string): Promise<PipeProcess> {
 }
 
 /** Both twins pay at once until they have proposed at the same height. */
-async function equivocate(stage: Stage, twins: PipeProcess[], honest: PipeProcess[]): Promise<FaultProof> {
+async function equivocate(stage: Stage, twins: Player[], honest: Player[]): Promise<FaultProof> {
   for (let coin = 1; coin <= ATTEMPTS_MAX; coin++) {
     const id = String(coin)
-    for (const [i, twin] of twins.entries()) twin.write({ op: 'send', id, data: `coin ${coin} to ${honest[i].name}` })
+    for (const [i, twin] of twins.entries()) twin.command({ op: 'send', id, data: `coin ${coin} to ${honest[i].name}` })
     await stage.until('two payments', () => twins.every(({ events }) => events.some(event => event.id === id)))
     if (honest.every(member => eventsOf(member, 'faulty').length > 0)) return eventsOf(honest[0], 'faulty')[0].proof
   }
   throw new Error(`${FAULTY} lost its role before it could equivocate, probably because this machine is busy`)
 }
 
-async function digests(
-  stage: Stage,
-  honest: PipeProcess[],
-): Promise<{ name: string; messages: number; digest: string }[]> {
-  for (const member of honest) for (let i = 1; i <= MESSAGES; i++) member.write({ op: 'send', data: `entry ${i}` })
-  const hasAll = (member: PipeProcess): boolean =>
+async function digests(stage: Stage, honest: Player[]): Promise<{ name: string; messages: number; digest: string }[]> {
+  for (const member of honest) for (let i = 1; i <= MESSAGES; i++) member.command({ op: 'send', data: `entry ${i}` })
+  const hasAll = (member: Player): boolean =>
     eventsOf(member, 'message').filter(({ from }) => from !== FAULTY).length === honest.length * MESSAGES
   await stage.until('all messages', () => honest.every(hasAll))
   return honest.map(member => {

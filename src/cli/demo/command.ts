@@ -153,7 +153,8 @@ class Demo {
 
   #start(name: string, expect: number): DemoMember {
     const options = [...this.#pipeArguments, '--log', join(this.#dir, name), '--expect', String(expect)]
-    const member = new DemoMember(name, options, () => this.#changes.emit('change'))
+    const member = new DemoMember(name, options)
+    member.on('change', () => this.#changes.emit('change'))
     member.exited.catch(error => this.#stop(error))
     this.#members.push(member)
     return member

@@ -2,7 +2,8 @@ import { join } from 'node:path'
 import { Command } from 'commander'
 import { PROTOCOLS, type Protocol } from '../../commit/decision.js'
 import { styler } from '../terminal.js'
-import { type PipeEvent, type PipeProcess, Stage } from './stage.js'
+import type { PipeEvent } from './pipe-child.js'
+import { type Player, Stage } from './stage.js'
 
 const NAMES = ['shop', 'stock', 'payments']
 const [COORDINATOR] = NAMES
@@ -50,12 +51,12 @@ async function perform(stage: Stage, isJson: boolean): Promise<boolean> {
 async function killCoordinator(stage: Stage, protocol: Protocol, say: (line: string) => void): Promise<Result> {
   const style = styler(process.stdout)
   const [coordinator, ...survivors] = NAMES.map(name => start(stage, protocol, name))
-  const atAll = (members: readonly PipeProcess[], awaited: string, test: (event: PipeEvent) => boolean) =>
+  const atAll = (members: readonly Player[], awaited: string, test: (event: PipeEvent) => boolean) =>
     Promise.all(members.map(({ events }) => stage.until(awaited, () => events.find(test))))
-  const order = (part: number): void =>
-    coordinator.write({ op: 'transaction', parts: Object.fromEntries(NAMES.map(name => [name, part])) })
+  const order = (part: number): boolean =>
+    coordinator.command({ op: 'transaction', parts: Object.fromEntries(NAMES.map(name => [name, part])) })
 
-  coordinator.write({ op: 'participants', waitFor: NAMES })
+  coordinator.command({ op: 'participants', waitFor: NAMES })
   await atAll([coordinator], 'the participants', ({ event }) => event === 'participants')
   order(1)
   await atAll([coordinator, ...survivors], 'the first commit', ({ event }) => event === 'commit')
@@ -64,7 +65,7 @@ async function killCoordinator(stage: Stage, protocol: Protocol, say: (line: str
   order(FATAL_ORDER)
   const [{ tx }] = await atAll(survivors, 'the second order', ({ part }) => part === FATAL_ORDER)
   // A pipe reads its commands in order, so the vote is cast when this one has its result.
-  for (const survivor of survivors) survivor.write({ op: 'stats' })
+  for (const survivor of survivors) survivor.command({ op: 'stats' })
   await atAll(survivors, 'the votes', ({ event }) => event === 'stats')
   coordinator.kill()
   const killedMs = performance.now()
@@ -88,7 +89,7 @@ async function killCoordinator(stage: Stage, protocol: Protocol, say: (line: str
   return { protocol, blocked, heldMs, outcomes: Object.fromEntries(NAMES.map((name, i) => [name, ends[i].event])) }
 }
 
-function start(stage: Stage, protocol: Protocol, name: string): PipeProcess {
+function start(stage: Stage, protocol: Protocol, name: string): Player {
   const group = ['--expect', String(NAMES.length), '--log', join(stage.dir, protocol, name)]
   const member = stage.start(
     name,
@@ -96,9 +97,9 @@ function start(stage: Stage, protocol: Protocol, name: string): PipeProcess {
     protocol,
   )
   member.on('event', ({ event, tx, part }) => {
-    if (event === 'commit' || event === 'abort') member.write({ op: 'done', tx })
+    if (event === 'commit' || event === 'abort') member.command({ op: 'done', tx })
     if (event === 'prepare' && !(name === COORDINATOR && part === FATAL_ORDER))
-      member.write({ op: 'vote', tx, yes: true })
+      member.command({ op: 'vote', tx, yes: true })
   })
   return member
 }

@@ -1,8 +1,6 @@
-import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { createHash, type Hash } from 'node:crypto'
-import { once } from 'node:events'
-import { fileURLToPath } from 'node:url'
 import type { Stats } from 'tutti'
+import { PipeChild, type PipeEvent } from './pipe-child.js'
 import { DemoSequence } from './sequence.js'
 
 /** The messages that one member delivered from one sender in one view, as a count and a hash over them in order. */
@@ -18,8 +16,7 @@ export interface ViewLine {
 }
 
 /** A member of the demo: a `tutti pipe` process, from its start to its end. */
-export class DemoMember {
-  readonly name: string
+export class DemoMember extends PipeChild {
   /** Resolves when the member has left gracefully or was killed; rejects if it failed. */
   readonly exited: Promise<void>
   readonly views: ViewLine[] = []
@@ -35,27 +32,13 @@ export class DemoMember {
   stats: Stats | null = null
   hasLeft = false
   isLeaving = false
-  isKilled = false
   /** The member has a new incarnation each time that it was excluded. */
   readonly #incarnations: string[] = []
-  readonly #child: ChildProcessWithoutNullStreams
-  readonly #onChange: () => void
-  #line = ''
-  #stderr = ''
   #error = ''
 
-  /** @param onChange  called after every output of the member */
-  constructor(name: string, pipeArguments: readonly string[], onChange: () => void) {
-    this.name = name
-    this.#onChange = onChange
-    const main = fileURLToPath(new URL('../main.js', import.meta.url))
-    this.#child = spawn(process.execPath, [main, 'pipe', ...pipeArguments, '--name', name], { stdio: 'pipe' })
-    this.#child.stderr.setEncoding('utf8').on('data', (text: string) => {
-      this.#stderr = (this.#stderr + text).slice(-500)
-    })
-    this.#child.stdout.setEncoding('utf8').on('data', (text: string) => this.#read(text))
-    // A failed member is reported by `exited`.
-    this.#child.stdin.on('error', () => {})
+  constructor(name: string, pipeArguments: readonly string[]) {
+    super(name, pipeArguments)
+    this.on('event', event => this.#take(event))
     this.exited = this.#exit()
   }
 
@@ -70,27 +53,22 @@ export class DemoMember {
 
   /** Sends `count` messages, or none if the member has not read the earlier ones yet. */
   send(count: number): void {
-    if (this.#child.stdin.writableNeedDrain) return
+    if (this.isFull) return
     let lines = ''
     for (let i = 0; i < count; i++) {
       lines += `{"op":"send","data":"${this.name} ${++this.sent} ${'.'.repeat(64)}"}\n`
     }
-    this.#child.stdin.write(lines)
+    this.write(lines)
   }
 
   requestStats(): void {
-    this.#command('stats')
+    this.command({ op: 'stats' })
   }
 
   leave(): Promise<void> {
     this.isLeaving = true
-    this.#command('leave')
+    this.command({ op: 'leave' })
     return this.exited
-  }
-
-  kill(): void {
-    this.isKilled = true
-    this.#child.kill('SIGKILL')
   }
 
   deliveredFrom(sender: DemoMember): number {
@@ -107,28 +85,14 @@ export class DemoMember {
     return count
   }
 
-  #command(op: string): void {
-    if (this.#child.stdin.writable) this.#child.stdin.write(`{"op":"${op}"}\n`)
-  }
-
   async #exit(): Promise<void> {
-    const [code, signal] = await once(this.#child, 'close')
+    const code = await this.ended
     if (this.isKilled && this.view !== undefined) this.unfinished.add(this.view.id)
     if (this.isKilled || (code === 0 && this.hasLeft)) return
-    throw new Error(
-      `member ${this.name} failed (${signal ?? `exit code ${code}`}): ${this.#stderr.trim() || this.#error}`,
-    )
+    throw this.failure(this.#error)
   }
 
-  #read(text: string): void {
-    const lines = (this.#line + text).split('\n')
-    this.#line = lines.pop()!
-    for (const line of lines) this.#take(JSON.parse(line))
-    this.#onChange()
-  }
-
-  /** One event of `tutti pipe`. */
-  #take(line: ReturnType<typeof JSON.parse>): void {
+  #take(line: PipeEvent): void {
     if (line.event === 'message') this.#deliver(line.view, line.from, line.incarnation, line.data, line.index)
     else if (line.event === 'view') this.views.push(line)
     else if (line.event === 'ready') this.#incarnations.push(line.incarnation)

@@ -1,56 +1,25 @@
-import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { randomInt } from 'node:crypto'
 import { EventEmitter, once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
-import { fileURLToPath } from 'node:url'
 import { endWithReader, FAILED } from '../exit.js'
+import { PipeChild, type PipeEvent } from './pipe-child.js'
 
 /** How long a demo waits for its members at each step. */
 const STEP_MS_MAX = 30_000
 
-/** An event of `tutti pipe`. */
-export type PipeEvent = ReturnType<typeof JSON.parse>
-
-/** A `tutti pipe` process of a named demo. */
-export class PipeProcess extends EventEmitter<{ event: [event: PipeEvent] }> {
-  readonly name: string
+/** A member of a named demo, with all its events. */
+export class Player extends PipeChild {
   readonly events: PipeEvent[] = []
   /** Resolves when the member has left or was killed; rejects if it failed. */
-  readonly exited: Promise<void>
-  readonly #child: ChildProcessWithoutNullStreams
+  readonly exited: Promise<void> = this.ended.then(code => {
+    if (code !== 0 && !this.isKilled) throw this.failure()
+  })
 
   constructor(name: string, args: readonly string[]) {
-    super()
-    this.name = name
-    const main = fileURLToPath(new URL('../main.js', import.meta.url))
-    this.#child = spawn(process.execPath, [main, 'pipe', ...args, '--name', name])
-    let failure = ''
-    this.#child.stderr.setEncoding('utf8').on('data', (text: string) => {
-      failure = (failure + text).slice(-500)
-    })
-    createInterface(this.#child.stdout).on('line', line => {
-      // The last line of a killed process may be incomplete.
-      if (this.#child.killed) return
-      this.events.push(JSON.parse(line))
-      this.emit('event', this.events.at(-1))
-    })
-    // A failed member is reported by `exited`.
-    this.#child.stdin.on('error', () => {})
-    this.exited = once(this.#child, 'close').then(([code, signal]) => {
-      if (code !== 0 && !this.#child.killed)
-        throw new Error(`member ${name} failed (${signal ?? `exit code ${code}`}): ${failure.trim()}`)
-    })
-  }
-
-  write(command: object): void {
-    this.#child.stdin.write(`${JSON.stringify(command)}\n`)
-  }
-
-  kill(): void {
-    this.#child.kill('SIGKILL')
+    super(name, args)
+    this.on('event', event => this.events.push(event))
   }
 }
 
@@ -60,7 +29,7 @@ export class Stage {
   readonly dir = mkdtempSync(join(tmpdir(), 'tutti-demo-'))
   readonly #id = `${process.pid}-${randomInt(2 ** 32)}`
   readonly #port = String(randomInt(20_000, 32_000))
-  readonly #members: PipeProcess[] = []
+  readonly #members: Player[] = []
   readonly #changes = new EventEmitter()
   readonly #stopped = new AbortController()
 
@@ -83,9 +52,9 @@ export class Stage {
   }
 
   /** @param args  further options of `tutti pipe`  @param group  for a demo with several groups */
-  start(name: string, args: readonly string[], group = 'demo'): PipeProcess {
+  start(name: string, args: readonly string[], group = 'demo'): Player {
     const network = ['--interface', '127.0.0.1', '--port', this.#port]
-    const member = new PipeProcess(name, [`${group}-${this.#id}`, ...network, ...args])
+    const member = new Player(name, [`${group}-${this.#id}`, ...network, ...args])
     member.on('event', () => this.#changes.emit('change'))
     member.exited.catch(error => this.#stop(error))
     this.#members.push(member)

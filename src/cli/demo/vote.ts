@@ -1,6 +1,7 @@
 import { Command } from 'commander'
 import { styler } from '../terminal.js'
-import { type PipeEvent, type PipeProcess, Stage } from './stage.js'
+import type { PipeEvent } from './pipe-child.js'
+import { type Player, Stage } from './stage.js'
 
 const REPLICAS = ['violin', 'viola', 'cello']
 const [CALLER, VICTIM, FAULTY] = REPLICAS
@@ -25,7 +26,7 @@ async function perform(stage: Stage, isJson: boolean): Promise<boolean> {
   say(`Three replicas compute ${REQUEST}. ${FAULTY} has a faulty divider.`)
   const [caller, victim] = await Promise.all(REPLICAS.map(name => startReplica(stage, name)))
   const call = (id: string, options: object): Promise<PipeEvent> => {
-    caller.write({ op: 'call', id, data: REQUEST, ...options })
+    caller.command({ op: 'call', id, data: REQUEST, ...options })
     return stage.until('the result of a call', () => caller.events.find(event => event.id === id))
   }
   const vote = async (title: string): Promise<{ value?: string; outvoted?: string; error?: string }> => {
@@ -61,10 +62,10 @@ async function perform(stage: Stage, isJson: boolean): Promise<boolean> {
   return held
 }
 
-async function startReplica(stage: Stage, name: string): Promise<PipeProcess> {
+async function startReplica(stage: Stage, name: string): Promise<Player> {
   const replica = stage.start(name, ['--answer', '--expect', String(REPLICAS.length)])
   replica.on('event', ({ event, request, data }) => {
-    if (event === 'call') replica.write({ op: 'answer', request, data: divide(data, name === FAULTY) })
+    if (event === 'call') replica.command({ op: 'answer', request, data: divide(data, name === FAULTY) })
   })
   await stage.until(`${name} to join`, () => replica.events.some(({ event }) => event === 'answering'))
   return replica
