@@ -1,5 +1,5 @@
 export type { Figures, Latency, Spread } from './harness/figures.js'
-export { whyNoNamespaces } from './harness/namespaces.js'
+export { whyNoNamespaces } from './harness/namespaces/availability.js'
 export { type Api, HEADLINE_API, type Program, type Shape, type Way } from './harness/settings.js'
 export { nameOf, type ThroughputOptions, type WorkloadResult } from './harness/throughput.js'
 export { lossSeries, type PictureData, picture, reportPicture, throughputGroups } from './report/picture/picture.js'

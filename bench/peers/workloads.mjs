@@ -1,5 +1,6 @@
 import { mediansOf } from '../../dist/bench/harness/figures.js'
-import { Namespaces, whyNoNamespaces } from '../../dist/bench/harness/namespaces.js'
+import { whyNoNamespaces } from '../../dist/bench/harness/namespaces/availability.js'
+import { Lan } from '../../dist/bench/harness/namespaces/lan.js'
 
 export const WORKLOADS = ['w1', 'w2', 'one-to-one', 'w5']
 const LOSS_BYTES = 1000
@@ -38,7 +39,7 @@ export async function runRows(rows, { repetitions, ...periods }, onRun) {
   for (let i = 0; i < repetitions; i++) {
     for (const row of possible) {
       const { program, order, place, lossPercent, members, senders, bytes } = row
-      const hosts = place === 'namespaces' ? new Namespaces(members, lossPercent) : undefined
+      const hosts = place === 'namespaces' ? Lan.lossy(members, lossPercent) : undefined
       try {
         row.runs.push(await program.run({ members, senders, bytes }, order, periods, hosts))
         onRun(row)

@@ -1,5 +1,6 @@
 import { type Figures, mediansOf } from '../harness/figures.js'
-import { Namespaces, whyNoNamespaces } from '../harness/namespaces.js'
+import { whyNoNamespaces } from '../harness/namespaces/availability.js'
+import { Lan } from '../harness/namespaces/lan.js'
 import type { Api, ApiOption, Way } from '../harness/settings.js'
 import { nameOf, type Periods, runTutti } from '../harness/throughput.js'
 
@@ -55,7 +56,7 @@ export async function runW5(options: LossOptions = {}): Promise<LossResult | { r
   for (let i = 0; i < repetitions; i++) {
     for (const cell of cells) {
       const { lossPercent, way } = cell
-      const hosts = new Namespaces(members, lossPercent)
+      const hosts = Lan.lossy(members, lossPercent)
       try {
         const figures = await runTutti(shape, way, options, hosts)
         cell.add(figures, hosts.dropped)

@@ -1,5 +1,6 @@
 import { tmpdir } from 'node:os'
-import { Namespaces, whyNoNamespaces } from '../../../dist/bench/harness/namespaces.js'
+import { whyNoNamespaces } from '../../../dist/bench/harness/namespaces/availability.js'
+import { Lan } from '../../../dist/bench/harness/namespaces/lan.js'
 import { Corosync } from '../../peers/corosync.mjs'
 import { CycloneDds } from '../../peers/cyclonedds.mjs'
 import { JGroups } from '../../peers/jgroups.mjs'
@@ -40,7 +41,7 @@ export default {
 }
 
 async function goodput(program, order, lossPercent, periods) {
-  const hosts = new Namespaces(SHAPE.members, lossPercent)
+  const hosts = Lan.lossy(SHAPE.members, lossPercent)
   try {
     return (await program.run(SHAPE, order, periods, hosts)).messagesPerSecond
   } catch (error) {

@@ -1,4 +1,4 @@
-import { connect } from './lan.js'
+import { connect } from '../../../bench/harness/namespaces/lan.js'
 import type { Scenario } from './scenario.js'
 
 /** Interfaces, routes and addresses. */

@@ -1,34 +1,20 @@
-import { execFileSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
+import { Namespace } from '../../../bench/harness/namespaces/namespace.js'
 
-/** A host of the lab: a network namespace. All its interfaces, routes and firewall rules end with it. */
-export class Host {
-  readonly namespace: string
+/** A host of the lab: a network namespace with a firewall and host names of its own. */
+export class Host extends Namespace {
   readonly #files: { readonly hosts: string; readonly resolver: string }
   #hasNames = false
 
   /** @param folder  where the host keeps its files */
-  constructor(namespace: string, folder: string) {
-    this.namespace = namespace
-    this.#files = { hosts: `${folder}/${namespace}.hosts`, resolver: `${folder}/${namespace}.resolv` }
-    run('ip', 'netns', 'add', namespace)
-  }
-
-  /** Runs shell commands on this host, and returns their output. */
-  sh(...commands: string[]): string {
-    return run('ip', 'netns', 'exec', this.namespace, 'sh', '-ec', commands.join('\n'))
+  constructor(role: string, folder: string) {
+    super(role)
+    this.#files = { hosts: `${folder}/${this.name}.hosts`, resolver: `${folder}/${this.name}.resolv` }
   }
 
   /** Adds a filter for incoming packets. The first rule names the hook. */
   filter(family: 'inet' | 'netdev', ...rules: string[]): void {
-    run(
-      'ip',
-      'netns',
-      'exec',
-      this.namespace,
-      'nft',
-      `table ${family} field {\nchain input {\n${rules.join('\n')}\n}\n}`,
-    )
+    this.nft(`table ${family} field {`, 'chain input {', ...rules, '}', '}')
   }
 
   /** Sets the addresses of host names. Programs that run already see the change; programs that started before the first call do not. */
@@ -40,32 +26,12 @@ export class Host {
     this.#hasNames = true
   }
 
-  /** Program and arguments that start a command on this host. */
-  get launcher(): string[] {
-    const inside = ['ip', 'netns', 'exec', this.namespace]
+  override get launcher(): string[] {
+    const inside = super.launcher
     if (!this.#hasNames) return inside
     // `ip netns exec` has made a mount namespace, so only this command sees these files.
     const { hosts, resolver } = this.#files
     const mounts = `mount --bind ${hosts} /etc/hosts; mount --bind ${resolver} /etc/resolv.conf`
     return [...inside, 'sh', '-ec', `${mounts}; exec "$0" "$@"`]
-  }
-
-  /** Ends all processes on this host and removes it. */
-  remove(): void {
-    // A namespace exists as long as a process runs in it, even after `ip netns delete`.
-    for (const pid of run('ip', 'netns', 'pids', this.namespace).split('\n')) if (pid !== '') kill(Number(pid))
-    run('ip', 'netns', 'delete', this.namespace)
-  }
-}
-
-export function run(program: string, ...args: string[]): string {
-  return execFileSync(program, args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] })
-}
-
-function kill(pid: number): void {
-  try {
-    process.kill(pid, 'SIGKILL')
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error
   }
 }

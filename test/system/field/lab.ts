@@ -2,10 +2,11 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
+import { Lan, type LanOptions } from '../../../bench/harness/namespaces/lan.js'
+import { forget, removeAtEnd, runAll } from '../../../bench/harness/namespaces/teardown.js'
 import { checkTrace } from '../../../src/sim/checkers/index.js'
 import { traceOf } from '../../cli/pipe-process.js'
 import { Host } from './host.js'
-import { Lan, type LanOptions } from './lan.js'
 import { Member, type MemberOptions, PATIENCE_SECONDS } from './member.js'
 
 const ORDERS = ['fifo', 'causal', 'total']
@@ -13,38 +14,31 @@ const POLL_MS = 50
 /** The checkers take seconds for more events, and other scenarios in this process would stand still meanwhile. */
 const TRACE_EVENTS_MAX = 10_000
 
-/** Labs that exist now. They are removed when the process ends, also if a signal ends it. */
-const existing = new Set<Lab>()
-let isWatched = false
-let built = 0
-
 /** The hosts, switches and member processes of one scenario. */
 export class Lab {
   /** For the files of this lab. */
   readonly folder = mkdtempSync(join(tmpdir(), 'tutti-field-'))
-  readonly #prefix = `tutti-field-${process.pid}-${built++}`
   readonly #hosts: Host[] = []
   readonly #members: Member[] = []
   /** Whether all members are `tutti pipe`. Other programs write no complete trace. */
   #isTraced = true
   readonly #cleanups: (() => void)[] = []
+  #isRemoved = false
 
   constructor() {
-    watch()
-    existing.add(this)
+    removeAtEnd(this)
   }
 
   /** A host without a network, except loopback. */
   host(name: string): Host {
     // A scenario that has run out of time may still go on.
-    if (!existing.has(this)) throw new Error('this lab is removed')
-    const host = new Host(`${this.#prefix}-${name}`, this.folder)
+    if (this.#isRemoved) throw new Error('this lab is removed')
+    const host = new Host(name, this.folder)
     this.#hosts.push(host)
-    host.sh('ip link set lo up')
     return host
   }
 
-  lan(size: number, options: LanOptions = {}): Lan {
+  lan(size: number, options: LanOptions = {}): Lan<Host> {
     const hosts = Array.from({ length: size }, (_, i) => this.host(`lan-${i + 1}`))
     return new Lan(this.host('switch'), hosts, options)
   }
@@ -147,22 +141,14 @@ export class Lab {
 
   /** Ends the processes of this lab, and removes its hosts and files. */
   remove(): void {
-    existing.delete(this)
-    const errors: unknown[] = []
-    const steps = [
+    this.#isRemoved = true
+    forget(this)
+    runAll('the lab is not removed completely', [
       ...this.#cleanups,
       ...this.#members.map(member => () => member.hasEnded || member.kill('SIGKILL')),
       ...this.#hosts.map(host => () => host.remove()),
       () => rmSync(this.folder, { recursive: true, force: true }),
-    ]
-    for (const step of steps) {
-      try {
-        step()
-      } catch (error) {
-        errors.push(error)
-      }
-    }
-    if (errors.length > 0) throw new AggregateError(errors, `the lab ${this.#prefix} is not removed completely`)
+    ])
   }
 
   #keep(member: Member): Member {
@@ -170,26 +156,4 @@ export class Lab {
     this.#isTraced = false
     return member
   }
-}
-
-function watch(): void {
-  if (isWatched) return
-  isWatched = true
-  const removeAll = () => {
-    for (const lab of existing) {
-      try {
-        lab.remove()
-      } catch (error) {
-        console.error(error)
-      }
-    }
-  }
-  // `once` would let a second signal end the process before all labs are removed.
-  const end = (signal: NodeJS.Signals) => {
-    removeAll()
-    process.off(signal, end)
-    process.kill(process.pid, signal)
-  }
-  process.on('exit', removeAll)
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, end)
 }

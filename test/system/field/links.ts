@@ -1,6 +1,6 @@
 import { fileURLToPath } from 'node:url'
 import { expect } from 'vitest'
-import type { Lan } from './lan.js'
+import type { Lan } from '../../../bench/harness/namespaces/lan.js'
 import type { Scenario } from './scenario.js'
 
 const LARGE = 'x'.repeat(1_000)

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
-import { run } from './host.js'
+import { run } from '../../../bench/harness/namespaces/namespace.js'
 import { WITHOUT_KOFFI } from './member.js'
 import type { Scenario } from './scenario.js'
 

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs'
+import { connect } from '../../../bench/harness/namespaces/lan.js'
 import type { Host } from './host.js'
 import type { Lab } from './lab.js'
-import { connect } from './lan.js'
 import type { Member } from './member.js'
 import type { Scenario } from './scenario.js'
 

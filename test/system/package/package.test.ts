@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { Namespace } from '../../../bench/harness/namespaces/namespace.js'
 
 /** Installs the package into an empty project with the commands of the README, and uses it there. */
 
@@ -44,7 +45,7 @@ describe.runIf(process.env.FULL === '1' && isRoot).each(Object.entries(SOURCES))
     const spec = line.exec(readme)![1].replace('/path/to/tutti', clone)
     const isTarball = source === 'a tarball'
     /** A network namespace with only loopback, so that members with default settings reach no other network. */
-    const host = `tutti-package-${process.pid}`
+    let host: Namespace
     const run = (command: string, args: string[], cwd = folder) =>
       execFileSync(command, args, {
         cwd,
@@ -54,7 +55,7 @@ describe.runIf(process.env.FULL === '1' && isRoot).each(Object.entries(SOURCES))
         timeout: 600_000,
       })
 
-    const runOnHost = (command: string, args: string[]) => run('ip', ['netns', 'exec', host, command, ...args])
+    const runOnHost = (command: string, args: string[]) => run('ip', ['netns', 'exec', host.name, command, ...args])
 
     /** Runs the example in two processes at the same time, as the README says. Returns the messages that both print. */
     const runTwice = (example: string) =>
@@ -62,8 +63,7 @@ describe.runIf(process.env.FULL === '1' && isRoot).each(Object.entries(SOURCES))
 
     beforeAll(() => {
       mkdirSync(folder, { recursive: true })
-      run('ip', ['netns', 'add', host])
-      run('ip', ['-n', host, 'link', 'set', 'lo', 'up'])
+      host = new Namespace('package')
       copyRepository(clone)
       if (isTarball) {
         symlinkSync(join(root, 'node_modules'), join(clone, 'node_modules'))
@@ -74,7 +74,7 @@ describe.runIf(process.env.FULL === '1' && isRoot).each(Object.entries(SOURCES))
     }, 600_000)
 
     afterAll(() => {
-      run('ip', ['netns', 'delete', host])
+      host.remove()
       rmSync(temporary, { recursive: true, force: true })
     })
 

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest'
-import { Namespaces } from '../../../bench/harness/namespaces.js'
+import { Lan } from '../../../bench/harness/namespaces/lan.js'
 import { checkTrace } from '../../../src/sim/checkers/index.js'
 import { killAll, ownGroup, PipeProcess, traceOf } from '../../cli/pipe-process.js'
 import { FULL, SOAK } from '../../tier.js'
@@ -25,7 +25,7 @@ describe.skipIf(!FULL)('four processes (FULL=1)', { timeout: 120_000 }, () => {
 
   describe.skipIf(!isRoot)('between network namespaces (root only)', () => {
     it.each(LOSS_PERCENTS)('%i percent loss', async lossPercent => {
-      const hosts = new Namespaces(MEMBERS, lossPercent)
+      const hosts = Lan.lossy(MEMBERS, lossPercent)
       onTestFinished(() => hosts.remove())
       const members = start(() => [], hosts)
       await allDeliverAll(members)
@@ -41,7 +41,7 @@ describe.skipIf(!FULL)('four processes (FULL=1)', { timeout: 120_000 }, () => {
   })
 })
 
-function start(optionsOf: (i: number) => readonly string[], hosts?: Namespaces): PipeProcess[] {
+function start(optionsOf: (i: number) => readonly string[], hosts?: Lan): PipeProcess[] {
   const [group, , , ...port] = ownGroup()
   const at = hosts === undefined ? '127.0.0.1' : 'eth0'
   return Array.from({ length: MEMBERS }, (_, i) => {

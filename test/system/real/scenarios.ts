@@ -307,13 +307,13 @@ async function stop(member: PipeProcess): Promise<void> {
 async function cut(troupe: Troupe, from: readonly string[], to: readonly string[]): Promise<void> {
   troupe.cut(from, to)
   await delay(CUT_MS)
-  troupe.hosts!.heal()
+  troupe.hosts!.unblock()
 }
 
 async function split(troupe: Troupe, ...parts: readonly (readonly string[])[]): Promise<void> {
   troupe.split(...parts)
   await delay(CUT_MS)
-  troupe.hosts!.heal()
+  troupe.hosts!.unblock()
 }
 
 const without = (names: readonly string[], one: string): string[] => names.filter(name => name !== one)

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import { Namespaces } from '../../../bench/harness/namespaces.js'
+import { Lan } from '../../../bench/harness/namespaces/lan.js'
 import { checkTrace } from '../../../src/sim/checkers/index.js'
 import type { TraceLine } from '../../../src/sim/trace.js'
 import type { Order } from '../../../src/types.js'
@@ -35,7 +35,7 @@ const SAFE_EVERY = 4
 export class Troupe {
   /** All processes, including those that have ended. */
   readonly lives: PipeProcess[] = []
-  readonly hosts: Namespaces | undefined
+  readonly hosts: Lan | undefined
   readonly #options: TroupeOptions
   readonly #running = new Map<string, PipeProcess>()
   readonly #hostOf = new Map<string, number>()
@@ -46,7 +46,7 @@ export class Troupe {
   constructor(options: TroupeOptions) {
     const { place, size, lossPercent = 0, guests = 0 } = options
     this.#options = options
-    this.hosts = place === 'namespaces' ? new Namespaces(size + guests, lossPercent) : undefined
+    this.hosts = place === 'namespaces' ? Lan.lossy(size + guests, lossPercent) : undefined
   }
 
   /** Starts all members at the same time. Resolves when they share one view. */
@@ -127,7 +127,8 @@ export class Troupe {
   }
 
   #cut(ways: readonly (readonly [from: string, to: string])[]): void {
-    this.hosts!.cut(ways.map(([from, to]) => [this.#hostOf.get(from)!, this.#hostOf.get(to)!]))
+    const hostOf = (name: string) => this.hosts!.hosts[this.#hostOf.get(name)!]
+    this.hosts!.block(ways.map(([from, to]) => [hostOf(from), hostOf(to)]))
   }
 
   /** Makes all members send, also those that join later. */

@@ -1,0 +1,63 @@
+/* The rules of nftables by which a switch drops packets. */
+
+/** Loss on the way to each host. */
+export interface Loss {
+  /** Of all packets, from 0 to 1. */
+  readonly share: number
+  /** How many packets are lost in a row. Default 1: each one at random. Longer bursts come at equal distances. */
+  readonly burstPackets?: number
+  /** Further random loss of multicast packets. Default 0. */
+  readonly multicastShare?: number
+}
+
+export interface Dropped {
+  readonly packets: number
+  readonly bytes: number
+}
+
+const TABLE = 'bridge tutti'
+const DRAWS = 1_000_000
+
+export const LIST_LOSS = `nft --json list chain ${TABLE} loss`
+export const UNBLOCK_RULE = [...chain('blocks', 1), `flush chain ${TABLE} blocks`].join('\n')
+
+export function blockRules(ports: readonly (readonly [from: string, to: string])[]): string[] {
+  const rules = ports.map(([from, to]) => `add rule ${TABLE} blocks iifname ${from} oifname ${to} drop`)
+  return [...chain('blocks', 1), ...rules]
+}
+
+export function lossRules(ports: readonly string[], { share, burstPackets = 1, multicastShare = 0 }: Loss): string[] {
+  const rules = ports.flatMap((port, i) => {
+    const matches = [
+      // A share of 0 has its rule too, so that the switch does the same work at every rate of loss.
+      burstPackets === 1 || share === 0 ? atRandom(share) : inBursts(share, burstPackets, i / ports.length),
+      ...(multicastShare > 0 ? [`ip daddr 224.0.0.0/4 ${atRandom(multicastShare)}`] : []),
+    ]
+    return matches.map(match => `add rule ${TABLE} loss oifname ${port} ${match} counter drop`)
+  })
+  return [...chain('loss', 0), ...rules]
+}
+
+/** @param listing  the output of `LIST_LOSS` */
+export function droppedOf(listing: string): Dropped {
+  const entries: { rule?: { expr: { counter?: Dropped }[] } }[] = JSON.parse(listing).nftables
+  const counters = entries.flatMap(({ rule }) => rule?.expr ?? []).flatMap(({ counter }) => counter ?? [])
+  const sumOf = (key: keyof Dropped): number => counters.reduce((sum, counter) => sum + counter[key], 0)
+  return { packets: sumOf('packets'), bytes: sumOf('bytes') }
+}
+
+/** Adds the chain, unless it exists. */
+function chain(name: string, priority: number): string[] {
+  return [`add table ${TABLE}`, `add chain ${TABLE} ${name} { type filter hook forward priority ${priority}; }`]
+}
+
+function atRandom(share: number): string {
+  return `numgen random mod ${DRAWS} < ${Math.round(share * DRAWS)}`
+}
+
+/** @param phase  from 0 to 1. Ports with the same phase would all lose the same multicasts */
+function inBursts(share: number, burstPackets: number, phase: number): string {
+  const period = Math.round(burstPackets / share)
+  const first = Math.floor(phase * (period - burstPackets))
+  return `numgen inc mod ${period} ${first}-${first + burstPackets - 1}`
+}
