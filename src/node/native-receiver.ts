@@ -14,8 +14,14 @@ const DATAGRAM_BYTES_MAX = 65536
 const SLAB_BYTES = 4 * DATAGRAM_BYTES_MAX
 /** Number of free slabs that are kept: enough for the packets of receive windows of some megabytes. */
 const SLABS_MAX = 64
-/** Number of datagrams read in one burst, so that other sockets and timers are served too. */
+/** Number of datagrams read in one burst. */
 const BURST_MAX = 32
+/**
+ * How long bursts may follow each other in one turn of the event loop. libuv begins up to 32 of them before it runs a
+ * timer. Their thousand datagrams would delay heartbeats by hundreds of milliseconds on a busy host, or before V8 has
+ * optimized the code.
+ */
+const TURN_MS_MAX = 5
 const SENDERS_MAX = 1024
 const SOCKADDR_BYTES_MAX = 28
 
@@ -35,6 +41,8 @@ export class NativeReceiver {
   readonly #fromLength = new Uint32Array(this.#from.buffer, SOCKADDR_BYTES_MAX, 1)
   readonly #fromAddress: number
   readonly #senders = new Map<string, Endpoint>()
+  /** When the bursts of this turn must end; undefined: none of them was full. */
+  #deadlineMs: number | undefined
 
   constructor(
     socket: NativeSocket,
@@ -47,8 +55,9 @@ export class NativeReceiver {
     this.#fromAddress = socket.libc.addressOf(this.#from)
   }
 
-  /** Reads and delivers the datagrams that wait in the socket, up to BURST_MAX. */
+  /** Reads and delivers the datagrams that wait in the socket, up to BURST_MAX; none if this turn has had its time. */
   drain(): void {
+    if (this.#deadlineMs !== undefined && performance.now() > this.#deadlineMs) return
     const { libc, fd } = this.#socket
     const from = this.#fromAddress
     // A delivery can close the port. Then the descriptor may already belong to another file, and must not be read.
@@ -63,6 +72,15 @@ export class NativeReceiver {
       this.#slabAt = (at + length + 7) & ~7
       this.#deliver(new Uint8Array(this.#memory, at, length), this.#sender(), this.#slab!)
     }
+    this.#limitTurn()
+  }
+
+  #limitTurn(): void {
+    if (this.#deadlineMs !== undefined) return
+    this.#deadlineMs = performance.now() + TURN_MS_MAX
+    setImmediate(() => {
+      this.#deadlineMs = undefined
+    })
   }
 
   #renewSlab(): void {
