@@ -13,6 +13,8 @@ const FULL = new Set(['EAGAIN', 'ENOBUFS'])
 
 /** How long trains to a destination are cut here after the system has refused one. */
 const REFUSED_MS = 60_000
+/** Datagrams that may wait in dgram for room in the send buffer: more than a window of full packets. */
+export const QUEUED_MAX = 4096
 
 interface NativeDestination {
   readonly bytes: Uint8Array
@@ -117,18 +119,31 @@ export class DatagramSender {
   ): void {
     if (code === undefined) return
     if (FULL.has(code)) return this.#queueEach(bytes, offset, length, packetBytes, to)
+    this.#refuse(code, to)
+  }
+
+  #refuse(code: string, to: Endpoint): void {
     this.#failed(Object.assign(new Error(`send ${code} ${textOf(to)}`), { code, syscall: 'send' }))
   }
 
   #queueEach(bytes: Uint8Array, offset: number, length: number, packetBytes: number, to: Endpoint): void {
     const end = offset + length
     for (let at = offset; at < end; at += packetBytes) {
+      if (this.#isQueueFull) {
+        this.#refuse('ENOBUFS', to)
+        continue
+      }
       this.pending++
       this.sent++
       // A copy, because dgram reads the bytes after the caller may have written to them again.
       const copy = bytes.slice(at, Math.min(at + packetBytes, end))
       this.#socket.send(copy, 0, copy.length, to.port, to.address, this.#done)
     }
+  }
+
+  /** `pending` also counts datagrams that dgram has sent at once, until their callbacks run. */
+  get #isQueueFull(): boolean {
+    return this.pending >= QUEUED_MAX && this.#socket.getSendQueueCount() >= QUEUED_MAX
   }
 
   #cutInto(packetBytes: number): void {

@@ -14,8 +14,9 @@ export class FailureReports {
   }
 
   add(cause: Error): void {
+    const { code } = cause as NodeJS.ErrnoException
     // The port is closed on a live host. The failure detector finds that out by its own probes.
-    if ((cause as NodeJS.ErrnoException).code === 'ECONNREFUSED') return
+    if (code === 'ECONNREFUSED') return
     this.#count++
     const nowMs = performance.now()
     if (nowMs < this.#nextAtMs) return
@@ -23,7 +24,10 @@ export class FailureReports {
     this.#count = 0
     this.#nextAtMs = nowMs + INTERVAL_MS
     const { allowTraffic, showRoutes } = remedies()
-    const remedy = `If this continues, ${allowTraffic}, and check ${showRoutes}.`
+    const remedy =
+      code === 'ENOBUFS'
+        ? 'The send queue is full. If this continues, the interface is too slow for the traffic, or has stopped sending.'
+        : `If this continues, ${allowTraffic}, and check ${showRoutes}.`
     this.#report(
       new TuttiError(
         'ERR_TUTTI_NETWORK',

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:dgram'
 import { constants } from 'node:os'
 import { beforeEach, describe, expect, it, vi } from 'vitest'
-import { DatagramSender } from '../../src/node/datagram-sender.js'
+import { DatagramSender, QUEUED_MAX } from '../../src/node/datagram-sender.js'
 import type { NativeSocket } from '../../src/node/native-socket.js'
 
 const { EAGAIN, EINVAL, EPERM } = constants.errno
@@ -124,6 +124,17 @@ describe('a datagram sender', () => {
     expect(sender.pending).toBe(0)
     send(700)
     expect(taken).toEqual([700])
+  })
+
+  it('drops and reports each datagram that does not fit into the queue, until it has room again', () => {
+    refuse = () => EAGAIN
+    for (let i = 1; i < QUEUED_MAX; i++) send(10)
+    send(2500)
+    expect([queued.length, sender.sent]).toEqual([QUEUED_MAX, QUEUED_MAX])
+    expect(failures).toMatchObject([{ code: 'ENOBUFS' }, { code: 'ENOBUFS' }])
+    flush.shift()!()
+    send(700)
+    expect(queued.at(-1)).toHaveLength(700)
   })
 
   it('reports another refusal and sends the next datagram', () => {
