@@ -1,13 +1,16 @@
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest'
 import { Lan } from '../../../bench/harness/namespaces/lan.js'
 import { checkTrace } from '../../../src/sim/checkers/index.js'
-import { killAll, ownGroup, PipeProcess, traceOf } from '../../cli/pipe-process.js'
+import { killAll, type Line, ownGroup, PipeProcess, traceOf } from '../../cli/pipe-process.js'
 import { FULL, SOAK } from '../../tier.js'
 
 const isRoot = process.getuid?.() === 0
 const MEMBERS = 4
 const SECONDS = SOAK ? 10 : 2
 const LOSS_PERCENTS = SOAK ? [0, 10] : [10]
+const OVERLOAD_SECONDS = SOAK ? 60 : 5
+/** Slow enough that the processes overload it on a busy machine too. */
+const SLOW_LINK = { bitsPerSecond: 20e6, queueBytes: 128 << 10 }
 const PADDING = 'x'.repeat(1000)
 
 /** Four processes that all send. The checkers examine the trace of their commands and events. */
@@ -35,6 +38,23 @@ describe.skipIf(!FULL)('four processes (FULL=1)', { timeout: 120_000 }, () => {
         // The switch drops single packets and not trains, as a real network does.
         expect(bytes / packets).toBeLessThan(1500)
         expect(await repairsOf(members)).toBeGreaterThan(0)
+      }
+      await allLeave(members)
+    })
+
+    it('more traffic than the ports of the switch carry', async () => {
+      const hosts = Lan.of(MEMBERS)
+      onTestFinished(() => hosts.remove())
+      for (const host of hosts.hosts) hosts.shape(host, SLOW_LINK)
+      const members = start(() => [], hosts)
+      await allDeliverAll(members, member => member.sendFor(OVERLOAD_SECONDS, PADDING))
+      for (const member of members) {
+        const sinceFull = member.events.slice(member.events.findIndex(({ members }) => members?.length === MEMBERS) + 1)
+        const isTrouble = ({ event, name, members }: Line) =>
+          event === 'excluded' ||
+          (event === 'view' && members.length < MEMBERS) ||
+          (event === 'leader' && name === undefined)
+        expect(sinceFull.filter(isTrouble), member.name).toEqual([])
       }
       await allLeave(members)
     })
