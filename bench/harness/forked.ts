@@ -25,8 +25,8 @@ export class Forked<Answer> {
     })
   }
 
-  /** The next message from the process. Rejects if the process ends, or does not answer within `ANSWER_MS_MAX`. */
-  async next(): Promise<Answer> {
+  /** The next message from the process. Rejects if the process ends, or answers `ANSWER_MS_MAX` later than expected. */
+  async next(expectedMs = 0): Promise<Answer> {
     const settled = new AbortController()
     const { signal } = settled
     try {
@@ -35,7 +35,7 @@ export class Forked<Answer> {
         once(this.#process, 'exit', { signal }).then(([code]) => {
           throw new Error(`a process of the benchmark ended with exit code ${code}; its output is above`)
         }),
-        delay(ANSWER_MS_MAX, undefined, { signal, ref: false }).then(() => {
+        delay(expectedMs + ANSWER_MS_MAX, undefined, { signal, ref: false }).then(() => {
           throw new Error(`a process of the benchmark has not answered for ${ANSWER_MS_MAX / 1000} s`)
         }),
       ])
@@ -62,8 +62,8 @@ export class Forked<Answer> {
     this.#process.send(command)
   }
 
-  ask(command: Serializable): Promise<Answer> {
-    const answer = this.next()
+  ask(command: Serializable, expectedMs = 0): Promise<Answer> {
+    const answer = this.next(expectedMs)
     this.tell(command)
     return answer
   }

@@ -17,6 +17,11 @@ export interface MemberReading extends Reading {
 
 export const memberName = (rank: number): string => `m${rank}`
 
+/** Undefined: this member sends no small messages. */
+export function sourceOf({ senders }: LinkScenario, rank: number): Source | undefined {
+  return rank === 0 ? 'sender' : rank === senders ? 'other' : undefined
+}
+
 /** The runner adds the options of the network, and the keys of a Byzantine group. */
 export function joinOptionsOf(scenario: LinkScenario, rank: number): JoinOptions & { name: string } {
   const { members, order, votersMax, mode } = scenario
@@ -51,7 +56,7 @@ export class Application {
     this.#rank = rank
     this.#clock = clock
     this.#meter = new Meter(startMs, scenario)
-    this.#source = rank === 0 ? 'sender' : rank === scenario.senders ? 'other' : undefined
+    this.#source = sourceOf(scenario, rank)
     // An excluded member reports its lost messages as errors. The exclusion itself is counted.
     group.on('error', () => {})
     group.on('view', (_, { left }) => this.#removed.push(...left.map(({ incarnation }) => incarnation)))

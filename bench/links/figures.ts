@@ -27,6 +27,11 @@ export interface LinkFigures {
   readonly exclusions: number
   /** How often a member was told that the group has no leader. */
   readonly leaderLosses: number
+  /** With real processes: the longest stall of a member's event loop during the measurement, and before it. */
+  readonly stallMs?: number
+  readonly warmUpStallMs?: number
+  /** With real processes: the figures of TCP on equal links. */
+  readonly overTcp?: LinkFigures
 }
 
 export function figuresOf(scenario: LinkScenario, { readings, wireBytes, tcpBytes }: LinkCounts): LinkFigures {

@@ -1,8 +1,8 @@
-import { generateKeyPairSync } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { ByzantineMemberSettings, ByzantineSample } from '../harness/byzantine-member.js'
 import { median } from '../harness/figures.js'
 import { Forked } from '../harness/forked.js'
+import { keysOf } from '../harness/keys.js'
 import { freeGroup } from '../harness/ports.js'
 
 export const BYZANTINE_CASES = ['total order', 'Byzantine', 'one faulty member', 'primary killed'] as const
@@ -95,18 +95,11 @@ export async function runByzantineCase(name: ByzantineCase, options: W8Options):
 
 function settingsOf(kind: ByzantineCase, size: number): ByzantineMemberSettings[] {
   const { group, port } = freeGroup()
-  const pairs = Array.from({ length: size }, (_, rank) => ({
-    name: `member-${rank}`,
-    ...generateKeyPairSync('ec', {
-      namedCurve: 'P-256',
-      privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
-      publicKeyEncoding: { type: 'spki', format: 'pem' },
-    }),
-  }))
-  const members = Object.fromEntries(pairs.map(({ name, publicKey }) => [name, publicKey]))
-  const faulty = kind === 'total order' || kind === 'Byzantine' ? undefined : pairs[0].name
-  return pairs.map(({ name, privateKey: key }) => {
-    const byzantine = kind === 'total order' ? undefined : { key, members }
+  const names = Array.from({ length: size }, (_, rank) => `member-${rank}`)
+  const keys = keysOf(names)
+  const faulty = kind === 'total order' || kind === 'Byzantine' ? undefined : names[0]
+  return names.map((name, rank) => {
+    const byzantine = kind === 'total order' ? undefined : keys[rank]
     return {
       group,
       bytes: BYTES,

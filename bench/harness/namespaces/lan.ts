@@ -113,6 +113,13 @@ export class Lan<Host extends Namespace = Namespace> {
     return droppedOf(this.switch.sh(LIST_LOSS))
   }
 
+  /** Bytes that the switch has received from these hosts, with Ethernet headers. */
+  transmittedBytes(hosts: readonly Host[]): number {
+    const files = hosts.map(host => `/sys/class/net/${this.portOf(host)}/statistics/rx_bytes`)
+    const counts = this.switch.sh(`cat ${files.join(' ')}`).split('\n')
+    return counts.reduce((sum, count) => sum + Number(count), 0)
+  }
+
   /** Ends all processes on the hosts, and removes the hosts and the switch. */
   remove(): void {
     const steps = [...this.hosts, this.switch].map(host => () => host.remove())

@@ -1,7 +1,7 @@
 /*
  * The commands of `tc` that give a link a rate and a queue:
  *
- *   host: eth0 [card's queue] ──► switch: p1 ─► br0 ─► p2 ─► q-p2 [port's queue] ──► other host
+ *   host: eth0 [send queue] ──► switch: p1 ─► br0 ─► p2 ─► q-p2 [port's queue] ──► other host
  */
 
 /** The link between a host and its port of the switch. */
@@ -9,13 +9,14 @@ export interface Link {
   readonly bitsPerSecond: number
   /** The port drops packets for the host that do not fit into this queue. */
   readonly queueBytes: number
+  /** Of the host's own interface. Default: so large that only the send buffers of its sockets limit it. */
+  readonly sendQueueBytes?: number
   /** If it is set, multicast has a queue of its own at the port, with this rate, as at a Wi-Fi access point. */
   readonly multicastBitsPerSecond?: number
 }
 
 const FRAME_BYTES = 1514
-/** More than the send buffers of a host's sockets, so that those are the limit and the host drops nothing. */
-const CARD_QUEUE_BYTES = 64 << 20
+const SEND_QUEUE_BYTES = 64 << 20
 /** A link that was idle may send this long at once. With less, late timers of the kernel would lower the rate. */
 const BURST_SECONDS = 0.001
 
@@ -25,7 +26,7 @@ export function linkCommands(port: string, link: Link): { atHost: string[]; atSw
     atHost: [
       // A queue must hold and drop single packets.
       'ethtool -K eth0 tso off gso off tx-udp-segmentation off',
-      `tc qdisc add dev eth0 root ${tokenBucket(link.bitsPerSecond, CARD_QUEUE_BYTES)}`,
+      `tc qdisc add dev eth0 root ${tokenBucket(link.bitsPerSecond, link.sendQueueBytes ?? SEND_QUEUE_BYTES)}`,
     ],
     // In a queue on the port itself, a packet would still count against its sender's socket, and slow the sender down as no
     // real switch does. So the queue is on an ifb device, which takes a copy.

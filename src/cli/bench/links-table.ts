@@ -1,23 +1,34 @@
-import { type LinkResult, type LinkScenario, linkChanges } from 'tutti/bench'
+import { type LinkFigures, type LinkResult, type LinkScenario, linkChanges } from 'tutti/bench'
 import { columns, thousands } from '../columns.js'
 import { styler } from '../terminal.js'
 
 const NAMES = ['links', 'Mbit/s', 'goodput %', 'wire', 'p99 sender', 'p99 other', 'TCP %', 'excluded', 'no leader']
+const REAL_NAMES = ['stall', 'in warm-up']
 
+/** Results of real processes have two more columns, and a second row for TCP. */
 export function linksTable(results: readonly LinkResult[]): string {
-  const rows = results.map(result => [
-    result.scenario.name,
-    fixed(result.bottleneckMbit, 1),
-    fixed(100 * result.goodput, 1),
-    fixed(result.wireBytesPerByte, 2),
-    fixed(result.senderP99Ms, 1),
-    fixed(result.otherP99Ms, 1),
-    result.tcpShare === undefined ? '' : fixed(100 * result.tcpShare, 1),
-    result.exclusions,
-    result.leaderLosses,
+  const rows = results.flatMap(({ scenario: { name }, overTcp, ...figures }) => [
+    [name, ...trafficCells(figures), figures.exclusions, figures.leaderLosses, ...stallCells(figures)],
+    ...(overTcp === undefined ? [] : [['  over TCP', ...trafficCells(overTcp), '', '', ...stallCells(overTcp)]]),
   ])
-  const [head, ...rest] = columns([NAMES, ...rows])
+  const isReal = results.some(({ stallMs }) => stallMs !== undefined)
+  const [head, ...rest] = columns([isReal ? [...NAMES, ...REAL_NAMES] : NAMES, ...rows])
   return [styler(process.stdout)('bold', head), ...rest].map(line => `${line}\n`).join('')
+}
+
+function trafficCells(figures: LinkFigures): string[] {
+  return [
+    fixed(figures.bottleneckMbit, 1),
+    fixed(100 * figures.goodput, 1),
+    fixed(figures.wireBytesPerByte, 2),
+    fixed(figures.senderP99Ms, 1),
+    fixed(figures.otherP99Ms, 1),
+    figures.tcpShare === undefined ? '' : fixed(100 * figures.tcpShare, 1),
+  ]
+}
+
+function stallCells({ stallMs, warmUpStallMs }: LinkFigures): string[] {
+  return [stallMs, warmUpStallMs].flatMap(ms => (ms === undefined ? [] : fixed(ms, 0)))
 }
 
 /** One line for each scenario, with the fields that make it special. */

@@ -1,9 +1,18 @@
-import { Command, InvalidArgumentError } from 'commander'
+import { Command, InvalidArgumentError, Option } from 'commander'
 import { TuttiError } from 'tutti'
-import { LINK_SCENARIOS, type LinkRunner, type LinkScenario, runLinks, simulateLinks } from 'tutti/bench'
+import {
+  LINK_SCENARIOS,
+  type LinkRunner,
+  type LinkScenario,
+  measureLinks,
+  realScenarios,
+  runLinks,
+  simulateLinks,
+  whyNoShapedLinks,
+} from 'tutti/bench'
 import { loadRelease, type Release } from 'tutti/sim'
 import { endWithReader } from '../exit.js'
-import { wholeNumber } from '../member-options.js'
+import { positiveNumber, wholeNumber } from '../member-options.js'
 import { version } from '../version.js'
 import { linksList, linksTable } from './links-table.js'
 import { machine } from './machine.js'
@@ -13,11 +22,15 @@ interface LinksFlags {
   readonly list?: boolean
   readonly seed: number
   readonly release?: string
+  readonly real?: boolean
+  readonly seconds: number
   readonly json?: boolean
 }
 
 /** Rough time to simulate one scenario. */
 const SCENARIO_SECONDS = 3
+/** Rough time that a run of real processes takes besides its measurement. */
+const SET_UP_SECONDS = 4
 
 export function linksCommand(): Command {
   return new Command('links')
@@ -26,6 +39,13 @@ export function linksCommand(): Command {
     .option('--list', 'only print the scenarios')
     .option('--seed <n>', 'seed of the simulation', seedOf, 1)
     .option('--release <dir>', 'the last member runs this older build of tutti')
+    .addOption(
+      new Option(
+        '--real',
+        'run processes in network namespaces, and TCP on equal links; needs Linux and root',
+      ).conflicts(['seed', 'release']),
+    )
+    .option('--seconds <s>', 'with --real: duration of each measurement', positiveNumber, 5)
     .option('--json', 'print one JSON object')
     .addHelpText(
       'after',
@@ -42,15 +62,18 @@ p99        latency of the small messages at the worst receiver, in ms
 TCP        what a competing flow gets of the last member's port
 excluded   members that a view has removed, although all are healthy
 no leader  how often a member was told that the group has no leader
+stall      with --real: longest stall of an event loop in ms, during the
+           measurement and in the warm-up before it
 
 Examples:
   tutti bench links --list
   tutti bench links '^(one|four)/'
-  tutti bench links 'loss.*208K' --seed 2 --json`,
+  tutti bench links 'loss.*208K' --seed 2 --json
+  sudo tutti bench links --real '^four/8M' --seconds 60`,
     )
     .action(async (scenarios: readonly LinkScenario[] | undefined, _: unknown, command: Command) => {
       refuseFlagsOfParent(command)
-      await measure(scenarios ?? LINK_SCENARIOS, command.optsWithGlobals())
+      await measure(chosen(scenarios ?? LINK_SCENARIOS, command), command.optsWithGlobals())
     })
 }
 
@@ -60,13 +83,28 @@ async function measure(scenarios: readonly LinkScenario[], flags: LinksFlags): P
     void process.stdout.write(flags.json ? `${JSON.stringify(object)}\n` : text)
   if (flags.list) return print({ scenarios }, linksList(scenarios))
   const runner = await runnerOf(flags)
-  const progress = new Progress('links', scenarios.length, SCENARIO_SECONDS * scenarios.length)
+  const seconds = flags.real ? 2 * (SET_UP_SECONDS + flags.seconds) : SCENARIO_SECONDS
+  const progress = new Progress('links', scenarios.length, seconds * scenarios.length)
   const links = await runLinks(scenarios, runner, ({ name }) => progress.step(name))
   progress.end()
-  print({ version, machine: machine(), seed: flags.seed, links }, linksTable(links))
+  print({ version, machine: machine(), seed: flags.real ? undefined : flags.seed, links }, linksTable(links))
 }
 
-async function runnerOf({ seed, release: dir }: LinksFlags): Promise<LinkRunner> {
+/** With --real: those that real processes can play. */
+function chosen(scenarios: readonly LinkScenario[], command: Command): readonly LinkScenario[] {
+  const { real, seconds } = command.optsWithGlobals<LinksFlags>()
+  if (!real && command.getOptionValueSourceWithGlobals('seconds') === 'cli')
+    throw new TuttiError('ERR_TUTTI_OPTION', '--seconds needs --real; each simulated scenario has its own duration')
+  if (!real) return scenarios
+  const playable = realScenarios(scenarios, seconds)
+  if (playable.length > 0) return playable
+  throw new TuttiError('ERR_TUTTI_OPTION', 'only the simulator plays these scenarios; --real --list prints the others')
+}
+
+async function runnerOf({ real, seed, release: dir }: LinksFlags): Promise<LinkRunner> {
+  const obstacle = real ? whyNoShapedLinks() : undefined
+  if (obstacle !== undefined) throw new TuttiError('ERR_TUTTI_UNSUPPORTED', `--real cannot run here: ${obstacle}`)
+  if (real) return measureLinks
   const release = dir === undefined ? undefined : await releaseIn(dir)
   return scenario => simulateLinks(scenario, { seed, release })
 }

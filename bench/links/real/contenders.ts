@@ -1,0 +1,57 @@
+import { keysOf } from '../../harness/keys.js'
+import type { Lan } from '../../harness/namespaces/lan.js'
+import { memberName, sourceOf } from '../application.js'
+import { SOURCES } from '../meter.js'
+import type { LinkScenario } from '../scenarios.js'
+import { forkPlayer, type Player } from './player.js'
+import type { TcpSettings } from './tcp-process.js'
+import type { TuttiSettings } from './tutti-process.js'
+
+/** A program that is measured. It starts a player for each member of the scenario, on the host of that rank. */
+export type Contender = (scenario: LinkScenario, lan: Lan) => Player[]
+
+const TCP_PORT = 5_001
+const COMPETITOR_PORT = 5_003
+
+const ranksOf = ({ members }: LinkScenario): number[] => Array.from({ length: members }, (_, rank) => rank)
+
+export const tutti: Contender = (scenario, lan) => {
+  const ranks = ranksOf(scenario)
+  const peers = scenario.hasPeers ? ranks.map(rank => lan.address(rank)) : undefined
+  const keys = scenario.mode === 'byzantine' ? keysOf(ranks.map(memberName)) : undefined
+  return ranks.map(rank => {
+    const options = { interface: lan.interface, peers, byzantine: keys?.[rank] }
+    return forkPlayer('tutti-process.js', { scenario, rank, options } satisfies TuttiSettings, lan.launcher(rank))
+  })
+}
+
+/** The best case for TCP: each sender serves only the last member. Measure it in the scenario `asTcp`. */
+export const tcp: Contender = (scenario, lan) => {
+  const last = scenario.members - 1
+  const expects = SOURCES.filter(source => source !== sourceOf(scenario, last))
+  return ranksOf(scenario).map(rank => {
+    if (rank === last) return forkTcp(lan, rank, { role: 'receiver', port: TCP_PORT, expects })
+    const sends = { sendsBulk: rank < scenario.senders, source: sourceOf(scenario, rank) }
+    return forkTcp(lan, rank, { role: 'sender', port: TCP_PORT, to: lan.address(last), ...sends })
+  })
+}
+
+/** The same links, with the figures of unicast to the last member. */
+export function asTcp(scenario: LinkScenario): LinkScenario {
+  return { ...scenario, mode: 'direct', hasPeers: false, multicastSlowdown: 1 }
+}
+
+/** A flow to the last member from the host after it. Returns the receiver and the sender. */
+export function competingFlow({ members }: LinkScenario, lan: Lan): Player[] {
+  const port = COMPETITOR_PORT
+  return [
+    forkTcp(lan, members - 1, { role: 'receiver', port, expects: [] }),
+    forkTcp(lan, members, { role: 'sender', port, to: lan.address(members - 1), sendsBulk: true, source: undefined }),
+  ]
+}
+
+function forkTcp(lan: Lan, host: number, settings: TcpSettings): Player {
+  // The default differs between systems.
+  if (settings.role === 'sender') lan.hosts[host].sh(`ip route add ${settings.to} dev ${lan.interface} congctl cubic`)
+  return forkPlayer('tcp-process.js', settings, lan.launcher(host))
+}

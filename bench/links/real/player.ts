@@ -1,0 +1,48 @@
+import { once } from 'node:events'
+import { monitorEventLoopDelay } from 'node:perf_hooks'
+import { Forked } from '../../harness/forked.js'
+import type { MemberReading } from '../application.js'
+import { type Schedule, sleepUntil } from './schedule.js'
+
+/** The longest stalls of a process's event loop. */
+export interface Stalls {
+  readonly stallMs: number
+  readonly warmUpStallMs: number
+}
+
+export type PlayerReading = MemberReading & Stalls
+
+/** A process on one host, as the benchmark sees it. It ends when its host is removed. */
+export interface Player {
+  /** Resolves when it has joined, or listens. */
+  readonly ready: Promise<unknown>
+  play(schedule: Schedule): Promise<PlayerReading>
+}
+
+const RESOLUTION_MS = 5
+
+/** Starts a file of this folder that calls `perform`. */
+export function forkPlayer(file: string, settings: object, launcher: readonly string[]): Player {
+  const child = new Forked<PlayerReading>(`../links/real/${file}`, settings, launcher)
+  return { ready: child.next(), play: schedule => child.ask(schedule, schedule.untilMs - schedule.startMs) }
+}
+
+/**
+ * The process's side of a `Player`. The process lives on after its reading, because the others may still need it.
+ * @param begin  prepares the run, and returns a function that reads its result
+ */
+export async function perform(begin: (schedule: Schedule) => () => MemberReading): Promise<void> {
+  process.send!('ready')
+  const [schedule] = (await once(process, 'message')) as [Schedule]
+  const read = begin(schedule)
+  const delays = monitorEventLoopDelay({ resolution: RESOLUTION_MS })
+  const longestStallMs = async (untilMs: number): Promise<number> => {
+    delays.reset()
+    await sleepUntil(untilMs)
+    return Math.max(0, delays.max / 1e6 - RESOLUTION_MS)
+  }
+  delays.enable()
+  const warmUpStallMs = await longestStallMs(schedule.fromMs)
+  const stallMs = await longestStallMs(schedule.untilMs)
+  process.send!({ ...read(), stallMs, warmUpStallMs } satisfies PlayerReading)
+}

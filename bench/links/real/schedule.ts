@@ -1,0 +1,21 @@
+import { setTimeout as delay } from 'node:timers/promises'
+import type { LinkClock } from '../application.js'
+
+/** The times of one run, on `machineClock`. */
+export interface Schedule {
+  /** The senders begin. */
+  readonly startMs: number
+  /** The measurement begins. */
+  readonly fromMs: number
+  readonly untilMs: number
+}
+
+/** CLOCK_MONOTONIC, which all processes of a machine share. */
+export const machineClock: LinkClock = {
+  now: () => Number(process.hrtime.bigint()) / 1e6,
+  after: (ms, act) => void setTimeout(act, ms),
+}
+
+export async function sleepUntil(atMs: number): Promise<void> {
+  while (machineClock.now() < atMs) await delay(atMs - machineClock.now())
+}

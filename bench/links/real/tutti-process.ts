@@ -1,0 +1,46 @@
+import { type Group, type JoinOptions, openGroup } from 'tutti'
+import { openMovingNetwork } from '../../../src/node/moving-network.js'
+import { loadCipher } from '../../../src/node/native-cipher.js'
+import { NodeClock } from '../../../src/node/node-clock.js'
+import { NodeRandom } from '../../../src/node/node-random.js'
+import { openSignatures } from '../../../src/node/signatures.js'
+import { checkOptions } from '../../../src/runtime/options.js'
+import { Application, joinOptionsOf } from '../application.js'
+import type { LinkScenario } from '../scenarios.js'
+import { perform } from './player.js'
+import { machineClock } from './schedule.js'
+
+export interface TuttiSettings {
+  readonly scenario: LinkScenario
+  readonly rank: number
+  readonly options: Pick<JoinOptions, 'interface' | 'peers' | 'byzantine'>
+}
+
+const GROUP = 'links'
+
+/** The process of a member. */
+async function main({ scenario, rank, options }: TuttiSettings): Promise<void> {
+  process.on('disconnect', () => process.exit())
+  const group = await open({ ...joinOptionsOf(scenario, rank), ...options }, 1_024 * scenario.bufferKiB)
+  // Without a listener, the views of the joins would wait for the application.
+  group.on('view', () => {})
+  await perform(({ startMs }) => {
+    const application = new Application(group, scenario, rank, machineClock, startMs)
+    return () => application.stop()
+  })
+}
+
+/** As `join`, which always requests the large receive buffer. */
+async function open(options: JoinOptions, receiveBufferBytes: number): Promise<Group> {
+  const checked = checkOptions(GROUP, options)
+  const { name, byzantine, keyring } = checked
+  return openGroup(GROUP, options, {
+    network: await openMovingNetwork({ ...checked, receiveBufferBytes, findsEveryMember: byzantine !== undefined }),
+    clock: new NodeClock(),
+    random: new NodeRandom(),
+    signatures: byzantine && openSignatures(name, byzantine.key, byzantine.members),
+    cipher: keyring && (await loadCipher()),
+  })
+}
+
+await main(JSON.parse(process.argv[2]))
