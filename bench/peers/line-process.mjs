@@ -51,9 +51,12 @@ export class LineProcess {
     this.#child.stdin.write(`${command}\n`)
   }
 
-  /** Waits for a line that matches `wanted`, and returns the first one at or after index `from`. */
-  async line(wanted, from = 0) {
-    const signal = AbortSignal.timeout(WAIT_MS_MAX)
+  /**
+   * Waits for a line that matches `wanted`, and returns the first one at or after index `from`.
+   * @param expectedMs  how long the process should take for it
+   */
+  async line(wanted, from = 0, expectedMs = 0) {
+    const signal = AbortSignal.timeout(Math.ceil(expectedMs) + WAIT_MS_MAX)
     for (;;) {
       const found = this.lines.slice(from).find(({ line }) => wanted.test(line))
       if (found !== undefined) return found

@@ -1,0 +1,25 @@
+import { tmpdir } from 'node:os'
+import { whyNoShapedLinks } from '../../../dist/bench/harness/namespaces/availability.js'
+import { Norm } from '../../peers/norm.mjs'
+import { aptLine } from '../../peers/packages.mjs'
+import { COMPARED, compareOnLinks } from '../../peers/shaped.mjs'
+
+export default {
+  roundSeconds: 105,
+  settings: { seconds: 3 },
+  smoke: { seconds: 0.5 },
+  columns: { ...COMPARED, tcpShare: 'that TCP flow gets' },
+  method: ({ seconds }) => `Payload at the slowest receiver, in percent of the slowest link. Each run lasts ${seconds} s
+    after a warm-up of 2 s.`,
+  async *round({ seconds }) {
+    const obstacle = whyNoShapedLinks()
+    if (obstacle !== undefined) throw new Error(obstacle)
+    const norm = new Norm()
+    if (!norm.isInstalled) throw new Error(`packages are missing: ${aptLine(norm.packages)}`)
+    norm.prepare(tmpdir())
+    for await (const [name, program, figures] of compareOnLinks(Object.keys(COMPARED), seconds, norm)) {
+      const percent = key => figures && 100 * figures[key]
+      yield [program, { [name]: percent('goodput'), ...(name === 'tcp' && { tcpShare: percent('tcpShare') }) }]
+    }
+  },
+}

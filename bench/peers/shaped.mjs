@@ -1,0 +1,34 @@
+import { asTcp, tcp, tutti } from '../../dist/bench/links/real/contenders.js'
+import { measureContender, realScenarios } from '../../dist/bench/links/real/runner.js'
+import { LINK_SCENARIOS } from '../../dist/bench/links/scenarios.js'
+
+/** The scenarios of `tutti bench links` in which programs are compared, with their descriptions. */
+export const COMPARED = {
+  one: 'one sender',
+  four: 'four senders',
+  slow: 'one slow port',
+  loss1: '1 % loss',
+  tcp: 'beside TCP',
+}
+
+/**
+ * Runs tutti, TCP and NORM in turn in each of the scenarios with these names. Yields the name, the program and its
+ * `LinkFigures`; null for a run that has failed.
+ */
+export async function* compareOnLinks(names, seconds, norm) {
+  for (const name of names) {
+    const [scenario] = realScenarios([LINK_SCENARIOS.find(each => each.name === `${name}/8M`)], seconds)
+    const runs = [
+      ['tutti', scenario, tutti],
+      ['TCP', asTcp(scenario), tcp],
+      [`NORM ${norm.version()}`, scenario, norm.contender],
+    ]
+    for (const [program, ...run] of runs) {
+      const figures = await measureContender(...run).catch(error => {
+        console.error(`${program}, ${COMPARED[name]}: ${error.message}`)
+        return null
+      })
+      yield [name, program, figures]
+    }
+  }
+}
