@@ -10,11 +10,17 @@ const QUEUE_MS = 4
 const STALL_MS_MAX = 50
 /** If the smallest windows cause a longer queue, it may grow by this factor. */
 const LEAST_QUEUE_MARGIN = 1.5
+/** Bounds on the factor by which a stream's share changes that. */
+const TOLERANCE_MIN = 0.8
+const TOLERANCE_MAX = 1.5
 /** A shorter delay cannot be told from the jitter of processes. */
 const JITTER_MS = 1
 /** What is left of the window after congestion has lost packets, as in RFC 9438; and after any round. */
 const AFTER_LOSS = 0.7
 const DECREASE_MAX = 0.5
+/** Below this share of their last peak, window and rate are no cause of loss. */
+const BACKED_OFF = 0.9
+/** At a higher rate of random loss, reports are often missing. */
 const LOSSY = 0.02
 /** A queue that is still long after so many decreases belongs to other traffic. */
 const FOREIGN_ROUNDS = 3
@@ -30,6 +36,8 @@ export interface Round extends Measurement, Load {
   /** The sender had more to send than the window or its pace allowed. */
   readonly wasLimited: boolean
 }
+
+const goodputOf = ({ bytesPerMs, sent, lost }: Round): number => bytesPerMs * (1 - lost / sent)
 
 /**
  * How many bytes of a stream may be in the network: docs/internals/congestion-control.md. The window changes once in
@@ -52,8 +60,9 @@ export class CongestionWindow {
   #stallMs = 0
   /** On a slow link, the queue that even the smallest windows cause. */
   #leastQueueMs = 0
-  /** The window at which congestion last lost packets; 0: it never did. */
+  /** The window and the goodput at which congestion last lost packets; 0: it never did. */
   #peakBytes = 0
+  #peakBytesPerMs = 0
   #isStarting = true
   #hasNewPath = false
   /** The losses of this round are those of the window before the last decrease. */
@@ -89,20 +98,19 @@ export class CongestionWindow {
     const stallMs = Math.min(round.stallMs, STALL_MS_MAX)
     this.#stallMs += (stallMs - this.#stallMs) / (stallMs > this.#stallMs ? 4 : 16)
     const isOverflow = !this.#isRecovering && this.#isCongestionLoss(round)
-    const isCalm = !this.#isRecovering && !hadQueue && !this.#hasQueue && this.bytes < 0.9 * this.#peakBytes
+    const isCalm = !this.#isRecovering && !hadQueue && this.#hasBackedOff(round)
     this.#randomLoss.add(sent, lost, isCalm)
     this.#isRecovering = false
     if (wasLimited) this.#judgeLink(round, isOverflow)
     let bytes = this.bytes
     if (this.#competition !== null && wasLimited) bytes = this.#compete(this.#competition, round, isOverflow)
     else if (isOverflow) bytes = this.#afterLoss(round)
-    else if (wasLimited) bytes = this.#next(streams)
+    else if (wasLimited) bytes = this.#next(round)
     this.bytes = Math.max(this.#bytesMin(streams), Math.min(bytes, bytesMax))
   }
 
-  /** The path loses so many packets at random that reports are often missing. */
   get isLossy(): boolean {
-    return this.#randomLoss.expected(1) > LOSSY
+    return this.#randomLoss.rate > LOSSY
   }
 
   #bytesMin(streams: number): number {
@@ -123,8 +131,13 @@ export class CongestionWindow {
 
   /** Whether more was lost than chance explains. Without a queue, a single packet never is. */
   #isCongestionLoss({ sent, lost }: Round): boolean {
-    const expected = this.#randomLoss.expected(sent)
-    return lost > 1.5 * expected + 3 * Math.sqrt(expected) + (this.#hasQueue ? 0 : 1)
+    return lost > this.#randomLoss.lostMax(sent) + (this.#hasQueue ? 0 : 1)
+  }
+
+  /** A short queue overflows without a delay that could be measured. But the link is not full if the rate has fallen. */
+  #hasBackedOff(round: Round): boolean {
+    if (this.#hasQueue || this.bytes >= BACKED_OFF * this.#peakBytes) return false
+    return goodputOf(round) < BACKED_OFF * this.#peakBytesPerMs || this.bytes <= 2 * this.#bytesMin(round.streams)
   }
 
   /** Processors are the limit if the rate is beyond common links, or if processes fall behind while no queue forms. */
@@ -135,16 +148,19 @@ export class CongestionWindow {
   }
 
   /** Light loss beside a queue drains the queue, but leaves what fills the path: it may still be random. */
-  #afterLoss({ sent, lost }: Round): number {
+  #afterLoss(round: Round): number {
+    const { sent, lost } = round
     const drained = this.#hasQueue ? (this.baseMs + JITTER_MS / 2) / this.delayMs : 0
     this.#peakBytes = this.bytes
+    this.#peakBytesPerMs = goodputOf(round)
     return this.#decrease(Math.min(Math.max(AFTER_LOSS, drained), 1 - lost / sent))
   }
 
   /** The window after a round that used all of it, and lost no more than usual. */
-  #next(streams: number): number {
+  #next(round: Round): number {
+    const { streams } = round
     const { bytes, delayMs } = this
-    const excessMs = this.#queueMs - this.#targetMs
+    const excessMs = this.#queueMs - this.#targetMs * this.#toleranceOf(round)
     if (excessMs <= 0) {
       this.#longRounds = 0
       this.#leastQueueMs = Math.min(this.#leastQueueMs, LEAST_QUEUE_MARGIN * 2 * this.#queueMs)
@@ -158,6 +174,13 @@ export class CongestionWindow {
     // The sender takes back what has not shortened the queue, and needs a window that can be halved.
     const takenBytes = this.#yieldedBytes * Math.min(1, delayMs / this.#yieldedMs) ** 2
     return Math.max(bytes, takenBytes, 2 * this.#bytesMin(streams))
+  }
+
+  /** A stream with less than its share tolerates a longer queue than the others, so these yield first. */
+  #toleranceOf({ streams, bytesPerMs }: Round): number {
+    if (streams === 1) return 1
+    const fairBytes = (bytesPerMs * this.delayMs) / streams
+    return Math.max(TOLERANCE_MIN, Math.min(Math.sqrt(fairBytes / this.bytes), TOLERANCE_MAX))
   }
 
   #restart(): number {

@@ -1,5 +1,6 @@
 /** The most that counts as random loss. */
 const RANDOM_MAX = 0.3
+const MARGIN_MAX = 0.03
 /** The estimates rest on about so many packets. */
 const MEMORY_PACKETS = 1_000
 /** A path counts as lossless at first, with the weight of so many packets. */
@@ -28,7 +29,7 @@ export class RandomLoss {
   /** It ends the estimate of a path that has recovered, on which the sender has no reason to be calm. */
   readonly #overall = new LossRate()
 
-  /** @param isCalm  the sender has backed off and saw no queue, so it has not caused these losses */
+  /** @param isCalm  the sender has backed off until the link was not full, so it has not caused these losses */
   add(sent: number, lost: number, isCalm: boolean): void {
     this.#overall.add(sent, lost)
     // The estimate fades unless calm rounds renew it, or losses of other flows' making could count as random for ever.
@@ -36,8 +37,14 @@ export class RandomLoss {
     else this.#calm.add(FADING * sent, 0)
   }
 
-  /** How many of so many packets are lost at random. */
-  expected(sent: number): number {
-    return sent * Math.min(RANDOM_MAX, this.#calm.value, this.#overall.value)
+  /** The share of the packets that are lost at random. */
+  get rate(): number {
+    return Math.min(RANDOM_MAX, this.#calm.value, this.#overall.value)
+  }
+
+  /** How many of so many packets chance may lose, with a margin for the estimate and three standard deviations. */
+  lostMax(sent: number): number {
+    const { rate } = this
+    return sent * (rate + Math.min(rate / 2, MARGIN_MAX)) + 3 * Math.sqrt(sent * rate)
   }
 }

@@ -95,9 +95,9 @@ export class Allowance {
     this.#grantAtMs = Number.POSITIVE_INFINITY
   }
 
-  /** A packet of so many bytes leaves. */
-  spend(bytes: number): void {
-    const costBytes = this.#costOf(bytes)
+  /** A packet of so many bytes leaves. @param isToAll  false: it goes to one receiver of the stream */
+  spend(bytes: number, isToAll = true): void {
+    const costBytes = this.#costOf(bytes) / (isToAll ? 1 : this.#copies)
     const limit = this.#limit
     const leftBytes = this.#bytes - costBytes
     const unreservedBytes = Math.min(costBytes, Math.max(0, -leftBytes))

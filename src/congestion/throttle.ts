@@ -73,9 +73,9 @@ export class Throttle {
     return isRequest
   }
 
-  /** A packet of any stream was resent. */
-  repaired(bytes: number): void {
-    if (!this.isClosing) this.allowance?.spend(bytes)
+  /** A packet of any stream was resent, to all members or to one. */
+  repaired(bytes: number, isToAll: boolean): void {
+    if (!this.isClosing) this.allowance?.spend(bytes, isToAll)
     this.congestion?.repaired(bytes)
   }
 

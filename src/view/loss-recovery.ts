@@ -154,7 +154,7 @@ export class LossRecovery {
     if (bytes === undefined) return
     counters.repairsSent++
     if (origin !== rank) counters.repairsForOthers++
-    throttle.repaired(lengthOf(bytes, window.offsetOf(seq)))
+    throttle.repaired(lengthOf(bytes, window.offsetOf(seq)), to === null)
     this.#trains.add(to === null ? everyone : endpoints[to], bytes, window.offsetOf(seq))
   }
 }

@@ -80,6 +80,8 @@ export class SendStream {
   /** Every receiver reads switches, so messages of different channels can share a packet. */
   writesSwitches = false
   #pending: Pending | null = null
+  /** Flow control or the ring had no room for the last packet that was to be opened. */
+  #hasFlowRefused = false
   /** Class of the last message in the open packet. */
   #class = 0
   readonly #packer: Packer
@@ -125,8 +127,9 @@ export class SendStream {
     return this.isHeld && !this.#isFlowOpen
   }
 
-  /** Whether a writer can fill trains, as far as flow control and the ring are concerned. */
+  /** Flow control and the ring have not refused the writer, or have room for whole trains again. */
   get #isFlowOpen(): boolean {
+    if (!this.#hasFlowRefused) return true
     const { window, consumed, flow } = this
     return flow.isOpen(window.sealedBytes) && distance(window.last, consumed.min) <= (window.capacity * 3) / 4
   }
@@ -323,9 +326,10 @@ export class SendStream {
   #open(messageClass: number): boolean {
     const { window, flow } = this
     const packer = this.#packer
-    if (flow.room(window.sealedBytes) < this.#packetBytes) return false
-    if (distance(window.last, this.consumed.min) >= window.capacity - window.capacity / RESERVED_SHARE) return false
-    if (!this.throttle.admitsPacket()) return false
+    this.#hasFlowRefused =
+      flow.room(window.sealedBytes) < this.#packetBytes ||
+      distance(window.last, this.consumed.min) >= window.capacity - window.capacity / RESERVED_SHARE
+    if (this.#hasFlowRefused || !this.throttle.admitsPacket()) return false
     if (packer.slabIsFull) this.emit()
     packer.open(plus(window.last, 1), this.received.min, messageClass)
     this.#class = messageClass

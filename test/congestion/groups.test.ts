@@ -66,12 +66,13 @@ test("writes and view changes do not wait behind a stream in its sender's interf
   const { sim } = lan
   const groups = await lan.members(3)
   const maps = await sim.until(Promise.all(groups.map(group => ReplicatedMap.open(group, 'prices'))))
-  flood(groups.find(group => group.self.name === group.view.members[0].name)!)
+  const sequencer = groups.find(group => group.self.name === group.view.members[0].name)!
+  flood(sequencer)
   await sim.run(200)
   for (const map of maps) await sim.until(map.set('apples', 3), 25)
-  void groups[2].leave()
-  await sim.runUntil(() => groups[0].view.members.length === 2, 50)
-  expect(await maps[0].get('apples')).toBe(3)
+  void groups.find(group => group !== sequencer)!.leave()
+  await sim.runUntil(() => sequencer.view.members.length === 2, 50)
+  expect(maps.map(map => map.get('apples'))).toEqual([3, 3, 3])
 })
 
 test('reports on safe messages leave most of the link to the messages', async () => {

@@ -54,7 +54,7 @@ test('a member that does not read is the one for which the group waits', async (
   const reading = b[Symbol.asyncIterator]()
   await sim.until(reading.next())
   const look = observer(c)
-  while (a.offer('x'.repeat(400)));
+  for (let i = 0; i < 100; i++) a.send('x'.repeat(400)).catch(() => {})
   await sim.run(1_000)
   const { waits, views } = await look()
   expect(waits).toMatchObject([{ members: ['b'], waiting: ['a'], reason: 'window' }])

@@ -212,8 +212,8 @@ export const mutants = [
   {
     name: 'leaves before it has sent its direct messages to itself',
     file: 'src/engine/direct-streams.ts',
-    find: 'return this.#isSelfAwaited',
-    replace: 'return false && this.#isSelfAwaited',
+    find: 'return true\n    return this.#isSelfAwaited',
+    replace: 'return true\n    return false',
     tests: ['test/group/tells.test.ts'],
   },
   {
