@@ -148,7 +148,7 @@ export class CongestionControl {
     this.#streams = Math.max(this.#options.streams.count(nowMs), this.streamsAtReceiver)
     this.#options.streams.arrivedBytes += flight.seenBytes - this.#arrivedBytes
     this.#arrivedBytes = flight.seenBytes
-    const roundTripMs = flight.evaluate(nowMs)
+    const roundTripMs = flight.evaluate(nowMs, this.#options.streams.isBehind)
     if (roundTripMs >= 0) window.measured(roundTripMs)
     const round = flight.takeRound()
     if (round !== null) this.#endRound(round, nowMs)
@@ -191,8 +191,9 @@ export class CongestionControl {
   }
 
   #refill(nowMs: number): void {
-    const { bytes, delayMs, roundTripMs } = this.window
-    const bytesPerMs = (PACING_GAIN * bytes) / Math.max(ROUND_TRIP_MS_MIN, delayMs)
+    const { bytes, delayMs, roundTripMs, isBusy } = this.window
+    // Busy processes handle large bursts best, and their delay says nothing about the rate of the path.
+    const bytesPerMs = (PACING_GAIN * bytes) / Math.max(ROUND_TRIP_MS_MIN, isBusy ? 0 : delayMs)
     this.#pacer.refill(bytesPerMs, Math.max(2 * this.#packetBytes, BURST_MS * bytesPerMs), nowMs)
     const windowMs = Math.max(ROUND_TRIP_MS_MIN, Math.min(roundTripMs, ROUND_TRIP_MS_MAX))
     this.#repairPacer.refill(bytes / windowMs, this.#flightBytesMax, nowMs)

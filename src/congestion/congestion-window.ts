@@ -53,6 +53,8 @@ export class CongestionWindow {
   roundTripMs = 0
   /** The network limits the stream rather than a processor, so bytes on the wire are worth more than time. */
   isLinkLimited = false
+  /** The delays are those of processes that have too much to read. */
+  isBusy = false
   readonly #packetBytes: number
   readonly #randomLoss = new RandomLoss()
   #competition: Competition | null = null
@@ -71,8 +73,9 @@ export class CongestionWindow {
   #longRounds = 0
   #yieldedBytes = 0
   #yieldedMs = 0
-  /** The share of the recent rounds that the network has limited. */
+  /** The shares of the recent rounds that the network has limited, and a busy process. */
   #linkShare = 0
+  #busyShare = 0
 
   constructor(initialBytes: number, packetBytes: number) {
     this.bytes = initialBytes
@@ -126,7 +129,7 @@ export class CongestionWindow {
   }
 
   get #targetMs(): number {
-    return Math.max(QUEUE_MS, this.baseMs / 4, this.#stallMs, this.#leastQueueMs)
+    return Math.max(QUEUE_MS, this.baseMs / 4, this.isBusy ? STALL_MS_MAX : this.#stallMs, this.#leastQueueMs)
   }
 
   /** Whether more was lost than chance explains. Without a queue, a single packet never is. */
@@ -140,11 +143,13 @@ export class CongestionWindow {
     return goodputOf(round) < BACKED_OFF * this.#peakBytesPerMs || this.bytes <= 2 * this.#bytesMin(round.streams)
   }
 
-  /** Processors are the limit if the rate is beyond common links, or if processes fall behind while no queue forms. */
-  #judgeLink({ bytesPerMs, stallMs }: Round, isOverflow: boolean): void {
-    const isLink = bytesPerMs < LINK_BYTES_PER_MS_MAX && (isOverflow || this.#hasQueue || stallMs === 0)
+  /** Processors are the limit if the rate is beyond common links, or if processes fall behind and nothing overflows. */
+  #judgeLink({ bytesPerMs, isBusy }: Round, isOverflow: boolean): void {
+    const isLink = bytesPerMs < LINK_BYTES_PER_MS_MAX && (isOverflow || !isBusy)
     this.#linkShare += ((isLink ? 1 : 0) - this.#linkShare) / 8
-    this.isLinkLimited = this.#linkShare > (this.isLinkLimited ? 0.1 : 0.4)
+    this.#busyShare += ((isBusy && !isOverflow ? 1 : 0) - this.#busyShare) / 8
+    this.isLinkLimited = this.#linkShare > (this.isLinkLimited ? 0.2 : 0.5)
+    this.isBusy = !this.isLinkLimited && this.#busyShare > 0.3
   }
 
   /** Light loss beside a queue drains the queue, but leaves what fills the path: it may still be random. */

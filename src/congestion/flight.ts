@@ -21,6 +21,8 @@ export interface Measurement {
   /** The round trip that the network has caused, and for how long a process was seen to stall. */
   readonly delayMs: number
   readonly stallMs: number
+  /** The delay is that of a process that has too much to read. */
+  readonly isBusy: boolean
   /** In packets. */
   readonly sent: number
   readonly lost: number
@@ -43,6 +45,9 @@ export class Flight {
   readonly #seenBefore = new Map<number, number>()
   /** By receiver: its least delay in this round; infinite: it has answered no request. */
   readonly #delaysMs: Float64Array
+  /** By receiver: 1 if it was behind at its last report, and 1 if it or this member was so at that least delay. */
+  readonly #isBehind: Uint8Array
+  readonly #isBusy: Uint8Array
   /** By receiver: when it last answered a request. */
   readonly #answeredAtMs: Float64Array
   #stallMs = 0
@@ -62,6 +67,8 @@ export class Flight {
     this.#roundFrom = this.#roundUpTo = packets.last
     this.seen = new LowWater(receivers, packets.last)
     this.#delaysMs = new Float64Array(receivers).fill(Number.POSITIVE_INFINITY)
+    this.#isBehind = new Uint8Array(receivers)
+    this.#isBusy = new Uint8Array(receivers)
     this.#answeredAtMs = new Float64Array(receivers)
     this.#missed = new Int32Array(receivers)
     this.#missedBefore = new Int32Array(receivers)
@@ -101,7 +108,7 @@ export class Flight {
   }
 
   /** @param missed  how many packets of the stream did not reach the receiver in their turn; undefined: unknown */
-  reported(receiver: number, seen: number, missed: number | undefined): void {
+  reported(receiver: number, seen: number, missed: number | undefined, isBehind = false): void {
     const packets = this.#packets
     if (distance(seen, packets.last) > 0) seen = packets.last
     const before = this.seen.of(receiver)
@@ -110,16 +117,20 @@ export class Flight {
       this.#missed[receiver] = missed
       this.#losers.add(receiver)
     }
+    this.#isBehind[receiver] = isBehind ? 1 : 0
     if (this.#requests.length > 0 && !this.#seenBefore.has(receiver)) this.#seenBefore.set(receiver, before)
     if (!this.seen.raise(receiver, seen)) return
     this.#seenBytes = packets.bytesUpTo(this.seen.min)
     if (this.seen.min === packets.last) this.#seenRepairedBytes = this.#repairedBytes
   }
 
-  /** Evaluates the reports of a turn. Returns the round trip of a request that all have answered now, or NaN. */
-  evaluate(nowMs: number): number {
+  /**
+   * Evaluates the reports of a turn. Returns the round trip of a request that all have answered now, or NaN.
+   * @param isBehind  the reports have waited among much data in this member's socket
+   */
+  evaluate(nowMs: number, isBehind = false): number {
     if (this.#seenBefore.size === 0) return Number.NaN
-    for (const [receiver, before] of this.#seenBefore) this.#measure(receiver, before, nowMs)
+    for (const [receiver, before] of this.#seenBefore) this.#measure(receiver, before, nowMs, isBehind)
     this.#seenBefore.clear()
     if (this.#losers.size > 0) this.#losers.clear()
     const answered = this.#requests.splice(0, this.#countUpTo(this.seen.min)).at(-1)
@@ -134,7 +145,7 @@ export class Flight {
    * out, so they are answered one by one. If several are answered together although none was lost, one of the two
    * processes has stalled, and only the age of the next request is known to be the network's.
    */
-  #measure(receiver: number, before: number, nowMs: number): void {
+  #measure(receiver: number, before: number, nowMs: number, isBehind: boolean): void {
     const requests = this.#requests
     const from = this.#countUpTo(before)
     const to = this.#countUpTo(this.seen.of(receiver))
@@ -143,8 +154,10 @@ export class Flight {
     const delayMs = nowMs - (requests[hasStalled ? to : to - 1]?.sentMs ?? nowMs)
     const silentMs = nowMs - Math.max(this.#answeredAtMs[receiver], requests[from].sentMs)
     if (hasStalled) this.#stallMs = Math.max(this.#stallMs, silentMs)
-    this.#delaysMs[receiver] = Math.min(this.#delaysMs[receiver], delayMs)
     this.#answeredAtMs[receiver] = nowMs
+    if (delayMs >= this.#delaysMs[receiver]) return
+    this.#delaysMs[receiver] = delayMs
+    this.#isBusy[receiver] = isBehind || hasStalled ? 1 : this.#isBehind[receiver]
   }
 
   /** Number of the open requests up to packet `seq`. */
@@ -159,12 +172,13 @@ export class Flight {
   takeRound(): Measurement | null {
     if (!this.#isRoundOver) return null
     const sent = distance(this.seen.min, this.#roundFrom)
-    let [delayMs, lost] = [0, 0]
+    let [delayMs, lost, isBusy] = [0, 0, true]
     for (let receiver = 0; receiver < this.#missed.length; receiver++) {
-      if (Number.isFinite(this.#delaysMs[receiver])) delayMs = Math.max(delayMs, this.#delaysMs[receiver])
+      const ms = this.#delaysMs[receiver]
+      if (Number.isFinite(ms) && ms > delayMs) [delayMs, isBusy] = [ms, this.#isBusy[receiver] === 1]
       lost = Math.max(lost, distance(this.#missed[receiver], this.#missedBefore[receiver]))
     }
-    const round = { delayMs, stallMs: this.#stallMs, sent, lost: Math.min(lost, sent) }
+    const round = { delayMs, stallMs: this.#stallMs, isBusy, sent, lost: Math.min(lost, sent) }
     this.#stallMs = 0
     this.#delaysMs.fill(Number.POSITIVE_INFINITY)
     this.#missedBefore.set(this.#missed)

@@ -1,3 +1,4 @@
+import type { BulkStreams } from '../congestion/bulk-streams.js'
 import type { Delivery } from '../delivery.js'
 import { type ErrorCode, TuttiError } from '../errors.js'
 import { DecisionLog } from '../membership/decision-log.js'
@@ -53,6 +54,7 @@ export class Engine {
   readonly #membership: Membership
   readonly #views: Views
   readonly #direct: DirectStreams
+  readonly #bulkStreams: BulkStreams
   readonly #router: Router
   readonly #sender: ControlSender
   readonly #sends: SendWatch
@@ -89,6 +91,7 @@ export class Engine {
     const { counters, outbox, self } = this
     const environment = environmentOf(config, counters, outbox)
     const { groupTag } = environment
+    this.#bulkStreams = environment.bulkStreams
     const sender = new ControlSender(groupTag, config, outbox)
     this.#sender = sender
     const control = (to: Endpoint, tag: number, body: ControlBody) => sender.send(to, tag, NO_RANK, body)
@@ -281,6 +284,7 @@ export class Engine {
     this.#tryLeave(nowMs)
     if (!this.#isClosed) this.#membership.due(nowMs)
     if (this.#isClosed) return
+    this.#bulkStreams.endTurn()
     const current = this.#current
     if (current !== null) {
       current.out.isPaused = !this.#membership.hasQuorum

@@ -8,7 +8,7 @@ import type { ControlBody } from '../wire/control-codec.js'
 import { CHANNEL_SWITCHES, CONGESTION, hasFeature } from '../wire/features.js'
 import type { DeliverySink } from '../wire/fragments.js'
 import type { tutti } from '../wire/generated/control.js'
-import { ARRIVAL_REQUEST, BODY_CHECKED, flagsOf, NO_RANK, seqOf, stableOf, TELL, viewTagOf } from '../wire/header.js'
+import { ARRIVAL_REQUEST, BODY_CHECKED, flagsOf, lengthOf, NO_RANK, seqOf, stableOf, TELL, viewTagOf } from '../wire/header.js'
 import { MEMBERS_MAX } from '../wire/limits.js'
 import { FIFO } from '../wire/order.js'
 import { distance, FIRST_SEQ, plus, serial } from '../wire/seqno.js'
@@ -139,6 +139,7 @@ export class DirectStream {
     if (viewTagOf(bytes, at) !== this.inTag) return countDrop(this.#environment.counters, 'own')
     incoming.stable(stableOf(bytes, at))
     incoming.receivePacket(seqOf(bytes, at), slab, at, nowMs)
+    this.#environment.bulkStreams.received(1, lengthOf(bytes, at))
     if (flagsOf(bytes, at) & ARRIVAL_REQUEST) this.#isRequested = true
     this.#read()
   }
@@ -175,7 +176,7 @@ export class DirectStream {
     if (this.#isRequested) bulkStreams.note(this.inTag, nowMs)
     if (this.#isRequested || incoming.isReportDue) {
       const streams = this.#isRequested ? bulkStreams.count(nowMs) : undefined
-      control(this.peer.endpoint, this.inTag, { report: { ...incoming.report, streams } })
+      control(this.peer.endpoint, this.inTag, { report: { ...incoming.report, streams, behind: bulkStreams.isBehind } })
       incoming.reported()
       this.#isRequested = false
     }

@@ -1,3 +1,4 @@
+import type { BulkStreams } from '../congestion/bulk-streams.js'
 import type { RoundTrip } from '../multicast/round-trip.js'
 import type { Stability } from '../multicast/stability.js'
 import type { TailProbe } from '../multicast/tail-probe.js'
@@ -47,6 +48,7 @@ export interface FeedbackOptions {
   readonly stability: Stability
   readonly tailProbe: TailProbe
   readonly roundTrip: RoundTrip
+  readonly bulkStreams: BulkStreams
   readonly counters: Counters
   readonly random: () => number
   /** The last packet of `origin` that this member holds in sequence. */

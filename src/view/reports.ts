@@ -84,7 +84,7 @@ export class Reports implements Feedback {
 
   /** A status or an urgent report of member `rank`. */
   #status(rank: number, status: tutti.Beat.$Properties, nowMs: number): void {
-    const { received, consumed, ahead, missed } = status
+    const { received, consumed, ahead, missed, behind } = status
     const { topology, counters, exists, stability, acknowledge, rank: self } = this.#options
     const { size } = topology
     if (received?.length !== size || consumed?.length !== size) return countDrop(counters, 'malformed')
@@ -93,7 +93,7 @@ export class Reports implements Feedback {
       exists(origin, serial(last), rank)
       stability.holds(rank, origin, serial(last))
     }
-    acknowledge(rank, serial(received[self]), serial(consumed[self]), { ahead: ahead?.[self], missed: missed?.[self] })
+    acknowledge(rank, serial(received[self]), serial(consumed[self]), { ahead: ahead?.[self], missed: missed?.[self], behind })
     if (status.asks) this.#safe.isRequested = true
     this.#heartbeats.received(rank, status, nowMs)
   }
@@ -127,7 +127,7 @@ export class Reports implements Feedback {
   }
 
   #report(nowMs: number): void {
-    const { delivery, incoming, contacts, stability, control } = this.#options
+    const { delivery, incoming, contacts, stability, bulkStreams, control } = this.#options
     const safe = this.#safe
     const isSafeReport = safe.due(delivery.hasSafeNews, delivery.isSafeWaiting, nowMs)
     const isSafeDue = isSafeReport && (safe.asks || !this.#isPiggybacked)
@@ -142,17 +142,17 @@ export class Reports implements Feedback {
       const isAwaited = isSafeDue && !stability.isStable(rank, window.received)
       if (!each.isReportDue && !isAwaited) continue
       const asks = isAwaited && safe.asks
-      control(contacts.endpoints[rank], { report: { ...each.report, asks } })
+      control(contacts.endpoints[rank], { report: { ...each.report, asks, behind: bulkStreams.isBehind } })
       each.reported()
     }
   }
 
   /** For every stream, the last packet received and the last one that the application has read. */
   #digest(): tutti.Beat.$Properties {
-    const { contacts, incoming, delivery } = this.#options
+    const { contacts, incoming, delivery, bulkStreams } = this.#options
     const received = contacts.endpoints.map((_, rank) => this.#options.received(rank))
     const consumed = received.map((_, rank) => delivery.reader(rank).consumed)
     for (const each of incoming.all) each.reported()
-    return { received, consumed, ...incoming.arrivals([...received.keys()]) }
+    return { received, consumed, behind: bulkStreams.isBehind, ...incoming.arrivals([...received.keys()]) }
   }
 }

@@ -41,6 +41,7 @@ export interface SendStreamOptions {
 export interface Arrivals {
   readonly ahead?: number | null | undefined
   readonly missed?: number | null | undefined
+  readonly behind?: boolean | null | undefined
 }
 
 /** How the sender receives its own packets. */
@@ -284,7 +285,7 @@ export class SendStream {
     const isKept = (seq: number) => distance(last, seq) >= 0 && distance(last, seq) <= capacity
     if (!isKept(received) || !isKept(consumed)) return false
     const seen = plus(received, Math.min(arrivals?.ahead ?? 0, capacity))
-    this.throttle.congestion?.flight.reported(rank, seen, arrivals?.missed ?? undefined)
+    this.throttle.congestion?.flight.reported(rank, seen, arrivals?.missed ?? undefined, arrivals?.behind === true)
     this.received.raise(rank, received)
     const hasRisen = this.consumed.raise(rank, consumed)
     if (distance(this.received.min, window.released) > 0) {

@@ -159,6 +159,7 @@ export class ViewStreams {
         stability: this.#stability,
         tailProbe: this.#tailProbe,
         roundTrip: recovery.roundTrip,
+        bulkStreams: environment.bulkStreams,
         counters,
         random: environment.random,
         received: origin => this.#received(origin),
@@ -186,7 +187,7 @@ export class ViewStreams {
     // No member could resend such a packet, because it fits into no train of this view.
     if (train.longest > this.view.packetBytes) return countDrop(counters, 'malformed', count)
     this.#stability.told(rank, stable)
-    this.#environment.bulkStreams.arrivedBytes += count * train.longest
+    this.#environment.bulkStreams.received(count, count * train.longest)
     const incoming = this.incoming.open(rank)
     if (this.#receiving.at(-1) !== incoming) this.#receiving.push(incoming)
     const isNew = !incoming.window.has(train.first) || train.count > 1

@@ -9,6 +9,7 @@ export interface Position {
   readonly consumed: number
   readonly ahead: number
   readonly missed: number
+  readonly behind: boolean
 }
 
 /** What the members of a section have of one stream, and what its origin has been told. */
@@ -19,6 +20,8 @@ interface Minimum {
   /** By member: how many packets it has missed, now and at the last report. */
   readonly missed: Int32Array
   readonly missedBefore: Int32Array
+  /** The member that has last raised the lowest of `seen` was behind. */
+  behind: boolean
   told: Position
 }
 
@@ -39,13 +42,13 @@ export class SectionHead {
   }
 
   /** A report of `member` on the stream of another member. @param isUrgent  the origin waits for it */
-  add(member: number, origin: number, { received, consumed, ahead, missed }: Position, isUrgent: boolean): void {
+  add(member: number, origin: number, { received, consumed, ahead, missed, behind }: Position, isUrgent: boolean): void {
     const minimum = this.#minimumOf(origin)
     // The origin does not report on its own stream, so it has no place.
     const place = member - this.#first - (this.#has(origin) && member > origin ? 1 : 0)
     minimum.received.raise(place, received)
     minimum.consumed.raise(place, consumed)
-    minimum.seen.raise(place, plus(received, ahead))
+    if (minimum.seen.raise(place, plus(received, ahead))) minimum.behind = behind
     if (distance(missed, minimum.missed[place]) > 0) minimum.missed[place] = missed
     const { told } = minimum
     const hasNews =
@@ -64,12 +67,12 @@ export class SectionHead {
     if (this.#due.size === 0) return
     for (const origin of this.#due) {
       const minimum = this.#streams.get(origin)!
-      const { received, consumed, seen, missed, missedBefore, told } = minimum
+      const { received, consumed, seen, missed, missedBefore, behind, told } = minimum
       // The section counts as one receiver, which always fares as badly as its worst member.
       const lost = missed.reduce((most, count, place) => Math.max(most, distance(count, missedBefore[place])), 0)
       missedBefore.set(missed)
       const ahead = Math.max(0, distance(seen.min, received.min))
-      minimum.told = { received: received.min, consumed: consumed.min, ahead, missed: plus(told.missed, lost) }
+      minimum.told = { received: received.min, consumed: consumed.min, ahead, missed: plus(told.missed, lost), behind }
       this.#forward(origin, minimum.told)
     }
     this.#due.clear()
@@ -89,7 +92,8 @@ export class SectionHead {
         seen: new LowWater(reporters, BEFORE),
         missed: new Int32Array(reporters),
         missedBefore: new Int32Array(reporters),
-        told: { received: BEFORE, consumed: BEFORE, ahead: 0, missed: 0 },
+        behind: false,
+        told: { received: BEFORE, consumed: BEFORE, ahead: 0, missed: 0, behind: false },
       }
       this.#streams.set(origin, minimum)
     }

@@ -113,9 +113,10 @@ export class SectionReports implements Feedback {
   }
 
   /** Passes the tally of a member of this one's section to the head. */
-  #collect(rank: number, { origins, received, consumed, ahead, missed, urgent }: tutti.Tally.$Properties): void {
+  #collect(rank: number, tally: tutti.Tally.$Properties): void {
+    const { origins, received, consumed, ahead, missed, behind, urgent } = tally
     for (const [i, origin] of origins!.entries()) {
-      const arrivals = { ahead: ahead?.[i] ?? 0, missed: serial(missed?.[i] ?? 0) }
+      const arrivals = { ahead: ahead?.[i] ?? 0, missed: serial(missed?.[i] ?? 0), behind: behind === true }
       const position = { received: serial(received![i]), consumed: serial(consumed![i]), ...arrivals }
       this.#head!.add(rank, origin, position, urgent === true)
     }
@@ -251,10 +252,10 @@ export class SectionReports implements Feedback {
   }
 
   #tally(origins: number[], urgent: boolean): void {
-    const { topology, rank, incoming, delivery, contacts, control } = this.#options
+    const { topology, rank, incoming, delivery, bulkStreams, contacts, control } = this.#options
     const received = origins.map(this.#options.received)
     const consumed = origins.map(origin => delivery.reader(origin).consumed)
-    const tally = { origins, received, consumed, urgent, ...incoming.arrivals(origins) }
+    const tally = { origins, received, consumed, urgent, behind: bulkStreams.isBehind, ...incoming.arrivals(origins) }
     if (this.#head === null) control(contacts.endpoints[topology.headOf(rank)], { tally })
     else this.#collect(rank, tally)
   }
