@@ -39,7 +39,17 @@ export async function openPair(api: Api, order: Order): Promise<Pair> {
     const changed = once(receiver, 'view')
     while (!(await Promise.race([changed, nextTurn(undefined)]))) wire.step()
   }
+  widenWindow(wire, sender)
   return { wire, sender, receiver, sending, receiving, delivered: counts[1] }
+}
+
+/** A round sends more at once than the first congestion window admits. */
+function widenWindow(wire: Wire, sender: Group): void {
+  const message = new Uint8Array(1_000)
+  for (let step = 0; step < 40; step++) {
+    while (step < 20 && sender.offer(message));
+    wire.step()
+  }
 }
 
 function listen(group: Group, api: Api): () => number {

@@ -99,7 +99,7 @@ export function simCommand(): Command {
 Examples:
   tutti sim --seeds 100                        a hundred runs
   tutti sim --seed 7 --faults loss,partition   one run with these two faults
-  tutti sim --congested --seeds 100            congested links in every run
+  tutti sim --congested --seeds 100            congested links in each run
   tutti sim --workload state --seeds 100       maps, locks, leaders and runOnce
   tutti sim --workload recovery --seeds 100    logs, power cuts, failing disks
   tutti sim --workload byzantine --seeds 100   twins, liars and restarts

@@ -8,7 +8,7 @@ import type { Waiting } from './wait-monitor.js'
 export interface Limits {
   /** The largest message in bytes. The founder's value applies to the whole group. Default 16 MiB. */
   messageBytesMax?: number | undefined
-  /** How many bytes this sender can be ahead of the slowest member. Default 4 MiB, or less with small receive buffers. */
+  /** How many bytes this sender can be ahead of the slowest reader. Default 4 MiB, of which it uses 2 MiB unless the receive buffers are large. */
   windowBytesMax?: number | undefined
   /** How many sends can wait at one time for the window or for the first view. Default 10,000. */
   waitingSendsMax?: number | undefined

@@ -259,6 +259,8 @@ export class Actor {
       sent.catch(() => {})
       sending.push(sent)
     }
+    // Its messages share packets with the others. The index checkers accept gaps only in runs with replicas.
+    const aside = this.#schedule.replicas.length > 0 ? group.channel('aside').on('message', () => {}) : undefined
     while (this.#nextMessage < this.#messages.length) {
       const i = this.#nextMessage++
       const message = this.#messages[i]
@@ -269,6 +271,7 @@ export class Actor {
       // Uses both ways of sending: `send` waits in the group's queue, `offer` makes the caller wait.
       else if (i % 3 > 0) send(group.send(data, { order, safe }))
       else while (!group.offer(data, { order, safe })) await once(group, 'drain')
+      if (i % 2 === 0) aside?.offer(`${i}`, { order, safe })
     }
     return sending
   }

@@ -8,7 +8,17 @@ import type { ControlBody } from '../wire/control-codec.js'
 import { CHANNEL_SWITCHES, CONGESTION, hasFeature } from '../wire/features.js'
 import type { DeliverySink } from '../wire/fragments.js'
 import type { tutti } from '../wire/generated/control.js'
-import { ARRIVAL_REQUEST, BODY_CHECKED, flagsOf, lengthOf, NO_RANK, seqOf, stableOf, TELL, viewTagOf } from '../wire/header.js'
+import {
+  ARRIVAL_REQUEST,
+  BODY_CHECKED,
+  flagsOf,
+  lengthOf,
+  NO_RANK,
+  seqOf,
+  stableOf,
+  TELL,
+  viewTagOf,
+} from '../wire/header.js'
 import { MEMBERS_MAX } from '../wire/limits.js'
 import { FIFO } from '../wire/order.js'
 import { distance, FIRST_SEQ, plus, serial } from '../wire/seqno.js'

@@ -93,7 +93,11 @@ export class Reports implements Feedback {
       exists(origin, serial(last), rank)
       stability.holds(rank, origin, serial(last))
     }
-    acknowledge(rank, serial(received[self]), serial(consumed[self]), { ahead: ahead?.[self], missed: missed?.[self], behind })
+    acknowledge(rank, serial(received[self]), serial(consumed[self]), {
+      ahead: ahead?.[self],
+      missed: missed?.[self],
+      behind,
+    })
     if (status.asks) this.#safe.isRequested = true
     this.#heartbeats.received(rank, status, nowMs)
   }

@@ -13,6 +13,7 @@ class Path {
   foreignBytes = 0
   loss = 0
   stallMs = 0
+  isBusy = false
   wasLimited = true
   readonly #random = new SeededRandom(1)
 
@@ -25,7 +26,7 @@ class Path {
   run(rounds: number) {
     const sums = { share: 0, delayMs: 0, dropped: 0 }
     for (let i = 0; i < rounds; i++) {
-      const { window, bytesPerMs, stallMs, wasLimited } = this
+      const { window, bytesPerMs, stallMs, isBusy, wasLimited } = this
       const all = window.bytes + this.foreignBytes
       const passed = Math.min(all, bytesPerMs * this.baseMs + this.queueBytes)
       const delayMs = Math.max(this.baseMs, passed / bytesPerMs)
@@ -35,7 +36,7 @@ class Path {
       sums.dropped += lost / sent / rounds
       for (let packet = lost; packet < sent; packet++) if (this.#random.chance(this.loss)) lost++
       window.measured(delayMs)
-      const round = { delayMs, stallMs, sent, lost, wasLimited, streams: 1, bytesPerMs: window.bytes / delayMs }
+      const round = { delayMs, stallMs, isBusy, sent, lost, wasLimited, streams: 1, bytesPerMs: window.bytes / delayMs }
       window.adjust(round, 2_097_152)
       sums.share += rate / bytesPerMs / rounds
       sums.delayMs += delayMs / rounds
@@ -123,9 +124,12 @@ describe('the congestion window', () => {
     expect(path.window.isLinkLimited).toBe(false)
   })
 
-  test('leaves the padding on where processors are the limit', () => {
-    const path = new Path({ bytesPerMs: 1_000_000, queueBytes: 8_388_608, stallMs: 1 })
-    path.settled()
-    expect([path.window.bytes, path.window.isLinkLimited]).toEqual([2_097_152, false])
-  })
+  test.each([{ bytesPerMs: 1_000_000 }, { bytesPerMs: 50_000, isBusy: true }])(
+    'opens fully and leaves the padding on where processors are the limit: %o',
+    changes => {
+      const path = new Path({ ...changes, queueBytes: 8_388_608 })
+      path.settled()
+      expect([path.window.bytes, path.window.isLinkLimited]).toEqual([2_097_152, false])
+    },
+  )
 })

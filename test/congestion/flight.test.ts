@@ -66,7 +66,7 @@ describe('a round', () => {
     expect(report(0, 10, 2, 3)).toBeNaN()
     expect(flight.takeRound()).toBeNull()
     expect(report(1, 10, 7, 1)).toBe(7)
-    expect(flight.takeRound()).toEqual({ delayMs: 7, stallMs: 0, sent: 10, lost: 3 })
+    expect(flight.takeRound()).toEqual({ delayMs: 7, stallMs: 0, isBusy: false, sent: 10, lost: 3 })
   })
 
   test('lasts until a request is answered that was sent in it, and counts the least delay of each receiver', () => {
@@ -87,6 +87,13 @@ describe('a round', () => {
     report(0, 10, 0.5)
     report(1, 30, 40)
     expect(flight.takeRound()).toMatchObject({ delayMs: 0.5, stallMs: 40 })
+  })
+
+  test('says whether the receiver with the longest delay was behind', () => {
+    report(0, 10, 1)
+    flight.reported(1, seq(10), 0, true)
+    flight.evaluate(9)
+    expect(flight.takeRound()).toMatchObject({ delayMs: 9, isBusy: true })
   })
 
   test('does blame it if the earlier requests were lost', () => {

@@ -20,7 +20,8 @@ class Lan {
 
   async join(name: string, options: JoinOptions = {}): Promise<Group> {
     const group = await this.sim.start('feed', { ...options, name }, openGroup)
-    const count = (_: Uint8Array, __: number, length: number) => void this.bytes.set(group, this.bytesAt(group) + length)
+    const count = (_: Uint8Array, __: number, length: number) =>
+      void this.bytes.set(group, this.bytesAt(group) + length)
     group.on('batch', batch => batch.forEach(count))
     return group.on('view', () => {}).on('excluded', () => this.exclusions++)
   }

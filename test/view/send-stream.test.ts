@@ -31,7 +31,16 @@ class Bench {
   constructor(windowBytes = 1_048_576, capacity = 4_096) {
     const frame = { kind: wire.DATA, groupTag: 1, tag: 1, rank: 0, packetBytes: PACKET_BYTES, flags: 0 }
     this.out = new SendStream(
-      { frame, firstSeq: FIRST, receivers: 1, windowBytes, capacity, to: null, pool: trainSlabs(), throttle: new Throttle(null) },
+      {
+        frame,
+        firstSeq: FIRST,
+        receivers: 1,
+        windowBytes,
+        capacity,
+        to: null,
+        pool: trainSlabs(),
+        throttle: new Throttle(null),
+      },
       this.outbox,
       { sealed: () => {}, consumed: () => this.out.window.last },
       new CausalStamp(this.#causal, 0),

@@ -345,6 +345,15 @@ function controls(): GoldenControl[] {
     control('a follower asks for a lease', { renew: { stamp: 1234.5 } }),
     control('the lease', { lease: { stamp: 1234.5, ms: 612.25 } }),
     control('promise, in a view with followers', { promise: { ballot, received: [12], origins: [900] } }),
+    control('a report on an arrival behind a gap', {
+      report: { received: 12, consumed: 11, ahead: 30, missed: 2, streams: 3, behind: true },
+    }),
+    control('a status with arrivals', {
+      beat: { received: [12, 7], consumed: [11, 7], ahead: [30, 0], missed: [2, 0], behind: true },
+    }),
+    control('a tally with arrivals', {
+      tally: { origins: [900], received: [12], consumed: [11], ahead: [30], missed: [2], behind: true },
+    }),
     control('a wish to leave', { wish: { leave: true } }),
     control('a wish to vote', { wish: { ready: true } }),
     control('prepare', { prepare: { ballot, accused: [0], heard: [1, 2] } }),

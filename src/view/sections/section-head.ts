@@ -42,7 +42,12 @@ export class SectionHead {
   }
 
   /** A report of `member` on the stream of another member. @param isUrgent  the origin waits for it */
-  add(member: number, origin: number, { received, consumed, ahead, missed, behind }: Position, isUrgent: boolean): void {
+  add(
+    member: number,
+    origin: number,
+    { received, consumed, ahead, missed, behind }: Position,
+    isUrgent: boolean,
+  ): void {
     const minimum = this.#minimumOf(origin)
     // The origin does not report on its own stream, so it has no place.
     const place = member - this.#first - (this.#has(origin) && member > origin ? 1 : 0)

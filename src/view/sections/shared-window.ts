@@ -1,12 +1,18 @@
+import type { Throttle } from '../../congestion/throttle.js'
 import type { FlowControl, WindowShape } from '../../multicast/flow-control.js'
 import type { SendWindow } from '../../multicast/send-window.js'
 import { distance, later, plus } from '../../wire/seqno.js'
-import type { SendStream } from '../send-stream.js'
 
 /** The first window without congestion control. Many senders may begin at once, and none of them knows of the others yet. */
 const INITIAL_PACKETS = 8
 /** A quarter of the window must have room for a packet. */
 const PACKETS_MIN = 4
+
+interface Stream {
+  readonly flow: FlowControl
+  readonly window: SendWindow
+  readonly throttle: Throttle
+}
 
 /**
  * Divides the receive buffers among the members that are sending, rather than among all members.
@@ -28,7 +34,7 @@ export class SharedWindow {
   #requested: number
   #consumedBytes = 0
 
-  constructor({ flow, window: packets, throttle }: SendStream, shape: WindowShape, packetBytes: number, self: number) {
+  constructor({ flow, window: packets, throttle }: Stream, shape: WindowShape, packetBytes: number, self: number) {
     this.#flow = flow
     this.#packets = packets
     this.#shape = shape
