@@ -38,7 +38,7 @@ const LAYERS = {
   log: { layers: ['types', 'errors', 'ports', 'wire'], node: ['zlib'] },
   view: { layers: [...BASICS, 'multicast', 'congestion', 'ordering', 'membership'] },
   engine: { layers: [...BASICS, 'congestion', 'membership', 'view'] },
-  byzantine: { layers: [...BASICS, 'message', 'ports', 'log', 'view', 'engine'], node: ['crypto'] },
+  byzantine: { layers: [...BASICS, 'message', 'ports', 'log', 'congestion', 'view', 'engine'], node: ['crypto'] },
 
   runtime: { layers: [...BELOW_RUNTIME, 'seal', 'multicast', 'engine', 'byzantine'], node: true, packages: ['pino'] },
   services: {

@@ -36,8 +36,10 @@ export interface AgreementHost extends FaultSink {
   /** @param to  null: all members */
   send(to: Peer | null, frame: Frame): void
   isConvicted(rank: number): boolean
-  /** How much data a member sends or requests at once. */
+  /** How much data a member requests at once. */
   windowBytes(): number
+  /** How much of its block a sender multicasts. */
+  pushedBytes(claim: Claim): number
 }
 
 /** Extends the ledger height by height: by consensus, by the decisions of others, or by their checkpoint. */
@@ -118,7 +120,10 @@ export class Agreement {
 
   claim(claim: Claim, from: number): void {
     if (this.ledger.height === 1 || !this.#pool.add(claim, from, this.ledger.position, this.notary)) return
-    this.#host.content.want([claim], from, from === claim.sender ? this.#host.windowBytes() : 0)
+    const { content } = this.#host
+    if (from === claim.sender) content.expect(claim, from, this.#host.pushedBytes(claim))
+    // A member that lags needs its port for older blocks.
+    if (claim.number <= this.ledger.position.numbers[claim.sender] + 2) content.want([claim], from)
     this.#release()
   }
 
@@ -170,7 +175,9 @@ export class Agreement {
     const isNeeded = isForced || this.#catchUp.needsCheckpoint(height, reachable, faultsMax, nowMs)
     const offers = isNeeded ? certifiedCheckpoints(reachable, height, faultsMax) : []
     const before = this.#checkpoint?.value.digest
-    const offer = offers.find(({ value }) => value.digest === before) ?? offers.at(0)
+    // The others keep a checkpoint that is being downloaded, even once they list newer ones.
+    const isLent = isNeeded && this.#checkpoint !== undefined && this.#isArriving(this.#checkpoint.value, nowMs)
+    const offer = isLent ? this.#checkpoint : (offers.find(({ value }) => value.digest === before) ?? offers.at(0))
     this.#checkpoint = offer
     if (offer?.value.digest !== before) this.#release()
     if (offer === undefined || !content.want([offer.value], offer.provider)) return null
@@ -193,6 +200,10 @@ export class Agreement {
       this.#host.send(null, { claim: oldest!.claim })
     const source = this.#catchUp.poll(height, isActive || oldest !== undefined, reachable, roster.faultsMax, nowMs)
     if (source !== undefined) this.#host.send(source, { sync: { height } })
+  }
+
+  #isArriving(checkpoint: CheckpointId, nowMs: number): boolean {
+    return checkpoint.height >= this.ledger.height && this.#host.content.isArriving(checkpoint, nowMs)
   }
 
   #vote(nowMs: number): void {

@@ -1,12 +1,11 @@
 import { Backoff } from './backoff.js'
 import { BlockWriter } from './block.js'
 import type { Claim, Position } from './messages.js'
+import { Pauses } from './pauses.js'
 import { digestOf } from './roster.js'
 import type { Notary } from './statements.js'
 
-const PAUSE_MS_MAX = 100
-
-interface OpenBlock {
+export interface OpenBlock {
   readonly claim: Claim
   readonly bytes: Uint8Array
   readonly sinceMs: number
@@ -22,8 +21,7 @@ export class Claimant {
   open: OpenBlock | null = null
   /** Number of this session's blocks that are decided. */
   decided = 0
-  /** Until when the next block waits for members that lag. At most half of the time, because they may be faulty. */
-  pauseEndMs = 0
+  readonly pauses = new Pauses()
   readonly #session: string
 
   constructor(session: string) {
@@ -40,13 +38,15 @@ export class Claimant {
   }
 
   /** Returns whether the open block is decided at that position. */
-  settle({ numbers, sessions }: Position, nowMs: number): boolean {
+  settle(position: Position, nowMs: number): boolean {
+    const { numbers, sessions } = position
+    this.pauses.advanced(position, nowMs)
     if (this.open === null) return false
     const { claim, sinceMs } = this.open
     if (numbers[claim.sender] < claim.number || sessions[claim.sender] !== this.#session) return false
     this.open = null
     this.decided++
-    this.pauseEndMs = nowMs + Math.min(nowMs - sinceMs, PAUSE_MS_MAX)
+    this.pauses.settled(nowMs - sinceMs, nowMs)
     return true
   }
 

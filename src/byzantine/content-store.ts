@@ -44,14 +44,21 @@ export class ContentStore {
     this.revision++
   }
 
-  /** Returns whether all of the content is here, and downloads the rest. @param pushedBytes  are on their way */
-  want(ids: readonly ContentId[], provider: number, pushedBytes = 0): boolean {
+  /** Returns whether all of the content is here, and downloads the rest. */
+  want(ids: readonly ContentId[], provider: number): boolean {
     const missing = ids.filter(id => !this.has(id))
-    for (const id of missing) {
-      if (id.length === 0 || this.#downloads.some(download => isSame(download.id, id))) continue
-      this.#downloads.push(new Download(id, provider, Math.min(id.length, pushedBytes)))
-    }
+    for (const id of missing) if (id.length > 0) this.#downloadOf(id, provider, 0).isWanted = true
     return missing.length === 0
+  }
+
+  /** Keeps what a sender multicasts of its block, but requests nothing until that is wanted. */
+  expect(id: ContentId, sender: number, pushedBytes: number): void {
+    if (id.length > 0 && !this.has(id)) this.#downloadOf(id, sender, pushedBytes)
+  }
+
+  /** Whether the content is here, or its download advances. */
+  isArriving(id: ContentId, nowMs: number): boolean {
+    return this.has(id) || this.#downloads.some(download => isSame(download.id, id) && download.isAdvancing(nowMs))
   }
 
   /** Forgets everything else. */
@@ -80,11 +87,21 @@ export class ContentStore {
   /** Sends the requests that are due, each for at most `bytesMax`. */
   poll(nowMs: number, bytesMax: number, providers: Providers): void {
     for (const download of this.#downloads) {
+      const { id, provider, hasRequested } = download
       const ranges = download.poll(nowMs, bytesMax, providers.after)
       if (ranges === null) continue
       this.#counters.nacksSent++
-      providers.request(download.provider, { digest: download.id.digest, ranges })
+      if (hasRequested && provider !== download.provider) providers.request(provider, { digest: id.digest, ranges: [] })
+      providers.request(download.provider, { digest: id.digest, ranges })
     }
+  }
+
+  #downloadOf(id: ContentId, provider: number, pushedBytes: number): Download {
+    const known = this.#downloads.find(download => isSame(download.id, id))
+    if (known !== undefined) return known
+    const download = new Download(id, provider, pushedBytes)
+    this.#downloads.push(download)
+    return download
   }
 
   #finish(download: Download): boolean {

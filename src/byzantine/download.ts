@@ -6,6 +6,10 @@ import { digestOf } from './roster.js'
 
 /** A provider that sends this much between two timeouts is not interrupted. */
 const STREAMING_UNITS = 512
+/** One that sends less may be held back by congestion, or be slow on purpose. It keeps its turn for so long. */
+const TURN_MS = 100
+/** A download advances as long as it gets STREAMING_UNITS within this time. */
+const ADVANCE_MS = 3_000
 /** Changing a sole provider discards its data, so a few lost packets must not cause that. */
 const SOLE_MISSES_MAX = 5
 
@@ -25,6 +29,9 @@ export class Download {
   readonly low: number
   readonly timer = new Backoff()
   provider: number
+  /** Until then, it only collects what is pushed. */
+  isWanted = false
+  hasRequested = false
   readonly #first: number
   #other: number
   readonly #bytes: Uint8Array
@@ -35,6 +42,12 @@ export class Download {
   #accepted: number
   #isSole = false
   #misses = 0
+  /** It doubles when a sole provider was too slow, because the link may be the cause. */
+  #turnMs = TURN_MS
+  #turnEndMs: number | undefined
+  /** The last advance, and the fewest units that were missing at any. */
+  #advancedAtMs = Number.NEGATIVE_INFINITY
+  #missingAtAdvance: number
   /** The current request, in units. */
   #requested: number
   #requestEnd: number
@@ -50,7 +63,7 @@ export class Download {
     this.provider = this.#first = this.#other = provider
     this.#accepted = 1 << provider
     this.#bytes = allocate(id.length)
-    this.#missing = Math.ceil(id.length / UNIT_BYTES)
+    this.#missing = this.#missingAtAdvance = Math.ceil(id.length / UNIT_BYTES)
     this.#arrived = new Uint8Array(this.#missing)
     this.#requested = this.#requestEnd = Math.ceil(pushedBytes / UNIT_BYTES)
     this.#isAnswered = pushedBytes === 0
@@ -58,6 +71,10 @@ export class Download {
 
   get isComplete(): boolean {
     return this.#missing === 0
+  }
+
+  isAdvancing(nowMs: number): boolean {
+    return nowMs - this.#advancedAtMs < ADVANCE_MS
   }
 
   /** Returns whether the packet brought anything new. */
@@ -93,11 +110,17 @@ export class Download {
 
   /** The ranges to request from `provider` now, or null. */
   poll(nowMs: number, bytesMax: number, nextProvider: (after: number) => number): number[] | null {
+    if (!this.isWanted) return null
+    if (this.#missingAtAdvance - this.#missing >= STREAMING_UNITS) {
+      this.#missingAtAdvance = this.#missing
+      this.#advancedAtMs = nowMs
+    }
+    this.#turnEndMs ??= nowMs + this.#turnMs
     if (!this.#isAnswered) {
       if (!this.timer.poll(true, nowMs)) return null
-      const isStreaming = this.#received - this.#receivedAtTimeout >= STREAMING_UNITS
+      const fresh = this.#received - this.#receivedAtTimeout
       this.#receivedAtTimeout = this.#received
-      if (isStreaming) {
+      if (fresh >= STREAMING_UNITS || (fresh > 0 && nowMs < this.#turnEndMs)) {
         this.timer.restart(nowMs)
         return null
       }
@@ -106,6 +129,7 @@ export class Download {
       this.#misses = 0
       this.timer.restart(nowMs)
     } else if (!this.#isSole || ++this.#misses >= SOLE_MISSES_MAX) {
+      if (this.#isSole && this.#received > 0) this.#turnMs *= 2
       if (this.#isSole) this.#discard()
       this.#misses = 0
       // The first provider may be the only one that has the content, so it gets every other turn.
@@ -113,6 +137,8 @@ export class Download {
       else this.provider = this.#first
     }
     this.#accepted |= 1 << this.provider
+    this.#turnEndMs = nowMs + this.#turnMs
+    this.hasRequested = true
     return this.#request(Math.ceil(bytesMax / UNIT_BYTES))
   }
 

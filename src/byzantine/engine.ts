@@ -11,20 +11,33 @@ import { Outbox, type Progress, type SendBlockReason } from '../view/outbox.js'
 import { REFUSED, TAKEN } from '../view/send-stream.js'
 import { randomId } from '../wire/bytes.js'
 import { tagOfClass } from '../wire/channel-tags.js'
-import { CONTROL, DATA, DROP_CAUSES, judge, kindOf, lengthOf, OK } from '../wire/header.js'
+import {
+  ARRIVAL_REQUEST,
+  CONTROL,
+  DATA,
+  DROP_CAUSES,
+  flagsOf,
+  HEADER_BYTES,
+  judge,
+  kindOf,
+  lengthOf,
+  OK,
+} from '../wire/header.js'
 import type { AgreedView } from '../wire/view-codec.js'
 import { Agreement, type Membership } from './agreement.js'
 import { BLOCK_BYTES } from './block.js'
+import { BLOCK_BYTES_MIN } from './block-sizer.js'
 import { blockerOf } from './blockers.js'
-import { Claimant } from './claimant.js'
+import { Claimant, type OpenBlock } from './claimant.js'
 import { ContentStore } from './content-store.js'
 import { type Ledger, type ParsedEntry, writeCheckpoint } from './ledger.js'
-import type { Accusation, Frame, Position, SignedStatus } from './messages.js'
-import { FrameReader, groupTagOf, PacketWriter, UNIT_BYTES } from './packets.js'
+import type { Accusation, Claim, Frame, Position, SignedStatus } from './messages.js'
+import { FrameReader, groupTagOf, numberOf, PacketWriter, streamOf, UNIT_BYTES } from './packets.js'
 import { nextAfter, type Peer, Peers, signStatus } from './peers.js'
 import { Publisher } from './publisher.js'
 import { proofOf } from './statements.js'
 import { Supplier } from './supplier.js'
+import { Transmitter } from './transmitter.js'
 
 const STATUS_MS = 250
 /** News is announced sooner, but at most this often. */
@@ -35,7 +48,6 @@ const FOUNDING_MS = 500
 const LINGER_MS = 500
 /** A block that waits longer for its decision is reported. */
 const OVERDUE_MS = 500
-const WINDOW_BYTES_MIN = 8_192
 /** A joiner makes no checkpoints. With this much more history than the others keep, it takes one of theirs. */
 const BACKLOG_BYTES_MAX = 67_108_864
 
@@ -72,6 +84,7 @@ export class ByzantineEngine implements MemberEngine {
   readonly #agreement: Agreement
   readonly #ledger: Ledger
   readonly #claimant: Claimant
+  readonly #transmitter: Transmitter
   readonly #supplier: Supplier
   readonly #publisher: Publisher
   readonly #blocks = new BlockWatch()
@@ -81,12 +94,15 @@ export class ByzantineEngine implements MemberEngine {
   readonly #recovered: Position
   #nowMs: number
   #windowBytes: number
+  #blockBytes: number
   #statusSentMs = Number.NEGATIVE_INFINITY
   #statusDueMs: number
   #foundingMs = Number.POSITIVE_INFINITY
   #hasQuorum = false
   #isRefusing = false
-  #isPausing = false
+  #pushing: OpenBlock | null = null
+  /** The next block waits for members that lag; infinite: it does not. */
+  #pauseEndMs = Number.POSITIVE_INFINITY
   #hasDiverged = false
   #departure: { readonly sinceMs: number; readonly doSendsWait: () => boolean; height?: number } | undefined
   #isClosed = false
@@ -106,6 +122,8 @@ export class ByzantineEngine implements MemberEngine {
     this.#writer = new PacketWriter(this.outbox, config)
     this.#peers = new Peers(roster, rank, signatures)
     this.#windowBytes = this.#window()
+    this.#transmitter = new Transmitter(config, roster, this.#peers, this.#writer)
+    this.#blockBytes = this.#blockSize([])
     this.#claimant = new Claimant(this.#session)
     this.#agreement = new Agreement(
       membership,
@@ -119,12 +137,13 @@ export class ByzantineEngine implements MemberEngine {
         accuse: accusation => this.#convict(accusation, accusation.member),
         isConvicted: member => this.#convictions.has(member),
         windowBytes: () => this.#windowBytes,
+        pushedBytes: claim => this.#pushedBytes(claim),
       },
       nowMs,
     )
     this.#ledger = this.#agreement.ledger
     this.#recovered = this.#ledger.position
-    this.#supplier = new Supplier(this.#ledger, this.#content, this.#writer, this.counters)
+    this.#supplier = new Supplier(this.#ledger, this.#content, this.#transmitter, this.counters)
     this.#publisher = new Publisher(roster, config, this.outbox, this.counters, member =>
       member === rank ? this.self.endpoint : this.#peers.ofRank(member)!.endpoints[0],
     )
@@ -145,7 +164,9 @@ export class ByzantineEngine implements MemberEngine {
       this.#statusDueMs,
       this.#agreement.deadlineMs,
       this.#content.deadlineMs,
-      this.#isPausing ? this.#claimant.pauseEndMs : this.#claimant.timer.deadlineMs,
+      this.#pauseEndMs,
+      this.#claimant.timer.deadlineMs,
+      this.#transmitter.deadlineMs,
       this.#blocks.deadlineMs,
     )
   }
@@ -160,7 +181,7 @@ export class ByzantineEngine implements MemberEngine {
   }
 
   submit(data: Uint8Array, _to: string | null, messageClass: number): number {
-    if (this.#claimant.writer.add(data, tagOfClass(messageClass), this.#windowBytes)) {
+    if (this.#claimant.writer.add(data, tagOfClass(messageClass), this.#blockBytes)) {
       this.counters.messagesOut++
       return TAKEN
     }
@@ -197,8 +218,12 @@ export class ByzantineEngine implements MemberEngine {
     if (this.#isClosed) return
     this.#nowMs = nowMs
     const reachable = this.#peers.inReach(nowMs)
+    this.#reportArrivals(reachable)
     this.#skip(reachable)
-    this.#advance(reachable)
+    do {
+      this.#advance(reachable)
+      this.#transmitter.transmit(nowMs)
+    } while (this.#submitPushed())
     this.#join(reachable)
     this.#repair(reachable)
     if (nowMs >= this.#statusDueMs) this.#sendStatus(reachable)
@@ -219,7 +244,24 @@ export class ByzantineEngine implements MemberEngine {
       const kind = kindOf(bytes, at)
       if (kind === CONTROL) this.#route((peer?.reader ?? this.#reader).read(bytes, at), member, from)
       else if (kind !== DATA || member === undefined) countDrop(counters, 'source')
-      else if (this.#content.receive(member.rank, bytes, at)) this.isTurnDue = true
+      else this.#take(member, bytes, at)
+    }
+  }
+
+  #take({ rank, arrivals }: Peer, bytes: Uint8Array, at: number): void {
+    const stream = streamOf(bytes, at)
+    const isRequest = (flagsOf(bytes, at) & ARRIVAL_REQUEST) !== 0
+    if (stream !== 0) arrivals[stream - 1]?.add(numberOf(bytes, at), isRequest)
+    if (isRequest) this.#transmitter.noteSender(rank, this.#nowMs)
+    if (lengthOf(bytes, at) > HEADER_BYTES && this.#content.receive(rank, bytes, at)) this.isTurnDue = true
+  }
+
+  #reportArrivals(reachable: readonly Peer[]): void {
+    for (const peer of reachable) {
+      for (const arrivals of peer.arrivals) {
+        const report = arrivals.takeReport()
+        if (report !== null) this.#send(peer, { report })
+      }
     }
   }
 
@@ -228,6 +270,7 @@ export class ByzantineEngine implements MemberEngine {
     if (frame === null) countDrop(this.counters, 'control')
     else if (frame.status) this.#hear(frame.status, from)
     else if (peer === undefined) countDrop(this.counters, 'source')
+    else if (frame.report) this.#transmitter.reported(peer.rank, frame.report)
     else if (frame.claim) this.#agreement.claim(frame.claim, peer.rank)
     else if (frame.fetch) this.#supplier.data(frame.fetch, peer, from, this.#nowMs)
     else if (frame.sync) this.#supplier.decisions(frame.sync.height, peer, from, this.#nowMs)
@@ -246,6 +289,7 @@ export class ByzantineEngine implements MemberEngine {
     if (heard.peer.mismatch !== undefined) this.#checkDissent()
     if (!heard.isNew) return
     this.#windowBytes = this.#window()
+    this.#transmitter.refit()
     this.#writer.fit(this.#peers.packetBytes)
     this.outbox.events.push({ type: 'reach', endpoints: this.#peers.all.flatMap(({ endpoints }) => endpoints) })
     this.#announce()
@@ -333,19 +377,34 @@ export class ByzantineEngine implements MemberEngine {
   #claim(reachable: readonly Peer[]): void {
     const { height, position } = this.#ledger
     const claimant = this.#claimant
-    const isLarge = claimant.open === null && claimant.writer.length > this.#windowBytes / 8
-    this.#isPausing = isLarge && this.#nowMs < claimant.pauseEndMs && reachable.some(peer => peer.height < height - 2)
-    const open = height === 1 || this.#isPausing ? null : claimant.claim(position, this.#agreement.notary, this.#nowMs)
+    const isLarge = claimant.open === null && claimant.writer.length > this.#blockBytes / 8
+    const pauseEndMs = isLarge ? claimant.pauses.endMs(height, reachable, this.#transmitter.isLinkLimited) : 0
+    const isPausing = isLarge && this.#nowMs < pauseEndMs
+    this.#pauseEndMs = isPausing ? pauseEndMs : Number.POSITIVE_INFINITY
+    const open = height === 1 || isPausing ? null : claimant.claim(position, this.#agreement.notary, this.#nowMs)
     if (open === null) return
     const { claim, bytes } = open
-    this.#content.put(claim.digest, bytes)
-    this.#agreement.claim(claim, this.#rank)
+    this.#pushing = open
     this.#send(null, { claim })
     // A member that misses the claim drops the whole block.
-    if (bytes.length > WINDOW_BYTES_MIN) this.#send(null, { claim })
-    this.#writer.data(null, claim.digest, bytes, 0, Math.min(bytes.length, this.#windowBytes))
+    if (bytes.length > BLOCK_BYTES_MIN) this.#send(null, { claim })
+    this.#transmitter.push(claim.digest, bytes, this.#pushedBytes(claim), this.#nowMs)
+    this.#blockBytes = this.#blockSize(reachable)
     if (this.#isRefusing) this.outbox.events.push({ type: 'drain' })
     this.#isRefusing = false
+  }
+
+  /**
+   * Passes this member's claim to its own agreement once the block has left, and returns whether it did. Any earlier,
+   * the round timer would measure the link, and a primary would hold up the height with a block that nobody has.
+   */
+  #submitPushed(): boolean {
+    const open = this.#pushing
+    if (open === null || this.#transmitter.isPushing(open.claim.digest)) return false
+    this.#pushing = null
+    this.#content.put(open.claim.digest, open.bytes)
+    this.#agreement.claim(open.claim, this.#rank)
+    return true
   }
 
   /** Once this member has caught up, gives the application the last checkpoint and all messages since. */
@@ -386,6 +445,7 @@ export class ByzantineEngine implements MemberEngine {
   #repair(reachable: readonly Peer[]): void {
     const { open, timer } = this.#claimant
     if (timer.poll(open !== null, this.#nowMs)) this.#send(null, { claim: open!.claim })
+    this.#supplier.expire(this.#nowMs)
     this.#agreement.repair(reachable, this.#nowMs)
     this.#content.poll(this.#nowMs, this.#windowBytes, {
       after: rank => nextAfter(reachable, rank)?.rank ?? rank,
@@ -414,6 +474,7 @@ export class ByzantineEngine implements MemberEngine {
       isVoter: this.#agreement.isVoter,
       isStalled: this.#isBusy,
       packetBytes: this.#config.packetBytes,
+      reportsArrivals: true,
     }
     this.#send(null, { status: signStatus(this.self.name, status, signatures) })
     this.#statusSentMs = this.#nowMs
@@ -447,7 +508,8 @@ export class ByzantineEngine implements MemberEngine {
   }
 
   #blocker(nowMs: number): Blocker | null {
-    if (this.#hasQuorum && nowMs - (this.#claimant.open?.sinceMs ?? nowMs) < OVERDUE_MS) return null
+    const sinceMs = Math.max(this.#claimant.open?.sinceMs ?? nowMs, this.#transmitter.pushedAtMs)
+    if (this.#hasQuorum && nowMs - sinceMs < OVERDUE_MS) return null
     const { isVoter, primary } = this.#agreement
     return blockerOf({
       roster: this.#membership.roster,
@@ -482,8 +544,20 @@ export class ByzantineEngine implements MemberEngine {
   #window(): number {
     const { receiveBufferBytes, windowBytesMax } = this.#config
     const share = this.#peers.bufferBytes(receiveBufferBytes) / this.#membership.roster.size
-    const bytes = Math.max(WINDOW_BYTES_MIN, Math.min(share, windowBytesMax / 2, BLOCK_BYTES))
+    const bytes = Math.max(BLOCK_BYTES_MIN, Math.min(share, windowBytesMax / 2, BLOCK_BYTES))
     return Math.floor(bytes / UNIT_BYTES) * UNIT_BYTES
+  }
+
+  /** An older member expects no more than a window without a request. */
+  #blockSize(reachable: readonly Peer[]): number {
+    const bytesMax = reachable.some(peer => peer.isOlder) ? this.#windowBytes : this.#config.windowBytesMax / 2
+    return Math.max(BLOCK_BYTES_MIN, Math.min(this.#transmitter.sizer.bytes, bytesMax))
+  }
+
+  /** How much of a block its sender multicasts. Without congestion control, the others must fetch what exceeds a window. */
+  #pushedBytes({ sender, length }: Claim): number {
+    const isPaced = this.#transmitter.isControlled && this.#peers.ofRank(sender)?.isOlder !== true
+    return isPaced ? length : Math.min(length, this.#windowBytes)
   }
 
   /** @param to  null: all members */

@@ -61,6 +61,7 @@ const status = struct({
   isVoter: flag,
   isStalled: flag,
   packetBytes: count,
+  reportsArrivals: flag,
 })
 const claim = struct({ sender: count, session: id, number: count, digest, length: count, signature })
 const batch = struct({ height: count, previous: digest, author: count, claims: list(claim) })
@@ -71,6 +72,7 @@ const lock = optional(certified)
 const change = struct({ signer: count, height: count, round: count, locked: count, signature, lock })
 const proposal = struct({ vote, batch, changes: list(change), certificate: optional(certificate) })
 const fetch = struct({ digest, ranges: list(count, 2 * FETCH_RANGES_MAX) })
+const report = struct({ isDirect: flag, seen: count, missed: count })
 const accusation = struct({ member: count, statements: list(struct({ text, signature }), 2) })
 const frame = struct({
   status: optional(signedStatus),
@@ -82,6 +84,7 @@ const frame = struct({
   sync: optional(struct({ height: count })),
   fetch: optional(fetch),
   accusation: optional(accusation),
+  report: optional(report),
 })
 const position = struct({
   height: count,
@@ -112,6 +115,7 @@ export type Certified = ReturnType<typeof certified>
 export type RoundChange = ReturnType<typeof change>
 export type Proposal = ReturnType<typeof proposal>
 export type Fetch = ReturnType<typeof fetch>
+export type Report = ReturnType<typeof report>
 export type Accusation = ReturnType<typeof accusation>
 export type Frame = Partial<ReturnType<typeof frame>>
 export type Position = ReturnType<typeof position>

@@ -5,17 +5,21 @@ import type { EngineConfig } from '../view/environment.js'
 import type { Outbox } from '../view/outbox.js'
 import { hash32 } from '../wire/checksum.js'
 import {
+  ARRIVAL_REQUEST,
   BODY_CHECKED,
   CONTROL,
   DATA,
+  firstOf,
   HEADER_BYTES,
   lengthOf,
   NO_FIRST,
   NO_RANK,
+  orderOf,
   seal,
   seqOf,
   stableOf,
   writeHeader,
+  writeU16,
 } from '../wire/header.js'
 import { CONTROL_BYTES_MAX, controlBytesOf, TRAIN_BYTES_MAX } from '../wire/limits.js'
 import { trainBytes } from '../wire/packer.js'
@@ -34,6 +38,35 @@ export const groupTagOf = (group: string): number => hash32(Buffer.from(`tutti:b
 /** The two words of a digest by which DATA packets name their block. */
 export const tagOf = (digest: string, word: 0 | 1): number =>
   Number.parseInt(digest.slice(8 * word, 8 * word + 8), 16) | 0
+
+/** The streams to which a DATA packet can belong. 0: it has no number. */
+export const GROUP_STREAM = 1
+export const DIRECT_STREAM = 2
+
+/** Puts a DATA packet into a stream. This uses header fields that older members ignore. */
+export function stamp(bytes: Uint8Array, at: number, stream: number, isRequest: boolean, number: number): void {
+  writeU16(bytes, at + 24, number)
+  bytes[at + 26] = (stream << 6) | ((number >>> 16) & 0x3f)
+  if (isRequest) bytes[at + 27] |= ARRIVAL_REQUEST
+}
+
+export const streamOf = (bytes: Uint8Array, at: number): number => orderOf(bytes, at) >>> 6
+export const numberOf = (bytes: Uint8Array, at: number): number =>
+  ((orderOf(bytes, at) & 0x3f) << 16) | firstOf(bytes, at)
+
+/** How far the packet number `a` is ahead of `b`. They have 22 bits on the wire, and wrap. */
+export const aheadOf = (a: number, b: number): number => ((a - b) << 10) >> 10
+
+/** Bytes of a block or a checkpoint that are still to be sent. `begin` is a multiple of UNIT_BYTES. */
+export interface Part {
+  readonly digest: string
+  readonly bytes: Uint8Array
+  begin: number
+  readonly end: number
+}
+
+/** Sees the header of each DATA packet before it is sealed. Returns whether another packet may follow. */
+export type Gate = (train: Uint8Array, at: number, length: number) => boolean
 
 const dataBytesOf = (packetBytes: number): number => Math.floor((packetBytes - HEADER_BYTES) / UNIT_BYTES) * UNIT_BYTES
 
@@ -65,8 +98,8 @@ export class PacketWriter {
     this.#dataBytes = dataBytesOf(Math.min(this.#packetBytes, Math.max(this.#controlBytes, packetBytes)))
   }
 
-  /** @param to  null: all members */
-  frame(to: Endpoint | null, frame: Frame): void {
+  /** Returns the bytes of its packets. @param to  null: all members */
+  frame(to: Endpoint | null, frame: Frame): number {
     const bytes = FRAME.encode(frame)
     const room = this.#controlBytes - HEADER_BYTES
     const count = Math.ceil(bytes.length / room)
@@ -80,24 +113,36 @@ export class PacketWriter {
       this.#finish(train, body)
       this.#outbox.send(to, train, at, length)
     }
+    return bytes.length + count * HEADER_BYTES
   }
 
-  /** Sends the bytes from `begin`, a multiple of UNIT_BYTES, up to `end`. */
-  data(to: Endpoint | null, digest: string, bytes: Uint8Array, begin: number, end: number): void {
+  /** Sends one train from the beginning of a part, and removes its bytes from the part. */
+  train(to: Endpoint | null, part: Part, gate: Gate): void {
+    const { digest, bytes, end } = part
     const [high, low] = [tagOf(digest, 0), tagOf(digest, 1)]
     const packetBytes = HEADER_BYTES + this.#dataBytes
-    const packetsMax = trainBytes(packetBytes) / packetBytes
-    for (let offset = begin; offset < end; ) {
-      const packets = Math.min(packetsMax, Math.ceil((end - offset) / this.#dataBytes))
-      const train = this.#reserve(packets * packetBytes)
-      const at = this.#at
-      for (let i = 0; i < packets; i++, offset += this.#dataBytes) {
-        const unit = offset / UNIT_BYTES
-        writeHeader(train, this.#at, DATA, this.#groupTag, high, NO_RANK, unit, low, NO_FIRST, 0, this.#dataFlags)
-        this.#finish(train, bytes.subarray(offset, Math.min(end, offset + this.#dataBytes)))
-      }
-      this.#outbox.send(to, train, at, this.#at - at)
+    const packets = Math.min(trainBytes(packetBytes) / packetBytes, Math.ceil((end - part.begin) / this.#dataBytes))
+    const train = this.#reserve(packets * packetBytes)
+    const at = this.#at
+    for (let i = 0, isOpen = true; i < packets && isOpen; i++) {
+      const body = bytes.subarray(part.begin, Math.min(end, part.begin + this.#dataBytes))
+      const unit = part.begin / UNIT_BYTES
+      writeHeader(train, this.#at, DATA, this.#groupTag, high, NO_RANK, unit, low, NO_FIRST, 0, this.#dataFlags)
+      isOpen = gate(train, this.#at, HEADER_BYTES + body.length)
+      this.#finish(train, body)
+      part.begin += body.length
     }
+    this.#outbox.send(to, train, at, this.#at - at)
+  }
+
+  /** Sends an empty DATA packet that requests a report. Unlike a new kind of frame, it is harmless to older members. */
+  request(to: Endpoint | null, stream: number, number: number): void {
+    const train = this.#reserve(HEADER_BYTES)
+    const at = this.#at
+    writeHeader(train, at, DATA, this.#groupTag, 0, NO_RANK, 0, 0, NO_FIRST, 0, this.#dataFlags)
+    stamp(train, at, stream, true, number)
+    this.#finish(train, train.subarray(0, 0))
+    this.#outbox.send(to, train, at, HEADER_BYTES)
   }
 
   #reserve(length: number): Uint8Array {

@@ -1,6 +1,7 @@
 import type { SignaturePort } from '../ports.js'
 import type { Endpoint } from '../types.js'
 import { isSame } from '../wire/endpoints.js'
+import { Arrivals } from './arrivals.js'
 import { type Frame, type SignedStatus, STATUS, type Status } from './messages.js'
 import { FrameReader } from './packets.js'
 import { digestOf, type Roster } from './roster.js'
@@ -27,6 +28,8 @@ export class Peer {
   readonly rank: number
   readonly name: string
   readonly reader = new FrameReader()
+  /** Of its stream to all members, and of the one to this member. */
+  readonly arrivals = [new Arrivals(false), new Arrivals(true)] as const
   /** The latest first. */
   endpoints: Endpoint[] = []
   status: Status | undefined
@@ -44,6 +47,11 @@ export class Peer {
   constructor(rank: number, name: string) {
     this.rank = rank
     this.name = name
+  }
+
+  /** It runs a release without congestion control. */
+  get isOlder(): boolean {
+    return this.status?.reportsArrivals === false
   }
 
   penalize(nowMs: number): void {

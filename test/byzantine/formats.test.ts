@@ -100,7 +100,7 @@ describe('wire format', () => {
     const outbox = new Outbox()
     const writer = new PacketWriter(outbox, { group: 'g', packetBytes: 1_400, checkBodies: false })
     writer.fit(1)
-    writer.data(null, 'f'.repeat(64), new Uint8Array(5_000), 0, 5_000)
+    writer.train(null, { digest: 'f'.repeat(64), bytes: new Uint8Array(5_000), begin: 0, end: 5_000 }, () => true)
     expect(lengthOf(outbox.bytes[0], 0)).toBe(1_184)
   })
 

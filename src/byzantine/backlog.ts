@@ -1,0 +1,37 @@
+import type { Endpoint } from '../types.js'
+import { type Certified, FETCH_RANGES_MAX } from './messages.js'
+import type { Part } from './packets.js'
+import type { Stream } from './stream.js'
+
+/** With more parts than this, a backlog accepts no further request. */
+const PARTS_MAX = 4 * FETCH_RANGES_MAX
+
+/** What one member has requested and not been sent yet. Decisions leave first. */
+export class Backlog {
+  readonly stream: Stream
+  readonly decisions: Certified[] = []
+  parts: Part[] = []
+  to: Endpoint
+  requestedAtMs = 0
+
+  constructor(stream: Stream, to: Endpoint) {
+    this.stream = stream
+    this.to = to
+  }
+
+  get isEmpty(): boolean {
+    return this.decisions.length + this.parts.length === 0
+  }
+
+  accepts(digest: string): boolean {
+    return this.parts.length <= PARTS_MAX && !this.parts.some(part => part.digest === digest)
+  }
+
+  cancel(digest: string): void {
+    this.parts = this.parts.filter(part => part.digest !== digest)
+  }
+
+  clear(): void {
+    this.decisions.length = this.parts.length = 0
+  }
+}

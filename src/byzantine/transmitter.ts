@@ -1,0 +1,224 @@
+// Everything that a member sends in bulk leaves here, a few packets at a time, so frames never wait behind much of it.
+//
+//   own block ─────────────────────────────┬─▶ group stream ─▶ allowance ─▶ interface
+//   backlog of a member ─▶ direct stream ──┘
+//
+// A direct stream follows the reports of its one receiver, which can lie. Its bytes therefore count against the group
+// stream too: empty multicast requests follow them through this member's interface, and a quorum answers those.
+import { BulkStreams, streamOfRank } from '../congestion/bulk-streams.js'
+import { Allowance, RateLimit } from '../congestion/rate-limit.js'
+import type { Endpoint } from '../types.js'
+import type { EngineConfig } from '../view/environment.js'
+import { initialWindow } from '../view/throttles.js'
+import { Backlog } from './backlog.js'
+import { BlockSizer } from './block-sizer.js'
+import type { Report } from './messages.js'
+import { DIRECT_STREAM, type Gate, GROUP_STREAM, type PacketWriter, type Part, stamp } from './packets.js'
+import type { Peer, Peers } from './peers.js'
+import { QuorumReports } from './quorum-reports.js'
+import type { Roster } from './roster.js'
+import { Stream } from './stream.js'
+
+/** While both wait, a block gets this many bytes for each byte of a backlog, so requests cannot stop a sender. */
+const PUSH_WEIGHT = 3
+/** A backlog is dropped so long after the last request. */
+const BACKLOG_MS_MAX = 2_000
+
+export class Transmitter {
+  /** When a part of this member's block last left. */
+  pushedAtMs = Number.NEGATIVE_INFINITY
+  readonly sizer = new BlockSizer()
+  readonly #config: EngineConfig
+  readonly #roster: Roster
+  readonly #peers: Peers
+  readonly #writer: PacketWriter
+  readonly #streams = new BulkStreams()
+  readonly #group: Stream
+  readonly #allowance: Allowance | null
+  /** How often a multicast leaves the host. */
+  readonly #copies: number
+  /** By rank; the member that was served longest ago comes first. */
+  readonly #backlogs = new Map<number, Backlog>()
+  #bufferBytes: number
+  #push: Part | null = null
+  #pushSinceMs = 0
+  /** By how many bytes the block is ahead of its share. */
+  #pushLeadBytes = 0
+  #isRequestDue = false
+  #nowMs = 0
+
+  constructor(config: EngineConfig, roster: Roster, peers: Peers, writer: PacketWriter) {
+    const { bytesPerSecondMax, packetBytes, receiveBufferBytes, hasPeers } = config
+    this.#config = config
+    this.#roster = roster
+    this.#peers = peers
+    this.#writer = writer
+    this.#bufferBytes = receiveBufferBytes
+    this.#copies = hasPeers ? peers.all.length : 1
+    this.#allowance =
+      bytesPerSecondMax === undefined ? null : new Allowance(new RateLimit(bytesPerSecondMax), packetBytes)
+    this.#group = this.#newStream(new QuorumReports(peers.all, roster.faultsMax), () => this.#bufferBytes)
+  }
+
+  get deadlineMs(): number {
+    let atMs = this.#push === null ? Number.POSITIVE_INFINITY : this.#group.deadlineMs
+    let hasData = this.#push !== null
+    for (const { isEmpty, stream } of this.#backlogs.values()) {
+      if (isEmpty) continue
+      atMs = Math.min(atMs, stream.deadlineMs, this.#group.deadlineMs)
+      hasData = true
+    }
+    return hasData && this.#allowance?.admitsPacket === false ? this.#allowance.deadlineMs : atMs
+  }
+
+  /** Enough members report for congestion control. */
+  get isControlled(): boolean {
+    return this.#group.isControlled
+  }
+
+  /** A link limits this member rather than a processor. */
+  get isLinkLimited(): boolean {
+    return this.#group.control.window.isLinkLimited
+  }
+
+  isPushing(digest: string): boolean {
+    return this.#push?.digest === digest
+  }
+
+  /** Multicasts the first bytes of a block, in place of the previous one. */
+  push(digest: string, bytes: Uint8Array, end: number, nowMs: number): void {
+    this.#pushSinceMs = nowMs
+    this.#push = end === 0 ? null : { digest, bytes, begin: 0, end }
+  }
+
+  /** For a request of that member. */
+  backlogOf(peer: Peer, to: Endpoint, nowMs: number): Backlog {
+    const backlog =
+      this.#backlogs.get(peer.rank) ??
+      new Backlog(
+        this.#newStream(new QuorumReports([peer], 0), () => peer.status!.receiveBufferBytes),
+        to,
+      )
+    this.#backlogs.set(peer.rank, backlog)
+    backlog.to = to
+    backlog.requestedAtMs = nowMs
+    return backlog
+  }
+
+  /** A member has a new session. */
+  refit(): void {
+    this.#bufferBytes = this.#peers.bufferBytes(this.#config.receiveBufferBytes)
+    this.#group.beginTurn(this.#nowMs)
+  }
+
+  /** A packet of that member has requested a report, so it shares the network. */
+  noteSender(rank: number, nowMs: number): void {
+    this.#streams.note(streamOfRank(rank), nowMs)
+  }
+
+  reported(rank: number, report: Report): void {
+    const stream = report.isDirect ? this.#backlogs.get(rank)?.stream : this.#group
+    stream?.reported(rank, report)
+  }
+
+  /** Sends what the windows, the pace and the allowance admit. */
+  transmit(nowMs: number): void {
+    this.#nowMs = nowMs
+    this.#allowance?.refill(nowMs)
+    this.#group.beginTurn(nowMs)
+    for (const backlog of this.#backlogs.values()) {
+      if (nowMs - backlog.requestedAtMs >= BACKLOG_MS_MAX) backlog.clear()
+      backlog.stream.beginTurn(nowMs)
+    }
+    while (this.#sendNext());
+    this.#allowance?.refill(nowMs)
+    const isAllowed = this.#allowance?.admitsPacket !== false
+    let hasData = this.#push !== null
+    for (const { isEmpty, stream, to } of this.#backlogs.values()) {
+      if (stream.endTurn(isAllowed && !isEmpty, nowMs)) this.#writer.request(to, DIRECT_STREAM, stream.last)
+      hasData ||= !isEmpty
+    }
+    if (this.#group.endTurn(isAllowed && hasData, nowMs)) this.#writer.request(null, GROUP_STREAM, this.#group.last)
+  }
+
+  /** Sends at most one train. Returns false if nothing may leave. */
+  #sendNext(): boolean {
+    const next = this.#nextBacklog()
+    if ((next === undefined && this.#push === null) || !this.#admits()) return false
+    const isContested = next !== undefined && this.#push !== null
+    if (next === undefined || (isContested && this.#pushLeadBytes < 0)) this.#sendBlock(this.#push!)
+    else this.#sendBacklog(...next)
+    if (!isContested) this.#pushLeadBytes = 0
+    return true
+  }
+
+  #nextBacklog(): [rank: number, backlog: Backlog] | undefined {
+    for (const entry of this.#backlogs) if (!entry[1].isEmpty && entry[1].stream.admits()) return entry
+    return undefined
+  }
+
+  #admits(): boolean {
+    if (this.#allowance?.admitsPacket === false) this.#allowance.refill(this.#nowMs)
+    return this.#allowance?.admitsPacket !== false && this.#group.admits()
+  }
+
+  #sendBlock(part: Part): void {
+    const group = this.#group
+    this.#writer.train(null, part, (train, at, bytes) => {
+      if (group.isControlled) stamp(train, at, GROUP_STREAM, group.add(bytes), group.last)
+      this.#allowance?.spend(this.#copies * bytes)
+      this.#pushLeadBytes += bytes
+      return this.#admits()
+    })
+    this.pushedAtMs = this.#nowMs
+    if (part.begin < part.end) return
+    this.#push = null
+    this.sizer.sent(part.end, this.#nowMs - this.#pushSinceMs)
+  }
+
+  #sendBacklog(rank: number, backlog: Backlog): void {
+    const { stream, to, decisions, parts } = backlog
+    if (decisions.length > 0) {
+      const bytes = this.#writer.frame(to, { decision: decisions.shift()! })
+      if (stream.carry(bytes)) this.#writer.request(to, DIRECT_STREAM, stream.last)
+      this.#spendDirect(bytes)
+    } else {
+      this.#writer.train(to, parts[0], this.#gateOf(stream))
+      if (parts[0].begin >= parts[0].end) parts.shift()
+    }
+    if (this.#isRequestDue) this.#writer.request(null, GROUP_STREAM, this.#group.last)
+    this.#isRequestDue = false
+    this.#backlogs.delete(rank)
+    this.#backlogs.set(rank, backlog)
+  }
+
+  #gateOf(stream: Stream): Gate {
+    return (train, at, bytes) => {
+      if (stream.isControlled) stamp(train, at, DIRECT_STREAM, stream.add(bytes), stream.last)
+      this.#spendDirect(bytes)
+      return !this.#isRequestDue && stream.admits() && this.#admits()
+    }
+  }
+
+  #spendDirect(bytes: number): void {
+    this.#isRequestDue = this.#group.carry(bytes / this.#copies)
+    this.#allowance?.spend(bytes)
+    this.#pushLeadBytes -= PUSH_WEIGHT * bytes
+  }
+
+  #newStream(reports: QuorumReports, bufferBytes: () => number): Stream {
+    const { packetBytes, windowBytesMax, name } = this.#config
+    const { names, size } = this.#roster
+    return new Stream(
+      reports,
+      {
+        window: initialWindow(bufferBytes() / size, packetBytes),
+        packetBytes,
+        bytesMax: windowBytesMax,
+        streams: this.#streams,
+        stream: streamOfRank(names.indexOf(name)),
+      },
+      bufferBytes,
+    )
+  }
+}
