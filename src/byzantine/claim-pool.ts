@@ -1,11 +1,19 @@
-import { blockBytesMax } from './block.js'
+import { BLOCK_BYTES, blockBytesMax } from './block.js'
 import type { ContentStore } from './content-store.js'
 import type { Batch, Claim, Position } from './messages.js'
 import type { Notary } from './statements.js'
 import type { FaultSink } from './tally.js'
 
-/** A sender has one open claim, but this member may be a few heights behind it. */
-const CLAIMS_PER_SENDER_MAX = 4
+/** A sender has one open claim, but this member may be behind it. It keeps a few claims, and more if they are small. */
+const CLAIMS_KEPT = 4
+const SMALL_CLAIMS_KEPT = 16
+
+function latest(claims: Claim[]): Claim[] {
+  const bytes = (): number => claims.reduce((sum, { length }) => sum + length, 0)
+  while (claims.length > SMALL_CLAIMS_KEPT || (claims.length > CLAIMS_KEPT && bytes() > CLAIMS_KEPT * BLOCK_BYTES))
+    claims.shift()
+  return claims
+}
 
 const isSame = (a: Claim, b: Claim): boolean =>
   a.sender === b.sender &&
@@ -64,7 +72,7 @@ export class ClaimPool {
       this.#faults.reject(from)
       return false
     }
-    if (from === sender) this.#sent.set(sender, [...(slots as Claim[]), claim].slice(-CLAIMS_PER_SENDER_MAX))
+    if (from === sender) this.#sent.set(sender, latest([...(slots as Claim[]), claim]))
     else this.#relayed.set(from, claim)
     this.#updated = null
     return true

@@ -38,9 +38,7 @@ export class Claimant {
   }
 
   /** Returns whether the open block is decided at that position. */
-  settle(position: Position, nowMs: number): boolean {
-    const { numbers, sessions } = position
-    this.pauses.advanced(position, nowMs)
+  settle({ numbers, sessions }: Position, nowMs: number): boolean {
     if (this.open === null) return false
     const { claim, sinceMs } = this.open
     if (numbers[claim.sender] < claim.number || sessions[claim.sender] !== this.#session) return false

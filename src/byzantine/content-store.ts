@@ -31,6 +31,11 @@ export class ContentStore {
     return this.#downloads.reduce((atMs, { timer }) => Math.min(atMs, timer.deadlineMs), Number.POSITIVE_INFINITY)
   }
 
+  /** The number of other members that are multicasting a block. */
+  get pushers(): number {
+    return new Set(this.#downloads.flatMap(({ pusher }) => pusher ?? [])).size
+  }
+
   get(digest: string): Uint8Array | undefined {
     return digest === EMPTY_DIGEST ? EMPTY : this.#complete.get(digest)
   }

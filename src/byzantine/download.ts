@@ -33,6 +33,8 @@ export class Download {
   isWanted = false
   hasRequested = false
   readonly #first: number
+  /** Where the push ends, in units; 0: its last packet has arrived, or there is none. */
+  #pushEnd: number
   #other: number
   readonly #bytes: Uint8Array
   /** By unit: 1 if it has arrived. */
@@ -65,12 +67,17 @@ export class Download {
     this.#bytes = allocate(id.length)
     this.#missing = this.#missingAtAdvance = Math.ceil(id.length / UNIT_BYTES)
     this.#arrived = new Uint8Array(this.#missing)
-    this.#requested = this.#requestEnd = Math.ceil(pushedBytes / UNIT_BYTES)
+    this.#requested = this.#requestEnd = this.#pushEnd = Math.ceil(pushedBytes / UNIT_BYTES)
     this.#isAnswered = pushedBytes === 0
   }
 
   get isComplete(): boolean {
     return this.#missing === 0
+  }
+
+  /** The member that is still multicasting the content, as far as this one knows. */
+  get pusher(): number | undefined {
+    return this.#pushEnd > 0 ? this.#first : undefined
   }
 
   isAdvancing(nowMs: number): boolean {
@@ -93,6 +100,7 @@ export class Download {
     this.#bytes.set(body, unit * UNIT_BYTES)
     this.#missing -= fresh
     this.#received += fresh
+    if (end >= this.#pushEnd) this.#pushEnd = 0
     if (end >= this.#requestEnd && this.#isServed) this.#isAnswered = true
     return true
   }

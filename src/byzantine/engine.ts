@@ -5,7 +5,7 @@ import type { MemberEngine } from '../engine/member-engine.js'
 import type { Blocker } from '../engine/member-status.js'
 import { SendMeter } from '../engine/send-meter.js'
 import { TuttiError } from '../errors.js'
-import type { Endpoint, Sending } from '../types.js'
+import type { Endpoint, Sending, SendLimit } from '../types.js'
 import { countDrop, newCounters, noteSource } from '../view/counters.js'
 import type { EngineConfig } from '../view/environment.js'
 import { Outbox, type Progress, type SendBlockReason } from '../view/outbox.js'
@@ -34,6 +34,7 @@ import { ContentStore } from './content-store.js'
 import { type Ledger, type ParsedEntry, writeCheckpoint } from './ledger.js'
 import type { Accusation, Claim, Frame, Position, SignedStatus } from './messages.js'
 import { FrameReader, groupTagOf, numberOf, PacketWriter, streamOf, UNIT_BYTES } from './packets.js'
+import type { Surroundings } from './pauses.js'
 import { nextAfter, type Peer, Peers, signStatus } from './peers.js'
 import { Publisher } from './publisher.js'
 import { proofOf } from './statements.js'
@@ -103,7 +104,7 @@ export class ByzantineEngine implements MemberEngine {
   #hasQuorum = false
   #isRefusing = false
   #pushing: OpenBlock | null = null
-  /** The next block waits for members that lag; infinite: it does not. */
+  /** The next block waits for other members; infinite: it does not. */
   #pauseEndMs = Number.POSITIVE_INFINITY
   #hasDiverged = false
   #departure: { readonly sinceMs: number; readonly doSendsWait: () => boolean; height?: number } | undefined
@@ -232,11 +233,11 @@ export class ByzantineEngine implements MemberEngine {
     if (nowMs >= this.#statusDueMs) this.#sendStatus(reachable)
     if (this.status.hasView) this.#report(reachable)
     this.#depart(reachable)
-    this.#meter.endTurn(null, this.#membership.roster.size, nowMs)
+    this.#meter.endTurn(this.#sendLimit(reachable), this.#membership.roster.size, nowMs)
   }
 
   sending(nowMs: number): Sending {
-    return { ...this.#meter.read(nowMs), roundTripMs: null }
+    return { ...this.#meter.read(nowMs), roundTripMs: this.#transmitter.roundTripMs }
   }
 
   #read(bytes: Uint8Array, from: Endpoint): void {
@@ -260,7 +261,7 @@ export class ByzantineEngine implements MemberEngine {
     const stream = streamOf(bytes, at)
     const isRequest = (flagsOf(bytes, at) & ARRIVAL_REQUEST) !== 0
     if (stream !== 0) arrivals[stream - 1]?.add(numberOf(bytes, at), isRequest)
-    if (isRequest) this.#transmitter.noteSender(rank, this.#nowMs)
+    this.#transmitter.noteArrival(rank, isRequest, this.#nowMs)
     if (lengthOf(bytes, at) > HEADER_BYTES && this.#content.receive(rank, bytes, at)) this.isTurnDue = true
   }
 
@@ -363,6 +364,7 @@ export class ByzantineEngine implements MemberEngine {
       if (isStalled) this.#agreement.pause()
       if (entry === null) return
       this.#claimant.settle(entry.position, this.#nowMs)
+      this.#claimant.pauses.advanced(this.#surroundings(reachable), this.#nowMs)
       if (this.status.hasView) this.#deliver(entry, 'live')
     }
   }
@@ -386,7 +388,7 @@ export class ByzantineEngine implements MemberEngine {
     const { height, position } = this.#ledger
     const claimant = this.#claimant
     const isLarge = claimant.open === null && claimant.writer.length > this.#blockBytes / 8
-    const pauseEndMs = isLarge ? claimant.pauses.endMs(height, reachable, this.#transmitter.isLinkLimited) : 0
+    const pauseEndMs = isLarge ? claimant.pauses.endMs(this.#surroundings(reachable), this.#nowMs) : 0
     const isPausing = isLarge && this.#nowMs < pauseEndMs
     this.#pauseEndMs = isPausing ? pauseEndMs : Number.POSITIVE_INFINITY
     const open = height === 1 || isPausing ? null : claimant.claim(position, this.#agreement.notary, this.#nowMs)
@@ -400,6 +402,14 @@ export class ByzantineEngine implements MemberEngine {
     this.#blockBytes = this.#blockSize(reachable)
     if (this.#isRefusing) this.outbox.events.push({ type: 'drain' })
     this.#isRefusing = false
+  }
+
+  #surroundings(reachable: readonly Peer[]): Surroundings {
+    const { height } = this.#ledger
+    const lowestHeight = Math.min(height, ...reachable.map(peer => peer.height))
+    const { isLinkLimited } = this.#transmitter
+    const isCrowded = isLinkLimited && this.#content.pushers >= 2 * this.#membership.roster.faultsMax
+    return { height, lowestHeight, isLinkLimited, isCrowded }
   }
 
   /**
@@ -513,6 +523,12 @@ export class ByzantineEngine implements MemberEngine {
     const event = this.#blocks.look(reason, 0, this.#nowMs, () => blocker!.members)
     if (event?.type === 'blocked') this.counters.blocks++
     if (event !== null) events.push(event)
+  }
+
+  #sendLimit(reachable: readonly Peer[]): SendLimit | null {
+    if (this.#transmitter.limit !== null || !this.#isRefusing) return this.#transmitter.limit
+    const stalled = reachable.filter(({ status }) => status!.isStalled).length
+    return this.#isBusy || stalled > this.#membership.roster.faultsMax ? 'reader' : 'network'
   }
 
   #blocker(nowMs: number): Blocker | null {

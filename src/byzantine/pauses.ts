@@ -1,42 +1,65 @@
-import { SYNC_HEIGHTS_MAX } from './catch-up.js'
-import type { Position } from './messages.js'
-import type { Peer } from './peers.js'
-
 const PAUSE_MS_MAX = 100
-/** All senders rest after the same batches: each time that the ledger has grown by this weight, and at a checkpoint. */
-const REST_WEIGHT = 8_388_608
 const REST_MS_MAX = 400
-/** Of the time since the last rest. */
-const REST_SHARE = 0.5
+/** A member lags if it is more heights behind. */
+const LAG_HEIGHTS = 2
+/** One that advances by less than this share of the group's heights cannot catch up, and gets half as much rest. */
+const PACE_MIN = 0.25
+
+export interface Surroundings {
+  readonly height: number
+  /** Of the member in reach that is furthest behind. */
+  readonly lowestHeight: number
+  readonly isLinkLimited: boolean
+  /** 2k other members are multicasting blocks. */
+  readonly isCrowded: boolean
+}
+
+const hasLaggard = ({ height, lowestHeight }: Surroundings): boolean => height - lowestHeight > LAG_HEIGHTS
 
 /**
- * When a sender waits for members that lag. It waits at most half of the time, because they may be faulty.
+ * When a sender holds its next large block back. Each kind of wait takes at most half of the time, because the members
+ * that cause it may be faulty.
  *
- * A pause after each block helps a member that is a little behind. It does not help one behind a slow port, whose queue
- * stays full of multicasts. That needs a long rest of all senders at once.
+ * - Where processors are the limit, a sender pauses after each block for a member that lags.
+ * - On a full link, other senders would fill such a pause, and the port's queue would outlast it. So all senders rest
+ *   together: they begin at the same batch, and stop when the member has caught up.
+ * - A sender's port does not carry its own multicasts. With more than 2k senders, at most k members would see the whole
+ *   load, and their reports would be left out. So a further sender waits for its turn.
  */
 export class Pauses {
   #pauseEndMs = 0
-  #restEndMs = 0
-  #stretch = 0
+  #crowdEndMs = 0
+  /** The current or last rest, with the surroundings at its beginning. */
+  #rest: { readonly sinceMs: number; endMs: number; readonly from: Surroundings } | undefined
 
   /** This member's block is decided, after `ms`. */
   settled(ms: number, nowMs: number): void {
     this.#pauseEndMs = nowMs + Math.min(ms, PAUSE_MS_MAX)
+    this.#crowdEndMs = nowMs + Math.min(ms, REST_MS_MAX)
   }
 
   /** A batch is decided. */
-  advanced({ weight }: Position, nowMs: number): void {
-    const stretch = Math.floor(weight / REST_WEIGHT)
-    if ((stretch !== this.#stretch || weight === 0) && nowMs >= this.#restEndMs)
-      this.#restEndMs = nowMs + Math.min(REST_SHARE * (nowMs - this.#restEndMs), REST_MS_MAX)
-    this.#stretch = stretch
+  advanced(now: Surroundings, nowMs: number): void {
+    if (hasLaggard(now) && nowMs >= this.#nextRestMs(now))
+      this.#rest = { sinceMs: nowMs, endMs: nowMs + REST_MS_MAX, from: now }
+    else this.#endRest(now, nowMs)
   }
 
   /** Until when the next large block waits. */
-  endMs(height: number, peers: readonly Peer[], isLinkLimited: boolean): number {
-    const lag = Math.max(0, ...peers.map(peer => height - peer.height))
-    if (isLinkLimited && lag > SYNC_HEIGHTS_MAX) return this.#restEndMs
-    return lag > 2 ? this.#pauseEndMs : 0
+  endMs(now: Surroundings, nowMs: number): number {
+    this.#endRest(now, nowMs)
+    if (!now.isLinkLimited) return hasLaggard(now) ? this.#pauseEndMs : 0
+    return Math.max(now.isCrowded ? this.#crowdEndMs : 0, this.#rest?.endMs ?? 0)
+  }
+
+  #nextRestMs({ height, lowestHeight }: Surroundings): number {
+    if (this.#rest === undefined) return 0
+    const { sinceMs, endMs, from } = this.#rest
+    const keepsPace = lowestHeight - from.lowestHeight >= PACE_MIN * (height - from.height)
+    return endMs + (keepsPace ? 1 : 2) * (endMs - sinceMs)
+  }
+
+  #endRest(now: Surroundings, nowMs: number): void {
+    if (this.#rest !== undefined && !hasLaggard(now)) this.#rest.endMs = Math.min(this.#rest.endMs, nowMs)
   }
 }

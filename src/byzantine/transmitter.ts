@@ -7,7 +7,7 @@
 // stream too: empty multicast requests follow them through this member's interface, and a quorum answers those.
 import { BulkStreams, streamOfRank } from '../congestion/bulk-streams.js'
 import { Allowance, RateLimit } from '../congestion/rate-limit.js'
-import type { Endpoint } from '../types.js'
+import type { Endpoint, SendLimit } from '../types.js'
 import type { EngineConfig } from '../view/environment.js'
 import { initialWindow } from '../view/throttles.js'
 import { Backlog } from './backlog.js'
@@ -81,6 +81,17 @@ export class Transmitter {
     return this.#group.control.window.isLinkLimited
   }
 
+  /** What holds this member's block back; null: it has left. */
+  get limit(): SendLimit | null {
+    if (this.#push === null) return null
+    return this.#allowance?.admitsPacket === false ? 'cap' : 'network'
+  }
+
+  /** Of the data, to a quorum, rounded to microseconds. Null: none was measured. */
+  get roundTripMs(): number | null {
+    return Math.round(1_000 * this.#group.control.window.roundTripMs) / 1_000 || null
+  }
+
   isPushing(digest: string): boolean {
     return this.#push?.digest === digest
   }
@@ -111,9 +122,10 @@ export class Transmitter {
     this.#group.beginTurn(this.#nowMs)
   }
 
-  /** A packet of that member has requested a report, so it shares the network. */
-  noteSender(rank: number, nowMs: number): void {
-    this.#streams.note(streamOfRank(rank), nowMs)
+  /** A DATA packet of that member has arrived. If it requests a report, the member shares the network with this one. */
+  noteArrival(rank: number, isRequest: boolean, nowMs: number): void {
+    this.#streams.receivedPackets++
+    if (isRequest) this.#streams.note(streamOfRank(rank), nowMs)
   }
 
   reported(rank: number, report: Report): void {
