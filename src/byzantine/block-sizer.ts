@@ -2,18 +2,23 @@ import { BLOCK_BYTES } from './block.js'
 
 export const BLOCK_BYTES_MIN = 8_192
 const FIRST_BYTES = 65_536
-/** Long against the votes on a block, for which a lone sender pauses. Short against the round timeout. */
-const BLOCK_MS = 40
+/** A block takes so many times as long to send as to decide, because a lone sender is idle during the votes. */
+const VOTES_PER_BLOCK = 4
+/** Bounds of that time. The sender's next message waits for it. */
+const BLOCK_MS_MIN = 40
+const BLOCK_MS_MAX = 400
 
-/** Finds the size of a block that takes BLOCK_MS to send. */
+/** Adapts the size of this member's blocks to the rate at which they leave. */
 export class BlockSizer {
   bytes = FIRST_BYTES
 
-  /** A block of that length has left in `ms`. */
-  sent(length: number, ms: number): void {
-    const fitting = (length * BLOCK_MS) / Math.max(ms, 1)
-    const bytes =
-      ms > BLOCK_MS ? Math.max(fitting, this.bytes / 2) : Math.max(this.bytes, Math.min(fitting, 2 * length))
+  /** A block is decided. It took `sendMs` to leave, and the votes took another `voteMs`. */
+  decided(length: number, sendMs: number, voteMs: number): void {
+    const blockMs = Math.max(BLOCK_MS_MIN, Math.min(VOTES_PER_BLOCK * voteMs, BLOCK_MS_MAX))
+    const fitting = (length * blockMs) / Math.max(sendMs, 1)
+    // A short block that leaves at once says nothing about the rate.
+    const [low, high] = sendMs > blockMs ? [this.bytes / 2, this.bytes] : [this.bytes, Math.max(this.bytes, 4 * length)]
+    const bytes = Math.max(low, Math.min(fitting, high))
     this.bytes = Math.floor(Math.max(BLOCK_BYTES_MIN, Math.min(bytes, BLOCK_BYTES)))
   }
 }

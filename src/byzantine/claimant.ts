@@ -1,14 +1,17 @@
 import { Backoff } from './backoff.js'
 import { BlockWriter } from './block.js'
+import { BlockSizer } from './block-sizer.js'
 import type { Claim, Position } from './messages.js'
 import { Pauses } from './pauses.js'
 import { digestOf } from './roster.js'
 import type { Notary } from './statements.js'
 
-export interface OpenBlock {
+interface OpenBlock {
   readonly claim: Claim
   readonly bytes: Uint8Array
   readonly sinceMs: number
+  /** When its last packet left. */
+  sentAtMs?: number
 }
 
 /**
@@ -21,6 +24,7 @@ export class Claimant {
   open: OpenBlock | null = null
   /** Number of this session's blocks that are decided. */
   decided = 0
+  readonly sizer = new BlockSizer()
   readonly pauses = new Pauses()
   readonly #session: string
 
@@ -40,10 +44,11 @@ export class Claimant {
   /** Returns whether the open block is decided at that position. */
   settle({ numbers, sessions }: Position, nowMs: number): boolean {
     if (this.open === null) return false
-    const { claim, sinceMs } = this.open
+    const { claim, sinceMs, sentAtMs = nowMs } = this.open
     if (numbers[claim.sender] < claim.number || sessions[claim.sender] !== this.#session) return false
     this.open = null
     this.decided++
+    this.sizer.decided(claim.length, sentAtMs - sinceMs, nowMs - sentAtMs)
     this.pauses.settled(nowMs - sinceMs, nowMs)
     return true
   }

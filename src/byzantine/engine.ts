@@ -29,7 +29,7 @@ import { Agreement, type Membership } from './agreement.js'
 import { BLOCK_BYTES } from './block.js'
 import { BLOCK_BYTES_MIN } from './block-sizer.js'
 import { blockerOf } from './blockers.js'
-import { Claimant, type OpenBlock } from './claimant.js'
+import { Claimant } from './claimant.js'
 import { ContentStore } from './content-store.js'
 import { type Ledger, type ParsedEntry, writeCheckpoint } from './ledger.js'
 import type { Accusation, Claim, Frame, Position, SignedStatus } from './messages.js'
@@ -103,7 +103,6 @@ export class ByzantineEngine implements MemberEngine {
   #foundingMs = Number.POSITIVE_INFINITY
   #hasQuorum = false
   #isRefusing = false
-  #pushing: OpenBlock | null = null
   /** The next block waits for other members; infinite: it does not. */
   #pauseEndMs = Number.POSITIVE_INFINITY
   #hasDiverged = false
@@ -127,8 +126,8 @@ export class ByzantineEngine implements MemberEngine {
     this.#peers = new Peers(roster, rank, signatures)
     this.#windowBytes = this.#window()
     this.#transmitter = new Transmitter(config, roster, this.#peers, this.#writer)
-    this.#blockBytes = this.#blockSize([])
     this.#claimant = new Claimant(this.#session)
+    this.#blockBytes = this.#blockSize([])
     this.#agreement = new Agreement(
       membership,
       {
@@ -394,11 +393,10 @@ export class ByzantineEngine implements MemberEngine {
     const open = height === 1 || isPausing ? null : claimant.claim(position, this.#agreement.notary, this.#nowMs)
     if (open === null) return
     const { claim, bytes } = open
-    this.#pushing = open
     this.#send(null, { claim })
     // A member that misses the claim drops the whole block.
     if (bytes.length > BLOCK_BYTES_MIN) this.#send(null, { claim })
-    this.#transmitter.push(claim.digest, bytes, this.#pushedBytes(claim), this.#nowMs)
+    this.#transmitter.push(claim.digest, bytes, this.#pushedBytes(claim))
     this.#blockBytes = this.#blockSize(reachable)
     if (this.#isRefusing) this.outbox.events.push({ type: 'drain' })
     this.#isRefusing = false
@@ -417,9 +415,9 @@ export class ByzantineEngine implements MemberEngine {
    * the round timer would measure the link, and a primary would hold up the height with a block that nobody has.
    */
   #submitPushed(): boolean {
-    const open = this.#pushing
-    if (open === null || this.#transmitter.isPushing(open.claim.digest)) return false
-    this.#pushing = null
+    const { open } = this.#claimant
+    if (open === null || open.sentAtMs !== undefined || this.#transmitter.isPushing(open.claim.digest)) return false
+    open.sentAtMs = this.#nowMs
     this.#content.put(open.claim.digest, open.bytes)
     this.#agreement.claim(open.claim, this.#rank)
     return true
@@ -572,15 +570,16 @@ export class ByzantineEngine implements MemberEngine {
     return Math.floor(bytes / UNIT_BYTES) * UNIT_BYTES
   }
 
-  /** An older member expects no more than a window without a request. */
+  /** A member outside congestion control expects no more than a window without a request. */
   #blockSize(reachable: readonly Peer[]): number {
-    const bytesMax = reachable.some(peer => peer.isOlder) ? this.#windowBytes : this.#config.windowBytesMax / 2
-    return Math.max(BLOCK_BYTES_MIN, Math.min(this.#transmitter.sizer.bytes, bytesMax))
+    if (!this.#transmitter.isControlled && this.#config.bytesPerSecondMax === undefined) return this.#windowBytes
+    const bytesMax = reachable.some(peer => peer.isExempt) ? this.#windowBytes : this.#config.windowBytesMax / 2
+    return Math.max(BLOCK_BYTES_MIN, Math.min(this.#claimant.sizer.bytes, bytesMax))
   }
 
   /** How much of a block its sender multicasts. Without congestion control, the others must fetch what exceeds a window. */
   #pushedBytes({ sender, length }: Claim): number {
-    const isPaced = this.#transmitter.isControlled && this.#peers.ofRank(sender)?.isOlder !== true
+    const isPaced = this.#transmitter.isControlled && this.#peers.ofRank(sender)?.isExempt !== true
     return isPaced ? length : Math.min(length, this.#windowBytes)
   }
 

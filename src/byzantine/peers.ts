@@ -42,6 +42,7 @@ export class Peer {
   mismatch: 'roster' | 'lineage' | undefined
   /** Its latest frames for heights that this member has not reached. */
   early: Frame[] = []
+  #isOnLoopback = false
   #repairedUntilMs = Number.NEGATIVE_INFINITY
 
   constructor(rank: number, name: string) {
@@ -49,9 +50,15 @@ export class Peer {
     this.name = name
   }
 
-  /** It runs a release without congestion control. */
-  get isOlder(): boolean {
-    return this.status?.reportsArrivals === false
+  /** Congestion control leaves it out: its release does not report, or no link leads to it. */
+  get isExempt(): boolean {
+    return this.status?.reportsArrivals === false || this.#isOnLoopback
+  }
+
+  /** @param endpoint  from which it has sent its latest status */
+  bind({ address, port }: Endpoint): void {
+    this.endpoints = [{ address, port }, ...this.endpoints].slice(0, ENDPOINTS_MAX)
+    this.#isOnLoopback = address.startsWith('127.') || address === '::1'
   }
 
   penalize(nowMs: number): void {
@@ -123,7 +130,7 @@ export class Peers {
     if (peer === undefined) return undefined
     const isNew = status.session !== peer.status?.session || this.at(from) !== peer
     for (const each of this.all) each.endpoints = each.endpoints.filter(endpoint => !isSame(endpoint, from))
-    peer.endpoints = [{ address: from.address, port: from.port }, ...peer.endpoints].slice(0, ENDPOINTS_MAX)
+    peer.bind(from)
     peer.status = status
     peer.height = status.height
     peer.heardAtMs = nowMs

@@ -2,7 +2,7 @@ import { distance } from '../wire/seqno.js'
 import type { Peer } from './peers.js'
 
 interface Receiver {
-  readonly peer: Pick<Peer, 'isOlder'>
+  readonly peer: Pick<Peer, 'isExempt'>
   seen: number
   /** Its own count at the last report, and how much that has risen in this period. */
   missed: number
@@ -24,15 +24,15 @@ export class QuorumReports {
   #periodEnd = 0
   #missedBefore = 0
 
-  constructor(peers: readonly Pick<Peer, 'rank' | 'isOlder'>[], faultsMax: number) {
+  constructor(peers: readonly Pick<Peer, 'rank' | 'isExempt'>[], faultsMax: number) {
     this.#receivers = new Map(peers.map(peer => [peer.rank, { peer, seen: 0, missed: 0, missedLately: 0 }]))
     this.#faultsMax = faultsMax
   }
 
-  /** Older members count as having seen everything. Without enough others, nothing would be left to follow. */
+  /** Exempt members count as having seen everything. Without enough others, nothing would be left to follow. */
   get areAvailable(): boolean {
     let reporters = 0
-    for (const { peer } of this.#receivers.values()) if (!peer.isOlder) reporters++
+    for (const { peer } of this.#receivers.values()) if (!peer.isExempt) reporters++
     return reporters > this.#faultsMax
   }
 
@@ -44,7 +44,7 @@ export class QuorumReports {
     receiver.seen = seen
     receiver.missed = missed
     const all = [...this.#receivers.values()]
-    const quorumSeen = all.map(each => (each.peer.isOlder ? sent : each.seen)).sort((a, b) => a - b)[this.#faultsMax]
+    const quorumSeen = all.map(each => (each.peer.isExempt ? sent : each.seen)).sort((a, b) => a - b)[this.#faultsMax]
     if (quorumSeen <= this.seen) return false
     this.seen = quorumSeen
     this.missed = this.#missedBefore + all.map(each => each.missedLately).sort((a, b) => b - a)[this.#faultsMax]

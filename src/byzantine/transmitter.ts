@@ -11,7 +11,6 @@ import type { Endpoint, SendLimit } from '../types.js'
 import type { EngineConfig } from '../view/environment.js'
 import { initialWindow } from '../view/throttles.js'
 import { Backlog } from './backlog.js'
-import { BlockSizer } from './block-sizer.js'
 import type { Report } from './messages.js'
 import { DIRECT_STREAM, type Gate, GROUP_STREAM, type PacketWriter, type Part, stamp } from './packets.js'
 import type { Peer, Peers } from './peers.js'
@@ -27,7 +26,6 @@ const BACKLOG_MS_MAX = 2_000
 export class Transmitter {
   /** When a part of this member's block last left. */
   pushedAtMs = Number.NEGATIVE_INFINITY
-  readonly sizer = new BlockSizer()
   readonly #config: EngineConfig
   readonly #roster: Roster
   readonly #peers: Peers
@@ -41,7 +39,6 @@ export class Transmitter {
   readonly #backlogs = new Map<number, Backlog>()
   #bufferBytes: number
   #push: Part | null = null
-  #pushSinceMs = 0
   /** By how many bytes the block is ahead of its share. */
   #pushLeadBytes = 0
   #isRequestDue = false
@@ -97,8 +94,7 @@ export class Transmitter {
   }
 
   /** Multicasts the first bytes of a block, in place of the previous one. */
-  push(digest: string, bytes: Uint8Array, end: number, nowMs: number): void {
-    this.#pushSinceMs = nowMs
+  push(digest: string, bytes: Uint8Array, end: number): void {
     this.#push = end === 0 ? null : { digest, bytes, begin: 0, end }
   }
 
@@ -183,9 +179,7 @@ export class Transmitter {
       return this.#admits()
     })
     this.pushedAtMs = this.#nowMs
-    if (part.begin < part.end) return
-    this.#push = null
-    this.sizer.sent(part.end, this.#nowMs - this.#pushSinceMs)
+    if (part.begin >= part.end) this.#push = null
   }
 
   #sendBacklog(rank: number, backlog: Backlog): void {
