@@ -175,9 +175,8 @@ export class Agreement {
     const isNeeded = isForced || this.#catchUp.needsCheckpoint(height, reachable, faultsMax, nowMs)
     const offers = isNeeded ? certifiedCheckpoints(reachable, height, faultsMax) : []
     const before = this.#checkpoint?.value.digest
-    // The others keep a checkpoint that is being downloaded, even once they list newer ones.
-    const isLent = isNeeded && this.#checkpoint !== undefined && this.#isArriving(this.#checkpoint.value, nowMs)
-    const offer = isLent ? this.#checkpoint : (offers.find(({ value }) => value.digest === before) ?? offers.at(0))
+    const listed = offers.find(({ value }) => value.digest === before)
+    const offer = listed ?? (isNeeded && this.#isLent(nowMs) ? this.#checkpoint : offers.at(0))
     this.#checkpoint = offer
     if (offer?.value.digest !== before) this.#release()
     if (offer === undefined || !content.want([offer.value], offer.provider)) return null
@@ -202,8 +201,11 @@ export class Agreement {
     if (source !== undefined) this.#host.send(source, { sync: { height } })
   }
 
-  #isArriving(checkpoint: CheckpointId, nowMs: number): boolean {
-    return checkpoint.height >= this.ledger.height && this.#host.content.isArriving(checkpoint, nowMs)
+  /** A provider keeps the checkpoint that is being downloaded, even once it lists newer ones. */
+  #isLent(nowMs: number): boolean {
+    const checkpoint = this.#checkpoint?.value
+    if (checkpoint === undefined || checkpoint.height < this.ledger.height) return false
+    return this.#host.content.isArriving(checkpoint, nowMs) && this.#catchUp.persistsWith(checkpoint, nowMs)
   }
 
   #vote(nowMs: number): void {

@@ -8,6 +8,9 @@ export const SYNC_HEIGHTS_MAX = 32
 /** How long a member tries to get a batch that only up to k members say they have dropped. */
 const PATIENCE_MS = 1_000
 
+/** How long a member at first continues to download a checkpoint that the others no longer list. */
+const UNLISTED_MS = 10_000
+
 export interface Offered<T> {
   readonly value: T
   readonly provider: number
@@ -21,6 +24,8 @@ export class CatchUp {
   #asked = -1
   #wasAnswered = false
   #doubtedMs = Number.POSITIVE_INFINITY
+  #unlisted: { readonly digest: string; readonly untilMs: number } | undefined
+  #unlistedMs = UNLISTED_MS
 
   /** Takes a decision from another member. Returns false if it is forged. */
   add(decision: Certified, provider: number, height: number, notary: Notary): boolean {
@@ -46,6 +51,17 @@ export class CatchUp {
     const isBehind = dropped > 0 && peers.filter(peer => peer.height > height).length > faultsMax
     this.#doubtedMs = isBehind ? Math.min(this.#doubtedMs, nowMs) : Number.POSITIVE_INFINITY
     return dropped > faultsMax || nowMs - this.#doubtedMs >= PATIENCE_MS
+  }
+
+  /**
+   * Whether to continue with a checkpoint that still arrives, although it is no longer listed. A faulty provider may
+   * be slow on purpose, so the time is bounded. The link may be slow instead, so the bound doubles when it is reached.
+   */
+  persistsWith({ digest }: CheckpointId, nowMs: number): boolean {
+    if (this.#unlisted?.digest !== digest) this.#unlisted = { digest, untilMs: nowMs + this.#unlistedMs }
+    if (nowMs < this.#unlisted.untilMs) return true
+    this.#unlistedMs *= 2
+    return false
   }
 
   /** The member to ask for the decisions from `height` on, if a request is due. @param isWaiting  for a decision */

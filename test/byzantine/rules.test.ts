@@ -214,7 +214,7 @@ test('a flood of claims displaces only those of its sender, and two blocks under
   const pool = new ClaimPool({ reject() {}, accuse: accusation => accusations.push(accusation) })
   pool.add(claimOf(1, 5), 1, position, notary)
   for (let number = 5; number <= 200; number++) pool.add(claimOf(0, number), 0, position, notary)
-  expect(pool.all.map(({ sender }) => sender)).toEqual([1, 0, 0, 0, 0])
+  expect(pool.all.map(({ sender }) => sender)).toEqual([1, ...Array(16).fill(0)])
   pool.add(claimOf(0, 200, { digest: digestOf('restarted'), session: '1'.repeat(16) }), 0, position, notary)
   expect(accusations).toEqual([])
   pool.add(claimOf(0, 200, { digest: digestOf('other') }), 0, position, notary)

@@ -1,0 +1,192 @@
+import { buffer } from 'node:stream/consumers'
+import { LINK_SCENARIOS, type LinkScenario, simulateLinks } from 'tutti/bench'
+import { afterEach, describe, expect, test, vi } from 'vitest'
+import { Arrivals } from '../../src/byzantine/arrivals.js'
+import { Consensus } from '../../src/byzantine/consensus.js'
+import type { Report } from '../../src/byzantine/messages.js'
+import { QuorumReports } from '../../src/byzantine/quorum-reports.js'
+import { byTier, FULL } from '../tier.js'
+import { type App, World } from './world.js'
+
+/** Slow links need few packets for a second. */
+const BYTES_PER_MS = 2_500
+const LINKS = { links: { bytesPerMs: BYTES_PER_MS }, latencyMs: [0.1, 0.1] } as const
+
+afterEach(() => vi.restoreAllMocks())
+
+/** Sends as fast as the member may. */
+function flood({ group }: App): void {
+  const data = new Uint8Array(1_000)
+  const fields = new DataView(data.buffer)
+  const offer = (): void => {
+    while (group.offer(data)) fields.setUint32(0, fields.getUint32(0) + 1)
+  }
+  group.on('drain', offer)
+  offer()
+}
+
+/** The share of a link that arrives at a member as messages of `flood`, after a start. */
+async function goodputAt({ sim }: World, { group }: App, ms = 1_200): Promise<number> {
+  await sim.run(400)
+  const before = group.stats().messagesIn
+  await sim.run(ms)
+  return (1_000 * (group.stats().messagesIn - before)) / ms / BYTES_PER_MS
+}
+
+describe('reports', () => {
+  const peers = [1, 2, 3].map(rank => ({ rank, isExempt: false }))
+
+  test('k receivers can neither hold the stream back nor advance it', () => {
+    const reports = new QuorumReports(peers, 1)
+    expect(reports.add(1, 100, 100, 100)).toBe(false)
+    expect(reports.add(2, 101, 0, 100)).toBe(false)
+    expect(reports.add(2, 40, 2, 100)).toBe(true)
+    expect(reports).toMatchObject({ seen: 40, missed: 2 })
+  })
+
+  test('a liar cannot revive the old losses of an honest receiver', () => {
+    const reports = new QuorumReports(peers, 1)
+    for (const rank of [1, 2, 3]) reports.add(rank, 100, rank === 1 ? 90 : 0, 100)
+    for (const rank of [3, 1, 2]) reports.add(rank, 200, rank === 2 ? 0 : 90, 200)
+    expect(reports).toMatchObject({ seen: 200, missed: 0 })
+  })
+
+  test('k members that say they do not report cannot switch the control off', () => {
+    const withExempt = (count: number) => peers.map(({ rank }) => ({ rank, isExempt: rank <= count }))
+    expect([1, 2].map(count => new QuorumReports(withExempt(count), 1).areAvailable)).toEqual([true, false])
+  })
+
+  test('a receiver counts gaps across the wrap of the numbers, and answers each request once', () => {
+    const arrivals = new Arrivals(false)
+    arrivals.add(2 ** 22 - 2, false)
+    arrivals.add(1, true)
+    expect([arrivals.takeReport(), arrivals.takeReport()]).toEqual([{ isDirect: false, seen: 1, missed: 2 }, null])
+  })
+})
+
+describe('links', () => {
+  const base = LINK_SCENARIOS.find(({ name }) => name === 'byzantine/8M')!
+  const FOUR = { members: 7, senders: 4 }
+  const cases: [string, Partial<LinkScenario>, goodputMin: number, wireMax: number][] = [
+    ['three senders at 20 Mbit/s', { senders: 3, mbit: 20, warmUpMs: 1_000, measureMs: 1_000 }, 0.7, 1.4],
+    ['one sender', {}, 0.88, 1.15],
+    ['four senders', FOUR, 0.85, 1.25],
+    ['four senders and small queues', { ...FOUR, queueKiB: 32 }, 0.75, 1.7],
+    ['1 % loss', { loss: 0.01 }, 0.8, 1.25],
+    ['5 % loss', { loss: 0.05 }, 0.6, 1.4],
+    ['peers', { hasPeers: true }, 0.85, 1.25],
+    ['large messages', { senders: 3, messageBytes: 1_000_000, bufferKiB: 208, measureMs: 4_000 }, 0.75, 1.3],
+  ]
+
+  test.each(cases.slice(0, byTier(1, cases.length)))(
+    'the link is filled without a round change: %s',
+    async (_, changes, goodputMin, wireMax) => {
+      const timeOut = vi.spyOn(Consensus.prototype, 'timeOut')
+      const figures = await simulateLinks({ ...base, measureMs: 2_000, ...changes })
+      expect(figures.goodput).toBeGreaterThan(goodputMin)
+      expect(figures.wireBytesPerByte).toBeLessThan(wireMax)
+      expect(timeOut).not.toHaveBeenCalled()
+    },
+  )
+
+  test("another member's message is decided while the primary sends a large one", async () => {
+    const world = new World({}, LINKS)
+    const [a, b] = await world.join()
+    const blocked = vi.fn()
+    a.group.on('blocked', blocked)
+    const sent = a.group.send('x'.repeat(1_500_000))
+    await world.sim.run(200)
+    await world.sim.until(b.group.send('small'), 50)
+    await world.sim.until(sent, 600)
+    expect(blocked).not.toHaveBeenCalled()
+  })
+
+  test('bytesPerSecondMax caps a member, and its stats name the limit', async () => {
+    const world = new World({}, LINKS)
+    const [a, b] = await world.join('abcd', { a: { bytesPerSecondMax: 500_000 } })
+    flood(a)
+    await world.sim.run(1_300)
+    const { bytesPerSecond, limitedBy, roundTripMs } = a.group.stats()
+    expect(bytesPerSecond / 500_000).toBeCloseTo(1, 1)
+    expect([limitedBy, b.group.stats().limitedBy]).toEqual(['cap', null])
+    expect(roundTripMs).toBeGreaterThan(0.2)
+  })
+})
+
+describe('a faulty member', () => {
+  const lies: Record<string, (report: Report) => Report | null> = {
+    'sends no reports': () => null,
+    'reports that it has missed everything': report => ({ ...report, missed: report.seen }),
+    'reports packets before they arrive': report => ({ ...report, seen: report.seen + 3 }),
+  }
+
+  test.each(Object.keys(lies).slice(byTier(-2, 0)))('that %s changes nothing', async lie => {
+    const world = new World({}, LINKS)
+    const [a, b, , d] = await world.join()
+    const send = d.liar.send.bind(d.liar)
+    d.liar.send = (to, frame) => {
+      const report = frame.report && lies[lie](frame.report)
+      if (report !== null) send(to, { ...frame, report })
+    }
+    flood(a)
+    expect(await goodputAt(world, b)).toBeGreaterThan(0.8)
+    expect(world.sim.traffic.portDrops).toBe(0)
+    expect(a.group.stats().limitedBy).toBe('network')
+  })
+
+  test('that requests without end leaves the sender most of its link', async () => {
+    const world = new World({}, LINKS)
+    const [a, b, , d] = await world.join()
+    const send = d.liar.send.bind(d.liar)
+    let digest: string | undefined
+    vi.spyOn(a.liar, 'send').mockImplementation((to, frame) => {
+      if (frame.claim) digest ??= frame.claim.digest
+      Object.getPrototypeOf(a.liar).send.call(a.liar, to, frame)
+    })
+    flood(a)
+    const request = (): void => {
+      if (digest !== undefined)
+        send(a.group.self.endpoint, { fetch: { digest, ranges: Array(8).fill([0, 999]).flat() } })
+      world.sim.at(world.sim.nowMs + 10, request)
+    }
+    request()
+    expect(await goodputAt(world, b)).toBeGreaterThan(0.55)
+    expect(a.group.stats().repairsSent).toBeGreaterThan(8)
+    expect(a.group.stats().roundTripMs).toBeLessThan(20)
+  })
+})
+
+describe('a joiner', () => {
+  /** Three members, which have a checkpoint of that size and have dropped the batches before it. */
+  async function foundWith(stateBytes: number, checkpointBytes: number): Promise<{ world: World; apps: App[] }> {
+    const state = {
+      snapshot: () => new Uint8Array(stateBytes),
+      restore: (chunks: AsyncIterable<Buffer>) => buffer(chunks),
+    }
+    const world = new World({ state, checkpointBytes }, LINKS)
+    const apps = await world.join('abc')
+    for (let i = 0; i < 3; i++) await world.sim.until(apps[0].group.send(String(i).repeat(checkpointBytes)))
+    await world.sim.run(300)
+    return { world, apps }
+  }
+
+  test.each([1, 10])('gets a large checkpoint at the rate of a port %i times slower', async slowdown => {
+    const stateBytes = byTier(3_000_000, 20_000_000) / slowdown
+    const { world } = await foundWith(stateBytes, 65_536)
+    const { sim } = world
+    sim.shape({ bytesPerMs: BYTES_PER_MS / slowdown }, 'd')
+    const [startMs, { wireBytes }] = [sim.nowMs, sim.traffic]
+    await world.join('d')
+    expect((stateBytes * slowdown) / (sim.nowMs - startMs) / BYTES_PER_MS).toBeGreaterThan(byTier(0.5, 0.75))
+    expect((sim.traffic.wireBytes - wireBytes) / stateBytes).toBeLessThan(byTier(1.5, 1.25))
+  })
+
+  test.runIf(FULL)('behind a slow port gets a checkpoint that the others replace meanwhile', async () => {
+    const { world, apps } = await foundWith(500_000, 1_000_000)
+    world.sim.shape({ bytesPerMs: BYTES_PER_MS / 10 }, 'd')
+    flood(apps[0])
+    const joining = world.start('d')
+    expect(await goodputAt(world, apps[1], 5_000)).toBeGreaterThan(0.5)
+    await world.sim.until(joining, 60_000)
+  })
+})
