@@ -85,10 +85,11 @@ export class DirectStreams {
   }
 
   #part(incarnation: string): void {
-    const stable = this.#streams.get(incarnation)!.out.received.min
+    const { received, throttle } = this.#streams.get(incarnation)!.out
+    throttle.allowance?.release()
     this.#streams.delete(incarnation)
     this.#byTag.clear()
-    this.#options.outbox.events.push({ type: 'parted', incarnation, stable })
+    this.#options.outbox.events.push({ type: 'parted', incarnation, stable: received.min })
   }
 
   /** The stream to the member with that incarnation, if it is in the view. */
@@ -156,11 +157,29 @@ export class DirectStreams {
   #open(peer: Peer, { messageBytesMax }: AgreedView): DirectStream {
     const packetBytes = Math.min(this.#options.self.packetBytes, peer.packetBytes)
     const environment = { ...this.#options, packetBytes, messageBytesMax, view: () => this.#view! }
+    const { outbox, counters } = this.#options
     const stream: DirectStream = new DirectStream(peer, environment, {
       delivered: (slab, offset, end, count, _rank, seq, isAssembled) => {
         const { reader } = stream.incoming
+        const last = outbox.deliveries.at(-1)
+        const isNext = last instanceof Delivery && this.#unread.get(last) === stream
+        if (isNext && last.mayAdd(last.rank, 'fifo', false, reader.channel, slab)) {
+          counters.messagesIn += count
+          return last.add(seq, offset, end, count)
+        }
         reader.delivered(seq)
-        this.#unread.set(this.#deliver(peer, count, seq, slab, offset, end, isAssembled, reader.channel), stream)
+        const delivery = this.#deliver(
+          peer,
+          count,
+          seq,
+          slab,
+          offset,
+          end,
+          isAssembled,
+          reader.channel,
+          reader.hasSwitched,
+        )
+        this.#unread.set(delivery, stream)
       },
     })
     return stream
@@ -175,6 +194,7 @@ export class DirectStreams {
     end: number,
     isAssembled: boolean,
     channel: number,
+    sharesPacket = false,
   ): Delivery {
     const { counters, outbox } = this.#options
     const { id, members } = this.#published
@@ -194,6 +214,8 @@ export class DirectStreams {
       isAssembled,
       undefined,
       channel,
+      false,
+      sharesPacket,
     )
     delivery.add(seq, offset, end, count)
     outbox.deliveries.push(delivery)

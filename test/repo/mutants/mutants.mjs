@@ -1,5 +1,6 @@
 import { byzantineMutants } from './byzantine-mutants.mjs'
 import { callMutants } from './call-mutants.mjs'
+import { channelMutants } from './channel-mutants.mjs'
 import { commitMutants } from './commit-mutants.mjs'
 import { followerMutants } from './follower-mutants.mjs'
 import { groupMutants } from './group-mutants.mjs'
@@ -22,6 +23,7 @@ export const mutants = [
   ...logMutants,
   ...stateMutants,
   ...callMutants,
+  ...channelMutants,
   ...commitMutants,
   ...sealMutants,
   {
@@ -69,7 +71,7 @@ export const mutants = [
   {
     name: 'never sends a tail probe',
     file: 'src/multicast/tail-probe.ts',
-    find: 'LOSSLESS_PROBE_MS\n    this.deadlineMs = nowMs + this.#stepMs\n',
+    find: 'LOSSLESS_PROBE_MS\n    this.deadlineMs = nowMs + Math.max(this.#stepMs, reportsMs)\n',
     replace: 'LOSSLESS_PROBE_MS\n',
     tests: ['test/multicast', 'test/engine'],
   },
@@ -111,8 +113,8 @@ export const mutants = [
   {
     name: 'adds messages in other memory to a delivery',
     file: 'src/delivery.ts',
-    find: 'return isAlike && this.#slab === slab && !this.isAssembled',
-    replace: 'return isAlike && !this.isAssembled',
+    find: 'return isAlike && this.#slab === slab &&',
+    replace: 'return isAlike &&',
     tests: ['test/engine/memory.test.ts', 'test/engine/loss.test.ts', 'test/engine/window.test.ts'],
   },
   {
@@ -174,8 +176,8 @@ export const mutants = [
   {
     name: 'piggybacks a status behind a packet that is not full',
     file: 'src/view/view-streams.ts',
-    find: 'out.seal(hasStatus || sequencer.hasNews',
-    replace: 'out.seal(sequencer.hasNews',
+    find: 'out.seal(hasStatus || isOrdering',
+    replace: 'out.seal(isOrdering',
     tests: ['test/view/reports.test.ts'],
   },
   {
