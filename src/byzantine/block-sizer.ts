@@ -11,13 +11,17 @@ const BLOCK_MS_MAX = 400
 /** Adapts the size of this member's blocks to the rate at which they leave. */
 export class BlockSizer {
   bytes = FIRST_BYTES
+  #lastVoteMs = 0
 
   /** A block is decided. It took `sendMs` to leave, and the votes took another `voteMs`. */
   decided(length: number, sendMs: number, voteMs: number): void {
-    const blockMs = Math.max(BLOCK_MS_MIN, Math.min(VOTES_PER_BLOCK * voteMs, BLOCK_MS_MAX))
+    // One slow decision may have waited for a repair, or for a queue.
+    const usualMs = Math.min(voteMs, this.#lastVoteMs)
+    this.#lastVoteMs = voteMs
+    const blockMs = Math.max(BLOCK_MS_MIN, Math.min(VOTES_PER_BLOCK * usualMs, BLOCK_MS_MAX))
     const fitting = (length * blockMs) / Math.max(sendMs, 1)
     // A short block that leaves at once says nothing about the rate.
-    const [low, high] = sendMs > blockMs ? [this.bytes / 2, this.bytes] : [this.bytes, Math.max(this.bytes, 4 * length)]
+    const [low, high] = sendMs > blockMs ? [this.bytes / 2, this.bytes] : [this.bytes, Math.max(this.bytes, 2 * length)]
     const bytes = Math.max(low, Math.min(fitting, high))
     this.bytes = Math.floor(Math.max(BLOCK_BYTES_MIN, Math.min(bytes, BLOCK_BYTES)))
   }

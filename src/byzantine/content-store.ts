@@ -4,6 +4,8 @@ import { type ContentId, Download } from './download.js'
 import type { Fetch } from './messages.js'
 import { digestOf } from './roster.js'
 
+/** A download that gets nothing for so long has stopped. */
+const ADVANCE_MS = 4_000
 const EMPTY = new Uint8Array(0)
 const EMPTY_DIGEST = digestOf(EMPTY)
 
@@ -63,7 +65,7 @@ export class ContentStore {
 
   /** Whether the content is here, or its download advances. */
   isArriving(id: ContentId, nowMs: number): boolean {
-    return this.has(id) || this.#downloads.some(download => isSame(download.id, id) && download.isAdvancing(nowMs))
+    return this.has(id) || this.#downloads.some(each => isSame(each.id, id) && nowMs - each.advancedAtMs < ADVANCE_MS)
   }
 
   /** Forgets everything else. */

@@ -6,10 +6,9 @@ import { digestOf } from './roster.js'
 
 /** A provider that sends this much between two timeouts is not interrupted. */
 const STREAMING_UNITS = 512
-/** One that sends less may be held back by congestion, or be slow on purpose. It keeps its turn for so long. */
+/** One that sends less may be held back by congestion, or be slow on purpose. Its turn ends after a time that doubles. */
 const TURN_MS = 100
-/** A download advances as long as it gets STREAMING_UNITS within this time. */
-const ADVANCE_MS = 3_000
+const TURN_MS_MAX = 1_600
 /** Changing a sole provider discards its data, so a few lost packets must not cause that. */
 const SOLE_MISSES_MAX = 5
 
@@ -32,6 +31,8 @@ export class Download {
   /** Until then, it only collects what is pushed. */
   isWanted = false
   hasRequested = false
+  /** When a request that had brought something last ended. */
+  advancedAtMs = Number.NEGATIVE_INFINITY
   readonly #first: number
   /** Where the push ends, in units; 0: its last packet has arrived, or there is none. */
   #pushEnd: number
@@ -44,12 +45,12 @@ export class Download {
   #accepted: number
   #isSole = false
   #misses = 0
-  /** It doubles when a sole provider was too slow, because the link may be the cause. */
   #turnMs = TURN_MS
+  /** It doubles when a sole provider was too slow, because the link may be the cause. */
+  #turnMsMax = TURN_MS_MAX
   #turnEndMs: number | undefined
-  /** The last advance, and the fewest units that were missing at any. */
-  #advancedAtMs = Number.NEGATIVE_INFINITY
-  #missingAtAdvance: number
+  /** A packet has arrived since the last timeout. Even a duplicate shows that the answer may wait in a queue. */
+  #isHearing = false
   /** The current request, in units. */
   #requested: number
   #requestEnd: number
@@ -65,7 +66,7 @@ export class Download {
     this.provider = this.#first = this.#other = provider
     this.#accepted = 1 << provider
     this.#bytes = allocate(id.length)
-    this.#missing = this.#missingAtAdvance = Math.ceil(id.length / UNIT_BYTES)
+    this.#missing = Math.ceil(id.length / UNIT_BYTES)
     this.#arrived = new Uint8Array(this.#missing)
     this.#requested = this.#requestEnd = this.#pushEnd = Math.ceil(pushedBytes / UNIT_BYTES)
     this.#isAnswered = pushedBytes === 0
@@ -80,15 +81,12 @@ export class Download {
     return this.#pushEnd > 0 ? this.#first : undefined
   }
 
-  isAdvancing(nowMs: number): boolean {
-    return nowMs - this.#advancedAtMs < ADVANCE_MS
-  }
-
   /** Returns whether the packet brought anything new. */
   add(from: number, unit: number, body: Uint8Array): boolean {
     const endByte = unit * UNIT_BYTES + body.length
     const fits = endByte === this.id.length || (endByte < this.id.length && body.length % UNIT_BYTES === 0)
     if ((this.#accepted & (1 << from)) === 0 || unit < 0 || !fits) return false
+    this.#isHearing = true
     const arrived = this.#arrived
     const end = Math.ceil(endByte / UNIT_BYTES)
     let fresh = 0
@@ -119,25 +117,26 @@ export class Download {
   /** The ranges to request from `provider` now, or null. */
   poll(nowMs: number, bytesMax: number, nextProvider: (after: number) => number): number[] | null {
     if (!this.isWanted) return null
-    if (this.#missingAtAdvance - this.#missing >= STREAMING_UNITS) {
-      this.#missingAtAdvance = this.#missing
-      this.#advancedAtMs = nowMs
-    }
     this.#turnEndMs ??= nowMs + this.#turnMs
+    let isInterrupted = false
     if (!this.#isAnswered) {
       if (!this.timer.poll(true, nowMs)) return null
-      const fresh = this.#received - this.#receivedAtTimeout
+      const isStreaming = this.#received - this.#receivedAtTimeout >= STREAMING_UNITS
+      isInterrupted = this.#isHearing
       this.#receivedAtTimeout = this.#received
-      if (fresh >= STREAMING_UNITS || (fresh > 0 && nowMs < this.#turnEndMs)) {
+      this.#isHearing = false
+      if (isStreaming || (isInterrupted && nowMs < this.#turnEndMs)) {
         this.timer.restart(nowMs)
         return null
       }
     }
-    if (this.#isServed) {
+    if (this.#received > 0) this.advancedAtMs = nowMs
+    if (isInterrupted) this.#turnMs = Math.min(2 * this.#turnMs, this.#turnMsMax)
+    if (this.#isServed && (this.#isSole || !isInterrupted)) {
       this.#misses = 0
       this.timer.restart(nowMs)
     } else if (!this.#isSole || ++this.#misses >= SOLE_MISSES_MAX) {
-      if (this.#isSole && this.#received > 0) this.#turnMs *= 2
+      if (this.#isSole && isInterrupted) this.#turnMsMax *= 2
       if (this.#isSole) this.#discard()
       this.#misses = 0
       // The first provider may be the only one that has the content, so it gets every other turn.
@@ -164,7 +163,7 @@ export class Download {
     const arrived = this.#arrived
     const ranges: number[] = []
     this.#requested = this.#received = this.#receivedAtTimeout = 0
-    this.#isAnswered = false
+    this.#isAnswered = this.#isHearing = false
     let unit = arrived.indexOf(0)
     while (unit >= 0 && this.#requested < unitsMax && ranges.length < 2 * FETCH_RANGES_MAX) {
       const begin = unit

@@ -260,7 +260,7 @@ export class ByzantineEngine implements MemberEngine {
     const stream = streamOf(bytes, at)
     const isRequest = (flagsOf(bytes, at) & ARRIVAL_REQUEST) !== 0
     if (stream !== 0) arrivals[stream - 1]?.add(numberOf(bytes, at), isRequest)
-    this.#transmitter.noteArrival(rank, isRequest, this.#nowMs)
+    this.#transmitter.noteArrival(rank, lengthOf(bytes, at), isRequest, this.#nowMs)
     if (lengthOf(bytes, at) > HEADER_BYTES && this.#content.receive(rank, bytes, at)) this.isTurnDue = true
   }
 

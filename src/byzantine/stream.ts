@@ -7,7 +7,7 @@ import type { QuorumReports } from './quorum-reports.js'
 
 /** How long a full window waits for reports before the sender requests them again. The time doubles. */
 const PROBE_MS_MIN = 2
-const PROBE_MS_MAX = 250
+const PROBE_MS_MAX = 50
 
 type Path = Omit<CongestionOptions, 'packets' | 'receivers' | 'bufferBytes'>
 

@@ -119,8 +119,8 @@ export class Transmitter {
   }
 
   /** A DATA packet of that member has arrived. If it requests a report, the member shares the network with this one. */
-  noteArrival(rank: number, isRequest: boolean, nowMs: number): void {
-    this.#streams.receivedPackets++
+  noteArrival(rank: number, bytes: number, isRequest: boolean, nowMs: number): void {
+    this.#streams.arrivedBytes += bytes
     if (isRequest) this.#streams.note(streamOfRank(rank), nowMs)
   }
 
