@@ -396,7 +396,7 @@ export class ByzantineEngine implements MemberEngine {
     this.#send(null, { claim })
     // A member that misses the claim drops the whole block.
     if (bytes.length > BLOCK_BYTES_MIN) this.#send(null, { claim })
-    this.#transmitter.push(claim.digest, bytes, this.#pushedBytes(claim))
+    this.#transmitter.push(claim.digest, bytes, this.#pushedBytes(claim), this.#nowMs)
     this.#blockBytes = this.#blockSize(reachable)
     if (this.#isRefusing) this.outbox.events.push({ type: 'drain' })
     this.#isRefusing = false

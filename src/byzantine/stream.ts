@@ -62,6 +62,12 @@ export class Stream implements SentPackets {
     return isRequest
   }
 
+  /** Numbers an empty packet that requests a report. */
+  addRequest(): void {
+    this.control.flight.request()
+    this.#number()
+  }
+
   /** Counts bytes that take the same path without a number. Returns whether an empty request must follow them. */
   carry(bytes: number): boolean {
     const isRequest = this.isControlled && this.#spend(bytes)
@@ -89,10 +95,7 @@ export class Stream implements SentPackets {
     const isStalled = hasData && this.isControlled && control.awaitsReports
     const isDue = isStalled && nowMs >= this.#probeAtMs
     // Further probes repeat the number of the first, so that a silent receiver costs no memory.
-    if (isDue && this.#probes++ === 0) {
-      control.flight.request()
-      this.#number()
-    }
+    if (isDue && this.#probes++ === 0) this.addRequest()
     if (!isStalled) this.#probeAtMs = Number.POSITIVE_INFINITY
     else if (isDue || this.#probeAtMs === Number.POSITIVE_INFINITY)
       this.#probeAtMs = nowMs + Math.min(Math.max(PROBE_MS_MIN, control.reportsMs) * 2 ** this.#probes, PROBE_MS_MAX)

@@ -22,6 +22,9 @@ import { Stream } from './stream.js'
 const PUSH_WEIGHT = 3
 /** A backlog is dropped so long after the last request. */
 const BACKLOG_MS_MAX = 2_000
+const BASE_PROBE_MS = 1_000
+/** Votes wait behind the first window, so it is small. */
+const FIRST_WINDOW_BYTES = 16_384
 
 export class Transmitter {
   /** When a part of this member's block last left. */
@@ -42,6 +45,7 @@ export class Transmitter {
   /** By how many bytes the block is ahead of its share. */
   #pushLeadBytes = 0
   #isRequestDue = false
+  #baseProbeAtMs = Number.NEGATIVE_INFINITY
   #nowMs = 0
 
   constructor(config: EngineConfig, roster: Roster, peers: Peers, writer: PacketWriter) {
@@ -94,7 +98,8 @@ export class Transmitter {
   }
 
   /** Multicasts the first bytes of a block, in place of the previous one. */
-  push(digest: string, bytes: Uint8Array, end: number): void {
+  push(digest: string, bytes: Uint8Array, end: number, nowMs: number): void {
+    this.#probeBase(nowMs)
     this.#push = end === 0 ? null : { digest, bytes, begin: 0, end }
   }
 
@@ -107,6 +112,7 @@ export class Transmitter {
         to,
       )
     this.#backlogs.set(peer.rank, backlog)
+    backlog.stream.control.window.bound(this.#group.control.window.baseMs)
     backlog.to = to
     backlog.requestedAtMs = nowMs
     return backlog
@@ -147,6 +153,15 @@ export class Transmitter {
       hasData ||= !isEmpty
     }
     if (this.#group.endTurn(isAllowed && hasData, nowMs)) this.#writer.request(null, GROUP_STREAM, this.#group.last)
+  }
+
+  /** A request ahead of a block measures the round trip without its queue. The empty first block provides the first. */
+  #probeBase(nowMs: number): void {
+    const group = this.#group
+    if (!group.isControlled || nowMs < this.#baseProbeAtMs || group.control.awaitsReports) return
+    this.#baseProbeAtMs = nowMs + BASE_PROBE_MS
+    group.addRequest()
+    this.#writer.request(null, GROUP_STREAM, group.last)
   }
 
   /** Sends at most one train. Returns false if nothing may leave. */
@@ -214,11 +229,11 @@ export class Transmitter {
 
   #newStream(reports: QuorumReports, bufferBytes: () => number): Stream {
     const { packetBytes, windowBytesMax, name } = this.#config
-    const { names, size } = this.#roster
+    const { names } = this.#roster
     return new Stream(
       reports,
       {
-        window: initialWindow(bufferBytes() / size, packetBytes),
+        window: initialWindow(FIRST_WINDOW_BYTES, packetBytes),
         packetBytes,
         bytesMax: windowBytesMax,
         streams: this.#streams,
