@@ -122,6 +122,11 @@ const CHANGES: Readonly<Record<string, Changes>> = {
   'direct-slow': { mode: 'direct', ...SLOW },
   byzantine: BYZANTINE,
   'byzantine-three': { ...BYZANTINE, senders: 3 },
+  'byzantine-four': { ...BYZANTINE, members: 7, senders: 4, measureMs: 2_000 },
+  'byzantine-1MB': { ...BYZANTINE, messageBytes: 1_000_000 },
+  'byzantine-10M': { ...BYZANTINE, mbit: 10, ...LONG },
+  'byzantine-loss5': { ...BYZANTINE, loss: 0.05 },
+  // The group follows a quorum, so the slow member is left behind.
   'byzantine-slow': { ...BYZANTINE, ...SLOW },
 }
 

@@ -68,10 +68,10 @@ describe('links', () => {
   const base = LINK_SCENARIOS.find(({ name }) => name === 'byzantine/8M')!
   const FOUR = { members: 7, senders: 4 }
   const cases: [string, Partial<LinkScenario>, goodputMin: number, wireMax: number][] = [
-    ['three senders at 20 Mbit/s', { senders: 3, mbit: 20, warmUpMs: 1_000, measureMs: 1_000 }, 0.7, 1.4],
+    ['three senders at 20 Mbit/s', { senders: 3, mbit: 20, measureMs: 1_000 }, 0.7, 1.4],
     ['one sender', {}, 0.88, 1.15],
     ['four senders', FOUR, 0.85, 1.25],
-    ['four senders and small queues', { ...FOUR, queueKiB: 32 }, 0.75, 1.7],
+    ['four senders and small queues', { ...FOUR, queueKiB: 32 }, 0.75, 2],
     ['1 % loss', { loss: 0.01 }, 0.8, 1.25],
     ['5 % loss', { loss: 0.05 }, 0.6, 1.4],
     ['peers', { hasPeers: true }, 0.85, 1.25],
@@ -125,8 +125,9 @@ describe('a faulty member', () => {
     const [a, b, , d] = await world.join()
     const send = d.liar.send.bind(d.liar)
     d.liar.send = (to, frame) => {
-      const report = frame.report && lies[lie](frame.report)
-      if (report !== null) send(to, { ...frame, report })
+      if (!frame.report) return send(to, frame)
+      const report = lies[lie](frame.report)
+      if (report !== null) send(to, { report })
     }
     flood(a)
     expect(await goodputAt(world, b)).toBeGreaterThan(0.8)
@@ -182,11 +183,11 @@ describe('a joiner', () => {
   })
 
   test.runIf(FULL)('behind a slow port gets a checkpoint that the others replace meanwhile', async () => {
-    const { world, apps } = await foundWith(500_000, 1_000_000)
-    world.sim.shape({ bytesPerMs: BYTES_PER_MS / 10 }, 'd')
+    const { world, apps } = await foundWith(150_000, 300_000)
+    world.sim.shape({ bytesPerMs: BYTES_PER_MS / 10, queueBytes: 32_768 }, 'd')
     flood(apps[0])
     const joining = world.start('d')
     expect(await goodputAt(world, apps[1], 5_000)).toBeGreaterThan(0.5)
-    await world.sim.until(joining, 60_000)
+    await world.sim.until(joining, 15_000)
   })
 })

@@ -215,6 +215,8 @@ test('a flood of claims displaces only those of its sender, and two blocks under
   pool.add(claimOf(1, 5), 1, position, notary)
   for (let number = 5; number <= 200; number++) pool.add(claimOf(0, number), 0, position, notary)
   expect(pool.all.map(({ sender }) => sender)).toEqual([1, ...Array(16).fill(0)])
+  for (let number = 5; number <= 20; number++) pool.add(claimOf(2, number, { length: 1_000_000 }), 2, position, notary)
+  expect(pool.all.filter(({ sender }) => sender === 2)).toHaveLength(4)
   pool.add(claimOf(0, 200, { digest: digestOf('restarted'), session: '1'.repeat(16) }), 0, position, notary)
   expect(accusations).toEqual([])
   pool.add(claimOf(0, 200, { digest: digestOf('other') }), 0, position, notary)

@@ -203,4 +203,25 @@ export const byzantineMutants = [
     replace: '',
     tests: ['test/byzantine/states.test.ts'],
   },
+  {
+    name: 'byzantine: the window waits for the slowest receiver',
+    file: 'src/byzantine/quorum-reports.ts',
+    find: '(a, b) => a - b)[this.#faultsMax]',
+    replace: '(a, b) => a - b)[0]',
+    tests: ['test/byzantine/congestion.test.ts'],
+  },
+  {
+    name: 'byzantine: the window shrinks with the losses of one receiver',
+    file: 'src/byzantine/quorum-reports.ts',
+    find: '(a, b) => b - a)[this.#faultsMax]',
+    replace: '(a, b) => b - a)[0]',
+    tests: ['test/byzantine/congestion.test.ts'],
+  },
+  {
+    name: 'byzantine: repairs do not count against the window of the quorum',
+    file: 'src/byzantine/transmitter.ts',
+    find: 'this.#group.carry(bytes / this.#copies)',
+    replace: 'false',
+    tests: ['test/byzantine/congestion.test.ts'],
+  },
 ]
