@@ -570,10 +570,13 @@ export class ByzantineEngine implements MemberEngine {
     return Math.floor(bytes / UNIT_BYTES) * UNIT_BYTES
   }
 
-  /** A member outside congestion control expects no more than a window without a request. */
   #blockSize(reachable: readonly Peer[]): number {
-    if (!this.#transmitter.isControlled && this.#config.bytesPerSecondMax === undefined) return this.#windowBytes
-    const bytesMax = reachable.some(peer => peer.isExempt) ? this.#windowBytes : this.#config.windowBytesMax / 2
+    const { windowBytesMax, bytesPerSecondMax } = this.#config
+    const { isControlled } = this.#transmitter
+    if (!isControlled && bytesPerSecondMax === undefined) return this.#windowBytes
+    // An older member requests the rest of a block that arrives slowly, so it gets small ones from senders that compete.
+    const isSmall = !isControlled || (this.#content.pushers > 0 && reachable.some(peer => peer.isExempt))
+    const bytesMax = isSmall ? this.#windowBytes : windowBytesMax / 2
     return Math.max(BLOCK_BYTES_MIN, Math.min(this.#claimant.sizer.bytes, bytesMax))
   }
 
