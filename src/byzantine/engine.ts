@@ -50,6 +50,8 @@ const FOUNDING_MS = 500
 const LINGER_MS = 500
 /** A block that waits longer for its decision is reported. */
 const OVERDUE_MS = 500
+/** Of a member that is further behind, the missing bytes are not counted. */
+const LAG_HEIGHTS_MAX = 64
 /** A joiner makes no checkpoints. With this much more history than the others keep, it takes one of theirs. */
 const BACKLOG_BYTES_MAX = 67_108_864
 
@@ -260,8 +262,9 @@ export class ByzantineEngine implements MemberEngine {
     const stream = streamOf(bytes, at)
     const isRequest = (flagsOf(bytes, at) & ARRIVAL_REQUEST) !== 0
     if (stream !== 0) arrivals[stream - 1]?.add(numberOf(bytes, at), isRequest)
+    if (lengthOf(bytes, at) === HEADER_BYTES) return
     this.#transmitter.noteArrival(rank, lengthOf(bytes, at), isRequest, this.#nowMs)
-    if (lengthOf(bytes, at) > HEADER_BYTES && this.#content.receive(rank, bytes, at)) this.isTurnDue = true
+    if (this.#content.receive(rank, bytes, at)) this.isTurnDue = true
   }
 
   #reportArrivals(reachable: readonly Peer[]): void {
@@ -397,6 +400,9 @@ export class ByzantineEngine implements MemberEngine {
     // A member that misses the claim drops the whole block.
     if (bytes.length > BLOCK_BYTES_MIN) this.#send(null, { claim })
     this.#transmitter.push(claim.digest, bytes, this.#pushedBytes(claim), this.#nowMs)
+    // A block that leaves at once can be part of the next proposal.
+    this.#transmitter.transmit(this.#nowMs)
+    this.#submitPushed()
     this.#blockBytes = this.#blockSize(reachable)
     if (this.#isRefusing) this.outbox.events.push({ type: 'drain' })
     this.#isRefusing = false
@@ -407,7 +413,8 @@ export class ByzantineEngine implements MemberEngine {
     const lowestHeight = Math.min(height, ...reachable.map(peer => peer.height))
     const { isLinkLimited } = this.#transmitter
     const isCrowded = isLinkLimited && this.#content.pushers >= 2 * this.#membership.roster.faultsMax
-    return { height, lowestHeight, isLinkLimited, isCrowded }
+    const lagBlocks = isLinkLimited ? this.#ledger.bytesFrom(lowestHeight, LAG_HEIGHTS_MAX) / this.#blockBytes : 0
+    return { height, lowestHeight, lagBlocks, isLinkLimited, isCrowded }
   }
 
   /**
@@ -575,7 +582,7 @@ export class ByzantineEngine implements MemberEngine {
     const { isControlled } = this.#transmitter
     if (!isControlled && bytesPerSecondMax === undefined) return this.#windowBytes
     // An older member requests the rest of a block that arrives slowly, so it gets small ones from senders that compete.
-    const isSmall = !isControlled || (this.#content.pushers > 0 && reachable.some(peer => peer.isExempt))
+    const isSmall = !isControlled || (this.#transmitter.hasRivals && reachable.some(peer => peer.isExempt))
     const bytesMax = isSmall ? this.#windowBytes : windowBytesMax / 2
     return Math.max(BLOCK_BYTES_MIN, Math.min(this.#claimant.sizer.bytes, bytesMax))
   }

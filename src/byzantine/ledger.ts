@@ -84,6 +84,13 @@ export class Ledger {
     return this.#entries[height - this.oldest]
   }
 
+  /** The bytes of the blocks from that height on; infinite if that is more than `heightsMax` back, or dropped. */
+  bytesFrom(first: number, heightsMax: number): number {
+    if (first < Math.max(this.oldest, this.height - heightsMax)) return Number.POSITIVE_INFINITY
+    const entries = this.#entries.slice(first - this.oldest)
+    return entries.reduce((sum, { decision }) => sum + weightOf(decision.batch) - HEIGHT_BYTES, 0)
+  }
+
   content(digest: string): Uint8Array | undefined {
     return this.#blocks.get(digest) ?? this.checkpoints.find(each => each.digest === digest)?.bytes
   }

@@ -1,7 +1,8 @@
 const PAUSE_MS_MAX = 100
 const REST_MS_MAX = 400
-/** A member lags if it is more heights behind. */
+/** A member lags if it is more heights behind and, on a full link, more blocks. */
 const LAG_HEIGHTS = 2
+const LAG_BLOCKS = 1.5
 /** One that advances by less than this share of the group's heights cannot catch up, and gets half as much rest. */
 const PACE_MIN = 0.25
 
@@ -9,12 +10,16 @@ export interface Surroundings {
   readonly height: number
   /** Of the member in reach that is furthest behind. */
   readonly lowestHeight: number
+  /** On a full link: how much data that member lacks, in blocks of this one. */
+  readonly lagBlocks: number
   readonly isLinkLimited: boolean
   /** 2k other members are multicasting blocks. */
   readonly isCrowded: boolean
 }
 
-const hasLaggard = ({ height, lowestHeight }: Surroundings): boolean => height - lowestHeight > LAG_HEIGHTS
+/** Small batches pass quickly, and a member that lacks only those needs no room on the link. */
+const hasLaggard = ({ height, lowestHeight, lagBlocks, isLinkLimited }: Surroundings): boolean =>
+  height - lowestHeight > LAG_HEIGHTS && (!isLinkLimited || lagBlocks > LAG_BLOCKS)
 
 /**
  * When a sender holds its next large block back. Each kind of wait takes at most half of the time, because the members

@@ -82,6 +82,11 @@ export class Transmitter {
     return this.#group.control.window.isLinkLimited
   }
 
+  /** Other members send in bulk too. */
+  get hasRivals(): boolean {
+    return this.#streams.count(this.#nowMs) > 1
+  }
+
   /** What holds this member's block back; null: it has left. */
   get limit(): SendLimit | null {
     if (this.#push === null) return null

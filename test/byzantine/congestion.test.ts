@@ -3,8 +3,9 @@ import { LINK_SCENARIOS, type LinkScenario, simulateLinks } from 'tutti/bench'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { Arrivals } from '../../src/byzantine/arrivals.js'
 import { Consensus } from '../../src/byzantine/consensus.js'
-import type { Report } from '../../src/byzantine/messages.js'
+import { type Report, STATUS } from '../../src/byzantine/messages.js'
 import { QuorumReports } from '../../src/byzantine/quorum-reports.js'
+import { isSame } from '../../src/wire/endpoints.js'
 import { byTier, FULL } from '../tier.js'
 import { type App, World } from './world.js'
 
@@ -135,10 +136,15 @@ describe('a faulty member', () => {
     expect(a.group.stats().limitedBy).toBe('network')
   })
 
-  test('that requests without end leaves the sender most of its link', async () => {
+  test('that poses as an older one and requests without end leaves the sender most of its link', async () => {
     const world = new World({}, LINKS)
     const [a, b, , d] = await world.join()
     const send = d.liar.send.bind(d.liar)
+    const { encode } = STATUS
+    vi.spyOn(STATUS, 'encode').mockImplementation(status =>
+      encode({ ...status, reportsArrivals: !isSame(status, d.group.self.endpoint) }),
+    )
+    await world.sim.run(300)
     let digest: string | undefined
     vi.spyOn(a.liar, 'send').mockImplementation((to, frame) => {
       if (frame.claim) digest ??= frame.claim.digest
