@@ -4,6 +4,8 @@ import { type ContentId, Download } from './download.js'
 import type { Fetch } from './messages.js'
 import { digestOf } from './roster.js'
 
+/** A download that gets nothing for so long has stopped. */
+const ADVANCE_MS = 4_000
 const EMPTY = new Uint8Array(0)
 const EMPTY_DIGEST = digestOf(EMPTY)
 
@@ -31,6 +33,11 @@ export class ContentStore {
     return this.#downloads.reduce((atMs, { timer }) => Math.min(atMs, timer.deadlineMs), Number.POSITIVE_INFINITY)
   }
 
+  /** The number of other members that are multicasting a block. */
+  get pushers(): number {
+    return new Set(this.#downloads.flatMap(({ pusher }) => pusher ?? [])).size
+  }
+
   get(digest: string): Uint8Array | undefined {
     return digest === EMPTY_DIGEST ? EMPTY : this.#complete.get(digest)
   }
@@ -44,14 +51,21 @@ export class ContentStore {
     this.revision++
   }
 
-  /** Returns whether all of the content is here, and downloads the rest. @param pushedBytes  are on their way */
-  want(ids: readonly ContentId[], provider: number, pushedBytes = 0): boolean {
+  /** Returns whether all of the content is here, and downloads the rest. */
+  want(ids: readonly ContentId[], provider: number): boolean {
     const missing = ids.filter(id => !this.has(id))
-    for (const id of missing) {
-      if (id.length === 0 || this.#downloads.some(download => isSame(download.id, id))) continue
-      this.#downloads.push(new Download(id, provider, Math.min(id.length, pushedBytes)))
-    }
+    for (const id of missing) if (id.length > 0) this.#downloadOf(id, provider, 0).isWanted = true
     return missing.length === 0
+  }
+
+  /** Keeps what a sender multicasts of its block, but requests nothing until that is wanted. */
+  expect(id: ContentId, sender: number, pushedBytes: number): void {
+    if (id.length > 0 && !this.has(id)) this.#downloadOf(id, sender, pushedBytes)
+  }
+
+  /** Whether the content is here, or its download advances. */
+  isArriving(id: ContentId, nowMs: number): boolean {
+    return this.has(id) || this.#downloads.some(each => isSame(each.id, id) && nowMs - each.advancedAtMs < ADVANCE_MS)
   }
 
   /** Forgets everything else. */
@@ -80,11 +94,21 @@ export class ContentStore {
   /** Sends the requests that are due, each for at most `bytesMax`. */
   poll(nowMs: number, bytesMax: number, providers: Providers): void {
     for (const download of this.#downloads) {
+      const { id, provider, hasRequested } = download
       const ranges = download.poll(nowMs, bytesMax, providers.after)
       if (ranges === null) continue
       this.#counters.nacksSent++
-      providers.request(download.provider, { digest: download.id.digest, ranges })
+      if (hasRequested && provider !== download.provider) providers.request(provider, { digest: id.digest, ranges: [] })
+      providers.request(download.provider, { digest: id.digest, ranges })
     }
+  }
+
+  #downloadOf(id: ContentId, provider: number, pushedBytes: number): Download {
+    const known = this.#downloads.find(download => isSame(download.id, id))
+    if (known !== undefined) return known
+    const download = new Download(id, provider, pushedBytes)
+    this.#downloads.push(download)
+    return download
   }
 
   #finish(download: Download): boolean {

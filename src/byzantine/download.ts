@@ -6,6 +6,9 @@ import { digestOf } from './roster.js'
 
 /** A provider that sends this much between two timeouts is not interrupted. */
 const STREAMING_UNITS = 512
+/** One that sends less may be held back by congestion, or be slow on purpose. Its turn ends after a time that doubles. */
+const TURN_MS = 100
+const TURN_MS_MAX = 1_600
 /** Changing a sole provider discards its data, so a few lost packets must not cause that. */
 const SOLE_MISSES_MAX = 5
 
@@ -25,7 +28,14 @@ export class Download {
   readonly low: number
   readonly timer = new Backoff()
   provider: number
+  /** Until then, it only collects what is pushed. */
+  isWanted = false
+  hasRequested = false
+  /** When a request that had brought something last ended. */
+  advancedAtMs = Number.NEGATIVE_INFINITY
   readonly #first: number
+  /** Where the push ends, in units; 0: its last packet has arrived, or there is none. */
+  #pushEnd: number
   #other: number
   readonly #bytes: Uint8Array
   /** By unit: 1 if it has arrived. */
@@ -35,6 +45,12 @@ export class Download {
   #accepted: number
   #isSole = false
   #misses = 0
+  #turnMs = TURN_MS
+  /** It doubles when a sole provider was too slow, because the link may be the cause. */
+  #turnMsMax = TURN_MS_MAX
+  #turnEndMs: number | undefined
+  /** A packet has arrived since the last timeout. Even a duplicate shows that the answer may wait in a queue. */
+  #isHearing = false
   /** The current request, in units. */
   #requested: number
   #requestEnd: number
@@ -52,7 +68,7 @@ export class Download {
     this.#bytes = allocate(id.length)
     this.#missing = Math.ceil(id.length / UNIT_BYTES)
     this.#arrived = new Uint8Array(this.#missing)
-    this.#requested = this.#requestEnd = Math.ceil(pushedBytes / UNIT_BYTES)
+    this.#requested = this.#requestEnd = this.#pushEnd = Math.ceil(pushedBytes / UNIT_BYTES)
     this.#isAnswered = pushedBytes === 0
   }
 
@@ -60,11 +76,17 @@ export class Download {
     return this.#missing === 0
   }
 
+  /** The member that is still multicasting the content, as far as this one knows. */
+  get pusher(): number | undefined {
+    return this.#pushEnd > 0 ? this.#first : undefined
+  }
+
   /** Returns whether the packet brought anything new. */
   add(from: number, unit: number, body: Uint8Array): boolean {
     const endByte = unit * UNIT_BYTES + body.length
     const fits = endByte === this.id.length || (endByte < this.id.length && body.length % UNIT_BYTES === 0)
     if ((this.#accepted & (1 << from)) === 0 || unit < 0 || !fits) return false
+    this.#isHearing = true
     const arrived = this.#arrived
     const end = Math.ceil(endByte / UNIT_BYTES)
     let fresh = 0
@@ -76,6 +98,7 @@ export class Download {
     this.#bytes.set(body, unit * UNIT_BYTES)
     this.#missing -= fresh
     this.#received += fresh
+    if (end >= this.#pushEnd) this.#pushEnd = 0
     if (end >= this.#requestEnd && this.#isServed) this.#isAnswered = true
     return true
   }
@@ -93,19 +116,27 @@ export class Download {
 
   /** The ranges to request from `provider` now, or null. */
   poll(nowMs: number, bytesMax: number, nextProvider: (after: number) => number): number[] | null {
+    if (!this.isWanted) return null
+    this.#turnEndMs ??= nowMs + this.#turnMs
+    let isInterrupted = false
     if (!this.#isAnswered) {
       if (!this.timer.poll(true, nowMs)) return null
       const isStreaming = this.#received - this.#receivedAtTimeout >= STREAMING_UNITS
+      isInterrupted = this.#isHearing
       this.#receivedAtTimeout = this.#received
-      if (isStreaming) {
+      this.#isHearing = false
+      if (isStreaming || (isInterrupted && nowMs < this.#turnEndMs)) {
         this.timer.restart(nowMs)
         return null
       }
     }
-    if (this.#isServed) {
+    if (this.#received > 0) this.advancedAtMs = nowMs
+    if (isInterrupted) this.#turnMs = Math.min(2 * this.#turnMs, this.#turnMsMax)
+    if (this.#isServed && (this.#isSole || !isInterrupted)) {
       this.#misses = 0
       this.timer.restart(nowMs)
     } else if (!this.#isSole || ++this.#misses >= SOLE_MISSES_MAX) {
+      if (this.#isSole && isInterrupted) this.#turnMsMax *= 2
       if (this.#isSole) this.#discard()
       this.#misses = 0
       // The first provider may be the only one that has the content, so it gets every other turn.
@@ -113,6 +144,8 @@ export class Download {
       else this.provider = this.#first
     }
     this.#accepted |= 1 << this.provider
+    this.#turnEndMs = nowMs + this.#turnMs
+    this.hasRequested = true
     return this.#request(Math.ceil(bytesMax / UNIT_BYTES))
   }
 
@@ -130,7 +163,7 @@ export class Download {
     const arrived = this.#arrived
     const ranges: number[] = []
     this.#requested = this.#received = this.#receivedAtTimeout = 0
-    this.#isAnswered = false
+    this.#isAnswered = this.#isHearing = false
     let unit = arrived.indexOf(0)
     while (unit >= 0 && this.#requested < unitsMax && ranges.length < 2 * FETCH_RANGES_MAX) {
       const begin = unit

@@ -5,27 +5,41 @@ import type { MemberEngine } from '../engine/member-engine.js'
 import type { Blocker } from '../engine/member-status.js'
 import { SendMeter } from '../engine/send-meter.js'
 import { TuttiError } from '../errors.js'
-import type { Endpoint, Sending } from '../types.js'
+import type { Endpoint, Sending, SendLimit } from '../types.js'
 import { countDrop, newCounters, noteSource } from '../view/counters.js'
 import type { EngineConfig } from '../view/environment.js'
 import { Outbox, type Progress, type SendBlockReason } from '../view/outbox.js'
 import { REFUSED, TAKEN } from '../view/send-stream.js'
 import { randomId } from '../wire/bytes.js'
 import { tagOfClass } from '../wire/channel-tags.js'
-import { CONTROL, DATA, DROP_CAUSES, judge, kindOf, lengthOf, OK } from '../wire/header.js'
+import {
+  ARRIVAL_REQUEST,
+  CONTROL,
+  DATA,
+  DROP_CAUSES,
+  flagsOf,
+  HEADER_BYTES,
+  judge,
+  kindOf,
+  lengthOf,
+  OK,
+} from '../wire/header.js'
 import type { AgreedView } from '../wire/view-codec.js'
 import { Agreement, type Membership } from './agreement.js'
 import { BLOCK_BYTES } from './block.js'
+import { BLOCK_BYTES_MIN } from './block-sizer.js'
 import { blockerOf } from './blockers.js'
 import { Claimant } from './claimant.js'
 import { ContentStore } from './content-store.js'
 import { type Ledger, type ParsedEntry, writeCheckpoint } from './ledger.js'
-import type { Accusation, Frame, Position, SignedStatus } from './messages.js'
-import { FrameReader, groupTagOf, PacketWriter, UNIT_BYTES } from './packets.js'
+import type { Accusation, Claim, Frame, Position, SignedStatus } from './messages.js'
+import { FrameReader, groupTagOf, numberOf, PacketWriter, streamOf, UNIT_BYTES } from './packets.js'
+import type { Surroundings } from './pauses.js'
 import { nextAfter, type Peer, Peers, signStatus } from './peers.js'
 import { Publisher } from './publisher.js'
 import { proofOf } from './statements.js'
 import { Supplier } from './supplier.js'
+import { Transmitter } from './transmitter.js'
 
 const STATUS_MS = 250
 /** News is announced sooner, but at most this often. */
@@ -36,7 +50,8 @@ const FOUNDING_MS = 500
 const LINGER_MS = 500
 /** A block that waits longer for its decision is reported. */
 const OVERDUE_MS = 500
-const WINDOW_BYTES_MIN = 8_192
+/** Of a member that is further behind, the missing bytes are not counted. */
+const LAG_HEIGHTS_MAX = 64
 /** A joiner makes no checkpoints. With this much more history than the others keep, it takes one of theirs. */
 const BACKLOG_BYTES_MAX = 67_108_864
 
@@ -73,6 +88,7 @@ export class ByzantineEngine implements MemberEngine {
   readonly #agreement: Agreement
   readonly #ledger: Ledger
   readonly #claimant: Claimant
+  readonly #transmitter: Transmitter
   readonly #supplier: Supplier
   readonly #publisher: Publisher
   readonly #meter: SendMeter
@@ -83,12 +99,14 @@ export class ByzantineEngine implements MemberEngine {
   readonly #recovered: Position
   #nowMs: number
   #windowBytes: number
+  #blockBytes: number
   #statusSentMs = Number.NEGATIVE_INFINITY
   #statusDueMs: number
   #foundingMs = Number.POSITIVE_INFINITY
   #hasQuorum = false
   #isRefusing = false
-  #isPausing = false
+  /** The next block waits for other members; infinite: it does not. */
+  #pauseEndMs = Number.POSITIVE_INFINITY
   #hasDiverged = false
   #departure: { readonly sinceMs: number; readonly doSendsWait: () => boolean; height?: number } | undefined
   #isClosed = false
@@ -109,7 +127,9 @@ export class ByzantineEngine implements MemberEngine {
     this.#meter = new SendMeter(config, this.counters, this.outbox.tally, nowMs)
     this.#peers = new Peers(roster, rank, signatures)
     this.#windowBytes = this.#window()
+    this.#transmitter = new Transmitter(config, roster, this.#peers, this.#writer)
     this.#claimant = new Claimant(this.#session)
+    this.#blockBytes = this.#blockSize([])
     this.#agreement = new Agreement(
       membership,
       {
@@ -122,12 +142,13 @@ export class ByzantineEngine implements MemberEngine {
         accuse: accusation => this.#convict(accusation, accusation.member),
         isConvicted: member => this.#convictions.has(member),
         windowBytes: () => this.#windowBytes,
+        pushedBytes: claim => this.#pushedBytes(claim),
       },
       nowMs,
     )
     this.#ledger = this.#agreement.ledger
     this.#recovered = this.#ledger.position
-    this.#supplier = new Supplier(this.#ledger, this.#content, this.#writer, this.counters)
+    this.#supplier = new Supplier(this.#ledger, this.#content, this.#transmitter, this.counters)
     this.#publisher = new Publisher(roster, config, this.outbox, this.counters, member =>
       member === rank ? this.self.endpoint : this.#peers.ofRank(member)!.endpoints[0],
     )
@@ -148,7 +169,9 @@ export class ByzantineEngine implements MemberEngine {
       this.#statusDueMs,
       this.#agreement.deadlineMs,
       this.#content.deadlineMs,
-      this.#isPausing ? this.#claimant.pauseEndMs : this.#claimant.timer.deadlineMs,
+      this.#pauseEndMs,
+      this.#claimant.timer.deadlineMs,
+      this.#transmitter.deadlineMs,
       this.#blocks.deadlineMs,
     )
   }
@@ -163,7 +186,7 @@ export class ByzantineEngine implements MemberEngine {
   }
 
   submit(data: Uint8Array, _to: string | null, messageClass: number): number {
-    if (this.#claimant.writer.add(data, tagOfClass(messageClass), this.#windowBytes)) {
+    if (this.#claimant.writer.add(data, tagOfClass(messageClass), this.#blockBytes)) {
       this.counters.messagesOut++
       return TAKEN
     }
@@ -200,18 +223,22 @@ export class ByzantineEngine implements MemberEngine {
     if (this.#isClosed) return
     this.#nowMs = nowMs
     const reachable = this.#peers.inReach(nowMs)
+    this.#reportArrivals(reachable)
     this.#skip(reachable)
-    this.#advance(reachable)
+    do {
+      this.#advance(reachable)
+      this.#transmitter.transmit(nowMs)
+    } while (this.#submitPushed())
     this.#join(reachable)
     this.#repair(reachable)
     if (nowMs >= this.#statusDueMs) this.#sendStatus(reachable)
     if (this.status.hasView) this.#report(reachable)
     this.#depart(reachable)
-    this.#meter.endTurn(null, this.#membership.roster.size, nowMs)
+    this.#meter.endTurn(this.#sendLimit(reachable), this.#membership.roster.size, nowMs)
   }
 
   sending(nowMs: number): Sending {
-    return { ...this.#meter.read(nowMs), roundTripMs: null }
+    return { ...this.#meter.read(nowMs), roundTripMs: this.#transmitter.roundTripMs }
   }
 
   #read(bytes: Uint8Array, from: Endpoint): void {
@@ -227,7 +254,25 @@ export class ByzantineEngine implements MemberEngine {
       const kind = kindOf(bytes, at)
       if (kind === CONTROL) this.#route((peer?.reader ?? this.#reader).read(bytes, at), member, from)
       else if (kind !== DATA || member === undefined) countDrop(counters, 'source')
-      else if (this.#content.receive(member.rank, bytes, at)) this.isTurnDue = true
+      else this.#take(member, bytes, at)
+    }
+  }
+
+  #take({ rank, arrivals }: Peer, bytes: Uint8Array, at: number): void {
+    const stream = streamOf(bytes, at)
+    const isRequest = (flagsOf(bytes, at) & ARRIVAL_REQUEST) !== 0
+    if (stream !== 0) arrivals[stream - 1]?.add(numberOf(bytes, at), isRequest)
+    if (lengthOf(bytes, at) === HEADER_BYTES) return
+    this.#transmitter.noteArrival(rank, lengthOf(bytes, at), isRequest, this.#nowMs)
+    if (this.#content.receive(rank, bytes, at)) this.isTurnDue = true
+  }
+
+  #reportArrivals(reachable: readonly Peer[]): void {
+    for (const peer of reachable) {
+      for (const arrivals of peer.arrivals) {
+        const report = arrivals.takeReport()
+        if (report !== null) this.#send(peer, { report })
+      }
     }
   }
 
@@ -236,6 +281,7 @@ export class ByzantineEngine implements MemberEngine {
     if (frame === null) countDrop(this.counters, 'control')
     else if (frame.status) this.#hear(frame.status, from)
     else if (peer === undefined) countDrop(this.counters, 'source')
+    else if (frame.report) this.#transmitter.reported(peer.rank, frame.report)
     else if (frame.claim) this.#agreement.claim(frame.claim, peer.rank)
     else if (frame.fetch) this.#supplier.data(frame.fetch, peer, from, this.#nowMs)
     else if (frame.sync) this.#supplier.decisions(frame.sync.height, peer, from, this.#nowMs)
@@ -254,6 +300,7 @@ export class ByzantineEngine implements MemberEngine {
     if (heard.peer.mismatch !== undefined) this.#checkDissent()
     if (!heard.isNew) return
     this.#windowBytes = this.#window()
+    this.#transmitter.refit()
     this.#writer.fit(this.#peers.packetBytes)
     this.outbox.events.push({ type: 'reach', endpoints: this.#peers.all.flatMap(({ endpoints }) => endpoints) })
     this.#announce()
@@ -319,6 +366,7 @@ export class ByzantineEngine implements MemberEngine {
       if (isStalled) this.#agreement.pause()
       if (entry === null) return
       this.#claimant.settle(entry.position, this.#nowMs)
+      this.#claimant.pauses.advanced(this.#surroundings(reachable), this.#nowMs)
       if (this.status.hasView) this.#deliver(entry, 'live')
     }
   }
@@ -341,19 +389,45 @@ export class ByzantineEngine implements MemberEngine {
   #claim(reachable: readonly Peer[]): void {
     const { height, position } = this.#ledger
     const claimant = this.#claimant
-    const isLarge = claimant.open === null && claimant.writer.length > this.#windowBytes / 8
-    this.#isPausing = isLarge && this.#nowMs < claimant.pauseEndMs && reachable.some(peer => peer.height < height - 2)
-    const open = height === 1 || this.#isPausing ? null : claimant.claim(position, this.#agreement.notary, this.#nowMs)
+    const isLarge = claimant.open === null && claimant.writer.length > this.#blockBytes / 8
+    const pauseEndMs = isLarge ? claimant.pauses.endMs(this.#surroundings(reachable), this.#nowMs) : 0
+    const isPausing = isLarge && this.#nowMs < pauseEndMs
+    this.#pauseEndMs = isPausing ? pauseEndMs : Number.POSITIVE_INFINITY
+    const open = height === 1 || isPausing ? null : claimant.claim(position, this.#agreement.notary, this.#nowMs)
     if (open === null) return
     const { claim, bytes } = open
-    this.#content.put(claim.digest, bytes)
-    this.#agreement.claim(claim, this.#rank)
     this.#send(null, { claim })
     // A member that misses the claim drops the whole block.
-    if (bytes.length > WINDOW_BYTES_MIN) this.#send(null, { claim })
-    this.#writer.data(null, claim.digest, bytes, 0, Math.min(bytes.length, this.#windowBytes))
+    if (bytes.length > BLOCK_BYTES_MIN) this.#send(null, { claim })
+    this.#transmitter.push(claim.digest, bytes, this.#pushedBytes(claim), this.#nowMs)
+    // A block that leaves at once can be part of the next proposal.
+    this.#transmitter.transmit(this.#nowMs)
+    this.#submitPushed()
+    this.#blockBytes = this.#blockSize(reachable)
     if (this.#isRefusing) this.outbox.events.push({ type: 'drain' })
     this.#isRefusing = false
+  }
+
+  #surroundings(reachable: readonly Peer[]): Surroundings {
+    const { height } = this.#ledger
+    const lowestHeight = Math.min(height, ...reachable.map(peer => peer.height))
+    const { isLinkLimited } = this.#transmitter
+    const isCrowded = isLinkLimited && this.#content.pushers >= 2 * this.#membership.roster.faultsMax
+    const lagBlocks = isLinkLimited ? this.#ledger.bytesFrom(lowestHeight, LAG_HEIGHTS_MAX) / this.#blockBytes : 0
+    return { height, lowestHeight, lagBlocks, isLinkLimited, isCrowded }
+  }
+
+  /**
+   * Passes this member's claim to its own agreement once the block has left, and returns whether it did. Any earlier,
+   * the round timer would measure the link, and a primary would hold up the height with a block that nobody has.
+   */
+  #submitPushed(): boolean {
+    const { open } = this.#claimant
+    if (open === null || open.sentAtMs !== undefined || this.#transmitter.isPushing(open.claim.digest)) return false
+    open.sentAtMs = this.#nowMs
+    this.#content.put(open.claim.digest, open.bytes)
+    this.#agreement.claim(open.claim, this.#rank)
+    return true
   }
 
   /** Once this member has caught up, gives the application the last checkpoint and all messages since. */
@@ -394,6 +468,7 @@ export class ByzantineEngine implements MemberEngine {
   #repair(reachable: readonly Peer[]): void {
     const { open, timer } = this.#claimant
     if (timer.poll(open !== null, this.#nowMs)) this.#send(null, { claim: open!.claim })
+    this.#supplier.expire(this.#nowMs)
     this.#agreement.repair(reachable, this.#nowMs)
     this.#content.poll(this.#nowMs, this.#windowBytes, {
       after: rank => nextAfter(reachable, rank)?.rank ?? rank,
@@ -422,6 +497,7 @@ export class ByzantineEngine implements MemberEngine {
       isVoter: this.#agreement.isVoter,
       isStalled: this.#isBusy,
       packetBytes: this.#config.packetBytes,
+      reportsArrivals: true,
     }
     this.#send(null, { status: signStatus(this.self.name, status, signatures) })
     this.#statusSentMs = this.#nowMs
@@ -454,8 +530,15 @@ export class ByzantineEngine implements MemberEngine {
     if (event !== null) events.push(event)
   }
 
+  #sendLimit(reachable: readonly Peer[]): SendLimit | null {
+    if (this.#transmitter.limit !== null || !this.#isRefusing) return this.#transmitter.limit
+    const stalled = reachable.filter(({ status }) => status!.isStalled).length
+    return this.#isBusy || stalled > this.#membership.roster.faultsMax ? 'reader' : 'network'
+  }
+
   #blocker(nowMs: number): Blocker | null {
-    if (this.#hasQuorum && nowMs - (this.#claimant.open?.sinceMs ?? nowMs) < OVERDUE_MS) return null
+    const sinceMs = Math.max(this.#claimant.open?.sinceMs ?? nowMs, this.#transmitter.pushedAtMs)
+    if (this.#hasQuorum && nowMs - sinceMs < OVERDUE_MS) return null
     const { isVoter, primary } = this.#agreement
     return blockerOf({
       roster: this.#membership.roster,
@@ -490,8 +573,24 @@ export class ByzantineEngine implements MemberEngine {
   #window(): number {
     const { receiveBufferBytes, windowBytesMax } = this.#config
     const share = this.#peers.bufferBytes(receiveBufferBytes) / this.#membership.roster.size
-    const bytes = Math.max(WINDOW_BYTES_MIN, Math.min(share, windowBytesMax / 2, BLOCK_BYTES))
+    const bytes = Math.max(BLOCK_BYTES_MIN, Math.min(share, windowBytesMax / 2, BLOCK_BYTES))
     return Math.floor(bytes / UNIT_BYTES) * UNIT_BYTES
+  }
+
+  #blockSize(reachable: readonly Peer[]): number {
+    const { windowBytesMax, bytesPerSecondMax } = this.#config
+    const { isControlled } = this.#transmitter
+    if (!isControlled && bytesPerSecondMax === undefined) return this.#windowBytes
+    // An older member requests the rest of a block that arrives slowly, so it gets small ones from senders that compete.
+    const isSmall = !isControlled || (this.#transmitter.hasRivals && reachable.some(peer => peer.isExempt))
+    const bytesMax = isSmall ? this.#windowBytes : windowBytesMax / 2
+    return Math.max(BLOCK_BYTES_MIN, Math.min(this.#claimant.sizer.bytes, bytesMax))
+  }
+
+  /** How much of a block its sender multicasts. Without congestion control, the others must fetch what exceeds a window. */
+  #pushedBytes({ sender, length }: Claim): number {
+    const isPaced = this.#transmitter.isControlled && this.#peers.ofRank(sender)?.isExempt !== true
+    return isPaced ? length : Math.min(length, this.#windowBytes)
   }
 
   /** @param to  null: all members */

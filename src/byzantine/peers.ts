@@ -1,6 +1,7 @@
 import type { SignaturePort } from '../ports.js'
 import type { Endpoint } from '../types.js'
 import { isSame } from '../wire/endpoints.js'
+import { Arrivals } from './arrivals.js'
 import { type Frame, type SignedStatus, STATUS, type Status } from './messages.js'
 import { FrameReader } from './packets.js'
 import { digestOf, type Roster } from './roster.js'
@@ -27,6 +28,8 @@ export class Peer {
   readonly rank: number
   readonly name: string
   readonly reader = new FrameReader()
+  /** Of its stream to all members, and of the one to this member. */
+  readonly arrivals = [new Arrivals(false), new Arrivals(true)] as const
   /** The latest first. */
   endpoints: Endpoint[] = []
   status: Status | undefined
@@ -39,11 +42,23 @@ export class Peer {
   mismatch: 'roster' | 'lineage' | undefined
   /** Its latest frames for heights that this member has not reached. */
   early: Frame[] = []
+  #isOnLoopback = false
   #repairedUntilMs = Number.NEGATIVE_INFINITY
 
   constructor(rank: number, name: string) {
     this.rank = rank
     this.name = name
+  }
+
+  /** Congestion control leaves it out: its release does not report, or no link leads to it. */
+  get isExempt(): boolean {
+    return this.status?.reportsArrivals === false || this.#isOnLoopback
+  }
+
+  /** @param endpoint  from which it has sent its latest status */
+  bind({ address, port }: Endpoint): void {
+    this.endpoints = [{ address, port }, ...this.endpoints].slice(0, ENDPOINTS_MAX)
+    this.#isOnLoopback = address.startsWith('127.') || address === '::1'
   }
 
   penalize(nowMs: number): void {
@@ -115,7 +130,7 @@ export class Peers {
     if (peer === undefined) return undefined
     const isNew = status.session !== peer.status?.session || this.at(from) !== peer
     for (const each of this.all) each.endpoints = each.endpoints.filter(endpoint => !isSame(endpoint, from))
-    peer.endpoints = [{ address: from.address, port: from.port }, ...peer.endpoints].slice(0, ENDPOINTS_MAX)
+    peer.bind(from)
     peer.status = status
     peer.height = status.height
     peer.heardAtMs = nowMs

@@ -1,0 +1,28 @@
+import { BLOCK_BYTES } from './block.js'
+
+export const BLOCK_BYTES_MIN = 8_192
+const FIRST_BYTES = 65_536
+/** A block takes so many times as long to send as to decide, because a lone sender is idle during the votes. */
+const VOTES_PER_BLOCK = 4
+/** Bounds of that time. The sender's next message waits for it. */
+const BLOCK_MS_MIN = 40
+const BLOCK_MS_MAX = 400
+
+/** Adapts the size of this member's blocks to the rate at which they leave. */
+export class BlockSizer {
+  bytes = FIRST_BYTES
+  #lastVoteMs = 0
+
+  /** A block is decided. It took `sendMs` to leave, and the votes took another `voteMs`. */
+  decided(length: number, sendMs: number, voteMs: number): void {
+    // One slow decision may have waited for a repair, or for a queue.
+    const usualMs = Math.min(voteMs, this.#lastVoteMs)
+    this.#lastVoteMs = voteMs
+    const blockMs = Math.max(BLOCK_MS_MIN, Math.min(VOTES_PER_BLOCK * usualMs, BLOCK_MS_MAX))
+    const fitting = (length * blockMs) / Math.max(sendMs, 1)
+    // A short block that leaves at once says nothing about the rate.
+    const [low, high] = sendMs > blockMs ? [this.bytes / 2, this.bytes] : [this.bytes, Math.max(this.bytes, 2 * length)]
+    const bytes = Math.max(low, Math.min(fitting, high))
+    this.bytes = Math.floor(Math.max(BLOCK_BYTES_MIN, Math.min(bytes, BLOCK_BYTES)))
+  }
+}
