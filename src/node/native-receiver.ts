@@ -19,9 +19,10 @@ const BURST_MAX = 32
 /**
  * How long bursts may follow each other in one turn of the event loop. libuv begins up to 32 of them before it runs a
  * timer. Their thousand datagrams would delay heartbeats by hundreds of milliseconds on a busy host, or before V8 has
- * optimized the code.
+ * optimized the code. A limit that ordinary turns reach would double the cost of receiving: dgram reads the rest of its
+ * 32, and allocates 64 KB for each.
  */
-const TURN_MS_MAX = 5
+const TURN_MS_MAX = 150
 const SENDERS_MAX = 1024
 const SOCKADDR_BYTES_MAX = 28
 

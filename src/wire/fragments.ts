@@ -119,56 +119,65 @@ export class Fragments {
   read(slab: Slab, at: number, body: number, seq: number): boolean {
     const b = slab.bytes
     const end = at + lengthOf(b, at)
+    const first = firstOf(b, at)
     let i = body
     this.#copiedFrom = NOT_COPIED
     if (this.#isPartial) {
-      i = this.#append(b, i, end)
-      if (this.#filled < this.#length) return i === end
-      this.#isPartial = false
-      const start = this.#start
-      this.#sink.delivered(this.#slab, start, start + this.#length, 1, this.#rank, seq, true)
+      i = this.#continue(b, i, end, seq)
+      if (this.#isPartial) return i === end
     }
-    const first = firstOf(b, at)
     if (first === NO_FIRST) return end - i < PREFIX_BYTES || readI32(b, i) === PADDING
     if (first !== i - body) return false
-    let begin = i
+    for (;;) {
+      i = this.#readWhole(slab, i, end, seq)
+      if (end - i < PREFIX_BYTES || readI32(b, i) === PADDING) return true
+      if (b[i] !== SWITCH) return this.#beginSplit(b, i, end)
+      if (this.#switches === null || end - i < SWITCH_BYTES) return false
+      this.#switches.switched(readU32(b, i + 1))
+      i += SWITCH_BYTES
+    }
+  }
+
+  /** Adds the bytes from `from` on to the unfinished message, and delivers it if it ends there. Returns where it ends. */
+  #continue(b: Uint8Array, from: number, end: number, seq: number): number {
+    const to = this.#append(b, from, end)
+    if (this.#filled < this.#length) return to
+    this.#isPartial = false
+    const start = this.#start
+    this.#sink.delivered(this.#slab, start, start + this.#length, 1, this.#rank, seq, true)
+    return to
+  }
+
+  /** Delivers the whole messages that follow each other from `from` on. Returns where they end. */
+  #readWhole(slab: Slab, from: number, end: number, seq: number): number {
+    const b = slab.bytes
+    let i = from
     let count = 0
-    let isSound = true
-    let straddling = -1
     while (end - i >= PREFIX_BYTES) {
       const length = readI32(b, i)
-      if (length < 0 || length > this.#messageBytesMax) {
-        if (b[i] !== SWITCH || this.#switches === null || end - i < SWITCH_BYTES) {
-          isSound = length === PADDING
-          break
-        }
-        if (count > 0) this.#deliver(slab, begin, i, count, seq)
-        this.#switches.switched(readU32(b, i + 1))
-        i += SWITCH_BYTES
-        begin = i
-        count = 0
-        continue
-      }
-      if (length > end - i - PREFIX_BYTES) {
-        straddling = length
-        break
-      }
+      if (length < 0 || length > end - i - PREFIX_BYTES || length > this.#messageBytesMax) break
       i += PREFIX_BYTES + length
       count++
     }
-    if (count > 0) this.#deliver(slab, begin, i, count, seq)
-    if (straddling >= 0) {
-      const before = this.#slab
-      this.#begin(straddling)
-      if (this.#copiedFrom === i && this.#slab === before) this.#filled = end - i
-      else this.#append(b, i + PREFIX_BYTES, end)
-    }
-    return isSound
+    if (count === 0) return i
+    if (this.#copiedFrom === NOT_COPIED) this.#sink.delivered(slab, from, i, count, this.#rank, seq, false)
+    else this.#deliverCopied(from, i, count, seq)
+    return i
   }
 
-  /** Delivers whole messages of a packet: from their copy if there is one. */
-  #deliver(slab: Slab, from: number, to: number, count: number, seq: number): void {
-    if (this.#copiedFrom === NOT_COPIED) return this.#sink.delivered(slab, from, to, count, this.#rank, seq, false)
+  /** A message begins at `at`, and continues in the next packet. Returns false if its length is impossible. */
+  #beginSplit(b: Uint8Array, at: number, end: number): boolean {
+    const length = readI32(b, at)
+    if (length < 0 || length > this.#messageBytesMax) return false
+    const before = this.#slab
+    this.#begin(length)
+    if (this.#copiedFrom === at && this.#slab === before) this.#filled = end - at
+    else this.#append(b, at + PREFIX_BYTES, end)
+    return true
+  }
+
+  /** Delivers whole messages of a packet from their copy. */
+  #deliverCopied(from: number, to: number, count: number, seq: number): void {
     const bytes = to - this.#copiedFrom
     const shift = this.#assembly.place(bytes) - this.#copiedFrom
     this.#copiedFrom = to

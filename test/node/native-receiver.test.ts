@@ -31,7 +31,7 @@ describe('a receiver of a flood', () => {
   })
 
   it('lets timers run when its bursts take long, and reads on in the next turn', async () => {
-    const turn = flooded(1)
+    const turn = flooded(5)
     expect(turn()).toBe(64)
     await nextTurn()
     expect(turn()).toBe(64)
