@@ -79,6 +79,19 @@ export class CongestionControl {
     return false
   }
 
+  /** Fewer bytes than these need no `admitsPacket`, and no `sealing` but `spend`: none of their packets is a request. */
+  get freeBytes(): number {
+    const { sealedBytes } = this.#packets
+    const { seenBytes } = this.flight
+    if (this.#isBaseProbeDue && sealedBytes === seenBytes) return 0
+    const requestAtBytes = Math.max(this.#requestedBytes, seenBytes) + this.#spacingBytes
+    return Math.max(0, Math.min(Math.min(this.#sealedBytesMax, requestAtBytes) - sealedBytes, this.#pacer.creditBytes))
+  }
+
+  spend(bytes: number): void {
+    this.#pacer.spend(bytes)
+  }
+
   get admitsRepair(): boolean {
     return this.#repairPacer.hasCredit
   }

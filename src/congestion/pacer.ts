@@ -9,6 +9,10 @@ export class Pacer {
     this.#burstBytes = this.#creditBytes = burstBytes
   }
 
+  get creditBytes(): number {
+    return this.#creditBytes
+  }
+
   get hasCredit(): boolean {
     return this.#creditBytes > 0
   }

@@ -3,6 +3,7 @@ import type { Allowance } from './rate-limit.js'
 
 /** A stream sends in bulk while it requests at least two reports in this time. */
 const BULK_MS = 1_000
+const GRANT_BYTES_MAX = 2 ** 24
 
 /** Everything besides flow control that holds the packets of a stream back. */
 export class Throttle {
@@ -12,6 +13,16 @@ export class Throttle {
   readonly allowance: Allowance | null
   /** The view is closing. All members wait for the last repairs, so `bytesPerSecondMax` does not apply to them. */
   isClosing = false
+  /** As in `CongestionWindow`. */
+  isLinkLimited = false
+  /** Every byte on the wire takes the place of one of a message. */
+  areBytesScarce: boolean
+  /**
+   * Bytes that may leave without a question to `congestion`, as granted and as left. So most packets cost one comparison
+   * of small integers, and V8 need not compile the send path again whenever a number there changes its type.
+   */
+  #grantedBytes = 0
+  #freeBytes = 0
   /** A packet of this turn requests a report. */
   #isRequesting = false
   /** When the last two turns with a request ended. */
@@ -20,15 +31,7 @@ export class Throttle {
 
   constructor(allowance: Allowance | null) {
     this.allowance = allowance
-  }
-
-  get isLinkLimited(): boolean {
-    return this.congestion?.window.isLinkLimited === true
-  }
-
-  /** Every byte on the wire takes the place of one of a message. */
-  get areBytesScarce(): boolean {
-    return this.allowance !== null || this.isLinkLimited
+    this.areBytesScarce = allowance !== null
   }
 
   /** The round trip of the stream's packets; 0: it sends too little to measure one. */
@@ -38,6 +41,11 @@ export class Throttle {
 
   /** Whether another packet may be opened. */
   admitsPacket(): boolean {
+    return this.#freeBytes > 0 || this.#askForPacket()
+  }
+
+  #askForPacket(): boolean {
+    this.#grant()
     return this.#askAllowance() && this.congestion?.admitsPacket() !== false
   }
 
@@ -67,10 +75,29 @@ export class Throttle {
 
   /** A packet of so many bytes follows the last one. Returns whether it requests a report on its arrival. */
   sealing(bytes: number): boolean {
+    if (bytes >= this.#freeBytes) return this.#charge(bytes)
+    this.#freeBytes -= bytes
+    return false
+  }
+
+  #charge(bytes: number): boolean {
+    this.#settle()
     this.allowance?.spend(bytes)
     const isRequest = this.congestion?.sealing(bytes) ?? false
     this.#isRequesting ||= isRequest
     return isRequest
+  }
+
+  /** Pays for what was used of the grant, and ends it. */
+  #settle(): void {
+    this.congestion?.spend(this.#grantedBytes - this.#freeBytes)
+    this.#grantedBytes = this.#freeBytes = 0
+  }
+
+  /** Between two packets, and after `#settle`. */
+  #grant(): void {
+    if (this.allowance !== null) return
+    this.#grantedBytes = this.#freeBytes = Math.min(this.congestion?.freeBytes ?? GRANT_BYTES_MAX, GRANT_BYTES_MAX) | 0
   }
 
   /** A packet of any stream was resent, to all members or to one. */
@@ -80,8 +107,12 @@ export class Throttle {
   }
 
   beginTurn(nowMs: number): void {
-    this.allowance?.refill(nowMs)
-    this.congestion?.beginTurn(nowMs)
+    const { allowance, congestion } = this
+    this.#settle()
+    allowance?.refill(nowMs)
+    congestion?.beginTurn(nowMs)
+    this.isLinkLimited = congestion?.window.isLinkLimited === true
+    this.areBytesScarce = allowance !== null || this.isLinkLimited
   }
 
   /** The packets of the turn have left. */
