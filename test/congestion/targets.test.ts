@@ -25,7 +25,9 @@ const TARGETS: [names: RegExp, Target][] = [
 const QUICK = /^(four-q32\/8M|loss5\/208K)$/
 const FULL =
   /^((one|four-q32|four-q1024|total|slow|peers|loss1|tcp.*|sealed-four|followers-four|direct.*|one-stalls)\/8M|(four|loss5|ten.*)\/208K)$/
-const isChosen = ({ name }: LinkScenario) => byTier(QUICK, FULL, /./).test(name)
+/** A Byzantine group does not wait for one slow member, by design: test/byzantine/congestion.test.ts has that case. */
+const SOAK = /^(?!byzantine-slow)/
+const isChosen = ({ name }: LinkScenario) => byTier(QUICK, FULL, SOAK).test(name)
 
 test.each(LINK_SCENARIOS.filter(isChosen))('$name fills its link, and stays together', async scenario => {
   const target = TARGETS.find(([names]) => names.test(scenario.name))?.[1] ?? { goodput: 0.5 }

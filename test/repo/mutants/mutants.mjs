@@ -2,6 +2,7 @@ import { byzantineMutants } from './byzantine-mutants.mjs'
 import { callMutants } from './call-mutants.mjs'
 import { channelMutants } from './channel-mutants.mjs'
 import { commitMutants } from './commit-mutants.mjs'
+import { congestionMutants } from './congestion-mutants.mjs'
 import { followerMutants } from './follower-mutants.mjs'
 import { groupMutants } from './group-mutants.mjs'
 import { logMutants } from './log-mutants.mjs'
@@ -24,6 +25,7 @@ export const mutants = [
   ...stateMutants,
   ...callMutants,
   ...channelMutants,
+  ...congestionMutants,
   ...commitMutants,
   ...sealMutants,
   {
