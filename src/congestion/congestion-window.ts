@@ -30,6 +30,8 @@ const CONTESTED_MS_MAX = 150
 const NEW_PATH_ROUNDS = 8
 /** Above gigabit Ethernet, processors limit a stream before a link does. */
 const LINK_BYTES_PER_MS_MAX = 160_000
+/** At a lower rate, padding saves a processor next to nothing, and large bursts overflow the likely link of 100 Mbit/s. */
+const BUSY_BYTES_PER_MS_MIN = 20_000
 
 /** What a sender has learnt in one round trip. */
 export interface Round extends Measurement, Load {
@@ -145,7 +147,7 @@ export class CongestionWindow {
 
   /** Processors are the limit if the rate is beyond common links, or if processes fall behind and nothing overflows. */
   #judgeLink({ bytesPerMs, isBusy }: Round, isOverflow: boolean): void {
-    const isLink = bytesPerMs < LINK_BYTES_PER_MS_MAX && (isOverflow || !isBusy)
+    const isLink = bytesPerMs < (isBusy && !isOverflow ? BUSY_BYTES_PER_MS_MIN : LINK_BYTES_PER_MS_MAX)
     this.#linkShare += ((isLink ? 1 : 0) - this.#linkShare) / 8
     this.#busyShare += ((isBusy && !isOverflow ? 1 : 0) - this.#busyShare) / 8
     this.isLinkLimited = this.#linkShare > (this.isLinkLimited ? 0.2 : 0.5)

@@ -110,7 +110,7 @@ export class ReadAhead {
     else {
       this.#stalledMs += STALL_MS
       if (this.#stalledMs >= READER_STUCK_MS) return sends.reject(stuck(this.#bytes))
-      const bytesMax = Math.max(WINDOWS_MAX * this.#context.options.windowBytesMax, this.#windowsBytes)
+      const bytesMax = Math.max(WINDOWS_MAX * this.#context.options.windowBytesMax, 2 * this.#windowsBytes)
       this.#allowedBytes = Math.min(2 * this.#allowedBytes, bytesMax)
     }
     this.#progress = progress

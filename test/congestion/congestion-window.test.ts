@@ -70,7 +70,7 @@ describe('the congestion window', () => {
     [0.01, 0.9],
     [0.05, 0.9],
     [0.2, 0.8],
-  ])('stays open at a random loss of %f (C23)', (loss, share) => {
+  ])('stays open at a random loss of %f', (loss, share) => {
     expect(new Path({ loss, baseMs: 10 }).settled().share).toBeGreaterThan(share)
   })
 

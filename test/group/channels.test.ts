@@ -30,6 +30,7 @@ test('a channel has messages of its own, and the views at their places', async (
 
 test('messages to a channel that a member has not opened, or has closed, hold nobody up', async () => {
   const [a, b] = await membersOf(sim, ['a', 'b'])
+  log(a.channel('chat'))
   listen(a)
   listen(b)
   const closed = b.channel('chat')
@@ -45,6 +46,8 @@ test('messages to a channel that a member has not opened, or has closed, hold no
 
 test('large messages, and messages of several channels in one turn, keep their channels', async () => {
   const [a, b] = await membersOf(sim, ['a', 'b'])
+  listen(a)
+  for (const name of ['x', 'y', 'z']) log(a.channel(name))
   const logs = ['x', 'y', 'z'].map(name => log(b.channel(name)))
   const group = listen(b)
   for (let i = 0; i < 30; i++) {

@@ -7,6 +7,9 @@ import { byTier } from '../tier.js'
 
 /** Loops that read a group and wait for their own sends. */
 
+/** Each member sends more than a window, and four of them hold what the loops need to read ahead. */
+const WINDOWS = { limits: { windowBytesMax: 65_536 } }
+
 let sim: Simulation
 beforeEach(() => {
   sim = newWorld()
@@ -61,9 +64,8 @@ describe('members that await a send for each request that they read', () => {
 
   test.each(runs)('lose and repeat no message: $how, seed $seed', async ({ how, seed }) => {
     sim = new Simulation({ seed, packetBytes: 512, receiveBufferBytes: 65_536, loss: seed === 2 ? 0.02 : 0 })
-    const members = await membersOf(sim, names)
+    const members = await membersOf(sim, names, WINDOWS)
     const readers = members.map(member => answer(member, (group, text) => group.send(text, how)))
-    // Several windows of each member, all at the same time.
     const requests = (await sim.until(Promise.all(members.map(member => request(member, 60))))).flat()
     const expected = names.length * requests.length + requests.length
     await sim.runUntil(() => readers.every(({ read }) => read.length >= expected))
@@ -92,7 +94,7 @@ test('a member that is alone can await a send for each message that it reads', a
 })
 
 test('a loop can await drain after a refused offer', async () => {
-  const members = await membersOf(sim, ['a', 'b'])
+  const members = await membersOf(sim, ['a', 'b'], WINDOWS)
   const readers = members.map(member =>
     answer(member, async (group, text) => {
       while (!group.offer(text)) await once(group, 'drain')
@@ -103,7 +105,7 @@ test('a loop can await drain after a refused offer', async () => {
 })
 
 test('two loops can await the direct messages that they send to each other', async () => {
-  const [a, b] = await membersOf(sim, ['a', 'b'])
+  const [a, b] = await membersOf(sim, ['a', 'b'], { limits: { windowBytesMax: 1_048_576 } })
   const count = 1_500
   const loop = async (group: Group, to: string) => {
     const read: string[] = []

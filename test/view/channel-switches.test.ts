@@ -30,19 +30,14 @@ interface Sent {
   readonly text: string
 }
 
-class ScarceThrottle extends Throttle {
-  override get areBytesScarce(): boolean {
-    return true
-  }
-}
-
 /** The packets of one turn. */
 function write(
   messages: readonly Sent[],
   { writesSwitches = true, isScarce = false, frame = FRAME } = {},
 ): Uint8Array[] {
   const outbox = new Outbox()
-  const throttle = isScarce ? new ScarceThrottle(null) : new Throttle(null)
+  const throttle = new Throttle(null)
+  throttle.areBytesScarce = isScarce
   const shape = { firstSeq: FIRST_SEQ, receivers: 1, windowBytes: 1 << 22, capacity: CAPACITY }
   const out = new SendStream(
     { ...shape, frame, to: null, pool: trainSlabs(), throttle },

@@ -5,8 +5,9 @@ import { aptLine } from '../../peers/packages.mjs'
 import { COMPARED, compareOnLinks } from '../../peers/shaped.mjs'
 
 export default {
-  roundSeconds: 105,
-  settings: { seconds: 3 },
+  rounds: 2,
+  roundSeconds: 150,
+  settings: { seconds: 6 },
   smoke: { seconds: 0.5 },
   columns: { ...COMPARED, tcpShare: 'that TCP flow gets' },
   method: ({ seconds }) => `Payload at the slowest receiver, in percent of the slowest link. Each run lasts ${seconds} s
