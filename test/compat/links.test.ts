@@ -4,7 +4,7 @@ import { FULL } from '../tier.js'
 import { hasRelease, importRelease, V0_2 } from './release.js'
 
 /** The goodput of a group of 0.2 alone. */
-const RELEASED = { 'one/208K': 0.69, 'four/208K': 0.68, 'loss1/208K': 0.6 }
+const RELEASED = { 'one/208K': 0.69, 'four/208K': 0.68, 'loss1/208K': 0.65 }
 
 test.runIf(FULL && hasRelease(V0_2)).each(Object.entries(RELEASED))(
   'with an older member, %s works as well as it did in that release',
