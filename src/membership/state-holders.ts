@@ -1,9 +1,16 @@
 import type { AgreedView, Peer } from '../wire/view-codec.js'
+import { isAbleToVote } from './voters.js'
 
 /** Whether members wait for the application's state, and only member `rank` has it. */
 export const isSoleProvider = ({ members }: AgreedView, rank: number): boolean =>
   members.some(({ state }) => state === 'awaited') &&
   members.every(({ state }, each) => (state === 'held') === (each === rank))
+
+/** Whether joiners wait for their votes in a group without logs, and only member `rank` can tell them its replicated states. */
+export const isSoleKeeper = (view: AgreedView, rank: number): boolean =>
+  !view.logged &&
+  view.members.some(peer => !peer.voter && isAbleToVote(view, peer)) &&
+  view.members.every(({ voter }, each) => voter === (each === rank))
 
 /**
  * Determines which members of the next view hold the application's state, and which member sends it to each of the others. A member keeps its

@@ -128,6 +128,25 @@ test.each(SEEDS)('a last survivor that is leaving hands its state to joiners fir
   expect(state.value).toBe('stock')
 })
 
+test.each(SEEDS)('a last survivor that is leaving hands its replicated states to joiners first (%i)', async seed => {
+  const sim = new Simulation({ seed })
+  await join(sim, 'a')
+  const b = await join(sim, 'b')
+  const prices = await sim.until(ReplicatedMap.open(b, 'prices'))
+  await sim.until(prices.set('tea', 3))
+  await sim.run(1_000)
+  sim.crash('a')
+  await sim.runUntil(() => !b.hasQuorum)
+  const leaving = b.leave()
+
+  await sim.runUntil(() => viewOf(b) === 'b')
+  const opening = sim.launch('j', 'shop', { name: 'j', waiting() {} }).then(j => ReplicatedMap.open(j, 'prices'))
+  await sim.runUntil(() => viewOf(b) === 'b (j)')
+
+  await sim.until(leaving)
+  expect((await sim.until(opening)).get('tea')).toBe(3)
+})
+
 test.each(SEEDS)('a joiner gets its vote although a report waits behind a closed window (%i)', async seed => {
   const sim = new Simulation({ seed })
   const limits = { windowBytesMax: 16_384 }

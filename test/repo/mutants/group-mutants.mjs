@@ -211,6 +211,13 @@ export const groupMutants = [
     tests: ['test/protocol/scenarios/unfinished-joins.test.ts'],
   },
   {
+    name: 'joiners: leaves at once although it has admitted a joiner that needs its replicated states',
+    file: 'src/membership/membership.ts',
+    find: 'this.#hasLateJoiners || ',
+    replace: '',
+    tests: ['test/protocol/scenarios/unfinished-joins.test.ts'],
+  },
+  {
     name: 'joiners: leaves at once although it has admitted a joiner that needs its state',
     file: 'src/membership/membership.ts',
     find: 'isSoleProvider(view, rank) ?',
