@@ -37,7 +37,7 @@ const LAYERS = {
   membership: { layers: ['types', 'wire', 'paxos'], packages: ['lru-cache'] },
   log: { layers: ['types', 'errors', 'ports', 'wire'], node: ['zlib'] },
   view: { layers: [...BASICS, 'multicast', 'congestion', 'ordering', 'membership'] },
-  engine: { layers: [...BASICS, 'congestion', 'membership', 'view'] },
+  engine: { layers: [...BASICS, 'multicast', 'congestion', 'membership', 'view'] },
   byzantine: { layers: [...BASICS, 'message', 'ports', 'log', 'congestion', 'view', 'engine'], node: ['crypto'] },
 
   runtime: { layers: [...BELOW_RUNTIME, 'seal', 'multicast', 'engine', 'byzantine'], node: true, packages: ['pino'] },
@@ -60,7 +60,7 @@ const LAYERS = {
   },
   index: { layers: [...BELOW_RUNTIME, 'seal', 'byzantine', 'runtime', 'services', 'group', 'node'], node: true },
   'log-directory': { layers: ['errors', 'ports', 'log', 'node'] },
-  recipes: { layers: ['async', 'services', 'commit'], api: true, node: true },
+  recipes: { layers: ['async', 'runtime/traffic', 'services', 'commit'], api: true, node: true },
   integrations: {
     layers: ['async'],
     api: true,

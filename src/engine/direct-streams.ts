@@ -1,4 +1,5 @@
 import { Delivery } from '../delivery.js'
+import { APPLICATION, type Lane } from '../multicast/lane.js'
 import { Slab } from '../slab.js'
 import type { Endpoint, SendLimit, View } from '../types.js'
 import { DIRECT_WINDOW_BYTES, DirectStream, streamTag } from '../view/direct-stream.js'
@@ -28,7 +29,7 @@ export class DirectStreams {
   readonly #byTag = new Map<number, DirectStream>()
   /** Deliveries that the application has not read, with their streams. A new stream may have replaced such a stream. */
   readonly #unread = new Map<Delivery, DirectStream>()
-  /** Size of the messages to this member itself that its application has not read. */
+  /** Size of the messages to this member itself that it has not consumed. */
   #selfBytes = 0
   #isSelfAwaited = false
   #view: AgreedView | null = null
@@ -126,22 +127,39 @@ export class DirectStreams {
   /** The application has read direct messages. */
   consume(delivery: Delivery): void {
     const { from, first } = delivery
-    const { self, outbox } = this.#options
+    const { self } = this.#options
     this.#unread.get(delivery)?.incoming.reader.consume(first)
     this.#unread.delete(delivery)
     if (from.incarnation !== self.incarnation) return
     delivery.forEach((_bytes, _offset, length) => {
       this.#selfBytes -= length + OVERHEAD_BYTES
     })
-    if (!this.#isSelfAwaited || this.#selfBytes > DIRECT_WINDOW_BYTES / 2) return
+    this.#wakeSelf()
+  }
+
+  /** The application has read parked messages of that member. */
+  unparked(incarnation: string): void {
+    const stream = this.#streams.get(incarnation)
+    if (stream !== undefined) stream.incoming.isReportWanted = true
+    this.#wakeSelf()
+  }
+
+  /** Size of the messages to this member itself that are not read, parked or not. */
+  get #unreadSelfBytes(): number {
+    const { parked, self } = this.#options
+    return this.#selfBytes + parked.of('told', self.incarnation)
+  }
+
+  #wakeSelf(): void {
+    if (!this.#isSelfAwaited || this.#unreadSelfBytes > DIRECT_WINDOW_BYTES / 2) return
     this.#isSelfAwaited = false
-    outbox.events.push({ type: 'drain' })
+    this.#options.outbox.events.push({ type: 'drain' })
   }
 
   /** Delivers a message to this member itself, which needs a window but no stream. Returns false if the window is closed or there is no view. */
-  sendToSelf(data: Uint8Array, messageClass: number): boolean {
+  sendToSelf(data: Uint8Array, messageClass: number, lane: Lane): boolean {
     if (this.#view === null) return false
-    if (this.#selfBytes >= DIRECT_WINDOW_BYTES) {
+    if (lane === APPLICATION && this.#unreadSelfBytes >= DIRECT_WINDOW_BYTES) {
       this.#isSelfAwaited = true
       return false
     }

@@ -6,11 +6,13 @@ import type { MembershipEffects } from '../membership/effects.js'
 import { Exclusions } from '../membership/exclusions.js'
 import { Membership } from '../membership/membership.js'
 import { Tokens } from '../membership/tokens.js'
+import { APPLICATION, type Lane } from '../multicast/lane.js'
 import { Slab } from '../slab.js'
 import type { Endpoint, Sealing, Sending } from '../types.js'
 import { type Counters, countDrop, newCounters, noteSource } from '../view/counters.js'
 import { type EngineConfig, environmentOf } from '../view/environment.js'
 import { Outbox, type Progress } from '../view/outbox.js'
+import { ParkedBytes } from '../view/parked-bytes.js'
 import { type Hold, holdOf } from '../view/send-limit.js'
 import { REFUSED, TAKEN } from '../view/send-stream.js'
 import type { ViewStreams } from '../view/view-streams.js'
@@ -51,6 +53,7 @@ export class Engine {
   readonly #decisions: DecisionLog
   readonly #exclusions: Exclusions
   readonly #tokens: Tokens
+  readonly #parked: ParkedBytes
   readonly #membership: Membership
   readonly #views: Views
   readonly #direct: DirectStreams
@@ -89,7 +92,9 @@ export class Engine {
     this.#exclusions = before?.exclusions ?? new Exclusions()
     this.#tokens = before?.tokens ?? new Tokens(config.timeOfDayMs)
     const { counters, outbox, self } = this
-    const environment = environmentOf(config, counters, outbox)
+    const parked = before?.parked ?? new ParkedBytes(config.heldBytesMax ?? Number.POSITIVE_INFINITY)
+    this.#parked = parked
+    const environment = environmentOf(config, counters, outbox, parked)
     const { groupTag } = environment
     this.#bulkStreams = environment.bulkStreams
     const sender = new ControlSender(groupTag, config, outbox)
@@ -103,7 +108,12 @@ export class Engine {
         checkBodies,
         messageBytesMax,
         rules,
-        profile: config.profile ?? { features: FEATURES },
+        profile: {
+          ...(config.profile ?? { features: FEATURES }),
+          get isBacklogged() {
+            return parked.isBacklogged || undefined
+          },
+        },
         expect: config.expect ?? 1,
         mayVote: config.mayVote ?? (() => true),
         hasChanges: config.hasChanges ?? (() => false),
@@ -188,30 +198,43 @@ export class Engine {
   /**
    * Accepts a message for the group (`to` null), or for the member with the incarnation `to`. `data` is copied.
    * @param messageClass  order, safety and channel; of a message to one member the channel alone
-   * @returns TAKEN; PENDING if a part waits: a 'sealed' event follows; REFUSED if the window is closed: a 'drain' event follows; REFUSED
-   * without an event if `to` is not in the view
+   * @returns TAKEN; PENDING if a part waits: a 'sealed' event follows; REFUSED if the window is closed: a 'drain' or 'room' event follows;
+   * REFUSED without an event if `to` is not in the view
    */
-  submit(data: Uint8Array, to: string | null, messageClass: number): number {
-    if (to === this.self.incarnation) return this.#direct.sendToSelf(data, messageClass) ? TAKEN : REFUSED
+  submit(data: Uint8Array, to: string | null, messageClass: number, lane: Lane = APPLICATION): number {
+    if (to === this.self.incarnation) return this.#direct.sendToSelf(data, messageClass, lane) ? TAKEN : REFUSED
     const out = to === null ? this.#current?.out : this.#direct.to(to)?.out
     if (out === undefined) {
       if (to === null) this.#views.isAwaited = true
       return REFUSED
     }
     const wasHeld = out.isHeld
-    const fate = out.submit(data, messageClass)
+    const fate = out.submit(data, messageClass, lane)
     if (fate !== REFUSED) this.counters.messagesOut++
     if (out.isHeld && !wasHeld && !out.isWedged) this.counters.windowClosings++
     return fate
   }
 
-  /** The application has read these messages. */
+  /** The application has read these messages, or they are copied. */
   consume(delivery: Delivery): void {
     const { type, from, rank, first } = delivery
     delivery.release()
     if (type === 'told') this.#direct.consume(delivery)
     // Compares the member objects, because each belongs to one view alone. The number of a view can repeat in another lineage.
     else if (from === this.#current?.published.members[rank]) this.#current.consume(rank, first)
+  }
+
+  /** These messages are consumed but not read, and count as `bytes` against their sender's window. */
+  park(delivery: Delivery, bytes: number): void {
+    this.#parked.add(delivery, bytes)
+  }
+
+  /** They count no longer. */
+  unpark(delivery: Delivery, bytes: number): void {
+    if (!this.#parked.remove(delivery, bytes)) return
+    const { type, from } = delivery
+    if (type === 'told') this.#direct.unparked(from.incarnation)
+    else this.#current?.unparked(from.incarnation)
   }
 
   /** The host of a member reports that no process listens at `endpoint`. */
@@ -351,7 +374,7 @@ export class Engine {
   get pastLife(): PastLife {
     const { counters } = this
     const [decisions, exclusions, tokens] = [this.#decisions, this.#exclusions, this.#tokens]
-    return { ...this.#views.legacy, decisions, exclusions, tokens, counters }
+    return { ...this.#views.legacy, decisions, exclusions, tokens, counters, parked: this.#parked }
   }
 
   #tryLeave(nowMs: number): void {

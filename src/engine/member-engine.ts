@@ -24,6 +24,8 @@ type ViewChanges =
   | 'surveys'
   | 'pastLife'
   | 'holdOf'
+  | 'park'
+  | 'unpark'
 
 /** What the runtime drives: the crash-tolerant `Engine`, which documents each part, or the Byzantine one. */
 export interface MemberEngine extends Pick<Engine, State | Inputs>, Partial<Pick<Engine, ViewChanges>> {

@@ -1,9 +1,12 @@
 import type { DecisionLog } from '../membership/decision-log.js'
 import type { Exclusions } from '../membership/exclusions.js'
 import type { Tokens } from '../membership/tokens.js'
+import { PROTOCOL } from '../multicast/lane.js'
+import { UNREAD_BYTES_MAX } from '../multicast/read-marks.js'
 import type { Endpoint, ExclusionReason } from '../types.js'
 import type { Counters } from '../view/counters.js'
 import type { Environment } from '../view/environment.js'
+import type { ParkedBytes } from '../view/parked-bytes.js'
 import { changeOf, viewEvent } from '../view/published.js'
 import { type PendingMessage, TAKEN } from '../view/send-stream.js'
 import { ViewStreams } from '../view/view-streams.js'
@@ -20,6 +23,7 @@ export interface PastLife {
   readonly exclusions: Exclusions
   readonly tokens: Tokens
   readonly counters: Counters
+  readonly parked: ParkedBytes
   readonly pending: PendingMessage | null
   /** A message was refused, and the application waits for 'drain'. */
   readonly isAwaited: boolean
@@ -70,7 +74,9 @@ export class Views {
       this.#sender.send(to, tag, rank, body)
     last?.out.throttle.allowance?.release()
     const congestionWindow = last?.out.throttle.congestion?.window
-    const environment = { ...this.#environment, control, congestionWindow }
+    const unreadBytes = view.isBacklogged ? UNREAD_BYTES_MAX : (before?.out.unreadBytes ?? 0)
+    const environment = { ...this.#environment, control, congestionWindow, unreadBytes }
+    environment.parked.install(view)
     const streams = new ViewStreams(view, this.#incarnation, index ?? before!.index, environment, nowMs)
     this.current = streams
     this.isLogged = view.logged
@@ -109,7 +115,7 @@ export class Views {
     }
     // The message was accepted before, so nobody would submit it again if the stream refused it.
     out.throttle.allowance?.admitFirst()
-    if (out.submit(pending.data, pending.class) === TAKEN) {
+    if (out.submit(pending.data, pending.class, PROTOCOL) === TAKEN) {
       events.push({ type: 'sealed', progress: streams.progress, to: null })
     }
   }

@@ -16,11 +16,14 @@ import { Driver, type DriverSink } from '../runtime/driver.js'
 import type { EventQueue } from '../runtime/event-queue.js'
 import type { JoinOptions } from '../runtime/join-options.js'
 import type { Lifecycle } from '../runtime/lifecycle.js'
+import type { AwaitedCall } from '../runtime/loop-calls.js'
 import { type CheckedOptions, checkKeys, checkName, engineConfigOf } from '../runtime/options.js'
+import { type Holder, Parking } from '../runtime/parking.js'
 import { ReadAhead } from '../runtime/read-ahead.js'
 import { SendManager } from '../runtime/send-manager.js'
 import { ServiceRegistry } from '../runtime/service-registry.js'
 import type { Transfer, TransferListener } from '../runtime/transfer.js'
+import { unreadAmong } from '../runtime/unread.js'
 import { checkKeyring } from '../seal/keyring.js'
 import { SealedNetwork } from '../seal/sealed-network.js'
 import type { Secret } from '../seal/secrets.js'
@@ -75,6 +78,7 @@ export class Group extends Messenger {
   readonly #context: MemberContext
   readonly #lifecycle: Lifecycle
   readonly #sends: SendManager
+  readonly #parking: Parking
   readonly #services: ServiceRegistry
   readonly #replicas: ReplicaManager
   readonly #commits: CommitService
@@ -143,17 +147,29 @@ export class Group extends Messenger {
     }
     const context = new MemberContext(options, this.#driver, ports.clock, this.#diagnostics, pending)
     const sends = new SendManager(context, {
-      held: () => {
-        readAhead.begin()
+      held: isForReaders => {
+        if (isForReaders) readAhead.begin()
         context.waits.begin()
       },
       drained: () => this.outlet.safely(() => this.emit('drain')),
     })
-    const readAhead: ReadAhead = new ReadAhead(context, sends, this.#queues, () => this.listenerCount('drain') > 0)
+    const parking = new Parking(
+      context,
+      () => this.#holders(),
+      delivery => readAhead.has(delivery),
+    )
+    const readAhead: ReadAhead = new ReadAhead(
+      context,
+      sends,
+      this.#queues,
+      parking,
+      () => this.listenerCount('drain') > 0,
+    )
     const services = new ServiceRegistry(context, sends, readAhead)
     this.#context = context
     this.#lifecycle = context.lifecycle
     this.#sends = sends
+    this.#parking = parking
     this.#services = services
 
     const durability = services.register(DURABILITY_CHANNEL, channel => new Durability(channel, context))
@@ -296,6 +312,11 @@ export class Group extends Messenger {
     return this.#context.callbacks.watch(result, remedy)
   }
 
+  /** @internal For recipes: see `ReadAhead.during`. */
+  readAheadDuring(call: AwaitedCall): () => void {
+    return this.#messaging.readAhead.during(call)
+  }
+
   /** @internal For recipes: gives a warning to the logger, or prints it. */
   warn(code: string, text: string): void {
     this.#diagnostics.warn(code, text)
@@ -390,6 +411,14 @@ export class Group extends Messenger {
     return tag === 0 ? this : this.#channels.get(tag)
   }
 
+  /** Where messages wait for the application. */
+  #holders(): Holder[] {
+    const holders: Holder[] = [...this.#queues.values()]
+    const { held } = this.#transfer
+    if (held.length > 0) holders.push({ hasUnread: true, unread: (...which) => unreadAmong(held, 0, ...which) })
+    return holders
+  }
+
   #driverSink(options: CheckedOptions): DriverSink {
     return {
       deliver: (batch, hasView) => outsideHandlers(() => this.#deliver(batch, hasView)),
@@ -422,6 +451,7 @@ export class Group extends Messenger {
     const { calls } = this.#messaging
     if (calls.isAnswering) for (const part of calls.split(batch)) this.#dispatch(part, hasView)
     else this.#dispatch(batch, hasView)
+    this.#parking.arrived(hasView)
     this.#sends.pump()
   }
 
@@ -441,8 +471,9 @@ export class Group extends Messenger {
     // In a group with logs, a member without one never votes.
     const neverVotes = !this.#context.options.voter || (this.#context.engine.isLogged && !this.hasLog)
     const hasRights = this.#isEnrolled || (this.#context.view !== null && neverVotes)
-    // The vote depends on every member's report, which may wait behind messages that only `join` lets the application read.
-    if (!hasRights && this.#replicas.awaitsReports) this.#messaging.readAhead.setAsideAll(this.events)
+    // The vote depends on every member's report, which an older release queues behind messages that only `join` lets the application read.
+    const isHeldUp = !hasRights && this.#replicas.awaitsReports && !this.#context.hasParking
+    if (isHeldUp) this.#messaging.readAhead.setAsideAll(this.events)
     const isMissing = this.#transfer.provider !== undefined || !hasRights
     if (isMissing || this.#headcount < this.#context.options.expect) return
     this.#lifecycle.joined()

@@ -1,4 +1,4 @@
-import { FOLLOWERS, hasFeature, SHARED_STATE } from '../wire/features.js'
+import { FOLLOWERS, hasFeature, PARKING, SHARED_STATE } from '../wire/features.js'
 import type { Profile } from '../wire/profile.js'
 import { Topology } from '../wire/topology.js'
 import { type AgreedView, headcount, type Peer } from '../wire/view-codec.js'
@@ -50,6 +50,17 @@ export function nextVotersMax(
   return votersMax && Math.max(votersMax, highest('quorumMin', staying, profiles, joining) ?? view.quorumMin)
 }
 
+/** Whether a member of the view after `view` is backlogged. */
+export function isNextBacklogged(
+  view: AgreedView,
+  members: readonly Peer[],
+  profiles: Profiles,
+  joining: readonly Joiner[],
+): true | undefined {
+  if (!hasFeature({ features: nextFeatures(view, profiles, joining) }, PARKING)) return undefined
+  return announced(members, profiles, joining).some(profile => profile?.isBacklogged) || undefined
+}
+
 /** The highest value that a member or a joiner has announced; undefined: all accept the group's. */
 function highest(
   term: 'quorumMin' | 'votersMax',
@@ -57,11 +68,11 @@ function highest(
   profiles: Profiles,
   joining: readonly Joiner[],
 ): number | undefined {
-  const announced = [
-    ...members.map(({ incarnation }) => profiles.get(incarnation)),
-    ...joining.map(({ profile }) => profile),
-  ]
-  return Math.max(0, ...announced.map(profile => profile?.[term] ?? 0)) || undefined
+  return Math.max(0, ...announced(members, profiles, joining).map(profile => profile?.[term] ?? 0)) || undefined
+}
+
+function announced(members: readonly Peer[], profiles: Profiles, joining: readonly Joiner[]): (Profile | undefined)[] {
+  return [...members.map(({ incarnation }) => profiles.get(incarnation)), ...joining.map(({ profile }) => profile)]
 }
 
 /** The terms of a view with one member. @param before  the view that it continues, if any */

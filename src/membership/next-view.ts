@@ -4,7 +4,15 @@ import { MEMBERS_MAX } from '../wire/limits.js'
 import type { AgreedView, Peer, ViewDecision } from '../wire/view-codec.js'
 import type { ClosableStreams, MembershipOptions } from './effects.js'
 import type { Joiner } from './invitations.js'
-import { missingFeature, nextFeatures, nextTerms, nextVotersMax, type Profiles, soleTerms } from './negotiation.js'
+import {
+  isNextBacklogged,
+  missingFeature,
+  nextFeatures,
+  nextTerms,
+  nextVotersMax,
+  type Profiles,
+  soleTerms,
+} from './negotiation.js'
 import { assignState } from './state-holders.js'
 import { isAbleToVote, spreadVotes } from './voters.js'
 
@@ -67,6 +75,7 @@ export function nextView(
     ...terms,
     votersMax,
     hasMessages,
+    isBacklogged: isNextBacklogged(view, members, profiles, joining),
     id: view.id + 1,
     tag,
     checkBodies,

@@ -24,7 +24,7 @@ const UNICASTS_MAX = 64
 /** The parts of its parent that view agreement uses. Ranks are those of the closing view. */
 export interface AgreementEffects {
   /** Accompanies each promise. */
-  readonly profile: tutti.Profile.$Properties
+  profile(): tutti.Profile.$Properties
   /** Sends to one member, or to all (null). */
   send(to: number | null, body: ControlBody): void
   /** A member is slow to answer, and may have failed together with those that watch it. */
@@ -253,14 +253,13 @@ export class ViewAgreement {
     const proposer = proposerOf(ballot)
     if (proposer === this.#self) return this.promise(proposer, ballot, received, accepted)
     const acceptedValue = accepted === null ? undefined : encodeDecision(accepted.value)
-    const { profile } = this.#effects
     this.#effects.send(proposer, {
       promise: {
         ballot,
         ...encodeHeld(received, this.#streams),
         acceptedBallot: accepted?.ballot,
         acceptedValue,
-        profile,
+        profile: this.#effects.profile(),
       },
     })
   }

@@ -18,6 +18,10 @@ export class TailProbe {
   #stepMs = 1
   #lossyUntilMs: number | undefined
 
+  get isStopped(): boolean {
+    return this.deadlineMs === Number.POSITIVE_INFINITY
+  }
+
   /**
    * The sender sent new packets.
    * @param isHeld  its window is closed, and the probe requests the reports that open it

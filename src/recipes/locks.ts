@@ -1,5 +1,6 @@
 import { type Group, type Replica, TuttiError } from 'tutti'
 import { onAbort } from '../async.js'
+import { CONTROL, IN_ORDER, type Traffic } from '../runtime/traffic.js'
 import {
   LOCK_MACHINE,
   LOCK_STATE,
@@ -78,13 +79,22 @@ export class Locks {
         return new TuttiError('ERR_TUTTI_ABORTED', why, { cause: signal?.reason })
       }
       if (signal?.aborted) throw cancelled()
-      const forget = onAbort(signal, () => fail(cancelled()))
+      const detach = onAbort(signal, () => fail(cancelled()))
+      const end = this.#group.readAheadDuring({
+        behind: 'messages',
+        awaits: incarnation => this.#replica.state.get(name)?.claims[0].by === incarnation,
+        reject: error => fail(error),
+      })
+      const forget = () => {
+        detach()
+        end()
+      }
       const fail = (error: unknown) => {
         if (!this.#waiting.delete(id)) return
         forget()
         // These errors mean that the name cannot be sent, so there is no claim.
         const code = error instanceof TuttiError ? error.code : undefined
-        if (code !== 'ERR_TUTTI_OPTION' && code !== 'ERR_TUTTI_MESSAGE_SIZE') void this.#release(name, id)
+        if (code !== 'ERR_TUTTI_OPTION' && code !== 'ERR_TUTTI_MESSAGE_SIZE') void this.#release(name, id, CONTROL)
         reject(error)
       }
       const start = (token: bigint) => {
@@ -115,21 +125,22 @@ export class Locks {
     } finally {
       forget()
       this.#held.delete(id)
-      void this.#release(name, id)
+      void this.#release(name, id, IN_ORDER)
     }
   }
 
   /** Puts a waiting call into the queue, and again after an exclusion or a merge. A repeated claim keeps its place. */
   async #claim(id: string, waiting: Waiting): Promise<void> {
     const { name } = waiting
-    const isQueued = () => this.#replica.state.get(name)?.claims.some(claim => claim.id === id && this.#isOwn(claim))
-    const isDue = () => this.#waiting.has(id) && !(waiting.confirmedIn === this.#group.signal && isQueued())
+    const isDue = () =>
+      this.#waiting.has(id) && !(waiting.confirmedIn === this.#group.signal && this.#isQueued(name, id))
     if (waiting.isClaiming || !isDue()) return
     waiting.isClaiming = true
     try {
       while (isDue()) {
         const life = this.#watchLife()
-        waiting.confirmedIn = (await isConfirmed(this.#replica.send({ name, id, isFree: false }))) ? life : undefined
+        const sent = this.#replica.send({ name, id, isFree: false }, { traffic: IN_ORDER })
+        waiting.confirmedIn = (await isConfirmed(sent)) ? life : undefined
       }
     } catch (error) {
       return waiting.fail(error)
@@ -138,16 +149,26 @@ export class Locks {
     this.#grant(name)
   }
 
-  /** Removes a claim from the queue. After an error, the others remove it with this member, or `#grant` tries again. */
-  async #release(name: string, id: string): Promise<void> {
+  /**
+   * Removes a claim from the queue. After an error, the others remove it with this member, or `#grant` tries again.
+   * @param traffic  only the release of a lock that was held has to follow this member's earlier sends
+   */
+  async #release(name: string, id: string, traffic: Traffic): Promise<void> {
     if (this.#releasing.has(id)) return
     this.#releasing.add(id)
     try {
-      while (!(await isConfirmed(this.#replica.send({ name, id, isFree: true }))) && !this.#group.signal.aborted);
+      // The claim itself may have been overtaken.
+      const isDone = async () =>
+        (await isConfirmed(this.#replica.send({ name, id, isFree: true }, { traffic }))) && !this.#isQueued(name, id)
+      while (!(await isDone()) && !this.#group.signal.aborted);
     } catch (error) {
       report(this.#group, `cannot release the lock ${JSON.stringify(String(name))}`, error)
     }
     this.#releasing.delete(id)
+  }
+
+  #isQueued(name: string, id: string): boolean {
+    return this.#replica.state.get(name)?.claims.some(claim => claim.id === id && this.#isOwn(claim)) ?? false
   }
 
   #isOwn({ by }: LockClaim): boolean {
@@ -163,7 +184,7 @@ export class Locks {
     const [first] = queue.claims
     if (!this.#isOwn(first) || this.#group.signal.aborted || this.#held.has(first.id)) return
     const waiting = this.#waiting.get(first.id)
-    if (waiting === undefined) return void this.#release(name, first.id)
+    if (waiting === undefined) return void this.#release(name, first.id, CONTROL)
     if (waiting.isClaiming || waiting.confirmedIn !== this.#group.signal) return
     // The merge with the primary side ends this life, and the call claims the lock again.
     if (waiting.primaryOnly && !this.#group.view.primary) return warnOfWait(this.#group)
@@ -218,7 +239,8 @@ export class Locks {
       do {
         await this.#group.gone({ incarnation })
         // Conditional: in the lineage that this member moves to, the other one may be alive.
-        if (hasClaims()) await isConfirmed(this.#replica.send({ gone: incarnation }, { conditional: true }))
+        if (hasClaims())
+          await isConfirmed(this.#replica.send({ gone: incarnation }, { conditional: true, traffic: CONTROL }))
       } while (hasClaims() && !this.#group.signal.aborted)
     } catch (error) {
       report(this.#group, 'cannot release the locks of a former member', error)

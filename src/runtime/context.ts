@@ -2,6 +2,7 @@ import type { MemberEngine } from '../engine/member-engine.js'
 import type { TuttiError } from '../errors.js'
 import type { ClockPort } from '../ports.js'
 import type { Member, View } from '../types.js'
+import { hasFeature, PARKING } from '../wire/features.js'
 import { untrusted } from './byzantine-options.js'
 import { CallbackMonitor } from './callback-monitor.js'
 import type { Driver } from './driver.js'
@@ -78,6 +79,12 @@ export class MemberContext {
   /** Tag of the engine's view; undefined while the member has none. */
   get viewTag(): number | undefined {
     return !this.lifecycle.isClosed && this.engine.status.hasView ? this.engine.view.tag : undefined
+  }
+
+  /** Whether the members of the engine's view park unread messages, which then hold up no protocol. */
+  get hasParking(): boolean {
+    const { engine } = this
+    return engine.park !== undefined && engine.status.hasView && hasFeature(engine.view, PARKING)
   }
 
   /** The member with that incarnation in the installed view, or in the engine's. */

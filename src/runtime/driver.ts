@@ -3,6 +3,7 @@ import type { Blocker, EngineEvent } from '../engine/engine.js'
 import type { MemberEngine } from '../engine/member-engine.js'
 import { TuttiError } from '../errors.js'
 import type { PersistentState } from '../log/persistent-state.js'
+import type { Lane } from '../multicast/lane.js'
 import type { Ports } from '../ports.js'
 import type { Slab } from '../slab.js'
 import type { Endpoint, MemberReport, Stats } from '../types.js'
@@ -117,8 +118,8 @@ export class Driver {
   }
 
   /** Submits a message for the group or for one member; see Engine. */
-  submit(data: Uint8Array, to: string | null, messageClass: number): number {
-    const fate = this.#engine.submit(data, to, messageClass)
+  submit(data: Uint8Array, to: string | null, messageClass: number, lane?: Lane): number {
+    const fate = this.#engine.submit(data, to, messageClass, lane)
     // Full trains leave before the end of the turn, so that receivers can begin to read them.
     if (this.#engine.outbox.mayLeaveEarly) this.#sendDatagrams()
     this.#wake()

@@ -3,6 +3,7 @@ import { TuttiError } from '../errors.js'
 import type { ViewEvent } from '../types.js'
 import { viewEvent } from '../view/published.js'
 import { iterate } from './event-iterator.js'
+import { unreadAmong } from './unread.js'
 
 /** The events that are delivered in sequence. */
 const SEQUENCE = new Set<string | symbol>(['view', 'message', 'batch', 'told', 'excluded', 'merged', 'recovered'])
@@ -112,7 +113,7 @@ export class EventQueue {
 
   /** Calls `reached` once the application has processed the messages that have come so far. */
   mark(reached: () => void): void {
-    const isBusy = this.#isFlushing || (this.#isIterated && this.#wake === null)
+    const isBusy = this.#isFlushing || this.isLoopBusy
     if (!isBusy && this.#held.every(event => event === undefined || event.type === 'view')) return reached()
     this.#held.push({ type: 'mark', reached })
   }
@@ -195,26 +196,20 @@ export class EventQueue {
     return this.#hasBegun && (this.#isIterated || !this.#hasListener)
   }
 
-  /**
-   * Deliveries that wait for an iterator, or for the first listener; the rest of one that was read in part is among them.
-   * @param isLeftOut  those that the caller does not need
-   */
-  unread(isLeftOut: (delivery: Delivery) => boolean): Delivery[] {
-    if (!this.isHolding) return []
-    const first = this.#held[this.#head]
-    if (this.#apart !== null && !isLeftOut(first as Delivery)) this.#putBack(first as Delivery)
-    const unread: Delivery[] = []
-    for (let i = this.#head; i < this.#held.length; i++) {
-      const event = this.#held[i]
-      if (event instanceof Delivery && !isLeftOut(event)) unread.push(event)
-    }
-    return unread
+  /** An iterator has yielded an event, and has not been asked for the next one. */
+  get isLoopBusy(): boolean {
+    return this.#isIterated && this.#wake === null
   }
 
-  /** The deliveries that wait behind the last one for which `isKnown` holds. For use before the application reads. */
-  after(isKnown: (delivery: Delivery) => boolean): Delivery[] {
-    const last = this.#held.findLastIndex(event => event instanceof Delivery && isKnown(event))
-    return this.#held.slice(last + 1).filter(event => event instanceof Delivery)
+  get hasUnread(): boolean {
+    return this.#head < this.#held.length
+  }
+
+  /** See Holder. The rest of a delivery that was read in part is among them, so the caller can move it. */
+  unread(isLeftOut: (delivery: Delivery) => boolean, isKnown?: (delivery: Delivery) => boolean): Delivery[] {
+    const unread = unreadAmong(this.#held, this.#head, isLeftOut, isKnown)
+    const isApart = this.#apart !== null && unread[0] === this.#held[this.#head]
+    return isApart && !this.#putBack(unread[0]) ? unread.slice(1) : unread
   }
 
   end(): void {

@@ -138,9 +138,13 @@ export class InFlight {
     return lost
   }
 
-  /** Rejects the safe sends that wait, because nobody can tell in time whether their messages are delivered. */
+  /**
+   * Rejects the safe sends that wait, because nobody can tell in time whether their messages are delivered.
+   * @param cause  why they are given up while this member stays in the group; then only those that may fail are
+   */
   abandon(cause?: TuttiError): void {
     this.#keepSafe(({ waiting }) => {
+      if (cause !== undefined && !waiting.traffic.mayFail) return true
       waiting.reject(unknown(cause))
       return false
     })

@@ -188,6 +188,7 @@ export function engineConfigOf(
     checkBodies: payloadChecksum,
     messageBytesMax,
     windowBytesMax,
+    heldBytesMax: options.heldBytesMax,
     bytesPerSecondMax,
     rules: { ...options.rules, logged: log !== undefined },
     profile: { features: FEATURES, role: roleOf(options), quorumMin: options.quorumMin, votersMax: options.votersMax },

@@ -1,21 +1,22 @@
 import { type DeliveredEvent, Delivery } from '../delivery.js'
 import { TuttiError } from '../errors.js'
 import { windowOf } from '../multicast/flow-control.js'
+import { DIRECT_WINDOW_BYTES } from '../view/direct-stream.js'
 import type { MemberContext } from './context.js'
 import type { EventQueue } from './event-queue.js'
+import { type AwaitedCall, LoopCalls } from './loop-calls.js'
+import { DELIVERY_BYTES, type Parking } from './parking.js'
 import type { SendManager } from './send-manager.js'
 
-/** Number of this member's largest windows that may count as consumed in the end; own messages may fill as many again. */
+/** Number of this member's largest windows that may count as consumed in the end; those that a call waits for may fill as many again. */
 const WINDOWS_MAX = 4
 /** After how long without progress more bytes may count. Progress is an event that was read, or a message that was accepted. */
 const STALL_MS = 100
 /** After how long without progress, with no more bytes allowed, the sends that wait are rejected. */
 const READER_STUCK_MS = 5_000
 
-/** Memory that a delivery needs besides its messages, which may be empty. */
-const DELIVERY_BYTES = 512
 /**
- * Small messages on alternating channels can be one delivery each. With that memory counted, the bound would end before one window of
+ * Small messages on alternating channels can be one delivery each. With `DELIVERY_BYTES` counted, the bound would end before one window of
  * them does, and the window would never open. So it does not count for them until the size of all windows is set aside so many times.
  */
 const SHARED_PACKETS_WINDOWS = 2
@@ -24,7 +25,7 @@ const SHARED_PACKETS_WINDOWS = 2
  * Lets a loop that reads the group wait for its own `send`. The window opens when every member has consumed what this
  * one sent, and this one consumes nothing while its loop waits. So its unread messages count as consumed, up to a bound,
  * which also frees other members whose loops wait for this one. They are copied, because the engine uses their memory
- * again.
+ * again. The same lets a loop wait for a reply or a lock that another member has queued behind its messages to this one.
  *
  * The bound begins with the size of all senders' windows and doubles while nothing gets on, so that a reader that is
  * merely slow still holds the senders back.
@@ -33,7 +34,12 @@ export class ReadAhead {
   readonly #context: MemberContext
   readonly #sends: SendManager
   readonly #queues: ReadonlyMap<number, EventQueue>
+  readonly #parking: Parking
   readonly #hasDrainListener: () => boolean
+  readonly #calls: LoopCalls
+  /** By stalled call: for how long the bound has kept it waiting. */
+  #fullMs = new Map<AwaitedCall, number>()
+  #isWatchingCalls = false
   /** Unread deliveries that count as consumed, with their bytes. */
   readonly #ahead = new Map<Delivery, number>()
   #bytes = 0
@@ -51,15 +57,18 @@ export class ReadAhead {
     context: MemberContext,
     sends: SendManager,
     queues: ReadonlyMap<number, EventQueue>,
+    parking: Parking,
     hasDrainListener: () => boolean,
   ) {
     this.#context = context
     this.#sends = sends
     this.#queues = queues
+    this.#parking = parking
     this.#hasDrainListener = hasDrainListener
+    this.#calls = new LoopCalls(queues)
   }
 
-  /** A send has to wait: for its window, or until its message is safe. */
+  /** A send or a call has to wait, perhaps for this member's reader. */
   begin(): void {
     // Without a quorum nothing is sent, however much counts as consumed.
     if (this.#isWatching || this.#context.engine.isStranded) return
@@ -69,6 +78,18 @@ export class ReadAhead {
     if (this.#bytes === 0) this.#allowedBytes = windowsBytes
     this.#sharedBytesMax = SHARED_PACKETS_WINDOWS * windowsBytes
     this.#watch()
+  }
+
+  /** Reads ahead if a loop waits for that call. Returns a function for its end. */
+  during(call: AwaitedCall): () => void {
+    if (!this.#calls.add(call)) return NOTHING
+    if (!this.#isWatchingCalls) this.#watchCalls()
+    return () => this.#calls.delete(call)
+  }
+
+  /** Whether these unread messages count as read. */
+  has(delivery: Delivery): boolean {
+    return this.#ahead.has(delivery)
   }
 
   /** These events have come for a sequence, and the application has not read them. */
@@ -88,7 +109,10 @@ export class ReadAhead {
   /** The application has read these messages. */
   consume(delivery: Delivery): void {
     const bytes = this.#ahead.get(delivery)
-    if (bytes === undefined) return this.#context.driver.consume(delivery)
+    if (bytes === undefined) {
+      if (this.#parking.remove(delivery) === undefined) this.#context.driver.consume(delivery)
+      return
+    }
     this.#ahead.delete(delivery)
     this.#bytes -= bytes
     if (this.#isFull && this.#bytes < this.#allowedBytes / 2) this.#countAll()
@@ -104,17 +128,54 @@ export class ReadAhead {
     this.#isWatching = false
     const sends = this.#sends
     const isDrainAwaited = sends.isOfferRefused && this.#hasDrainListener()
-    if (this.#context.engine.isStranded || !(sends.isWaiting || isDrainAwaited)) return
+    const doSendsWait = sends.isWaiting || isDrainAwaited
+    if (this.#context.engine.isStranded || !(doSendsWait || this.#calls.stalled.length > 0)) return
     const progress = this.#progressNow
-    if (progress !== this.#progress || !this.#isFull) this.#stalledMs = 0
+    if (progress !== this.#progress || !this.#isFull || !doSendsWait) this.#stalledMs = 0
     else {
       this.#stalledMs += STALL_MS
       if (this.#stalledMs >= READER_STUCK_MS) return sends.reject(stuck(this.#bytes))
-      const bytesMax = Math.max(WINDOWS_MAX * this.#context.options.windowBytesMax, 2 * this.#windowsBytes)
-      this.#allowedBytes = Math.min(2 * this.#allowedBytes, bytesMax)
+      this.#allowMore()
     }
     this.#progress = progress
     this.#watch()
+  }
+
+  #allowMore(): void {
+    const bytesMax = Math.max(WINDOWS_MAX * this.#context.options.windowBytesMax, 2 * this.#windowsBytes)
+    this.#allowedBytes = Math.min(2 * this.#allowedBytes, bytesMax)
+  }
+
+  #watchCalls(): void {
+    this.#isWatchingCalls = true
+    this.#context.driver.after(STALL_MS, () => this.#pollCalls())
+  }
+
+  #pollCalls(): void {
+    this.#calls.look()
+    const blocked = this.#context.engine.isStranded ? [] : this.#blockedCalls()
+    this.#fullMs = new Map(blocked.map(call => [call, (this.#fullMs.get(call) ?? 0) + STALL_MS]))
+    for (const [call, fullMs] of this.#fullMs)
+      if (fullMs >= READER_STUCK_MS && this.#calls.isAwaited(call)) call.reject?.(stuckCall(this.#bytes))
+    this.#isWatchingCalls = false
+    if (!this.#calls.isEmpty) this.#watchCalls()
+  }
+
+  /** Reads further ahead for the stalled calls. Returns those that still wait for a member whose window this one keeps closed. */
+  #blockedCalls(): AwaitedCall[] {
+    const { stalled } = this.#calls
+    if (stalled.length === 0) return []
+    if (this.#isFull && this.#isWatching) this.#allowMore()
+    this.begin()
+    if (!this.#isFull) return []
+    const { windowBytes } = windowOf(this.#context.engine.view, this.#context.options.windowBytesMax)
+    const sendersOver = (type: Delivery['type'], bytesMin: number): string[] =>
+      [...this.#parking.bytesBySender(type)].filter(([, bytes]) => bytes >= bytesMin).map(([sender]) => sender)
+    const held = {
+      messages: sendersOver('messages', windowBytes / 2),
+      told: sendersOver('told', DIRECT_WINDOW_BYTES / 2),
+    }
+    return stalled.filter(call => held[call.behind].some(sender => call.awaits(sender)))
   }
 
   /** Changes whenever the application reads an event, or a message that waits gets on. */
@@ -133,36 +194,41 @@ export class ReadAhead {
   #countAll(): void {
     this.#isFull = false
     for (const sequence of this.#queues.values()) {
-      for (const delivery of sequence.unread(delivery => this.#ahead.has(delivery))) this.#count(delivery)
+      if (sequence.isHolding) for (const delivery of sequence.unread(each => this.has(each))) this.#count(delivery)
     }
   }
 
   /** Counts an unread delivery as consumed, if that is allowed. */
   #count(delivery: Delivery): void {
     const engine = this.#context.engine
-    // No window waits for messages of a view that has ended.
-    if (delivery.type === 'messages' && delivery.view !== engine.progress(null)?.view) return
-    // This member's own messages keep its window closed for certain: those of others must not take their place.
-    const isOwn = delivery.from.incarnation === engine.self.incarnation
-    if (this.#bytes >= (isOwn ? 2 : 1) * this.#allowedBytes) {
-      this.#isFull = true
-      return
-    }
-    this.setAside(delivery)
+    // No window waits for messages of a view that has ended, unless they are parked.
+    const isOver = delivery.type === 'messages' && delivery.view !== engine.progress(null)?.view
+    if (isOver && !this.#parking.has(delivery)) return
+    const allowed = this.#allowedBytes
+    if (this.#bytes < allowed || (this.#bytes < 2 * allowed && this.#isInTheWay(delivery))) this.setAside(delivery)
+    else this.#isFull = true
+  }
+
+  /** Whether these messages hold up what this member waits for, so that others must not take their place. */
+  #isInTheWay({ type, from: { incarnation } }: Delivery): boolean {
+    if (incarnation === this.#context.engine.self.incarnation) return true
+    return this.#calls.stalled.some(call => call.behind === type && call.awaits(incarnation))
   }
 
   /** Sets aside the messages that have come for `sequence` since the last call, whatever their size. */
   setAsideAll(sequence: EventQueue): void {
-    for (const delivery of sequence.after(delivery => this.#ahead.has(delivery))) this.setAside(delivery)
+    const isAhead = (delivery: Delivery): boolean => this.has(delivery)
+    for (const delivery of sequence.unread(isAhead, isAhead)) this.setAside(delivery)
   }
 
   /** Copies unread messages, and counts them as consumed. Returns their bytes. */
   setAside(delivery: Delivery): number {
     const isShared = delivery.sharesPacket && this.#bytes < this.#sharedBytesMax
-    const bytes = delivery.moveOut() + (isShared ? 0 : DELIVERY_BYTES)
+    const isParked = this.#parking.remove(delivery) !== undefined
+    const bytes = (isParked ? delivery.bytes : delivery.moveOut()) + (isShared ? 0 : DELIVERY_BYTES)
     this.#ahead.set(delivery, bytes)
     this.#bytes += bytes
-    this.#context.driver.consume(delivery)
+    if (!isParked) this.#context.driver.consume(delivery)
     return bytes
   }
 }
@@ -173,3 +239,12 @@ const stuck = (bytes: number) =>
     `this send waits for the window while ${bytes} bytes that came for this member are not read: read in one loop and ` +
       'send in another, or do not await `send` in the loop that reads',
   )
+
+const stuckCall = (bytes: number) =>
+  new TuttiError(
+    'ERR_TUTTI_UNREAD',
+    `the result of this call waits behind more than the ${bytes} bytes that came for this member and are not read: do not ` +
+      'await it in the loop that reads, or raise limits.windowBytesMax',
+  )
+
+const NOTHING = (): void => {}

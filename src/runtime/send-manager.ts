@@ -1,6 +1,7 @@
 import type { DeliveredEvent, StateEvent } from '../delivery.js'
 import { type EngineEvent, PENDING, type Progress, REFUSED } from '../engine/engine.js'
 import { TuttiError } from '../errors.js'
+import { type Lane, PROTOCOL } from '../multicast/lane.js'
 import type { View } from '../types.js'
 import { orderOfClass } from '../wire/order.js'
 import type { MemberContext } from './context.js'
@@ -11,8 +12,8 @@ import { type PendingSend, SendQueue, type Sent } from './send-queue.js'
 const TO_GROUP = ''
 
 export interface SendListener {
-  /** A send has to wait: for its window, or until its message is safe. */
-  held(): void
+  /** A send has to wait: for its window, or until its message is safe. @param isForReaders  unread messages may hold it up */
+  held(isForReaders: boolean): void
   /** The window is open again after a refused offer. */
   drained(): void
 }
@@ -31,6 +32,8 @@ export class SendManager {
   isOfferRefused = false
   /** 'drain' is due as soon as no send waits. */
   #isDrainDue = false
+  /** Number of the messages of protocols that the engine has accepted. */
+  #controlSent = 0
 
   constructor(context: MemberContext, listener: SendListener) {
     this.#context = context
@@ -67,6 +70,9 @@ export class SendManager {
       case 'drain':
         this.#opened()
         return []
+      case 'room':
+        this.pump()
+        return []
       case 'sealed':
         this.#sealed(event.to, event.progress)
         return []
@@ -92,10 +98,10 @@ export class SendManager {
     this.pump()
   }
 
-  /** Some send waits for its window, or until its message is safe. */
+  /** Some send waits that unread messages may hold up: for its window or, without parking, until its message is safe. */
   get isWaiting(): boolean {
     for (const queue of this.#queues.values()) if (queue.isWaiting) return true
-    return this.#inFlight.get(TO_GROUP)?.isWaiting ?? false
+    return !this.#context.hasParking && (this.#inFlight.get(TO_GROUP)?.isWaiting ?? false)
   }
 
   /** A send that waits until its message is safe. It stays the same one until then. */
@@ -109,12 +115,12 @@ export class SendManager {
     return first === undefined || this.#isUnreported(first.class) ? undefined : first
   }
 
-  /** Changes whenever a message that waits for its window gets on. */
+  /** Changes whenever a message that waits for its window gets on. Those of protocols do so in any case. */
   get progress(): number {
     const engine = this.#context.engine
-    let sum = engine.counters.messagesOut
+    let sum = engine.counters.messagesOut - this.#controlSent
     for (const [to, queue] of this.#queues) {
-      if (queue.isWaiting) sum += engine.progress(to === TO_GROUP ? null : to)?.takenUpTo ?? 0
+      if (queue.isSplitting) sum += engine.progress(to === TO_GROUP ? null : to)?.takenUpTo ?? 0
     }
     return sum
   }
@@ -163,10 +169,10 @@ export class SendManager {
     }
   }
 
-  /** Rejects the sends that wait now. */
+  /** A reader is stuck. Rejects the sends that wait for it and may fail. */
   reject(error: TuttiError): void {
     for (const queue of this.#queues.values()) queue.reject(error)
-    this.#inFlight.get(TO_GROUP)?.abandon(error)
+    if (!this.#context.hasParking) this.#inFlight.get(TO_GROUP)?.abandon(error)
   }
 
   /** This member leaves once its messages are sent. @param isGiving  see Engine */
@@ -187,19 +193,20 @@ export class SendManager {
 
   #open(incarnation: string): SendQueue {
     const to = incarnation === TO_GROUP ? null : incarnation
-    const submit = (data: Uint8Array, messageClass: number) => {
+    const submit = (data: Uint8Array, messageClass: number, lane: Lane) => {
       const { driver } = this.#context
       if (this.#context.lifecycle.isClosed) return 'refused'
       // The message may have been accepted for another lineage, or for none.
       const { messageBytesMax } = this.#context.engine
       if (data.length > messageBytesMax) return tooLarge(data.length, messageBytesMax)
-      const result = driver.submit(data, to, messageClass)
-      if (result === REFUSED || result === PENDING) this.#listener.held()
+      const result = driver.submit(data, to, messageClass, lane)
+      if (result !== REFUSED && lane === PROTOCOL) this.#controlSent++
+      if (result === REFUSED || result === PENDING) this.#listener.held(true)
       return result === REFUSED ? 'refused' : result === PENDING ? 'pending' : 'taken'
     }
     // The engine may be a view ahead of the events that the application has seen.
     const sent = (waiting: PendingSend, progress = this.#context.engine.progress(to)): Sent => {
-      if (isSafeClass(waiting.class)) this.#listener.held()
+      if (isSafeClass(waiting.class)) this.#listener.held(!this.#context.hasParking)
       if (progress !== undefined && !this.#isUnreported(waiting.class))
         return this.#inFlightOf(incarnation).add(waiting, progress)
       const { lineage, id: view } = this.#context.engine.view
@@ -207,10 +214,7 @@ export class SendManager {
       waiting.resolve(sent)
       return sent
     }
-    // The messages of tutti itself to one member have bounds of their own. The other member waits for each of them.
-    const waitingMaxOf = (messageClass: number) =>
-      to !== null && this.#isUnreported(messageClass) ? Number.POSITIVE_INFINITY : this.#context.options.waitingSendsMax
-    return new SendQueue(submit, sent, waitingMaxOf)
+    return new SendQueue(submit, sent, this.#context.options.waitingSendsMax)
   }
 
   #isUnreported(messageClass: number): boolean {

@@ -1,7 +1,10 @@
 import { aborted, onAbort } from '../async.js'
 import type { Progress } from '../engine/engine.js'
 import { TuttiError } from '../errors.js'
+import { type Lane, PROTOCOL } from '../multicast/lane.js'
 import { isSafeClass } from './send-options.js'
+import { MESSAGE, type Traffic } from './traffic.js'
+import { WaitingLine } from './waiting-line.js'
 
 /** The view in which a message was sent. */
 export interface Sent {
@@ -14,6 +17,7 @@ export interface PendingSend {
   readonly data: Uint8Array
   /** Message class. */
   readonly class: number
+  readonly traffic: Traffic
   readonly resolve: (sent: Sent) => void
   readonly reject: (error: TuttiError) => void
 }
@@ -24,33 +28,29 @@ interface Queued extends PendingSend {
 }
 
 /** Submits a message to the engine. An error means that it can never be sent. */
-type Submit = (data: Uint8Array, messageClass: number) => 'refused' | 'taken' | 'pending' | TuttiError
+type Submit = (data: Uint8Array, messageClass: number, lane: Lane) => 'refused' | 'taken' | 'pending' | TuttiError
 
-/** The sends to one destination that wait for its window, in the order of the calls. */
+/** The sends to one destination that wait for its window: first those of protocols, then all others in the order of the calls. */
 export class SendQueue {
-  #waiting: (Queued | undefined)[] = []
-  #head = 0
+  readonly #control = new WaitingLine<Queued>()
+  readonly #inOrder = new WaitingLine<Queued>()
   /** Messages of which a part is sent, in order. Null: an offer, which has no promise. */
   #partial: (Queued | null)[] = []
-  readonly #waitingMaxOf: (messageClass: number) => number
+  readonly #waitingMax: number
   readonly #submit: Submit
   /** Settles the promise of a message that is completely accepted. `progress` is its position, if it waited for that. */
   readonly #sent: (waiting: PendingSend, progress?: Progress) => Sent
 
-  /** @param waitingMaxOf  number of sends that can wait when a message of that class comes */
-  constructor(
-    submit: Submit,
-    sent: (waiting: PendingSend, progress?: Progress) => Sent,
-    waitingMaxOf: (messageClass: number) => number,
-  ) {
+  /** @param waitingMax  number of sends that can wait when a bounded one comes */
+  constructor(submit: Submit, sent: (waiting: PendingSend, progress?: Progress) => Sent, waitingMax: number) {
     this.#submit = submit
     this.#sent = sent
-    this.#waitingMaxOf = waitingMaxOf
+    this.#waitingMax = waitingMax
   }
 
   /** Number of sends that wait, without those of which a part is sent. */
   get length(): number {
-    return this.#waiting.length - this.#head
+    return this.#control.length + this.#inOrder.length
   }
 
   /** A send waits for the window, perhaps with the rest of its message. */
@@ -58,59 +58,75 @@ export class SendQueue {
     return this.first !== undefined
   }
 
-  /** The first send that waits for the window. */
-  get first(): PendingSend | undefined {
-    return this.#partial.find(owner => owner !== null) ?? this.#waiting[this.#head]
+  /** A part of a message is sent, and the rest follows. */
+  get isSplitting(): boolean {
+    return this.#partial.length > 0
   }
 
-  /** Sends `data` after the sends before it. A safe message is settled when it is safe, any other one when it is accepted. */
+  /** The first send that waits for the window. */
+  get first(): PendingSend | undefined {
+    return this.#partial.find(owner => owner !== null) ?? this.#control.first ?? this.#inOrder.first
+  }
+
+  /** A safe message is settled when it is safe, any other one when it is accepted. */
   send(
     data: Uint8Array,
     messageClass: number,
     signal: AbortSignal | undefined,
-    isUnbounded = false,
+    traffic: Traffic = MESSAGE,
   ): Sent | Promise<Sent> {
     // Usually the window is open and no other send waits. A second promise would then cost as much as the message itself.
     if (!isSafeClass(messageClass) && this.length === 0 && this.#partial.length === 0) {
-      const result = this.#submit(data, messageClass)
+      const result = this.#submit(data, messageClass, traffic.lane)
       if (result instanceof TuttiError) throw result
-      if (result === 'taken') return this.#sent({ data, class: messageClass, resolve: NOTHING, reject: NOTHING })
+      if (result === 'taken')
+        return this.#sent({ data, class: messageClass, traffic, resolve: NOTHING, reject: NOTHING })
       if (result === 'pending') {
         return new Promise((resolve, reject) => {
-          this.#partial.push({ data, class: messageClass, resolve, reject, detach: NOTHING })
+          this.#partial.push({ data, class: messageClass, traffic, resolve, reject, detach: NOTHING })
         })
       }
     }
     return new Promise((resolve, reject) => {
-      const waitingMax = this.#waitingMaxOf(messageClass)
-      if (this.length >= waitingMax && !isUnbounded) throw overflow(waitingMax)
+      const line = traffic.lane === PROTOCOL ? this.#control : this.#inOrder
+      if (traffic.isBounded && line.length >= this.#waitingMax) throw overflow(this.#waitingMax)
       const detach = onAbort(signal, () => {
-        this.#waiting.splice(this.#waiting.indexOf(waiting, this.#head), 1)
+        line.remove(waiting)
         reject(aborted(signal!))
+        // The next send may be in a lane that has room.
+        queueMicrotask(() => this.pump())
       })
-      const waiting: Queued = { data, class: messageClass, resolve, reject, detach }
-      this.#waiting.push(waiting)
+      const waiting: Queued = { data, class: messageClass, traffic, resolve, reject, detach }
+      line.push(waiting)
       this.pump()
     })
+  }
+
+  /** Calls `act` when the sends that wait in order now, or those of them that match, have been submitted or have failed. */
+  after(act: () => void, matches?: (send: PendingSend) => boolean): void {
+    this.#inOrder.after(act, matches)
   }
 
   /** Submits the sends that wait, until the window closes. */
   pump(): void {
     // The promise of a message that is sent in parts settles before those of later messages.
-    while (!this.#partial.some(owner => owner !== null) && this.#head < this.#waiting.length) {
-      const waiting = this.#waiting[this.#head]!
-      const result = this.#submit(waiting.data, waiting.class)
+    while (this.length > 0 && !this.#partial.some(owner => owner !== null)) {
+      const line = this.#control.length > 0 ? this.#control : this.#inOrder
+      const waiting = line.first!
+      const result = this.#submit(waiting.data, waiting.class, waiting.traffic.lane)
       if (result === 'refused') break
       waiting.detach()
-      this.#waiting[this.#head++] = undefined
+      line.shift()
       if (result === 'taken') this.#sent(waiting)
       else if (result === 'pending') this.#partial.push(waiting)
       else waiting.reject(result)
     }
-    // If some send always waits, the queue is never empty. So the front has to be removed in between.
-    if (this.#head <= this.#waiting.length / 2) return
-    this.#waiting = this.#waiting.slice(this.#head)
-    this.#head = 0
+    this.#inOrder.callDue()
+  }
+
+  /** Rejects the matching sends that wait in order, and of which no part is sent. Returns them. */
+  withdraw(matches: (send: PendingSend) => boolean, error: TuttiError): PendingSend[] {
+    return rejectAll(this.#inOrder.removeAll(matches), error)
   }
 
   /** Part of an offered message is sent. */
@@ -143,26 +159,31 @@ export class SendQueue {
   /** Rejects all sends, because nothing more is sent. */
   fail(error: TuttiError): void {
     this.parted(error)
-    this.#rejectWaiting(error)
+    for (const line of [this.#control, this.#inOrder])
+      rejectAll(
+        line.removeAll(() => true),
+        error,
+      )
   }
 
-  /** Rejects the sends that wait now. The rest of a message that is sent in parts still follows. */
+  /** Rejects the sends that wait now and may fail. The rest of a message that is sent in parts still follows. */
   reject(error: TuttiError): void {
-    const partial = this.#partial
-    this.#partial = partial.map(() => null)
-    for (const owner of partial) owner?.reject(inPart(error))
-    this.#rejectWaiting(error)
-  }
-
-  #rejectWaiting(error: TuttiError): void {
-    const waiting = this.#waiting.slice(this.#head)
-    this.#waiting = []
-    this.#head = 0
-    for (const each of waiting) {
-      each!.detach()
-      each!.reject(error)
+    for (const [i, owner] of this.#partial.entries()) {
+      if (!owner?.traffic.mayFail) continue
+      this.#partial[i] = null
+      owner.reject(inPart(error))
     }
+    this.withdraw(({ traffic }) => traffic.mayFail, error)
+    this.pump()
   }
+}
+
+function rejectAll(sends: Queued[], error: TuttiError): Queued[] {
+  for (const each of sends) {
+    each.detach()
+    each.reject(error)
+  }
+  return sends
 }
 
 const inPart = (cause?: TuttiError) =>

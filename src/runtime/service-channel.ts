@@ -2,18 +2,19 @@ import { aborted } from '../async.js'
 import type { Delivery } from '../delivery.js'
 import { TuttiError } from '../errors.js'
 import { countDrop } from '../view/counters.js'
-import { channelTag, classOfChannel, TAG_BYTES } from '../wire/channel-tags.js'
+import { channelTag, classOfChannel, TAG_BYTES, tagOfClass } from '../wire/channel-tags.js'
 import type { MemberContext } from './context.js'
+import type { AwaitedCall } from './loop-calls.js'
 import type { ReadAhead } from './read-ahead.js'
 import type { SendManager } from './send-manager.js'
 import { bytesOf, classOf } from './send-options.js'
+import type { Traffic } from './traffic.js'
 
 export interface MulticastOptions {
   readonly safe: boolean
   /** Withdraws the message while it waits for the window. */
   readonly signal?: AbortSignal | undefined
-  /** The protocol bounds these messages itself, and other members wait for them: `waitingSendsMax` does not apply. */
-  readonly isControl?: boolean
+  readonly traffic: Traffic
 }
 
 /** The reserved channel of one service. Unlike the application, a service can still send while the member leaves. */
@@ -38,7 +39,7 @@ export class ServiceChannel {
   }
 
   /** Sends to all members in total order. Settles as `group.send` does. */
-  multicast(data: Uint8Array, { safe, signal, isControl }: MulticastOptions): Promise<unknown> {
+  multicast(data: Uint8Array, { safe, signal, traffic }: MulticastOptions): Promise<unknown> {
     const { engine, lifecycle } = this.#context
     // An async function would add two promises to each write.
     try {
@@ -46,19 +47,40 @@ export class ServiceChannel {
       if (signal?.aborted) throw aborted(signal)
       const messageClass = this.#class + classOf('total', safe || engine.isLogged)
       return Promise.resolve(
-        this.#sends.toGroup.send(bytesOf(data, this.payloadBytesMax), messageClass, signal, isControl),
+        this.#sends.toGroup.send(bytesOf(data, this.payloadBytesMax), messageClass, signal, traffic),
       )
     } catch (error) {
       return Promise.reject(error)
     }
   }
 
-  async tell(incarnation: string, data: Uint8Array, signal?: AbortSignal): Promise<unknown> {
+  async tell(incarnation: string, data: Uint8Array, traffic: Traffic, signal?: AbortSignal): Promise<unknown> {
     this.#context.lifecycle.checkOpen()
     if (signal?.aborted) throw aborted(signal)
     if (this.#context.member(incarnation) === undefined)
       throw new TuttiError('ERR_TUTTI_NOT_MEMBER', 'the member has left the group')
-    return this.#sends.to(incarnation).send(bytesOf(data, this.payloadBytesMax), this.#class, signal)
+    return this.#sends.to(incarnation).send(bytesOf(data, this.payloadBytesMax), this.#class, signal, traffic)
+  }
+
+  /** Calls `act` when the multicasts that wait in order now have left the queue, so that a message of a protocol cannot overtake them. */
+  afterQueued(act: () => void): void {
+    this.#sends.toGroup.after(act)
+  }
+
+  /** The same for those of this channel. */
+  afterOwn(act: () => void): void {
+    this.#sends.toGroup.after(act, send => tagOfClass(send.class) === this.tag)
+  }
+
+  /** Withdraws those of `messages` that wait in order: they reject with ERR_TUTTI_ABORTED. Returns them. */
+  withdraw(messages: ReadonlySet<Uint8Array>): Set<Uint8Array> {
+    const error = new TuttiError('ERR_TUTTI_ABORTED', 'the message was withdrawn')
+    return new Set(this.#sends.toGroup.withdraw(({ data }) => messages.has(data), error).map(({ data }) => data))
+  }
+
+  /** See `ReadAhead.during`. */
+  readAheadDuring(call: AwaitedCall): () => void {
+    return this.#readAhead.during(call)
   }
 
   /** These messages are processed, so their sender's window can open. */

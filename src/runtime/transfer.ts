@@ -8,6 +8,8 @@ export interface Transfer {
   readonly provider: Member | undefined
   /** Bytes that have arrived. */
   readonly receivedBytes: number
+  /** What it keeps for the application: events, perhaps among other things. */
+  readonly held: readonly unknown[]
   /** A view follows, for which members exchange it. */
   exchange(event: StateEvent): void
   /** Takes events that the application must not receive yet. Returns false if it receives the batch now, without the events that it has. */

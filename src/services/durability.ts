@@ -5,6 +5,7 @@ import { isQuorum } from '../paxos/quorum.js'
 import type { MemberContext } from '../runtime/context.js'
 import type { Service } from '../runtime/service.js'
 import type { ServiceChannel } from '../runtime/service-channel.js'
+import { CONTROL } from '../runtime/traffic.js'
 import type { Pending } from '../runtime/wait-monitor.js'
 import type { Member, View, ViewEvent } from '../types.js'
 import { hasFeature, SYNC_ON_DELIVERY } from '../wire/features.js'
@@ -202,7 +203,7 @@ export class Durability implements Service {
   #tell(to: string, message: SyncMessage): void {
     if (to === this.#self) return this.#receive(to, message)
     // A member that has left needs no answer, and the next view asks again.
-    this.#channel.tell(to, pack(message)).catch(error => isGone(error) || this.#context.reporter.alert(error))
+    this.#channel.tell(to, pack(message), CONTROL).catch(error => isGone(error) || this.#context.reporter.alert(error))
   }
 
   #settle(): void {

@@ -6,6 +6,7 @@ import { checkSendOptions } from '../runtime/options.js'
 import { addressee, bytesOf, type TellOptions } from '../runtime/send-options.js'
 import type { Service } from '../runtime/service.js'
 import type { ServiceChannel } from '../runtime/service-channel.js'
+import { IN_ORDER, REQUEST as REQUEST_TRAFFIC, type Traffic } from '../runtime/traffic.js'
 import type { Member, ViewEvent } from '../types.js'
 import { readU32, writeU32 } from '../wire/header.js'
 import { Reply, Request } from './request.js'
@@ -91,7 +92,15 @@ export class Requests implements Service {
     peer.waiting.add(asked)
     const detach = onAbort(signal, () => this.#reject(peer, asked, aborted(signal!)))
     this.#pump(peer)
-    return asked.reply.promise.finally(detach)
+    const end = this.#channel.readAheadDuring({
+      behind: 'told',
+      awaits: incarnation => incarnation === member.incarnation,
+      reject: error => this.#reject(peer, asked, error),
+    })
+    return asked.reply.promise.finally(() => {
+      detach()
+      end()
+    })
   }
 
   onJoined(): void {
@@ -111,13 +120,13 @@ export class Requests implements Service {
       peer.waiting.delete(asked)
       peer.unanswered.set(asked.id, asked)
       const { to, bytes, signal } = asked
-      this.#tell(to, bytes, signal).catch(error => this.#reject(peer, asked, error))
+      this.#tell(to, bytes, REQUEST_TRAFFIC, signal).catch(error => this.#reject(peer, asked, error))
     }
   }
 
-  async #tell(to: Member, bytes: Uint8Array, signal?: AbortSignal): Promise<unknown> {
+  async #tell(to: Member, bytes: Uint8Array, traffic: Traffic, signal?: AbortSignal): Promise<unknown> {
     this.#context.lifecycle.check(signal)
-    return this.#channel.tell(to.incarnation, bytes, signal)
+    return this.#channel.tell(to.incarnation, bytes, traffic, signal)
   }
 
   /** Rejects all requests to that member. @param leaver  the member that has left */
@@ -132,7 +141,7 @@ export class Requests implements Service {
 
   /** Gives a request to the application. */
   #answer(from: Member, id: number, tag: number, data: Buffer): void {
-    const end = (kind: number, content: Uint8Array | string) => this.#tell(from, frame(kind, id, 0, content))
+    const end = (kind: number, content: Uint8Array | string) => this.#tell(from, frame(kind, id, 0, content), IN_ORDER)
     // If the other member has left, it needs no answer.
     const fail = (kind: number, why: string) => void end(kind, why).catch(() => {})
     const failed = (error: unknown) => fail(FAILED, String(error).slice(0, REASON_CHARACTERS_MAX))

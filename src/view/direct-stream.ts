@@ -1,4 +1,5 @@
 import { CongestionControl } from '../congestion/congestion-control.js'
+import { UNREAD_BYTES_MAX } from '../multicast/read-marks.js'
 import { TailProbe } from '../multicast/tail-probe.js'
 import type { Slab } from '../slab.js'
 import type { Endpoint } from '../types.js'
@@ -84,7 +85,7 @@ export class DirectStream {
 
   constructor(peer: Peer, environment: DirectEnvironment, sink: DeliverySink) {
     const { self, groupTag, packetBytes, messageBytesMax, outbox, pool, assembly, counters, random } = environment
-    const { lineage } = environment.view()
+    const { lineage, isBacklogged } = environment.view()
     const { endpoint } = peer
     this.peer = peer
     this.outTag = streamTag(self.incarnation, peer.incarnation, lineage)
@@ -93,8 +94,9 @@ export class DirectStream {
     const frame = { kind: TELL, groupTag, tag: this.outTag, rank: NO_RANK, packetBytes, flags: BODY_CHECKED }
     const shape = { firstSeq: FIRST_SEQ, capacity: WINDOW_PACKETS }
     const throttle = throttleOf(environment, packetBytes)
+    const unreadBytes = isBacklogged ? UNREAD_BYTES_MAX : 0
     this.out = new SendStream(
-      { ...shape, frame, receivers: 1, windowBytes: windowBytesTo(peer), to: endpoint, pool, throttle },
+      { ...shape, frame, receivers: 1, windowBytes: windowBytesTo(peer), unreadBytes, to: endpoint, pool, throttle },
       outbox,
       { sealed: () => {}, consumed: () => this.out.window.last },
       null,
@@ -117,7 +119,8 @@ export class DirectStream {
     // The peer may install a view with switches before this member does.
     const reader = new Reader({ ...shape, rank: 0, messageBytesMax, assembly, readsSwitches: true }, sink)
     const recovery = this.#recovery
-    this.incoming = new ReceiveStream({ ...shape, rank: PEER, reportPackets, recovery, counters }, reader)
+    const parkedBytes = () => environment.parked.of('told', peer.incarnation)
+    this.incoming = new ReceiveStream({ ...shape, rank: PEER, reportPackets, recovery, counters, parkedBytes }, reader)
     this.#probed = this.out.window.last
     this.adopt(environment.view())
   }
@@ -177,7 +180,7 @@ export class DirectStream {
     if (out.beginTurn(nowMs)) this.#sealed()
     out.seal()
     out.emit()
-    if (out.window.last !== this.#probed) {
+    if (out.window.last !== this.#probed || (this.#tailProbe.isStopped && out.isFlowHeld)) {
       this.#probed = out.window.last
       this.#tailProbe.sent(nowMs, out.isHeld, out.reportsMs)
     }
@@ -192,7 +195,7 @@ export class DirectStream {
     }
     if (this.#tailProbe.due(nowMs)) {
       // A direct stream has no periodic status, so only the tail probe replaces a lost report until everything is consumed.
-      if (out.consumed.min === out.window.last) this.#tailProbe.stop()
+      if (out.consumed.min === out.window.last && !out.isFlowHeld) this.#tailProbe.stop()
       else control(this.peer.endpoint, this.outTag, { announce: { last: out.window.last } })
     }
   }

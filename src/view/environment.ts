@@ -10,6 +10,7 @@ import type { Profile } from '../wire/profile.js'
 import type { GroupRules } from '../wire/view-codec.js'
 import type { Counters } from './counters.js'
 import type { Outbox } from './outbox.js'
+import type { ParkedBytes } from './parked-bytes.js'
 
 /** Size and number of the slabs in which messages are assembled that arrive in several packets. */
 const ASSEMBLY_BYTES = 262_144
@@ -26,6 +27,8 @@ export interface EngineConfig {
   readonly checkBodies: boolean
   readonly messageBytesMax: number
   readonly windowBytesMax: number
+  /** See ParkedBytes. Default: no limit. */
+  readonly heldBytesMax?: number
   /** The most that this member sends of messages and repairs. Default: no limit. */
   readonly bytesPerSecondMax?: number | undefined
   readonly rules: GroupRules
@@ -63,13 +66,19 @@ export interface Environment {
   readonly hasPeers: boolean
   readonly counters: Counters
   readonly outbox: Outbox
+  readonly parked: ParkedBytes
   /** Slabs for packets that are sent. */
   readonly pool: SlabPool
   readonly assembly: Assembly
   readonly random: () => number
 }
 
-export function environmentOf(config: EngineConfig, counters: Counters, outbox: Outbox): Environment {
+export function environmentOf(
+  config: EngineConfig,
+  counters: Counters,
+  outbox: Outbox,
+  parked: ParkedBytes,
+): Environment {
   const { group, windowBytesMax, bytesPerSecondMax, hasPeers = false, random } = config
   const assembled = new SlabPool(ASSEMBLY_BYTES, ASSEMBLY_SLABS_MAX, bytes => new Uint8Array(bytes))
   return {
@@ -80,6 +89,7 @@ export function environmentOf(config: EngineConfig, counters: Counters, outbox: 
     hasPeers,
     counters,
     outbox,
+    parked,
     pool: trainSlabs(),
     assembly: new Assembly(assembled),
     random,

@@ -21,7 +21,7 @@ export interface Feedback {
   heard(origin: number): void
   /** Packet `seq` of `origin` requests a report. */
   requested(origin: number, seq: number): void
-  /** A packet of `origin` has arrived that requests a report at once. */
+  /** `origin` needs a report at once: a packet has arrived that requests one, or its parked messages were read. */
   arrived(origin: number): void
   /** A control frame of member `rank`. Returns false if it is of another kind. */
   receive(rank: number, body: Control, nowMs: number): boolean
@@ -53,6 +53,8 @@ export interface FeedbackOptions {
   readonly random: () => number
   /** The last packet of `origin` that this member holds in sequence. */
   received(origin: number): number
+  /** What counts as parked against the window of each of these members; undefined: nothing does. */
+  parked(origins: readonly number[]): number[] | undefined
   /** Member `origin` has sent packets up to `last`, according to member `source`. */
   exists(origin: number, last: number, source: number): void
   /** Member `rank` has received and read this one's stream up to these packets. */

@@ -32,6 +32,8 @@ export interface Progress {
 export type EngineEvent =
   /** The window is open again after a message was refused. */
   | { readonly type: 'drain' }
+  /** The same for a message of a service or a protocol. The window may still be closed for the application. */
+  | { readonly type: 'room' }
   /** The rest of a large message has been packed. `to`: its receiver; null is the group. */
   | { readonly type: 'sealed'; readonly progress: Progress; readonly to: string | null }
   /** The rest of such a message is not sent, because the lineage that this member has joined has a lower limit than its `bytes`. */

@@ -18,6 +18,8 @@ export interface ReceiveStreamOptions {
   readonly reportPackets: number
   readonly recovery: LossRecovery
   readonly counters: Counters
+  /** See `ParkedBytes.of`. */
+  parkedBytes(): number
 }
 
 /** The receiving side of one stream. It keeps each packet until all members hold it and the application has read it. */
@@ -146,7 +148,8 @@ export class ReceiveStream {
   /** The numbers of a report to the sender. */
   get report(): tutti.Report.$Properties {
     const { window, reader, ahead, missed } = this
-    return { received: window.received, consumed: reader.consumed, ahead, missed: missed || undefined }
+    const parked = this.#options.parkedBytes()
+    return { received: window.received, consumed: reader.consumed, ahead, missed: missed || undefined, parked }
   }
 
   reported(): void {

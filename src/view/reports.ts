@@ -84,7 +84,7 @@ export class Reports implements Feedback {
 
   /** A status or an urgent report of member `rank`. */
   #status(rank: number, status: tutti.Beat.$Properties, nowMs: number): void {
-    const { received, consumed, ahead, missed, behind } = status
+    const { received, consumed, ahead, missed, behind, parked } = status
     const { topology, counters, exists, stability, acknowledge, rank: self } = this.#options
     const { size } = topology
     if (received?.length !== size || consumed?.length !== size) return countDrop(counters, 'malformed')
@@ -97,6 +97,7 @@ export class Reports implements Feedback {
       ahead: ahead?.[self],
       missed: missed?.[self],
       behind,
+      parked: parked?.[self],
     })
     if (status.asks) this.#safe.isRequested = true
     this.#heartbeats.received(rank, status, nowMs)
@@ -157,6 +158,8 @@ export class Reports implements Feedback {
     const received = contacts.endpoints.map((_, rank) => this.#options.received(rank))
     const consumed = received.map((_, rank) => delivery.reader(rank).consumed)
     for (const each of incoming.all) each.reported()
-    return { received, consumed, behind: bulkStreams.isBehind, ...incoming.arrivals([...received.keys()]) }
+    const origins = [...received.keys()]
+    const parked = this.#options.parked(origins)
+    return { received, consumed, parked, behind: bulkStreams.isBehind, ...incoming.arrivals(origins) }
   }
 }

@@ -21,6 +21,8 @@ export function sendLimitOf(out: SendStream): SendLimit | null {
 }
 
 /** Whether most packets in the flow-control window have arrived everywhere. The rest is on its way, or behind a gap. */
-function isMostlyUnread({ window, received, consumed }: SendStream): boolean {
+function isMostlyUnread({ window, received, consumed, read, unreadBytes }: SendStream): boolean {
+  if (read.behind(window.bytesUpTo(received.min)) >= unreadBytes / 2 && read.lowest.some(rank => read.hasParked(rank)))
+    return true
   return distance(received.min, consumed.min) >= distance(window.last, received.min)
 }

@@ -1,5 +1,7 @@
 import type { Throttle } from '../congestion/throttle.js'
 import { FlowControl } from '../multicast/flow-control.js'
+import { APPLICATION, type Lane, SERVICE } from '../multicast/lane.js'
+import { ReadMarks } from '../multicast/read-marks.js'
 import { SendWindow } from '../multicast/send-window.js'
 import { LowWater } from '../multicast/stability.js'
 import type { Slab, SlabPool } from '../slab.js'
@@ -11,6 +13,7 @@ import { runsBytes, runsIn, writeRuns } from '../wire/order-runs.js'
 import { Packer, type PackerFrame, PREFIX_BYTES } from '../wire/packer.js'
 import { distance, earlier, isMilestone, later, plus } from '../wire/seqno.js'
 import type { CausalStamp } from './causal-stamp.js'
+import { LaneGate } from './lane-gate.js'
 import type { Outbox, Progress } from './outbox.js'
 import type { SharedWindow } from './sections/shared-window.js'
 
@@ -20,15 +23,14 @@ export const TAKEN = 1
 /** Accepted, but the window has no room for all of it. The rest follows when the window opens. */
 export const PENDING = 2
 
-/** One packet of the ring in this many is reserved for order runs, which flow control must never hold back (C16). */
-const RESERVED_SHARE = 8
-
 export interface SendStreamOptions {
   readonly frame: PackerFrame
   readonly firstSeq: number
   /** Number of members that acknowledge the stream. */
   readonly receivers: number
   readonly windowBytes: number
+  /** What counts as unread at each receiver until it reports. Default: 0. */
+  readonly unreadBytes?: number
   /** Number of packets in the window, a power of two. */
   readonly capacity: number
   /** null: the whole group. */
@@ -37,11 +39,12 @@ export interface SendStreamOptions {
   readonly throttle: Throttle
 }
 
-/** What a receiver reports for congestion control: see `Report` in proto/control.proto. */
+/** What a receiver reports besides its two packet numbers: see `Report` in proto/control.proto. */
 export interface Arrivals {
   readonly ahead?: number | null | undefined
   readonly missed?: number | null | undefined
   readonly behind?: boolean | null | undefined
+  readonly parked?: number | null | undefined
 }
 
 /** How the sender receives its own packets. */
@@ -58,6 +61,8 @@ export interface PendingMessage {
 }
 
 interface Pending extends PendingMessage {
+  /** In which the rest is packed. Unread messages must not hold it back, because no other message can pass it. */
+  readonly lane: Lane
   /** Number of bytes that are packed. */
   at: number
 }
@@ -68,6 +73,7 @@ export class SendStream {
   readonly received: LowWater
   readonly consumed: LowWater
   readonly flow: FlowControl
+  readonly read: ReadMarks
   readonly throttle: Throttle
   readonly to: Endpoint | null
   /** Null: the window is constant. */
@@ -81,8 +87,7 @@ export class SendStream {
   /** Every receiver reads switches, so messages of different channels can share a packet. */
   writesSwitches = false
   #pending: Pending | null = null
-  /** Flow control or the ring had no room for the last packet that was to be opened. */
-  #hasFlowRefused = false
+  readonly #lanes: LaneGate
   /** Class of the last message in the open packet. */
   #class = 0
   readonly #packer: Packer
@@ -99,6 +104,8 @@ export class SendStream {
     this.consumed = new LowWater(receivers, plus(firstSeq, -1))
     this.lastSafe = plus(firstSeq, -1)
     this.flow = new FlowControl(options.windowBytes)
+    this.read = new ReadMarks(receivers, options.unreadBytes ?? 0)
+    this.#lanes = new LaneGate(this, options.frame.packetBytes)
     this.throttle = options.throttle
     this.to = options.to
     this.#packer = new Packer(options.frame, options.pool)
@@ -115,7 +122,7 @@ export class SendStream {
 
   /** Messages wait because the window is closed. */
   get isHeld(): boolean {
-    return this.flow.isAwaited || this.#pending !== null
+    return this.#lanes.awaited !== 0 || this.#pending !== null
   }
 
   /** Every accepted message has been sent, and every receiver holds it. */
@@ -125,26 +132,32 @@ export class SendStream {
 
   /** Messages wait until the receivers have read more. */
   get isFlowHeld(): boolean {
-    return this.isHeld && !this.#isFlowOpen
+    const lanes = this.#lanes
+    return lanes.isHolding || (this.#pending !== null && !lanes.isOpen(this.#pending.lane))
   }
 
-  /** Flow control and the ring have not refused the writer, or have room for whole trains again. */
-  get #isFlowOpen(): boolean {
-    if (!this.#hasFlowRefused) return true
-    const { window, consumed, flow } = this
-    return flow.isOpen(window.sealedBytes) && distance(window.last, consumed.min) <= (window.capacity * 3) / 4
+  /** Ranks of the members that keep the window closed, because they have not read what they have received. */
+  get slowReaders(): readonly number[] {
+    if (!this.isFlowHeld) return []
+    const { received, consumed, read } = this
+    return this.#lanes.lastRanks.filter(rank => read.hasParked(rank) || received.of(rank) !== consumed.of(rank))
+  }
+
+  /** The bytes that some receiver is not known to have read. */
+  get unreadBytes(): number {
+    return this.read.behind(this.window.sealedBytes)
   }
 
   /** Ranks of the members whose reports would open the closed window. */
   get waitingFor(): readonly number[] {
-    if (this.isFlowHeld) return this.consumed.lowest
+    if (this.isFlowHeld) return this.#lanes.lastRanks
     const { congestion } = this.throttle
     return this.isHeld && congestion?.awaitsReports ? congestion.flight.late : []
   }
 
   /** How long the sender can do without a tail probe, because it will send more once reports have arrived. */
   get reportsMs(): number {
-    return this.isHeld && this.#isFlowOpen ? (this.throttle.congestion?.reportsMs ?? 0) : 0
+    return this.isHeld && !this.isFlowHeld ? (this.throttle.congestion?.reportsMs ?? 0) : 0
   }
 
   /** When messages that wait for their pace may leave. */
@@ -157,12 +170,11 @@ export class SendStream {
     return { lineage, view: id, takenUpTo, stable: this.received.min }
   }
 
-  /** Emits 'drain' once the window has room again, in bytes and in packets. */
+  /** Emits 'drain' or 'room' once the window has room again for a lane in which a message was refused. */
   emitDrain(): void {
-    if (!this.flow.isAwaited || this.isWedged || this.isPaused || this.#pending !== null) return
-    if (!this.#isFlowOpen || !this.throttle.isOpen) return
-    this.flow.isAwaited = false
-    this.#outbox.events.push({ type: 'drain' })
+    if (this.#lanes.awaited === 0 || this.isWedged || this.isPaused || this.#pending !== null) return
+    if (!this.#lanes.hasReopened || !this.throttle.isOpen) return
+    this.#outbox.events.push({ type: this.#lanes.wake() === APPLICATION ? 'drain' : 'room' })
   }
 
   /** Takes the reports and the time since the last turn into account. Returns true if the pending message is completely packed now. */
@@ -171,7 +183,7 @@ export class SendStream {
     return this.#pending !== null && !this.isWedged && this.#pump()
   }
 
-  submit(data: Uint8Array, messageClass: number): number {
+  submit(data: Uint8Array, messageClass: number, lane: Lane = APPLICATION): number {
     const packer = this.#packer
     if (packer.isOpen && this.#isUnfit(messageClass)) this.#fill()
     let switchBytes = packer.isOpen && messageClass !== this.#class ? SWITCH_BYTES : 0
@@ -181,16 +193,16 @@ export class SendStream {
       this.#seal()
       switchBytes = 0
     }
-    if (this.isWedged || this.isPaused || this.#pending !== null || !this.#makeRoom(messageClass)) {
-      this.flow.isAwaited = true
+    if (this.isWedged || this.isPaused || this.#pending !== null || !this.#makeRoom(messageClass, lane)) {
+      this.#lanes.await(lane)
       return REFUSED
     }
     // As a signed 32-bit integer: V8 would otherwise calculate with floating-point numbers from here on.
     const length = data.length | 0
     if (packer.isBetterNext(switchBytes + length) && !this.throttle.areBytesScarce) {
       this.#fill()
-      if (!this.#makeRoom(messageClass)) {
-        this.flow.isAwaited = true
+      if (!this.#makeRoom(messageClass, lane)) {
+        this.#lanes.await(lane)
         return REFUSED
       }
     } else if (switchBytes > 0) {
@@ -201,10 +213,10 @@ export class SendStream {
     const written = packer.write(data, 0)
     if (packer.room < PREFIX_BYTES) this.#seal()
     if (written === length) return TAKEN
-    this.#pending = { data, class: messageClass, at: written }
+    this.#pending = { data, class: messageClass, lane: lane === APPLICATION ? SERVICE : lane, at: written }
     if (this.#pump()) return TAKEN
     // The caller may change its bytes after this call.
-    this.#pending = { data: new Uint8Array(data), class: messageClass, at: this.#pending.at }
+    this.#pending = { ...this.#pending, data: new Uint8Array(data) }
     return PENDING
   }
 
@@ -272,7 +284,7 @@ export class SendStream {
   }
 
   /**
-   * Member `rank` has received packets up to `received`, and its application has read them up to `consumed`. Returns true if the
+   * Member `rank` has received packets up to `received`, and has read or parked them up to `consumed`. Returns true if the
    * pending message is completely packed now.
    */
   acknowledge(rank: number, received: number, consumed: number, arrivals?: Arrivals): boolean {
@@ -288,6 +300,7 @@ export class SendStream {
     this.throttle.congestion?.flight.reported(rank, seen, arrivals?.missed ?? undefined, arrivals?.behind === true)
     this.received.raise(rank, received)
     const hasRisen = this.consumed.raise(rank, consumed)
+    if (this.consumed.of(rank) === consumed) this.read.reported(rank, window.bytesUpTo(consumed), arrivals?.parked ?? 0)
     if (distance(this.received.min, window.released) > 0) {
       window.release(earlier(this.received.min, this.#effects.consumed()))
     }
@@ -305,13 +318,13 @@ export class SendStream {
   }
 
   /** Opens a packet with room for a message. Returns false while the window is closed. */
-  #makeRoom(messageClass: number): boolean {
+  #makeRoom(messageClass: number, lane: Lane): boolean {
     const packer = this.#packer
-    if (packer.isOpen) return true
-    if (orderOfClass(messageClass) !== CAUSAL) return this.#open(messageClass) && this.#mark(messageClass)
+    if (packer.isOpen) return this.#lanes.mayShare(lane)
+    if (orderOfClass(messageClass) !== CAUSAL) return this.#open(messageClass, lane) && this.#mark(messageClass)
     const entriesMax = this.#stamp!.entriesIn((this.#packetBytes - HEADER_BYTES) / 2)
     // In a large group the causal vector may not fit into one packet. Packets with parts of the vector alone go first.
-    while (this.#open(messageClass)) {
+    while (this.#open(messageClass, lane)) {
       const { entries } = this.#stamp!
       const at = packer.reserve(this.#stamp!.bytes(Math.min(entries, entriesMax)))
       this.#stamp!.write(packer.slab.bytes, at, Math.min(entries, entriesMax))
@@ -324,13 +337,10 @@ export class SendStream {
     return false
   }
 
-  #open(messageClass: number): boolean {
-    const { window, flow } = this
+  #open(messageClass: number, lane: Lane): boolean {
+    const { window } = this
     const packer = this.#packer
-    this.#hasFlowRefused =
-      flow.room(window.sealedBytes) < this.#packetBytes ||
-      distance(window.last, this.consumed.min) >= window.capacity - window.capacity / RESERVED_SHARE
-    if (this.#hasFlowRefused || !this.throttle.admitsPacket()) return false
+    if (!this.#lanes.mayOpen(lane) || !this.throttle.admitsPacket()) return false
     if (packer.slabIsFull) this.emit()
     packer.open(plus(window.last, 1), this.received.min, messageClass)
     this.#class = messageClass
@@ -347,7 +357,7 @@ export class SendStream {
   /** Packs more of the pending message. Returns true once all of it is packed. */
   #pump(): boolean {
     const pending = this.#pending!
-    while (this.#makeRoom(pending.class)) {
+    while (this.#makeRoom(pending.class, pending.lane)) {
       pending.at += this.#packer.write(pending.data, pending.at)
       if (this.#packer.room < PREFIX_BYTES) this.#seal()
       if (pending.at === pending.data.length) {

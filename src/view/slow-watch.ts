@@ -22,13 +22,13 @@ export class SlowWatch {
   /** Ranks of the members that have kept the window closed for too long. */
   members(nowMs: number): readonly number[] {
     if (this.#slowMs === 0) return []
-    const { consumed, received, isFlowHeld, isWedged, isPaused } = this.#out
+    const { consumed, slowReaders, isFlowHeld, isWedged, isPaused } = this.#out
     if (!isFlowHeld || isWedged || isPaused || consumed.min !== this.#consumed) {
       this.#sinceMs = nowMs
       this.#consumed = consumed.min
     }
     if (nowMs - this.#sinceMs < this.#slowMs) return []
     // Only a member that reports messages as received and not as read is slow. From any other one no report may have arrived.
-    return consumed.lowest.filter(rank => this.#hasReported(rank) && received.of(rank) !== consumed.of(rank))
+    return slowReaders.filter(rank => this.#hasReported(rank))
   }
 }

@@ -37,6 +37,8 @@ const BEFORE = plus(FIRST_SEQ, -1)
 export interface ViewEnvironment extends Environment {
   /** That of the last view with congestion control, if there was one. */
   readonly congestionWindow: CongestionWindow | undefined
+  /** What counts as unread of this member's earlier messages until the others report. */
+  readonly unreadBytes: number
   /** Sends a control frame of this view to one member, or to the whole group (null). */
   control(to: Endpoint | null, view: ViewStreams, body: ControlBody): void
 }
@@ -78,7 +80,7 @@ export class ViewStreams {
   /** @param index  index of the last total-order message before this view */
   constructor(view: AgreedView, incarnation: string, index: number, environment: ViewEnvironment, nowMs: number) {
     const { members, packetBytes, messageBytesMax, checkBodies, tag, tokenBase } = view
-    const { groupTag, counters, outbox, windowBytesMax, pool, assembly } = environment
+    const { groupTag, counters, outbox, windowBytesMax, unreadBytes, pool, assembly } = environment
     const size = members.length
     const topology = new Topology(view)
     this.view = view
@@ -116,7 +118,7 @@ export class ViewStreams {
     const frame = { kind: DATA, groupTag, tag, rank: this.rank, packetBytes, flags }
     const throttle = throttleOf(environment, packetBytes, environment.hasPeers ? Math.max(1, size - 1) : 1)
     this.out = new SendStream(
-      { ...shape, frame, receivers: size, windowBytes, to: null, pool, throttle },
+      { ...shape, frame, receivers: size, windowBytes, unreadBytes, to: null, pool, throttle },
       outbox,
       {
         sealed: (seq, slab, at) => this.delivery.packet(this.rank, seq, slab, at),
@@ -143,10 +145,13 @@ export class ViewStreams {
       nack: (to, gaps) => control(to, { nack: { gaps } }),
     })
     const { recovery, rank, out, delivery, contacts } = this
-    this.incoming = new ReceiveStreams(
-      size,
-      rank => new ReceiveStream({ ...shape, rank, reportPackets, recovery, counters }, delivery.reader(rank)),
-    )
+    this.incoming = new ReceiveStreams(size, rank => {
+      const parkedBytes = () => this.#parkedBytes(rank)
+      return new ReceiveStream(
+        { ...shape, rank, reportPackets, recovery, counters, parkedBytes },
+        delivery.reader(rank),
+      )
+    })
     if (topology.hasFollowers) out.share = new SharedWindow(out, windows, packetBytes, rank)
     this.#feedback = new (topology.hasFollowers ? SectionReports : Reports)(
       {
@@ -163,6 +168,7 @@ export class ViewStreams {
         counters,
         random: environment.random,
         received: origin => this.#received(origin),
+        parked: origins => (environment.parked.isEmpty ? undefined : origins.map(origin => this.#parkedBytes(origin))),
         exists: (origin, last, source) => this.#exists(origin, last, source === origin),
         acknowledge: (member, received, consumed, arrivals) => this.#acknowledge(member, received, consumed, arrivals),
         control,
@@ -239,9 +245,12 @@ export class ViewStreams {
         this.#seal(nowMs)
         delivery.drain(this.isTotalHeld)
         last = out.window.last
-        this.#acknowledge(this.rank, last, delivery.reader(this.rank).consumed)
+        this.#acknowledge(this.rank, last, delivery.reader(this.rank).consumed, {
+          parked: this.#parkedBytes(this.rank),
+        })
       }
-      if (out.window.last !== this.#probed) {
+      // Parked messages can keep the window closed before the first packet.
+      if (out.window.last !== this.#probed || (this.#tailProbe.isStopped && out.isFlowHeld)) {
         this.#probed = out.window.last
         if (this.view.members.length > 1) this.#tailProbe.sent(nowMs, out.isHeld, out.reportsMs)
       }
@@ -341,6 +350,12 @@ export class ViewStreams {
     this.delivery.reader(rank).consume(seq)
   }
 
+  /** The application has read parked messages of that member, which may be waiting for a report of it. */
+  unparked(incarnation: string): void {
+    const rank = this.view.members.findIndex(member => member.incarnation === incarnation)
+    if (rank >= 0 && rank !== this.rank) this.#feedback.arrived(rank)
+  }
+
   get progress(): Progress {
     return this.out.progressIn(this.view)
   }
@@ -352,6 +367,10 @@ export class ViewStreams {
 
   get #isQuiet(): boolean {
     return this.isOver || this.view.members.length === 1
+  }
+
+  #parkedBytes(rank: number): number {
+    return this.#environment.parked.of('messages', this.view.members[rank].incarnation)
   }
 
   #isStable(rank: number, seq: number): boolean {

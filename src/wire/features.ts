@@ -21,8 +21,11 @@ export const CONGESTION = 1 << 4
 /** Messages of different channels share a packet (channel-tags.ts). */
 export const CHANNEL_SWITCHES = 1 << 5
 
+/** Members park unread messages, so that protocols can pass them (docs/internals/backpressure.md). */
+export const PARKING = 1 << 6
+
 /** The features of this release. */
-export const FEATURES = SHARED_STATE | SYNC_ON_DELIVERY | FOLLOWERS | CONGESTION | CHANNEL_SWITCHES
+export const FEATURES = SHARED_STATE | SYNC_ON_DELIVERY | FOLLOWERS | CONGESTION | CHANNEL_SWITCHES | PARKING
 
 export const hasFeature = ({ features }: { readonly features: number }, feature: number): boolean =>
   (features & feature) === feature

@@ -18,20 +18,24 @@ export interface Profile {
   readonly quorumMin?: number | undefined
   /** Likewise. */
   readonly votersMax?: number | undefined
+  /** See ParkedBytes. */
+  readonly isBacklogged?: true | undefined
 }
 
-export function encodeProfile({ features, role, quorumMin, votersMax }: Profile): tutti.Profile.$Properties {
-  return { features, role: encodeRole(role), quorumMin, votersMax }
+export function encodeProfile(profile: Profile): tutti.Profile.$Properties {
+  const { features, role, quorumMin, votersMax, isBacklogged } = profile
+  return { features, role: encodeRole(role), quorumMin, votersMax, backlogged: isBacklogged }
 }
 
 /** A release that sends no profile has no features. */
 export function decodeProfile(profile: tutti.Profile.$Properties | null | undefined): Profile {
-  const { features, role, quorumMin, votersMax } = profile ?? {}
+  const { features, role, quorumMin, votersMax, backlogged } = profile ?? {}
   return {
     features: features ?? 0,
     role: decodeRole(role),
     quorumMin: Math.min(quorumMin ?? 0, MEMBERS_MAX) || undefined,
     votersMax: decodeVotersMax(votersMax),
+    isBacklogged: backlogged || undefined,
   }
 }
 

@@ -74,6 +74,8 @@ export interface AgreedView extends View, GroupRules {
   readonly expect: number
   /** A message was sent to the group in an earlier view. Known in views with the feature SHARED_STATE. */
   readonly hasMessages?: true | undefined
+  /** A member has parked more than its limit, so the window of a new stream is closed until its receivers report. */
+  readonly isBacklogged?: true | undefined
 }
 
 /** The number of members that count for `expect`. */
@@ -168,6 +170,7 @@ export function encodeView(view: AgreedView): tutti.View.$Properties {
     votersMax: view.votersMax,
     expect: view.expect || undefined,
     hasMessages: view.hasMessages,
+    backlogged: view.isBacklogged,
   }
 }
 
@@ -212,6 +215,7 @@ export function decodeView(view: tutti.View.$Properties | null | undefined, dept
     votersMax: decodeVotersMax(view?.votersMax),
     expect: view?.expect ?? 0,
     hasMessages: view?.hasMessages || undefined,
+    isBacklogged: view?.backlogged || undefined,
   }
 }
 

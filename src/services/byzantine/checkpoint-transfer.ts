@@ -22,6 +22,7 @@ export class CheckpointTransfer implements Transfer {
   provider: Member | undefined
   receivedBytes = 0
   readonly isGiving = false
+  readonly held = []
   readonly #replicas: ByzantineReplicas
   readonly #context: MemberContext
   readonly #events: EventQueue

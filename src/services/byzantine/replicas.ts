@@ -6,6 +6,7 @@ import { untrusted } from '../../runtime/byzantine-options.js'
 import type { MemberContext } from '../../runtime/context.js'
 import { checkFlag } from '../../runtime/options.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
+import { IN_ORDER, WRITE } from '../../runtime/traffic.js'
 import { isGone } from '../chunks.js'
 import { pack } from '../msgpack/index.js'
 import { TABLES } from '../replica/built-in.js'
@@ -108,7 +109,7 @@ export class ByzantineReplicas {
     const message = pack(['change', name, id, encodeChange(change)] satisfies StateMessage)
     this.#writes.set(id, undefined)
     try {
-      await abortable(this.channel.multicast(message, { safe: true, signal }), signal)
+      await abortable(this.channel.multicast(message, { safe: true, signal, traffic: WRITE }), signal)
       const isAccepted = this.#writes.get(id)
       if (isAccepted === undefined)
         throw new TuttiError(
@@ -158,7 +159,7 @@ export class ByzantineReplicas {
 
   #send(message: StateMessage): void {
     if (this.#context.lifecycle.isLeaving) return
-    this.channel.multicast(pack(message), { safe: true, isControl: true }).catch(error => {
+    this.channel.multicast(pack(message), { safe: true, traffic: IN_ORDER }).catch(error => {
       if (!isGone(error)) this.#context.reporter.alert(error)
     })
   }

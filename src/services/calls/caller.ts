@@ -1,6 +1,7 @@
 import { aborted, onAbort } from '../../async.js'
 import { TuttiError } from '../../errors.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
+import { REQUEST } from '../../runtime/traffic.js'
 import type { Member } from '../../types.js'
 import type { Call } from './call.js'
 import { type AnswerPayload, bufferOf, Status } from './payload.js'
@@ -64,7 +65,16 @@ export class Caller {
       this.#fail(entry, new TuttiError('ERR_TUTTI_OVERFLOW', problem))
     }
     const { signal } = call.options
-    return call.result.promise.finally(onAbort(signal, () => this.#fail(entry, aborted(signal!))))
+    const detach = onAbort(signal, () => this.#fail(entry, aborted(signal!)))
+    const end = this.#channel.readAheadDuring({
+      behind: 'told',
+      awaits: member => call.vote?.awaited.some(({ incarnation }) => incarnation === member) ?? false,
+      reject: error => this.#fail(entry, error),
+    })
+    return call.result.promise.finally(() => {
+      detach()
+      end()
+    })
   }
 
   pump(): void {
@@ -120,7 +130,7 @@ export class Caller {
       lane.waiting.delete(entry)
       lane.sent.add(entry)
       lane.sentBytes += entry.requestBytes
-      this.#channel.multicast(request, { safe, signal, isControl: true }).catch(error => this.#fail(entry, error))
+      this.#channel.multicast(request, { safe, signal, traffic: REQUEST }).catch(error => this.#fail(entry, error))
     }
   }
 

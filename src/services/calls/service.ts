@@ -7,6 +7,7 @@ import { checkSendOptions } from '../../runtime/options.js'
 import { bytesOf } from '../../runtime/send-options.js'
 import type { Service } from '../../runtime/service.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
+import { CONTROL, IN_ORDER } from '../../runtime/traffic.js'
 import type { Pending } from '../../runtime/wait-monitor.js'
 import type { Member, ViewEvent } from '../../types.js'
 import { hasFeature, SHARED_STATE } from '../../wire/features.js'
@@ -200,11 +201,8 @@ export class Calls implements Service, ResponderHost {
 
   respond(to: Member, id: number, status: Status, data?: Uint8Array): Promise<unknown> {
     return this.#channel
-      .tell(to.incarnation, encode({ answer: { id, status, data: data ?? null } }))
-      .catch(async error => {
-        if (isDisplaced(error)) await this.respond(to, id, status, data)
-        else if (!isGone(error)) this.context.reporter.alert(error)
-      })
+      .tell(to.incarnation, encode({ answer: { id, status, data: data ?? null } }), IN_ORDER)
+      .catch(error => isGone(error) || this.context.reporter.alert(error))
   }
 
   readerStuck(tag: number): void {
@@ -256,7 +254,7 @@ export class Calls implements Service, ResponderHost {
       ++enrollment.lastList,
       listed.map(([, { responder }]) => responder),
     )
-    this.#multicast(enrollment, bytes, () => this.#announce())
+    this.#multicast(enrollment, bytes)
   }
 
   /** Returns whether this member knows the handlers of all members. If not, it asks for them. */
@@ -266,8 +264,7 @@ export class Calls implements Service, ResponderHost {
     const { unknown } = this.#roster
     if (unknown.length > 0 && !enrollment.hasAskedCensus) {
       enrollment.hasAskedCensus = true
-      const census = (): void => this.#multicast(enrollment, encode({ census: {} }), census)
-      census()
+      this.#multicast(enrollment, encode({ census: {} }))
       if (!hasFeature(enrollment.view, SHARED_STATE)) for (const member of unknown) this.#probe(enrollment, member)
     }
     return unknown.length === 0
@@ -276,7 +273,7 @@ export class Calls implements Service, ResponderHost {
   /** A member of release 0.1 ignores the census, but gives itself away by having no listener for this request. */
   #probe(enrollment: Enrollment, member: Member): void {
     this.#requests.ask(this.#channel.tag, member, '').catch((error: TuttiError) => {
-      if (isDisplaced(error)) return this.#probe(enrollment, member)
+      if (error.code === 'ERR_TUTTI_UNREAD') return this.#probe(enrollment, member)
       // Any other error means that one of the two has left.
       if (enrollment !== this.#enrollment || error.code !== 'ERR_TUTTI_NO_LISTENER') return
       this.#roster.set(member.incarnation, [])
@@ -284,11 +281,9 @@ export class Calls implements Service, ResponderHost {
     })
   }
 
-  #multicast({ ended: { signal } }: Enrollment, bytes: Uint8Array, retry: () => void): void {
-    this.#channel.multicast(bytes, { safe: true, signal, isControl: true }).catch(error => {
-      if (signal.aborted || isGone(error)) return
-      if (isDisplaced(error)) retry()
-      else this.context.reporter.alert(error)
+  #multicast({ ended: { signal } }: Enrollment, bytes: Uint8Array): void {
+    this.#channel.multicast(bytes, { safe: true, signal, traffic: CONTROL }).catch(error => {
+      if (!signal.aborted && !isGone(error)) this.context.reporter.alert(error)
     })
   }
 
@@ -314,6 +309,3 @@ function confirm({ announcing }: Enrollment, number: number): void {
   for (const { opened } of announcing.get(number) ?? []) opened.resolve()
   for (const earlier of announcing.keys()) if (earlier <= number) announcing.delete(earlier)
 }
-
-/** A stuck reader makes all waiting sends fail, including those that other members depend on. */
-const isDisplaced = ({ code }: TuttiError): boolean => code === 'ERR_TUTTI_UNREAD'

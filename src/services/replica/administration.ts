@@ -1,5 +1,6 @@
 import { aborted, onAbort } from '../../async.js'
 import { TuttiError } from '../../errors.js'
+import { WRITE } from '../../runtime/traffic.js'
 import type { Member } from '../../types.js'
 import { messageOf } from '../chunks.js'
 import { pack } from '../msgpack/index.js'
@@ -97,7 +98,11 @@ export class StateAdministration {
       )
     }
     const { channel, position, durability } = this.#states
-    await channel.multicast(pack(['drop', name] satisfies ToAll), { safe: true, signal: options.signal })
+    await channel.multicast(pack(['drop', name] satisfies ToAll), {
+      safe: true,
+      signal: options.signal,
+      traffic: WRITE,
+    })
     if (position.view.logged) await durability.confirm()
   }
 

@@ -240,6 +240,8 @@ export class DirectoryLocator implements Locator {
     const self = context.self.incarnation
     this.#last = { ...this.#last, known }
     this.round = { id, view, self, reports: new Map(), hasReported: false, directory: undefined, announcing: new Set() }
+    // With logs, no change is void.
+    if (!position.view.logged) this.#states.takeBackWrites()
     const copies = this.#states.copies()
     // A request for a snapshot that was not delivered in its round is ignored.
     for (const copy of copies) if (!copy.isCurrent && !copy.isLoading) copy.suspend()
@@ -289,7 +291,9 @@ export class DirectoryLocator implements Locator {
 
   #announce(name: string, notice: Notice): void {
     this.round!.announcing.add(name)
-    this.#notices.send(notice)
+    // The changes that this member has made before would be void after it.
+    if (notice[0] === 'close') this.#states.channel.afterOwn(() => this.#notices.send(notice))
+    else this.#notices.send(notice)
   }
 
   #announced(round: Round, by: string, name: string): void {

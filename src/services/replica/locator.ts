@@ -36,6 +36,8 @@ export interface LocalStates {
   nextId(): number
   /** The group has this state, or its holders have changed. */
   noticed(name: string): void
+  /** See `WriteQueue.takeBack`. */
+  takeBackWrites(): void
 }
 
 export const needsLog = (name: string): StateBlocker => ({

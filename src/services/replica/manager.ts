@@ -9,6 +9,7 @@ import { hasFeature, SHARED_STATE } from '../../wire/features.js'
 import { type AgreedView, lacksVoters } from '../../wire/view-codec.js'
 import type { CollectedStates, SnapshotSource } from '../checkpoint/snapshot-source.js'
 import type { Durability } from '../durability.js'
+import { LOCK_STATE } from '../machines/lock.js'
 import { pack } from '../msgpack/index.js'
 import { StateAdministration } from './administration.js'
 import { builtInMachine, isKept } from './built-in.js'
@@ -174,7 +175,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
         ),
       )
     }
-    for (const { writes } of this.#open.values()) writes.flush()
+    for (const state of this.#open.values()) this.flush(state)
   }
 
   onMessage(message: Message<'message'>): void {
@@ -232,10 +233,25 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
 
   noticed(name: string): void {
     const state = this.#open.get(name)
-    if (state !== undefined) return state.writes.flush()
+    if (state !== undefined) return this.flush(state)
     if (!this.#isKept(name) || this.#broken.has(name)) return
     this.#add(name, builtInMachine(name)!)
     this.locator?.reconcile(name)
+  }
+
+  takeBackWrites(): void {
+    for (const { writes } of this.#open.values()) writes.takeBack(messages => this.channel.withdraw(messages))
+  }
+
+  get hasUnsentWrites(): boolean {
+    for (const { copy, writes } of this.#open.values())
+      if (writes.hasUnsent && copy.isCurrent && copy.name !== LOCK_STATE) return true
+    return false
+  }
+
+  flush({ writes }: OpenState): void {
+    writes.flush()
+    this.#open.get(LOCK_STATE)?.writes.flush()
   }
 
   keeps({ name, machine }: Copy): boolean {

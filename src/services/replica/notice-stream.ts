@@ -1,5 +1,6 @@
 import type { TuttiError } from '../../errors.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
+import { CONTROL } from '../../runtime/traffic.js'
 import { isGone } from '../chunks.js'
 import { pack } from '../msgpack/index.js'
 import { NOTICE, type Notice, type ToAll } from './messages.js'
@@ -26,15 +27,12 @@ export class NoticeStream {
     const sends: Promise<unknown>[] = []
     for (let at = 0; at < bytes.length; at += pieceBytes) {
       const piece: ToAll = ['notice', at, bytes.length, bytes.subarray(at, at + pieceBytes)]
-      sends.push(this.#channel.multicast(pack(piece), { safe: true, isControl: true }))
+      sends.push(this.#channel.multicast(pack(piece), { safe: true, traffic: CONTROL }))
     }
     void Promise.allSettled(sends).then(results => {
       const last = results.at(-1)!
       // After an exclusion, the report in the next view replaces the notice.
-      if (last.status === 'fulfilled' || isGone(last.reason)) return
-      // An application that does not read makes all waiting sends fail.
-      if (last.reason.code === 'ERR_TUTTI_UNREAD') this.send(notice)
-      else this.#failed(last.reason)
+      if (last.status === 'rejected' && !isGone(last.reason)) this.#failed(last.reason)
     })
   }
 

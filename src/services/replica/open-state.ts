@@ -2,6 +2,7 @@ import { aborted, checkSignal, type Deferred, deferred, onAbort } from '../../as
 import { TuttiError } from '../../errors.js'
 import { checkFlag, checkName } from '../../runtime/options.js'
 import { tooLarge } from '../../runtime/send-options.js'
+import type { MulticastOptions } from '../../runtime/service-channel.js'
 import { hasFeature, SHARED_STATE } from '../../wire/features.js'
 import { isGone, messageOf } from '../chunks.js'
 import { LOCK_STATE } from '../machines/lock.js'
@@ -24,6 +25,10 @@ export interface StateRegistry extends LocalStates {
   /** Whether this member holds the copy even if the application does not use it. */
   keeps(copy: Copy): boolean
   remove(state: OpenState, isBroken: boolean): void
+  /** Some current copy besides the table of locks has writes that wait until it is writable. */
+  readonly hasUnsentWrites: boolean
+  /** Sends and settles the writes to that state that have waited. */
+  flush(state: OpenState): void
 }
 
 /** The application's use of a state. */
@@ -78,6 +83,7 @@ export class OpenState implements CopyListener, WriteTarget {
   /** Calls that wait, and later ones, reject with the error. */
   close(error: TuttiError, isBroken = false): void {
     this.#detach(error)
+    this.#unblockLocks()
     this.writes.close(error)
     this.copy.suspend()
     this.#registry.remove(this, isBroken)
@@ -89,6 +95,8 @@ export class OpenState implements CopyListener, WriteTarget {
 
   isWritable(): boolean {
     const { locator, hasEnoughVoters, context, position } = this.#registry
+    // The release of a lock stays behind the writes of its holder.
+    if (this.copy.name === LOCK_STATE && this.#registry.hasUnsentWrites) return false
     // The engine may be in a view that this member's copy knows nothing of.
     const isInView = context.viewTag === position.view.tag
     return this.copy.isCurrent && hasEnoughVoters && isInView && locator?.isWritable(this.copy.name) === true
@@ -98,10 +106,10 @@ export class OpenState implements CopyListener, WriteTarget {
     return this.#registry.hasEnoughVoters
   }
 
-  multicast(message: Uint8Array, safe: boolean, signal: AbortSignal | undefined): Promise<unknown> {
+  multicast(message: Uint8Array, options: MulticastOptions): Promise<unknown> {
     const { channel, position, durability } = this.#registry
-    const sent = channel.multicast(message, { safe, signal })
-    return safe && position.view.logged ? sent.then(() => durability.confirmOwn()) : sent
+    const sent = channel.multicast(message, options)
+    return options.safe && position.view.logged ? sent.then(() => durability.confirmOwn()) : sent
   }
 
   watchWaits(): void {
@@ -143,11 +151,12 @@ export class OpenState implements CopyListener, WriteTarget {
       handle.opening = undefined
     }
     this.#registry.locator?.reconcile(this.copy.name)
-    this.writes.flush()
+    this.#registry.flush(this)
   }
 
   suspended(): void {
     this.writes.suspend()
+    this.#unblockLocks()
     this.watchWaits()
   }
 
@@ -156,6 +165,11 @@ export class OpenState implements CopyListener, WriteTarget {
     if (!this.isUsed) context.reporter.warn(error.code, `${error.message}; this member does not keep it`)
     else if (!this.isOpening) context.reporter.listenerFailed(error)
     this.close(error, true)
+  }
+
+  /** The table of locks need not wait any longer for the writes to this state. Other copies may still be suspended in this turn. */
+  #unblockLocks(): void {
+    if (this.writes.hasUnsent) this.#registry.context.driver.after(0, () => this.#registry.flush(this))
   }
 
   #send(change: unknown, options: ChangeOptions): Promise<void> {

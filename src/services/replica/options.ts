@@ -1,3 +1,4 @@
+import type { Traffic } from '../../runtime/traffic.js'
 import type { Member } from '../../types.js'
 import { pack, unpack } from '../msgpack/index.js'
 
@@ -45,6 +46,8 @@ export interface ChangeOptions {
   readonly signal?: AbortSignal | undefined
   /** The change was computed from this copy. If the copy is replaced before the change is sent, the call rejects with ERR_TUTTI_EXCLUDED. */
   readonly conditional?: boolean | undefined
+  /** @internal How the change is queued. Default: as a write of the application. */
+  readonly traffic?: Traffic | undefined
 }
 
 export const snapshotWhole = (state: unknown): Uint8Array[] => [pack(state)]

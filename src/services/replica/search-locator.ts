@@ -1,3 +1,4 @@
+import { CONTROL } from '../../runtime/traffic.js'
 import type { Member } from '../../types.js'
 import { isGone } from '../chunks.js'
 import { pack } from '../msgpack/index.js'
@@ -150,7 +151,7 @@ export class SearchLocator implements Locator {
       phase: 'asking',
     })
     this.#states.channel
-      .multicast(pack(['search', copy.name, id] satisfies ToAll), { safe: false, isControl: true })
+      .multicast(pack(['search', copy.name, id] satisfies ToAll), { safe: false, traffic: CONTROL })
       .catch(error => isGone(error) || copy.fail('the search for it failed', error))
   }
 

@@ -1,6 +1,7 @@
 import { deferred } from '../../async.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
+import { CONTROL } from '../../runtime/traffic.js'
 import type { Member } from '../../types.js'
 import { isGone, messageOf, sendChunks } from '../chunks.js'
 import { pack } from '../msgpack/index.js'
@@ -86,7 +87,7 @@ export class SnapshotSender {
         encode,
         end: encode(null),
         isWanted,
-        send: message => this.#step(this.#channel.tell(to, message)),
+        send: message => this.#step(this.#channel.tell(to, message, CONTROL)),
         nextTurn: () => this.#step(this.#context.nextTurn()),
       })
     } catch (error) {
@@ -109,7 +110,7 @@ export class SnapshotSender {
 
   tell(to: string, message: ToOne): void {
     this.#channel
-      .tell(to, pack(message))
+      .tell(to, pack(message), CONTROL)
       .catch(error => isGone(error) || this.#context.reporter.warn(error.code, error.message))
   }
 

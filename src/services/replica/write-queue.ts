@@ -1,5 +1,7 @@
 import { aborted, onAbort } from '../../async.js'
 import { TuttiError } from '../../errors.js'
+import type { MulticastOptions } from '../../runtime/service-channel.js'
+import { type Traffic, WRITE } from '../../runtime/traffic.js'
 import type { ChangeOptions } from './options.js'
 
 /** The state to which the writes go. */
@@ -11,7 +13,7 @@ export interface WriteTarget {
   /** The view has as many voters as `quorumMin` demands. */
   hasEnoughVoters(): boolean
   /** Resolves when the message is safe, and durable in a group with logs; if not `safe`, when it is on its way. */
-  multicast(message: Uint8Array, safe: boolean, signal: AbortSignal | undefined): Promise<unknown>
+  multicast(message: Uint8Array, options: MulticastOptions): Promise<unknown>
   watchWaits(): void
 }
 
@@ -19,6 +21,7 @@ interface Write {
   readonly message: Uint8Array
   readonly safe: boolean
   readonly conditional: boolean
+  readonly traffic: Traffic
   /** Withdraws the message while it waits for the window. */
   readonly withdrawal: AbortController | undefined
   readonly settle: (error?: unknown) => void
@@ -41,7 +44,7 @@ export class WriteQueue {
   readonly #target: WriteTarget
   /** They were void, and precede the unsent ones. */
   readonly #repeats = new Set<Write>()
-  readonly #unsent = new Set<Write>()
+  #unsent = new Set<Write>()
   #undelivered: Attempt[] = []
   /** Results that the caller gets once the copy is current, so that it can look at the state. */
   readonly #withheld = new Map<Write, unknown>()
@@ -57,12 +60,20 @@ export class WriteQueue {
     return repeat ?? unsent ?? withheld
   }
 
-  /** Every write has counted or failed. */
-  get isDrained(): boolean {
-    return this.#repeats.size + this.#unsent.size + this.#undelivered.length === 0
+  /** Some write waits until the state is writable. */
+  get hasUnsent(): boolean {
+    return this.#repeats.size + this.#unsent.size > 0
   }
 
-  add(message: Uint8Array, { safe = true, conditional = false, signal }: ChangeOptions): Promise<void> {
+  /** Every write has counted or failed. */
+  get isDrained(): boolean {
+    return !this.hasUnsent && this.#undelivered.length === 0
+  }
+
+  add(
+    message: Uint8Array,
+    { safe = true, conditional = false, signal, traffic = WRITE }: ChangeOptions,
+  ): Promise<void> {
     return new Promise((resolve, reject) => {
       if (signal?.aborted) throw aborted(signal)
       const withdrawal = conditional || signal !== undefined ? new AbortController() : undefined
@@ -75,8 +86,8 @@ export class WriteQueue {
         if (error === undefined) resolve()
         else reject(error)
       }
-      const write: Write = { message, safe, conditional, withdrawal, settle }
-      if (this.#repeats.size + this.#unsent.size === 0 && this.#target.isWritable()) return this.#send(write)
+      const write: Write = { message, safe, conditional, traffic, withdrawal, settle }
+      if (!this.hasUnsent && this.#target.isWritable()) return this.#send(write)
       this.#unsent.add(write)
       this.#target.watchWaits()
     })
@@ -110,6 +121,22 @@ export class WriteQueue {
     }
   }
 
+  /**
+   * The members rebuild their directory, and this member's report overtakes the messages that wait for the window. Those would count, while
+   * earlier ones are void. So they wait here again.
+   * @param withdraw  takes those of the messages back that have not been sent, and returns them
+   */
+  takeBack(withdraw: (messages: ReadonlySet<Uint8Array>) => ReadonlySet<Uint8Array>): void {
+    if (this.#undelivered.length === 0) return
+    const withdrawn = withdraw(new Set(this.#undelivered.map(({ write }) => write.message)))
+    if (withdrawn.size === 0) return
+    const attempts = this.#undelivered.filter(({ write }) => withdrawn.has(write.message))
+    this.#undelivered = this.#undelivered.filter(({ write }) => !withdrawn.has(write.message))
+    for (const attempt of attempts) attempt.outcome = 'void'
+    this.#unsent = new Set([...attempts.map(({ write }) => write), ...this.#unsent])
+    this.#target.watchWaits()
+  }
+
   /** The copy may not be that of the group any longer. */
   suspend(): void {
     for (const { write } of this.#undelivered) if (write.conditional) write.withdrawal?.abort()
@@ -135,7 +162,8 @@ export class WriteQueue {
   #send(write: Write): void {
     const attempt: Attempt = { write, outcome: 'unknown', isDetached: false }
     this.#undelivered.push(attempt)
-    this.#target.multicast(write.message, write.safe, write.withdrawal?.signal).then(
+    const { message, safe, traffic, withdrawal } = write
+    this.#target.multicast(message, { safe, traffic, signal: withdrawal?.signal }).then(
       () => this.#sent(attempt),
       (error: TuttiError) => this.#lost(attempt, error.code === 'ERR_TUTTI_ABORTED' ? outdated() : error),
     )

@@ -2,13 +2,20 @@ import { onAbort } from '../../async.js'
 import type { Abort, Decision } from '../../commit/decision.js'
 import type { OperationOf } from '../../commit/table.js'
 import { TuttiError } from '../../errors.js'
+import type { AwaitedCall } from '../../runtime/loop-calls.js'
 import type { ChangeOrigin } from '../replica/options.js'
 import { type Committed, TransactionError } from './types.js'
+
+/** Later transactions wait while so many bytes of parts are on their way, because this member's votes follow in the same lane. */
+const WINDOW_BYTES = 1_048_576
 
 export interface CallerOutput {
   /** Returns false if there is no open session. */
   begin(operation: OperationOf<'begin'>): boolean
   cancel(id: string): void
+  /** See ServiceChannel. */
+  afterQueued(act: () => void): void
+  readAheadDuring(call: AwaitedCall): () => void
 }
 
 interface Call {
@@ -25,6 +32,11 @@ export class Caller {
   readonly #self: string
   readonly #output: CallerOutput
   readonly #calls = new Map<string, Call>()
+  /** Those that are not sent, and that no earlier send of this member holds up. */
+  readonly #ready = new Set<Call>()
+  /** By id: the size of the parts that are sent and not delivered. */
+  readonly #onTheirWay = new Map<string, number>()
+  #bytesOnTheirWay = 0
 
   constructor(self: string, output: CallerOutput) {
     this.#self = self
@@ -38,12 +50,27 @@ export class Caller {
   call(begin: OperationOf<'begin'>, signal: AbortSignal | undefined): Promise<Committed> {
     const id = begin[1]
     return new Promise((resolve, reject) => {
-      const detach = onAbort(signal, () => this.#cancel(id))
+      const forget = onAbort(signal, () => this.#cancel(id))
+      // A participant may await a send of its own.
+      const end = this.#output.readAheadDuring({ behind: 'messages', awaits: () => false })
+      const detach = (): void => {
+        forget()
+        end()
+      }
       const call: Call = { unsent: begin, signal, detach, resolve, reject }
       this.#calls.set(id, call)
-      if (signal?.aborted) this.#cancel(id)
-      else this.#send(call)
+      if (signal?.aborted) return this.#cancel(id)
+      this.#output.afterQueued(() => {
+        if (this.#calls.has(id)) this.#ready.add(call)
+        this.resume()
+      })
     })
+  }
+
+  /** The table has the transaction. */
+  begun(id: string): void {
+    this.#arrived(id)
+    this.resume()
   }
 
   isCancelled(id: string): boolean {
@@ -60,11 +87,19 @@ export class Caller {
     this.#take(id)?.reject(
       new TuttiError('ERR_TUTTI_NOT_MEMBER', `no participant is named ${missing.join(', ')}: ${remedy}`),
     )
+    this.resume()
   }
 
-  /** A session has opened. */
+  /** Sends the calls that wait, as far as the session and the window allow. */
   resume(): void {
-    for (const call of this.#calls.values()) this.#send(call)
+    for (const call of this.#ready) {
+      const [, id, , , parts] = call.unsent!
+      if (this.#bytesOnTheirWay >= WINDOW_BYTES || !this.#output.begin(call.unsent!)) return
+      call.unsent = undefined
+      this.#ready.delete(call)
+      this.#onTheirWay.set(id, parts.length)
+      this.#bytesOnTheirWay += parts.length
+    }
   }
 
   /** The session has ended. Rejects the calls that it had sent, and returns their ids. */
@@ -80,8 +115,9 @@ export class Caller {
     for (const id of this.#calls.keys()) this.#take(id)!.reject(error)
   }
 
-  #send(call: Call): void {
-    if (call.unsent !== undefined && this.#output.begin(call.unsent)) call.unsent = undefined
+  #arrived(id: string): void {
+    this.#bytesOnTheirWay -= this.#onTheirWay.get(id) ?? 0
+    this.#onTheirWay.delete(id)
   }
 
   #cancel(id: string): void {
@@ -106,6 +142,8 @@ export class Caller {
   #take(id: string): Call | undefined {
     const call = this.#calls.get(id)
     this.#calls.delete(id)
+    this.#arrived(id)
+    if (call !== undefined) this.#ready.delete(call)
     call?.detach()
     return call
   }

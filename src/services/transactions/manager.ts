@@ -6,6 +6,7 @@ import { OUTCOMES_KEPT, RecentOutcomes } from '../../commit/recent-outcomes.js'
 import type { Operation, TransactionTable } from '../../commit/table.js'
 import { TuttiError } from '../../errors.js'
 import { tooLarge } from '../../runtime/send-options.js'
+import { CONTROL } from '../../runtime/traffic.js'
 import { isGone, messageOf } from '../chunks.js'
 import { packState } from '../msgpack/index.js'
 import type { Replica } from '../replica/replica.js'
@@ -89,6 +90,8 @@ export class TransactionManager implements SessionOwner {
         protocol === 'group'
           ? this.session.batcher.add(['decide', id, ['cancelled', this.#self, '']])
           : this.session.coordination.machines.get(id)?.cancel(),
+      afterQueued: act => host.channel.afterQueued(act),
+      readAheadDuring: call => host.channel.readAheadDuring(call),
     })
     this.resource =
       participant &&
@@ -212,7 +215,7 @@ export class TransactionManager implements SessionOwner {
   }
 
   write(change: Uint8Array): Promise<void> {
-    return this.#host.replicas.write(this.#replica.name, change, { safe: true })
+    return this.#host.replicas.write(this.#replica.name, change, { safe: true, traffic: CONTROL })
   }
 
   registered(): void {

@@ -3,6 +3,7 @@ import { type Entry, siteOf } from '../../commit/entry.js'
 import { restoreOf } from '../../commit/merge.js'
 import type { OperationOf, TableObserver, TransactionTable } from '../../commit/table.js'
 import type { Step } from '../../commit/two-phase.js'
+import { CONTROL } from '../../runtime/traffic.js'
 import { isGone } from '../chunks.js'
 import { pack } from '../msgpack/index.js'
 import type { ChangeOrigin } from '../replica/options.js'
@@ -104,6 +105,7 @@ export class Session implements TableObserver {
     if (site === undefined) return
     const { caller, resource } = this.#owner
     this.#host.watch()
+    caller.begun(id)
     if (protocol !== 'group') {
       this.coordination.begin(entry, site)
       if (caller.isCancelled(id)) this.coordination.machines.get(id)!.cancel()
@@ -168,7 +170,9 @@ export class Session implements TableObserver {
     const peer = this.#owner.table.members.get(to)
     if (peer === undefined) return
     const message: StepMessage = ['step', this.#owner.name, peer.session, this.coordination.index, id, step]
-    this.#host.channel.tell(peer.incarnation, pack(message)).catch(error => isGone(error) || this.#break(error))
+    this.#host.channel
+      .tell(peer.incarnation, pack(message), CONTROL)
+      .catch(error => isGone(error) || this.#break(error))
   }
 
   #break(error?: unknown): void {

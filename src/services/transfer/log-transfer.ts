@@ -4,6 +4,7 @@ import type { MemberContext } from '../../runtime/context.js'
 import type { EventQueue } from '../../runtime/event-queue.js'
 import type { Journal } from '../../runtime/journal.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
+import { CONTROL } from '../../runtime/traffic.js'
 import type { Transfer, TransferListener } from '../../runtime/transfer.js'
 import type { Member, ViewEvent } from '../../types.js'
 import { viewEvent } from '../../view/published.js'
@@ -158,6 +159,10 @@ export class LogTransfer implements Transfer {
     return true
   }
 
+  get held(): readonly unknown[] {
+    return this.#pending
+  }
+
   get isGiving(): boolean {
     return this.#sender.isGiving
   }
@@ -194,7 +199,7 @@ export class LogTransfer implements Transfer {
   }
 
   #linkTo(to: string): PeerLink {
-    return { payloadBytesMax: this.#channel.payloadBytesMax, send: data => this.#channel.tell(to, data) }
+    return { payloadBytesMax: this.#channel.payloadBytesMax, send: data => this.#channel.tell(to, data, CONTROL) }
   }
 
   #linkToJoiner(to: string, isWanted: () => boolean): LogLink {

@@ -3,6 +3,7 @@ import { TuttiError } from '../../errors.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { EventQueue } from '../../runtime/event-queue.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
+import { CONTROL } from '../../runtime/traffic.js'
 import type { Transfer, TransferListener } from '../../runtime/transfer.js'
 import type { GroupState, Member } from '../../types.js'
 import { limitTooSmall, messageOf, SNAPSHOT_PARTS_PER_TURN, sendChunks, sendToPeer } from '../chunks.js'
@@ -71,6 +72,10 @@ export class SnapshotTransfer implements Transfer {
   /** The member from which this one receives the state, or undefined. */
   get provider(): Member | undefined {
     return this.#incoming?.from
+  }
+
+  get held(): readonly unknown[] {
+    return this.#held
   }
 
   /** Other members have not received the whole state from this one. */
@@ -179,7 +184,11 @@ export class SnapshotTransfer implements Transfer {
     const payloadBytesMax = this.#channel.payloadBytesMax
     // The receiver knows the limit too, and reports it.
     if (payloadBytesMax < PAYLOAD_BYTES_MIN) return
-    const link = { payloadBytesMax, isWanted: isAwaited, send: (data: Uint8Array) => this.#channel.tell(to, data) }
+    const link = {
+      payloadBytesMax,
+      isWanted: isAwaited,
+      send: (data: Uint8Array) => this.#channel.tell(to, data, CONTROL),
+    }
     const report = (problem: string, cause: unknown) =>
       this.#context.reporter.alert(new TuttiError('ERR_TUTTI_STATE', `${problem}: ${messageOf(cause)}`, { cause }))
     try {

@@ -92,18 +92,15 @@ export class OverdueReports {
   unreachable(nowMs: number): number[] {
     const ranks: number[] = []
     for (const [rank, { sinceMs, count }] of this.#requests) {
-      if (count >= UNREACHABLE_REQUESTS && nowMs - sinceMs >= UNREACHABLE_MS && this.#isLate(rank)) ranks.push(rank)
+      if (count >= UNREACHABLE_REQUESTS && nowMs - sinceMs >= UNREACHABLE_MS) ranks.push(rank)
     }
-    return ranks
+    return ranks.length === 0 ? ranks : this.#late().filter(rank => ranks.includes(rank))
   }
 
   #late(): number[] {
-    return [...this.#options.contacts.endpoints.keys()].filter(rank => this.#isLate(rank))
-  }
-
-  #isLate(rank: number): boolean {
-    const { window, received, consumed, isFlowHeld } = this.#options.out
-    if (rank === this.#options.rank) return false
-    return received.of(rank) !== window.last || (isFlowHeld && consumed.of(rank) === consumed.min)
+    const { contacts, out, rank: self } = this.#options
+    const last = new Set(out.isFlowHeld ? out.waitingFor : [])
+    const isLate = (rank: number): boolean => out.received.of(rank) !== out.window.last || last.has(rank)
+    return [...contacts.endpoints.keys()].filter(rank => rank !== self && isLate(rank))
   }
 }

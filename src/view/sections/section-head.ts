@@ -1,3 +1,4 @@
+import { UNREAD_BYTES_MAX } from '../../multicast/read-marks.js'
 import { LowWater } from '../../multicast/stability.js'
 import { distance, FIRST_SEQ, plus } from '../../wire/seqno.js'
 
@@ -7,6 +8,7 @@ const BEFORE = plus(FIRST_SEQ, -1)
 export interface Position {
   readonly received: number
   readonly consumed: number
+  readonly parked: number
   readonly ahead: number
   readonly missed: number
   readonly behind: boolean
@@ -17,6 +19,8 @@ interface Minimum {
   readonly received: LowWater
   readonly consumed: LowWater
   readonly seen: LowWater
+  /** By member. Until its first report, it may have parked any number of bytes. */
+  readonly parked: Uint32Array
   /** By member: how many packets it has missed, now and at the last report. */
   readonly missed: Int32Array
   readonly missedBefore: Int32Array
@@ -45,7 +49,7 @@ export class SectionHead {
   add(
     member: number,
     origin: number,
-    { received, consumed, ahead, missed, behind }: Position,
+    { received, consumed, parked, ahead, missed, behind }: Position,
     isUrgent: boolean,
   ): void {
     const minimum = this.#minimumOf(origin)
@@ -53,12 +57,14 @@ export class SectionHead {
     const place = member - this.#first - (this.#has(origin) && member > origin ? 1 : 0)
     minimum.received.raise(place, received)
     minimum.consumed.raise(place, consumed)
+    if (minimum.consumed.of(place) === consumed) minimum.parked[place] = parked
     if (minimum.seen.raise(place, plus(received, ahead))) minimum.behind = behind
     if (distance(missed, minimum.missed[place]) > 0) minimum.missed[place] = missed
     const { told } = minimum
     const hasNews =
       minimum.received.min !== told.received ||
       minimum.consumed.min !== told.consumed ||
+      (parked < told.parked && Math.max(...minimum.parked) < told.parked) ||
       minimum.seen.min !== plus(told.received, told.ahead)
     if (isUrgent && hasNews) this.#due.add(origin)
   }
@@ -77,7 +83,8 @@ export class SectionHead {
       const lost = missed.reduce((most, count, place) => Math.max(most, distance(count, missedBefore[place])), 0)
       missedBefore.set(missed)
       const ahead = Math.max(0, distance(seen.min, received.min))
-      minimum.told = { received: received.min, consumed: consumed.min, ahead, missed: plus(told.missed, lost), behind }
+      const numbers = { received: received.min, consumed: consumed.min, parked: Math.max(...minimum.parked) }
+      minimum.told = { ...numbers, ahead, missed: plus(told.missed, lost), behind }
       this.#forward(origin, minimum.told)
     }
     this.#due.clear()
@@ -95,10 +102,11 @@ export class SectionHead {
         received: new LowWater(reporters, BEFORE),
         consumed: new LowWater(reporters, BEFORE),
         seen: new LowWater(reporters, BEFORE),
+        parked: new Uint32Array(reporters).fill(UNREAD_BYTES_MAX),
         missed: new Int32Array(reporters),
         missedBefore: new Int32Array(reporters),
         behind: false,
-        told: { received: BEFORE, consumed: BEFORE, ahead: 0, missed: 0, behind: false },
+        told: { received: BEFORE, consumed: BEFORE, parked: UNREAD_BYTES_MAX, ahead: 0, missed: 0, behind: false },
       }
       this.#streams.set(origin, minimum)
     }

@@ -114,11 +114,11 @@ export class SectionReports implements Feedback {
 
   /** Passes the tally of a member of this one's section to the head. */
   #collect(rank: number, tally: tutti.Tally.$Properties): void {
-    const { origins, received, consumed, ahead, missed, behind, urgent } = tally
+    const { origins, received, consumed, ahead, missed, behind, parked, urgent } = tally
     for (const [i, origin] of origins!.entries()) {
       const arrivals = { ahead: ahead?.[i] ?? 0, missed: serial(missed?.[i] ?? 0), behind: behind === true }
-      const position = { received: serial(received![i]), consumed: serial(consumed![i]), ...arrivals }
-      this.#head!.add(rank, origin, position, urgent === true)
+      const position = { received: serial(received![i]), consumed: serial(consumed![i]), parked: parked?.[i] ?? 0 }
+      this.#head!.add(rank, origin, { ...position, ...arrivals }, urgent === true)
     }
   }
 
@@ -129,7 +129,7 @@ export class SectionReports implements Feedback {
       if (topology.headOf(rank) !== rank) return false
       this.#acknowledgeSection(rank, received, consumed, report)
     } else {
-      acknowledge(rank, received, consumed, { ahead: report.ahead })
+      acknowledge(rank, received, consumed, { ahead: report.ahead, parked: report.parked })
       this.#overdue.answered(rank, consumed, report.asks === true)
       if (report.asks) this.#safe.isStableWanted = true
     }
@@ -233,8 +233,8 @@ export class SectionReports implements Feedback {
     for (const origin of this.#unstable.origins) {
       const stream = incoming.of(origin)
       if (stream === undefined || stability.isStable(origin, stream.window.received)) continue
-      const report = { received: stream.window.received, consumed: stream.reader.consumed, asks: true }
-      control(contacts.endpoints[origin], { report })
+      const { received, consumed, parked } = stream.report
+      control(contacts.endpoints[origin], { report: { received, consumed, parked, asks: true } })
     }
   }
 
@@ -246,7 +246,8 @@ export class SectionReports implements Feedback {
       const received = out.isWedged ? stability.of(origin) : this.#options.received(origin)
       const consumed = earlier(received, delivery.reader(origin).consumed)
       const ahead = out.isWedged ? 0 : incoming.of(origin)?.ahead
-      control(contacts.endpoints[origin], { report: { received, consumed, ahead } })
+      const parked = this.#options.parked([origin])?.[0]
+      control(contacts.endpoints[origin], { report: { received, consumed, ahead, parked } })
     }
     this.#dueDirectly.clear()
   }
@@ -255,7 +256,9 @@ export class SectionReports implements Feedback {
     const { topology, rank, incoming, delivery, bulkStreams, contacts, control } = this.#options
     const received = origins.map(this.#options.received)
     const consumed = origins.map(origin => delivery.reader(origin).consumed)
-    const tally = { origins, received, consumed, urgent, behind: bulkStreams.isBehind, ...incoming.arrivals(origins) }
+    const parked = this.#options.parked(origins)
+    const arrivals = { behind: bulkStreams.isBehind, ...incoming.arrivals(origins) }
+    const tally = { origins, received, consumed, parked, urgent, ...arrivals }
     if (this.#head === null) control(contacts.endpoints[topology.headOf(rank)], { tally })
     else this.#collect(rank, tally)
   }

@@ -1,0 +1,102 @@
+import type { Delivery } from '../delivery.js'
+import type { MemberContext } from './context.js'
+
+/** A message is parked when it has waited for between one and two such periods. */
+const PERIOD_MS = 50
+
+/** Memory that a delivery needs besides its messages, which may be empty. */
+export const DELIVERY_BYTES = 512
+
+/** A place where messages wait for the application. */
+export interface Holder {
+  readonly hasUnread: boolean
+  /** The deliveries that wait, in order, without those that are left out, and without the last one that is known and those before it. */
+  unread(isLeftOut: (delivery: Delivery) => boolean, isKnown?: (delivery: Delivery) => boolean): Delivery[]
+}
+
+/**
+ * Copies the messages that stay unread, and reports them as consumed but parked. Their packets can then go, so the sender's protocols
+ * continue, while the window stays closed for its application. See docs/internals/backpressure.md.
+ */
+export class Parking {
+  readonly #context: MemberContext
+  readonly #holders: () => Holder[]
+  readonly #isCopied: (delivery: Delivery) => boolean
+  /** With their bytes. */
+  readonly #parked = new Map<Delivery, number>()
+  /** The last unread delivery of each holder when the period began. */
+  #noticed: ReadonlySet<Delivery> = new Set()
+  #isWatching = false
+
+  /** @param isCopied  whether an unread delivery counts as read already */
+  constructor(context: MemberContext, holders: () => Holder[], isCopied: (delivery: Delivery) => boolean) {
+    this.#context = context
+    this.#holders = holders
+    this.#isCopied = isCopied
+  }
+
+  /** Messages have come. @param hasView  a view too, whose windows must not be open for what is unread of the last one */
+  arrived(hasView: boolean): void {
+    if (!this.#context.hasParking) return
+    if (hasView) for (const holder of this.#holders()) this.#parkAll(this.#unreadOf(holder))
+    else if (!this.#isWatching && this.#holders().some(({ hasUnread }) => hasUnread)) this.#watch()
+  }
+
+  has(delivery: Delivery): boolean {
+    return this.#parked.has(delivery)
+  }
+
+  /** The delivery is read, or counts as read. Returns its bytes; undefined: it was not parked. */
+  remove(delivery: Delivery): number | undefined {
+    const bytes = this.#parked.size === 0 ? undefined : this.#parked.get(delivery)
+    if (bytes === undefined) return undefined
+    this.#parked.delete(delivery)
+    this.#context.engine.unpark!(delivery, bytes)
+    this.#context.driver.poke()
+    return bytes
+  }
+
+  /** The parked bytes of one type, by the incarnation of their sender. */
+  bytesBySender(type: Delivery['type']): Map<string, number> {
+    const sums = new Map<string, number>()
+    for (const [delivery, bytes] of this.#parked) {
+      const { incarnation } = delivery.from
+      if (delivery.type === type) sums.set(incarnation, (sums.get(incarnation) ?? 0) + bytes)
+    }
+    return sums
+  }
+
+  #watch(): void {
+    this.#isWatching = true
+    this.#context.driver.after(PERIOD_MS, () => this.#endPeriod())
+  }
+
+  #endPeriod(): void {
+    const noticed = new Set<Delivery>()
+    for (const holder of this.#context.hasParking ? this.#holders() : []) {
+      const unread = this.#unreadOf(holder)
+      if (unread.some(delivery => this.#noticed.has(delivery))) this.#parkAll(unread)
+      else if (unread.length > 0) noticed.add(unread.at(-1)!)
+    }
+    this.#noticed = noticed
+    this.#isWatching = false
+    if (noticed.size > 0) this.#watch()
+  }
+
+  #unreadOf(holder: Holder): Delivery[] {
+    return holder.unread(
+      delivery => delivery.replay || this.#isCopied(delivery),
+      delivery => this.#parked.has(delivery),
+    )
+  }
+
+  #parkAll(deliveries: readonly Delivery[]): void {
+    const { engine, driver } = this.#context
+    for (const delivery of deliveries) {
+      const bytes = delivery.moveOut() + DELIVERY_BYTES
+      this.#parked.set(delivery, bytes)
+      engine.park!(delivery, bytes)
+      driver.consume(delivery)
+    }
+  }
+}
