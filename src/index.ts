@@ -93,9 +93,9 @@ async function openNetwork(options: CheckedOptions, random: NodeRandom): Promise
 
 export { Batch, Delivery, type GroupEvent, Message, type Safe } from './delivery.js'
 export { type ErrorCode, TuttiError } from './errors.js'
-export type { Channel } from './group/channel.js'
+export type { Channel, ChannelOptions } from './group/channel.js'
 export { Group } from './group/group.js'
-export type { GroupEvents } from './group/listeners.js'
+export type { ChannelEvents, GroupEvents } from './group/listeners.js'
 export { Observer } from './group/observer.js'
 export { openGroup } from './group/open-group.js'
 export { type InterfaceReport, type ProbeReport, probe } from './node/probe.js'

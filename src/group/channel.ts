@@ -1,29 +1,43 @@
 import type { TuttiError } from '../errors.js'
 import { INSPECT, type Inspect, print } from '../inspect.js'
+import { Discarder } from '../runtime/discarder.js'
 import type { Member, View } from '../types.js'
 import { channelTag } from '../wire/channel-tags.js'
 import type { Group } from './group.js'
+import type { ChannelEvents } from './listeners.js'
 import { type Messaging, Messenger } from './messenger.js'
+
+export interface ChannelOptions {
+  /**
+   * false: the channel discards its messages while it has no listener for them and no iterator, so it holds no sender up. true: they wait for
+   * a reader. Default: the option `receive` of `join`.
+   */
+  receive?: boolean | undefined
+}
 
 /**
  * A stream of messages of its own within a group, so that several parts of a program can use one group. All channels share the group's views, its total
- * order and its window. The methods and events are those of `Group`; each view comes at its place among the channel's messages.
+ * order and its window. It has the messaging methods and events of `Group`; each view comes at its place among the channel's messages.
  *
  * A member receives the messages that others send to the channel from the time it has opened the channel. Unread messages keep the senders'
- * windows closed, as those of the group do.
+ * windows closed, as those of the group do, unless the channel has `receive: false`.
  */
-export class Channel extends Messenger {
+export class Channel extends Messenger<ChannelEvents> {
   readonly name: string
   readonly group: Group
+  /** @internal See `ChannelOptions`. */
+  readonly receive: boolean
   readonly #closed: () => void
 
   /** @internal Use `group.channel(name)`. */
-  constructor(name: string, group: Group, messaging: Messaging, closed: () => void) {
+  constructor(name: string, group: Group, messaging: Messaging, receive: boolean, closed: () => void) {
     super(`${group.name}, channel ${name}`, channelTag(name))
     this.name = name
     this.group = group
+    this.receive = receive
     this.#closed = closed
     this.connect(messaging)
+    if (!receive) this.events.discarder = new Discarder(this.events, messaging.readAhead, messaging.context)
     this.events.begin()
   }
 

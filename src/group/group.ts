@@ -17,7 +17,7 @@ import type { EventQueue } from '../runtime/event-queue.js'
 import type { JoinOptions } from '../runtime/join-options.js'
 import type { Lifecycle } from '../runtime/lifecycle.js'
 import type { AwaitedCall } from '../runtime/loop-calls.js'
-import { type CheckedOptions, checkKeys, checkName, engineConfigOf } from '../runtime/options.js'
+import { type CheckedOptions, checkFlag, checkKeys, checkName, engineConfigOf } from '../runtime/options.js'
 import { type Holder, Parking } from '../runtime/parking.js'
 import { ReadAhead } from '../runtime/read-ahead.js'
 import { SendManager } from '../runtime/send-manager.js'
@@ -49,15 +49,18 @@ import { randomId } from '../wire/bytes.js'
 import { channelTag } from '../wire/channel-tags.js'
 import { isEnrolled } from '../wire/topology.js'
 import { headcount, lacksVoters } from '../wire/view-codec.js'
-import { Channel } from './channel.js'
+import { Channel, type ChannelOptions } from './channel.js'
 import { Diagnostics } from './diagnostics.js'
+import { Drains } from './drains.js'
 import { LeaseWaiter } from './lease-waiter.js'
+import type { GroupEvents } from './listeners.js'
 import { type Messaging, Messenger } from './messenger.js'
 import { blamingSecrets, pendingCall } from './pending-call.js'
 import { watchStrangers } from './strangers.js'
 
 /** The channels of tutti itself have names that begin like this. */
 const RESERVED = 'tutti:'
+const CHANNEL_OPTIONS = new Set(['receive'])
 
 /**
  * One member of one group, created by `join`.
@@ -65,7 +68,7 @@ const RESERVED = 'tutti:'
  * Views and messages arrive in one sequence, as events or by iterating over the group. They wait until there is a listener or an iterator.
  * Unread messages keep the senders' windows closed, so a slow reader slows the group down and does not fill the memory.
  */
-export class Group extends Messenger {
+export class Group extends Messenger<GroupEvents> {
   /** The group's name. */
   readonly name: string
   readonly #ports: Ports
@@ -146,25 +149,20 @@ export class Group extends Messenger {
       return this.#mismatches.secretsDiffer ? blamingSecrets(call) : call
     }
     const context = new MemberContext(options, this.#driver, ports.clock, this.#diagnostics, pending)
+    const drains = new Drains(this.outlet)
     const sends = new SendManager(context, {
       held: isForReaders => {
         if (isForReaders) readAhead.begin()
         context.waits.begin()
       },
-      drained: () => this.outlet.safely(() => this.emit('drain')),
+      drained: () => drains.emit(),
     })
     const parking = new Parking(
       context,
       () => this.#holders(),
       delivery => readAhead.has(delivery),
     )
-    const readAhead: ReadAhead = new ReadAhead(
-      context,
-      sends,
-      this.#queues,
-      parking,
-      () => this.listenerCount('drain') > 0,
-    )
+    const readAhead: ReadAhead = new ReadAhead(context, sends, this.#queues, parking, () => drains.isAwaited)
     const services = new ServiceRegistry(context, sends, readAhead)
     this.#context = context
     this.#lifecycle = context.lifecycle
@@ -198,7 +196,7 @@ export class Group extends Messenger {
       : (this.#logTransfer ?? new SnapshotTransfer(services.channel(SNAPSHOT_CHANNEL), context, this.events, listener))
     this.#dispatcher = new Dispatcher(context, this.#queues, readAhead, services, this.#transfer)
     this.#leaseWaiter = new LeaseWaiter(context)
-    this.#messaging = { context, sends, readAhead, requests, calls, durability }
+    this.#messaging = { context, sends, readAhead, drains, requests, calls, durability }
     this.connect(this.#messaging)
     context.waits.begin()
     this.#byzantineJournal?.start({
@@ -244,23 +242,30 @@ export class Group extends Messenger {
     return this.#leaseWaiter.gone(incarnation)
   }
 
-  /** The channel with that name, which is opened if necessary. See `Channel`. */
-  channel(name: string): Channel {
+  /** The channel with that name, which is opened if necessary. Throws if it is open with other options. See `Channel`. */
+  channel(name: string, options: ChannelOptions = {}): Channel {
     checkName('the channel name', name)
+    checkKeys('options', options, CHANNEL_OPTIONS)
+    const receive = options.receive === undefined ? undefined : checkFlag('receive', options.receive)
     if (name.startsWith(RESERVED))
       throw new TuttiError('ERR_TUTTI_OPTION', `names of channels must not begin with '${RESERVED}': ${name}`)
     const tag = channelTag(name)
     const open = this.#channels.get(tag)
-    if (open?.name === name) return open
+    if (open?.name === name) {
+      if (receive === undefined || receive === open.receive) return open
+      const problem = `the channel ${name} is open with receive: ${open.receive}`
+      throw new TuttiError('ERR_TUTTI_OPTION', `${problem}: pass the same option everywhere, or close it first`)
+    }
     if (open !== undefined || this.#services.has(tag))
       throw new TuttiError(
         'ERR_TUTTI_OPTION',
         `the channels ${open?.name ?? 'of tutti'} and ${name} have the same tag: rename one of them`,
       )
-    const channel: Channel = new Channel(name, this, this.#messaging, () => {
+    const channel: Channel = new Channel(name, this, this.#messaging, receive ?? this.#context.options.receive, () => {
       if (this.#channels.get(tag) !== channel) return
       this.#channels.delete(tag)
       this.#queues.delete(tag)
+      this.#messaging.drains.closed(channel.outlet)
       this.#messaging.calls.stopAnswering(tag, new TuttiError('ERR_TUTTI_LEFT', `the channel ${name} is closed`))
     })
     this.#channels.set(tag, channel)
@@ -401,13 +406,7 @@ export class Group extends Messenger {
     return print('Group', { name: this.name, self: this.self.name, view: this.#context.view, isLeaving }, ...how)
   }
 
-  /** @internal */
-  protected override listenerAdded(name: string | symbol): void {
-    super.listenerAdded(name)
-    if (name === 'drain' && this.#sends.isOfferRefused) this.#messaging.readAhead.begin()
-  }
-
-  #messenger(tag: number): Messenger | undefined {
+  #messenger(tag: number): Group | Channel | undefined {
     return tag === 0 ? this : this.#channels.get(tag)
   }
 

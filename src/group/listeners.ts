@@ -11,8 +11,8 @@ import type { Request } from '../services/request.js'
 import type { ExclusionReason, FaultyEvent, Member, MemberReport, RecoveredEvent, View, ViewChange } from '../types.js'
 import type { BlockReason } from '../view/outbox.js'
 
-/** The events of a group, with the arguments of their listeners. */
-export interface GroupEvents {
+/** The events of a channel, with the arguments of their listeners. A group has them too. */
+export interface ChannelEvents {
   view: [view: View, change: ViewChange]
   /** One message, as an object that the application can keep. */
   message: [message: Message<'message'>]
@@ -26,19 +26,24 @@ export interface GroupEvents {
   dissent: [answer: Answer, reply: CallReply]
   /** The group has excluded this member, which rejoins as a new incarnation. */
   excluded: [incarnation: string, reason: ExclusionReason]
+  /** The lineage has merged with another one. `won`: this member's lineage continues. */
+  merged: [lineage: string, won: boolean]
+  /** After `offer` has returned false: the window is open again, the channel was closed, or this member has left and `offer` throws. */
+  drain: []
+  error: [error: TuttiError]
+}
+
+/** The events of a group, with the arguments of their listeners. */
+export interface GroupEvents extends ChannelEvents {
   /** With a log: the messages in it have been received, and the first view follows. */
   recovered: [recovered: RecoveredEvent]
   /** With a log: the group has lost messages that the application has received. The application empties its state, and all messages follow again. */
   reset: []
-  /** The lineage has merged with another one. `won`: this member's lineage continues. */
-  merged: [lineage: string, won: boolean]
   /**
    * A message that `send` had resolved was not delivered after all, because the group excluded this member (ERR_TUTTI_EXCLUDED), or it is
    * unknown whether it was (ERR_TUTTI_FATE_UNKNOWN).
    */
   lost: [sent: Sent, error: TuttiError]
-  /** After `offer` has returned false: the window is open again, or this member has left and `offer` throws. */
-  drain: []
   /** Messages have waited for half a second. `waiting` has the names of the members for which they wait. */
   blocked: [reason: BlockReason, waiting: readonly string[]]
   unblocked: [reason: BlockReason]
@@ -52,12 +57,11 @@ export interface GroupEvents {
   waiting: [waiting: Waiting]
   /** In a Byzantine group: a member has signed two statements that contradict each other. Once for each member. */
   faulty: [fault: FaultyEvent]
-  error: [error: TuttiError]
   /** The last event. */
   left: []
 }
 
-/** Calls the listeners of a group for the event queue. If a listener throws, the error goes to 'error', and the next event follows. */
+/** Calls the listeners of a group or a channel. If a listener throws, the error goes to 'error', and the next event follows. */
 export class Listeners implements EventQueueOutlet {
   readonly consume: (delivery: Delivery) => void
   readonly after: (ms: number, fire: () => void) => void
@@ -96,6 +100,10 @@ export class Listeners implements EventQueueOutlet {
     return this.#emitter.listenerCount('message') > 0
   }
 
+  get takesDrain(): boolean {
+    return this.#emitter.listenerCount('drain') > 0
+  }
+
   emit(event: Exclude<DeliveredEvent, Delivery>): void {
     const emitter = this.#emitter
     this.safely(() => {
@@ -117,6 +125,10 @@ export class Listeners implements EventQueueOutlet {
     } catch (error) {
       this.failed(error)
     }
+  }
+
+  emitDrain(): void {
+    this.safely(() => this.#emitter.emit('drain'))
   }
 
   /** Returns false if there is no listener for requests. */

@@ -15,13 +15,15 @@ import { type Reply, Request } from '../services/request.js'
 import type { Requests } from '../services/requests.js'
 import type { Member } from '../types.js'
 import { classOfChannel, TAG_BYTES } from '../wire/channel-tags.js'
-import { type GroupEvents, Listeners } from './listeners.js'
+import type { Drains } from './drains.js'
+import { type ChannelEvents, type GroupEvents, Listeners } from './listeners.js'
 
 /** @internal The parts of a member that its group and all of its channels use. */
 export interface Messaging {
   readonly context: MemberContext
   readonly sends: SendManager
   readonly readAhead: ReadAhead
+  readonly drains: Drains
   readonly requests: Requests
   readonly calls: Calls
   readonly durability: Durability
@@ -31,11 +33,15 @@ export interface Messaging {
 const LOGGED_CLASS = classOf('total', true)
 
 /** What a group and its channels have in common: they send messages, and pass events to listeners or to an iterator. */
-export abstract class Messenger extends EventEmitter<GroupEvents> {
+export abstract class Messenger<
+  Events extends ChannelEvents & Record<keyof Events, unknown[]>,
+> extends EventEmitter<Events> {
   /** @internal Views and messages that the application has not received yet. */
   readonly events: EventQueue
   /** @internal Calls the listeners. */
   readonly outlet: Listeners
+  /** This object. The types of `EventEmitter` cannot look events up in a type parameter. */
+  readonly #emitter: EventEmitter<GroupEvents> = this as never
   #messaging!: Messaging
   readonly #tag: number
   /** The part of the message class that stands for the channel. */
@@ -50,7 +56,7 @@ export abstract class Messenger extends EventEmitter<GroupEvents> {
     const after = (ms: number, fire: () => void) => this.#messaging.context.driver.after(ms, fire)
     this.#tag = tag
     this.#channelClass = tag === 0 ? 0 : classOfChannel(tag)
-    this.outlet = new Listeners(name, this, consume, after, error => this.raise(error))
+    this.outlet = new Listeners(name, this.#emitter, consume, after, error => this.raise(error))
     this.events = new EventQueue(this.outlet)
     this.#watchListeners()
   }
@@ -61,7 +67,9 @@ export abstract class Messenger extends EventEmitter<GroupEvents> {
    */
   offer(data: Uint8Array | string, options?: SendOptions): boolean {
     const messageClass = this.#classOf(options)
-    return this.#messaging.sends.offer(this.#check(data, options?.signal), messageClass)
+    const isTaken = this.#messaging.sends.offer(this.#check(data, options?.signal), messageClass)
+    if (!isTaken) this.#messaging.drains.refused(this.outlet)
+    return isTaken
   }
 
   /**
@@ -107,7 +115,7 @@ export abstract class Messenger extends EventEmitter<GroupEvents> {
   call(data: Uint8Array | string, options?: CallOptions): Promise<CallReply | Answer[]>
   call(data: Uint8Array | string, options: CallOptions = {}): Promise<CallReply | Answer[]> {
     return this.#messaging.calls.call(this.#tag, data, options, (answer, reply) =>
-      this.outlet.safely(() => this.emit('dissent', answer, reply)),
+      this.outlet.safely(() => this.#emitter.emit('dissent', answer, reply)),
     )
   }
 
@@ -125,18 +133,18 @@ export abstract class Messenger extends EventEmitter<GroupEvents> {
    * Iterates over views and messages, beginning with those that wait. Listeners receive none meanwhile. There is one iterator at a time. It ends when the
    * member has left.
    */
-  [Symbol.asyncIterator](): AsyncIterableIterator<GroupEvent> {
-    return this.events.iterate()
+  [Symbol.asyncIterator](): AsyncIterableIterator<Extract<GroupEvent, { type: keyof Events }>> {
+    return this.events.iterate() as never
   }
 
-  /** @internal A listener was added for the event `name`. */
-  protected listenerAdded(name: string | symbol): void {
+  #listenerAdded(name: string | symbol): void {
     this.events.listenerAdded(name)
+    if (name === 'drain' && this.#messaging.sends.isOfferRefused) this.#messaging.readAhead.begin()
   }
 
   #watchListeners(): void {
     const untyped: EventEmitter = this as never
-    untyped.on('newListener', name => this.listenerAdded(name))
+    untyped.on('newListener', name => this.#listenerAdded(name))
   }
 
   override [EventEmitter.captureRejectionSymbol](...[error, event, subject]: [Error, ...unknown[]]): void {
@@ -148,7 +156,7 @@ export abstract class Messenger extends EventEmitter<GroupEvents> {
     })
   }
 
-  override removeAllListeners(name?: keyof GroupEvents): this {
+  override removeAllListeners(name?: Parameters<EventEmitter<Events>['removeAllListeners']>[0]): this {
     // `super.removeAllListeners(undefined)` would remove nothing.
     if (name !== undefined) return super.removeAllListeners(name)
     super.removeAllListeners()
@@ -165,7 +173,7 @@ export abstract class Messenger extends EventEmitter<GroupEvents> {
 
   /** @internal A listener threw. */
   protected raise(error: TuttiError): void {
-    this.emit('error', error)
+    this.#emitter.emit('error', error)
   }
 
   #classOf(options: SendOptions | undefined): number {

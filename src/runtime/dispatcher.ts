@@ -80,6 +80,7 @@ export class Dispatcher {
     const queue = this.#queues.get(delivery.channel)
     // This member has not opened the channel.
     if (queue === undefined) return this.#readAhead.consume(delivery)
+    if (queue.discarder?.take(delivery)) return
     this.#readAhead.add([delivery], queue)
     queue.push([delivery])
   }

@@ -2,6 +2,8 @@ import { Batch, type DeliveredEvent, Delivery, type GroupEvent, type Message, ty
 import { TuttiError } from '../errors.js'
 import type { ViewEvent } from '../types.js'
 import { viewEvent } from '../view/published.js'
+import { condense } from './condensed-views.js'
+import type { Discarder } from './discarder.js'
 import { iterate } from './event-iterator.js'
 import { unreadAmong } from './unread.js'
 
@@ -43,7 +45,7 @@ export interface EventQueueOutlet {
 
 /**
  * Passes views and messages to the application in sequence: to an iterator if there is one, otherwise to listeners. Without either they wait.
- * The senders' windows limit how many can wait, because unread messages are not consumed.
+ * The senders' windows limit how many can wait, because unread messages are not consumed. Old views are condensed.
  */
 export class EventQueue {
   #held: (DeliveredEvent | Mark | Source)[] = []
@@ -55,7 +57,7 @@ export class EventQueue {
   #hasListener = false
   /** This member has begun the group before `join` resolved. */
   #isFounder = false
-  /** Messages wait for a listener for them; there has been one; or they are dropped without one, and that has been reported. */
+  /** Messages wait for a listener for them; there has been one; or they are dropped without one, and that needs no further report. */
   #messages: 'wait' | 'wanted' | 'drop' | 'dropped' = 'wait'
   #isIterated = false
   #isFlushing = false
@@ -65,6 +67,8 @@ export class EventQueue {
   taken = 0
   /** Index of the last message in total order that the application has received. */
   position = 0
+  /** Of a channel with `receive: false`. */
+  discarder: Discarder | null = null
   readonly #outlet: EventQueueOutlet
 
   constructor(outlet: EventQueueOutlet) {
@@ -90,6 +94,10 @@ export class EventQueue {
       }
       if (!this.#hasBegun && event.type === 'excluded') this.#drop()
       else this.#held.push(event)
+    }
+    if (!this.hasReader && batch.some(({ type }) => type === 'view')) {
+      this.#held = condense(this.#held.slice(this.#head))
+      this.#head = 0
     }
   }
 
@@ -164,8 +172,25 @@ export class EventQueue {
 
   #waitNoMore(): void {
     if (this.#messages !== 'wait') return
-    this.#messages = 'drop'
+    this.#messages = this.discarder === null ? 'drop' : 'dropped'
     this.flush()
+  }
+
+  /** Messages would wait for a first listener, or for one that takes them. */
+  get awaitsReader(): boolean {
+    return !this.#isIterated && (!this.#hasListener || this.#messages === 'wait')
+  }
+
+  /** Drops the messages that wait for a reader, without a warning. If there are listeners, the next `flush` does that. */
+  discardUnread(): void {
+    if (!this.awaitsReader) return
+    this.#messages = 'dropped'
+    if (this.#hasListener) return
+    const held = this.#held.slice(this.#head)
+    this.#held = held.filter(event => !(event instanceof Delivery))
+    this.#head = 0
+    this.#apart = null
+    for (const event of held) if (event instanceof Delivery) this.#outlet.consume(event)
   }
 
   flush(): void {
@@ -233,6 +258,7 @@ export class EventQueue {
       more: () => (this.#hasEnded ? null : this.#awoken()),
       close: () => {
         this.#isIterated = false
+        this.discarder?.iteratorEnded()
         this.#wake?.()
         this.flush()
       },

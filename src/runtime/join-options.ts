@@ -89,7 +89,7 @@ export interface JoinOptions {
    * member after some time. The founder's value applies to the whole group.
    */
   slowMember?: 'wait' | { afterMs: number; then: 'exclude' } | undefined
-  /** false: this member receives no messages to the group, so it holds no sender up. Default true. */
+  /** false: this member receives no messages to the group, so it holds no sender up. Also the default for its channels. Default true. */
   receive?: boolean | undefined
   /**
    * Which sides of a network partition continue. 'majority', the default: the one with a quorum. 'continue': each of them. When they meet again, the

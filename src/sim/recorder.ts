@@ -90,9 +90,9 @@ export class Recorder {
       const id = this.#command({ op: 'tell', to: name, data: payloadOf(data) })
       return this.#answer(id, tell.call(group, to, data, options))
     }
-    group.channel = name => {
+    group.channel = (name, options) => {
       this.#line({ op: 'channel', name })
-      return channel.call(group, name)
+      return channel.call(group, name, options)
     }
     group.replicate = (name, options) => {
       this.#line({ op: 'channel', name })

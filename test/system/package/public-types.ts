@@ -1,4 +1,15 @@
-import type { Group, GroupEvent, JoinOptions, Message, View } from 'tutti'
+import type { EventEmitter } from 'node:events'
+import type {
+  Channel,
+  ChannelEvents,
+  ChannelOptions,
+  Group,
+  GroupEvent,
+  GroupEvents,
+  JoinOptions,
+  Message,
+  View,
+} from 'tutti'
 import { expectTypeOf } from 'vitest'
 
 /** declarations.test.ts compiles this file against the build. It never runs. */
@@ -39,5 +50,38 @@ export function listen(group: Group): void {
   })
 }
 
+export function listenToChannel(channel: Channel, either: Group | Channel): void {
+  channel.on('drain', () => {}).on('told', message => expectTypeOf(message).toEqualTypeOf<Message<'told'>>())
+  either.on('message', message => expectTypeOf(message).toEqualTypeOf<Message<'message'>>())
+  expectTypeOf(channel.on<'left'>)
+    .parameter(1)
+    .toBeNever()
+  expectTypeOf(channel.on<'blocked'>)
+    .parameter(1)
+    .toBeNever()
+  expectTypeOf(channel.group.on<'left'>)
+    .parameter(1)
+    .toEqualTypeOf<() => void>()
+}
+
+expectTypeOf<Exclude<keyof GroupEvents, keyof ChannelEvents>>().toEqualTypeOf<
+  | 'recovered'
+  | 'reset'
+  | 'lost'
+  | 'blocked'
+  | 'unblocked'
+  | 'waiting'
+  | 'quorum'
+  | 'leader'
+  | 'report'
+  | 'faulty'
+  | 'left'
+>()
+expectTypeOf<ReturnType<Group[typeof Symbol.asyncIterator]>>().toEqualTypeOf<AsyncIterableIterator<GroupEvent>>()
+expectTypeOf<ReturnType<Channel[typeof Symbol.asyncIterator]>>().toEqualTypeOf<
+  AsyncIterableIterator<Exclude<GroupEvent, { type: 'recovered' }>>
+>()
+expectTypeOf<Group>().toExtend<EventEmitter<GroupEvents>>()
+expectTypeOf<{ receive: undefined }>().toExtend<ChannelOptions>()
 expectTypeOf<Extract<GroupEvent, { type: 'message' }>>().toEqualTypeOf<Message<'message'>>()
 expectTypeOf<{ name: undefined; limits: { windowBytesMax: undefined } }>().toExtend<JoinOptions>()

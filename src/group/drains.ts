@@ -1,0 +1,44 @@
+import type { Listeners } from './listeners.js'
+
+/**
+ * Emits 'drain': at each channel whose `offer` was refused, and at the group after any refused `offer`. They share one window, and the first
+ * one to hear of it may fill it again. So they take turns at being the first.
+ */
+export class Drains {
+  readonly #group: Listeners
+  readonly #channels = new Set<Listeners>()
+  /** Number of the drain that each one was last the first to hear of. */
+  readonly #firstAt = new WeakMap<Listeners, number>()
+  #count = 0
+
+  constructor(group: Listeners) {
+    this.#group = group
+  }
+
+  /** Whether the next 'drain' has a listener. */
+  get isAwaited(): boolean {
+    return this.#listening.length > 0
+  }
+
+  get #listening(): Listeners[] {
+    return [this.#group, ...this.#channels].filter(({ takesDrain }) => takesDrain)
+  }
+
+  refused(outlet: Listeners): void {
+    if (outlet !== this.#group) this.#channels.add(outlet)
+  }
+
+  /** The window is open again, or this member has left. */
+  emit(): void {
+    const firstAt = (outlet: Listeners) => this.#firstAt.get(outlet) ?? 0
+    const due = this.#listening.sort((a, b) => firstAt(a) - firstAt(b))
+    this.#channels.clear()
+    if (due.length > 0) this.#firstAt.set(due[0], ++this.#count)
+    for (const outlet of due) outlet.emitDrain()
+  }
+
+  /** A loop that waits at a channel that closes gets the chance to end. */
+  closed(channel: Listeners): void {
+    if (this.#channels.delete(channel)) queueMicrotask(() => channel.emitDrain())
+  }
+}

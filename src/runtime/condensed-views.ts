@@ -1,0 +1,57 @@
+import type { DeliveredEvent } from '../delivery.js'
+import type { ViewEvent } from '../types.js'
+import { changeOf, viewEvent } from '../view/published.js'
+
+/** Number of the latest views that wait for a first reader as they are. */
+const VIEWS_KEPT = 64
+
+type Held = DeliveredEvent | { readonly type: 'mark' | 'source' }
+
+/**
+ * Bounds the events that nobody reads. Of older views with no message between them, the first and the last one stay, so every message
+ * still follows its own view, and each change still describes the difference from the view before.
+ */
+export function condense<T extends Held>(held: readonly T[]): (T | ViewEvent)[] {
+  const condensed: (T | ViewEvent)[] = []
+  let old = held.filter(isView).length - VIEWS_KEPT
+  /** Begins with a view. */
+  let run: T[] = []
+  const endRun = (): void => {
+    for (const event of summaryOf(run)) condensed.push(event)
+    run = []
+  }
+  for (const event of held) {
+    const isInRun = isView(event) || (run.length > 0 && (event.type === 'excluded' || event.type === 'merged'))
+    if (old > 0 && isInRun) run.push(event)
+    else {
+      if (run.length > 0) endRun()
+      condensed.push(event)
+    }
+    if (isView(event)) old--
+  }
+  return condensed
+}
+
+const isView = (event: Held): event is ViewEvent => event.type === 'view'
+
+/** An application acts differently on a merge that it has lost, so that one does not give way to one that it has won. */
+const kindOf = (event: Held): string => (event.type === 'merged' ? `merged ${event.won}` : event.type)
+
+/** The first view of a run, the last exclusion and merges before its last view, that view, and what follows it. */
+function summaryOf<T extends Held>(run: readonly T[]): readonly (T | ViewEvent)[] {
+  const views = run.filter(event => isView(event)) as ViewEvent[]
+  if (views.length <= 2) return run
+  const end = run.findLastIndex(isView)
+  const between = run.slice(1, end).filter(event => !isView(event))
+  const kept = between.filter(event => event === between.findLast(other => kindOf(other) === kindOf(event)))
+  const { view, agreed } = views.at(-1)!
+  // The first view of a new incarnation lists all of its members as joined.
+  const hasRejoined = views.slice(1).some(each => each.change.joined.length === each.view.members.length)
+  const change = changeOf(hasRejoined ? null : { published: views[0].view, isOver: true }, view, false)
+  let { stayed } = change
+  for (const each of views.slice(1)) {
+    const together = new Set(each.change.stayed.map(({ incarnation }) => incarnation))
+    stayed = stayed.filter(({ incarnation }) => together.has(incarnation))
+  }
+  return [run[0], ...kept, viewEvent(view, { ...change, stayed }, agreed, []), ...run.slice(end + 1)]
+}

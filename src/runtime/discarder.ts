@@ -1,0 +1,79 @@
+import type { Delivery } from '../delivery.js'
+import type { MemberContext } from './context.js'
+
+/** How long messages wait for a reader after the channel was opened, or its iterator has ended. */
+const GRACE_MS = 1_000
+
+/** The event queue of a channel, as its discarder sees it. */
+export interface Discarded {
+  readonly awaitsReader: boolean
+  push(batch: Delivery[]): void
+  discardUnread(): void
+  flush(): void
+}
+
+/** How messages cease to keep their senders' windows closed. */
+export interface Consumer {
+  consume(delivery: Delivery): void
+  /** Copies the messages first. Returns their bytes. */
+  setAside(delivery: Delivery): number
+}
+
+/**
+ * Discards the messages of a channel with `receive: false` while nobody reads them. There are two grace periods:
+ *
+ * - A program may add its listener a little after it has opened the channel. No sender waits for that: the messages are copied, and more than
+ *   a window of them ends the period.
+ * - A program may read with one iterator after another. It is a reader in between, and senders wait for it.
+ */
+export class Discarder {
+  readonly #events: Discarded
+  readonly #consumer: Consumer
+  readonly #context: MemberContext
+  #grace: 'opened' | 'iterated' | null = null
+  #deadlineMs = 0
+  #isTimerArmed = false
+  #copiedBytes = 0
+
+  constructor(events: Discarded, consumer: Consumer, context: MemberContext) {
+    this.#events = events
+    this.#consumer = consumer
+    this.#context = context
+    this.#beginGrace('opened')
+  }
+
+  iteratorEnded(): void {
+    this.#beginGrace('iterated')
+  }
+
+  /** Takes messages that have come. Returns false if they are for a reader. */
+  take(delivery: Delivery): boolean {
+    if (this.#grace === 'opened' && this.#copiedBytes >= this.#context.options.windowBytesMax) this.#endGrace()
+    if (this.#grace === 'iterated' || !this.#events.awaitsReader) return false
+    if (this.#grace === null) this.#consumer.consume(delivery)
+    else {
+      this.#copiedBytes += this.#consumer.setAside(delivery)
+      this.#events.push([delivery])
+    }
+    return true
+  }
+
+  #beginGrace(grace: 'opened' | 'iterated'): void {
+    this.#grace = grace
+    this.#deadlineMs = this.#context.clock.now() + GRACE_MS
+    if (!this.#isTimerArmed) this.#awaitDeadline()
+  }
+
+  #awaitDeadline(): void {
+    const leftMs = this.#deadlineMs - this.#context.clock.now()
+    this.#isTimerArmed = leftMs > 0
+    if (this.#isTimerArmed) return this.#context.driver.after(leftMs, () => this.#awaitDeadline())
+    this.#endGrace()
+    this.#events.flush()
+  }
+
+  #endGrace(): void {
+    this.#grace = null
+    this.#events.discardUnread()
+  }
+}
