@@ -130,6 +130,16 @@ describe('replicated states', () => {
     expect([map.get('k'), world.waits]).toEqual([1, []])
   })
 
+  test('a flood on a channel that nobody reads does not stall them either', async () => {
+    const world = new World({ receive: false, reads: false, log: { dir: 'log' }, limits: { windowBytesMax: 16_384 } })
+    const apps = await world.join()
+    const [feed] = apps.map(({ group }) => group.channel('feed'))
+    const map = await open(apps[1])
+    for (let i = 0; i < 10; i++) await world.sim.until(feed.send('x'.repeat(10_000)))
+    await world.sim.until(map.set('k', 1))
+    expect([map.get('k'), world.waits]).toEqual([1, []])
+  })
+
   test('a sender fills only its own quota, which only the attested snapshot frees', () => {
     const table = new StateTable({ size: 4, faultsMax: 1 })
     const change = new Uint8Array(2 ** 24)

@@ -3,6 +3,9 @@ import type { Simulation } from 'tutti/sim'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { listen, membersOf, newWorld, SMALL_WINDOW } from './world.js'
 
+/** Messages of several windows. */
+const COUNT = 300
+
 let sim: Simulation
 let a: Group
 let log: string[]
@@ -35,7 +38,7 @@ const numbers = (count: number) => Array.from({ length: count }, (_, i) => `${i}
 /** Starts to send many windows of messages. */
 function flood(send = (text: string) => a.channel('news').send(text)): { isDone: boolean } {
   const state = { isDone: false }
-  void Promise.all(numbers(1_000).map(send)).then(() => Object.assign(state, { isDone: true }))
+  void Promise.all(numbers(COUNT).map(send)).then(() => Object.assign(state, { isDone: true }))
   return state
 }
 
@@ -69,7 +72,7 @@ describe.each([
     await sim.run(2_000)
     flood()
     await sim.run(2_000)
-    expect(texts).toEqual([...numbers(1_000), ...numbers(1_000)])
+    expect(texts).toEqual([...numbers(COUNT), ...numbers(COUNT)])
   })
 
   test('keeps the messages for a listener that is added shortly after', async () => {
@@ -128,13 +131,13 @@ describe.each([
     const texts: string[] = []
     flood()
     const read = async () => {
-      for await (const event of channel) if (event.type === 'message' && texts.push(event.text()) % 100 === 0) break
+      for await (const event of channel) if (event.type === 'message' && texts.push(event.text()) % 30 === 0) break
     }
     for (let i = 0; i < 10; i++) {
       await sim.until(read())
       await sim.run(600)
     }
-    expect(texts).toEqual(numbers(1_000))
+    expect(texts).toEqual(numbers(COUNT))
   })
 })
 
@@ -148,7 +151,7 @@ test.each([
   expect(state.isDone).toBe(false)
   const texts = textsOf(channel)
   await sim.run(1_000)
-  expect(texts).toEqual(numbers(1_000))
+  expect(texts).toEqual(numbers(COUNT))
 })
 
 test('the options of a channel are checked, and cannot change while it is open', () => {

@@ -227,6 +227,27 @@ export const mutants = [
     tests: ['test/group/sending.test.ts'],
   },
   {
+    name: 'lets the first channel fill the window after each drain',
+    file: 'src/group/drains.ts',
+    find: 'firstAt(a) - firstAt(b)',
+    replace: '0',
+    tests: ['test/group/channel-drain.test.ts'],
+  },
+  {
+    name: 'makes senders wait for the late listener of a channel that only publishes',
+    file: 'src/runtime/discarder.ts',
+    find: 'this.#consumer.setAside(delivery)',
+    replace: '0',
+    tests: ['test/group/unread-channels.test.ts'],
+  },
+  {
+    name: 'counts members as having stayed across a gap in condensed views',
+    file: 'src/runtime/condensed-views.ts',
+    find: 'together.has(incarnation)',
+    replace: 'true',
+    tests: ['test/group/unheard-views.test.ts'],
+  },
+  {
     name: 'gives listeners the events that belong to an iterator',
     file: 'src/runtime/event-queue.ts',
     find: 'while (!this.#isIterated && this.#held[this.#head] === delivery)',
