@@ -1,6 +1,6 @@
 /**
  * A message's lane decides how much of the window it may use. Each lane has the room of the one before it, and more.
- * See docs/internals/backpressure.md.
+ * See docs/internals/flow-control.md.
  */
 export type Lane = typeof APPLICATION | typeof SERVICE | typeof PROTOCOL
 

@@ -12,7 +12,7 @@ export interface Limits {
   windowBytesMax?: number | undefined
   /** How many sends can wait at one time for the window or for the first view. Default 10,000. */
   waitingSendsMax?: number | undefined
-  /** Bytes of messages that a joiner keeps while it receives the state. Beyond that the senders wait. A joiner with a log keeps at most 16 MiB, and requests the others again. Default 64 MiB. */
+  /** Bytes of messages that a joiner keeps while it receives the state, and of unread messages of former members. Beyond that the senders wait. A joiner with a log keeps at most 16 MiB, and requests the others again. Default 64 MiB. */
   heldBytesMax?: number | undefined
 }
 

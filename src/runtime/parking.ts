@@ -16,7 +16,7 @@ export interface Holder {
 
 /**
  * Copies the messages that stay unread, and reports them as consumed but parked. Their packets can then go, so the sender's protocols
- * continue, while the window stays closed for its application. See docs/internals/backpressure.md.
+ * continue, while the window stays closed for its application. See docs/internals/flow-control.md.
  */
 export class Parking {
   readonly #context: MemberContext

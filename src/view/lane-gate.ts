@@ -1,9 +1,9 @@
 import type { FlowControl } from '../multicast/flow-control.js'
 import { APPLICATION, type Lane, PROTOCOL, SERVICE } from '../multicast/lane.js'
-import type { ReadMarks } from '../multicast/read-marks.js'
 import type { SendWindow } from '../multicast/send-window.js'
 import type { LowWater } from '../multicast/stability.js'
 import { distance } from '../wire/seqno.js'
+import type { ReadMarks } from './read-marks.js'
 
 /**
  * One packet of the ring in this many is reserved: half of them for protocols, and all for order runs, which flow control must

@@ -1,6 +1,6 @@
 import type { Delivery } from '../delivery.js'
-import { UNREAD_BYTES_MAX } from '../multicast/read-marks.js'
 import type { AgreedView } from '../wire/view-codec.js'
+import { UNREAD_BYTES_MAX } from './read-marks.js'
 
 /** A sender gets a report when its parked bytes have fallen to this share. */
 const REPORT_SHARE = 3 / 4

@@ -1,7 +1,6 @@
 import type { Throttle } from '../congestion/throttle.js'
 import { FlowControl } from '../multicast/flow-control.js'
 import { APPLICATION, type Lane, SERVICE } from '../multicast/lane.js'
-import { ReadMarks } from '../multicast/read-marks.js'
 import { SendWindow } from '../multicast/send-window.js'
 import { LowWater } from '../multicast/stability.js'
 import type { Slab, SlabPool } from '../slab.js'
@@ -15,6 +14,7 @@ import { distance, earlier, isMilestone, later, plus } from '../wire/seqno.js'
 import type { CausalStamp } from './causal-stamp.js'
 import { LaneGate } from './lane-gate.js'
 import type { Outbox, Progress } from './outbox.js'
+import { ReadMarks } from './read-marks.js'
 import type { SharedWindow } from './sections/shared-window.js'
 
 /** Results of `submit`. */

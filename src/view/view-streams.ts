@@ -245,9 +245,7 @@ export class ViewStreams {
         this.#seal(nowMs)
         delivery.drain(this.isTotalHeld)
         last = out.window.last
-        this.#acknowledge(this.rank, last, delivery.reader(this.rank).consumed, {
-          parked: this.#parkedBytes(this.rank),
-        })
+        this.#acknowledgeOwn()
       }
       // Parked messages can keep the window closed before the first packet.
       if (out.window.last !== this.#probed || (this.#tailProbe.isStopped && out.isFlowHeld)) {
@@ -389,6 +387,12 @@ export class ViewStreams {
     const isSealed = this.out.acknowledge(rank, received, consumed, arrivals)
     this.#stability.told(this.rank, this.out.received.min)
     if (isSealed) this.#packed()
+  }
+
+  /** This member is a receiver of its own stream. */
+  #acknowledgeOwn(): void {
+    const { rank, out, delivery } = this
+    this.#acknowledge(rank, out.window.last, delivery.reader(rank).consumed, { parked: this.#parkedBytes(rank) })
   }
 
   /** The rest of a large message has been packed. */

@@ -21,7 +21,7 @@ export const CONGESTION = 1 << 4
 /** Messages of different channels share a packet (channel-tags.ts). */
 export const CHANNEL_SWITCHES = 1 << 5
 
-/** Members park unread messages, so that protocols can pass them (docs/internals/backpressure.md). */
+/** Members park unread messages, so that protocols can pass them (docs/internals/flow-control.md). */
 export const PARKING = 1 << 6
 
 /** The features of this release. */

@@ -20,7 +20,7 @@ test.each([
   const sendBacklog = () => {
     for (let i = 0; i < BACKLOG; i++) sends.push(groups[0].send(`${i}`.padEnd(1_000)))
   }
-  // These sends wait for the view with the joiner, ahead of the sender's report to the directory.
+  // These sends wait for the view with the joiner, in which the sender also reports to the directory.
   const unwatch = sim.onStep('prepare', () => {
     unwatch()
     sim.at(sim.nowMs, sendBacklog)

@@ -1,6 +1,6 @@
-import { UNREAD_BYTES_MAX } from '../../multicast/read-marks.js'
 import { LowWater } from '../../multicast/stability.js'
 import { distance, FIRST_SEQ, plus } from '../../wire/seqno.js'
+import { UNREAD_BYTES_MAX } from '../read-marks.js'
 
 const BEFORE = plus(FIRST_SEQ, -1)
 

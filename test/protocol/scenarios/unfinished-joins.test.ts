@@ -147,7 +147,7 @@ test.each(SEEDS)('a last survivor that is leaving hands its replicated states to
   expect((await sim.until(opening)).get('tea')).toBe(3)
 })
 
-test.each(SEEDS)('a joiner gets its vote although a report waits behind a closed window (%i)', async seed => {
+test.each(SEEDS)('a joiner gets its vote although a backlog waits behind a closed window (%i)', async seed => {
   const sim = new Simulation({ seed })
   const limits = { windowBytesMax: 16_384 }
   const a = await join(sim, 'a', { limits })
@@ -160,19 +160,17 @@ test.each(SEEDS)('a joiner gets its vote although a report waits behind a closed
   for (const each of backlog) void a.send(each.padEnd(1_000)).then(() => accepted++)
   await sim.run(1_000)
 
-  // The report of a for the view with the joiner goes to the end of that backlog.
+  // The report of a for the view with the joiner overtakes that backlog.
   const j = start(sim, 'j', { limits })
   await sim.run(1_000)
-  expect(viewOf(a)).toBe('a b (j)')
-  expect(j.group).toBeUndefined()
+  expect(viewOf(a)).toBe('a b j')
+  expect(j.group).toBeDefined()
   const waiting = backlog.slice(accepted)
   expect(waiting.length * 1_000).toBeGreaterThan(10 * limits.windowBytesMax)
 
-  // Now only the joiner, whose application cannot read before `join` resolves, could keep the window closed.
   b.on('message', () => {})
-  await sim.runUntil(() => j.group !== undefined && accepted === backlog.length)
+  await sim.runUntil(() => accepted === backlog.length)
   await sim.run(1_000)
-  expect(viewOf(a)).toBe('a b j')
   expect(j.texts.slice(-waiting.length)).toEqual(waiting)
   expect(sim.check()).toEqual([])
 })

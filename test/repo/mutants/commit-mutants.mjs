@@ -8,8 +8,8 @@ export const commitMutants = [
   {
     name: 'commit: sends votes that are not safe (T1)',
     file: `${SERVICE}/manager.ts`,
-    find: '{ safe: true }',
-    replace: '{ safe: false }',
+    find: '{ safe: true,',
+    replace: '{ safe: false,',
     tests: FAULTS,
   },
   {

@@ -3,8 +3,8 @@ export const congestionMutants = [
   {
     name: 'congestion: ignores the congestion window',
     file: 'src/view/send-stream.ts',
-    find: 'this.#hasFlowRefused || !this.throttle.admitsPacket()',
-    replace: 'this.#hasFlowRefused',
+    find: ' || !this.throttle.admitsPacket()',
+    replace: '',
     tests: ['test/congestion/groups.test.ts'],
   },
   {

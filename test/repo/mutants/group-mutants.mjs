@@ -224,11 +224,4 @@ export const groupMutants = [
     replace: 'false ?',
     tests: ['test/protocol/scenarios/unfinished-joins.test.ts'],
   },
-  {
-    name: 'joiners: keeps the window closed while its vote waits for a report',
-    file: 'src/group/group.ts',
-    find: '!hasRights && this.#replicas.awaitsReports',
-    replace: 'false',
-    tests: ['test/protocol/scenarios/unfinished-joins.test.ts'],
-  },
 ]

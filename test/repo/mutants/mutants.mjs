@@ -1,3 +1,4 @@
+import { backlogMutants } from './backlog-mutants.mjs'
 import { byzantineMutants } from './byzantine-mutants.mjs'
 import { callMutants } from './call-mutants.mjs'
 import { channelMutants } from './channel-mutants.mjs'
@@ -25,6 +26,7 @@ export const mutants = [
   ...stateMutants,
   ...callMutants,
   ...channelMutants,
+  ...backlogMutants,
   ...congestionMutants,
   ...commitMutants,
   ...sealMutants,
@@ -94,8 +96,8 @@ export const mutants = [
   {
     name: 'sends messages after its promise',
     file: 'src/view/send-stream.ts',
-    find: 'if (this.isWedged || this.isPaused || this.#pending !== null || !this.#makeRoom(messageClass))',
-    replace: 'if (this.#pending !== null || !this.#makeRoom(messageClass))',
+    find: 'if (this.isWedged || this.isPaused || this.#pending !== null || !this.#makeRoom(',
+    replace: 'if (this.#pending !== null || !this.#makeRoom(',
     tests: ['test/view', 'test/engine', 'test/protocol/scenarios'],
   },
   {
@@ -221,9 +223,8 @@ export const mutants = [
   {
     name: 'delivers its own ordered messages only once a turn, even if it is alone',
     file: 'src/view/view-streams.ts',
-    find: '        delivery.drain(this.isTotalHeld)\n        last = out.window.last\n        this.#acknowledge(this.rank, last, delivery.reader(this.rank).consumed)\n      }\n',
-    replace:
-      '        last = out.window.last\n        this.#acknowledge(this.rank, last, delivery.reader(this.rank).consumed)\n      }\n      delivery.drain(false)\n',
+    find: '        delivery.drain(this.isTotalHeld)\n        last = out.window.last\n        this.#acknowledgeOwn()\n      }\n',
+    replace: '        last = out.window.last\n        this.#acknowledgeOwn()\n      }\n      delivery.drain(false)\n',
     tests: ['test/group/sending.test.ts'],
   },
   {

@@ -1,5 +1,5 @@
+import { LowWater } from '../multicast/stability.js'
 import { distance } from '../wire/seqno.js'
-import { LowWater } from './stability.js'
 
 /** More than any window, and small enough for serial arithmetic. */
 export const UNREAD_BYTES_MAX = 2 ** 29

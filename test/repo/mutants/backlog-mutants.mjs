@@ -1,0 +1,68 @@
+const tests = ['test/group/backlog.test.ts']
+
+/** Mutants of lanes, parking and read-ahead. */
+export const backlogMutants = [
+  {
+    name: 'backlog: queues protocols behind the application',
+    file: 'src/runtime/send-queue.ts',
+    find: 'traffic.lane === PROTOCOL ? this.#control : this.#inOrder',
+    replace: 'this.#inOrder',
+    tests,
+  },
+  {
+    name: 'backlog: parks nothing',
+    file: 'src/runtime/parking.ts',
+    find: 'if (!this.#context.hasParking) return',
+    replace: 'return',
+    tests,
+  },
+  {
+    name: 'backlog: opens the window for parked messages',
+    file: 'src/view/read-marks.ts',
+    find: '(consumedBytes - this.#parked[rank]) | 0',
+    replace: 'consumedBytes | 0',
+    tests,
+  },
+  {
+    name: 'backlog: opens a new window with each view',
+    file: 'src/engine/views.ts',
+    find: '(before?.out.unreadBytes ?? 0)',
+    replace: '0',
+    tests,
+  },
+  {
+    name: 'backlog: gives each new sender a window',
+    file: 'src/view/parked-bytes.ts',
+    find: 'return this.#total > this.#limit',
+    replace: 'return false',
+    tests,
+  },
+  {
+    name: 'backlog: lets a report overtake writes that then count',
+    file: 'src/services/replica/directory-locator.ts',
+    find: 'if (!position.view.logged) this.#states.takeBackWrites()',
+    replace: '',
+    tests,
+  },
+  {
+    name: 'backlog: repeats the release of a lock before the writes of its holder',
+    file: 'src/services/replica/open-state.ts',
+    find: 'this.copy.name === LOCK_STATE && this.#registry.hasUnsentWrites',
+    replace: 'false',
+    tests,
+  },
+  {
+    name: 'backlog: closes a state before its writes',
+    file: 'src/services/replica/directory-locator.ts',
+    find: "notice[0] === 'close'",
+    replace: 'false',
+    tests,
+  },
+  {
+    name: 'backlog: does not read ahead for a call',
+    file: 'src/runtime/read-ahead.ts',
+    find: 'if (!this.#calls.add(call)) return NOTHING',
+    replace: 'return NOTHING',
+    tests,
+  },
+]
