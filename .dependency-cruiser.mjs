@@ -34,7 +34,7 @@ const LAYERS = {
     node: ['crypto'],
     packages: ['lru-cache'],
   },
-  membership: { layers: ['types', 'wire', 'paxos'], packages: ['lru-cache'] },
+  membership: { layers: ['types', 'errors', 'wire', 'paxos'], packages: ['lru-cache'] },
   log: { layers: ['types', 'errors', 'ports', 'wire'], node: ['zlib'] },
   view: { layers: [...BASICS, 'multicast', 'congestion', 'ordering', 'membership'] },
   engine: { layers: [...BASICS, 'multicast', 'congestion', 'membership', 'view'] },

@@ -241,7 +241,9 @@ const losesQuorumMin = ({ substance }: tutti.Hail.$Properties, watch: ViewWatch)
  */
 function mayMove(beacon: tutti.Hail.$Properties, watch: ViewWatch): boolean {
   if (losesQuorumMin(beacon, watch)) return false
-  return beacon.forks !== PROVISIONAL_FORKS || isProvisional(watch) || watch.areMissingGone(beacon.marks ?? [])
+  return (
+    beacon.forks !== PROVISIONAL_FORKS || isProvisional(watch) || watch.quorumLoss.areMissingGone(beacon.marks ?? [])
+  )
 }
 
 /** The members have no log and no state. They may have started before those with the logs, and give way to them. */

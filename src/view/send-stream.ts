@@ -1,4 +1,5 @@
 import type { Throttle } from '../congestion/throttle.js'
+import { invariant } from '../errors.js'
 import { FlowControl } from '../multicast/flow-control.js'
 import { APPLICATION, type Lane, SERVICE } from '../multicast/lane.js'
 import { SendWindow } from '../multicast/send-window.js'
@@ -377,6 +378,7 @@ export class SendStream {
   }
 
   #seal(): void {
+    invariant(!this.isWedged, 'a wedged stream sends no new packet')
     const packer = this.#packer
     const at = packer.packetAt
     if (this.share?.requestsReport()) packer.addFlags(REPORT_REQUEST)

@@ -35,9 +35,9 @@ export const followerMutants = [
   },
   {
     name: 'followers: starts over as a follower without a quorum',
-    file: 'src/membership/view-watch.ts',
-    find: '!isEnrolled(this.view, this.rank))',
-    replace: '!this.view.members[this.rank].voter)',
+    file: 'src/membership/quorum-loss.ts',
+    find: '!isEnrolled(view, self)',
+    replace: '!view.members[self].voter',
     tests,
   },
   {

@@ -38,8 +38,8 @@ export const groupMutants = [
   {
     name: 'waits forever for packets that no member can resend',
     file: 'src/membership/membership.ts',
-    find: 'if (this.#watch?.streams.isBroken) return',
-    replace: 'if (this.#watch?.streams.isBroken && nowMs < 0) return',
+    find: 'if (this.watch?.streams.isBroken) return',
+    replace: 'if (this.watch?.streams.isBroken && nowMs < 0) return',
     tests: ['test/protocol/scenarios/forgeries.test.ts'],
   },
   {

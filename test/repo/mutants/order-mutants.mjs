@@ -209,8 +209,8 @@ export const orderMutants = [
   {
     name: 'orders: leaves as the last member before it has delivered its last messages',
     file: 'src/membership/membership.ts',
-    find: 'this.#watch.streams.close(this.#watch.streams.wedge())',
-    replace: 'this.#watch.streams.wedge()',
+    find: 'watch.streams.close(watch.streams.wedge())',
+    replace: 'watch.streams.wedge()',
     tests: ['test/group/safe-sends.test.ts'],
   },
   {

@@ -222,8 +222,8 @@ export const viewMutants = [
   {
     name: 'suspects others for the time of its own pause',
     file: 'src/membership/membership.ts',
-    find: 'if (pauseMs > 0) this.#watch?.slept',
-    replace: 'if (pauseMs < 0) this.#watch?.slept',
+    find: 'if (pauseMs > 0) this.watch?.slept',
+    replace: 'if (pauseMs < 0) this.watch?.slept',
     tests: ['test/group/lineages.test.ts'],
   },
   {
@@ -361,9 +361,9 @@ export const viewMutants = [
   },
   {
     name: 'continues alone though it has promised a next view',
-    file: 'src/membership/view-watch.ts',
-    find: '!this.hasQuorum && !this.#agreement.isClosing && isSurvivor',
-    replace: '!this.hasQuorum && isSurvivor',
+    file: 'src/membership/quorum-loss.ts',
+    find: ' && !isClosing()',
+    replace: '',
     tests: ['test/protocol/scenarios/restarts.test.ts'],
   },
   {
@@ -404,7 +404,7 @@ export const viewMutants = [
   {
     name: 'moves to a provisional lineage while a missing voter may be alive',
     file: 'src/membership/beacons.ts',
-    find: 'watch.areMissingGone(beacon.marks ?? [])',
+    find: 'watch.quorumLoss.areMissingGone(beacon.marks ?? [])',
     replace: 'true',
     tests: ['test/protocol/scenarios/precedence.test.ts'],
   },
@@ -473,7 +473,7 @@ export const viewMutants = [
   },
   {
     name: 're-forms at a witness while a server may be alive',
-    file: 'src/membership/view-watch.ts',
+    file: 'src/membership/quorum-loss.ts',
     find: ' && this.areMissingGone(marksOf(server))',
     replace: '',
     tests: ['test/protocol/scenarios/roles.test.ts'],
