@@ -317,6 +317,11 @@ export class Group extends Messenger<GroupEvents> {
     return this.#context.callbacks.watch(result, remedy)
   }
 
+  /** @internal For recipes: see `ReplicaManager.refreshing`. */
+  get refreshingStates(): Promise<void> | undefined {
+    return this.#replicas.refreshing
+  }
+
   /** @internal For recipes: see `ReadAhead.during`. */
   readAheadDuring(call: AwaitedCall): () => void {
     return this.#messaging.readAhead.during(call)

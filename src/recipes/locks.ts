@@ -138,6 +138,12 @@ export class Locks {
     waiting.isClaiming = true
     try {
       while (isDue()) {
+        const { refreshingStates } = this.#group
+        // A claim that this member could not use would hold up those behind it.
+        if (refreshingStates !== undefined) {
+          await refreshingStates
+          continue
+        }
         const life = this.#watchLife()
         const sent = this.#replica.send({ name, id, isFree: false }, { traffic: IN_ORDER })
         waiting.confirmedIn = (await isConfirmed(sent)) ? life : undefined
@@ -186,6 +192,8 @@ export class Locks {
     const waiting = this.#waiting.get(first.id)
     if (waiting === undefined) return void this.#release(name, first.id, CONTROL)
     if (waiting.isClaiming || waiting.confirmedIn !== this.#group.signal) return
+    // The holder must read what earlier holders have written.
+    if (this.#group.refreshingStates !== undefined) return void this.#stepBack(first.id, waiting)
     // The merge with the primary side ends this life, and the call claims the lock again.
     if (waiting.primaryOnly && !this.#group.view.primary) return warnOfWait(this.#group)
     const rivals = spellingsOf(name)
@@ -200,6 +208,15 @@ export class Locks {
     waiting.hasProbed = !isTied
     waiting.confirmedIn = undefined
     void this.#claim(first.id, waiting)
+  }
+
+  /** Lets the claims behind this one go first, and claims the lock again once this member's states are current. */
+  async #stepBack(id: string, waiting: Waiting): Promise<void> {
+    waiting.confirmedIn = undefined
+    waiting.isClaiming = true
+    await this.#release(waiting.name, id, CONTROL)
+    waiting.isClaiming = false
+    await this.#claim(id, waiting)
   }
 
   /** All queues may have changed. */

@@ -33,8 +33,15 @@ const claimsOf = oncePerGroup(async group => {
         await untilPrimary(group, signal)
         continue
       }
+      // A member whose states are current wins first.
+      if (group.refreshingStates !== undefined) {
+        await abortable(group.refreshingStates, signal)
+        continue
+      }
       // This copy may show a claim that the group has lost, so only a confirmed one wins.
       const hasWon = (await isConfirmed(winners.send({ key, id }, { signal }))) && winners.state.get(key) === id
+      // The run must read what earlier runs have written.
+      while (hasWon && group.refreshingStates !== undefined) await group.refreshingStates
       if (hasWon && !mustWait()) return true
     }
     return false

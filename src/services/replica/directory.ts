@@ -111,9 +111,14 @@ export class Directory {
     this.#elect(entry)
   }
 
-  close(incarnation: string, name: string): void {
+  /** @param isFinal  if the last holder closes the state, no outdated copy outside the view may stand for it */
+  close(incarnation: string, name: string, isFinal: boolean): void {
     const entry = this.#entries.get(name)
-    if (entry?.statuses.delete(incarnation)) this.#elect(entry)
+    const wasHolder = this.holds(name, incarnation)
+    if (!entry?.statuses.delete(incarnation)) return
+    if (isFinal && wasHolder && entry.statuses.size === 0)
+      entry.absent = entry.absent.filter(({ count }) => count >= entry.version.count)
+    this.#elect(entry)
   }
 
   /** An absent process has ended. */

@@ -1,3 +1,4 @@
+import { type Deferred, deferred } from '../../async.js'
 import type { Message } from '../../delivery.js'
 import { TuttiError } from '../../errors.js'
 import type { MemberContext } from '../../runtime/context.js'
@@ -12,7 +13,7 @@ import type { Durability } from '../durability.js'
 import { LOCK_STATE } from '../machines/lock.js'
 import { pack } from '../msgpack/index.js'
 import { StateAdministration } from './administration.js'
-import { builtInMachine, isKept } from './built-in.js'
+import { builtInMachine, isKept, TABLES } from './built-in.js'
 import type { ChangeEnvelope } from './change-envelope.js'
 import type { Copy } from './copy.js'
 import { DirectoryLocator } from './directory-locator.js'
@@ -51,6 +52,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
   readonly #search = new SearchLocator(this)
   #incarnation = ''
   #lastId = 0
+  #refreshed: Deferred<void> | undefined
   /** Of the last change. The next one is probably for the same state. */
   #envelope: ChangeEnvelope | undefined
 
@@ -114,6 +116,26 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     for (const { isUsed, isOpening, copy } of this.#open.values())
       if (isUsed && !isOpening && !copy.isCurrent) return false
     return true
+  }
+
+  /** Resolves when the application can read no outdated state any longer; undefined: it cannot now. Caches do not count. */
+  get refreshing(): Promise<void> | undefined {
+    if (!this.#hasStaleState) return undefined
+    this.#refreshed ??= deferred()
+    return this.#refreshed.promise
+  }
+
+  get #hasStaleState(): boolean {
+    for (const { isUsed, isOpening, copy } of this.#open.values())
+      if (isUsed && !isOpening && !copy.isCurrent && !copy.machine.expendable && !TABLES.includes(copy.name))
+        return true
+    return false
+  }
+
+  reviewStaleness(): void {
+    if (this.#refreshed === undefined || this.#hasStaleState) return
+    this.#refreshed.resolve()
+    this.#refreshed = undefined
   }
 
   /** Whether the group has changed any state. */

@@ -27,6 +27,8 @@ export interface StateRegistry extends LocalStates {
   remove(state: OpenState, isBroken: boolean): void
   /** Some current copy besides the table of locks has writes that wait until it is writable. */
   readonly hasUnsentWrites: boolean
+  /** A copy has become current, or the application has stopped using one. */
+  reviewStaleness(): void
   /** Sends and settles the writes to that state that have waited. */
   flush(state: OpenState): void
 }
@@ -152,6 +154,7 @@ export class OpenState implements CopyListener, WriteTarget {
     }
     this.#registry.locator?.reconcile(this.copy.name)
     this.#registry.flush(this)
+    this.#registry.reviewStaleness()
   }
 
   suspended(): void {
@@ -209,6 +212,7 @@ export class OpenState implements CopyListener, WriteTarget {
     this.#handle.closed = error
     this.#handle.opening?.reject(error)
     this.#handle = undefined
+    this.#registry.reviewStaleness()
   }
 
   #emit(emit: (replica: Replica<unknown, unknown>) => void): void {

@@ -126,4 +126,18 @@ export const stateMutants = [
     replace: 'else if (false)',
     tests: ['test/services/state-directory.test.ts'],
   },
+  {
+    name: 'states: grants a lock to a member with an outdated map',
+    file: 'src/services/replica/manager.ts',
+    find: 'if (!this.#hasStaleState) return undefined',
+    replace: 'return undefined',
+    tests: ['test/recipes/stale-states.test.ts'],
+  },
+  {
+    name: 'states: forgets an absent holder of the current copy',
+    file: 'src/services/replica/directory.ts',
+    find: 'count >= entry.version.count',
+    replace: 'count > entry.version.count',
+    tests: ['test/services/state-directory.test.ts'],
+  },
 ]
