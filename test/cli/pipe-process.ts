@@ -64,7 +64,7 @@ export function killAll(): void {
 
 /** The commands and events of these members, as a trace for the checkers. */
 export function traceOf(members: readonly PipeProcess[]): TraceLine[] {
-  return parseTrace(members.flatMap(member => member.trace.map(line => JSON.stringify(line))).join('\n'))
+  return members.flatMap(member => parseTrace(member.trace.map(line => JSON.stringify(line)).join('\n')))
 }
 
 /** A `tutti pipe` process, with a record of its commands and events. */
