@@ -126,7 +126,6 @@ const CHANGES: Readonly<Record<string, Changes>> = {
   'byzantine-1MB': { ...BYZANTINE, messageBytes: 1_000_000 },
   'byzantine-10M': { ...BYZANTINE, mbit: 10, ...LONG },
   'byzantine-loss5': { ...BYZANTINE, loss: 0.05 },
-  // The group follows a quorum, so the slow member is left behind.
   'byzantine-slow': { ...BYZANTINE, ...SLOW },
 }
 

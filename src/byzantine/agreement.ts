@@ -11,6 +11,7 @@ import type { Batch, CheckpointId, Claim, Frame, VoterRecord } from './messages.
 import { Pacemaker } from './pacemaker.js'
 import type { Peer, Peers } from './peers.js'
 import { digestOf, type Roster } from './roster.js'
+import { Spacing, type Traffic } from './spacing.js'
 import { Notary, votesOf } from './statements.js'
 import type { FaultSink, Tally } from './tally.js'
 import { blankRecord } from './voter.js'
@@ -40,6 +41,7 @@ export interface AgreementHost extends FaultSink {
   windowBytes(): number
   /** How much of its block a sender multicasts. */
   pushedBytes(claim: Claim): number
+  traffic(): Traffic
 }
 
 /** Extends the ledger height by height: by consensus, by the decisions of others, or by their checkpoint. */
@@ -52,6 +54,7 @@ export class Agreement {
   readonly #pool: ClaimPool
   readonly #catchUp = new CatchUp()
   readonly #pacemaker: Pacemaker
+  readonly #spacing: Spacing
   readonly #resend = new Backoff()
   readonly #relay = new Backoff()
   readonly #consensusHost: ConsensusHost
@@ -61,6 +64,7 @@ export class Agreement {
   #promised: ContentId[] = []
   #checkpoint: Offered<CheckpointId> | undefined
   #voterSinceMs: number
+  #nowMs: number
 
   constructor(membership: Membership, host: AgreementHost, nowMs: number) {
     const { roster, journal, roundTimeoutMs } = membership
@@ -68,7 +72,8 @@ export class Agreement {
     this.#host = host
     this.#pool = new ClaimPool(host)
     this.#pacemaker = new Pacemaker(roundTimeoutMs)
-    this.#voterSinceMs = nowMs
+    this.#spacing = new Spacing(roster.size, RELAY_SHARE * roundTimeoutMs)
+    this.#voterSinceMs = this.#nowMs = nowMs
     this.ledger = journal?.ledger ?? new Ledger(roster)
     this.isVoter = journal?.voter != null && journal.voter.height <= this.ledger.height
     for (const [digest, block] of journal?.blocks ?? []) {
@@ -91,6 +96,7 @@ export class Agreement {
   get deadlineMs(): number {
     return Math.min(
       this.#pacemaker.deadlineMs,
+      this.#spacing.deadlineMs,
       this.#resend.deadlineMs,
       this.#relay.deadlineMs,
       this.#catchUp.timer.deadlineMs,
@@ -106,9 +112,10 @@ export class Agreement {
     return this.#checkpoint !== undefined
   }
 
-  /** Stops the round timer until the next `step`. */
+  /** Stops the timers of the round until the next `step`. */
   pause(): void {
     this.#pacemaker.stop()
+    this.#spacing.stop()
   }
 
   /** This member votes from its current height on. */
@@ -148,7 +155,8 @@ export class Agreement {
     const { height, position } = this.ledger
     const { decisions } = this.#catchUp
     this.#pool.update(position, this.#host.content, nowMs)
-    this.#pacemaker.stop()
+    this.#nowMs = nowMs
+    this.pause()
     if (!decisions.has(height)) {
       if (this.isVoter) this.#vote(nowMs)
       const value = this.#consensus.decision()
@@ -238,7 +246,11 @@ export class Agreement {
     const { height, position } = this.ledger
     const { rank, session } = this.#host
     const claims = this.#pool.ready.sort((a, b) => a.sender - b.sender)
-    if (claims.length === 0 && height > 1 && !isRequired) return null
+    const isDue =
+      height === 1 ||
+      isRequired ||
+      (claims.length > 0 && this.#spacing.admits(claims, this.#host.traffic(), this.#nowMs))
+    if (!isDue) return null
     return { height, previous: position.digest || digestOf(session), author: rank, claims }
   }
 

@@ -6,12 +6,14 @@ import type { FaultSink } from './tally.js'
 
 /** A sender has one open claim, but this member may be behind it. It keeps a few claims, and more if they are small. */
 const CLAIMS_KEPT = 4
-const SMALL_CLAIMS_KEPT = 16
+const SMALL_CLAIMS_KEPT = 64
+const LATEST_KEPT = 2
 
-function latest(claims: Claim[]): Claim[] {
+/** A member that is far behind keeps the blocks that it reaches first. If new ones displaced these, it would use none. */
+function trimmed(claims: Claim[]): Claim[] {
   const bytes = (): number => claims.reduce((sum, { length }) => sum + length, 0)
   while (claims.length > SMALL_CLAIMS_KEPT || (claims.length > CLAIMS_KEPT && bytes() > CLAIMS_KEPT * BLOCK_BYTES))
-    claims.shift()
+    claims.splice(-1 - LATEST_KEPT, 1)
   return claims
 }
 
@@ -72,7 +74,7 @@ export class ClaimPool {
       this.#faults.reject(from)
       return false
     }
-    if (from === sender) this.#sent.set(sender, latest([...(slots as Claim[]), claim]))
+    if (from === sender) this.#sent.set(sender, trimmed([...(slots as Claim[]), claim]))
     else this.#relayed.set(from, claim)
     this.#updated = null
     return true

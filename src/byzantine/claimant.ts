@@ -24,11 +24,12 @@ export class Claimant {
   open: OpenBlock | null = null
   /** Number of this session's blocks that are decided. */
   decided = 0
-  readonly sizer = new BlockSizer()
+  readonly sizer: BlockSizer
   readonly pauses = new Pauses()
   readonly #session: string
 
-  constructor(session: string) {
+  constructor(session: string, members: number) {
+    this.sizer = new BlockSizer(members)
     this.#session = session
   }
 

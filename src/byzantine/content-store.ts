@@ -33,9 +33,9 @@ export class ContentStore {
     return this.#downloads.reduce((atMs, { timer }) => Math.min(atMs, timer.deadlineMs), Number.POSITIVE_INFINITY)
   }
 
-  /** The number of other members that are multicasting a block. */
-  get pushers(): number {
-    return new Set(this.#downloads.flatMap(({ pusher }) => pusher ?? [])).size
+  /** The other members that are multicasting a block. */
+  get pushers(): Set<number> {
+    return new Set(this.#downloads.flatMap(({ pusher }) => pusher ?? []))
   }
 
   get(digest: string): Uint8Array | undefined {

@@ -127,8 +127,8 @@ export class ByzantineEngine implements MemberEngine {
     this.#meter = new SendMeter(config, this.counters, this.outbox.tally, nowMs)
     this.#peers = new Peers(roster, rank, signatures)
     this.#windowBytes = this.#window()
-    this.#transmitter = new Transmitter(config, roster, this.#peers, this.#writer)
-    this.#claimant = new Claimant(this.#session)
+    this.#transmitter = new Transmitter(config, roster, this.#peers, this.#writer, peer => this.#isFarBehind(peer))
+    this.#claimant = new Claimant(this.#session, roster.size)
     this.#blockBytes = this.#blockSize([])
     this.#agreement = new Agreement(
       membership,
@@ -143,6 +143,7 @@ export class ByzantineEngine implements MemberEngine {
         isConvicted: member => this.#convictions.has(member),
         windowBytes: () => this.#windowBytes,
         pushedBytes: claim => this.#pushedBytes(claim),
+        traffic: () => ({ carriedBytes: this.#transmitter.carriedBytes, isLinkFull: this.#isLinkFull }),
       },
       nowMs,
     )
@@ -281,7 +282,7 @@ export class ByzantineEngine implements MemberEngine {
     if (frame === null) countDrop(this.counters, 'control')
     else if (frame.status) this.#hear(frame.status, from)
     else if (peer === undefined) countDrop(this.counters, 'source')
-    else if (frame.report) this.#transmitter.reported(peer.rank, frame.report)
+    else if (frame.report) this.#transmitter.reported(peer, frame.report, this.#nowMs)
     else if (frame.claim) this.#agreement.claim(frame.claim, peer.rank)
     else if (frame.fetch) this.#supplier.data(frame.fetch, peer, from, this.#nowMs)
     else if (frame.sync) this.#supplier.decisions(frame.sync.height, peer, from, this.#nowMs)
@@ -344,6 +345,21 @@ export class ByzantineEngine implements MemberEngine {
   get #isBacklogFull(): boolean {
     const bytesMax = 2 * this.#membership.roster.settings.checkpointBytes + BACKLOG_BYTES_MAX
     return !this.status.hasView && this.#ledger.weight > bytesMax
+  }
+
+  /** A block is under way whose sender fills a link. */
+  get #isLinkFull(): boolean {
+    if (this.#transmitter.limit !== null) return this.#transmitter.fillsLink
+    const { pushers } = this.#content
+    return (
+      pushers.size > 0 &&
+      this.#peers.inReach(this.#nowMs).some(({ rank, status }) => status!.fillsLink && pushers.has(rank))
+    )
+  }
+
+  /** A member whose reader is behind gains nothing from room on its link. */
+  #isFarBehind({ height, status }: Peer): boolean {
+    return !status!.isStalled && this.#ledger.bytesFrom(height, LAG_HEIGHTS_MAX) > 2 * BLOCK_BYTES
   }
 
   #skip(reachable: readonly Peer[]): void {
@@ -412,7 +428,7 @@ export class ByzantineEngine implements MemberEngine {
     const { height } = this.#ledger
     const lowestHeight = Math.min(height, ...reachable.map(peer => peer.height))
     const { isLinkLimited } = this.#transmitter
-    const isCrowded = isLinkLimited && this.#content.pushers >= 2 * this.#membership.roster.faultsMax
+    const isCrowded = isLinkLimited && this.#content.pushers.size >= 2 * this.#membership.roster.faultsMax
     const lagBlocks = isLinkLimited ? this.#ledger.bytesFrom(lowestHeight, LAG_HEIGHTS_MAX) / this.#blockBytes : 0
     return { height, lowestHeight, lagBlocks, isLinkLimited, isCrowded }
   }
@@ -498,6 +514,7 @@ export class ByzantineEngine implements MemberEngine {
       isStalled: this.#isBusy,
       packetBytes: this.#config.packetBytes,
       reportsArrivals: true,
+      fillsLink: this.#transmitter.fillsLink,
     }
     this.#send(null, { status: signStatus(this.self.name, status, signatures) })
     this.#statusSentMs = this.#nowMs

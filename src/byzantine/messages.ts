@@ -62,6 +62,7 @@ const status = struct({
   isStalled: flag,
   packetBytes: count,
   reportsArrivals: flag,
+  fillsLink: flag,
 })
 const claim = struct({ sender: count, session: id, number: count, digest, length: count, signature })
 const batch = struct({ height: count, previous: digest, author: count, claims: list(claim) })

@@ -42,6 +42,11 @@ export class Stream implements SentPackets {
     return this.#count | 0
   }
 
+  /** How many packets the receivers have missed. */
+  get missed(): number {
+    return this.#reports.missed
+  }
+
   /** When a sender that waits should try again. */
   get deadlineMs(): number {
     return this.isControlled ? Math.min(this.#probeAtMs, this.control.packetAtMs) : Number.POSITIVE_INFINITY

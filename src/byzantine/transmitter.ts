@@ -11,6 +11,7 @@ import type { Endpoint, SendLimit } from '../types.js'
 import type { EngineConfig } from '../view/environment.js'
 import { initialWindow } from '../view/throttles.js'
 import { Backlog } from './backlog.js'
+import { GroupStream, type GroupStreamHost } from './group-stream.js'
 import type { Report } from './messages.js'
 import { DIRECT_STREAM, type Gate, GROUP_STREAM, type PacketWriter, type Part, stamp } from './packets.js'
 import type { Peer, Peers } from './peers.js'
@@ -22,6 +23,8 @@ import { Stream } from './stream.js'
 const PUSH_WEIGHT = 3
 /** A backlog is dropped so long after the last request. */
 const BACKLOG_MS_MAX = 2_000
+/** For so long after a block had to wait, the cause counts as this member's limit. */
+const FILLING_MS = 500
 const BASE_PROBE_MS = 1_000
 /** Votes wait behind the first window, so it is small. */
 const FIRST_WINDOW_BYTES = 16_384
@@ -34,7 +37,9 @@ export class Transmitter {
   readonly #peers: Peers
   readonly #writer: PacketWriter
   readonly #streams = new BulkStreams()
-  readonly #group: Stream
+  /** The part of the group stream that follows the quorum. */
+  readonly #quorum: Stream
+  readonly #group: GroupStream
   readonly #allowance: Allowance | null
   /** How often a multicast leaves the host. */
   readonly #copies: number
@@ -46,9 +51,18 @@ export class Transmitter {
   #pushLeadBytes = 0
   #isRequestDue = false
   #baseProbeAtMs = Number.NEGATIVE_INFINITY
+  /** When a block last had to wait, and when the allowance was last used up. */
+  #heldAtMs = Number.NEGATIVE_INFINITY
+  #cappedAtMs = Number.NEGATIVE_INFINITY
   #nowMs = 0
 
-  constructor(config: EngineConfig, roster: Roster, peers: Peers, writer: PacketWriter) {
+  constructor(
+    config: EngineConfig,
+    roster: Roster,
+    peers: Peers,
+    writer: PacketWriter,
+    isFarBehind: GroupStreamHost['isFarBehind'],
+  ) {
     const { bytesPerSecondMax, packetBytes, receiveBufferBytes, hasPeers } = config
     this.#config = config
     this.#roster = roster
@@ -58,7 +72,12 @@ export class Transmitter {
     this.#copies = hasPeers ? peers.all.length : 1
     this.#allowance =
       bytesPerSecondMax === undefined ? null : new Allowance(new RateLimit(bytesPerSecondMax), packetBytes)
-    this.#group = this.#newStream(new QuorumReports(peers.all, roster.faultsMax), () => this.#bufferBytes)
+    const reports = new QuorumReports(peers.all, roster.faultsMax)
+    this.#quorum = this.#newStream(reports, this.#streams, () => this.#bufferBytes)
+    this.#group = new GroupStream(this.#quorum, packetBytes, {
+      newStream: (peer, streams) => this.#newStreamTo(peer, streams),
+      isFarBehind,
+    })
   }
 
   get deadlineMs(): number {
@@ -66,7 +85,7 @@ export class Transmitter {
     let hasData = this.#push !== null
     for (const { isEmpty, stream } of this.#backlogs.values()) {
       if (isEmpty) continue
-      atMs = Math.min(atMs, stream.deadlineMs, this.#group.deadlineMs)
+      atMs = Math.min(atMs, stream.deadlineMs, this.#quorum.deadlineMs)
       hasData = true
     }
     return hasData && this.#allowance?.admitsPacket === false ? this.#allowance.deadlineMs : atMs
@@ -74,12 +93,24 @@ export class Transmitter {
 
   /** Enough members report for congestion control. */
   get isControlled(): boolean {
-    return this.#group.isControlled
+    return this.#quorum.isControlled
   }
 
   /** A link limits this member rather than a processor. */
   get isLinkLimited(): boolean {
-    return this.#group.control.window.isLinkLimited
+    return this.#quorum.control.window.isLinkLimited || this.#group.hasStragglers
+  }
+
+  /** Lately, a link has limited this member's blocks, and its cap has not. */
+  get fillsLink(): boolean {
+    return (
+      this.isLinkLimited && this.#nowMs - this.#heldAtMs < FILLING_MS && this.#nowMs - this.#cappedAtMs >= FILLING_MS
+    )
+  }
+
+  /** The bytes that this member has sent or received in bulk. */
+  get carriedBytes(): number {
+    return this.#group.carriedBytes
   }
 
   /** Other members send in bulk too. */
@@ -95,7 +126,7 @@ export class Transmitter {
 
   /** Of the data, to a quorum, rounded to microseconds. Null: none was measured. */
   get roundTripMs(): number | null {
-    return Math.round(1_000 * this.#group.control.window.roundTripMs) / 1_000 || null
+    return Math.round(1_000 * this.#quorum.control.window.roundTripMs) / 1_000 || null
   }
 
   isPushing(digest: string): boolean {
@@ -110,14 +141,9 @@ export class Transmitter {
 
   /** For a request of that member. */
   backlogOf(peer: Peer, to: Endpoint, nowMs: number): Backlog {
-    const backlog =
-      this.#backlogs.get(peer.rank) ??
-      new Backlog(
-        this.#newStream(new QuorumReports([peer], 0), () => peer.status!.receiveBufferBytes),
-        to,
-      )
+    const backlog = this.#backlogs.get(peer.rank) ?? new Backlog(this.#newStreamTo(peer, this.#streams), to)
     this.#backlogs.set(peer.rank, backlog)
-    backlog.stream.control.window.bound(this.#group.control.window.baseMs)
+    backlog.stream.control.window.bound(this.#quorum.control.window.baseMs)
     backlog.to = to
     backlog.requestedAtMs = nowMs
     return backlog
@@ -126,18 +152,19 @@ export class Transmitter {
   /** A member has a new session. */
   refit(): void {
     this.#bufferBytes = this.#peers.bufferBytes(this.#config.receiveBufferBytes)
-    this.#group.beginTurn(this.#nowMs)
+    this.#quorum.beginTurn(this.#nowMs)
   }
 
   /** A DATA packet of that member has arrived. If it requests a report, the member shares the network with this one. */
   noteArrival(rank: number, bytes: number, isRequest: boolean, nowMs: number): void {
     this.#streams.arrivedBytes += bytes
     if (isRequest) this.#streams.note(streamOfRank(rank), nowMs)
+    this.#group.noteArrival(rank, bytes, isRequest, nowMs)
   }
 
-  reported(rank: number, report: Report): void {
-    const stream = report.isDirect ? this.#backlogs.get(rank)?.stream : this.#group
-    stream?.reported(rank, report)
+  reported(peer: Peer, report: Report, nowMs: number): void {
+    if (report.isDirect) this.#backlogs.get(peer.rank)?.stream.reported(peer.rank, report)
+    else this.#group.reported(peer, report, nowMs)
   }
 
   /** Sends what the windows, the pace and the allowance admit. */
@@ -152,28 +179,32 @@ export class Transmitter {
     while (this.#sendNext());
     this.#allowance?.refill(nowMs)
     const isAllowed = this.#allowance?.admitsPacket !== false
-    let hasData = this.#push !== null
+    if (!isAllowed) this.#cappedAtMs = nowMs
+    if (this.#push !== null) this.#heldAtMs = nowMs
+    let hasBacklog = false
     for (const { isEmpty, stream, to } of this.#backlogs.values()) {
       if (stream.endTurn(isAllowed && !isEmpty, nowMs)) this.#writer.request(to, DIRECT_STREAM, stream.last)
-      hasData ||= !isEmpty
+      hasBacklog ||= !isEmpty
     }
-    if (this.#group.endTurn(isAllowed && hasData, nowMs)) this.#writer.request(null, GROUP_STREAM, this.#group.last)
+    if (this.#group.endTurn(isAllowed && this.#push !== null, isAllowed && hasBacklog, nowMs))
+      this.#writer.request(null, GROUP_STREAM, this.#quorum.last)
   }
 
   /** A request ahead of a block measures the round trip without its queue. The empty first block provides the first. */
   #probeBase(nowMs: number): void {
-    const group = this.#group
-    if (!group.isControlled || nowMs < this.#baseProbeAtMs || group.control.awaitsReports) return
+    const quorum = this.#quorum
+    if (!quorum.isControlled || nowMs < this.#baseProbeAtMs || quorum.control.awaitsReports) return
     this.#baseProbeAtMs = nowMs + BASE_PROBE_MS
-    group.addRequest()
-    this.#writer.request(null, GROUP_STREAM, group.last)
+    this.#group.addRequest(nowMs)
+    this.#writer.request(null, GROUP_STREAM, quorum.last)
   }
 
   /** Sends at most one train. Returns false if nothing may leave. */
   #sendNext(): boolean {
     const next = this.#nextBacklog()
-    if ((next === undefined && this.#push === null) || !this.#admits()) return false
-    const isContested = next !== undefined && this.#push !== null
+    const hasBlock = this.#push !== null && this.#group.admitsBlock()
+    if ((next === undefined && !hasBlock) || !this.#admits()) return false
+    const isContested = next !== undefined && hasBlock
     if (next === undefined || (isContested && this.#pushLeadBytes < 0)) this.#sendBlock(this.#push!)
     else this.#sendBacklog(...next)
     if (!isContested) this.#pushLeadBytes = 0
@@ -187,16 +218,16 @@ export class Transmitter {
 
   #admits(): boolean {
     if (this.#allowance?.admitsPacket === false) this.#allowance.refill(this.#nowMs)
-    return this.#allowance?.admitsPacket !== false && this.#group.admits()
+    return this.#allowance?.admitsPacket !== false && this.#quorum.admits()
   }
 
   #sendBlock(part: Part): void {
-    const group = this.#group
+    const quorum = this.#quorum
     this.#writer.train(null, part, (train, at, bytes) => {
-      if (group.isControlled) stamp(train, at, GROUP_STREAM, group.add(bytes), group.last)
+      if (quorum.isControlled) stamp(train, at, GROUP_STREAM, this.#group.add(bytes), quorum.last)
       this.#allowance?.spend(this.#copies * bytes)
       this.#pushLeadBytes += bytes
-      return this.#admits()
+      return this.#group.admitsBlock() && this.#admits()
     })
     this.pushedAtMs = this.#nowMs
     if (part.begin >= part.end) this.#push = null
@@ -212,7 +243,7 @@ export class Transmitter {
       this.#writer.train(to, parts[0], this.#gateOf(stream))
       if (parts[0].begin >= parts[0].end) parts.shift()
     }
-    if (this.#isRequestDue) this.#writer.request(null, GROUP_STREAM, this.#group.last)
+    if (this.#isRequestDue) this.#writer.request(null, GROUP_STREAM, this.#quorum.last)
     this.#isRequestDue = false
     this.#backlogs.delete(rank)
     this.#backlogs.set(rank, backlog)
@@ -232,7 +263,11 @@ export class Transmitter {
     this.#pushLeadBytes -= PUSH_WEIGHT * bytes
   }
 
-  #newStream(reports: QuorumReports, bufferBytes: () => number): Stream {
+  #newStreamTo(peer: Peer, streams: BulkStreams): Stream {
+    return this.#newStream(new QuorumReports([peer], 0), streams, () => peer.status!.receiveBufferBytes)
+  }
+
+  #newStream(reports: QuorumReports, streams: BulkStreams, bufferBytes: () => number): Stream {
     const { packetBytes, windowBytesMax, name } = this.#config
     const { names } = this.#roster
     return new Stream(
@@ -241,7 +276,7 @@ export class Transmitter {
         window: initialWindow(FIRST_WINDOW_BYTES, packetBytes),
         packetBytes,
         bytesMax: windowBytesMax,
-        streams: this.#streams,
+        streams,
         stream: streamOfRank(names.indexOf(name)),
       },
       bufferBytes,

@@ -7,32 +7,10 @@ import { type Report, STATUS } from '../../src/byzantine/messages.js'
 import { QuorumReports } from '../../src/byzantine/quorum-reports.js'
 import { isSame } from '../../src/wire/endpoints.js'
 import { byTier, FULL } from '../tier.js'
+import { BYTES_PER_MS, flood, goodputAt, LINKS } from './flood.js'
 import { type App, World } from './world.js'
 
-/** Slow links need few packets for a second. */
-const BYTES_PER_MS = 2_500
-const LINKS = { links: { bytesPerMs: BYTES_PER_MS }, latencyMs: [0.1, 0.1] } as const
-
 afterEach(() => vi.restoreAllMocks())
-
-/** Sends as fast as the member may. */
-function flood({ group }: App): void {
-  const data = new Uint8Array(1_000)
-  const fields = new DataView(data.buffer)
-  const offer = (): void => {
-    while (group.offer(data)) fields.setUint32(0, fields.getUint32(0) + 1)
-  }
-  group.on('drain', offer)
-  offer()
-}
-
-/** The share of a link that arrives at a member as messages of `flood`, after a start. */
-async function goodputAt({ sim }: World, { group }: App, ms = 1_200): Promise<number> {
-  await sim.run(400)
-  const before = group.stats().messagesIn
-  await sim.run(ms)
-  return (1_000 * (group.stats().messagesIn - before)) / ms / BYTES_PER_MS
-}
 
 describe('reports', () => {
   const peers = [1, 2, 3].map(rank => ({ rank, isExempt: false }))
@@ -72,7 +50,7 @@ describe('links', () => {
     ['three senders at 20 Mbit/s', { senders: 3, mbit: 20, measureMs: 1_000 }, 0.7, 1.4],
     ['one sender', {}, 0.88, 1.15],
     ['four senders', FOUR, 0.85, 1.25],
-    ['four senders and small queues', { ...FOUR, queueKiB: 32 }, 0.75, 2],
+    ['four senders and small queues', { ...FOUR, queueKiB: 32 }, 0.85, 1.6],
     ['1 % loss', { loss: 0.01 }, 0.8, 1.25],
     ['5 % loss', { loss: 0.05 }, 0.6, 1.4],
     ['peers', { hasPeers: true }, 0.85, 1.25],
@@ -189,11 +167,12 @@ describe('a joiner', () => {
   })
 
   test.runIf(FULL)('behind a slow port gets a checkpoint that the others replace meanwhile', async () => {
-    const { world, apps } = await foundWith(150_000, 300_000)
+    const { world, apps } = await foundWith(300_000, 65_536)
     world.sim.shape({ bytesPerMs: BYTES_PER_MS / 10, queueBytes: 32_768 }, 'd')
     flood(apps[0])
     const joining = world.start('d')
-    expect(await goodputAt(world, apps[1], 5_000)).toBeGreaterThan(0.5)
+    const passedBytes = 3_000 * BYTES_PER_MS * (await goodputAt(world, apps[1], 3_000))
+    expect(passedBytes).toBeGreaterThan(3 * 65_536)
     await world.sim.until(joining, 15_000)
   })
 })

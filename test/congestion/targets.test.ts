@@ -18,15 +18,15 @@ const TARGETS: [names: RegExp, Target][] = [
   [/^loss5\//, { goodput: 0.78 }],
   [/^ten\//, { goodput: 0.9 }],
   [/^ten-loss1\//, { goodput: 0.8 }],
+  [/^byzantine-(slow|10M)\//, { goodput: 0.8 }],
   [/^tcp/, { goodput: 0.25, tcpShare: 0.25 }],
   [/rtt20/, { goodput: 0.25 }],
 ]
 
 const QUICK = /^(four-q32\/8M|loss5\/208K)$/
 const FULL =
-  /^((one|four-q32|four-q1024|total|slow|peers|loss1|tcp.*|sealed-four|followers-four|direct.*|one-stalls)\/8M|(four|loss5|ten.*)\/208K)$/
-/** A Byzantine group does not wait for one slow member, by design: test/byzantine/congestion.test.ts has that case. */
-const SOAK = /^(?!byzantine-slow)/
+  /^((one|four-q32|four-q1024|total|slow|peers|loss1|tcp.*|sealed-four|followers-four|direct.*|one-stalls|byzantine-slow)\/8M|(four|loss5|ten.*)\/208K)$/
+const SOAK = /./
 const isChosen = ({ name }: LinkScenario) => byTier(QUICK, FULL, SOAK).test(name)
 
 test.each(LINK_SCENARIOS.filter(isChosen))('$name fills its link, and stays together', async scenario => {

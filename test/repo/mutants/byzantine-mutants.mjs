@@ -224,4 +224,25 @@ export const byzantineMutants = [
     replace: 'false',
     tests: ['test/byzantine/congestion.test.ts'],
   },
+  {
+    name: 'byzantine: a sender ignores stragglers',
+    file: 'src/byzantine/group-stream.ts',
+    find: 'else if (isLate || isOverflowing) this.#follow(peer, nowMs)',
+    replace: '',
+    tests: ['test/byzantine/stragglers.test.ts'],
+  },
+  {
+    name: 'byzantine: a straggler can stop a sender',
+    file: 'src/byzantine/floor.ts',
+    find: 'this.#pacer?.hasCredit ?? !this.#isGathering',
+    replace: 'this.#pacer === null && !this.#isGathering',
+    tests: ['test/byzantine/stragglers.test.ts'],
+  },
+  {
+    name: 'byzantine: a sender waits for a silent straggler',
+    file: 'src/byzantine/group-stream.ts',
+    find: 'nowMs - straggler.copedAtMs >= HOPELESS_MS',
+    replace: 'false',
+    tests: ['test/byzantine/stragglers.test.ts'],
+  },
 ]
