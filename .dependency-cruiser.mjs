@@ -49,7 +49,7 @@ const LAYERS = {
   group: { layers: [...BELOW_RUNTIME, 'mismatches', 'seal', 'engine', 'byzantine', 'runtime', 'services'], node: true },
 
   node: {
-    layers: ['types', 'errors', 'slab', 'ports', 'wire', 'seal', 'log', 'byzantine'],
+    layers: ['types', 'errors', 'async', 'slab', 'ports', 'wire', 'seal', 'log', 'byzantine'],
     node: true,
     packages: ['dgram-as-promised', 'koffi'],
   },

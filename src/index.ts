@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
-import { warn } from './group/diagnostics.js'
+import { waitingForPeers, warn } from './group/diagnostics.js'
 import type { Group } from './group/group.js'
 import { Observer } from './group/observer.js'
 import { openChecked } from './group/open-group.js'
@@ -14,7 +14,6 @@ import { loadCipher } from './node/native-cipher.js'
 import { NodeClock } from './node/node-clock.js'
 import { NodeRandom } from './node/node-random.js'
 import { openSignatures } from './node/signatures.js'
-import { openUdpNetwork } from './node/udp-network.js'
 import type { NetworkPort } from './ports.js'
 import type { JoinOptions } from './runtime/join-options.js'
 import { address6Of, addressOf, type CheckedOptions, checkOptions } from './runtime/options.js'
@@ -65,7 +64,14 @@ export async function openObserver(group: string, options: ObserverOptions = {})
   const checked = checkOptions(group, options, 'observer', defaultAddress)
   const cipher = checked.keyring && (await loadCipher())
   const port = checked.peers ? 0 : checked.port
-  const network = await openUdpNetwork({ ...checked, port, trains: false, isObserver: true })
+  const network = await openMovingNetwork({
+    ...checked,
+    port,
+    trains: false,
+    isObserver: true,
+    waiting: remedy => warn(checked, 'TUTTI_PEERS', remedy),
+    unresolved: problem => warn(checked, 'TUTTI_PEERS', problem),
+  })
   return new Observer(group, { network, cipher, clock: new NodeClock(), random: new NodeRandom() }, checked.keyring)
 }
 
@@ -87,6 +93,8 @@ async function openNetwork(options: CheckedOptions, random: NodeRandom): Promise
     ...options,
     findsEveryMember: options.byzantine !== undefined,
     warn: message => logger?.warn(message),
+    waiting: remedy => waitingForPeers(options, remedy),
+    unresolved: problem => warn(options, 'TUTTI_PEERS', problem),
   })
   return faults === undefined ? network : new FaultyNetwork(network, faults, seed ?? random.next())
 }
@@ -102,7 +110,7 @@ export { type InterfaceReport, type ProbeReport, probe } from './node/probe.js'
 export { verifyProof } from './node/signatures.js'
 export type { CipherPort, ClockPort, NetworkHandler, NetworkPort, Ports, RandomPort, SignaturePort } from './ports.js'
 export type { ByzantineOptions } from './runtime/byzantine-options.js'
-export type { JoinOptions, Limits, LogOptions } from './runtime/join-options.js'
+export type { JoinOptions, Limits, LogOptions, PeerList, PeersFunction } from './runtime/join-options.js'
 export type { SendOptions, TellOptions } from './runtime/send-options.js'
 export type { Sent } from './runtime/send-queue.js'
 export type { Waiting } from './runtime/wait-monitor.js'

@@ -76,8 +76,9 @@ export interface NetworkPort {
    * call, because the port copies them if it cannot send them at once.
    * @param packetBytes  if it is less than `length`, the bytes are a train of packets of this size, of which the last may be
    *   shorter; at most 64 packets and 65,507 bytes. Default: the port's `packetBytes`
+   * @param isData  the packets contain messages, which only the endpoints of `reach` need. Default: false
    */
-  multicast(bytes: Uint8Array, offset: number, length: number, packetBytes?: number): void
+  multicast(bytes: Uint8Array, offset: number, length: number, packetBytes?: number, isData?: boolean): void
   /** Like `multicast`, to one endpoint. */
   unicast(to: Endpoint, bytes: Uint8Array, offset: number, length: number, packetBytes?: number): void
   /**

@@ -11,7 +11,7 @@ import type { Waiting } from '../runtime/wait-monitor.js'
 import type { Endpoint, ExclusionReason, FaultyEvent, Member, View, ViewChange } from '../types.js'
 import { textOf } from '../wire/endpoints.js'
 import type { AgreedView } from '../wire/view-codec.js'
-import type { GroupEvents, Listeners } from './listeners.js'
+import { type GroupEvents, type Listeners, listenerError } from './listeners.js'
 import { ignoredOptions, invisibleDifference, tooManyVoters } from './option-warnings.js'
 
 /** The group whose events these are. */
@@ -27,6 +27,20 @@ const excludedChannel = channel('tutti:excluded')
 export function warn({ group, logger }: CheckedOptions, code: string, text: string): void {
   if (logger !== undefined) logger.warn({ code }, text)
   else emitWarning(`group ${group}: ${text}`.replace(/\p{Cc}/gu, ''), { type: 'TuttiWarning', code })
+}
+
+/** `join` waits for the addresses of its peers, so there is no group yet. @throws TuttiError if the listener throws */
+export function waitingForPeers(options: CheckedOptions, remedy: string): void {
+  const { logger, waiting: listener } = options
+  const waiting = { call: 'join', reason: 'peers', members: [] } as const
+  const text = `join waits: ${remedy}`
+  if (logger !== undefined) logger.warn(waiting, text)
+  else if (listener === undefined) warn(options, 'TUTTI_WAITING', text)
+  try {
+    listener?.({ ...waiting, remedy })
+  } catch (cause) {
+    throw listenerError(cause)
+  }
 }
 
 /** Reports the state of a group to its listeners, its logger, and diagnostics channels. Views and messages take their own way (EventQueue). */

@@ -152,8 +152,12 @@ export class Listeners implements EventQueueOutlet {
   }
   /** Reports the error of a listener after this turn, because it must not interrupt the engine. */
   failed(cause: unknown): void {
-    const why = cause instanceof Error ? cause.message : inspect(cause)
-    const error = new TuttiError('ERR_TUTTI_LISTENER', `a listener of the group threw: ${why}`, { cause })
+    const error = listenerError(cause)
     queueMicrotask(() => this.#raise(error))
   }
+}
+
+export function listenerError(cause: unknown): TuttiError {
+  const why = cause instanceof Error ? cause.message : inspect(cause)
+  return new TuttiError('ERR_TUTTI_LISTENER', `a listener of the group threw: ${why}`, { cause })
 }

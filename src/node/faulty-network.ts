@@ -108,8 +108,8 @@ export class FaultyNetwork implements NetworkPort {
     })
   }
 
-  multicast(bytes: Uint8Array, offset: number, length: number, packetBytes?: number): void {
-    this.#network.multicast(bytes, offset, length, packetBytes)
+  multicast(bytes: Uint8Array, offset: number, length: number, packetBytes?: number, isData?: boolean): void {
+    this.#network.multicast(bytes, offset, length, packetBytes, isData)
   }
 
   unicast(to: Endpoint, bytes: Uint8Array, offset: number, length: number, packetBytes?: number): void {

@@ -2,7 +2,7 @@ import type { NetworkHandler, NetworkPort } from '../ports.js'
 import type { Slab } from '../slab.js'
 import type { Endpoint } from '../types.js'
 import { chooseInterface, type InterfaceAddress, interfaceAddresses, interfaceTo, isSameAddress } from './interfaces.js'
-import { resolvePeers } from './peer-addresses.js'
+import { PeerResolver, type PeerResolverOptions } from './peer-resolver.js'
 import { openUdpNetwork, type UdpNetwork, type UdpNetworkOptions } from './udp-network.js'
 
 const LOOK_MS = 1_000
@@ -11,9 +11,19 @@ const HESITATION_MS_MAX = 2_000
 /** Number of looks without an address of this host after which the port reports that. */
 const LOST_LOOKS = 5
 
-/** Opens the port of a member, which follows its host and its group: docs/internals/network.md, "Moving". */
-export async function openMovingNetwork(options: UdpNetworkOptions): Promise<NetworkPort> {
-  return new MovingNetwork(options, await openUdpNetwork(options))
+export type MovingNetworkOptions = Omit<UdpNetworkOptions, 'peers'> & Partial<PeerResolverOptions>
+
+/** Opens the port of a member or an observer, which follows its host and its group: docs/internals/network.md, "Moving". */
+export async function openMovingNetwork(options: MovingNetworkOptions): Promise<NetworkPort> {
+  const { peers } = options
+  const resolver = peers && new PeerResolver({ ...options, peers })
+  try {
+    await resolver?.first()
+    return new MovingNetwork(options, resolver, await openUdpNetwork({ ...options, peers: resolver?.endpoints }))
+  } catch (error) {
+    resolver?.close()
+    throw error
+  }
 }
 
 /**
@@ -23,7 +33,8 @@ export async function openMovingNetwork(options: UdpNetworkOptions): Promise<Net
  *   received. It leaves loopback as soon as there is another interface.
  */
 class MovingNetwork implements NetworkPort {
-  readonly #options: UdpNetworkOptions
+  readonly #options: MovingNetworkOptions
+  readonly #resolver: PeerResolver | undefined
   #current: UdpNetwork
   #handler!: NetworkHandler
   #timer: NodeJS.Timeout | undefined
@@ -38,8 +49,9 @@ class MovingNetwork implements NetworkPort {
   /** Number of multicast datagrams since the last look. */
   #multicasts = 0
 
-  constructor(options: UdpNetworkOptions, current: UdpNetwork) {
+  constructor(options: MovingNetworkOptions, resolver: PeerResolver | undefined, current: UdpNetwork) {
     this.#options = options
+    this.#resolver = resolver
     this.#current = current
   }
 
@@ -63,10 +75,11 @@ class MovingNetwork implements NetworkPort {
     this.#handler = handler
     this.#startCurrent()
     this.#timer = setInterval(() => this.#look().catch(error => this.#lookFailed(error)), LOOK_MS).unref()
+    this.#resolver?.follow(this)
   }
 
-  multicast(bytes: Uint8Array, offset: number, length: number, packetBytes?: number): void {
-    this.#current.multicast(bytes, offset, length, packetBytes)
+  multicast(bytes: Uint8Array, offset: number, length: number, packetBytes?: number, isData?: boolean): void {
+    this.#current.multicast(bytes, offset, length, packetBytes, isData)
   }
 
   unicast(to: Endpoint, bytes: Uint8Array, offset: number, length: number, packetBytes?: number): void {
@@ -77,8 +90,13 @@ class MovingNetwork implements NetworkPort {
     this.#current.probe(to, bytes)
   }
 
+  setPeers(peers: readonly Endpoint[]): void {
+    this.#current.setPeers(peers)
+  }
+
   reach(endpoints: readonly Endpoint[]): void {
     this.#isAlone = endpoints.length <= 1
+    this.#resolver?.viewChanged(this.#isAlone)
     if (endpoints.length > 0) this.#endpoints = endpoints
     this.#current.reach(endpoints)
     if (!this.#isAlone) {
@@ -90,6 +108,7 @@ class MovingNetwork implements NetworkPort {
   close(): Promise<void> {
     this.#isClosed = true
     clearInterval(this.#timer)
+    this.#resolver?.close()
     return this.#current.close()
   }
 
@@ -155,12 +174,6 @@ class MovingNetwork implements NetworkPort {
   }
 
   async #search(at: InterfaceAddress): Promise<void> {
-    const { peers, interface: wanted } = this.#options
-    if (peers !== undefined) {
-      const found = await resolvePeers(peers, wanted).catch(() => undefined)
-      if (found !== undefined) this.#current.peers = found
-      return
-    }
     if (!this.#mayChoose) return
     const others = otherInterfaces(at)
     if (at.loopback && others.length > 0) return this.#moveTo(() => this.#chosen)
@@ -179,7 +192,7 @@ class MovingNetwork implements NetworkPort {
     this.#next = null
     try {
       const { address } = await choose()
-      const next = await openUdpNetwork({ ...this.#options, interface: address })
+      const next = await openUdpNetwork({ ...this.#options, interface: address, peers: this.#resolver?.endpoints })
       const last = this.#current
       this.#current = next
       if (this.#isClosed) return void next.close()

@@ -2,56 +2,73 @@ import { lookup } from 'node:dns/promises'
 import { isIP } from 'node:net'
 import { TuttiError } from '../errors.js'
 import type { Endpoint } from '../types.js'
-import { canonical, chooseInterface, type Family, familyOf } from './interfaces.js'
+import { canonical, type Family, familyOf } from './interfaces.js'
+import { NoEntry } from './lookup.js'
 
-/**
- * Looks up the host names among the peers. A name stands for all its addresses: it may be the name of a service with several replicas. All
- * results have the same IP version, because one socket sends to all of them: the version of the given addresses, else that of `wanted`, else
- * IPv4 if every host has an IPv4 address.
- * @param wanted  this member's network interface, by name or address
- * @throws TuttiError if none of the peers has an address. A single name may have none yet, because its host has not started
- */
-export async function resolvePeers(peers: readonly Endpoint[], wanted: string | undefined): Promise<Endpoint[]> {
-  const results = await Promise.allSettled(peers.map(({ address }) => addressesOf(address)))
-  const found = results.map(result => (result.status === 'fulfilled' ? result.value : []))
-  const failed = results.find(result => result.status === 'rejected')
-  if (failed !== undefined && found.every(({ length }) => length === 0)) throw failed.reason
-  const known = found.filter(({ length }) => length > 0)
-  const family = familyOfAll(peers, known, wanted)
-  const isElsewhere = known.some(addresses => !addresses.some(isLoopback))
-  const endpoints = peers.map(async ({ address: host, port }, i) => {
-    const addresses = found[i].filter(each => familyOf(each) === family)
-    if (addresses.length === 0 && found[i].length > 0) throw noneOf(family, host, found[i])
-    // On many systems a host's own name has a loopback address (127.0.1.1), which other hosts cannot reach.
-    const isOwnName = isElsewhere && isIP(host) === 0 && addresses.some(isLoopback)
-    if (isOwnName) return { address: (await chooseInterface(wanted, family, false)).address, port }
-    return addresses.map(address => ({ address, port }))
-  })
-  return (await Promise.all(endpoints)).flat()
+/** A peer with the addresses for which its host stands: the name of a service has one for each replica, and an unknown name has none. */
+export interface Host extends Endpoint {
+  readonly addresses: readonly string[]
 }
 
-function noneOf(family: Family, host: string, found: readonly string[]): TuttiError {
-  if (isIP(host))
-    return new TuttiError('ERR_TUTTI_OPTION', '`peers` has both IPv4 and IPv6 addresses: use only one IP version.')
-  const problem = `The peer "${host}" has no IPv${family} address, only ${found.join(', ')}`
-  return new TuttiError('ERR_TUTTI_OPTION', `${problem}: use one IP version for all \`peers\`.`)
+/** By name. A look-up cannot be cancelled, and those of the application wait behind it, so all members of this process share them. */
+const pending = new Map<string, Promise<string[]>>()
+
+/** Asks the system's resolver. @throws TuttiError that names the host */
+export function addressesOf(name: string): Promise<string[]> {
+  const addresses = pending.get(name) ?? lookUp(name).finally(() => pending.delete(name))
+  pending.set(name, addresses)
+  return addresses
 }
 
-const isLoopback = (address: string): boolean => address.startsWith('127.') || canonical(address) === '::1'
-
-async function addressesOf(host: string): Promise<string[]> {
-  if (isIP(host)) return [host]
+async function lookUp(name: string): Promise<string[]> {
   try {
-    return [...new Set((await lookup(host, { all: true })).map(({ address }) => address))]
+    return [...new Set((await lookup(name, { all: true })).map(({ address }) => address))]
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException
-    const message = `The address of the peer "${host}" cannot be found (${code}): check the name, or use an IP address.`
-    throw new TuttiError('ERR_TUTTI_NETWORK', message, { cause })
+    const message = `The address of the peer "${name}" cannot be found (${code}): check the name, or use an IP address.`
+    throw new (code === 'ENOTFOUND' ? NoEntry : TuttiError)('ERR_TUTTI_NETWORK', message, { cause })
   }
 }
 
-function familyOfAll(peers: readonly Endpoint[], found: readonly string[][], wanted: string | undefined): Family {
-  const given = [...peers.map(({ address }) => address), wanted ?? ''].find(isIP)
+/**
+ * The IP version of the one socket that sends to all hosts: that of the given addresses, else that of `wanted`, else IPv4 if every known
+ * host has an IPv4 address.
+ * @param wanted  this member's network interface, by name or address
+ */
+export function familyOfAll(hosts: readonly Host[], wanted: string | undefined): Family {
+  const given = [...hosts.map(({ address }) => address), wanted ?? ''].find(isIP)
   if (given !== undefined) return familyOf(given)
-  return found.every(addresses => addresses.some(each => familyOf(each) === 4)) ? 4 : 6
+  return hosts.some(host => lacks(4, host)) ? 6 : 4
 }
+
+/** The error for a host that has addresses of the other IP version only; undefined for any other. */
+export function familyError(family: Family, host: Host): TuttiError | undefined {
+  if (!lacks(family, host)) return undefined
+  const message = isIP(host.address)
+    ? `The peer ${host.address} has no IPv${family} address: use only one IP version in \`peers\`.`
+    : `The peer "${host.address}" has no IPv${family} address, only ${host.addresses.join(', ')}: use one IP version for all \`peers\`.`
+  return new TuttiError('ERR_TUTTI_OPTION', message)
+}
+
+const lacks = (family: Family, { addresses }: Host): boolean =>
+  addresses.length > 0 && !addresses.some(each => familyOf(each) === family)
+
+/**
+ * The peers that stand for this host, and need another address: on many systems a host's own name has a loopback address (127.0.1.1),
+ * which other hosts cannot reach.
+ */
+export function ownNames(hosts: readonly Host[]): Host[] {
+  const isElsewhere = hosts.some(({ addresses }) => addresses.length > 0 && !addresses.some(isLoopback))
+  return isElsewhere ? hosts.filter(({ address, addresses }) => !isIP(address) && addresses.some(isLoopback)) : []
+}
+
+/** The endpoints of the hosts in one IP version. @param own  the address for `ownNames` */
+export function endpointsOf(hosts: readonly Host[], family: Family, own: string | undefined): Endpoint[] {
+  const replaced = ownNames(hosts)
+  return hosts.flatMap(host => {
+    const addresses = own !== undefined && replaced.includes(host) ? [own] : host.addresses
+    return addresses.filter(each => familyOf(each) === family).map(address => ({ address, port: host.port }))
+  })
+}
+
+const isLoopback = (address: string): boolean => address.startsWith('127.') || canonical(address) === '::1'

@@ -19,7 +19,6 @@ import {
 } from './interfaces.js'
 import { NativeReceiver } from './native-receiver.js'
 import { loadNative } from './native-socket.js'
-import { resolvePeers } from './peer-addresses.js'
 import { PeerSearch } from './peer-search.js'
 import { isTaken, portRange } from './port-range.js'
 import { ProbeSockets } from './probe-sockets.js'
@@ -40,10 +39,9 @@ const OVERFLOW_CHECK_MS = 250
 const CLOSE_MS_MAX = 1000
 
 /** Opens the sockets of one member. docs/internals/network.md describes them. */
-export async function openUdpNetwork(wanted: UdpNetworkOptions): Promise<UdpNetwork> {
-  checkUdpOptions(wanted)
-  const peers = wanted.peers && (await resolvePeers(wanted.peers, wanted.interface))
-  const options = { ...wanted, peers }
+export async function openUdpNetwork(options: UdpNetworkOptions): Promise<UdpNetwork> {
+  checkUdpOptions(options)
+  const { peers } = options
   const group = peers ? undefined : options.address
   const own = peers && ownPeer(peers, options.port)
   const family = familyOf(group ?? own?.address ?? peers?.[0]?.address ?? options.interface ?? '')
@@ -120,8 +118,10 @@ export class UdpNetwork implements NetworkPort {
   /** Further interfaces on which the port receives the group. */
   #listening: readonly InterfaceAddress[] = []
   #endpoints: readonly Endpoint[] = []
-  /** The destinations of a multicast: the group's address, or the endpoint of every peer. */
+  /** The destinations of a multicast: the group's address, or the endpoint of every peer and member. */
   #targets: readonly Endpoint[]
+  /** The same without the peers that are no members. */
+  #memberTargets: readonly Endpoint[]
   #handler: NetworkHandler | undefined
   #overflowTimer: NodeJS.Timeout | undefined
   /** Datagrams reported as dropped so far. */
@@ -165,9 +165,10 @@ export class UdpNetwork implements NetworkPort {
       receiving?.native?.dropFrom({ family: at.family, address: local, port, scopeId: at.scopeId }) ?? false
     this.#group = options.peers ? undefined : options.address
     this.#targets = this.#group === undefined ? [] : [{ address: scoped(this.#group, at), port: options.port }]
+    this.#memberTargets = this.#targets
     const goal = options.isObserver ? 'survey' : options.findsEveryMember ? 'every' : 'any'
     this.#search = options.peers && new PeerSearch(this.endpoint, options.port, goal)
-    this.peers = options.peers ?? []
+    this.setPeers(options.peers ?? [])
   }
 
   get path(): 'trains' | 'datagrams' {
@@ -182,9 +183,9 @@ export class UdpNetwork implements NetworkPort {
     this.#overflowTimer = setInterval(() => this.#checkOverflow(), OVERFLOW_CHECK_MS).unref()
   }
 
-  multicast(bytes: Uint8Array, offset: number, length: number, packetBytes = this.packetBytes): void {
+  multicast(bytes: Uint8Array, offset: number, length: number, packetBytes = this.packetBytes, isData = false): void {
     const sent = this.#sender.sent
-    for (const to of this.#targets) this.unicast(to, bytes, offset, length, packetBytes)
+    for (const to of isData ? this.#memberTargets : this.#targets) this.unicast(to, bytes, offset, length, packetBytes)
     if (this.#ownFiltered) this.#multicasts += this.#sender.sent - sent
     if (this.#search === undefined || length > packetBytes || !isSearch(bytes, offset, length)) return
     this.#search.search(bytes.subarray(offset, offset + length), now(), (to, envelope) =>
@@ -203,8 +204,8 @@ export class UdpNetwork implements NetworkPort {
     this.unicast(to, bytes, 0, bytes.length)
   }
 
-  /** The peers to which multicasts go, besides the members of the view. */
-  set peers(peers: readonly Endpoint[]) {
+  /** Sets the peers to which multicasts other than data go, besides the members of the view. */
+  setPeers(peers: readonly Endpoint[]): void {
     this.#peers = peers.map(({ address, port }) => ({ address: canonical(address), port }))
     this.#updateTargets()
   }
@@ -247,13 +248,19 @@ export class UdpNetwork implements NetworkPort {
       this.#peers.filter(({ address }) => familyOf(address) === this.at.family),
       endpoints,
     )
+    this.#targets = this.#others([...this.#peers, ...endpoints])
+    this.#memberTargets = this.#others(endpoints)
+  }
+
+  /** The endpoints to which this port can send, each one once and without its own. */
+  #others(endpoints: readonly Endpoint[]): Endpoint[] {
     const targets = new Map<string, Endpoint>()
-    for (const each of [...this.#peers, ...endpoints]) {
+    for (const each of endpoints) {
       if (this.#isOwn(each) || familyOf(each.address) !== this.at.family) continue
       const key = `${hostOf(each.address)} ${each.port}`
       if (!targets.has(key)) targets.set(key, each)
     }
-    this.#targets = [...targets.values()]
+    return [...targets.values()]
   }
 
   close(): Promise<void> {

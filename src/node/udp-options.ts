@@ -11,7 +11,7 @@ export interface UdpNetworkOptions {
   readonly port: number
   /** Time to live of multicast packets. Default 1: they stay in the local network. */
   readonly ttl?: number
-  /** For networks without multicast: the members' endpoints, by address or host name. They may include this member's. */
+  /** For networks without multicast: the members' endpoints, by address. They may include this member's. */
   readonly peers?: readonly Endpoint[]
   /** Size of a full packet. Default 1,400, or less if the interface's MTU is smaller. */
   readonly packetBytes?: number

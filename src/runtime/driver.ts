@@ -9,7 +9,7 @@ import type { Slab } from '../slab.js'
 import type { Endpoint, MemberReport, Stats } from '../types.js'
 import { countDrop, noteSource } from '../view/counters.js'
 import { isSame } from '../wire/endpoints.js'
-import { lengthOf } from '../wire/header.js'
+import { DATA, kindOf, lengthOf } from '../wire/header.js'
 import { Journal } from './journal.js'
 
 /** A shorter suspension of the host does not matter: every timeout is longer. */
@@ -315,7 +315,9 @@ export class Driver {
       // All packets of a train but the last are as long as the first.
       const packetBytes = lengthOf(bytes[i], offsets[i])
       packets += Math.ceil(lengths[i] / packetBytes)
-      if (endpoint === null) network.multicast(bytes[i], offsets[i], lengths[i], packetBytes)
+      const isData = kindOf(bytes[i], offsets[i]) === DATA
+      if (isData && endpoint === null) this.#reachNewView()
+      if (endpoint === null) network.multicast(bytes[i], offsets[i], lengths[i], packetBytes, isData)
       else network.unicast(endpoint, bytes[i], offsets[i], lengths[i], packetBytes)
     }
     for (const { to, bytes } of probes.splice(0)) network.probe(to, bytes)
@@ -323,6 +325,12 @@ export class Driver {
     counters.datagramsOut += bytes.length
     counters.packetsOut += packets
     this.#engine.outbox.clearDatagrams()
+  }
+
+  /** The first messages of a view can leave before its events are handled, and must reach its joiners. */
+  #reachNewView(): void {
+    const { events } = this.#engine.outbox
+    for (let i = 0; i < events.length; i++) if (events[i].type === 'reach') this.#handle(events.splice(i--, 1)[0])
   }
 
   /** Arms the timer again only if the next deadline is earlier than the armed one, or the timer has fired. Most turns leave it alone. */

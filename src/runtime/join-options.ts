@@ -29,6 +29,12 @@ export interface LogOptions {
   checkpointBytes?: number | undefined
 }
 
+/** Hosts as 'host', 'host:port' or '[address]:port', in an array or separated by commas. */
+export type PeerList = string | readonly (string | Endpoint)[]
+
+/** Returns the members' current hosts. `signal` aborts if the call takes 30 s, or the member leaves meanwhile. */
+export type PeersFunction = (call: { readonly signal: AbortSignal }) => PeerList | PromiseLike<PeerList>
+
 /** How a member joins. Every option has a default. */
 export interface JoinOptions {
   /** Name of this member, unique in the group; 1 to 255 bytes of UTF-8. Default: host name and a random number. */
@@ -48,10 +54,11 @@ export interface JoinOptions {
   /** Time to live of multicast packets, 0 to 255. Default 1: this network only. */
   ttl?: number | undefined
   /**
-   * The members' hosts, for networks without multicast: an array or a comma-separated string of 'host' or 'host:port'. A name stands for all its
-   * addresses, and is looked up again while the member is alone. One running member among them is enough.
+   * The members' hosts, for networks without multicast: an array or a comma-separated string of 'host' or 'host:port', or a function
+   * that returns one. A name stands for all its addresses. Names are looked up, and the function is called, every 1 to 10 seconds. One
+   * running member among the hosts is enough.
    */
-  peers?: string | readonly (string | Endpoint)[] | undefined
+  peers?: PeerList | PeersFunction | undefined
   /**
    * Closes the group: every packet is encrypted and authenticated. Create one with `tutti key --secret`. In a list, the first secret
    * seals and all of them open. Default: none, so anyone on the network can join.

@@ -21,7 +21,7 @@ import type { Role } from '../wire/profile.js'
 import { SEAL_BYTES } from '../wire/sealed.js'
 import type { GroupRules } from '../wire/view-codec.js'
 import { type CheckedByzantineOptions, untrusted } from './byzantine-options.js'
-import type { JoinOptions, LogOptions } from './join-options.js'
+import type { JoinOptions, LogOptions, PeersFunction } from './join-options.js'
 import type { Waiting } from './wait-monitor.js'
 
 type CheckedLogOptions = LogOptions & Required<Pick<LogOptions, 'sync'>>
@@ -38,7 +38,7 @@ export interface CheckedOptions {
   readonly ttl: number
   readonly order: Order
   readonly safe: boolean
-  readonly peers: readonly Endpoint[] | undefined
+  readonly peers: readonly Endpoint[] | ((signal: AbortSignal) => Promise<Endpoint[]>) | undefined
   readonly expect: number
   readonly quorumMin: number | undefined
   readonly votersMax: number | undefined
@@ -129,7 +129,7 @@ export function checkOptions(
     address: text('address', options.address) ?? defaultAddress(group),
     port,
     ttl: whole('ttl', options.ttl ?? 1, 0, 255),
-    peers: endpoints(options.peers, port),
+    peers: peersOf(options.peers, port),
     order: checkOrder('order', order),
     safe: checkFlag('safe', options.safe ?? false) || options.byzantine !== undefined,
     expect: whole('expect', options.expect ?? 1, 1, 4_096),
@@ -292,13 +292,33 @@ export function checkName(what: string, name: unknown): void {
     throw wrong(`${what} has an incomplete character, which UTF-8 cannot encode: ${JSON.stringify(name)}`)
 }
 
-function endpoints(peers: unknown, defaultPort: number): Endpoint[] | undefined {
+function peersOf(peers: unknown, defaultPort: number): CheckedOptions['peers'] {
   if (peers === undefined) return undefined
+  if (typeof peers === 'function') return signal => callPeers(peers as PeersFunction, signal, defaultPort)
   const list = typeof peers === 'string' ? [peers] : peers
-  if (!Array.isArray(list)) throw wrong(`peers must be a string or an array, not ${show(peers)}`)
-  const entries = list.flatMap(peer => (typeof peer === 'string' ? (peer.match(/[^\s,;]+/g) ?? []) : [peer]))
+  if (!Array.isArray(list)) throw wrong(`peers must be a string, an array or a function, not ${show(peers)}`)
+  const endpoints = endpointsOf(list, defaultPort)
   // An unset environment variable must not leave each member in a group of its own.
-  if (entries.length === 0 && list.length > 0) throw wrong('peers names no host; omit it to use multicast')
+  if (endpoints.length === 0 && list.length > 0) throw wrong('peers names no host; omit it to use multicast')
+  return endpoints
+}
+
+/** @throws TuttiError: ERR_TUTTI_NETWORK if the function fails, ERR_TUTTI_OPTION if it returns no valid list */
+async function callPeers(peers: PeersFunction, signal: AbortSignal, defaultPort: number): Promise<Endpoint[]> {
+  let result: unknown
+  try {
+    result = await peers({ signal })
+  } catch (cause) {
+    const why = cause instanceof Error ? cause.message : show(cause)
+    throw new TuttiError('ERR_TUTTI_NETWORK', `The function \`peers\` has failed: ${why}`, { cause })
+  }
+  const list = typeof result === 'string' ? [result] : result
+  if (!Array.isArray(list)) throw wrong(`the function peers must return a string or an array, not ${show(result)}`)
+  return endpointsOf(list, defaultPort)
+}
+
+function endpointsOf(list: readonly unknown[], defaultPort: number): Endpoint[] {
+  const entries = list.flatMap(peer => (typeof peer === 'string' ? (peer.match(/[^\s,;]+/g) ?? []) : [peer]))
   return entries.map(peer => endpointOf(peer, defaultPort))
 }
 

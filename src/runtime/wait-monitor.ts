@@ -5,7 +5,16 @@ import type { Driver } from './driver.js'
 export interface Waiting {
   readonly call: 'join' | 'send' | 'leave' | 'call'
   /** docs/reference/events.md lists the reasons. */
-  readonly reason: Blocker['reason'] | 'members' | 'voters' | 'state' | 'sync' | 'commit' | 'unanswered' | 'callback'
+  readonly reason:
+    | Blocker['reason']
+    | 'peers'
+    | 'members'
+    | 'voters'
+    | 'state'
+    | 'sync'
+    | 'commit'
+    | 'unanswered'
+    | 'callback'
   /** Names of the members for which the group waits, as far as this member knows. */
   readonly members: readonly string[]
   /** A remedy, in one sentence. */

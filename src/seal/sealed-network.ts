@@ -128,9 +128,9 @@ export class SealedNetwork implements NetworkPort {
     })
   }
 
-  multicast(bytes: Uint8Array, offset: number, length: number, packetBytes = this.packetBytes): void {
-    if (this.#keyring.plaintext === 'send') this.#network.multicast(bytes, offset, length, packetBytes)
-    else this.#send(null, isSearch(bytes, offset, length) ? SEARCH : PACKET, bytes, offset, length, packetBytes)
+  multicast(bytes: Uint8Array, offset: number, length: number, packetBytes = this.packetBytes, isData = false): void {
+    if (this.#keyring.plaintext === 'send') this.#network.multicast(bytes, offset, length, packetBytes, isData)
+    else this.#send(null, isSearch(bytes, offset, length) ? SEARCH : PACKET, bytes, offset, length, packetBytes, isData)
   }
 
   unicast(to: Endpoint, bytes: Uint8Array, offset: number, length: number, packetBytes = this.packetBytes): void {
@@ -163,6 +163,7 @@ export class SealedNetwork implements NetworkPort {
     offset: number,
     length: number,
     packetBytes: number,
+    isData = false,
   ): void {
     const train = this.#scratch
     const end = offset + length
@@ -173,7 +174,7 @@ export class SealedNetwork implements NetworkPort {
       at += part
       filled += part + SEAL_BYTES
       if (at < end && filled + Math.min(packetBytes, end - at) + SEAL_BYTES <= TRAIN_BYTES_MAX) continue
-      if (to === null) this.#network.multicast(train, 0, filled, packetBytes + SEAL_BYTES)
+      if (to === null) this.#network.multicast(train, 0, filled, packetBytes + SEAL_BYTES, isData)
       else this.#network.unicast(to, train, 0, filled, packetBytes + SEAL_BYTES)
       filled = 0
     }

@@ -1,4 +1,4 @@
-import { type JoinOptions, openGroup, type Ports, TuttiError } from 'tutti'
+import { type Endpoint, type JoinOptions, openGroup, type Ports, TuttiError } from 'tutti'
 import { describe, expect, test } from 'vitest'
 import { checkOptions } from '../../src/runtime/options.js'
 
@@ -112,7 +112,7 @@ test.each<[JoinOptions['peers'], string]>([
   [[{ address: ' a', port: 1 }], 'a 1'],
 ])('peers may be written as %j', (given, expected) => {
   const { peers } = checkOptions('shop', { peers: given, port: 9000 })
-  expect(peers!.map(({ address, port }) => `${address} ${port}`).join(', ')).toBe(expected)
+  expect((peers as Endpoint[]).map(({ address, port }) => `${address} ${port}`).join(', ')).toBe(expected)
 })
 
 test.each(['', 'a 7475', 'a: 7475', '"a:1"', 'a\u200b', '::1:7475'])('the peers %j are refused', peers => {

@@ -2,8 +2,9 @@ import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'tutti'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { TuttiError } from '../../src/errors.js'
-import { resolvePeers } from '../../src/node/peer-addresses.js'
-import { openUdpNetwork, type UdpNetworkOptions } from '../../src/node/udp-network.js'
+import { type MovingNetworkOptions, openMovingNetwork } from '../../src/node/moving-network.js'
+import { PeerResolver } from '../../src/node/peer-resolver.js'
+import { openUdpNetwork } from '../../src/node/udp-network.js'
 import type { NetworkPort } from '../../src/ports.js'
 import { freePort, freeRange } from '../ports.js'
 import { LOOPBACK, pairOf, sockets } from './loopback.js'
@@ -29,8 +30,8 @@ if (interface6) networkPortSuite('UDP on IPv6', () => pairOf({ interface: interf
 
 describe('opening a port', () => {
   const opened: NetworkPort[] = []
-  const open = async (options: Partial<UdpNetworkOptions>) => {
-    const port = await openUdpNetwork({ interface: '127.0.0.1', address: '239.1.2.3', port: freePort(), ...options })
+  const open = async (options: Partial<MovingNetworkOptions>) => {
+    const port = await openMovingNetwork({ interface: '127.0.0.1', address: '239.1.2.3', port: freePort(), ...options })
     opened.push(port)
     return port
   }
@@ -38,7 +39,7 @@ describe('opening a port', () => {
     await Promise.all(opened.splice(0).map(port => port.close()))
   })
 
-  const refusal = async (options: Partial<UdpNetworkOptions>): Promise<{ code: string; message: string }> => {
+  const refusal = async (options: Partial<MovingNetworkOptions>): Promise<{ code: string; message: string }> => {
     const error = await open(options).then(
       () => undefined,
       error => error,
@@ -126,12 +127,14 @@ describe('opening a port', () => {
 
   it("replaces a loopback address of this host's name if there are peers on other hosts", async () => {
     const peers = ['localhost', '10.9.9.9', '127.0.0.3'].map(address => ({ address, port: 7475 }))
-    const addresses = (await resolvePeers(peers, '127.0.0.9')).map(({ address }) => address)
+    const resolver = new PeerResolver({ peers, interface: '127.0.0.9' })
+    await resolver.first()
+    const addresses = resolver.endpoints.map(({ address }) => address)
     expect(addresses).toEqual(['127.0.0.9', '10.9.9.9', '127.0.0.3'])
   })
 
-  it('names the peer whose address cannot be found', async () => {
-    expect(await refusal({ peers: [{ address: 'nowhere.invalid', port: 7475 }] })).toMatchObject({
+  it('of an observer names the peer whose address cannot be found', async () => {
+    expect(await refusal({ peers: [{ address: 'nowhere.invalid', port: 7475 }], isObserver: true })).toMatchObject({
       code: 'ERR_TUTTI_NETWORK',
       message: expect.stringMatching(/the peer "nowhere\.invalid" cannot be found \(E\w+\): check the name/),
     })
