@@ -26,6 +26,8 @@ const JOIN_MS_MAX = 400
 const INVITATION_MS = 1_000
 /** A joiner that has heard from so many joiners with precedence since its last request does not multicast the next. */
 const CROWD = 32
+/** What an endpoint adds to a frame besides the text of its address: two tags, a length and the port. */
+const ENDPOINT_FIELDS_BYTES = 6
 
 export interface Invitation {
   readonly lineage: string
@@ -133,7 +135,11 @@ export class Discovery {
     if (invitation?.lineage !== into) this.invitation = { lineage: into, atMs: nowMs }
     this.#defer(nowMs)
     this.#coordinator = from
-    this.#send(from, { willing: { nonce, padding } })
+    const { address, port } = from
+    const willing = this.#options.hasPeers
+      ? { nonce, padding: padding?.subarray(address.length + ENDPOINT_FIELDS_BYTES), address, port }
+      : { nonce, padding }
+    this.#send(from, { willing })
   }
 
   /** The group cannot admit this member yet. */

@@ -1,3 +1,4 @@
+import type { Endpoint } from '../types.js'
 import { MEMBERS_MAX } from '../wire/limits.js'
 import type { Profile } from '../wire/profile.js'
 import { Shares } from '../wire/shares.js'
@@ -20,6 +21,8 @@ export interface Joiner {
   readonly lineage: string | null
   /** The highest fencing token that the joiner has seen. */
   readonly token: number
+  /** The coordinator's endpoint as the joiner sees it; undefined: it has not said. */
+  readonly invitedFrom?: Endpoint | undefined
 }
 
 interface Invited extends Joiner {
@@ -42,10 +45,10 @@ export class Invitations {
   }
 
   /** A joiner returned `nonce`. Returns whether this is the number of a fresh invitation. */
-  accept(nonce: number, nowMs: number): boolean {
+  accept(nonce: number, nowMs: number, invitedFrom?: Endpoint): boolean {
     const invited = this.#open.get(nonce)
     if (invited === undefined || nowMs - invited.sinceMs > FRESH_MS) return false
-    this.#accepted.set(invited.peer.incarnation, invited)
+    this.#accepted.set(invited.peer.incarnation, { ...invited, invitedFrom })
     return true
   }
 

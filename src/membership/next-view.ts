@@ -1,4 +1,5 @@
 import { randomId } from '../wire/bytes.js'
+import { isSame } from '../wire/endpoints.js'
 import { hasFeature, SHARED_STATE } from '../wire/features.js'
 import { MEMBERS_MAX } from '../wire/limits.js'
 import type { AgreedView, Peer, ViewDecision } from '../wire/view-codec.js'
@@ -56,7 +57,8 @@ export function nextView(
   const remaining = isLogLeaving(view, others, received) ? [last, ...staying] : staying
   const joining = admissible(view, remaining, joiners)
   const withRole = (peer: Peer): Peer => ({ ...peer, role: profiles.get(peer.incarnation)?.role })
-  const entering = assignState([...remaining.map(withRole), ...joining.map(({ peer }) => peer)], received)
+  const known = view.members.length === 1 ? remaining.map(peer => asSeenBy(joining, peer)) : remaining
+  const entering = assignState([...known.map(withRole), ...joining.map(({ peer }) => peer)], received)
   const isShared = hasFeature({ features: nextFeatures(view, profiles, joining) }, SHARED_STATE)
   const votersMax = nextVotersMax(view, remaining, profiles, joining)
   const members = assignVotes(view, entering, isShared ? knowledge.mayVote : () => true, votersMax) ?? [withRole(last)]
@@ -84,6 +86,15 @@ export function nextView(
     replaced: [],
   }
   return { next, merged: [...merged] }
+}
+
+/**
+ * A founder with the endpoint at which its joiners reach it. Behind an address translator it knows only its private one, and members drop
+ * packets that do not come from an endpoint in their view.
+ */
+function asSeenBy(joiners: readonly Joiner[], founder: Peer): Peer {
+  const endpoint = joiners.find(({ invitedFrom }) => invitedFrom !== undefined)?.invitedFrom
+  return endpoint === undefined || isSame(endpoint, founder.endpoint) ? founder : { ...founder, endpoint }
 }
 
 /** The members with their votes, voters first; null if none of them can vote. */

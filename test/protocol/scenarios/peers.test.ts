@@ -26,3 +26,27 @@ test('members with incomplete lists of peers become one group, in any order of t
     expect(story.faults, `seed ${seed}`).toEqual([])
   }
 })
+
+test('members behind address translators stay together, also when the founder has left', () => {
+  const story = new Story({ config: { hasPeers: true } })
+  const start = (name: string) => {
+    const [member] = story.start(name)
+    const arrive = member.arrive.bind(member)
+    member.arrive = (bytes, { port }, atMs) => arrive(bytes, { address: `192.0.2.${port}`, port }, atMs)
+  }
+  const staysOne = (...names: string[]) => {
+    story.untilOne(...names)
+    const { viewKey } = story.member(names[0])
+    story.run(5_000)
+    expect(names.map(name => story.member(name).viewKey)).toEqual(names.map(() => viewKey))
+  }
+  for (const name of 'abc') start(name)
+  staysOne('a', 'b', 'c')
+  story.crash('a')
+  staysOne('b', 'c')
+  story.crash('b')
+  story.untilOne('c')
+  start('d')
+  staysOne('c', 'd')
+  expect(story.faults).toEqual([])
+})

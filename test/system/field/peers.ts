@@ -141,6 +141,48 @@ export const peers: Scenario[] = [
     },
   },
   {
+    // Docker's rules for `-p 7475:7475/udp`. All containers have the same private address.
+    name: 'containers behind published ports stay together, and restart from their logs',
+    seconds: 10,
+    inFull: true,
+    async play(lab) {
+      const containers = lab.lan(3).hosts.map((host, i) => {
+        const container = lab.host(`container-${i}`)
+        host.sh(
+          `ip link add docker0 type veth peer name eth0 netns ${container.name}`,
+          'ip addr add 172.17.0.1/24 dev docker0; ip link set docker0 up; echo 1 > /proc/sys/net/ipv4/ip_forward',
+        )
+        host.nft(
+          'add table ip nat',
+          'add chain ip nat pre { type nat hook prerouting priority -100; }',
+          'add chain ip nat post { type nat hook postrouting priority 100; }',
+          `add rule ip nat pre ip daddr 10.77.0.${i + 1} udp dport 7475 dnat to 172.17.0.2:7475`,
+          'add rule ip nat post ip saddr 172.17.0.0/24 masquerade',
+        )
+        container.sh('ip addr add 172.17.0.2/24 dev eth0; ip link set eth0 up; ip route add default via 172.17.0.1')
+        return container
+      })
+      for (let life = 0; life < 2; life++) {
+        const members = containers.map((container, i) =>
+          lab.member(container, `m${i}`, [
+            '--peers',
+            '10.77.0.1,10.77.0.2,10.77.0.3',
+            '--log',
+            join(lab.folder, `log-${i}`),
+          ]),
+        )
+        await lab.inOneView(members)
+        for (const member of members) await member.seesVoters()
+        await lab.inOneView(members)
+        await lab.keepView(members, 2)
+        for (const [i, member] of members.entries()) await member.reaches(members[(i + 1) % members.length])
+        for (const member of members) member.kill('SIGSTOP')
+        for (const member of members) member.kill('SIGKILL')
+        for (const member of members) await member.ended
+      }
+    },
+  },
+  {
     name: 'the error for a port in use names the port',
     seconds: 2,
     inFull: false,
