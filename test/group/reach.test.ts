@@ -1,29 +1,29 @@
+import type { NetworkPort } from 'tutti'
 import { Simulation } from 'tutti/sim'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { SimNetworkPort } from '../../src/sim/sim-network.js'
 import { viewTagOf } from '../../src/wire/header.js'
 
 test('the port knows the members of a view before it gets the first message for them', async () => {
-  const reach = vi.spyOn(SimNetworkPort.prototype, 'reach')
-  const multicast = vi.spyOn(SimNetworkPort.prototype, 'multicast')
+  const { prototype } = SimNetworkPort
+  const { multicast } = prototype
+  const reach = vi.spyOn(prototype as NetworkPort, 'reach')
+  /** By view: how many members the sender's port knew when the first message left. */
+  const reached = new Map<number, number>()
+  vi.spyOn(prototype as NetworkPort, 'multicast').mockImplementation(function (this: NetworkPort, ...args) {
+    const [bytes, offset, length, packetBytes, isData] = args
+    const tag = viewTagOf(bytes, offset)
+    if (isData && !reached.has(tag)) reached.set(tag, reach.mock.calls[reach.mock.contexts.lastIndexOf(this)][0].length)
+    multicast.call(this, bytes, offset, length, packetBytes)
+  })
   onTestFinished(() => void vi.restoreAllMocks())
   const sim = new Simulation({ seed: 1 })
-  const sender = await sim.until(sim.join('shop', { name: 'sender', receive: false }))
-  const port = reach.mock.contexts[0]
-  for (const size of [2, 3, 4]) {
-    const joining = sim.join('shop', { name: `joiner-${size}`, receive: false })
-    for (let ms = 0; ms < 1_000 && sender.view.members.length < size; ms++) {
-      sender.offer(new Uint8Array(100_000))
-      await sim.run(1)
-    }
-    await sim.until(joining)
-  }
-  const reachedBefore = (order: number) =>
-    reach.mock.calls.findLast((_, i) => reach.mock.contexts[i] === port && reach.mock.invocationCallOrder[i] < order)!
-  const sizeByView = new Map<number, number>()
-  for (const [i, [bytes, offset, , , isData]] of multicast.mock.calls.entries()) {
-    if (!isData || multicast.mock.contexts[i] !== port || sizeByView.has(viewTagOf(bytes, offset))) continue
-    sizeByView.set(viewTagOf(bytes, offset), reachedBefore(multicast.mock.invocationCallOrder[i])[0].length)
-  }
-  expect([...sizeByView.values()]).toEqual([2, 3, 4])
+  const join = (name: string) => sim.join('shop', { name, receive: false, limits: { windowBytesMax: 16_384 } })
+  const sender = await sim.until(join('a'))
+  await sim.until(join('b'))
+  await sim.run(300)
+  const joining = join('c')
+  // A message that the view change interrupts begins again in the turn that installs the view.
+  await sim.until(Promise.all([joining, sender.send(new Uint8Array(400_000), { safe: true })]))
+  expect([...reached.values()]).toEqual([2, 3])
 })

@@ -14,7 +14,7 @@ interface ExampleOptions {
   readonly cwd?: string | undefined
   readonly env?: NodeJS.ProcessEnv
   /** Options for `join` that the example does not pass itself. */
-  readonly join?: Pick<JoinOptions, 'expect' | 'failureTimeoutMs'>
+  readonly join?: Pick<JoinOptions, 'expect' | 'failureTimeoutMs' | 'port'>
   /** Arguments for Node, before the file. */
   readonly node?: readonly string[]
 }

@@ -1,0 +1,32 @@
+/**
+ * One of three pods. The manifests beside this file set the variables.
+ *
+ *     PEERS=127.0.0.1 TUTTI_SECRET=$(tutti key --secret) node member.mjs
+ */
+import { createServer } from 'node:http'
+import { join } from 'tutti'
+import { observe } from 'tutti/observe'
+
+const { PEERS = '', TUTTI_SECRET = '', POD_NAME, LOG_DIR, STATUS_PORT = '7476' } = process.env
+
+const joining = join('orders', {
+  name: POD_NAME,
+  peers: PEERS,
+  secret: TUTTI_SECRET,
+  log: LOG_DIR ? { dir: LOG_DIR } : undefined,
+  expect: 2,
+  quorumMin: 2,
+  failureTimeoutMs: 3_000, // a busy node can stall a pod for longer than the default
+  leaveOn: ['SIGINT', 'SIGTERM'],
+})
+// The probes get answers while `join` waits.
+const status = observe(joining)
+const server = createServer((request, response) => {
+  if (request.url === '/livez') response.end()
+  else status(request, response)
+})
+server.listen(Number(STATUS_PORT))
+
+const group = await joining
+console.log(`${group.self.name} is in the group`)
+group.on('message', message => console.log(`${message.from.name}: ${message.text()}`))

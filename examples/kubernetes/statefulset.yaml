@@ -1,0 +1,57 @@
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: orders
+spec:
+  serviceName: orders-peers
+  replicas: 3
+  minReadySeconds: 10
+  podManagementPolicy: Parallel # the first pod is not ready until a second one runs
+  selector:
+    matchLabels: { app: orders }
+  template:
+    metadata:
+      labels: { app: orders }
+    spec:
+      securityContext: { fsGroup: 1000 } # lets a user other than root write to the volume
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: DoNotSchedule
+          nodeTaintsPolicy: Honor
+          labelSelector:
+            matchLabels: { app: orders }
+      containers:
+        - name: orders
+          image: registry.example.com/orders:1
+          command: [node, member.mjs]
+          env:
+            - { name: PEERS, value: orders-peers }
+            - { name: LOG_DIR, value: /data/log }
+            - name: POD_NAME
+              valueFrom:
+                fieldRef: { fieldPath: metadata.name }
+            - name: TUTTI_SECRET
+              valueFrom:
+                secretKeyRef: { name: orders, key: secret }
+          ports:
+            - { name: tutti, containerPort: 7475, protocol: UDP }
+            - { name: status, containerPort: 7476 }
+          resources:
+            requests: { cpu: 250m, memory: 256Mi }
+          readinessProbe:
+            httpGet: { path: /healthz, port: status }
+            periodSeconds: 2
+          livenessProbe:
+            httpGet: { path: /livez, port: status }
+            timeoutSeconds: 5
+            failureThreshold: 6
+          volumeMounts:
+            - { name: data, mountPath: /data }
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: { storage: 10Gi }
