@@ -69,7 +69,7 @@ export async function openObserver(group: string, options: ObserverOptions = {})
     port,
     trains: false,
     isObserver: true,
-    waiting: remedy => warn(checked, 'TUTTI_PEERS', remedy),
+    delayed: remedy => warn(checked, 'TUTTI_PEERS', remedy),
     unresolved: problem => warn(checked, 'TUTTI_PEERS', problem),
   })
   return new Observer(group, { network, cipher, clock: new NodeClock(), random: new NodeRandom() }, checked.keyring)
@@ -93,7 +93,7 @@ async function openNetwork(options: CheckedOptions, random: NodeRandom): Promise
     ...options,
     findsEveryMember: options.byzantine !== undefined,
     warn: message => logger?.warn(message),
-    waiting: remedy => waitingForPeers(options, remedy),
+    delayed: remedy => waitingForPeers(options, remedy),
     unresolved: problem => warn(options, 'TUTTI_PEERS', problem),
   })
   return faults === undefined ? network : new FaultyNetwork(network, faults, seed ?? random.next())

@@ -29,7 +29,7 @@ export interface PeerResolverOptions {
   /** Cancels `first`. */
   readonly signal?: AbortSignal
   /** Called when `first` takes long, and when the reason changes. If it throws, `first` rejects. */
-  readonly waiting?: (remedy: string) => void
+  readonly delayed?: (remedy: string) => void
   /** Called once for each lasting failure after `first`. */
   readonly unresolved?: (problem: string) => void
 }
@@ -123,7 +123,7 @@ export class PeerResolver {
   }
 
   async #found(): Promise<void> {
-    const { signal, isObserver, waiting } = this.#options
+    const { signal, isObserver, delayed } = this.#options
     const found = deferred<void>()
     this.#changed = () => {
       const lookups = this.#lookups
@@ -142,7 +142,7 @@ export class PeerResolver {
       if (waitedMs < REPORT_MS || remedy === reported) return
       reported = remedy
       try {
-        waiting?.(remedy)
+        delayed?.(remedy)
       } catch (error) {
         found.reject(error)
       }

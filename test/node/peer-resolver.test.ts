@@ -21,7 +21,7 @@ function start(peers: JoinOptions['peers'], options: Partial<PeerResolverOptions
   }
   const resolver = new PeerResolver({
     peers: checkOptions('shop', { peers }).peers!,
-    waiting: remedy => member.waits.push(remedy),
+    delayed: remedy => member.waits.push(remedy),
     unresolved: problem => member.warnings.push(problem),
     ...options,
   })
