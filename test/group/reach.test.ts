@@ -24,6 +24,6 @@ test('the port knows the members of a view before it gets the first message for 
   await sim.run(300)
   const joining = join('c')
   // A message that the view change interrupts begins again in the turn that installs the view.
-  await sim.until(Promise.all([joining, sender.send(new Uint8Array(400_000), { safe: true })]))
+  await sim.until(Promise.all([joining, sender.send(new Uint8Array(1_000_000), { safe: true })]))
   expect([...reached.values()]).toEqual([2, 3])
 })
