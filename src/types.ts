@@ -140,6 +140,8 @@ export interface Sending {
 
 /** Counters since the member started, and how it sends now. `dropped` counts malformed and foreign packets by cause. */
 export interface Stats extends Sending {
+  /** Names of the members whose applications hold up this one's messages now, to the group or to them alone. */
+  slowReaders: string[]
   datagramsIn: number
   datagramsOut: number
   packetsIn: number

@@ -196,6 +196,11 @@ export class ByzantineEngine implements MemberEngine {
     return REFUSED
   }
 
+  get slowReaders(): readonly string[] {
+    const blocker = this.#blocks.reported === 'window' ? this.#blocker(this.#nowMs) : null
+    return blocker?.reason === 'window' ? blocker.members : []
+  }
+
   progress(): Progress {
     const { filling, decided } = this.#claimant
     return { lineage: this.view.lineage, view: this.view.id, takenUpTo: filling | 0, stable: decided | 0 }

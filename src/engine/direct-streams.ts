@@ -64,6 +64,13 @@ export class DirectStreams {
     return this.#isSelfAwaited ? 'reader' : null
   }
 
+  /** The members that keep their windows closed because they have not read. */
+  get slowReaders(): readonly Peer[] {
+    const peers = this.#isSelfAwaited ? [this.#options.self] : []
+    for (const { out, peer } of this.#streams.values()) if (out.laggingReaders.length > 0) peers.push(peer)
+    return peers
+  }
+
   /** Ends the streams to members that are gone. */
   install(view: AgreedView, published: View): void {
     this.#view = view

@@ -11,7 +11,7 @@ import { Slab } from '../slab.js'
 import type { Endpoint, Sealing, Sending } from '../types.js'
 import { type Counters, countDrop, newCounters, noteSource } from '../view/counters.js'
 import { type EngineConfig, environmentOf } from '../view/environment.js'
-import { Outbox, type Progress } from '../view/outbox.js'
+import { Outbox, type Progress, type SendBlockReason } from '../view/outbox.js'
 import { ParkedBytes } from '../view/parked-bytes.js'
 import { type Hold, holdOf } from '../view/send-limit.js'
 import { REFUSED, TAKEN } from '../view/send-stream.js'
@@ -165,6 +165,7 @@ export class Engine {
       this.#blocks.deadlineMs,
       this.#departure.deadlineMs(this.#membership.isLeaving),
       this.#direct.deadlineMs,
+      this.#sends.deadlineMs,
       this.status.deadlineMs,
     )
   }
@@ -329,6 +330,16 @@ export class Engine {
     return this.#sends.read(nowMs)
   }
 
+  /** Names of the members whose applications have lately held up this one's messages, to the group or to them alone. */
+  get slowReaders(): readonly string[] {
+    return this.#sends.slowReaders
+  }
+
+  /** Those of them that have held up messages to them alone. */
+  get slowTold(): readonly string[] {
+    return this.#sends.slowTold
+  }
+
   /** The application has received the group's state, so this member may vote. */
   stateReceived(nowMs: number): void {
     this.self.state = 'held'
@@ -367,7 +378,7 @@ export class Engine {
     this.counters.exclusions++
     this.outbox.events.push(...this.#blocks.end())
     const { hasQuorum, pauses } = this.#membership
-    this.#views.exclude(cut, reasonOfExclusion(this.#current!, pauses.last, hasQuorum, this.#nowMs))
+    this.#views.exclude(cut, reasonOfExclusion(this.#current!, pauses.last, hasQuorum, !this.#parked.isEmpty, this.#nowMs))
   }
 
   /** The state for the next incarnation, after the group has excluded this one. */
@@ -398,7 +409,8 @@ export class Engine {
   #watchBlocks(nowMs: number): void {
     const out = this.#current?.out
     const reason = reasonOf(this.#membership.hasQuorum, out)
-    const event = this.#blocks.look(reason, out?.consumed.min ?? 0, nowMs, () => this.status.waitingFor(reason!, nowMs))
+    const waiting = (due: SendBlockReason) => this.status.waitingFor(due, nowMs)
+    const event = this.#blocks.look(reason, out?.consumed.min ?? 0, nowMs, waiting, this.#current?.slow.names)
     if (event?.type === 'blocked') this.counters.blocks++
     if (event !== null) this.outbox.events.push(event)
     this.outbox.events.push(...this.status.look(nowMs))

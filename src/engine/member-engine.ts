@@ -4,6 +4,7 @@ import type { MemberStatus } from './member-status.js'
 
 type State =
   | 'sending'
+  | 'slowReaders'
   | 'outbox'
   | 'counters'
   | 'view'
@@ -24,6 +25,7 @@ type ViewChanges =
   | 'surveys'
   | 'pastLife'
   | 'holdOf'
+  | 'slowTold'
   | 'park'
   | 'unpark'
 

@@ -48,21 +48,26 @@ export class MemberStatus {
   blocker(nowMs: number): Blocker | null {
     const { current } = this.#views
     if (current === null) return this.#membership.joinBlocker(nowMs)
-    const reason = reasonOf(this.#membership.hasQuorum, current.out)
+    const reason =
+      reasonOf(this.#membership.hasQuorum, current.out) ?? (current.slow.names.length > 0 ? 'window' : null)
     return reason && this.blockerFor(reason, nowMs)
   }
 
   /** Tells a window that readers keep closed from one that the network does. */
   blockerFor(reason: SendBlockReason, nowMs: number): Blocker {
-    const out = reason === 'window' ? this.#views.current?.out : undefined
-    return { reason: out === undefined ? reason : holdOf(out), members: this.waitingFor(reason, nowMs) }
+    const { current } = this.#views
+    const mayBeNetwork = reason === 'window' && current !== null && current.slow.names.length === 0
+    return { reason: mayBeNetwork ? holdOf(current.out) : reason, members: this.waitingFor(reason, nowMs) }
   }
 
   /** Names of the members for which this one waits. */
   waitingFor(reason: SendBlockReason, nowMs: number): readonly string[] {
     const { current } = this.#views
     if (reason !== 'window' || current === null) return this.#membership.watch?.waiting(nowMs) ?? []
-    return current.out.waitingFor.map(rank => current.view.members[rank].name)
+    const { slow, out, view } = current
+    if (slow.names.length > 0) return slow.names
+    const { slowReaders } = out
+    return (slowReaders.length > 0 ? slowReaders : out.waitingFor).map(rank => view.members[rank].name)
   }
 
   /** Names of the members whose answers to this member's packets, or to a ballot, are outstanding. */

@@ -1,13 +1,15 @@
 import type { Sending } from '../types.js'
+import { BLOCKED_MS, HeldTime } from '../view/held-time.js'
 import { sendLimitOf } from '../view/send-limit.js'
 import type { ViewStreams } from '../view/view-streams.js'
 import type { DirectStreams } from './direct-streams.js'
 import type { SendMeter } from './send-meter.js'
 
-/** Watches the stream to the group and the direct streams, for the rate, the round trip and the limit of the member. */
+/** Watches the stream to the group and the direct streams, for the member's rate, round trip, limit and slow readers. */
 export class SendWatch {
   readonly #meter: SendMeter
   readonly #direct: DirectStreams
+  readonly #told = new HeldTime(BLOCKED_MS, 'separate')
   #current: ViewStreams | null = null
   /** That of the views before. It counts until the heartbeats of the current view have measured one. */
   #formerRoundTripMs: number | null = null
@@ -17,12 +19,28 @@ export class SendWatch {
     this.#direct = direct
   }
 
+  get deadlineMs(): number {
+    return this.#told.deadlineMs
+  }
+
+  /** Names of the slow readers of any stream. */
+  get slowReaders(): readonly string[] {
+    return [...new Set([...(this.#current?.slow.names ?? []), ...this.slowTold])].sort()
+  }
+
+  /** Names of the slow readers of direct streams. */
+  get slowTold(): readonly string[] {
+    return this.#told.slow
+  }
+
   /** @param current  null: the member has no view */
   endTurn(current: ViewStreams | null, nowMs: number): void {
     if (current !== this.#current) {
       this.#formerRoundTripMs = this.#heartbeatRoundTripMs
       this.#current = current
+      this.#told.retain(current?.view.members ?? [])
     }
+    this.#told.look(current === null ? [] : this.#direct.slowReaders, nowMs)
     const limit = current && (sendLimitOf(current.out) ?? this.#direct.sendLimit)
     this.#meter.endTurn(limit, current?.view.members.length ?? 1, nowMs)
   }

@@ -17,6 +17,7 @@ interface SurveyedEngine {
   readonly counters: Counters
   readonly outbox: Outbox
   readonly sealing: Sealing | undefined
+  readonly slowReaders: readonly string[]
   sending(nowMs: number): Sending
 }
 
@@ -91,10 +92,12 @@ export class Surveys {
   }
 
   #waiting(nowMs: number): MemberReport['waiting'] {
-    const { status } = this.#engine
+    const { status, slowReaders } = this.#engine
     if (!status.hasView) return status.blocker(nowMs)
     const { reported } = this.#blocks
-    return reported && status.blockerFor(reported, nowMs)
+    const blocker = reported && status.blockerFor(reported, nowMs)
+    if (slowReaders.length === 0 || (blocker !== null && blocker.reason !== 'window')) return blocker
+    return { reason: 'window', members: slowReaders }
   }
 
   #isDue({ address, port }: Endpoint, nowMs: number): boolean {

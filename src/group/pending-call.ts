@@ -91,17 +91,20 @@ function blocked(
 }
 
 /** A message to one member waits for its window. */
-function heldTell({ view, engine, options }: MemberContext, sends: SendManager): Pending | null {
+function heldTell(context: MemberContext, sends: SendManager): Pending | null {
+  const { view, engine, options } = context
   for (const { name, incarnation } of view?.members ?? []) {
     const subject = sends.heldFor(incarnation)
     if (subject === undefined) continue
-    const reason = engine.holdOf?.(incarnation) ?? 'window'
+    const isSlow = () => context.engine.slowTold?.includes(name) === true
+    const reason = isSlow() ? 'window' : (engine.holdOf?.(incarnation) ?? 'window')
     const members = reason === 'cap' ? [] : [name]
     const remedy =
       reason === 'window'
-        ? `${name} has not read the messages to it: add a listener for 'told' there`
+        ? `${name} has not read the messages to it: add a listener for 'told' there, or read faster`
         : remedyFor(reason, members, options.port, options.expect)
-    return { call: 'send', reason, members, remedy, subject }
+    // The waits for a slow reader count as one.
+    return { call: 'send', reason, members, remedy, ...(isSlow() ? { lasts: isSlow } : { subject }) }
   }
   return null
 }
@@ -137,7 +140,7 @@ function remedyFor(
     case 'no-quorum':
       return `the group has lost its quorum without ${names}: start them again, or call reform() at a member that is still running`
     case 'window':
-      return `${names} ${members.length === 1 ? 'has' : 'have'} not read the messages of the group: add a listener there, or join there with receive: false`
+      return `${names} ${members.length === 1 ? 'has' : 'have'} not read the messages of the group: add a listener there, read faster, or join there with receive: false`
     case 'network':
       return `packets reach ${members.join(', ') || 'the others'} too slowly or not at all: check the network and the process there`
     case 'cap':

@@ -23,7 +23,7 @@ export interface ClosableStreams {
   readonly isBroken: boolean
   readonly slow: {
     /** Ranks of the members that keep this one's window closed for longer than the group allows. */
-    members(nowMs: number): readonly number[]
+    readonly excludable: readonly number[]
   }
   /** Ranks of the members that keep this one's stream waiting, and answer none of its requests. */
   unreachable(nowMs: number): readonly number[]

@@ -66,7 +66,7 @@ export class SuspicionReports {
       unreachable.length === this.#unreachable.length && unreachable.every((rank, i) => rank === this.#unreachable[i])
     this.#unreachable = unreachable
     if (this.#detector.due(nowMs, probe) || !isSame) this.#changed(nowMs)
-    const slow = this.#streams.slow.members(nowMs)
+    const slow = this.#streams.slow.excludable
     if (slow.length > 0) {
       this.#suspicions.slow(slow, nowMs)
       if (nowMs >= this.#slowUntilMs) this.#timer.restart(nowMs)

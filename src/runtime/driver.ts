@@ -195,10 +195,10 @@ export class Driver {
   }
 
   stats(): Omit<Stats, 'sealed'> {
-    const { counters } = this.#engine
+    const { counters, slowReaders } = this.#engine
     const { dropped, droppedFrom } = counters
     const { clock, network } = this.#ports
-    const sending = this.#engine.sending(clock.now())
+    const sending = { ...this.#engine.sending(clock.now()), slowReaders: [...slowReaders] }
     return { ...counters, ...sending, dropped: { ...dropped }, droppedFrom: { ...droppedFrom }, path: network.path }
   }
 

@@ -28,6 +28,8 @@ const POLL_MS = 500
 export interface Pending extends Waiting {
   /** Distinguishes one send from the next, where sends wait one after the other. */
   readonly subject?: object | undefined
+  /** Whether the cause lasts, although no call waits at this moment. */
+  readonly lasts?: () => boolean
 }
 
 /** Reports why a call does not finish, and reports again when the reason changes. */
@@ -35,8 +37,7 @@ export class WaitMonitor {
   readonly #driver: Driver
   readonly #pending: () => Pending | null
   readonly #report: (waiting: Waiting) => void
-  #call: Waiting['call'] | null = null
-  #subject: object | undefined
+  #last: Pending | null = null
   #waitedMs = 0
   #isRunning = false
   #reported = ''
@@ -57,15 +58,15 @@ export class WaitMonitor {
 
   #poll(): void {
     this.#isRunning = false
-    const pending = this.#pending()
-    if (pending?.call !== this.#call || (pending.subject !== undefined && pending.subject !== this.#subject)) {
-      this.#call = pending?.call ?? null
+    const last = this.#last
+    const pending = this.#pending() ?? (last?.lasts?.() ? last : null)
+    this.#last = pending
+    if (pending === null) return
+    const { subject, lasts, ...waiting } = pending
+    if (pending.call !== last?.call || (subject !== undefined && subject !== last.subject)) {
       this.#waitedMs = 0
       this.#reported = ''
     }
-    if (pending === null) return
-    const { subject, ...waiting } = pending
-    this.#subject = subject
     this.#waitedMs += POLL_MS
     const hasCause = waiting.reason !== 'unanswered' || waiting.members.length > 0
     if (hasCause && this.#waitedMs >= REPORT_AFTER_MS && waiting.remedy !== this.#reported) {

@@ -5,7 +5,7 @@ import type { Endpoint } from '../types.js'
 import { fromHex } from '../wire/bytes.js'
 import { hash32 } from '../wire/checksum.js'
 import type { ControlBody } from '../wire/control-codec.js'
-import { CHANNEL_SWITCHES, CONGESTION, hasFeature } from '../wire/features.js'
+import { CHANNEL_SWITCHES, CONGESTION, hasFeature, PARKING } from '../wire/features.js'
 import type { DeliverySink } from '../wire/fragments.js'
 import type { tutti } from '../wire/generated/control.js'
 import {
@@ -128,6 +128,7 @@ export class DirectStream {
   /** Writes switches while the view has them, and begins congestion control once a view shows that the peer reports for it. */
   adopt(view: AgreedView): void {
     this.out.writesSwitches = hasFeature(view, CHANNEL_SWITCHES)
+    this.out.expectsParking = hasFeature(view, PARKING)
     const { throttle, window: packets, flow } = this.out
     if (throttle.congestion !== null || !hasFeature(view, CONGESTION)) return
     const { packetBytes, bulkStreams } = this.#environment

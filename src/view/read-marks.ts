@@ -29,6 +29,20 @@ export class ReadMarks {
     return distance(bytes | 0, this.#marks.min)
   }
 
+  /** The same for one receiver. */
+  behindOf(rank: number, bytes: number): number {
+    return distance(bytes | 0, this.#marks.of(rank))
+  }
+
+  /** Ranks of the receivers that have not read the first `bytes` of the stream. */
+  ranksBehind(bytes: number): number[] {
+    return [...this.#parked.keys()].filter(rank => this.behindOf(rank, bytes) > 0)
+  }
+
+  get hasAnyParked(): boolean {
+    return this.#parked.some(bytes => bytes > 0)
+  }
+
   hasParked(rank: number): boolean {
     return this.#parked[rank] > 0
   }

@@ -87,6 +87,8 @@ export class SendStream {
   isPaused = false
   /** Every receiver reads switches, so messages of different channels can share a packet. */
   writesSwitches = false
+  /** Every receiver parks the messages that stay unread. */
+  expectsParking = false
   #pending: Pending | null = null
   readonly #lanes: LaneGate
   /** Class of the last message in the open packet. */
@@ -137,11 +139,31 @@ export class SendStream {
     return lanes.isHolding || (this.#pending !== null && !lanes.isOpen(this.#pending.lane))
   }
 
-  /** Ranks of the members that keep the window closed, because they have not read what they have received. */
+  /** Ranks of the members that keep the window closed, or would without the others, because they have not read what they have received. */
   get slowReaders(): readonly number[] {
     if (!this.isFlowHeld) return []
-    const { received, consumed, read } = this
-    return this.#lanes.lastRanks.filter(rank => read.hasParked(rank) || received.of(rank) !== consumed.of(rank))
+    const { window, flow, read } = this
+    const ranks = new Set([...this.#lanes.lastRanks, ...read.ranksBehind(window.sealedBytes - (flow.windowBytes * 3) / 4)])
+    return [...ranks].filter(rank => this.#isMostlyUnread(rank))
+  }
+
+  /**
+   * Those of them whose applications are known to be the cause, because they have parked messages. The packets of the others may
+   * wait for their order or for a log. Without parking, nothing tells them apart.
+   */
+  get laggingReaders(): readonly number[] {
+    if (!this.expectsParking) return this.slowReaders
+    return this.isFlowHeld && this.read.hasAnyParked ? this.slowReaders.filter(rank => this.read.hasParked(rank)) : []
+  }
+
+  /** Whether most of what that member has not read has arrived. The rest is on its way, or behind a gap. */
+  #isMostlyUnread(rank: number): boolean {
+    const { window, received, consumed, read } = this
+    if (read.hasParked(rank))
+      return 2 * read.behindOf(rank, window.bytesUpTo(received.of(rank))) >= read.behindOf(rank, window.sealedBytes)
+    // Safe messages wait until they have arrived everywhere.
+    const arrived = distance(received.min, consumed.of(rank))
+    return arrived > 0 && arrived >= distance(window.last, received.min)
   }
 
   /** The bytes that some receiver is not known to have read. */

@@ -1,34 +1,90 @@
+import type { AgreedView } from '../wire/view-codec.js'
+import { BLOCKED_MS, HeldTime } from './held-time.js'
 import type { SendStream } from './send-stream.js'
 
-/** Finds members that keep this member's window closed because their applications do not read. */
+/** After so long without progress, a member counts as slow even if it has parked nothing: its log may be stuck. */
+const STALL_MS = 250
+
+const NOBODY: readonly never[] = []
+
+/**
+ * Finds members that keep this member's window to the group closed because their applications read too slowly, or not
+ * at all: docs/internals/flow-control.md#slow-readers.
+ */
 export class SlowWatch {
+  readonly #view: AgreedView
+  readonly #self: number
   readonly #out: SendStream
-  readonly #hasReported: (rank: number) => boolean
-  readonly #slowMs: number
-  /** Since when nothing has been consumed, and up to which packet. */
-  #sinceMs = 0
+  readonly #isExact: (rank: number) => boolean
+  /** The counts after which a reader is named, and after which it is excluded. They pass from view to view. */
+  readonly #naming: HeldTime
+  readonly #exclusion: HeldTime
+  /** Up to which packet all members have consumed the stream, and since when the window has been closed at it. */
   #consumed = Number.NaN
+  #closedAtMs = 0
+  #isStalled = false
 
   /**
-   * @param hasReported  whether the numbers of another member in `out` come from itself
-   * @param slowMs  how long a member may keep the window closed; 0: forever
+   * @param isExact  whether the numbers of another member in `out` come from itself
+   * @param before  that of the view before, if this member was in it
    */
-  constructor(out: SendStream, hasReported: (rank: number) => boolean, slowMs: number) {
+  constructor(view: AgreedView, self: number, out: SendStream, isExact: (rank: number) => boolean, before?: SlowWatch) {
+    this.#view = view
+    this.#self = self
     this.#out = out
-    this.#hasReported = hasReported
-    this.#slowMs = slowMs
+    this.#isExact = isExact
+    const continues = before !== undefined && before.#view.slowMs === view.slowMs
+    this.#naming = continues ? before.#naming : new HeldTime(BLOCKED_MS, 'shared')
+    this.#exclusion = continues ? before.#exclusion : new HeldTime(view.slowMs, 'shared')
+    this.#naming.retain(view.members)
+    this.#exclusion.retain(view.members)
   }
 
-  /** Ranks of the members that have kept the window closed for too long. */
-  members(nowMs: number): readonly number[] {
-    if (this.#slowMs === 0) return []
-    const { consumed, slowReaders, isFlowHeld, isWedged, isPaused } = this.#out
-    if (!isFlowHeld || isWedged || isPaused || consumed.min !== this.#consumed) {
-      this.#sinceMs = nowMs
-      this.#consumed = consumed.min
-    }
-    if (nowMs - this.#sinceMs < this.#slowMs) return []
-    // Only a member that reports messages as received and not as read is slow. From any other one no report may have arrived.
-    return slowReaders.filter(rank => this.#hasReported(rank))
+  get deadlineMs(): number {
+    return Math.min(this.#naming.deadlineMs, this.#exclusion.deadlineMs)
+  }
+
+  /** Names of the members for which this one has lately waited for most of the time. It may be among them. */
+  get names(): readonly string[] {
+    return this.#naming.slow
+  }
+
+  /** Ranks of the members that keep the window closed now, and have done so for longer than the view allows. */
+  get excludable(): readonly number[] {
+    if (this.#view.slowMs === 0) return NOBODY
+    const ranks = this.#others(this.#known(this.#suspects))
+    return ranks.length === 0 ? NOBODY : ranks.filter(rank => this.#exclusion.isAtLimit(this.#view.members[rank]))
+  }
+
+  endTurn(nowMs: number): void {
+    const { isFlowHeld, consumed } = this.#out
+    if (!isFlowHeld || consumed.min !== this.#consumed) this.#closedAtMs = nowMs
+    this.#consumed = isFlowHeld ? consumed.min : Number.NaN
+    this.#isStalled = nowMs - this.#closedAtMs >= STALL_MS
+    const suspects = this.#suspects
+    const ranks = this.#known(suspects)
+    // The counts hardly fall during a view change, and until the members of a late section have answered.
+    const isClosed = suspects.length > 0 || this.#out.isWedged
+    this.#naming.look(this.#membersOf(ranks), nowMs, isClosed)
+    if (this.#view.slowMs > 0) this.#exclusion.look(this.#membersOf(this.#others(ranks)), nowMs, isClosed)
+  }
+
+  get #suspects(): readonly number[] {
+    const out = this.#out
+    if (out.isWedged || out.isPaused || !out.isFlowHeld) return NOBODY
+    return this.#isStalled ? out.slowReaders : out.laggingReaders
+  }
+
+  #known(ranks: readonly number[]): readonly number[] {
+    return ranks.length === 0 ? NOBODY : ranks.filter(rank => rank === this.#self || this.#isExact(rank))
+  }
+
+  /** While this member's own reader keeps the window closed, no exclusion would open it. */
+  #others(ranks: readonly number[]): readonly number[] {
+    return ranks.includes(this.#self) ? NOBODY : ranks
+  }
+
+  #membersOf(ranks: readonly number[]): AgreedView['members'] {
+    return ranks.length === 0 ? NOBODY : ranks.map(rank => this.#view.members[rank])
   }
 }

@@ -7,7 +7,7 @@ import { Stability } from '../multicast/stability.js'
 import { TailProbe } from '../multicast/tail-probe.js'
 import type { Endpoint, View } from '../types.js'
 import { type Control, type ControlBody, encodeControl } from '../wire/control-codec.js'
-import { CHANNEL_SWITCHES, hasFeature } from '../wire/features.js'
+import { CHANNEL_SWITCHES, hasFeature, PARKING } from '../wire/features.js'
 import { ARRIVAL_REQUEST, BODY_CHECKED, DATA } from '../wire/header.js'
 import { distance, earlier, FIRST_SEQ, plus } from '../wire/seqno.js'
 import { Topology } from '../wire/topology.js'
@@ -39,6 +39,8 @@ export interface ViewEnvironment extends Environment {
   readonly congestionWindow: CongestionWindow | undefined
   /** What counts as unread of this member's earlier messages until the others report. */
   readonly unreadBytes: number
+  /** That of the view before, if this member was in it. */
+  readonly slow: SlowWatch | undefined
   /** Sends a control frame of this view to one member, or to the whole group (null). */
   control(to: Endpoint | null, view: ViewStreams, body: ControlBody): void
 }
@@ -127,6 +129,7 @@ export class ViewStreams {
       new CausalStamp(this.delivery.causal, this.rank),
     )
     this.out.writesSwitches = hasSwitches
+    this.out.expectsParking = hasFeature(view, PARKING)
     throttle.congestion = congestionControlOf(view, this.rank, this.out.window, windows, environment)
     const { endpoints } = this.contacts
     const control = (to: Endpoint | null, body: ControlBody) => environment.control(to, this, body)
@@ -175,12 +178,12 @@ export class ViewStreams {
       },
       nowMs,
     )
-    this.slow = new SlowWatch(out, member => member !== rank && this.#feedback.isExact(member), view.slowMs)
+    this.slow = new SlowWatch(view, rank, out, member => this.#feedback.isExact(member), environment.slow)
   }
 
   get deadlineMs(): number {
     const feedbackAtMs = this.#isQuiet ? Number.POSITIVE_INFINITY : this.#feedback.deadlineMs
-    const atMs = Math.min(feedbackAtMs, this.#tailProbe.deadlineMs, this.recovery.deadlineMs)
+    const atMs = Math.min(feedbackAtMs, this.#tailProbe.deadlineMs, this.recovery.deadlineMs, this.slow.deadlineMs)
     return this.isWedged ? atMs : Math.min(atMs, this.out.deadlineMs, this.delivery.answers.deadlineMs)
   }
 
@@ -261,6 +264,7 @@ export class ViewStreams {
     }
     if (!this.#isQuiet) this.#feedback.endTurn(nowMs)
     if (isReportEarly) this.#answerRequests(nowMs)
+    this.slow.endTurn(nowMs)
   }
 
   #answerRequests(nowMs: number): void {

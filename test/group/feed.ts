@@ -48,6 +48,31 @@ export class Feed {
   }
 }
 
+/** A loop that needs `ms` for each message. */
+export class SlowReader {
+  ms: number
+  messages = 0
+  /** It reads nothing before this time. */
+  pausedUntilMs = 0
+  /** The reasons of the events 'excluded' to which it has come. */
+  readonly exclusions: string[] = []
+
+  constructor(sim: Simulation, group: Group, ms: number) {
+    this.ms = ms
+    void this.#run(sim, group)
+  }
+
+  async #run(sim: Simulation, group: Group): Promise<void> {
+    for await (const event of group) {
+      if (event.type === 'excluded') this.exclusions.push(event.reason)
+      if (event.type !== 'message' && event.type !== 'told') continue
+      this.messages++
+      const ms = Math.max(this.ms, this.pausedUntilMs - sim.nowMs)
+      if (ms > 0) await sim.sleep(ms)
+    }
+  }
+}
+
 /** What `read` returns every 50 ms. */
 export async function samples<T>(sim: Simulation, ms: number, read: () => T): Promise<T[]> {
   const all: T[] = []

@@ -21,7 +21,10 @@ interface Value {
 
 /** The names of the counters, with their descriptions. `droppedPackets` is the sum of `dropped`. */
 const COUNTERS: Record<
-  Exclude<keyof Stats, 'dropped' | 'droppedPackets' | 'droppedFrom' | 'path' | 'sealed' | keyof Sending>,
+  Exclude<
+    keyof Stats,
+    'dropped' | 'droppedPackets' | 'droppedFrom' | 'path' | 'sealed' | 'slowReaders' | keyof Sending
+  >,
   [string, string]
 > = {
   messagesIn: ['messages_delivered', 'Messages that this member has delivered, its own included'],
@@ -85,6 +88,19 @@ export function watchBlocks(group: Group): void {
   group.on('unblocked', reason => reasons.delete(reason))
 }
 
+/** The members that `tutti_slow_reader` has named, the latest last. */
+const namedReaders = new WeakMap<Group, readonly string[]>()
+const FORMER_READERS_MAX = 64
+
+/** A member that was named once stays at 0, because OpenTelemetry repeats the last value of a series that ends. */
+function readSlowReaders(group: Group): Value[] {
+  const { slowReaders } = group.stats()
+  const former = (namedReaders.get(group) ?? []).filter(name => !slowReaders.includes(name))
+  const named = [...former.slice(-FORMER_READERS_MAX), ...slowReaders]
+  namedReaders.set(group, named)
+  return named.map(member => ({ labels: { group: group.name, member }, value: Number(slowReaders.includes(member)) }))
+}
+
 export const METRICS: readonly Metric[] = [
   gauge('members', 'max', 'Members of the view', ({ view }) => view.members.length),
   gauge('view_id', 'max', 'Number of the view', ({ view }) => view.id),
@@ -118,6 +134,13 @@ export const METRICS: readonly Metric[] = [
       const { limitedBy } = group.stats()
       return SEND_LIMITS.map(by => ({ labels: { group: group.name, by }, value: Number(by === limitedBy) }))
     },
+  },
+  {
+    name: 'tutti_slow_reader',
+    help: '1 for each member whose application holds up the messages of this sender',
+    type: 'gauge',
+    aggregator: 'max',
+    read: readSlowReaders,
   },
   ...Object.entries(COUNTERS).map(
     ([counter, [name, help]]): Metric => ({

@@ -33,8 +33,8 @@ export class OverdueReports {
   #isAwaited = false
   /** By rank: direct requests without an answer. */
   readonly #requests = new Map<number, Requests>()
-  /** By rank: the last packet that a member has reported directly as read. */
-  readonly #exact = new Map<number, number>()
+  /** By rank: the last packets that a member has reported directly as received and as read. */
+  readonly #exact = new Map<number, { readonly received: number; readonly consumed: number }>()
 
   constructor(options: FeedbackOptions) {
     this.#options = options
@@ -43,14 +43,16 @@ export class OverdueReports {
   }
 
   /** A direct report. */
-  answered(rank: number, consumed: number, asks: boolean): void {
+  answered(rank: number, received: number, consumed: number, asks: boolean): void {
     this.#requests.delete(rank)
-    this.#exact.set(rank, consumed)
+    this.#exact.set(rank, { received, consumed })
     this.#isAwaited ||= asks
   }
 
   isExact(rank: number): boolean {
-    return this.#exact.get(rank) === this.#options.out.consumed.of(rank)
+    const { received, consumed } = this.#options.out
+    const exact = this.#exact.get(rank)
+    return exact?.received === received.of(rank) && exact.consumed === consumed.of(rank)
   }
 
   /** Notes the progress of the stream. */
@@ -76,11 +78,14 @@ export class OverdueReports {
   requests(nowMs: number, slackMs: number): Pick<tutti.Announce.$Properties, 'sections' | 'waiting'> {
     const { topology, roundTrip, out } = this.#options
     const waitedMs = nowMs - this.sinceMs - slackMs
-    if (out.isWedged || waitedMs < (this.#isUrgent ? SECTION_ROUND_TRIPS * roundTrip.groupMs : DIRECT_IDLE_MS))
-      return {}
+    if (out.isWedged) return {}
+    // These are asked at once, because a reader that is slow but steady makes progress all the time.
+    const readers = out.laggingReaders.slice(0, DIRECT_MEMBERS_MAX)
+    if (waitedMs < (this.#isUrgent ? SECTION_ROUND_TRIPS * roundTrip.groupMs : DIRECT_IDLE_MS))
+      return { waiting: readers }
     const late = this.#late()
     const sections = [...new Set(late.map(rank => topology.sectionOf(rank)))]
-    if (waitedMs < DIRECT_MS) return { sections }
+    if (waitedMs < DIRECT_MS) return { sections, waiting: readers }
     const waiting = late.slice(0, DIRECT_MEMBERS_MAX)
     for (const rank of waiting) {
       if (!this.#requests.has(rank)) this.#requests.set(rank, { sinceMs: nowMs, count: 0 })

@@ -130,7 +130,7 @@ export class SectionReports implements Feedback {
       this.#acknowledgeSection(rank, received, consumed, report)
     } else {
       acknowledge(rank, received, consumed, { ahead: report.ahead, parked: report.parked })
-      this.#overdue.answered(rank, consumed, report.asks === true)
+      this.#overdue.answered(rank, received, consumed, report.asks === true)
       if (report.asks) this.#safe.isStableWanted = true
     }
     return true

@@ -9,7 +9,7 @@ import type { Group } from 'tutti'
 import { registerOpenTelemetry, registerPrometheus } from 'tutti/observe'
 import { beforeEach, expect, test } from 'vitest'
 import { METRICS, metricsText } from '../../../src/integrations/observe/metrics.js'
-import { Feed, lanOf } from '../../group/feed.js'
+import { Feed, lanOf, SlowReader } from '../../group/feed.js'
 import { membersOf, newWorld } from '../../group/world.js'
 
 let sim: ReturnType<typeof newWorld>
@@ -24,8 +24,18 @@ beforeEach(async () => {
 
 /** The counters of the group that are single numbers. */
 const counted = (): number[] => {
-  const { dropped, droppedFrom, droppedPackets, path, sealed, bytesPerSecond, roundTripMs, limitedBy, ...counters } =
-    group.stats()
+  const {
+    dropped,
+    droppedFrom,
+    droppedPackets,
+    path,
+    sealed,
+    bytesPerSecond,
+    roundTripMs,
+    limitedBy,
+    slowReaders,
+    ...counters
+  } = group.stats()
   return Object.values(counters).sort()
 }
 
@@ -115,6 +125,32 @@ test('a group that blocks is reported as blocked', async () => {
   while (group.offer('x'.repeat(400)));
   await sim.run(800)
   expect(await blocked()).toBe(1)
+})
+
+test('a slow reader is named until it keeps up', async () => {
+  const lan = await lanOf('abc', {}, { waiting: () => {} }, { limits: { windowBytesMax: 65_536 } }, 'c')
+  const [a, , c] = lan.groups
+  const exporter = new InMemoryMetricExporter(AggregationTemporality.CUMULATIVE)
+  const reader = new PeriodicExportingMetricReader({ exporter, exportIntervalMillis: 1e9 })
+  const provider = new MeterProvider({ readers: [reader] })
+  registerOpenTelemetry(provider.getMeter('tutti'), a)
+  const exported = async () => {
+    await provider.forceFlush()
+    const { metrics } = exporter.getMetrics().at(-1)!.scopeMetrics[0]
+    return metrics.find(({ descriptor }) => descriptor.name === 'tutti_slow_reader')?.dataPoints
+  }
+  const lines = () => metricsText(a).match(/^tutti_(slow_reader|blocked)\{.*/gm)
+  expect(lines()).toEqual(['tutti_blocked{group="orders"} 0'])
+  new SlowReader(lan.sim, c, 5)
+  const feed = new Feed(a)
+  await lan.sim.run(1_500)
+  expect(lines()).toEqual(['tutti_blocked{group="orders"} 1', 'tutti_slow_reader{group="orders",member="c"} 1'])
+  expect(await exported()).toMatchObject([{ value: 1, attributes: { member: 'c' } }])
+  await lan.sim.until(feed.stop())
+  await lan.sim.run(1_000)
+  expect(lines()).toEqual(['tutti_blocked{group="orders"} 0', 'tutti_slow_reader{group="orders",member="c"} 0'])
+  expect(await exported()).toMatchObject([{ value: 0, attributes: { member: 'c' } }])
+  await provider.shutdown()
 })
 
 test('the workers of a cluster add up their counters, but not their views', async () => {

@@ -65,17 +65,18 @@ describe('a member whose application does not read', () => {
     expect(c.exclusions).toEqual([])
   })
 
-  test('is not excluded as long as it reads a little', () => {
+  test('is excluded although it reads a little', () => {
     const story = new Story({ config: { rules: { ...RULES, slowMs: 1_000 } } })
     const [a, , c] = story.group('a', 'b', 'c')
     c.isReading = false
     flood(a)
-    for (let i = 0; i < 20; i++) {
-      story.run(500)
+    for (let i = 0; i < 3; i++) {
+      expect(c.exclusions).toEqual([])
+      story.run(450)
       c.read()
       c.isReading = false
     }
-    expect(c.exclusions).toEqual([])
+    expect(c.exclusions).toEqual(['slow'])
   })
 })
 
