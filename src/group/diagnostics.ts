@@ -23,6 +23,9 @@ const waitingChannel = channel('tutti:waiting')
 const lostChannel = channel('tutti:lost')
 const excludedChannel = channel('tutti:excluded')
 
+const TOO_SLOW =
+  'this member was excluded because it reads too slowly (`slowMember`), and misses messages until it has rejoined: read faster, or in another process'
+
 /** Something that the operator should know. Without a logger, the process prints a warning. */
 export function warn({ group, logger }: CheckedOptions, code: string, text: string): void {
   if (logger !== undefined) logger.warn({ code }, text)
@@ -145,6 +148,14 @@ export class Diagnostics implements Reporter {
     excludedChannel.publish({ group: this.#group, incarnation, reason })
     this.#quorum(false)
     this.#options.logger?.warn({ incarnation, reason }, 'excluded; rejoining')
+    const isHeard = this.#options.logger !== undefined || this.#group.listenerCount('rejoining') > 0
+    // A slow reader comes to the event 'excluded' late, or never.
+    if (reason === 'slow' && !isHeard && !excludedChannel.hasSubscribers) this.warn('TUTTI_SLOW_READER', TOO_SLOW)
+    this.rejoining(incarnation, reason)
+  }
+
+  rejoining(incarnation: string, reason: ExclusionReason): void {
+    this.#listeners.safely(() => this.#group.emit('rejoining', incarnation, reason))
   }
 
   /** An excluded member may not have lost its quorum before. */

@@ -461,6 +461,9 @@ export class Group extends Messenger<GroupEvents> {
 
   #dispatch(batch: (DeliveredEvent | StateEvent)[], hasView: boolean): void {
     const views = hasView ? batch.filter(event => event.type === 'view') : []
+    // A member of a Byzantine group skips to a checkpoint with the same engine, and gets its view again.
+    for (const event of hasView ? batch : [])
+      if (event.type === 'excluded') this.#diagnostics.rejoining(event.incarnation, event.reason)
     this.#messaging.durability.delivered(batch)
     this.#dispatcher.push(batch)
     for (const view of views) this.#installed(view)
@@ -513,8 +516,8 @@ export class Group extends Messenger<GroupEvents> {
     else if (event.type === 'closed') this.#close(event.error)
   }
 
-  #endLife(): void {
-    this.#lifecycle.renew()
+  #endLife(exclusion?: ExclusionReason): void {
+    this.#lifecycle.renew(exclusion)
     this.#services.abandon()
   }
 
@@ -524,7 +527,7 @@ export class Group extends Messenger<GroupEvents> {
     const config = { ...this.#config, ...engineConfigOf(this.#context.options, this.#ports, this.#config.memory) }
     this.#driver.restart(new Engine(config, incarnation, this.#ports.clock.now(), this.#context.engine.pastLife))
     // After the restart, so that services see that this member has no view.
-    this.#endLife()
+    this.#endLife(reason)
     this.#diagnostics.excluded(incarnation, reason)
     this.#context.waits.begin()
     this.#transfer.abandon()

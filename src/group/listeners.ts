@@ -35,6 +35,8 @@ export interface ChannelEvents {
 
 /** The events of a group, with the arguments of their listeners. */
 export interface GroupEvents extends ChannelEvents {
+  /** As 'excluded', but at once, ahead of the messages that the application has not read. One 'excluded' follows behind them. */
+  rejoining: [incarnation: string, reason: ExclusionReason]
   /** With a log: the messages in it have been received, and the first view follows. */
   recovered: [recovered: RecoveredEvent]
   /** With a log: the group has lost messages that the application has received. The application empties its state, and all messages follow again. */
@@ -44,7 +46,7 @@ export interface GroupEvents extends ChannelEvents {
    * unknown whether it was (ERR_TUTTI_FATE_UNKNOWN).
    */
   lost: [sent: Sent, error: TuttiError]
-  /** Messages have waited for half a second. `waiting` has the names of the members for which they wait. */
+  /** Messages have waited for half a second. `waiting` has the names of the members for which they wait. Repeated if another reader becomes slow. */
   blocked: [reason: BlockReason, waiting: readonly string[]]
   unblocked: [reason: BlockReason]
   /** The leader of the group has changed; undefined: there is none, as far as this member knows. */

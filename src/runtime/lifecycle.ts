@@ -1,6 +1,7 @@
 import { setMaxListeners } from 'node:events'
 import { aborted, deferred } from '../async.js'
 import { TuttiError } from '../errors.js'
+import type { ExclusionReason } from '../types.js'
 
 export type Phase = 'joining' | 'joined' | 'leaving' | 'closed'
 
@@ -63,8 +64,8 @@ export class Lifecycle {
   }
 
   /** Ends this life. Unless the member is leaving, the next one has a new signal. */
-  renew(): void {
-    this.#life.abort()
+  renew(exclusion?: ExclusionReason): void {
+    this.#life.abort(exclusion && abortedBy(exclusion))
     if (!this.isLeaving) this.#life = newController()
   }
 
@@ -84,6 +85,12 @@ export class Lifecycle {
     if (this.#cause === undefined) this.#left.resolve()
     else this.#left.reject(this.#cause)
   }
+}
+
+/** An AbortError like the default reason of a signal, because applications test for that name. */
+function abortedBy(exclusion: ExclusionReason): DOMException {
+  const cause = new TuttiError('ERR_TUTTI_EXCLUDED', `the group has excluded this member (${exclusion})`)
+  return Object.assign(new DOMException(cause.message, 'AbortError'), { cause })
 }
 
 function newController(): AbortController {

@@ -30,6 +30,7 @@ describe('checkpoints', () => {
     const [source, copy] = await Promise.all([b, d].map(open))
     const events: string[] = []
     d.group.on('excluded', (_, reason) => events.push(reason))
+    d.group.on('rejoining', (_, reason) => events.push(`rejoining: ${reason}`))
     copy.on('replaced', () => events.push('replaced'))
     world.sim.impair({ loss: 1 }, { to: 'd' })
     const sent = d.group.send('decided while d heard nothing')
@@ -41,7 +42,7 @@ describe('checkpoints', () => {
     world.sim.pause('d', 300)
     await world.sim.until(sent)
     await world.sim.run(600)
-    expect([d.texts, copy.get('k'), events.sort()]).toEqual([b.texts, 1, ['replaced', 'slow']])
+    expect([d.texts, copy.get('k'), events.sort()]).toEqual([b.texts, 1, ['rejoining: slow', 'replaced', 'slow']])
     if (lies.length > 0) expect(d.group.stats().dropped.digest).toBeGreaterThan(0)
     else expect(a.errors[0].message).toContain('differs from those of')
     expect(b.errors).toEqual([])
