@@ -67,7 +67,8 @@ export class DirectStreams {
   /** The members that keep their windows closed because they have not read. */
   get slowReaders(): readonly Peer[] {
     const peers = this.#isSelfAwaited ? [this.#options.self] : []
-    for (const { out, peer } of this.#streams.values()) if (out.laggingReaders.length > 0) peers.push(peer)
+    for (const { out, peer } of this.#streams.values())
+      if (out.laggingReaders.length + out.busyReaders.length > 0) peers.push(peer)
     return peers
   }
 

@@ -9,6 +9,7 @@ import { Tokens } from '../membership/tokens.js'
 import { APPLICATION, type Lane } from '../multicast/lane.js'
 import { Slab } from '../slab.js'
 import type { Endpoint, Sealing, Sending } from '../types.js'
+import type { BusyWatch } from '../view/busy-watch.js'
 import { type Counters, countDrop, newCounters, noteSource } from '../view/counters.js'
 import { type EngineConfig, environmentOf } from '../view/environment.js'
 import { Outbox, type Progress, type SendBlockReason } from '../view/outbox.js'
@@ -58,6 +59,7 @@ export class Engine {
   readonly #views: Views
   readonly #direct: DirectStreams
   readonly #bulkStreams: BulkStreams
+  readonly #reading: BusyWatch
   readonly #router: Router
   readonly #sender: ControlSender
   readonly #sends: SendWatch
@@ -97,6 +99,7 @@ export class Engine {
     const environment = environmentOf(config, counters, outbox, parked)
     const { groupTag } = environment
     this.#bulkStreams = environment.bulkStreams
+    this.#reading = environment.reading
     const sender = new ControlSender(groupTag, config, outbox)
     this.#sender = sender
     const control = (to: Endpoint, tag: number, body: ControlBody) => sender.send(to, tag, NO_RANK, body)
@@ -220,6 +223,7 @@ export class Engine {
   consume(delivery: Delivery): void {
     const { type, from, rank, first } = delivery
     delivery.release()
+    this.#reading.read()
     if (type === 'told') this.#direct.consume(delivery)
     // Compares the member objects, because each belongs to one view alone. The number of a view can repeat in another lineage.
     else if (from === this.#current?.published.members[rank]) this.#current.consume(rank, first)
@@ -305,6 +309,7 @@ export class Engine {
   endTurn(nowMs: number): void {
     if (this.#isClosed) return
     this.#nowMs = nowMs
+    this.#reading.beginTurn(nowMs)
     this.#tryLeave(nowMs)
     if (!this.#isClosed) this.#membership.due(nowMs)
     if (this.#isClosed) return
@@ -378,7 +383,8 @@ export class Engine {
     this.counters.exclusions++
     this.outbox.events.push(...this.#blocks.end())
     const { hasQuorum, pauses } = this.#membership
-    this.#views.exclude(cut, reasonOfExclusion(this.#current!, pauses.last, hasQuorum, !this.#parked.isEmpty, this.#nowMs))
+    const isLagging = !this.#parked.isEmpty || this.#reading.isBusy
+    this.#views.exclude(cut, reasonOfExclusion(this.#current!, pauses.last, hasQuorum, isLagging, this.#nowMs))
   }
 
   /** The state for the next incarnation, after the group has excluded this one. */

@@ -168,6 +168,7 @@ export class DirectStream {
       const { received, consumed, streams } = report
       const { congestion } = this.out.throttle
       if (congestion !== null && streams) congestion.streamsAtReceiver = Math.min(streams, MEMBERS_MAX)
+      this.out.noteBusy(0, report.busy === true)
       if (this.out.acknowledge(0, serial(received ?? 0), serial(consumed ?? 0), report)) this.#sealed()
     } else if (nack != null) {
       this.#tailProbe.nacked(nowMs)
@@ -177,7 +178,7 @@ export class DirectStream {
 
   endTurn(nowMs: number): void {
     const { out, incoming } = this
-    const { control, bulkStreams } = this.#environment
+    const { control, bulkStreams, reading } = this.#environment
     if (out.beginTurn(nowMs)) this.#sealed()
     out.seal()
     out.emit()
@@ -190,7 +191,8 @@ export class DirectStream {
     if (this.#isRequested) bulkStreams.note(this.inTag, nowMs)
     if (this.#isRequested || incoming.isReportDue) {
       const streams = this.#isRequested ? bulkStreams.count(nowMs) : undefined
-      control(this.peer.endpoint, this.inTag, { report: { ...incoming.report, streams, behind: bulkStreams.isBehind } })
+      const report = { ...incoming.report, streams, behind: bulkStreams.isBehind, busy: reading.isBusy }
+      control(this.peer.endpoint, this.inTag, { report })
       incoming.reported()
       this.#isRequested = false
     }

@@ -8,6 +8,7 @@ import { Assembly } from '../wire/fragments.js'
 import { trainSlabs } from '../wire/packer.js'
 import type { Profile } from '../wire/profile.js'
 import type { GroupRules } from '../wire/view-codec.js'
+import { BusyWatch } from './busy-watch.js'
 import type { Counters } from './counters.js'
 import type { Outbox } from './outbox.js'
 import type { ParkedBytes } from './parked-bytes.js'
@@ -67,6 +68,7 @@ export interface Environment {
   readonly counters: Counters
   readonly outbox: Outbox
   readonly parked: ParkedBytes
+  readonly reading: BusyWatch
   /** Slabs for packets that are sent. */
   readonly pool: SlabPool
   readonly assembly: Assembly
@@ -90,6 +92,7 @@ export function environmentOf(
     counters,
     outbox,
     parked,
+    reading: new BusyWatch(),
     pool: trainSlabs(),
     assembly: new Assembly(assembled),
     random,

@@ -5,6 +5,7 @@ import type { TailProbe } from '../multicast/tail-probe.js'
 import type { Endpoint } from '../types.js'
 import type { Control, ControlBody } from '../wire/control-codec.js'
 import type { Topology } from '../wire/topology.js'
+import type { BusyWatch } from './busy-watch.js'
 import type { Contacts } from './contacts.js'
 import type { Counters } from './counters.js'
 import type { OrderedDelivery } from './ordered-delivery.js'
@@ -49,6 +50,7 @@ export interface FeedbackOptions {
   readonly tailProbe: TailProbe
   readonly roundTrip: RoundTrip
   readonly bulkStreams: BulkStreams
+  readonly reading: BusyWatch
   readonly counters: Counters
   readonly random: () => number
   /** The last packet of `origin` that this member holds in sequence. */

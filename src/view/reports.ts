@@ -71,6 +71,7 @@ export class Reports implements Feedback {
     const { acknowledge, exists, incoming, stability } = this.#options
     if (report) {
       acknowledge(rank, serial(report.received ?? 0), serial(report.consumed ?? 0), report)
+      this.#options.out.noteBusy(rank, report.busy === true)
       if (report.asks) this.#safe.isStableWanted = true
     } else if (announce) {
       exists(rank, serial(announce.last ?? 0), rank)
@@ -99,6 +100,7 @@ export class Reports implements Feedback {
       behind,
       parked: parked?.[self],
     })
+    this.#options.out.noteBusy(rank, status.busy === true)
     if (status.asks) this.#safe.isRequested = true
     this.#heartbeats.received(rank, status, nowMs)
   }
@@ -147,7 +149,8 @@ export class Reports implements Feedback {
       const isAwaited = isSafeDue && !stability.isStable(rank, window.received)
       if (!each.isReportDue && !isAwaited) continue
       const asks = isAwaited && safe.asks
-      control(contacts.endpoints[rank], { report: { ...each.report, asks, behind: bulkStreams.isBehind } })
+      const busy = this.#options.reading.isBusy
+      control(contacts.endpoints[rank], { report: { ...each.report, asks, behind: bulkStreams.isBehind, busy } })
       each.reported()
     }
   }
@@ -160,6 +163,7 @@ export class Reports implements Feedback {
     for (const each of incoming.all) each.reported()
     const origins = [...received.keys()]
     const parked = this.#options.parked(origins)
-    return { received, consumed, parked, behind: bulkStreams.isBehind, ...incoming.arrivals(origins) }
+    const busy = this.#options.reading.isBusy
+    return { received, consumed, parked, behind: bulkStreams.isBehind, busy, ...incoming.arrivals(origins) }
   }
 }

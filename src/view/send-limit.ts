@@ -7,6 +7,7 @@ export type Hold = 'window' | 'network' | 'cap'
 
 /** For a stream whose messages wait. */
 export function holdOf(out: SendStream): Hold {
+  if (out.busyReaders.length > 0) return 'window'
   if (out.isFlowHeld) return isMostlyUnread(out) ? 'window' : 'network'
   return out.throttle.allowance?.admitsPacket === false ? 'cap' : 'network'
 }

@@ -24,6 +24,8 @@ export const TAKEN = 1
 /** Accepted, but the window has no room for all of it. The rest follows when the window opens. */
 export const PENDING = 2
 
+const NOBODY: readonly number[] = []
+
 export interface SendStreamOptions {
   readonly frame: PackerFrame
   readonly firstSeq: number
@@ -93,6 +95,8 @@ export class SendStream {
   readonly #lanes: LaneGate
   /** Class of the last message in the open packet. */
   #class = 0
+  /** Ranks of the members whose last own report said that they are busy: see BusyWatch. */
+  readonly #busy = new Set<number>()
   readonly #packer: Packer
   readonly #packetBytes: number
   readonly #outbox: Outbox
@@ -141,9 +145,12 @@ export class SendStream {
 
   /** Ranks of the members that keep the window closed, or would without the others, because they have not read what they have received. */
   get slowReaders(): readonly number[] {
-    if (!this.isFlowHeld) return []
+    if (!this.isFlowHeld) return NOBODY
     const { window, flow, read } = this
-    const ranks = new Set([...this.#lanes.lastRanks, ...read.ranksBehind(window.sealedBytes - (flow.windowBytes * 3) / 4)])
+    const ranks = new Set([
+      ...this.#lanes.lastRanks,
+      ...read.ranksBehind(window.sealedBytes - (flow.windowBytes * 3) / 4),
+    ])
     return [...ranks].filter(rank => this.#isMostlyUnread(rank))
   }
 
@@ -153,7 +160,19 @@ export class SendStream {
    */
   get laggingReaders(): readonly number[] {
     if (!this.expectsParking) return this.slowReaders
-    return this.isFlowHeld && this.read.hasAnyParked ? this.slowReaders.filter(rank => this.read.hasParked(rank)) : []
+    return this.isFlowHeld && this.read.hasAnyParked
+      ? this.slowReaders.filter(rank => this.read.hasParked(rank))
+      : NOBODY
+  }
+
+  /** Ranks of the members for whose reports messages wait while their applications block their event loops. */
+  get busyReaders(): readonly number[] {
+    return this.#busy.size === 0 ? NOBODY : this.waitingFor.filter(rank => this.#busy.has(rank))
+  }
+
+  noteBusy(rank: number, isBusy: boolean): void {
+    if (isBusy) this.#busy.add(rank)
+    else this.#busy.delete(rank)
   }
 
   /** Whether most of what that member has not read has arrived. The rest is on its way, or behind a gap. */

@@ -1,5 +1,6 @@
 import type { AgreedView } from '../wire/view-codec.js'
 import { BLOCKED_MS, HeldTime } from './held-time.js'
+import { holdOf } from './send-limit.js'
 import type { SendStream } from './send-stream.js'
 
 /** After so long without progress, a member counts as slow even if it has parked nothing: its log may be stuck. */
@@ -52,7 +53,7 @@ export class SlowWatch {
   /** Ranks of the members that keep the window closed now, and have done so for longer than the view allows. */
   get excludable(): readonly number[] {
     if (this.#view.slowMs === 0) return NOBODY
-    const ranks = this.#others(this.#known(this.#suspects))
+    const ranks = this.#others(this.#readers)
     return ranks.length === 0 ? NOBODY : ranks.filter(rank => this.#exclusion.isAtLimit(this.#view.members[rank]))
   }
 
@@ -61,22 +62,24 @@ export class SlowWatch {
     if (!isFlowHeld || consumed.min !== this.#consumed) this.#closedAtMs = nowMs
     this.#consumed = isFlowHeld ? consumed.min : Number.NaN
     this.#isStalled = nowMs - this.#closedAtMs >= STALL_MS
-    const suspects = this.#suspects
-    const ranks = this.#known(suspects)
-    // The counts hardly fall during a view change, and until the members of a late section have answered.
-    const isClosed = suspects.length > 0 || this.#out.isWedged
+    const ranks = this.#readers
+    if (ranks.length === 0 && this.deadlineMs === Number.POSITIVE_INFINITY) return
+    // The counts hardly fall during a view change, and while it is not yet known whose messages are unread.
+    const isClosed =
+      ranks.length > 0 || this.#out.isWedged || (!this.#out.isPaused && isFlowHeld && holdOf(this.#out) === 'window')
     this.#naming.look(this.#membersOf(ranks), nowMs, isClosed)
     if (this.#view.slowMs > 0) this.#exclusion.look(this.#membersOf(this.#others(ranks)), nowMs, isClosed)
   }
 
-  get #suspects(): readonly number[] {
+  /** Ranks of the members that are known to keep the window closed now. */
+  get #readers(): readonly number[] {
     const out = this.#out
-    if (out.isWedged || out.isPaused || !out.isFlowHeld) return NOBODY
-    return this.#isStalled ? out.slowReaders : out.laggingReaders
-  }
-
-  #known(ranks: readonly number[]): readonly number[] {
-    return ranks.length === 0 ? NOBODY : ranks.filter(rank => rank === this.#self || this.#isExact(rank))
+    if (out.isWedged || out.isPaused) return NOBODY
+    const { busyReaders } = out
+    if (!out.isFlowHeld) return busyReaders
+    const ranks = this.#isStalled ? out.slowReaders : out.laggingReaders
+    const known = ranks.filter(rank => rank === this.#self || this.#isExact(rank))
+    return busyReaders.length === 0 ? known : [...new Set([...known, ...busyReaders])]
   }
 
   /** While this member's own reader keeps the window closed, no exclusion would open it. */
@@ -85,6 +88,6 @@ export class SlowWatch {
   }
 
   #membersOf(ranks: readonly number[]): AgreedView['members'] {
-    return ranks.length === 0 ? NOBODY : ranks.map(rank => this.#view.members[rank])
+    return ranks.map(rank => this.#view.members[rank])
   }
 }

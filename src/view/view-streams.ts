@@ -168,6 +168,7 @@ export class ViewStreams {
         tailProbe: this.#tailProbe,
         roundTrip: recovery.roundTrip,
         bulkStreams: environment.bulkStreams,
+        reading: environment.reading,
         counters,
         random: environment.random,
         received: origin => this.#received(origin),

@@ -34,7 +34,7 @@ async function pace(sim: Simulation, group: Group, ms: number): Promise<void> {
 describe('a reader that is slow but steady', () => {
   test.each([16_384, 65_536, 2_097_152])('is named once with a window of %i bytes', async windowBytesMax => {
     const { sim, sender, blocks, waits, reader } = await feedOf('abc', 'c', { limits: { windowBytesMax } })
-    const slow = reader('c', 5)
+    const slow = reader('c', 20)
     const feed = new Feed(sender)
     await sim.run(1_000)
     const named = await samples(sim, 7_000, () => [sender.stats().slowReaders, sender.survey().waiting])
@@ -51,7 +51,7 @@ describe('a reader that is slow but steady', () => {
   test.each([16_384, 65_536, 2_097_152])('is excluded with a window of %i bytes', async windowBytesMax => {
     const options = { ...excluding(1_000), limits: { windowBytesMax } }
     const { sim, sender, blocks, excluded, reader } = await feedOf('abc', 'c', options)
-    reader('c', 5)
+    reader('c', 20)
     new Feed(sender)
     await sim.run(990)
     expect(excluded).toEqual([])
@@ -78,7 +78,7 @@ describe('a reader that is slow but steady', () => {
   test.each([16_384, 1_048_576])('is told from its section with a window of %i bytes', async windowBytesMax => {
     const options = { ...excluding(1_500), votersMax: 3, limits: { windowBytesMax } }
     const { sim, sender, blocks, excluded, reader } = await feedOf('abcdefghi', 'h', options)
-    reader('h', 2)
+    reader('h', 20)
     new Feed(sender)
     await sim.runUntil(() => excluded.length > 0, 3_500)
     await sim.run(10)
@@ -96,7 +96,7 @@ describe('a reader that is slow but steady', () => {
 
   test.each(['b', 'a'])('is named, and not excluded, if it holds up tells (to: %s)', async to => {
     const { sim, sender, blocks, waits, excluded, reader } = await feedOf('abc', to, excluding(500))
-    reader(to, 1)
+    reader(to, 2)
     const feed = new Feed(sender, 1_000, to)
     await sim.run(6_000)
     expect(waits).toMatchObject([{ call: 'send', reason: 'window', members: [to] }])
@@ -119,7 +119,7 @@ describe('several readers', () => {
   })
 
   test('that take turns are named in one block, and one is excluded', async () => {
-    const { sim, sender, blocks, excluded, reader } = await feedOf('abcde', 'de', excluding(1_500))
+    const { sim, sender, blocks, excluded, reader } = await feedOf('abcde', 'de', excluding(1_000))
     const readers = [reader('d', 0), reader('e', 0)]
     for (let turn = 0; turn < 20; turn++) {
       sim.at(sim.nowMs + 300 * turn, () => {
@@ -167,6 +167,14 @@ describe('nobody is named or excluded', () => {
     expect([blocks, excluded]).toEqual([[], []])
   })
 
+  test('for a reader that gets through the window in 30 ms, however fast the sender is', async () => {
+    const { sim, sender, blocks, excluded, reader } = await feedOf('abc', 'c', excluding(500))
+    reader('c', 0.45)
+    new Feed(sender)
+    await sim.run(2_000)
+    expect([sender.stats().limitedBy, blocks, excluded]).toEqual(['reader', [], []])
+  })
+
   test('for a stall of the sender itself', async () => {
     const options = { ...excluding(500), failureTimeoutMs: 5_000 }
     const { sim, sender, excluded, reader } = await feedOf('abc', 'c', options)
@@ -185,7 +193,7 @@ describe('nobody is named or excluded', () => {
       ['a slow port of the sequencer', sim => sim.shape(SLOW_PORT, 'a')],
       ['loss', sim => sim.impair({ loss: 0.3 }, { to: 'e' })],
       ['lost reports', sim => sim.impair({ loss: 0.3 }, { from: 'e' })],
-      ['order runs that come late', sim => sim.impair({ delayMs: [80, 80] }, { from: 'a', to: 'e' })],
+      ['order runs that come late', sim => sim.impair({ delayMs: [200, 200] }, { from: 'a', to: 'e' })],
       ['the cap', () => {}, { bytesPerSecondMax: 50_000 }],
     ])('for %s', async (_, impair, more) => {
       const options = { ...excluding(200), failureTimeoutMs: 5_000, votersMax, ...more }

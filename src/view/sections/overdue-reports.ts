@@ -80,7 +80,7 @@ export class OverdueReports {
     const waitedMs = nowMs - this.sinceMs - slackMs
     if (out.isWedged) return {}
     // These are asked at once, because a reader that is slow but steady makes progress all the time.
-    const readers = out.laggingReaders.slice(0, DIRECT_MEMBERS_MAX)
+    const readers = [...new Set([...out.laggingReaders, ...out.busyReaders])].slice(0, DIRECT_MEMBERS_MAX)
     if (waitedMs < (this.#isUrgent ? SECTION_ROUND_TRIPS * roundTrip.groupMs : DIRECT_IDLE_MS))
       return { waiting: readers }
     const late = this.#late()

@@ -130,6 +130,7 @@ export class SectionReports implements Feedback {
       this.#acknowledgeSection(rank, received, consumed, report)
     } else {
       acknowledge(rank, received, consumed, { ahead: report.ahead, parked: report.parked })
+      this.#options.out.noteBusy(rank, report.busy === true)
       this.#overdue.answered(rank, received, consumed, report.asks === true)
       if (report.asks) this.#safe.isStableWanted = true
     }
@@ -234,7 +235,9 @@ export class SectionReports implements Feedback {
       const stream = incoming.of(origin)
       if (stream === undefined || stability.isStable(origin, stream.window.received)) continue
       const { received, consumed, parked } = stream.report
-      control(contacts.endpoints[origin], { report: { received, consumed, parked, asks: true } })
+      control(contacts.endpoints[origin], {
+        report: { received, consumed, parked, busy: this.#options.reading.isBusy, asks: true },
+      })
     }
   }
 
@@ -247,7 +250,8 @@ export class SectionReports implements Feedback {
       const consumed = earlier(received, delivery.reader(origin).consumed)
       const ahead = out.isWedged ? 0 : incoming.of(origin)?.ahead
       const parked = this.#options.parked([origin])?.[0]
-      control(contacts.endpoints[origin], { report: { received, consumed, ahead, parked } })
+      const busy = this.#options.reading.isBusy
+      control(contacts.endpoints[origin], { report: { received, consumed, ahead, parked, busy } })
     }
     this.#dueDirectly.clear()
   }

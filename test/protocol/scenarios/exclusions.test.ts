@@ -70,13 +70,34 @@ describe('a member whose application does not read', () => {
     const [a, , c] = story.group('a', 'b', 'c')
     c.isReading = false
     flood(a)
-    for (let i = 0; i < 3; i++) {
+    for (let i = 0; i < 2; i++) {
       expect(c.exclusions).toEqual([])
-      story.run(450)
+      story.run(900)
       c.read()
       c.isReading = false
     }
     expect(c.exclusions).toEqual(['slow'])
+  })
+})
+
+describe('a member that stands still for 100 ms again and again', () => {
+  test.each([
+    ['is slow if its application reads meanwhile', true, ['slow']],
+    ['is no slow reader otherwise', false, []],
+  ])('%s', (_, isBusy, exclusions) => {
+    const story = new Story({ config: { rules: { ...RULES, slowMs: 1_000 } } })
+    const [a, , c] = story.group('a', 'b', 'c')
+    a.post(10_000, 100)
+    for (let i = 0; i < 16 && c.exclusions.length === 0; i++) {
+      c.isReading = !isBusy
+      story.run(1)
+      c.pausedUntilMs = story.nowMs + 100
+      story.run(99)
+      c.read()
+    }
+    story.run(100)
+    expect(c.exclusions).toEqual(exclusions)
+    expect(a.log.includes('blocked window: c')).toBe(isBusy)
   })
 })
 

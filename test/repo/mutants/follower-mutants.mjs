@@ -43,7 +43,7 @@ export const followerMutants = [
   {
     name: 'followers: blames a section for its slow member',
     file: 'src/view/sections/overdue-reports.ts',
-    find: 'return this.#exact.get(rank) === this.#options.out.consumed.of(rank)',
+    find: 'return exact?.received === received.of(rank) && exact.consumed === consumed.of(rank)',
     replace: 'return true',
     tests,
   },

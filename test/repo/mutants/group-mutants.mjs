@@ -100,10 +100,24 @@ export const groupMutants = [
   },
   {
     name: 'takes a member for slow from which no report has arrived',
-    file: 'src/view/slow-watch.ts',
-    find: ' && received.of(rank) !== consumed.of(rank)',
+    file: 'src/view/send-stream.ts',
+    find: '.filter(rank => this.#isMostlyUnread(rank))',
     replace: '',
     tests: ['test/protocol/scenarios/exclusions.test.ts'],
+  },
+  {
+    name: 'blames a reader for packets that wait for their order',
+    file: 'src/view/slow-watch.ts',
+    find: 'this.#isStalled ? out.slowReaders : out.laggingReaders',
+    replace: 'out.slowReaders',
+    tests: ['test/group/slow-readers.test.ts'],
+  },
+  {
+    name: 'forgets a slow reader in each view',
+    file: 'src/engine/views.ts',
+    find: 'slow: before?.slow',
+    replace: 'slow: undefined',
+    tests: ['test/group/slow-readers.test.ts'],
   },
   {
     name: 'uses packets that some member cannot send',
