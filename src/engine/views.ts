@@ -75,7 +75,8 @@ export class Views {
     last?.out.throttle.allowance?.release()
     const congestionWindow = last?.out.throttle.congestion?.window
     const unreadBytes = view.isBacklogged ? UNREAD_BYTES_MAX : (before?.out.unreadBytes ?? 0)
-    const environment = { ...this.#environment, control, congestionWindow, unreadBytes, slow: before?.slow }
+    const slowCounts = before?.view.slowMs === view.slowMs ? before.slow.counts : undefined
+    const environment = { ...this.#environment, control, congestionWindow, unreadBytes, slowCounts }
     environment.parked.install(view)
     const streams = new ViewStreams(view, this.#incarnation, index ?? before!.index, environment, nowMs)
     this.current = streams

@@ -8,18 +8,22 @@ const STALL_MS = 250
 
 const NOBODY: readonly never[] = []
 
+/** The counts after which a reader is named, and after which it is excluded. They pass from view to view, and refer to none. */
+export interface SlowCounts {
+  readonly naming: HeldTime
+  readonly exclusion: HeldTime
+}
+
 /**
  * Finds members that keep this member's window to the group closed because their applications read too slowly, or not
  * at all: docs/internals/flow-control.md#slow-readers.
  */
 export class SlowWatch {
+  readonly counts: SlowCounts
   readonly #view: AgreedView
   readonly #self: number
   readonly #out: SendStream
   readonly #isExact: (rank: number) => boolean
-  /** The counts after which a reader is named, and after which it is excluded. They pass from view to view. */
-  readonly #naming: HeldTime
-  readonly #exclusion: HeldTime
   /** Up to which packet all members have consumed the stream, and since when the window has been closed at it. */
   #consumed = Number.NaN
   #closedAtMs = 0
@@ -27,34 +31,41 @@ export class SlowWatch {
 
   /**
    * @param isExact  whether the numbers of another member in `out` come from itself
-   * @param before  that of the view before, if this member was in it
+   * @param before  those of the view before, if this member was in it
    */
-  constructor(view: AgreedView, self: number, out: SendStream, isExact: (rank: number) => boolean, before?: SlowWatch) {
+  constructor(
+    view: AgreedView,
+    self: number,
+    out: SendStream,
+    isExact: (rank: number) => boolean,
+    before?: SlowCounts,
+  ) {
     this.#view = view
     this.#self = self
     this.#out = out
     this.#isExact = isExact
-    const continues = before !== undefined && before.#view.slowMs === view.slowMs
-    this.#naming = continues ? before.#naming : new HeldTime(BLOCKED_MS, 'shared')
-    this.#exclusion = continues ? before.#exclusion : new HeldTime(view.slowMs, 'shared')
-    this.#naming.retain(view.members)
-    this.#exclusion.retain(view.members)
+    this.counts = before ?? {
+      naming: new HeldTime(BLOCKED_MS, 'shared'),
+      exclusion: new HeldTime(view.slowMs, 'shared'),
+    }
+    this.counts.naming.retain(view.members)
+    this.counts.exclusion.retain(view.members)
   }
 
   get deadlineMs(): number {
-    return Math.min(this.#naming.deadlineMs, this.#exclusion.deadlineMs)
+    return Math.min(this.counts.naming.deadlineMs, this.counts.exclusion.deadlineMs)
   }
 
   /** Names of the members for which this one has lately waited for most of the time. It may be among them. */
   get names(): readonly string[] {
-    return this.#naming.slow
+    return this.counts.naming.slow
   }
 
   /** Ranks of the members that keep the window closed now, and have done so for longer than the view allows. */
   get excludable(): readonly number[] {
     if (this.#view.slowMs === 0) return NOBODY
     const ranks = this.#others(this.#readers)
-    return ranks.length === 0 ? NOBODY : ranks.filter(rank => this.#exclusion.isAtLimit(this.#view.members[rank]))
+    return ranks.length === 0 ? NOBODY : ranks.filter(rank => this.counts.exclusion.isAtLimit(this.#view.members[rank]))
   }
 
   endTurn(nowMs: number): void {
@@ -67,8 +78,8 @@ export class SlowWatch {
     // The counts hardly fall during a view change, and while it is not yet known whose messages are unread.
     const isClosed =
       ranks.length > 0 || this.#out.isWedged || (!this.#out.isPaused && isFlowHeld && holdOf(this.#out) === 'window')
-    this.#naming.look(this.#membersOf(ranks), nowMs, isClosed)
-    if (this.#view.slowMs > 0) this.#exclusion.look(this.#membersOf(this.#others(ranks)), nowMs, isClosed)
+    this.counts.naming.look(this.#membersOf(ranks), nowMs, isClosed)
+    if (this.#view.slowMs > 0) this.counts.exclusion.look(this.#membersOf(this.#others(ranks)), nowMs, isClosed)
   }
 
   /** Ranks of the members that are known to keep the window closed now. */

@@ -28,7 +28,7 @@ import { Reports, reportsToAll } from './reports.js'
 import { SectionReports } from './sections/section-reports.js'
 import { SharedWindow } from './sections/shared-window.js'
 import { type Arrivals, SendStream } from './send-stream.js'
-import { SlowWatch } from './slow-watch.js'
+import { type SlowCounts, SlowWatch } from './slow-watch.js'
 import { congestionControlOf, throttleOf } from './throttles.js'
 
 /** The position of a stream without packets. */
@@ -39,8 +39,8 @@ export interface ViewEnvironment extends Environment {
   readonly congestionWindow: CongestionWindow | undefined
   /** What counts as unread of this member's earlier messages until the others report. */
   readonly unreadBytes: number
-  /** That of the view before, if this member was in it. */
-  readonly slow: SlowWatch | undefined
+  /** Those of the view before, if this member was in it. */
+  readonly slowCounts: SlowCounts | undefined
   /** Sends a control frame of this view to one member, or to the whole group (null). */
   control(to: Endpoint | null, view: ViewStreams, body: ControlBody): void
 }
@@ -179,7 +179,7 @@ export class ViewStreams {
       },
       nowMs,
     )
-    this.slow = new SlowWatch(view, rank, out, member => this.#feedback.isExact(member), environment.slow)
+    this.slow = new SlowWatch(view, rank, out, member => this.#feedback.isExact(member), environment.slowCounts)
   }
 
   get deadlineMs(): number {

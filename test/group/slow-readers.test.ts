@@ -1,3 +1,5 @@
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
 import type { Group, JoinOptions, Waiting } from 'tutti'
 import type { Simulation, SimulationOptions } from 'tutti/sim'
 import { afterEach, describe, expect, test } from 'vitest'
@@ -271,4 +273,17 @@ describe('an excluded reader', () => {
     await sim.run(5_000)
     expect([excluded, exclusionsAhead, sender.view.members.length]).toEqual([['c slow'], 0, 3])
   })
+})
+
+test('the counts that pass from view to view keep no earlier view in memory', async () => {
+  const { sim, sender } = await feedOf('ab', '', excluding(500))
+  const first = new WeakRef(sender.view)
+  for (let i = 0; i < 5; i++) {
+    const guest = await sim.join('orders', { name: `guest${i}`, receive: false, limits })
+    await sim.until(guest.leave())
+  }
+  await new Promise(setImmediate)
+  setFlagsFromString('--expose-gc')
+  runInNewContext('gc')()
+  expect(first.deref()).toBeUndefined()
 })

@@ -115,8 +115,8 @@ export const groupMutants = [
   {
     name: 'forgets a slow reader in each view',
     file: 'src/engine/views.ts',
-    find: 'slow: before?.slow',
-    replace: 'slow: undefined',
+    find: 'before.slow.counts',
+    replace: 'undefined',
     tests: ['test/group/slow-readers.test.ts'],
   },
   {
