@@ -88,6 +88,15 @@ describe('a reader that is slow but steady', () => {
     expect(blocks).toEqual(['window: h', 'end of window'])
   })
 
+  test('is named without a member of its section that cannot answer the sender', async () => {
+    const { sim, sender, blocks, reader } = await feedOf('abcdefghi', 'h', { votersMax: 3 })
+    reader('h', 20)
+    sim.cut('g', 'a')
+    new Feed(sender)
+    await sim.run(1_000)
+    expect(blocks).toEqual(['window: h'])
+  })
+
   test("is named but not excluded if it is the sender's own", async () => {
     const { sim, sender, blocks, excluded, reader } = await feedOf('abc', 'a', excluding(500))
     reader('a', 5)

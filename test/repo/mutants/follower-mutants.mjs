@@ -45,7 +45,7 @@ export const followerMutants = [
     file: 'src/view/sections/overdue-reports.ts',
     find: 'return exact?.received === received.of(rank) && exact.consumed === consumed.of(rank)',
     replace: 'return true',
-    tests,
+    tests: ['test/group/slow-readers.test.ts'],
   },
   {
     name: 'followers: never bypasses a head',
