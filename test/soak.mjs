@@ -14,7 +14,7 @@ const sim =
     '--seed',
     seed,
     '--seeds',
-    seeds,
+    seeds ?? (workload === 'backpressure' ? '500' : '2000'),
     ...flags,
   ]
 
@@ -41,7 +41,7 @@ const PARTS = {
 program
   .name('npm run soak --')
   .addArgument(new Argument('[parts...]', 'default: all').choices(['seeds', ...Object.keys(PARTS)]))
-  .option('--seeds <count>', 'number of seeds for each workload', '2000')
+  .option('--seeds <count>', 'number of seeds for each workload (default: 2000; backpressure: 500)')
   .option('--seed <first>', 'the first seed', '1')
   .parse()
 

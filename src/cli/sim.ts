@@ -3,6 +3,7 @@ import { readFile, writeFile } from 'node:fs/promises'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { type Order, TuttiError } from 'tutti'
 import {
+  backpressureWorkload,
   byzantineWorkload,
   callsWorkload,
   checkers,
@@ -31,7 +32,15 @@ import { endWithReader, FAILED } from './exit.js'
 import { positiveNumber, wholeNumber } from './member-options.js'
 import { LiveBlock, styler } from './terminal.js'
 
-export const WORKLOADS = ['messages', 'state', 'recovery', 'calls', 'transactions', 'byzantine'] as const
+export const WORKLOADS = [
+  'messages',
+  'state',
+  'recovery',
+  'calls',
+  'transactions',
+  'backpressure',
+  'byzantine',
+] as const
 
 interface SimFlags {
   readonly workload: (typeof WORKLOADS)[number]
@@ -104,6 +113,7 @@ Examples:
   tutti sim --workload recovery --seeds 100    logs, power cuts, failing disks
   tutti sim --workload byzantine --seeds 100   twins, liars and restarts
   tutti sim --workload calls --seeds 100       votes with wrong replicas
+  tutti sim --workload backpressure            backlogs and slow readers
   tutti sim --check trace.jsonl                check a recorded trace
 
 docs/reference/simulator.md describes the guarantees and the format of a trace.
@@ -156,6 +166,7 @@ async function workloadOf(flags: SimFlags): Promise<Workload> {
   if (workload === 'byzantine') return byzantineWorkload(flags)
   if (workload === 'calls') return callsWorkload({ congested })
   if (workload === 'transactions') return transactionsWorkload({ congested })
+  if (workload === 'backpressure') return backpressureWorkload({ congested })
   if (workload === 'recovery') return recoveryWorkload({ votersMax, sealed, congested })
   return stateWorkload({
     release: release === undefined ? undefined : await loadRelease(release),

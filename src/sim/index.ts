@@ -2,6 +2,7 @@
  * `tutti/sim`: a simulator for tests of applications. It runs the Group, driver and engine of production on a network and
  * a clock that are simulated from a seed. The checkers find violations in any trace, simulated or recorded.
  */
+export { backpressureWorkload } from './backpressure/run.js'
 export { type ByzantineWorkloadOptions, byzantineWorkload } from './byzantine/run.js'
 export { type CallsOptions, callsWorkload } from './calls/run.js'
 export { type Campaign, messageWorkload, replayOf, runCampaign } from './campaign.js'

@@ -1,4 +1,5 @@
 import {
+  backpressureWorkload,
   byzantineWorkload,
   callsWorkload,
   messageWorkload,
@@ -27,6 +28,7 @@ test.each([
   ['recovery', recoveryWorkload],
   ['calls', callsWorkload],
   ['transactions', transactionsWorkload],
+  ['backpressure', backpressureWorkload],
   ['byzantine', byzantineWorkload],
 ])('the workload %s keeps every guarantee on congested links', { timeout }, async (_, workload) => {
   const { failed, figures } = await runWorkload(workload({ congested }), 1, SEEDS)

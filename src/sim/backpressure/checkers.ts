@@ -1,0 +1,155 @@
+import type { Violation } from '../checkers/index.js'
+import type { Failure, History, Operation, Reception } from './history.js'
+
+type Findings = Iterable<[member: string, what: string]>
+
+/** The read-ahead counts up to so much for a message besides its bytes. */
+const MESSAGE_OVERHEAD_BYTES = 512
+
+const isOverflow = ({ codes }: Failure): boolean => codes.includes('ERR_TUTTI_OVERFLOW')
+const isUnread = ({ codes }: Failure): boolean => codes.includes('ERR_TUTTI_UNREAD')
+const nameOf = ({ kind, startMs }: Operation): string => `its ${kind} of ${startMs.toFixed(1)} ms`
+
+/** A call that is not behind a backlog ends in a fixed time. The run keeps the others' backlog up for longer than that. */
+function* progress({ operations, latencyMsMax }: History): Findings {
+  for (const operation of operations) {
+    const { member, startMs, endMs, isBehindBacklog } = operation
+    if (!isBehindBacklog && endMs !== undefined && endMs - startMs > latencyMsMax)
+      yield [member, `waited ${Math.round(endMs - startMs)} ms for ${nameOf(operation)}, without a backlog`]
+  }
+}
+
+/** Once all readers read, every call ends. */
+function* settling({ operations }: History): Findings {
+  for (const operation of operations)
+    if (operation.endMs === undefined) yield [operation.member, `still waits for ${nameOf(operation)}`]
+}
+
+/** A full send queue refuses only new calls of its own application, and no transaction. */
+function* noOverflow({ operations, errors }: History): Findings {
+  for (const error of errors) if (isOverflow(error)) yield [error.member, `reported ${error.text}`]
+  for (const operation of operations) {
+    const { member, kind, failure, wasQueueFull } = operation
+    if (failure !== undefined && isOverflow(failure) && (kind === 'transaction' || !wasQueueFull))
+      yield [member, `had ${nameOf(operation)} refused: ${failure.text}`]
+  }
+}
+
+/** Every copy applies a member's writes in the order of the calls, and misses no confirmed one. */
+function* writeOrder({ writes, receptions }: History): Findings {
+  for (const { member, applied, isPermanent } of receptions) {
+    const last = new Map<string, number>()
+    for (const id of applied) {
+      const { writer } = writes[id]
+      if (id <= (last.get(writer) ?? -1)) yield [member, `applied write ${id} of ${writer} after ${last.get(writer)}`]
+      last.set(writer, id)
+    }
+    const ids = new Set(applied)
+    const missing = writes.findIndex(({ isConfirmed }, id) => isConfirmed && !ids.has(id))
+    if (isPermanent && missing >= 0) yield [member, `never applied write ${missing} of ${writes[missing].writer}`]
+  }
+}
+
+/** The next holder of a lock sees the writes that the former one made before its release, awaited or not. */
+function* handover({ tenures, writes }: History): Findings {
+  const latest = new Map<string, History['tenures'][number]>()
+  for (const tenure of tenures) {
+    const former = latest.get(tenure.lock)
+    latest.set(tenure.lock, tenure)
+    if (former === undefined) continue
+    const due = writes.findLastIndex(
+      ({ writer, isConfirmed }, id) => id < former.writesBefore && writer === former.holder && isConfirmed,
+    )
+    if ((tenure.seen[former.holder] ?? -1) < due)
+      yield [tenure.holder, `got the lock ${tenure.lock} without write ${due} of its former holder ${former.holder}`]
+  }
+}
+
+/** ERR_TUTTI_UNREAD ends only a wait that needs more than the read-ahead limit. */
+function* readAhead(history: History): Findings {
+  const { operations, receptions, readAheadBytes } = history
+  for (const reception of receptions) {
+    const failed = operations.filter(
+      ({ member, failure }) => member === reception.member && failure && isUnread(failure),
+    )
+    if (failed.length === 0) continue
+    const levels = unreadLevels(history, reception, MESSAGE_OVERHEAD_BYTES)
+    for (const operation of failed) {
+      const bytes = levels.findLast(({ atMs }) => atMs < operation.endMs!)?.bytes ?? 0
+      if (bytes < readAheadBytes)
+        yield [reception.member, `gave up ${nameOf(operation)} with ${bytes} of ${readAheadBytes} bytes unread`]
+    }
+  }
+}
+
+/** What a member has not read stays within its limits. */
+function* memory(history: History): Findings {
+  for (const reception of history.receptions) {
+    const { member, unreadBytesMax } = reception
+    const bytes = unreadLevels(history, reception, 0).reduce((peak, level) => Math.max(peak, level.bytes), 0)
+    if (bytes > unreadBytesMax) yield [member, `had ${bytes} bytes unread, and its limits allow ${unreadBytesMax}`]
+  }
+}
+
+/** The bytes that senders have had accepted and that this member reads later, after each change. */
+function unreadLevels({ messages }: History, { reads }: Reception, overheadBytes: number) {
+  const changes = reads.flatMap(({ id, atMs }) => {
+    const { acceptedMs = atMs, bytes } = messages[id]
+    if (acceptedMs >= atMs) return []
+    return [
+      { atMs: acceptedMs, bytes: bytes + overheadBytes },
+      { atMs, bytes: -bytes - overheadBytes },
+    ]
+  })
+  changes.sort((a, b) => a.atMs - b.atMs || a.bytes - b.bytes)
+  for (let i = 1; i < changes.length; i++) changes[i].bytes += changes[i - 1].bytes
+  return changes
+}
+
+/** A member reads the accepted messages of each route once and in order, without gaps, and no refused one. */
+function* delivery({ messages, receptions }: History): Findings {
+  for (const { member, reads, isPermanent } of receptions) {
+    const spans = new Map<string, { first: number; last: number }>()
+    for (const { id } of reads) {
+      const { route, acceptedMs, isInDoubt } = messages[id]
+      const span = spans.get(route)
+      if (acceptedMs === undefined && !isInDoubt)
+        yield [member, `read message ${id} (${route}), which was not accepted`]
+      if (span !== undefined && id <= span.last) yield [member, `read message ${id} (${route}) after ${span.last}`]
+      spans.set(route, { first: span?.first ?? id, last: id })
+    }
+    const ids = new Set(reads.map(({ id }) => id))
+    const missing = messages.findIndex(({ route, to = member, acceptedMs }, id) => {
+      const span = spans.get(route)
+      const isDue = isPermanent || (span !== undefined && span.first < id && id < span.last)
+      return isDue && to === member && acceptedMs !== undefined && !ids.has(id)
+    })
+    if (missing >= 0) yield [member, `never read message ${missing} (${messages[missing].route})`]
+  }
+}
+
+function* noErrors({ operations, errors }: History): Findings {
+  for (const error of errors) if (!isOverflow(error)) yield [error.member, `reported ${error.text}`]
+  for (const operation of operations) {
+    const { member, failure } = operation
+    if (failure !== undefined && !isOverflow(failure) && !isUnread(failure))
+      yield [member, `had ${nameOf(operation)} fail: ${failure.text}`]
+  }
+}
+
+export const BACKPRESSURE_CHECKERS: Readonly<Record<string, (history: History) => Findings>> = {
+  progress,
+  settling,
+  'no-overflow': noOverflow,
+  'write-order': writeOrder,
+  handover,
+  'read-ahead': readAhead,
+  memory,
+  delivery,
+  'no-errors': noErrors,
+}
+
+export const checkBackpressure = (history: History): Violation[] =>
+  Object.entries(BACKPRESSURE_CHECKERS).flatMap(([checker, check]) =>
+    [...check(history)].map(([process, what]) => ({ checker, process, what })),
+  )

@@ -1,0 +1,84 @@
+import type { ProtocolCall } from './plan.js'
+
+/** A call of the public API. */
+export interface Operation {
+  readonly member: string
+  readonly kind: ProtocolCall | 'send' | 'join' | 'open' | 'leave'
+  readonly startMs: number
+  /** A loop that reads the group or a channel awaits it. */
+  readonly isInLoop: boolean
+  /** It has to keep its place behind sends that waited while it ran, or it waits for a reader by design. */
+  isBehindBacklog: boolean
+  /** While it ran, its member had more unfinished calls than `waitingSendsMax`. */
+  wasQueueFull: boolean
+  endMs?: number
+  failure?: Failure
+}
+
+export interface Failure {
+  /** The codes of the error and of its causes. */
+  readonly codes: readonly string[]
+  readonly text: string
+}
+
+export interface SentMessage {
+  /** Sender, addressee, stream and order. The messages of one route keep their order. */
+  readonly route: string
+  /** Undefined: all members. */
+  readonly to: string | undefined
+  readonly bytes: number
+  /** When `send` resolved, or `offer` returned true. */
+  acceptedMs?: number
+  /** The send failed with ERR_TUTTI_FATE_UNKNOWN. */
+  isInDoubt?: boolean
+}
+
+/** A write to the map. Its key is the writer's name, and its value is its place in `writes`. */
+export interface Write {
+  readonly writer: string
+  isConfirmed: boolean
+}
+
+/** One run of a lock's function. */
+export interface Tenure {
+  readonly lock: string
+  readonly holder: string
+  /** The holder's copy of the map at the start. */
+  readonly seen: Readonly<Record<string, number>>
+  /** Length of `writes` at the end. */
+  readonly writesBefore: number
+}
+
+/** What one member has received. */
+export interface Reception {
+  readonly member: string
+  /** It was in the group from the first message to the last. */
+  isPermanent: boolean
+  /** Places in `messages`. */
+  readonly reads: { readonly id: number; readonly atMs: number }[]
+  /** Places in `writes`. */
+  readonly applied: number[]
+  /** What the limits let it hold unread. */
+  unreadBytesMax: number
+}
+
+export interface History {
+  /** The time that a call may take, unless it is behind a backlog. */
+  readonly latencyMsMax: number
+  /** A wait may fail with ERR_TUTTI_UNREAD once its member holds so much. */
+  readonly readAheadBytes: number
+  readonly operations: Operation[]
+  readonly messages: SentMessage[]
+  readonly writes: Write[]
+  readonly tenures: Tenure[]
+  readonly receptions: Reception[]
+  /** 'error' events, and events that a group without failures does not have. */
+  readonly errors: (Failure & { readonly member: string })[]
+}
+
+export function failureOf(error: unknown): Failure {
+  const codes: string[] = []
+  for (let cause = error; cause instanceof Error; cause = cause.cause)
+    if ('code' in cause) codes.push(String(cause.code))
+  return { codes, text: String(error) }
+}

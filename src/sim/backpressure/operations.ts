@@ -1,0 +1,87 @@
+import type { Simulation } from '../simulation.js'
+import { failureOf, type History, type Operation } from './history.js'
+
+/** The way from one member to another, or to all. Messages with the application's data keep their order on it. */
+export const pathOf = (from: string, to = 'all'): string => `${from} to ${to}`
+
+export interface Circumstances {
+  readonly isInLoop?: boolean | undefined
+  /** The paths on which the call's messages keep their place. */
+  readonly paths?: readonly string[]
+  readonly waitsForReader?: boolean
+}
+
+/** Records the calls of all members, and notes which of them have a reason to wait. */
+export class Operations {
+  readonly #sim: Simulation
+  readonly #history: History
+  readonly #waitingSendsMax: number
+  /** By member. */
+  readonly #open = new Map<string, Set<Operation>>()
+  /** The open calls that are not behind a backlog, with their paths. */
+  readonly #unhindered = new Map<Operation, readonly string[]>()
+  /** Number of unfinished sends, by path. */
+  readonly #backlogs = new Map<string, number>()
+
+  constructor(sim: Simulation, history: History, waitingSendsMax: number) {
+    this.#sim = sim
+    this.#history = history
+    this.#waitingSendsMax = waitingSendsMax
+  }
+
+  get areSettled(): boolean {
+    return [...this.#open.values()].every(open => open.size === 0)
+  }
+
+  /** Since when the oldest call waits that is not behind a backlog. */
+  get unhinderedSinceMs(): number | undefined {
+    const [oldest] = this.#unhindered.keys()
+    return oldest?.startMs
+  }
+
+  backlog(path: string): number {
+    return this.#backlogs.get(path) ?? 0
+  }
+
+  /** Resolves with the record when the call has ended. */
+  async run(
+    member: string,
+    kind: Operation['kind'],
+    { isInLoop = false, paths = [], waitsForReader = false }: Circumstances,
+    call: () => Promise<unknown>,
+  ): Promise<Operation> {
+    const isBehindBacklog = waitsForReader || paths.some(path => this.backlog(path) > 0)
+    const startMs = this.#sim.nowMs
+    const operation: Operation = { member, kind, startMs, isInLoop, isBehindBacklog, wasQueueFull: false }
+    const open = this.#open.get(member) ?? new Set()
+    this.#history.operations.push(operation)
+    this.#open.set(member, open.add(operation))
+    if (!isBehindBacklog) this.#unhindered.set(operation, paths)
+    if (open.size > this.#waitingSendsMax) for (const each of open) each.wasQueueFull = true
+    try {
+      await call()
+    } catch (error) {
+      operation.failure = failureOf(error)
+    }
+    operation.endMs = this.#sim.nowMs
+    open.delete(operation)
+    this.#unhindered.delete(operation)
+    return operation
+  }
+
+  /** Like `run`, for a send, which is a backlog until it ends. */
+  async send(member: string, path: string, isInLoop: boolean, call: () => Promise<unknown>): Promise<Operation> {
+    this.#backlogs.set(path, this.backlog(path) + 1)
+    for (const [operation, paths] of this.#unhindered) {
+      if (!paths.includes(path)) continue
+      operation.isBehindBacklog = true
+      this.#unhindered.delete(operation)
+    }
+    const operation = await this.run(member, 'send', { isInLoop, paths: [path] }, call)
+    // The rest of a message that was sent in part still waits.
+    if (!isInDoubt(operation)) this.#backlogs.set(path, this.backlog(path) - 1)
+    return operation
+  }
+}
+
+export const isInDoubt = ({ failure }: Operation): boolean => failure?.codes[0] === 'ERR_TUTTI_FATE_UNKNOWN'

@@ -1,0 +1,255 @@
+import { deferred } from '../../async.js'
+import { Congester, type CongestionOptions } from '../congestion.js'
+import { SeededRandom } from '../random.js'
+import { Simulation } from '../simulation.js'
+import { traceLine, type Verdict, type Workload } from '../workload.js'
+import { Application, type Stage } from './application.js'
+import { readAheadBytes, unreadBytesMax } from './bounds.js'
+import { BACKPRESSURE_CHECKERS, checkBackpressure } from './checkers.js'
+import { failureOf, type History, type Operation } from './history.js'
+import { Operations, pathOf } from './operations.js'
+import { type Flood, PROTOCOL_CALLS, planOf, type Step } from './plan.js'
+
+const LATENCY_MS_MAX = 2_000
+const CONGESTION_MS = 500
+/** Congestion, and the recovery from it, may add so much to a call. */
+const CONGESTION_DELAY_MS = 2_000
+const SETTLING_MS_MAX = 60_000
+/** More than the packets of a sender's ring, so that no fixed reserve suffices. */
+const MARATHON_CALLS = 2_200
+
+/** Members use locks, maps, calls and transactions, join and leave, while readers keep other members' windows closed. */
+export function backpressureWorkload(options: CongestionOptions = {}): Workload {
+  return { guarantees: Object.keys(BACKPRESSURE_CHECKERS), run: seed => new BackpressureRun(seed, options).play() }
+}
+
+class BackpressureRun {
+  readonly #stage: Stage
+  readonly #congester: Congester
+  readonly #relief = deferred<void>()
+  readonly #founders: readonly Application[]
+  /** The members that make calls. */
+  readonly #callers = new Set<Application>()
+  readonly #notes: { readonly atMs: number; readonly text: string }[] = []
+  #isRelieved = false
+  #joiners = 0
+  #members: number
+  #membersMax: number
+  #backloggedSteps = 0
+
+  constructor(seed: number, congestion: CongestionOptions) {
+    const random = new SeededRandom(seed).fork().fork()
+    const plan = planOf(random)
+    const { founders, limits, votersMax, loss } = plan
+    const sim = new Simulation({ seed, loss })
+    this.#congester = new Congester(sim, founders, congestion)
+    const { isCongested } = this.#congester
+    const history: History = {
+      latencyMsMax: LATENCY_MS_MAX + (isCongested ? CONGESTION_DELAY_MS : 0),
+      readAheadBytes: readAheadBytes(plan),
+      operations: [],
+      messages: [],
+      writes: [],
+      tenures: [],
+      receptions: [],
+      errors: [],
+    }
+    // No member fails, and neither loss nor congestion may exclude one.
+    const failureTimeoutMs = isCongested || loss > 0 ? 3_000 : undefined
+    const join = { limits, votersMax, failureTimeoutMs, log: plan.hasLogs ? { dir: 'log' } : undefined }
+    const operations = new Operations(sim, history, limits.waitingSendsMax)
+    this.#stage = { sim, random, plan, join, history, operations, relief: this.#relief.promise }
+    this.#founders = founders.map(name => new Application(name, this.#stage))
+    this.#members = this.#membersMax = founders.length
+  }
+
+  async play(): Promise<Verdict> {
+    const { sim, plan, history } = this.#stage
+    this.#note(JSON.stringify(plan))
+    try {
+      await this.#found()
+      await this.#holdBack()
+      await this.#settle()
+    } catch (error) {
+      history.errors.push({ member: 'sim', ...failureOf(error) })
+    }
+    for (const reception of history.receptions)
+      reception.unreadBytesMax = unreadBytesMax(plan, reception.member, this.#membersMax)
+    const violations = checkBackpressure(history)
+    return { seed: sim.seed, hash: sim.hash, violations, figures: this.#figures(), lines: () => this.#lines() }
+  }
+
+  async #found(): Promise<void> {
+    const { sim, plan } = this.#stage
+    const [first, ...others] = this.#founders
+    const founding = first.start()
+    await sim.runUntil(() => this.#stage.history.operations[0].endMs !== undefined)
+    await sim.until(Promise.all([founding, ...others.map(founder => founder.start())]))
+    for (const founder of this.#founders) if (!plan.passive.includes(founder.name)) this.#callers.add(founder)
+  }
+
+  /** Takes the steps. The readers hold out until each call that need not wait for them has ended, or is late. */
+  async #holdBack(): Promise<void> {
+    const { sim, random, plan, operations, history } = this.#stage
+    const congestedAt = random.below(plan.steps.length)
+    for (const flood of plan.floods) {
+      this.#overfill(flood)
+      void this.#flood(flood)
+    }
+    await sim.run(random.pick([0, 20, 150]))
+    for (const [at, step] of plan.steps.entries()) {
+      for (const flood of plan.floods) this.#overfill(flood)
+      if (at === congestedAt) this.#congest()
+      if (plan.floods.some(({ from, to }) => operations.backlog(pathOf(from, to)) > 0)) this.#backloggedSteps++
+      this.#note(`step: ${step}`)
+      await this.#take(step)
+      for (let sinceMs = operations.unhinderedSinceMs; sinceMs !== undefined; sinceMs = operations.unhinderedSinceMs) {
+        if (sim.nowMs - sinceMs > history.latencyMsMax) return
+        await sim.run(10)
+      }
+    }
+  }
+
+  /** Keeps the sender's queue filled until the readers read, or until it has sent all its messages. */
+  async #flood(flood: Flood): Promise<void> {
+    const { sim, random, operations } = this.#stage
+    const sender = this.#founder(flood.from)
+    for (let left = flood.messages; left > 0 && !this.#isRelieved; await sim.sleep(random.pick([1, 5, 20]))) {
+      const missing = flood.depth - operations.backlog(pathOf(flood.from, flood.to))
+      for (let i = 0; i < missing; i++, left--) void sender.send(flood)
+    }
+  }
+
+  /** A small queue overflows. The release of the lock, and the writes before it, come after the backlog. */
+  #overfill(flood: Flood): void {
+    const sender = this.#founder(flood.from)
+    if (this.#stage.random.chance(0.3)) void sender.call('import')
+    for (let i = 0; i < 2; i++) void sender.send(flood)
+  }
+
+  #congest(): void {
+    const { sim } = this.#stage
+    this.#congester.strike(text => this.#note(`fault: ${text}`))
+    sim.at(sim.nowMs + CONGESTION_MS, () => sim.heal())
+  }
+
+  async #take(step: Step): Promise<void> {
+    const { sim, random, plan } = this.#stage
+    // The longest pause outlasts the patience of the read-ahead.
+    if (step === 'pause') return sim.run(random.pick([200, 200, 1_000, 6_000]))
+    if (step === 'marathon') return void this.#marathon()
+    if (step === 'visit') void this.#visit()
+    else if (step === 'join') void this.#join(true).then(joiner => joiner && this.#callers.add(joiner))
+    else if (step === 'leave') {
+      const leaver = this.#founder(plan.leaver!)
+      this.#callers.delete(leaver)
+      void leaver.leave().then(() => this.#members--)
+    }
+    // Some of these calls meet the view change.
+    for (let i = step === 'calls' ? 8 : 3; i > 0; i--) {
+      const caller = random.pick([...this.#callers])
+      if (random.chance(0.2)) caller.offer(plan.floods[0].stream, 100)
+      const kind = random.pick(PROTOCOL_CALLS)
+      // An import could still wait when its member leaves.
+      if (caller.name === plan.leaver) void caller.call('write')
+      else for (let n = kind === 'write' ? random.pick([1, 5]) : 1; n > 0; n--) void caller.call(kind)
+      await sim.run(random.pick([0, 0.5, 2, 20]))
+    }
+  }
+
+  async #join(restoresSlowly: boolean): Promise<Application | undefined> {
+    const joiner = new Application(`j${++this.#joiners}`, this.#stage)
+    this.#membersMax = Math.max(this.#membersMax, ++this.#members)
+    return (await joiner.start({ restoresSlowly })) ? joiner : undefined
+  }
+
+  async #visit(): Promise<void> {
+    const { random, plan } = this.#stage
+    const visitor = await this.#join(false)
+    if (visitor === undefined) return
+    await visitor.call(random.pick(PROTOCOL_CALLS.filter(kind => kind !== 'import' && kind !== 'lock')))
+    visitor.offer(plan.floods[0].stream, plan.limits.windowBytesMax)
+    await visitor.leave()
+    this.#members--
+  }
+
+  /** One call after another, so that each vote and each write takes a packet. They follow a message that stays unread. */
+  async #marathon(): Promise<void> {
+    const { random, plan } = this.#stage
+    const isCalm = ({ name }: Application): boolean => plan.floods.every(({ from }) => from !== name)
+    const caller = [...this.#callers].find(caller => isCalm(caller) && caller.name !== plan.leaver)
+    if (caller === undefined) return
+    const kind = random.pick(['transaction', 'transaction', 'write'] as const)
+    caller.offer(plan.floods[0].stream, 100)
+    for (let i = 0; i < MARATHON_CALLS; i++) if ((await caller.call(kind)).failure) return
+  }
+
+  async #settle(): Promise<void> {
+    const { sim, operations, history } = this.#stage
+    this.#note('all readers read')
+    this.#isRelieved = true
+    this.#relief.resolve()
+    const isRead = (): boolean =>
+      history.receptions.every(({ member, isPermanent, reads }) => {
+        const due = history.messages.filter(({ to = member, acceptedMs }) => to === member && acceptedMs !== undefined)
+        return !isPermanent || reads.length >= due.length
+      })
+    const finish = async (): Promise<void> => {
+      const endMs = sim.nowMs + SETTLING_MS_MAX
+      do await sim.run(100)
+      while (sim.nowMs < endMs && !(operations.areSettled && isRead()))
+    }
+    await finish()
+    // Every lock is free again, and its next holder has the last writes.
+    for (const caller of this.#callers) for (const kind of ['import', 'lock'] as const) void caller.call(kind)
+    await finish()
+    await sim.run(300)
+  }
+
+  #founder(name: string): Application {
+    return this.#founders.find(founder => founder.name === name)!
+  }
+
+  #note(text: string): void {
+    this.#notes.push({ atMs: this.#stage.sim.nowMs, text })
+  }
+
+  #lines(): string[] {
+    const calls = this.#stage.history.operations.map(operation => ({
+      atMs: operation.startMs,
+      who: operation.member,
+      text: describe(operation),
+    }))
+    return [...this.#notes.map(note => ({ ...note, who: 'sim' })), ...calls]
+      .sort((a, b) => a.atMs - b.atMs)
+      .map(({ atMs, who, text }) => traceLine(atMs, who, text))
+  }
+
+  #figures(): Record<string, number> {
+    const { plan, history } = this.#stage
+    const count = (test: (operation: Operation) => unknown): number => history.operations.filter(test).length
+    const failures = (code: string): number => count(({ failure }) => failure?.codes.includes(code))
+    return {
+      'runs with logs': Number(plan.hasLogs),
+      'runs with followers': Number(plan.votersMax !== undefined),
+      marathons: Number(plan.steps.includes('marathon')),
+      steps: plan.steps.length,
+      'steps during a backlog': this.#backloggedSteps,
+      joins: this.#joiners,
+      sends: count(({ kind }) => kind === 'send'),
+      'calls with a time limit': count(({ isBehindBacklog }) => !isBehindBacklog),
+      'calls behind a backlog': count(({ kind, isBehindBacklog }) => kind !== 'send' && isBehindBacklog),
+      'calls in reading loops': count(({ isInLoop }) => isInLoop),
+      'refused by a full queue': failures('ERR_TUTTI_OVERFLOW'),
+      'beyond the read-ahead': failures('ERR_TUTTI_UNREAD'),
+      ...this.#congester.figures,
+    }
+  }
+}
+
+function describe({ kind, isInLoop, isBehindBacklog, startMs, endMs, failure }: Operation): string {
+  const how = `${isInLoop ? ' in a loop' : ''}${isBehindBacklog && kind !== 'send' ? ' behind a backlog' : ''}`
+  const end =
+    endMs === undefined ? 'never ends' : `${failure?.codes[0] ?? 'done'} after ${(endMs - startMs).toFixed(1)} ms`
+  return `${kind}${how}: ${end}`
+}

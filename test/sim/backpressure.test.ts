@@ -1,0 +1,87 @@
+import { backpressureWorkload, runWorkload } from 'tutti/sim'
+import { expect, test } from 'vitest'
+import { checkBackpressure } from '../../src/sim/backpressure/checkers.js'
+import { failureOf, type History, type Operation, type Reception } from '../../src/sim/backpressure/history.js'
+import { byTier } from '../tier.js'
+
+const call: Operation = {
+  member: 'b',
+  kind: 'lock',
+  startMs: 10,
+  endMs: 20,
+  isInLoop: false,
+  isBehindBacklog: false,
+  wasQueueFull: false,
+}
+const message = { route: 'a to all', to: undefined, bytes: 1_000, acceptedMs: 1 }
+const reads = (...ids: number[]) => ids.map(id => ({ id, atMs: 30 }))
+const reception: Reception = {
+  member: 'b',
+  isPermanent: true,
+  reads: reads(0, 1, 2),
+  applied: [0, 2],
+  unreadBytesMax: 3_000,
+}
+const tenure = (holder: string, seen = {}) => ({ lock: 'import', holder, seen, writesBefore: 3 })
+/** a has sent three messages and made three writes under a lock. Its full queue refused one more message, and the second write. */
+const good: History = {
+  latencyMsMax: 100,
+  readAheadBytes: 4_000,
+  operations: [call],
+  messages: [message, message, message, { route: 'a to all', to: undefined, bytes: 1_000 }],
+  writes: [true, false, true].map(isConfirmed => ({ writer: 'a', isConfirmed })),
+  tenures: [tenure('a'), tenure('b', { a: 2 })],
+  receptions: [reception],
+  errors: [],
+}
+
+const failure = (...codes: string[]) => ({ codes: codes.map(code => `ERR_TUTTI_${code}`), text: codes.join(' after ') })
+const called = (change: Partial<Operation>): Partial<History> => ({ operations: [{ ...call, ...change }] })
+const received = (change: Partial<Reception>): Partial<History> => ({ receptions: [{ ...reception, ...change }] })
+
+test.each<[string, Partial<History>]>([
+  ['a correct history', {}],
+  ['a long wait behind a backlog', called({ endMs: 9_000, isBehindBacklog: true })],
+  ['a write that a full queue refuses', called({ kind: 'write', wasQueueFull: true, failure: failure('OVERFLOW') })],
+  ['a wait beyond the read-ahead limit', called({ isInLoop: true, failure: failure('UNREAD') })],
+  ['a joiner that lacks the beginning', received({ isPermanent: false, reads: reads(1, 2), applied: [2] })],
+])('%s passes', (_, change) => expect(checkBackpressure({ ...good, ...change })).toEqual([]))
+
+test.each<[string, string, Partial<History>]>([
+  ['progress', 'waited 101 ms', called({ endMs: 111 })],
+  ['settling', 'still waits', called({ endMs: undefined, isBehindBacklog: true })],
+  ['no-overflow', 'reported STATE', { errors: [{ member: 'b', ...failure('STATE', 'OVERFLOW') }] }],
+  ['no-overflow', 'its lock', called({ failure: failure('OVERFLOW') })],
+  ['no-overflow', 'its transaction', called({ kind: 'transaction', wasQueueFull: true, failure: failure('OVERFLOW') })],
+  ['write-order', 'write 0 of a after 2', received({ applied: [2, 0] })],
+  ['write-order', 'write 2 of a after 2', received({ applied: [0, 2, 2] })],
+  ['write-order', 'never applied write 2', received({ applied: [0] })],
+  ['handover', 'without write 2', { tenures: [tenure('a'), tenure('b', { a: 0 })] }],
+  ['handover', 'without write 2', { tenures: [tenure('a'), tenure('b')] }],
+  ['read-ahead', '4536 of 5000', { ...called({ isInLoop: true, failure: failure('UNREAD') }), readAheadBytes: 5_000 }],
+  ['memory', 'had 3000 bytes unread', received({ unreadBytesMax: 2_999 })],
+  ['delivery', 'after 2', received({ reads: reads(0, 2, 1) })],
+  ['delivery', 'after 1', received({ reads: reads(0, 1, 1, 2), unreadBytesMax: 4_000 })],
+  ['delivery', 'never read message 2', received({ reads: reads(0, 1) })],
+  ['delivery', 'never read message 1', received({ isPermanent: false, reads: reads(0, 2) })],
+  ['delivery', 'not accepted', received({ reads: reads(0, 1, 2, 3) })],
+  ['no-errors', 'its transaction', called({ kind: 'transaction', failure: failure('TRANSACTION') })],
+  ['no-errors', 'reported STATE', { errors: [{ member: 'b', ...failure('STATE') }] }],
+])('%s catches: %s', (checker, what, change) => {
+  const violations = checkBackpressure({ ...good, ...change })
+  expect(violations).toEqual([{ checker, process: 'b', what: expect.stringContaining(what) }])
+})
+
+test('a failure has the codes of its causes', () => {
+  const cause = Object.assign(new Error('full'), { code: 'ERR_TUTTI_OVERFLOW' })
+  const error = Object.assign(new Error('no release', { cause }), { code: 'ERR_TUTTI_STATE' })
+  expect(failureOf(error).codes).toEqual(['ERR_TUTTI_STATE', 'ERR_TUTTI_OVERFLOW'])
+})
+
+test('protocols get on during backlogs', { timeout: byTier(60_000, 120_000, 600_000) }, async () => {
+  const { failed, figures, hashes } = await runWorkload(backpressureWorkload(), 1, byTier(5, 25, 100))
+  expect(failed).toEqual([])
+  for (const figure of ['steps during a backlog', 'calls with a time limit', 'refused by a full queue', 'joins'])
+    expect(figures[figure], figure).toBeGreaterThan(0)
+  expect((await backpressureWorkload().run(1)).hash).toBe(hashes[0])
+})
