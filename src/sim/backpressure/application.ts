@@ -43,6 +43,7 @@ export class Application {
   readonly #stage: Stage
   /** The founders that stay. Calls name only these. */
   readonly #servers: readonly string[]
+  #isLeaving = false
   #group!: Group
   #map!: ReplicatedMap<number>
   #transactions!: Transactions
@@ -79,6 +80,7 @@ export class Application {
   }
 
   leave(): Promise<Operation> {
+    this.#isLeaving = true
     return this.#stage.operations.run(this.name, 'leave', {}, () => this.#group.leave())
   }
 
@@ -162,12 +164,13 @@ export class Application {
     const group = this.#group
     group.on('error', error => this.#failed(error))
     group.on('lost', () => this.#failed('lost messages'))
+    group.signal.addEventListener('abort', () => this.#isLeaving || this.#failed('its exclusion'))
     group.on('request', request => request.reply('30 cents'))
     group.channel(CALLS).on('message', () => {})
     for (const stream of STREAMS) {
       const reader = this.#stage.plan.readers.find(reader => reader.name === this.name && reader.stream === stream)
       const read = (event: GroupEvent): unknown => this.#read(event)
-      if (reader === undefined) this.#messenger(stream).on('message', read).on('told', read).on('excluded', read)
+      if (reader === undefined) this.#messenger(stream).on('message', read).on('told', read)
       else this.#iterate(reader).catch(error => this.#failed(error))
     }
   }
@@ -204,7 +207,6 @@ export class Application {
 
   /** Returns whether the event is a message. */
   #read(event: GroupEvent): boolean {
-    if (event.type === 'excluded') this.#failed('its exclusion')
     if (event.type !== 'message' && event.type !== 'told') return false
     this.reception.reads.push({ id: event.data.readUInt32LE(), atMs: this.#stage.sim.nowMs })
     return true

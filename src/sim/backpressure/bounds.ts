@@ -11,9 +11,8 @@ export const readAheadBytes = ({ limits }: Plan): number => 4 * limits.windowByt
 /** How much that member may hold unread, in views of up to `members`. */
 export function unreadBytesMax(plan: Plan, name: string, members: number): number {
   const { limits, floods, founders, readers, passive } = plan
-  const isJoiner = !founders.includes(name)
-  // It reads most of what it lacks from its log.
-  if (isJoiner && plan.hasLogs) return Infinity
+  // Such a joiner reads most of what it lacks from its log.
+  if (!founders.includes(name) && plan.hasLogs) return Infinity
   // A window ends with a whole packet, and the packets of an incomplete message do not count.
   const excessBytes = floods.reduce((sum, { messageBytes }) => sum + messageBytes, members * PACKET_BYTES)
   const windowsBytes = members * limits.windowBytesMax
@@ -22,6 +21,7 @@ export function unreadBytesMax(plan: Plan, name: string, members: number): numbe
   const readsAhead = readers.some(reader => reader.name === name) && !passive.includes(name)
   // Its own messages may fill the allowance once more.
   const aheadBytes = readsAhead ? 2 * Math.max(readAheadBytes(plan), 2 * sharedBytes) + excessBytes : 0
-  const currentBytes = windowsBytes + excessBytes
-  return 2 * currentBytes + tellers * DIRECT_WINDOW_BYTES + aheadBytes + (isJoiner ? limits.heldBytesMax : 0)
+  // A joiner keeps so much while it waits for the state, and any member of the messages of former members.
+  const heldBytes = limits.heldBytesMax + windowsBytes
+  return windowsBytes + excessBytes + tellers * DIRECT_WINDOW_BYTES + aheadBytes + heldBytes
 }
