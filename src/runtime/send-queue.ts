@@ -36,12 +36,14 @@ export class SendQueue {
   readonly #inOrder = new WaitingLine<Queued>()
   /** Messages of which a part is sent, in order. Null: an offer, which has no promise. */
   #partial: (Queued | null)[] = []
+  /** Number of bounded sends that wait. */
+  #bounded = 0
   readonly #waitingMax: number
   readonly #submit: Submit
   /** Settles the promise of a message that is completely accepted. `progress` is its position, if it waited for that. */
   readonly #sent: (waiting: PendingSend, progress?: Progress) => Sent
 
-  /** @param waitingMax  number of sends that can wait when a bounded one comes */
+  /** @param waitingMax  number of bounded sends that can wait */
   constructor(submit: Submit, sent: (waiting: PendingSend, progress?: Progress) => Sent, waitingMax: number) {
     this.#submit = submit
     this.#sent = sent
@@ -89,15 +91,17 @@ export class SendQueue {
     }
     return new Promise((resolve, reject) => {
       const line = traffic.lane === PROTOCOL ? this.#control : this.#inOrder
-      if (traffic.isBounded && line.length >= this.#waitingMax) throw overflow(this.#waitingMax)
+      if (traffic.isBounded && this.#bounded >= this.#waitingMax) throw overflow(this.#waitingMax)
       const detach = onAbort(signal, () => {
         line.remove(waiting)
+        this.#dequeued(waiting)
         reject(aborted(signal!))
         // The next send may be in a lane that has room.
         queueMicrotask(() => this.pump())
       })
       const waiting: Queued = { data, class: messageClass, traffic, resolve, reject, detach }
       line.push(waiting)
+      if (traffic.isBounded) this.#bounded++
       this.pump()
     })
   }
@@ -115,7 +119,7 @@ export class SendQueue {
       const waiting = line.first!
       const result = this.#submit(waiting.data, waiting.class, waiting.traffic.lane)
       if (result === 'refused') break
-      waiting.detach()
+      this.#dequeued(waiting)
       line.shift()
       if (result === 'taken') this.#sent(waiting)
       else if (result === 'pending') this.#partial.push(waiting)
@@ -126,7 +130,7 @@ export class SendQueue {
 
   /** Rejects the matching sends that wait in order, and of which no part is sent. Returns them. */
   withdraw(matches: (send: PendingSend) => boolean, error: TuttiError): PendingSend[] {
-    return rejectAll(this.#inOrder.removeAll(matches), error)
+    return this.#rejectAll(this.#inOrder.removeAll(matches), error)
   }
 
   /** Part of an offered message is sent. */
@@ -160,7 +164,7 @@ export class SendQueue {
   fail(error: TuttiError): void {
     this.parted(error)
     for (const line of [this.#control, this.#inOrder])
-      rejectAll(
+      this.#rejectAll(
         line.removeAll(() => true),
         error,
       )
@@ -176,14 +180,19 @@ export class SendQueue {
     this.withdraw(({ traffic }) => traffic.mayFail, error)
     this.pump()
   }
-}
 
-function rejectAll(sends: Queued[], error: TuttiError): Queued[] {
-  for (const each of sends) {
-    each.detach()
-    each.reject(error)
+  #rejectAll(sends: Queued[], error: TuttiError): Queued[] {
+    for (const each of sends) {
+      this.#dequeued(each)
+      each.reject(error)
+    }
+    return sends
   }
-  return sends
+
+  #dequeued({ traffic, detach }: Queued): void {
+    detach()
+    if (traffic.isBounded) this.#bounded--
+  }
 }
 
 const inPart = (cause?: TuttiError) =>

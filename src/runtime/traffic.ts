@@ -3,7 +3,7 @@ import { APPLICATION, type Lane, PROTOCOL, SERVICE } from '../multicast/lane.js'
 /** How a send is queued. All but those in the lane PROTOCOL keep the order of the calls. */
 export interface Traffic {
   readonly lane: Lane
-  /** It is refused while `waitingSendsMax` sends wait. */
+  /** It counts towards `waitingSendsMax`, and is refused beyond that. */
   readonly isBounded: boolean
   /** It is rejected if it waits for a reader that is stuck. */
   readonly mayFail: boolean

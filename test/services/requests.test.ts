@@ -223,3 +223,19 @@ function controllerOf(): { signal: AbortSignal; abort: () => void } {
   const controller = new AbortController()
   return { signal: controller.signal, abort: () => controller.abort() }
 }
+
+test('replies that wait behind tells do not count towards `waitingSendsMax`', async () => {
+  const [a, b] = await membersOf(sim, ['a', 'b'], { limits: { waitingSendsMax: 3 } })
+  a.on('request', request => request.reply('pong'))
+  await sim.until(a.tell('b', Buffer.alloc(300_000)))
+  await sim.until(a.tell('b', Buffer.alloc(300_000)))
+  await sim.run(200)
+  const tells = [a.tell('b', 'first')]
+  const replies = [1, 2, 3].map(() => outcomeOf(b.ask('a', 'ping')))
+  await sim.run(200)
+  tells.push(a.tell('b', 'second'), a.tell('b', 'third'))
+  await expect(a.tell('b', 'too many')).rejects.toMatchObject({ code: 'ERR_TUTTI_OVERFLOW' })
+  listen(b)
+  await sim.until(Promise.all(tells))
+  expect(await sim.until(Promise.all(replies))).toEqual(['pong', 'pong', 'pong'])
+})
