@@ -10,16 +10,19 @@ const call: Operation = {
   startMs: 10,
   endMs: 20,
   isInLoop: false,
+  paths: ['b to all'],
   isBehindBacklog: false,
   wasQueueFull: false,
 }
-const message = { route: 'a to all', to: undefined, bytes: 1_000, acceptedMs: 1 }
-const reads = (...ids: number[]) => ids.map(id => ({ id, atMs: 30 }))
+const refused = { route: 'a to all', from: 'a', to: undefined, bytes: 1_000 }
+const message = { ...refused, acceptedMs: 1 }
+const reads = (...ids: number[]) => ids.map(id => ({ id, atMs: 300, isReplay: false }))
 const reception: Reception = {
   member: 'b',
   isPermanent: true,
   reads: reads(0, 1, 2),
   applied: [0, 2],
+  soleSinceMs: Infinity,
   unreadBytesMax: 3_000,
 }
 const tenure = (holder: string, seen = {}) => ({ lock: 'import', holder, seen, writesBefore: 3 })
@@ -28,7 +31,7 @@ const good: History = {
   latencyMsMax: 100,
   readAheadBytes: 4_000,
   operations: [call],
-  messages: [message, message, message, { route: 'a to all', to: undefined, bytes: 1_000 }],
+  messages: [message, message, message, refused],
   writes: [true, false, true].map(isConfirmed => ({ writer: 'a', isConfirmed })),
   tenures: [tenure('a'), tenure('b', { a: 2 })],
   receptions: [reception],
@@ -44,6 +47,10 @@ test.each<[string, Partial<History>]>([
   ['a long wait behind a backlog', called({ endMs: 9_000, isBehindBacklog: true })],
   ['a write that a full queue refuses', called({ kind: 'write', wasQueueFull: true, failure: failure('OVERFLOW') })],
   ['a wait beyond the read-ahead limit', called({ isInLoop: true, failure: failure('UNREAD') })],
+  [
+    'messages that wait in the log',
+    received({ unreadBytesMax: 0, reads: reads(0, 1, 2).map(read => ({ ...read, isReplay: true })) }),
+  ],
   ['a joiner that lacks the beginning', received({ isPermanent: false, reads: reads(1, 2), applied: [2] })],
 ])('%s passes', (_, change) => expect(checkBackpressure({ ...good, ...change })).toEqual([]))
 
@@ -59,6 +66,11 @@ test.each<[string, string, Partial<History>]>([
   ['handover', 'without write 2', { tenures: [tenure('a'), tenure('b', { a: 0 })] }],
   ['handover', 'without write 2', { tenures: [tenure('a'), tenure('b')] }],
   ['read-ahead', '4536 of 5000', { ...called({ isInLoop: true, failure: failure('UNREAD') }), readAheadBytes: 5_000 }],
+  [
+    'read-ahead',
+    '0 of 4000',
+    { ...called({ endMs: 200, isBehindBacklog: true, failure: failure('UNREAD') }), ...received({ soleSinceMs: 0 }) },
+  ],
   ['memory', 'had 3000 bytes unread', received({ unreadBytesMax: 2_999 })],
   ['delivery', 'after 2', received({ reads: reads(0, 2, 1) })],
   ['delivery', 'after 1', received({ reads: reads(0, 1, 1, 2), unreadBytesMax: 4_000 })],

@@ -10,8 +10,8 @@ import type { JoinOptions } from '../../runtime/join-options.js'
 import type { GroupState } from '../../types.js'
 import type { SeededRandom } from '../random.js'
 import type { Simulation } from '../simulation.js'
-import { failureOf, type History, type Operation, type Reception, type SentMessage } from './history.js'
-import { isInDoubt, type Operations, pathOf } from './operations.js'
+import { failureOf, type History, type Operation, pathOf, type Reception, type SentMessage } from './history.js'
+import { isInDoubt, type Operations } from './operations.js'
 import { type Flood, type Plan, type ProtocolCall, type Reader, STREAMS, type Stream } from './plan.js'
 
 export interface Stage {
@@ -54,7 +54,14 @@ export class Application {
     this.#stage = stage
     this.#servers = founders.filter(founder => founder !== leaver)
     const isPermanent = this.#servers.includes(name)
-    this.reception = { member: name, isPermanent, reads: [], applied: [], unreadBytesMax: Infinity }
+    this.reception = {
+      member: name,
+      isPermanent,
+      reads: [],
+      applied: [],
+      soleSinceMs: Infinity,
+      unreadBytesMax: Infinity,
+    }
     stage.history.receptions.push(this.reception)
   }
 
@@ -191,16 +198,18 @@ export class Application {
   async #iterate(reader: Reader): Promise<void> {
     const { sim, random, relief } = this.#stage
     const messenger = this.#messenger(reader.stream)
-    let calls = 0
+    let callsLeft = LOOP_CALLS
     if (reader.style === 'absent') await relief
     for await (const event of messenger) {
       if (!this.#read(event)) continue
       if (reader.style === 'stuck') await relief
       else if (reader.style === 'slow') await Promise.race([relief, sim.sleep(SLOW_READ_MS)])
-      else if (reader.style === 'loop' && calls++ < LOOP_CALLS) {
+      else if (reader.style === 'loop' && callsLeft-- > 0) {
         const kind = random.pick(reader.awaits)
-        if (kind === 'send') await this.send({ stream: reader.stream, messageBytes: 3_000 }, true)
-        else await this.call(kind, true)
+        const reply = { stream: reader.stream, messageBytes: 3_000 }
+        const { failure } = await (kind === 'send' ? this.send(reply, true) : this.call(kind, true))
+        // Each further call could take five seconds to fail.
+        if (failure !== undefined) callsLeft = 0
       }
     }
   }
@@ -208,12 +217,17 @@ export class Application {
   /** Returns whether the event is a message. */
   #read(event: GroupEvent): boolean {
     if (event.type !== 'message' && event.type !== 'told') return false
-    this.reception.reads.push({ id: event.data.readUInt32LE(), atMs: this.#stage.sim.nowMs })
+    this.reception.reads.push({ id: event.data.readUInt32LE(), atMs: this.#stage.sim.nowMs, isReplay: event.replay })
     return true
   }
 
   #compose({ stream, to, order = 'fifo', messageBytes: bytes }: Envelope): { message: SentMessage; data: Buffer } {
-    const message = { route: `${pathOf(this.name, to)} on ${stream}, ${to === undefined ? order : 'told'}`, to, bytes }
+    const message = {
+      route: `${pathOf(this.name, to)} on ${stream}, ${to === undefined ? order : 'told'}`,
+      from: this.name,
+      to,
+      bytes,
+    }
     const data = Buffer.alloc(bytes)
     data.writeUInt32LE(this.#stage.history.messages.push(message) - 1)
     return { message, data }

@@ -10,18 +10,15 @@ export const readAheadBytes = ({ limits }: Plan): number => 4 * limits.windowByt
 
 /** How much that member may hold unread, in views of up to `members`. */
 export function unreadBytesMax(plan: Plan, name: string, members: number): number {
-  const { limits, floods, founders, readers, passive } = plan
-  // Such a joiner reads most of what it lacks from its log.
-  if (!founders.includes(name) && plan.hasLogs) return Infinity
-  // A window ends with a whole packet, and the packets of an incomplete message do not count.
+  const { limits, floods, readers, passive } = plan
+  // A window ends with a whole message.
   const excessBytes = floods.reduce((sum, { messageBytes }) => sum + messageBytes, members * PACKET_BYTES)
   const windowsBytes = members * limits.windowBytesMax
-  const tellers = floods.filter(({ to }) => to === name).length
+  const directBytes = floods.filter(({ to }) => to === name).length * DIRECT_WINDOW_BYTES
   const sharedBytes = plan.votersMax === undefined ? windowsBytes : SHARED_WINDOW_BYTES
   const readsAhead = readers.some(reader => reader.name === name) && !passive.includes(name)
-  // Its own messages may fill the allowance once more.
+  // The messages that are in the way of a call may fill the allowance once more.
   const aheadBytes = readsAhead ? 2 * Math.max(readAheadBytes(plan), 2 * sharedBytes) + excessBytes : 0
-  // A joiner keeps so much while it waits for the state, and any member of the messages of former members.
-  const heldBytes = limits.heldBytesMax + windowsBytes
-  return windowsBytes + excessBytes + tellers * DIRECT_WINDOW_BYTES + aheadBytes + heldBytes
+  // Two windows of each sender: of this view, and of earlier ones. `heldBytesMax` is for a joiner, and for former members.
+  return 2 * (windowsBytes + excessBytes) + directBytes + aheadBytes + limits.heldBytesMax
 }

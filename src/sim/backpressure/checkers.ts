@@ -1,5 +1,13 @@
 import type { Violation } from '../checkers/index.js'
-import type { Failure, History, Operation, Reception } from './history.js'
+import {
+  type Failure,
+  type History,
+  type Operation,
+  pathOf,
+  type Reception,
+  type SentMessage,
+  type Tenure,
+} from './history.js'
 
 type Findings = Iterable<[member: string, what: string]>
 
@@ -52,7 +60,7 @@ function* writeOrder({ writes, receptions }: History): Findings {
 
 /** The next holder of a lock sees the writes that the former one made before its release, awaited or not. */
 function* handover({ tenures, writes }: History): Findings {
-  const latest = new Map<string, History['tenures'][number]>()
+  const latest = new Map<string, Tenure>()
   for (const tenure of tenures) {
     const former = latest.get(tenure.lock)
     latest.set(tenure.lock, tenure)
@@ -65,20 +73,23 @@ function* handover({ tenures, writes }: History): Findings {
   }
 }
 
-/** ERR_TUTTI_UNREAD ends only a wait that needs more than the read-ahead limit. */
+/**
+ * ERR_TUTTI_UNREAD ends only a wait that needs more than the read-ahead limit. While other readers wait too, any message
+ * may be in the way. Otherwise only those on the paths of the call are.
+ */
 function* readAhead(history: History): Findings {
-  const { operations, receptions, readAheadBytes } = history
-  for (const reception of receptions) {
-    const failed = operations.filter(
-      ({ member, failure }) => member === reception.member && failure && isUnread(failure),
+  const { operations, receptions, readAheadBytes, latencyMsMax } = history
+  for (const operation of operations) {
+    const { member, failure, paths, endMs = Infinity } = operation
+    if (failure === undefined || !isUnread(failure)) continue
+    const reception = receptions.find(each => each.member === member)!
+    const isSole = endMs > reception.soleSinceMs + latencyMsMax
+    const levels = unreadLevels(history, reception, ({ from, to, bytes }) =>
+      !isSole || paths.includes(pathOf(from, to)) ? bytes + MESSAGE_OVERHEAD_BYTES : 0,
     )
-    if (failed.length === 0) continue
-    const levels = unreadLevels(history, reception, MESSAGE_OVERHEAD_BYTES)
-    for (const operation of failed) {
-      const bytes = levels.findLast(({ atMs }) => atMs < operation.endMs!)?.bytes ?? 0
-      if (bytes < readAheadBytes)
-        yield [reception.member, `gave up ${nameOf(operation)} with ${bytes} of ${readAheadBytes} bytes unread`]
-    }
+    const bytes = levels.findLast(({ atMs }) => atMs < endMs)?.bytes ?? 0
+    if (bytes < readAheadBytes)
+      yield [member, `gave up ${nameOf(operation)} with ${bytes} of ${readAheadBytes} bytes in its way`]
   }
 }
 
@@ -86,19 +97,27 @@ function* readAhead(history: History): Findings {
 function* memory(history: History): Findings {
   for (const reception of history.receptions) {
     const { member, unreadBytesMax } = reception
-    const bytes = unreadLevels(history, reception, 0).reduce((peak, level) => Math.max(peak, level.bytes), 0)
+    const bytes = unreadLevels(history, reception, message => message.bytes).reduce(
+      (peak, level) => Math.max(peak, level.bytes),
+      0,
+    )
     if (bytes > unreadBytesMax) yield [member, `had ${bytes} bytes unread, and its limits allow ${unreadBytesMax}`]
   }
 }
 
 /** The bytes that senders have had accepted and that this member reads later, after each change. */
-function unreadLevels({ messages }: History, { reads }: Reception, overheadBytes: number) {
-  const changes = reads.flatMap(({ id, atMs }) => {
-    const { acceptedMs = atMs, bytes } = messages[id]
-    if (acceptedMs >= atMs) return []
+function unreadLevels(
+  { messages }: History,
+  { reads }: Reception,
+  bytesOf: (message: SentMessage) => number,
+): { atMs: number; bytes: number }[] {
+  const changes = reads.flatMap(({ id, atMs, isReplay }) => {
+    const { acceptedMs = atMs } = messages[id]
+    if (isReplay || acceptedMs >= atMs) return []
+    const bytes = bytesOf(messages[id])
     return [
-      { atMs: acceptedMs, bytes: bytes + overheadBytes },
-      { atMs, bytes: -bytes - overheadBytes },
+      { atMs: acceptedMs, bytes },
+      { atMs, bytes: -bytes },
     ]
   })
   changes.sort((a, b) => a.atMs - b.atMs || a.bytes - b.bytes)

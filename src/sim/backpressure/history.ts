@@ -1,5 +1,8 @@
 import type { ProtocolCall } from './plan.js'
 
+/** The way from one member to another, or to all. Messages with the application's data keep their order on it. */
+export const pathOf = (from: string, to = 'all'): string => `${from} to ${to}`
+
 /** A call of the public API. */
 export interface Operation {
   readonly member: string
@@ -7,6 +10,8 @@ export interface Operation {
   readonly startMs: number
   /** A loop that reads the group or a channel awaits it. */
   readonly isInLoop: boolean
+  /** The paths on which its messages keep their place. */
+  readonly paths: readonly string[]
   /** It has to keep its place behind sends that waited while it ran, or it waits for a reader by design. */
   isBehindBacklog: boolean
   /** While it ran, its member had more unfinished calls than `waitingSendsMax`. */
@@ -22,10 +27,11 @@ export interface Failure {
 }
 
 export interface SentMessage {
-  /** Sender, addressee, stream and order. The messages of one route keep their order. */
-  readonly route: string
+  readonly from: string
   /** Undefined: all members. */
   readonly to: string | undefined
+  /** Path, stream and order. The messages of one route keep their order. */
+  readonly route: string
   readonly bytes: number
   /** When `send` resolved, or `offer` returned true. */
   acceptedMs?: number
@@ -54,10 +60,12 @@ export interface Reception {
   readonly member: string
   /** It was in the group from the first message to the last. */
   isPermanent: boolean
-  /** Places in `messages`. */
-  readonly reads: { readonly id: number; readonly atMs: number }[]
+  /** `id` is a place in `messages`. A replayed message has waited in the log. */
+  readonly reads: { readonly id: number; readonly atMs: number; readonly isReplay: boolean }[]
   /** Places in `writes`. */
   readonly applied: number[]
+  /** From this time on, all other members read without delay. */
+  soleSinceMs: number
   /** What the limits let it hold unread. */
   unreadBytesMax: number
 }

@@ -1,13 +1,7 @@
 import type { Simulation } from '../simulation.js'
 import { failureOf, type History, type Operation } from './history.js'
 
-/** The way from one member to another, or to all. Messages with the application's data keep their order on it. */
-export const pathOf = (from: string, to = 'all'): string => `${from} to ${to}`
-
-export interface Circumstances {
-  readonly isInLoop?: boolean | undefined
-  /** The paths on which the call's messages keep their place. */
-  readonly paths?: readonly string[]
+interface Circumstances extends Partial<Pick<Operation, 'isInLoop' | 'paths'>> {
   readonly waitsForReader?: boolean
 }
 
@@ -18,8 +12,8 @@ export class Operations {
   readonly #waitingSendsMax: number
   /** By member. */
   readonly #open = new Map<string, Set<Operation>>()
-  /** The open calls that are not behind a backlog, with their paths. */
-  readonly #unhindered = new Map<Operation, readonly string[]>()
+  /** The open calls that are not behind a backlog, oldest first. */
+  readonly #unhindered = new Set<Operation>()
   /** Number of unfinished sends, by path. */
   readonly #backlogs = new Map<string, number>()
 
@@ -35,7 +29,7 @@ export class Operations {
 
   /** Since when the oldest call waits that is not behind a backlog. */
   get unhinderedSinceMs(): number | undefined {
-    const [oldest] = this.#unhindered.keys()
+    const [oldest] = this.#unhindered
     return oldest?.startMs
   }
 
@@ -52,11 +46,11 @@ export class Operations {
   ): Promise<Operation> {
     const isBehindBacklog = waitsForReader || paths.some(path => this.backlog(path) > 0)
     const startMs = this.#sim.nowMs
-    const operation: Operation = { member, kind, startMs, isInLoop, isBehindBacklog, wasQueueFull: false }
+    const operation: Operation = { member, kind, startMs, isInLoop, paths, isBehindBacklog, wasQueueFull: false }
     const open = this.#open.get(member) ?? new Set()
     this.#history.operations.push(operation)
     this.#open.set(member, open.add(operation))
-    if (!isBehindBacklog) this.#unhindered.set(operation, paths)
+    if (!isBehindBacklog) this.#unhindered.add(operation)
     if (open.size > this.#waitingSendsMax) for (const each of open) each.wasQueueFull = true
     try {
       await call()
@@ -72,8 +66,8 @@ export class Operations {
   /** Like `run`, for a send, which is a backlog until it ends. */
   async send(member: string, path: string, isInLoop: boolean, call: () => Promise<unknown>): Promise<Operation> {
     this.#backlogs.set(path, this.backlog(path) + 1)
-    for (const [operation, paths] of this.#unhindered) {
-      if (!paths.includes(path)) continue
+    for (const operation of this.#unhindered) {
+      if (!operation.paths.includes(path)) continue
       operation.isBehindBacklog = true
       this.#unhindered.delete(operation)
     }

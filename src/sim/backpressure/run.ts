@@ -6,8 +6,8 @@ import { traceLine, type Verdict, type Workload } from '../workload.js'
 import { Application, type Stage } from './application.js'
 import { readAheadBytes, unreadBytesMax } from './bounds.js'
 import { BACKPRESSURE_CHECKERS, checkBackpressure } from './checkers.js'
-import { failureOf, type History, type Operation } from './history.js'
-import { Operations, pathOf } from './operations.js'
+import { failureOf, type History, type Operation, pathOf } from './history.js'
+import { Operations } from './operations.js'
 import { type Flood, PROTOCOL_CALLS, planOf, type Step } from './plan.js'
 
 const LATENCY_MS_MAX = 2_000
@@ -85,6 +85,8 @@ class BackpressureRun {
     const founding = first.start()
     await sim.runUntil(() => this.#stage.history.operations[0].endMs !== undefined)
     await sim.until(Promise.all([founding, ...others.map(founder => founder.start())]))
+    // The read-ahead that these calls have begun ends.
+    await sim.run(200)
     for (const founder of this.#founders) if (!plan.passive.includes(founder.name)) this.#callers.add(founder)
   }
 
@@ -185,8 +187,11 @@ class BackpressureRun {
   }
 
   async #settle(): Promise<void> {
-    const { sim, operations, history } = this.#stage
+    const { sim, plan, operations, history } = this.#stage
     this.#note('all readers read')
+    for (const reception of history.receptions)
+      if (plan.readers.every(({ name, style }) => style !== 'loop' || name === reception.member))
+        reception.soleSinceMs = sim.nowMs
     this.#isRelieved = true
     this.#relief.resolve()
     const isRead = (): boolean =>
