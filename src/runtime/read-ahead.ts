@@ -43,6 +43,9 @@ export class ReadAhead {
   /** Unread deliveries that count as consumed, with their bytes. */
   readonly #ahead = new Map<Delivery, number>()
   #bytes = 0
+  /** Those that count only because they were in the way. They have an allowance of their own, which no large message of another sender uses up. */
+  readonly #extra = new Set<Delivery>()
+  #extraBytes = 0
   #allowedBytes = 0
   /** Up to here, a delivery that shares its packet counts with its messages alone. */
   #sharedBytesMax = 0
@@ -115,6 +118,7 @@ export class ReadAhead {
     }
     this.#ahead.delete(delivery)
     this.#bytes -= bytes
+    if (this.#extra.delete(delivery)) this.#extraBytes -= bytes
     if (this.#isFull && this.#bytes < this.#allowedBytes / 2) this.#countAll()
   }
 
@@ -205,8 +209,11 @@ export class ReadAhead {
     const isOver = delivery.type === 'messages' && delivery.view !== engine.progress(null)?.view
     if (isOver && !this.#parking.has(delivery)) return
     const allowed = this.#allowedBytes
-    if (this.#bytes < allowed || (this.#bytes < 2 * allowed && this.#isInTheWay(delivery))) this.setAside(delivery)
-    else this.#isFull = true
+    if (this.#bytes < allowed) this.setAside(delivery)
+    else if (this.#extraBytes < allowed && this.#isInTheWay(delivery)) {
+      this.#extra.add(delivery)
+      this.#extraBytes += this.setAside(delivery)
+    } else this.#isFull = true
   }
 
   /** Whether these messages hold up what this member waits for, so that others must not take their place. */

@@ -221,6 +221,19 @@ describe('a loop that awaits a call', () => {
     })
   })
 
+  test('a message larger than the read-ahead leaves room for the own messages of a loop that sends', async () => {
+    const [a, b] = await membersOf(sim, ['a', 'b'], QUIET)
+    a.on('message', () => {})
+    const result = inLoop(b, async () => {
+      await a.tell('b', Buffer.alloc(300_000))
+      await sim.sleep(200)
+      for (let i = 0; i < 10; i++) await b.send(Buffer.alloc(3_000))
+      return 'sent'
+    })
+    await sim.until(a.send('begin'))
+    expect(await sim.until(result, 7_000)).toBe('sent')
+  })
+
   test.each([
     [1_000, 'held'],
     [5_000, 'ERR_TUTTI_UNREAD'],
