@@ -201,7 +201,7 @@ export class SendManager {
       if (data.length > messageBytesMax) return tooLarge(data.length, messageBytesMax)
       const result = driver.submit(data, to, messageClass, lane)
       if (result !== REFUSED && lane === PROTOCOL) this.#controlSent++
-      if (result === REFUSED || result === PENDING) this.#listener.held(true)
+      if (result === REFUSED || result === PENDING) this.#listener.held(lane !== PROTOCOL || !this.#context.hasParking)
       return result === REFUSED ? 'refused' : result === PENDING ? 'pending' : 'taken'
     }
     // The engine may be a view ahead of the events that the application has seen.

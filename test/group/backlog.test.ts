@@ -249,6 +249,18 @@ describe('a loop that awaits a call', () => {
 })
 
 describe('unread messages stay bounded', () => {
+  test('a protocol that waits for the network reads nothing ahead', async () => {
+    const [a, b] = await membersOf(sim, ['a', 'b'], QUIET)
+    const orders = await sim.until(transactions(b, 'orders', { prepare() {}, commit() {}, abort() {} }))
+    await sim.run(200)
+    const jobs = queueJobs(a, b, 500)
+    await sim.run(200)
+    const accepted = jobs.accepted
+    await sim.until(orders.transaction({ b: 'x'.repeat(100_000) }))
+    await sim.run(300)
+    expect(jobs.accepted).toBe(accepted)
+  })
+
   test.each([{}, { votersMax: 3 }])('a view change opens no new window (%o)', async options => {
     const [a, , , b] = await membersOf(sim, ['a', 'x', 'y', 'b'], { ...QUIET, ...options })
     const jobs = queueJobs(a, b, 500)
