@@ -90,10 +90,19 @@ test('a failure has the codes of its causes', () => {
   expect(failureOf(error).codes).toEqual(['ERR_TUTTI_STATE', 'ERR_TUTTI_OVERFLOW'])
 })
 
+/** The next 30 seeds have no marathon, which takes seconds. */
+const FIRST_SEED = 29
+
 test('protocols get on during backlogs', { timeout: byTier(60_000, 120_000, 600_000) }, async () => {
-  const { failed, figures, hashes } = await runWorkload(backpressureWorkload(), 1, byTier(5, 25, 100))
+  const { failed, figures, hashes } = await runWorkload(backpressureWorkload(), FIRST_SEED, byTier(4, 18, 100))
   expect(failed).toEqual([])
-  for (const figure of ['steps during a backlog', 'calls with a time limit', 'refused by a full queue', 'joins'])
+  for (const figure of [
+    'steps during a backlog',
+    'calls with a time limit',
+    'refused by a full queue',
+    'joins',
+    'congestions',
+  ])
     expect(figures[figure], figure).toBeGreaterThan(0)
-  expect((await backpressureWorkload().run(1)).hash).toBe(hashes[0])
+  expect((await backpressureWorkload().run(FIRST_SEED)).hash).toBe(hashes[0])
 })

@@ -1,5 +1,4 @@
 import {
-  backpressureWorkload,
   byzantineWorkload,
   callsWorkload,
   messageWorkload,
@@ -28,7 +27,6 @@ test.each([
   ['recovery', recoveryWorkload],
   ['calls', callsWorkload],
   ['transactions', transactionsWorkload],
-  ['backpressure', backpressureWorkload],
   ['byzantine', byzantineWorkload],
 ])('the workload %s keeps every guarantee on congested links', { timeout }, async (_, workload) => {
   const { failed, figures } = await runWorkload(workload({ congested }), 1, SEEDS)

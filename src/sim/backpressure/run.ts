@@ -100,9 +100,9 @@ class BackpressureRun {
     }
     await sim.run(random.pick([0, 20, 150]))
     for (const [at, step] of plan.steps.entries()) {
+      if (plan.floods.some(({ from, to }) => operations.backlog(pathOf(from, to)) > 0)) this.#backloggedSteps++
       for (const flood of plan.floods) this.#overfill(flood)
       if (at === congestedAt) this.#congest()
-      if (plan.floods.some(({ from, to }) => operations.backlog(pathOf(from, to)) > 0)) this.#backloggedSteps++
       this.#note(`step: ${step}`)
       await this.#take(step)
       for (let sinceMs = operations.unhinderedSinceMs; sinceMs !== undefined; sinceMs = operations.unhinderedSinceMs) {
