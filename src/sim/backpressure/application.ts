@@ -1,7 +1,8 @@
+import type { EventEmitter } from 'node:events'
 import { pino } from 'pino'
 import type { GroupEvent } from '../../delivery.js'
+import type { Channel } from '../../group/channel.js'
 import type { Group } from '../../group/group.js'
-import type { Messenger } from '../../group/messenger.js'
 import { openGroup } from '../../group/open-group.js'
 import { lock } from '../../recipes/lock.js'
 import { ReplicatedMap } from '../../recipes/map.js'
@@ -176,8 +177,8 @@ export class Application {
     group.channel(CALLS).on('message', () => {})
     for (const stream of STREAMS) {
       const reader = this.#stage.plan.readers.find(reader => reader.name === this.name && reader.stream === stream)
-      const read = (event: GroupEvent): unknown => this.#read(event)
-      if (reader === undefined) this.#messenger(stream).on('message', read).on('told', read)
+      const emitter: EventEmitter = this.#messenger(stream)
+      if (reader === undefined) for (const type of ['message', 'told']) emitter.on(type, event => this.#read(event))
       else this.#iterate(reader).catch(error => this.#failed(error))
     }
   }
@@ -233,7 +234,7 @@ export class Application {
     return { message, data }
   }
 
-  #messenger(stream: Stream): Messenger {
+  #messenger(stream: Stream): Group | Channel {
     return stream === 'group' ? this.#group : this.#group.channel(stream)
   }
 
