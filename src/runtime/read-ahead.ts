@@ -209,8 +209,9 @@ export class ReadAhead {
     const isOver = delivery.type === 'messages' && delivery.view !== engine.progress(null)?.view
     if (isOver && !this.#parking.has(delivery)) return
     const allowed = this.#allowedBytes
+    const hasExtraRoom = this.#extraBytes < allowed || this.#bytes < 2 * allowed
     if (this.#bytes < allowed) this.setAside(delivery)
-    else if (this.#extraBytes < allowed && this.#isInTheWay(delivery)) {
+    else if (hasExtraRoom && this.#isInTheWay(delivery)) {
       this.#extra.add(delivery)
       this.#extraBytes += this.setAside(delivery)
     } else this.#isFull = true
