@@ -24,8 +24,9 @@ export interface LinkScenario {
   readonly multicastLoss: number
   /** A CUBIC flow competes for the port of the last member. */
   readonly hasTcp: boolean
-  /** Each member's event loop stalls for up to this long, a third of the time. */
+  /** Each member's event loop stalls for up to this long, and for that share of the time. */
   readonly stallMsMax: number
+  readonly stallShare: number
   /** The receive buffer that a socket is granted. Linux doubles it. */
   readonly bufferKiB: number
   /** The network has no multicast. */
@@ -56,6 +57,7 @@ const BASE: Omit<LinkScenario, 'name' | 'bufferKiB'> = {
   multicastLoss: 0,
   hasTcp: false,
   stallMsMax: 0,
+  stallShare: 0,
   hasPeers: false,
   mode: 'open',
   order: 'fifo',
@@ -90,10 +92,11 @@ const CHANGES: Readonly<Record<string, Changes>> = {
   'one-10M': { mbit: 10, ...LONG },
   'one-1G': GIGABIT,
   'one-send-queue': { sendQueueKiB: 128 },
-  'one-stalls': { stallMsMax: 30 },
+  'one-stalls': { stallMsMax: 30, stallShare: 1 / 3 },
   ...withQueues('four', FOUR),
   'four-10M': { ...FOUR, mbit: 10, ...LONG },
   'four-1G': { ...FOUR, ...GIGABIT, queueKiB: 512 },
+  'four-q32-stalls': { ...FOUR, queueKiB: 32, stallMsMax: 6, stallShare: 0.3 },
   ...withQueues('total', { ...FOUR, order: 'total' }),
   ...withQueues('slow', SLOW),
   ...withQueues('peers', { hasPeers: true, measureMs: 2_000 }),
@@ -104,6 +107,7 @@ const CHANGES: Readonly<Record<string, Changes>> = {
   loss1: { loss: 0.01 },
   loss5: { loss: 0.05 },
   'loss1-bursts': { loss: 0.01, burstPackets: 10 },
+  'loss1-stalls': { loss: 0.01, stallMsMax: 6, stallShare: 0.5, measureMs: 2_000 },
   'loss1-rtt20': { loss: 0.01, roundTripMs: 20 },
   // CUBIC needs seconds to fill a deep queue again.
   ...withQueues('tcp', { hasTcp: true }, { warmUpMs: 2_000, measureMs: 3_000 }),

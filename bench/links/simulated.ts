@@ -78,7 +78,7 @@ async function join(
 
 /** Begins the loss, the TCP flow and the stalls. */
 function disturb(sim: Simulation, scenario: LinkScenario, names: readonly string[]): void {
-  const { loss, burstPackets, multicastLoss, hasTcp, stallMsMax } = scenario
+  const { loss, burstPackets, multicastLoss, hasTcp, stallMsMax, stallShare } = scenario
   sim.shape({ loss, burstPackets, multicastLoss })
   if (hasTcp) sim.compete(names.at(-1)!)
   if (stallMsMax === 0) return
@@ -88,7 +88,7 @@ function disturb(sim: Simulation, scenario: LinkScenario, names: readonly string
     if (sim.nowMs >= endMs) return
     const ms = random.between(0, stallMsMax)
     sim.pause(name, ms)
-    sim.at(sim.nowMs + ms + random.between(0, 2 * stallMsMax), () => stall(name))
+    sim.at(sim.nowMs + ms + random.between(0, stallMsMax / stallShare - stallMsMax), () => stall(name))
   }
   for (const name of names) stall(name)
 }

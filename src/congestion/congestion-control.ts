@@ -7,6 +7,10 @@ import { Pacer } from './pacer.js'
 const PACING_GAIN = 1.25
 /** Timers tick once a millisecond, and may be a tick late. */
 const BURST_MS = 2
+/** A sender that waits for a processor has fewer turns, so a burst may last this part of a stall. */
+const BURST_STALLS = 1 / 3
+/** Longer bursts of several senders overflow a port's queue. */
+const BURST_MS_MAX = 5
 /** No round trip counts as shorter, and none as longer. */
 const ROUND_TRIP_MS_MIN = 0.05
 const ROUND_TRIP_MS_MAX = 250
@@ -198,16 +202,18 @@ export class CongestionControl {
 
   /** How many packets apart the requests in a window of so many should be, to keep the reports few. */
   #spacingMin(packets: number): number {
-    // While this stream waits for its reports, the others keep the link busy.
-    if (this.#streams > 1) return Math.min(0.75 * packets, REQUEST_PACKETS)
+    // While this stream waits for its reports, the others keep the link busy. But it takes two requests in flight to tell
+    // a stall from a queue, and stalls that count as a queue keep a small window small.
+    if (this.#streams > 1 && !this.window.isErratic) return Math.min(0.75 * packets, REQUEST_PACKETS)
     return Math.min(packets / 2, this.window.isLossy ? REQUEST_PACKETS / 2 : REQUEST_PACKETS)
   }
 
   #refill(nowMs: number): void {
-    const { bytes, delayMs, roundTripMs, isBusy } = this.window
+    const { bytes, delayMs, roundTripMs, stallMs, isBusy } = this.window
     // Busy processes handle large bursts best, and their delay says nothing about the rate of the path.
     const bytesPerMs = (PACING_GAIN * bytes) / Math.max(ROUND_TRIP_MS_MIN, isBusy ? 0 : delayMs)
-    this.#pacer.refill(bytesPerMs, Math.max(2 * this.#packetBytes, BURST_MS * bytesPerMs), nowMs)
+    const burstMs = Math.max(BURST_MS, Math.min(BURST_STALLS * stallMs, BURST_MS_MAX))
+    this.#pacer.refill(bytesPerMs, Math.max(2 * this.#packetBytes, burstMs * bytesPerMs), nowMs)
     const windowMs = Math.max(ROUND_TRIP_MS_MIN, Math.min(roundTripMs, ROUND_TRIP_MS_MAX))
     this.#repairPacer.refill(bytes / windowMs, this.#flightBytesMax, nowMs)
   }

@@ -15,6 +15,9 @@ const TOLERANCE_MIN = 0.8
 const TOLERANCE_MAX = 1.5
 /** A shorter delay cannot be told from the jitter of processes. */
 const JITTER_MS = 1
+/** No queue drains to this part of its delay from one round to the next. Such a fall in so many rounds shows stalls. */
+const ERRATIC_FALL = 1 / 3
+const ERRATIC_SHARE = 0.04
 /** What is left of the window after congestion has lost packets, as in RFC 9438; and after any round. */
 const AFTER_LOSS = 0.7
 const DECREASE_MAX = 0.5
@@ -53,6 +56,8 @@ export class CongestionWindow {
   /** The delay of the last round, and the smoothed round trip with all stalls; 0: none was measured. */
   delayMs = 0
   roundTripMs = 0
+  /** For how long the processes of the path tend to stall. The queue must last that long, or the link runs dry. */
+  stallMs = 0
   /** The network limits the stream rather than a processor, so bytes on the wire are worth more than time. */
   isLinkLimited = false
   /** The delays are those of processes that have too much to read. */
@@ -60,8 +65,6 @@ export class CongestionWindow {
   readonly #packetBytes: number
   readonly #randomLoss = new RandomLoss()
   #competition: Competition | null = null
-  /** For how long the processes of the path tend to stall. The queue must last that long, or the link runs dry. */
-  #stallMs = 0
   /** On a slow link, the queue that even the smallest windows cause. */
   #leastQueueMs = 0
   /** The window and the goodput at which congestion last lost packets; 0: it never did. */
@@ -75,6 +78,8 @@ export class CongestionWindow {
   #longRounds = 0
   #yieldedBytes = 0
   #yieldedMs = 0
+  /** The share of the recent rounds in which the delay fell by more than a queue can. */
+  #fallShare = 0
   /** The shares of the recent rounds that the network has limited, and a busy process. */
   #linkShare = 0
   #busyShare = 0
@@ -98,10 +103,8 @@ export class CongestionWindow {
   /** Ends a round, after `measured`. @param bytesMax  this stream's share of the receive buffers */
   adjust(round: Round, bytesMax: number): void {
     const { sent, lost, streams, wasLimited } = round
-    const hadQueue = this.#hasQueue
-    this.delayMs = Math.max(round.delayMs, this.baseMs)
-    const stallMs = Math.min(round.stallMs, STALL_MS_MAX)
-    this.#stallMs += (stallMs - this.#stallMs) / (stallMs > this.#stallMs ? 4 : 16)
+    const hadQueue = this.#hasSureQueue
+    this.#noteDelay(round)
     const isOverflow = !this.#isRecovering && this.#isCongestionLoss(round)
     const isCalm = !this.#isRecovering && !hadQueue && this.#hasBackedOff(round)
     this.#randomLoss.add(sent, lost, isCalm)
@@ -118,6 +121,20 @@ export class CongestionWindow {
     return this.#randomLoss.rate > LOSSY
   }
 
+  /** The delays come and go as no queue does, so processes stall, whether or not the requests have shown that. */
+  get isErratic(): boolean {
+    return this.#fallShare > ERRATIC_SHARE
+  }
+
+  #noteDelay(round: Round): void {
+    const delayMs = Math.max(round.delayMs, this.baseMs)
+    const hasFallen = this.#hasQueue && delayMs < ERRATIC_FALL * this.delayMs
+    this.#fallShare += ((hasFallen ? 1 : 0) - this.#fallShare) / 32
+    this.delayMs = delayMs
+    const stallMs = Math.min(round.stallMs, STALL_MS_MAX)
+    this.stallMs += (stallMs - this.stallMs) / (stallMs > this.stallMs ? 4 : 16)
+  }
+
   #bytesMin(streams: number): number {
     return this.#packetBytes * Math.max(SHARED_PACKETS_MIN, PACKETS_MIN / streams)
   }
@@ -130,18 +147,23 @@ export class CongestionWindow {
     return this.#queueMs > JITTER_MS
   }
 
+  /** Stalls do not explain the delay. If they counted as a queue, no round would be calm enough to learn random loss. */
+  get #hasSureQueue(): boolean {
+    return this.#queueMs > Math.max(JITTER_MS, this.stallMs)
+  }
+
   get #targetMs(): number {
-    return Math.max(QUEUE_MS, this.baseMs / 4, this.isBusy ? STALL_MS_MAX : this.#stallMs, this.#leastQueueMs)
+    return Math.max(QUEUE_MS, this.baseMs / 4, this.isBusy ? STALL_MS_MAX : this.stallMs, this.#leastQueueMs)
   }
 
   /** Whether more was lost than chance explains. Without a queue, a single packet never is. */
   #isCongestionLoss({ sent, lost }: Round): boolean {
-    return lost > this.#randomLoss.lostMax(sent) + (this.#hasQueue ? 0 : 1)
+    return lost > this.#randomLoss.lostMax(sent) + (this.#hasSureQueue ? 0 : 1)
   }
 
   /** A short queue overflows without a delay that could be measured. But the link is not full if the rate has fallen. */
   #hasBackedOff(round: Round): boolean {
-    if (this.#hasQueue || this.bytes >= BACKED_OFF * this.#peakBytes) return false
+    if (this.#hasSureQueue || this.bytes >= BACKED_OFF * this.#peakBytes) return false
     return goodputOf(round) < BACKED_OFF * this.#peakBytesPerMs || this.bytes <= 2 * this.#bytesMin(round.streams)
   }
 

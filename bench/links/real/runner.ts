@@ -5,7 +5,7 @@ import { asTcp, type Contender, competingFlow, tcp, tutti } from './contenders.j
 import type { Player, Stalls } from './player.js'
 import { machineClock, type Schedule, sleepUntil } from './schedule.js'
 
-/** V8 needs this long to optimize the code of several members on a machine with few cores. */
+/** V8 optimizes the hottest code in this time. With six members on two cores, the rest takes about ten seconds. */
 const WARM_UP_MS = 2_000
 /** Lets the traffic of the joins die down. */
 const SETTLE_MS = 500
