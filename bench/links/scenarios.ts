@@ -76,6 +76,8 @@ const GIGABIT: Changes = { mbit: 1_000, warmUpMs: 50, measureMs: 100 }
 const FOUR: Changes = { members: 6, senders: 4 }
 const SLOW: Changes = { slowdown: 10, ...LONG }
 const TEN: Changes = { ...GIGABIT, members: 10, queueKiB: 1_024, roundTripMs: 0.55 }
+/** Deliveries wait up to 20 ms for a repair, so a short measurement would be off by a tenth. */
+const TEN_WITH_LOSS: Changes = { ...TEN, loss: 0.01, measureMs: 400 }
 /** It delivers megabytes at a time, so a short measurement would be off by a tenth. */
 const BYZANTINE: Changes = { mode: 'byzantine', order: 'total', measureMs: 4_000 }
 const WIFI: Changes = { multicastSlowdown: 16, multicastLoss: 0.05, roundTripMs: 4, queueKiB: 256, ...LONG }
@@ -114,9 +116,9 @@ const CHANGES: Readonly<Record<string, Changes>> = {
   wifi: WIFI,
   'wifi-peers': { ...WIFI, hasPeers: true, measureMs: 2_000 },
   ten: TEN,
-  'ten-loss1': { ...TEN, loss: 0.01 },
+  'ten-loss1': TEN_WITH_LOSS,
   followers: { ...TEN, votersMax: 3 },
-  'followers-loss1': { ...TEN, votersMax: 3, loss: 0.01 },
+  'followers-loss1': { ...TEN_WITH_LOSS, votersMax: 3 },
   'followers-four': { members: 10, senders: 4, votersMax: 3 },
   'followers-slow': { members: 10, votersMax: 3, ...SLOW },
   sealed: { mode: 'sealed' },

@@ -1,3 +1,4 @@
+import { SMALL_GROUP } from '../multicast/round-trip.js'
 import type { BulkStreams } from './bulk-streams.js'
 import type { CongestionWindow } from './congestion-window.js'
 import { Flight, type Measurement, type SentPackets } from './flight.js'
@@ -18,6 +19,10 @@ const ROUND_TRIP_MS_MAX = 250
 const FLIGHT_PACKETS_MIN = 4
 /** A small window has two requests, and a large one four, but only if they are this many packets apart. */
 const REQUEST_PACKETS = 8
+/** The part of a small window between two requests, beside other streams. With more, the streams fall into step, and wait together. */
+const SHARED_SPACING = 0.6
+/** Where NACKs are suppressed, a gap lasts up to so many round trips. */
+const REPAIR_ROUND_TRIPS = 8
 /** The first packet of a burst measures the round trip without a queue, at most this often. */
 const BASE_PROBE_MS = 1_000
 
@@ -185,8 +190,21 @@ export class CongestionControl {
   }
 
   get #bytesMax(): number {
-    const { bytesMax, bufferBytes } = this.#options
-    return Math.min(bytesMax, bufferBytes / this.#streams)
+    const bytesMax = this.#flowBytesMax
+    // In a queue that other traffic keeps long, the packets wait at the switch and not in a receive buffer.
+    return this.window.isCompeting ? bytesMax : Math.min(bytesMax, this.#options.bufferBytes / this.#streams)
+  }
+
+  /**
+   * The flow-control window must last until a gap is repaired. If every round has a gap and NACKs are suppressed, that takes several
+   * round trips, so the queue has to stay short.
+   */
+  get #flowBytesMax(): number {
+    const { bytesMax, receivers } = this.#options
+    const { bytes, lossRate, baseMs, delayMs } = this.window
+    if (receivers <= SMALL_GROUP || lossRate * bytes <= this.#packetBytes) return bytesMax
+    const pathBytes = (bytes * baseMs) / delayMs
+    return Math.min(bytesMax, Math.max(bytesMax / REPAIR_ROUND_TRIPS, 2 * pathBytes))
   }
 
   #resize(): void {
@@ -204,7 +222,7 @@ export class CongestionControl {
   #spacingMin(packets: number): number {
     // While this stream waits for its reports, the others keep the link busy. But it takes two requests in flight to tell
     // a stall from a queue, and stalls that count as a queue keep a small window small.
-    if (this.#streams > 1 && !this.window.isErratic) return Math.min(0.75 * packets, REQUEST_PACKETS)
+    if (this.#streams > 1 && !this.window.isErratic) return Math.min(SHARED_SPACING * packets, REQUEST_PACKETS)
     return Math.min(packets / 2, this.window.isLossy ? REQUEST_PACKETS / 2 : REQUEST_PACKETS)
   }
 

@@ -117,6 +117,15 @@ export class CongestionWindow {
     this.bytes = Math.max(this.#bytesMin(streams), Math.min(bytes, bytesMax))
   }
 
+  get isCompeting(): boolean {
+    return this.#competition !== null
+  }
+
+  /** The share of the packets that the path loses at random. */
+  get lossRate(): number {
+    return this.#randomLoss.rate
+  }
+
   get isLossy(): boolean {
     return this.#randomLoss.rate > LOSSY
   }

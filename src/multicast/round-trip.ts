@@ -1,7 +1,7 @@
 /** Longest random wait before feedback, in round trips: K of RFC 5401. */
 const BACKOFF_ROUND_TRIPS = 4
 /** Up to this size of a group, a random wait before a NACK costs more than the duplicate NACKs that it saves. */
-const SMALL_GROUP = 8
+export const SMALL_GROUP = 8
 
 /** The estimate before the first measurement. */
 const GROUP_MS_INITIAL = 10

@@ -25,7 +25,7 @@ const TARGETS: [names: RegExp, Target][] = [
 
 const QUICK = /^(four-q32\/8M|loss5\/208K)$/
 const FULL =
-  /^((one|four-q32|four-q1024|total|slow|peers|loss1|tcp.*|sealed-four|followers-four|direct.*|one-stalls|byzantine-slow)\/8M|(four|loss5|ten.*)\/208K)$/
+  /^((one|four-q32|four-q1024|total|slow|peers|loss1|tcp.*|sealed-four|followers-four|direct.*|one-stalls|byzantine-slow)\/8M|(four|loss5|tcp-q1024|ten.*)\/208K)$/
 const SOAK = /./
 const isChosen = ({ name }: LinkScenario) => byTier(QUICK, FULL, SOAK).test(name)
 
