@@ -21,6 +21,8 @@ export interface DirectStreamsOptions extends Environment {
 /** Memory that a message to oneself needs besides its bytes: about the size of its objects. */
 const OVERHEAD_BYTES = 512
 
+const NOBODY: readonly Peer[] = []
+
 /** The direct streams to the other members of the view. Each is created when it is first used. */
 export class DirectStreams {
   readonly #options: DirectStreamsOptions
@@ -66,6 +68,7 @@ export class DirectStreams {
 
   /** The members that keep their windows closed because they have not read. */
   get slowReaders(): readonly Peer[] {
+    if (this.#streams.size === 0 && !this.#isSelfAwaited) return NOBODY
     const peers = this.#isSelfAwaited ? [this.#options.self] : []
     for (const { out, peer } of this.#streams.values())
       if (out.laggingReaders.length + out.busyReaders.length > 0) peers.push(peer)

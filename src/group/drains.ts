@@ -30,6 +30,7 @@ export class Drains {
 
   /** The window is open again, or this member has left. */
   emit(): void {
+    if (this.#channels.size === 0) return this.#group.emitDrain()
     const firstAt = (outlet: Listeners) => this.#firstAt.get(outlet) ?? 0
     const due = this.#listening.sort((a, b) => firstAt(a) - firstAt(b))
     this.#channels.clear()

@@ -18,12 +18,11 @@ import type { JoinOptions } from '../runtime/join-options.js'
 import type { Lifecycle } from '../runtime/lifecycle.js'
 import type { AwaitedCall } from '../runtime/loop-calls.js'
 import { type CheckedOptions, checkFlag, checkKeys, checkName, engineConfigOf } from '../runtime/options.js'
-import { type Holder, Parking } from '../runtime/parking.js'
+import { Parking } from '../runtime/parking.js'
 import { ReadAhead } from '../runtime/read-ahead.js'
 import { SendManager } from '../runtime/send-manager.js'
 import { ServiceRegistry } from '../runtime/service-registry.js'
 import type { Transfer, TransferListener } from '../runtime/transfer.js'
-import { unreadAmong } from '../runtime/unread.js'
 import { checkKeyring } from '../seal/keyring.js'
 import { SealedNetwork } from '../seal/sealed-network.js'
 import type { Secret } from '../seal/secrets.js'
@@ -159,7 +158,8 @@ export class Group extends Messenger<GroupEvents> {
     })
     const parking = new Parking(
       context,
-      () => this.#holders(),
+      this.#queues,
+      () => this.#transfer.held,
       delivery => readAhead.has(delivery),
     )
     const readAhead: ReadAhead = new ReadAhead(context, sends, this.#queues, parking, () => drains.isAwaited)
@@ -413,14 +413,6 @@ export class Group extends Messenger<GroupEvents> {
 
   #messenger(tag: number): Group | Channel | undefined {
     return tag === 0 ? this : this.#channels.get(tag)
-  }
-
-  /** Where messages wait for the application. */
-  #holders(): Holder[] {
-    const holders: Holder[] = [...this.#queues.values()]
-    const { held } = this.#transfer
-    if (held.length > 0) holders.push({ hasUnread: true, unread: (...which) => unreadAmong(held, 0, ...which) })
-    return holders
   }
 
   #driverSink(options: CheckedOptions): DriverSink {

@@ -230,7 +230,7 @@ export class EventQueue {
     return this.#head < this.#held.length
   }
 
-  /** See Holder. The rest of a delivery that was read in part is among them, so the caller can move it. */
+  /** The deliveries that wait: see `unreadAmong`. The rest of a delivery that was read in part is among them, so the caller can move it. */
   unread(isLeftOut: (delivery: Delivery) => boolean, isKnown?: (delivery: Delivery) => boolean): Delivery[] {
     const unread = unreadAmong(this.#held, this.#head, isLeftOut, isKnown)
     const isApart = this.#apart !== null && unread[0] === this.#held[this.#head]

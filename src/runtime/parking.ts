@@ -1,5 +1,7 @@
 import type { Delivery } from '../delivery.js'
 import type { MemberContext } from './context.js'
+import type { EventQueue } from './event-queue.js'
+import { unreadAmong } from './unread.js'
 
 /** A message is parked when it has waited for between one and two such periods. */
 const PERIOD_MS = 50
@@ -7,39 +9,42 @@ const PERIOD_MS = 50
 /** Memory that a delivery needs besides its messages, which may be empty. */
 export const DELIVERY_BYTES = 512
 
-/** A place where messages wait for the application. */
-export interface Holder {
-  readonly hasUnread: boolean
-  /** The deliveries that wait, in order, without those that are left out, and without the last one that is known and those before it. */
-  unread(isLeftOut: (delivery: Delivery) => boolean, isKnown?: (delivery: Delivery) => boolean): Delivery[]
-}
-
 /**
  * Copies the messages that stay unread, and reports them as consumed but parked. Their packets can then go, so the sender's protocols
  * continue, while the window stays closed for its application. See docs/internals/flow-control.md.
  */
 export class Parking {
   readonly #context: MemberContext
-  readonly #holders: () => Holder[]
+  readonly #queues: ReadonlyMap<number, EventQueue>
+  readonly #transferred: () => readonly unknown[]
   readonly #isCopied: (delivery: Delivery) => boolean
   /** With their bytes. */
   readonly #parked = new Map<Delivery, number>()
-  /** The last unread delivery of each holder when the period began. */
+  /** The last unread delivery of each place when the period began. */
   #noticed: ReadonlySet<Delivery> = new Set()
   #isWatching = false
 
-  /** @param isCopied  whether an unread delivery counts as read already */
-  constructor(context: MemberContext, holders: () => Holder[], isCopied: (delivery: Delivery) => boolean) {
+  /**
+   * @param queues  of the group and its open channels
+   * @param transferred  see `Transfer.held`
+   * @param isCopied  whether an unread delivery counts as read already
+   */
+  constructor(
+    context: MemberContext,
+    queues: ReadonlyMap<number, EventQueue>,
+    transferred: () => readonly unknown[],
+    isCopied: (delivery: Delivery) => boolean,
+  ) {
     this.#context = context
-    this.#holders = holders
+    this.#queues = queues
+    this.#transferred = transferred
     this.#isCopied = isCopied
   }
 
   /** Messages have come. @param hasView  a view too, whose windows must not be open for what is unread of the last one */
   arrived(hasView: boolean): void {
-    if (!this.#context.hasParking) return
-    if (hasView) for (const holder of this.#holders()) this.#parkAll(this.#unreadOf(holder))
-    else if (!this.#isWatching && this.#holders().some(({ hasUnread }) => hasUnread)) this.#watch()
+    if (hasView) for (const unread of this.#unread()) this.#parkAll(unread)
+    else if (!this.#isWatching && this.#hasUnread && this.#context.hasParking) this.#watch()
   }
 
   has(delivery: Delivery): boolean {
@@ -73,8 +78,7 @@ export class Parking {
 
   #endPeriod(): void {
     const noticed = new Set<Delivery>()
-    for (const holder of this.#context.hasParking ? this.#holders() : []) {
-      const unread = this.#unreadOf(holder)
+    for (const unread of this.#unread()) {
       if (unread.some(delivery => this.#noticed.has(delivery))) this.#parkAll(unread)
       else if (unread.length > 0) noticed.add(unread.at(-1)!)
     }
@@ -83,11 +87,18 @@ export class Parking {
     if (noticed.size > 0) this.#watch()
   }
 
-  #unreadOf(holder: Holder): Delivery[] {
-    return holder.unread(
-      delivery => delivery.replay || this.#isCopied(delivery),
-      delivery => this.#parked.has(delivery),
-    )
+  get #hasUnread(): boolean {
+    for (const { hasUnread } of this.#queues.values()) if (hasUnread) return true
+    return this.#transferred().length > 0
+  }
+
+  /** The deliveries that could be parked, for each place where they wait. */
+  #unread(): Delivery[][] {
+    if (!this.#context.hasParking) return []
+    const isLeftOut = (delivery: Delivery): boolean => delivery.replay || this.#isCopied(delivery)
+    const isParked = (delivery: Delivery): boolean => this.#parked.has(delivery)
+    const queued = [...this.#queues.values()].map(queue => queue.unread(isLeftOut, isParked))
+    return [...queued, unreadAmong(this.#transferred(), 0, isLeftOut, isParked)]
   }
 
   #parkAll(deliveries: readonly Delivery[]): void {

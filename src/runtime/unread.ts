@@ -1,6 +1,9 @@
 import { Delivery } from '../delivery.js'
 
-/** The deliveries among `events` from `from` on, as `Holder.unread` returns them. */
+/**
+ * The deliveries among `events` from `from` on, in order.
+ * @param isKnown  the search begins after the last delivery for which it holds
+ */
 export function unreadAmong(
   events: readonly unknown[],
   from: number,

@@ -63,14 +63,15 @@ export class LaneGate {
   /** Whether a message of that lane may open a packet. */
   mayOpen(lane: Lane): boolean {
     this.#packetLane = this.#firstWithRoom()
+    if (lane >= this.#packetLane) this.#closed &= ~(1 << lane)
     return this.mayShare(lane)
   }
 
   /** Whether it may go into the packet that was opened last. */
   mayShare(lane: Lane): boolean {
-    const hasRoom = lane >= this.#packetLane
-    this.#closed = hasRoom ? this.#closed & ~(1 << lane) : this.#closed | (1 << lane)
-    return hasRoom
+    if (lane >= this.#packetLane) return true
+    this.#closed |= 1 << lane
+    return false
   }
 
   /** A message of that lane was refused. */
@@ -94,7 +95,9 @@ export class LaneGate {
   }
 
   get #firstReopened(): Lane | undefined {
-    return LANES.find(lane => this.#isAwaited(lane) && this.isOpen(lane))
+    for (let lane = APPLICATION as Lane; lane < NO_LANE; lane++)
+      if (this.#isAwaited(lane) && this.isOpen(lane)) return lane
+    return undefined
   }
 
   #isAwaited(lane: Lane): boolean {

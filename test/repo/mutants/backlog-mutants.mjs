@@ -12,8 +12,8 @@ export const backlogMutants = [
   {
     name: 'backlog: parks nothing',
     file: 'src/runtime/parking.ts',
-    find: 'if (!this.#context.hasParking) return',
-    replace: 'return',
+    find: 'if (!this.#context.hasParking) return []',
+    replace: 'return []',
     tests,
   },
   {
