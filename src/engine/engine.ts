@@ -412,11 +412,12 @@ export class Engine {
     return isHeld || this.outbox.events.length > 0 || this.#direct.isHeld
   }
 
+  readonly #waitingFor = (reason: SendBlockReason): readonly string[] => this.status.waitingFor(reason, this.#nowMs)
+
   #watchBlocks(nowMs: number): void {
     const out = this.#current?.out
     const reason = reasonOf(this.#membership.hasQuorum, out)
-    const waiting = (due: SendBlockReason) => this.status.waitingFor(due, nowMs)
-    const event = this.#blocks.look(reason, out?.consumed.min ?? 0, nowMs, waiting, this.#current?.slow.names)
+    const event = this.#blocks.look(reason, out?.consumed.min ?? 0, nowMs, this.#waitingFor, this.#current?.slow.names)
     if (event?.type === 'blocked') this.counters.blocks++
     if (event !== null) this.outbox.events.push(event)
     this.outbox.events.push(...this.status.look(nowMs))

@@ -40,7 +40,8 @@ export class SendWatch {
       this.#current = current
       this.#told.retain(current?.view.members ?? [])
     }
-    this.#told.look(current === null ? [] : this.#direct.slowReaders, nowMs)
+    const slowTold = current === null ? [] : this.#direct.slowReaders
+    if (slowTold.length > 0 || !this.#told.isEmpty) this.#told.look(slowTold, nowMs)
     const limit = current && (sendLimitOf(current.out) ?? this.#direct.sendLimit)
     this.#meter.endTurn(limit, current?.view.members.length ?? 1, nowMs)
   }

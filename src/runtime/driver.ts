@@ -118,7 +118,7 @@ export class Driver {
   }
 
   /** Submits a message for the group or for one member; see Engine. */
-  submit(data: Uint8Array, to: string | null, messageClass: number, lane?: Lane): number {
+  submit(data: Uint8Array, to: string | null, messageClass: number, lane: Lane): number {
     const fate = this.#engine.submit(data, to, messageClass, lane)
     // Full trains leave before the end of the turn, so that receivers can begin to read them.
     if (this.#engine.outbox.mayLeaveEarly) this.#sendDatagrams()

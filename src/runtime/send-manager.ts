@@ -1,7 +1,7 @@
 import type { DeliveredEvent, StateEvent } from '../delivery.js'
 import { type EngineEvent, PENDING, type Progress, REFUSED } from '../engine/engine.js'
 import { TuttiError } from '../errors.js'
-import { type Lane, PROTOCOL } from '../multicast/lane.js'
+import { APPLICATION, type Lane, PROTOCOL } from '../multicast/lane.js'
 import type { View } from '../types.js'
 import { orderOfClass } from '../wire/order.js'
 import type { MemberContext } from './context.js'
@@ -58,7 +58,7 @@ export class SendManager {
       return false
     }
     if (this.#context.lifecycle.isClosed) return false
-    const result = this.#context.driver.submit(data, null, messageClass)
+    const result = this.#context.driver.submit(data, null, messageClass, APPLICATION)
     if (result === PENDING) this.toGroup.offered()
     if (result === REFUSED) this.isOfferRefused = true
     return result !== REFUSED

@@ -44,6 +44,10 @@ export class HeldTime {
     this.#isShared = windows === 'shared'
   }
 
+  get isEmpty(): boolean {
+    return this.#counts.size === 0
+  }
+
   get deadlineMs(): number {
     return this.#counts.size > 0 ? this.#lookedAtMs + LOOK_MS : Number.POSITIVE_INFINITY
   }

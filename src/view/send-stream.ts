@@ -167,12 +167,16 @@ export class SendStream {
 
   /** Ranks of the members for whose reports messages wait while their applications block their event loops. */
   get busyReaders(): readonly number[] {
-    return this.#busy.size === 0 ? NOBODY : this.waitingFor.filter(rank => this.#busy.has(rank))
+    return this.hasBusy ? this.waitingFor.filter(rank => this.#busy.has(rank)) : NOBODY
+  }
+
+  get hasBusy(): boolean {
+    return this.#busy.size > 0
   }
 
   noteBusy(rank: number, isBusy: boolean): void {
     if (isBusy) this.#busy.add(rank)
-    else this.#busy.delete(rank)
+    else if (this.hasBusy) this.#busy.delete(rank)
   }
 
   /** Whether most of what that member has not read has arrived. The rest is on its way, or behind a gap. */
@@ -235,18 +239,13 @@ export class SendStream {
       this.#seal()
       switchBytes = 0
     }
-    if (this.isWedged || this.isPaused || this.#pending !== null || !this.#makeRoom(messageClass, lane)) {
-      this.#lanes.await(lane)
-      return REFUSED
-    }
+    if (this.isWedged || this.isPaused || this.#pending !== null || !this.#makeRoom(messageClass, lane))
+      return this.#refuse(lane)
     // As a signed 32-bit integer: V8 would otherwise calculate with floating-point numbers from here on.
     const length = data.length | 0
     if (packer.isBetterNext(switchBytes + length) && !this.throttle.areBytesScarce) {
       this.#fill()
-      if (!this.#makeRoom(messageClass, lane)) {
-        this.#lanes.await(lane)
-        return REFUSED
-      }
+      if (!this.#makeRoom(messageClass, lane)) return this.#refuse(lane)
     } else if (switchBytes > 0) {
       packer.switchTo(messageClass)
       this.#class = messageClass
@@ -254,7 +253,16 @@ export class SendStream {
     packer.begin(length)
     const written = packer.write(data, 0)
     if (packer.room < PREFIX_BYTES) this.#seal()
-    if (written === length) return TAKEN
+    return written === length ? TAKEN : this.#continue(data, messageClass, lane, written)
+  }
+
+  #refuse(lane: Lane): number {
+    this.#lanes.await(lane)
+    return REFUSED
+  }
+
+  /** Packs the rest of a message, of which `written` bytes were in the last packet. */
+  #continue(data: Uint8Array, messageClass: number, lane: Lane, written: number): number {
     this.#pending = { data, class: messageClass, lane: lane === APPLICATION ? SERVICE : lane, at: written }
     if (this.#pump()) return TAKEN
     // The caller may change its bytes after this call.

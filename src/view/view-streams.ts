@@ -397,7 +397,8 @@ export class ViewStreams {
   /** This member is a receiver of its own stream. */
   #acknowledgeOwn(): void {
     const { rank, out, delivery } = this
-    this.#acknowledge(rank, out.window.last, delivery.reader(rank).consumed, { parked: this.#parkedBytes(rank) })
+    const parked = this.#environment.parked.isEmpty ? undefined : { parked: this.#parkedBytes(rank) }
+    this.#acknowledge(rank, out.window.last, delivery.reader(rank).consumed, parked)
   }
 
   /** The rest of a large message has been packed. */

@@ -1,5 +1,6 @@
 import { type DeliveredEvent, Delivery, type GroupEvent, type Message, type StateEvent } from '../../src/delivery.js'
 import { Engine, type EngineConfig, type EngineEvent, REFUSED } from '../../src/engine/engine.js'
+import { APPLICATION } from '../../src/multicast/lane.js'
 import type { NetworkHandler, Ports } from '../../src/ports.js'
 import { Driver } from '../../src/runtime/driver.js'
 import type { Endpoint, ExclusionReason } from '../../src/types.js'
@@ -97,7 +98,7 @@ export class Member {
     if (this.isClosed) return REFUSED
     const bytes = typeof message === 'string' ? encoder.encode(message) : message
     const receiver = to?.engine.self.incarnation ?? null
-    const answer = this.#driver.submit(bytes, receiver, messageClass)
+    const answer = this.#driver.submit(bytes, receiver, messageClass, APPLICATION)
     this.#sent.add(answer, bytes, messageClass, receiver, to?.engine.self.name, this.engine)
     // The engine must have a copy of its own.
     if (typeof message === 'string') bytes.fill(0)
