@@ -67,6 +67,7 @@ export function listenToChannel(channel: Channel, either: Group | Channel): void
 expectTypeOf<Exclude<keyof GroupEvents, keyof ChannelEvents>>().toEqualTypeOf<
   | 'recovered'
   | 'reset'
+  | 'rejoining'
   | 'lost'
   | 'blocked'
   | 'unblocked'
