@@ -24,12 +24,8 @@ export const CHANNEL_SWITCHES = 1 << 5
 /** Members park unread messages, so that protocols can pass them (docs/internals/flow-control.md). */
 export const PARKING = 1 << 6
 
-/** A replicated state ends when its last current holder closes it, whatever outdated copies are outside the group. */
-export const FINAL_CLOSE = 1 << 7
-
 /** The features of this release. */
-export const FEATURES =
-  SHARED_STATE | SYNC_ON_DELIVERY | FOLLOWERS | CONGESTION | CHANNEL_SWITCHES | PARKING | FINAL_CLOSE
+export const FEATURES = SHARED_STATE | SYNC_ON_DELIVERY | FOLLOWERS | CONGESTION | CHANNEL_SWITCHES | PARKING
 
 export const hasFeature = ({ features }: { readonly features: number }, feature: number): boolean =>
   (features & feature) === feature

@@ -35,26 +35,6 @@ async function absentHolder() {
   return { third, a, b, map }
 }
 
-test.each([
-  ['outdated', 1, false],
-  ['current', 0, true],
-])(
-  'after its holders have closed a state, it waits for an absent %s copy only if that is current',
-  async (_, writes, waits) => {
-    const [a, b, c] = [await start('a'), await start('b'), await start('c')]
-    const maps = [await mapAt(a), await mapAt(b), await mapAt(c)]
-    await sim.until(maps[0].set('tea', 3))
-    sim.crash('c', { isSilent: true })
-    await sim.runUntil(() => a.view.members.length === 2)
-    for (let i = 0; i < writes; i++) await sim.until(maps[0].set('tea', 4))
-    for (const map of maps.slice(0, 2)) map.close()
-    await sim.run(100)
-    const opening = ReplicatedMap.open(a, 'prices')
-    expect(await isPending(opening)).toBe(waits)
-    if (!waits) expect((await opening).size).toBe(0)
-  },
-)
-
 describe('a state whose only holder is outside the group', () => {
   test('waits for it, names it, and continues with its copy', async () => {
     const { b } = await absentHolder()

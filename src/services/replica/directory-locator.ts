@@ -1,5 +1,4 @@
 import type { Member, View } from '../../types.js'
-import { FINAL_CLOSE, hasFeature } from '../../wire/features.js'
 import { Topology } from '../../wire/topology.js'
 import { builtInMachine, isKept, TABLES } from './built-in.js'
 import type { Copy } from './copy.js'
@@ -133,7 +132,7 @@ export class DirectoryLocator implements Locator {
         this.#fetched(round, directory, incarnation, notice)
         return this.#announced(round, incarnation, notice[2].name)
       case 'close':
-        directory.close(incarnation, notice[2], hasFeature(this.#states.position.view, FINAL_CLOSE))
+        directory.close(incarnation, notice[2])
         return this.#announced(round, incarnation, notice[2])
       case 'dead':
         directory.forget(notice[2])

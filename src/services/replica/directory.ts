@@ -111,14 +111,9 @@ export class Directory {
     this.#elect(entry)
   }
 
-  /** @param isFinal  if the last holder closes the state, no outdated copy outside the view may stand for it */
-  close(incarnation: string, name: string, isFinal: boolean): void {
+  close(incarnation: string, name: string): void {
     const entry = this.#entries.get(name)
-    const wasHolder = this.holds(name, incarnation)
-    if (!entry?.statuses.delete(incarnation)) return
-    if (isFinal && wasHolder && entry.statuses.size === 0)
-      entry.absent = entry.absent.filter(({ count }) => count >= entry.version.count)
-    this.#elect(entry)
+    if (entry?.statuses.delete(incarnation)) this.#elect(entry)
   }
 
   /** An absent process has ended. */

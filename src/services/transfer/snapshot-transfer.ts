@@ -92,7 +92,11 @@ export class SnapshotTransfer implements Transfer {
       if (!incoming?.isWhole) this.#beginWithOwn(incoming?.event.view.lineage === view.lineage)
       // The others can agree on a view before they learn that this member has the state.
     } else if (isFirst || (incoming !== null && !incoming.isWhole && incoming.from.incarnation !== provider)) {
+      // The new state contains the messages to the group so far, but not those to this member alone.
+      const told = isFirst ? [] : this.#held.filter(isTold)
+      if (!isFirst) this.#held = this.#held.filter(event => !isTold(event))
       this.#drop()
+      this.#held = told
       this.#await(event, this.#context.member(provider)!)
     }
     this.#sendTo(receivers)
@@ -118,7 +122,9 @@ export class SnapshotTransfer implements Transfer {
   hold(batch: readonly DeliveredEvent[]): boolean {
     if (this.#incoming === null) return false
     for (const event of batch) {
-      this.#held.push(event)
+      // The sequence begins with a view.
+      if (event.type === 'view' && this.#held.every(isTold)) this.#held.unshift(event)
+      else this.#held.push(event)
       // Beyond the bound the messages keep the senders' windows closed, because this member could never catch up.
       if (event instanceof Delivery && this.#heldBytes < this.#context.options.heldBytesMax) {
         this.#heldBytes += this.#channel.setAside(event)
@@ -296,5 +302,7 @@ export class SnapshotTransfer implements Transfer {
     this.#ended()
   }
 }
+
+const isTold = (event: unknown): boolean => event instanceof Delivery && event.type === 'told'
 
 const withKind = (kind: number, data: Uint8Array): Buffer => Buffer.concat([Uint8Array.of(kind), data])

@@ -147,6 +147,51 @@ test.each(SEEDS)('a last survivor that is leaving hands its replicated states to
   expect((await sim.until(opening)).get('tea')).toBe(3)
 })
 
+test.each(SEEDS)(
+  'the last voter hands its replicated states to a joiner that it has just admitted (%i)',
+  async seed => {
+    const sim = new Simulation({ seed })
+    const a = await join(sim, 'a')
+    await sim.until((await sim.until(ReplicatedMap.open(a, 'prices'))).set('tea', 3))
+    const opening = sim.launch('j', 'shop', { name: 'j', waiting() {} }).then(async j => {
+      await sim.sleep(100)
+      return ReplicatedMap.open(j, 'prices')
+    })
+    await sim.until(new Promise(resolve => a.on('view', () => viewOf(a) === 'a (j)' && resolve(a.leave()))))
+    expect((await sim.until(opening)).get('tea')).toBe(3)
+  },
+)
+
+test.each(SEEDS)('a message to a joiner outlasts the member that sends it the state (%i)', async seed => {
+  const sim = new Simulation({ seed })
+  const groups: Group[] = []
+  let provider: string | undefined
+  // The first snapshot for j never ends.
+  const stateOf = (name: string): GroupState => ({
+    snapshot() {
+      if (groups.length === 3 && provider === undefined) {
+        provider = name
+        return new Promise(() => {})
+      }
+      return Buffer.from('state')
+    },
+    restore: async parts => void (await text(parts)),
+  })
+  for (const name of ['a', 'b', 'c']) groups.push(await join(sim, name, { state: stateOf(name) }))
+  const joining = sim.launch('j', 'shop', { name: 'j', state: stateOf('j'), waiting() {} })
+  await sim.runUntil(() => provider !== undefined)
+  await sim.run(100)
+  await sim.until(groups.find(({ self }) => self.name !== provider)!.tell('j', 'hello'))
+  await sim.run(100)
+  sim.crash(provider!)
+
+  const events: string[] = []
+  ;(await sim.until(joining)).on('view', () => events.push('view')).on('told', told => events.push(told.text()))
+  await sim.run(100)
+  expect(events.slice(0, 2)).toEqual(['view', 'hello'])
+  expect(sim.check()).toEqual([])
+})
+
 test.each(SEEDS)('a joiner gets its vote although a backlog waits behind a closed window (%i)', async seed => {
   const sim = new Simulation({ seed })
   const limits = { windowBytesMax: 16_384 }

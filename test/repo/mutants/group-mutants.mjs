@@ -234,8 +234,8 @@ export const groupMutants = [
   {
     name: 'joiners: leaves at once although it has admitted a joiner that needs its state',
     file: 'src/membership/membership.ts',
-    find: 'isSoleProvider(view, rank) ?',
-    replace: 'false ?',
+    find: ' || isProviding',
+    replace: '',
     tests: ['test/protocol/scenarios/unfinished-joins.test.ts'],
   },
 ]

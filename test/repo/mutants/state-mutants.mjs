@@ -133,11 +133,4 @@ export const stateMutants = [
     replace: 'return undefined',
     tests: ['test/recipes/stale-states.test.ts'],
   },
-  {
-    name: 'states: forgets an absent holder of the current copy',
-    file: 'src/services/replica/directory.ts',
-    find: 'count >= entry.version.count',
-    replace: 'count > entry.version.count',
-    tests: ['test/services/state-directory.test.ts'],
-  },
 ]
