@@ -6,7 +6,7 @@ const MEMORY_PACKETS = 1_000
 /** A path counts as lossless at first, with the weight of so many packets. */
 const PRIOR_PACKETS = 50
 /** The weight of the other rounds, as if they had lost nothing. */
-const FADING = 0.02
+const FADING = 0.035
 
 class LossRate {
   #sent = PRIOR_PACKETS
