@@ -16,6 +16,7 @@ export interface NetworkFlags {
 /** The command-line options for joining a group. */
 export interface MemberFlags extends NetworkFlags {
   readonly name?: string
+  readonly servers?: number
   readonly quorumMin?: number
   readonly votersMax?: number
   readonly bytesPerSecondMax?: number
@@ -23,12 +24,14 @@ export interface MemberFlags extends NetworkFlags {
 
 export function addMemberOptions(command: Command): Command {
   const name = "this member's name, unique in the group (default: host name and a random number)"
+  const servers = "number of voters that the deployment has, witnesses included (default: the group's value)"
   const quorumMin = "fewest voters that may have a leader, grant locks and confirm writes (default: the group's value)"
   const votersMax = "for large groups: most members that vote (default: the group's value)"
   const rate = 'most that this member sends in a second, such as 5MB or 40Mbit (default: no cap)'
   return addNetworkOptions(
     command
       .option('--name <name>', name)
+      .option('--servers <voters>', servers, wholeNumber)
       .option('--quorum-min <voters>', quorumMin, wholeNumber)
       .option('--voters-max <voters>', votersMax, wholeNumber)
       .option('--bytes-per-second-max <rate>', rate, bytesPerSecond),
@@ -51,8 +54,8 @@ export function addNetworkOptions(command: Command): Command {
 
 /** Converts the options for `join`, which checks their values. */
 export function joinOptionsOf(flags: MemberFlags): JoinOptions {
-  const { name, quorumMin, votersMax, bytesPerSecondMax } = flags
-  return { name, quorumMin, votersMax, bytesPerSecondMax, ...networkOptionsOf(flags) }
+  const { name, servers, quorumMin, votersMax, bytesPerSecondMax } = flags
+  return { name, servers, quorumMin, votersMax, bytesPerSecondMax, ...networkOptionsOf(flags) }
 }
 
 /** Converts the options for `openObserver`. */

@@ -1,4 +1,4 @@
-import type { JoinBlockerReason } from '../membership/join-blockers.js'
+import type { JoinBlockerReason } from '../membership/discovery/join-blockers.js'
 import type { Membership } from '../membership/membership.js'
 import type { Member } from '../types.js'
 import type { EngineEvent, SendBlockReason } from '../view/outbox.js'

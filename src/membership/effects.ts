@@ -5,11 +5,11 @@ import type { ControlBody } from '../wire/control-codec.js'
 import type { Profile } from '../wire/profile.js'
 import type { Topology } from '../wire/topology.js'
 import type { AgreedView, GroupRules, Peer } from '../wire/view-codec.js'
-import type { DecisionLog } from './decision-log.js'
-import type { Exclusions } from './exclusions.js'
-import type { SignsOfLife } from './failure-detector.js'
-import type { Memory } from './group-restart.js'
-import type { Tokens } from './tokens.js'
+import type { DecisionLog } from './agreement/decision-log.js'
+import type { Exclusions } from './discovery/exclusions.js'
+import type { SignsOfLife } from './failure/failure-detector.js'
+import type { Tokens } from './leases/tokens.js'
+import type { Memory } from './quorum/group-restart.js'
 
 /** The streams of a view, as far as the change to the next view needs them. */
 export interface ClosableStreams {

@@ -1,6 +1,6 @@
 import { invariant } from '../errors.js'
-import type { Closing } from './closing.js'
-import type { Discovery } from './discovery.js'
+import type { Closing } from './agreement/closing.js'
+import type { Discovery } from './discovery/discovery.js'
 import type { ViewWatch } from './view-watch.js'
 
 /** The state of one incarnation. docs/internals/membership.md has the diagram. */

@@ -1,5 +1,5 @@
 import type { AgreedView, Peer } from '../wire/view-codec.js'
-import { isAbleToVote } from './voters.js'
+import { isAbleToVote } from './quorum/voters.js'
 
 /** Whether members wait for the application's state, and only member `rank` has it. */
 export const isSoleProvider = ({ members }: AgreedView, rank: number): boolean =>

@@ -70,7 +70,12 @@ export interface JoinOptions {
   order?: Order | undefined
   /** Whether this member's messages are safe by default. Default false. */
   safe?: boolean | undefined
-  /** `join` resolves, and messages are sent, once the group has this many members. Default 1. */
+  /**
+   * How many voters the deployment has, witnesses included: 1 to 64. The group then needs a majority of them, and recovers from outages by
+   * itself. It implies `expect` and `quorumMin` of a majority. The highest value among the current members applies. Default: the group's value.
+   */
+  servers?: number | undefined
+  /** `join` resolves, and messages are sent, once the group has this many members. Default: a majority of `servers`, or else 1. */
   expect?: number | undefined
   /**
    * A view with fewer voters has no leader, grants no lock and confirms no write to a replicated state. Set it to a majority of all servers

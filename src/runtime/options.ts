@@ -13,6 +13,7 @@ import {
   MEMBERS_MAX,
   NAME_BYTES_MAX,
   PACKET_BYTES_MIN,
+  SERVERS_MAX,
   TRAIN_BYTES_MAX,
   VOTERS_MAX_MIN,
 } from '../wire/limits.js'
@@ -39,6 +40,7 @@ export interface CheckedOptions {
   readonly order: Order
   readonly safe: boolean
   readonly peers: readonly Endpoint[] | ((signal: AbortSignal) => Promise<Endpoint[]>) | undefined
+  readonly servers: number | undefined
   readonly expect: number
   readonly quorumMin: number | undefined
   readonly votersMax: number | undefined
@@ -82,6 +84,7 @@ const KNOWN = new Set([
     'state',
     'waiting',
     'leaveOn',
+    'servers',
     'quorumMin',
     'votersMax',
     'witness',
@@ -132,7 +135,6 @@ export function checkOptions(
     peers: peersOf(options.peers, port),
     order: checkOrder('order', order),
     safe: checkFlag('safe', options.safe ?? false) || options.byzantine !== undefined,
-    expect: whole('expect', options.expect ?? 1, 1, 4_096),
     ...votingOf(options),
     receive: checkFlag('receive', options.receive ?? true),
     rules: {
@@ -191,7 +193,13 @@ export function engineConfigOf(
     heldBytesMax: options.heldBytesMax,
     bytesPerSecondMax,
     rules: { ...options.rules, logged: log !== undefined },
-    profile: { features: FEATURES, role: roleOf(options), quorumMin: options.quorumMin, votersMax: options.votersMax },
+    profile: {
+      features: FEATURES,
+      role: roleOf(options),
+      quorumMin: options.quorumMin,
+      votersMax: options.votersMax,
+      servers: options.servers,
+    },
     expect: options.expect,
     hasState: options.state !== undefined || log !== undefined,
     hasLog: log !== undefined,
@@ -218,23 +226,26 @@ export function checkOrder(what: string, value: unknown): Order {
   throw wrong(`${what} is 'fifo', 'causal' or 'total', not ${show(value)}`)
 }
 
-function votingOf({
-  quorumMin,
-  votersMax,
-  witness = false,
-  voter = true,
-  log,
-}: JoinOptions): Pick<CheckedOptions, 'quorumMin' | 'votersMax' | 'witness' | 'voter'> {
+type Voting = Pick<CheckedOptions, 'servers' | 'expect' | 'quorumMin' | 'votersMax' | 'witness' | 'voter'>
+
+function votingOf(options: JoinOptions): Voting {
+  const { servers, votersMax, witness = false, voter = true, log } = options
   checkFlag('witness', witness)
   checkFlag('voter', voter)
-  if (quorumMin !== undefined) whole('quorumMin', quorumMin, 1, MEMBERS_MAX)
+  const majority = servers === undefined ? undefined : (whole('servers', servers, 1, SERVERS_MAX) >> 1) + 1
+  const expect = whole('expect', options.expect ?? majority ?? 1, 1, MEMBERS_MAX)
+  const quorumMin = options.quorumMin === undefined ? majority : whole('quorumMin', options.quorumMin, 1, MEMBERS_MAX)
   if (votersMax !== undefined) whole('votersMax', votersMax, VOTERS_MAX_MIN, MEMBERS_MAX)
-  if ((quorumMin ?? 0) > (votersMax ?? MEMBERS_MAX))
-    throw wrong(`quorumMin counts voters, so it cannot be ${quorumMin} with votersMax: ${votersMax}`)
+  if (servers !== undefined && (quorumMin! < majority! || quorumMin! > servers))
+    throw wrong(`servers: ${servers} implies quorumMin: ${majority}, so it cannot be ${quorumMin}: omit it`)
+  for (const [option, voters] of Object.entries({ servers, quorumMin }))
+    if ((voters ?? 0) > (votersMax ?? MEMBERS_MAX))
+      throw wrong(`${option} counts voters, so it cannot be ${voters} with votersMax: ${votersMax}`)
   if (!voter && witness) throw wrong('a witness votes, so voter: false is not possible')
   if (!voter && log !== undefined) throw wrong('a member with voter: false cannot keep a log')
   // A non-voter may share its options with the servers, but has no say in the rules of the group.
-  return { quorumMin: voter ? quorumMin : undefined, votersMax: voter ? votersMax : undefined, witness, voter }
+  if (!voter) return { servers: undefined, expect, quorumMin: undefined, votersMax: undefined, witness, voter }
+  return { servers, expect, quorumMin, votersMax, witness, voter }
 }
 
 function explicitOf({ failureTimeoutMs, partition, slowMember, limits }: JoinOptions): GroupWideOption[] {
@@ -399,6 +410,7 @@ function refuseInByzantineGroup(options: JoinOptions): void {
   const refusals = {
     witness: options.witness && fixed,
     'voter: false': options.voter === false && fixed,
+    servers: options.servers !== undefined && fixed,
     quorumMin: options.quorumMin !== undefined && fixed,
     votersMax: options.votersMax !== undefined && fixed,
     slowMember: slowMember !== 'wait' && fixed,

@@ -1,4 +1,4 @@
-import { NEVER, type SignsOfLife } from '../membership/failure-detector.js'
+import { NEVER, type SignsOfLife } from '../membership/failure/failure-detector.js'
 import type { Endpoint } from '../types.js'
 import { isSame } from '../wire/endpoints.js'
 import type { tutti } from '../wire/generated/control.js'

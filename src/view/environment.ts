@@ -1,6 +1,6 @@
 import { BulkStreams } from '../congestion/bulk-streams.js'
 import { RateLimit } from '../congestion/rate-limit.js'
-import type { Memory } from '../membership/group-restart.js'
+import type { Memory } from '../membership/quorum/group-restart.js'
 import { SlabPool } from '../slab.js'
 import type { Endpoint, Sealing } from '../types.js'
 import { hash32 } from '../wire/checksum.js'

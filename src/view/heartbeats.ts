@@ -43,7 +43,7 @@ export class Heartbeats {
   /** A status of another member of the core. */
   received(rank: number, { stamp, echoes }: tutti.Beat.$Properties, nowMs: number): void {
     const { contacts } = this.#options
-    // An echo promises not to exclude the member for a while (membership/survivor.ts). A member that may be excluded gets none.
+    // An echo promises not to exclude the member for a while (membership/quorum/survivor.ts). A member that may be excluded gets none.
     if (stamp && !contacts.isStuck(rank, nowMs)) {
       this.#stamps[rank] = stamp
       this.#stampedAtMs[rank] = nowMs

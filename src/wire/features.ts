@@ -1,6 +1,6 @@
 /**
  * Features let releases with the same protocol version share a group. Each member announces the features of its release, a view carries those
- * that all its members have, and a new behaviour begins and ends with a view (membership/negotiation.ts).
+ * that all its members have, and a new behaviour begins and ends with a view (membership/agreement/negotiation.ts).
  *
  * To add one, take the next bit, add it to FEATURES, and test for it with `hasFeature`. If a group can come to depend on it, extend
  * `missingFeature` in negotiation.ts.
@@ -24,8 +24,11 @@ export const CHANNEL_SWITCHES = 1 << 5
 /** Members park unread messages, so that protocols can pass them (docs/internals/flow-control.md). */
 export const PARKING = 1 << 6
 
+/** `servers`, and the seats of a group with logs (docs/internals/seats.md). */
+export const SEATS = 1 << 7
+
 /** The features of this release. */
-export const FEATURES = SHARED_STATE | SYNC_ON_DELIVERY | FOLLOWERS | CONGESTION | CHANNEL_SWITCHES | PARKING
+export const FEATURES = SHARED_STATE | SYNC_ON_DELIVERY | FOLLOWERS | CONGESTION | CHANNEL_SWITCHES | PARKING | SEATS
 
 export const hasFeature = ({ features }: { readonly features: number }, feature: number): boolean =>
   (features & feature) === feature

@@ -24,3 +24,6 @@ export const controlBytesOf = (packetBytes: number, overheadBytes = 0): number =
   Math.min(packetBytes, CONTROL_BYTES_MAX - overheadBytes)
 /** Fragments of one control message: enough for a view of MEMBERS_MAX members. */
 export const CONTROL_FRAGMENTS_MAX = 1_280
+
+/** The highest value of the option `servers`. Each view lists as many seats. */
+export const SERVERS_MAX = 64

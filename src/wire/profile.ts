@@ -1,5 +1,5 @@
 import type { tutti } from './generated/control.js'
-import { MEMBERS_MAX, VOTERS_MAX_MIN } from './limits.js'
+import { MEMBERS_MAX, SERVERS_MAX, VOTERS_MAX_MIN } from './limits.js'
 
 /** A witness votes, but neither founds a group nor leads. A non-voter does none of the three. Ordinary members have no role. */
 export type Role = 'witness' | 'non-voter'
@@ -18,26 +18,32 @@ export interface Profile {
   readonly quorumMin?: number | undefined
   /** Likewise. */
   readonly votersMax?: number | undefined
+  /** Likewise. */
+  readonly servers?: number | undefined
   /** See ParkedBytes. */
   readonly isBacklogged?: true | undefined
 }
 
 export function encodeProfile(profile: Profile): tutti.Profile.$Properties {
-  const { features, role, quorumMin, votersMax, isBacklogged } = profile
-  return { features, role: encodeRole(role), quorumMin, votersMax, backlogged: isBacklogged }
+  const { features, role, quorumMin, votersMax, servers, isBacklogged } = profile
+  return { features, role: encodeRole(role), quorumMin, votersMax, servers, backlogged: isBacklogged }
 }
 
 /** A release that sends no profile has no features. */
 export function decodeProfile(profile: tutti.Profile.$Properties | null | undefined): Profile {
-  const { features, role, quorumMin, votersMax, backlogged } = profile ?? {}
+  const { features, role, quorumMin, votersMax, servers, backlogged } = profile ?? {}
   return {
     features: features ?? 0,
     role: decodeRole(role),
     quorumMin: Math.min(quorumMin ?? 0, MEMBERS_MAX) || undefined,
     votersMax: decodeVotersMax(votersMax),
+    servers: decodeServers(servers),
     isBacklogged: backlogged || undefined,
   }
 }
+
+export const decodeServers = (servers: number | null | undefined): number | undefined =>
+  Math.min(servers ?? 0, SERVERS_MAX) || undefined
 
 export const decodeVotersMax = (votersMax: number | null | undefined): number | undefined =>
   votersMax ? Math.max(VOTERS_MAX_MIN, Math.min(votersMax, MEMBERS_MAX)) : undefined

@@ -10,7 +10,7 @@ import {
   TRAIN_BYTES_MAX,
 } from './limits.js'
 import type { Member, View } from './members.js'
-import { decodeRole, decodeVotersMax, encodeRole, type Role } from './profile.js'
+import { decodeRole, decodeServers, decodeVotersMax, encodeRole, type Role } from './profile.js'
 import { serial } from './seqno.js'
 
 /** A member, with the data that others need to send to it. */
@@ -70,6 +70,8 @@ export interface AgreedView extends View, GroupRules {
   readonly quorumMin: number
   /** Members from this rank on are followers (topology.ts). Undefined: there is no limit. */
   readonly votersMax?: number | undefined
+  /** The number of voters that the deployment has. Known in views with the feature SEATS, if a member states it. */
+  readonly servers?: number | undefined
   /** The lineage is provisional until it has this many members; 0: it is established. */
   readonly expect: number
   /** A message was sent to the group in an earlier view. Known in views with the feature SHARED_STATE. */
@@ -168,6 +170,7 @@ export function encodeView(view: AgreedView): tutti.View.$Properties {
     features: view.features || undefined,
     quorumMin: view.quorumMin > 1 ? view.quorumMin : undefined,
     votersMax: view.votersMax,
+    servers: view.servers,
     expect: view.expect || undefined,
     hasMessages: view.hasMessages,
     backlogged: view.isBacklogged,
@@ -213,6 +216,7 @@ export function decodeView(view: tutti.View.$Properties | null | undefined, dept
     features: view?.features ?? 0,
     quorumMin: view?.quorumMin || 1,
     votersMax: decodeVotersMax(view?.votersMax),
+    servers: decodeServers(view?.servers),
     expect: view?.expect ?? 0,
     hasMessages: view?.hasMessages || undefined,
     isBacklogged: view?.backlogged || undefined,

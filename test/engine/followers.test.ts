@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { BorrowedLease } from '../../src/membership/borrowed-lease.js'
+import { BorrowedLease } from '../../src/membership/leases/borrowed-lease.js'
 import { FEATURES } from '../../src/wire/features.js'
 import { Harness } from './harness.js'
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { GroupRestart } from '../../../src/membership/group-restart.js'
+import { GroupRestart } from '../../../src/membership/quorum/group-restart.js'
 import { ballotOf } from '../../../src/paxos/ballot.js'
 import type { LogEntry } from '../../../src/ports.js'
 import { fromHex } from '../../../src/wire/bytes.js'

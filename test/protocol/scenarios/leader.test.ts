@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { Leadership, unknownLeases } from '../../../src/membership/leadership.js'
+import { Leadership, unknownLeases } from '../../../src/membership/leases/leadership.js'
 import type { Member } from '../../engine/harness.js'
 import { byTier } from '../../tier.js'
 import { viewOf } from '../recovery/views.js'

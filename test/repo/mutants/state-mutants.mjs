@@ -2,7 +2,7 @@
 export const stateMutants = [
   {
     name: 'states: lets a member vote before it has the state',
-    file: 'src/membership/voters.ts',
+    file: 'src/membership/quorum/voters.ts',
     find: "state !== 'awaited' && (hasLog",
     replace: "state !== 'never' && (hasLog",
     tests: ['test/services/state.test.ts'],
@@ -51,7 +51,7 @@ export const stateMutants = [
   },
   {
     name: 'states: does not raise the tokens above those of joiners',
-    file: 'src/membership/next-view.ts',
+    file: 'src/membership/agreement/next-view.ts',
     find: 'Math.max(view.tokenBase, floor)',
     replace: 'view.tokenBase',
     tests: ['test/group/tokens.test.ts'],

@@ -1,13 +1,13 @@
-import { hasFeature, SHARED_STATE } from '../wire/features.js'
-import type { Profile } from '../wire/profile.js'
-import { FIRST_SEQ, plus } from '../wire/seqno.js'
-import { Topology } from '../wire/topology.js'
-import type { AgreedView, Peer, ViewDecision } from '../wire/view-codec.js'
-import type { MembershipOptions } from './effects.js'
-import type { Joiner } from './invitations.js'
+import { hasFeature, SHARED_STATE } from '../../wire/features.js'
+import type { Profile } from '../../wire/profile.js'
+import { FIRST_SEQ, plus } from '../../wire/seqno.js'
+import { Topology } from '../../wire/topology.js'
+import type { AgreedView, Peer, ViewDecision } from '../../wire/view-codec.js'
+import type { Joiner } from '../discovery/invitations.js'
+import type { MembershipOptions } from '../effects.js'
+import { isAbleToVote, spreadVotes } from '../quorum/voters.js'
 import { nextFeatures } from './negotiation.js'
 import { isLogLeaving, nextView } from './next-view.js'
-import { isAbleToVote, spreadVotes } from './voters.js'
 
 /** How long the coordinator waits for more requests before it changes the view, so that members that start together enter together. */
 const COLLECT_MS = 20

@@ -1,4 +1,4 @@
-import type { tutti } from '../wire/generated/control.js'
+import type { tutti } from '../../wire/generated/control.js'
 
 /**
  * A provisional lineage claims this many forks in its beacons. It so loses against every established one, also in the eyes of a release that

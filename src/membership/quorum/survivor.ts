@@ -1,5 +1,5 @@
-import { type FailureDetector, NEVER } from './failure-detector.js'
-import { VALID_MS } from './suspicions.js'
+import { type FailureDetector, NEVER } from '../failure/failure-detector.js'
+import { VALID_MS } from '../failure/suspicions.js'
 
 /** The part of the exclusion time that counts, because the clocks of two hosts may differ in speed. */
 const CLOCK_MARGIN = 0.9

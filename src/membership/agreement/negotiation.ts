@@ -1,14 +1,14 @@
-import { FOLLOWERS, hasFeature, PARKING, SHARED_STATE } from '../wire/features.js'
-import type { Profile } from '../wire/profile.js'
-import { Topology } from '../wire/topology.js'
-import { type AgreedView, headcount, type Peer } from '../wire/view-codec.js'
-import type { Joiner } from './invitations.js'
+import { FOLLOWERS, hasFeature, PARKING, SEATS, SHARED_STATE } from '../../wire/features.js'
+import type { Profile } from '../../wire/profile.js'
+import { Topology } from '../../wire/topology.js'
+import { type AgreedView, headcount, type Peer } from '../../wire/view-codec.js'
+import type { Joiner } from '../discovery/invitations.js'
 
 /** By incarnation: what the members of a view have announced in it. */
 export type Profiles = ReadonlyMap<string, Profile>
 
 /** The parts of a view that follow from the profiles of its members. */
-export type Terms = Pick<AgreedView, 'members' | 'features' | 'quorumMin' | 'votersMax' | 'expect'>
+export type Terms = Pick<AgreedView, 'members' | 'features' | 'quorumMin' | 'votersMax' | 'servers' | 'expect'>
 
 /**
  * The features of the view after `view`. Members that leave count too: 1. The last old member leaves. 2. b receives the decision from the
@@ -28,14 +28,17 @@ export function nextTerms(
   joining: readonly Joiner[],
 ): Terms {
   const features = nextFeatures(view, profiles, joining)
+  const servers = hasFeature({ features }, SEATS)
+    ? (highest('servers', members, profiles, joining) ?? view.servers)
+    : undefined
   if (!hasFeature({ features }, SHARED_STATE))
-    return { members: members.map(peer => ({ ...peer, role: undefined })), features, quorumMin: 1, expect: 0 }
+    return { members: members.map(peer => ({ ...peer, role: undefined })), features, servers, quorumMin: 1, expect: 0 }
   const quorumMin = highest('quorumMin', members, profiles, joining) ?? view.quorumMin
   // The lineage is established as soon as the application of one member can change a state in it.
   const expects = joining.filter(({ profile }) => profile.role === undefined).map(({ expect }) => expect)
   const expect = Math.max(quorumMin, Math.min(view.expect, ...expects))
   const isProvisional = view.expect > 0 && headcount({ members }) < expect
-  return { members, features, quorumMin, expect: isProvisional ? expect : 0 }
+  return { members, features, servers, quorumMin, expect: isProvisional ? expect : 0 }
 }
 
 /** The limit on the voters of the view after `view`, in which `staying` stay. It leaves room for `quorumMin`. */
@@ -63,7 +66,7 @@ export function isNextBacklogged(
 
 /** The highest value that a member or a joiner has announced; undefined: all accept the group's. */
 function highest(
-  term: 'quorumMin' | 'votersMax',
+  term: 'quorumMin' | 'votersMax' | 'servers',
   members: readonly Peer[],
   profiles: Profiles,
   joining: readonly Joiner[],
@@ -76,12 +79,14 @@ function announced(members: readonly Peer[], profiles: Profiles, joining: readon
 }
 
 /** The terms of a view with one member. @param before  the view that it continues, if any */
-export function soleTerms(member: Peer, { features, role, quorumMin, votersMax }: Profile, before?: AgreedView): Terms {
+export function soleTerms(member: Peer, profile: Profile, before?: AgreedView): Terms {
+  const { features, role, quorumMin, votersMax, servers } = profile
   return {
     members: [{ ...member, role }],
     features,
     quorumMin: quorumMin ?? before?.quorumMin ?? 1,
     votersMax: votersMax ?? before?.votersMax,
+    servers: servers ?? before?.servers,
     expect: before?.expect ?? 0,
   }
 }

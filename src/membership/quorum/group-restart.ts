@@ -1,14 +1,21 @@
-import type { Vote } from '../paxos/acceptor.js'
-import { type Ballot, ballotOf, roundOf } from '../paxos/ballot.js'
-import { isQuorum } from '../paxos/quorum.js'
-import type { Endpoint } from '../types.js'
-import { fromHex, toHex } from '../wire/bytes.js'
-import type { ControlBody } from '../wire/control-codec.js'
-import { tutti } from '../wire/generated/control.js'
-import { MEMBERS_MAX } from '../wire/limits.js'
-import type { Profile } from '../wire/profile.js'
-import { type AgreedView, compareViews, compareVotes, decodeView, encodeView, type Peer } from '../wire/view-codec.js'
-import { soleTerms } from './negotiation.js'
+import type { Vote } from '../../paxos/acceptor.js'
+import { type Ballot, ballotOf, roundOf } from '../../paxos/ballot.js'
+import { isQuorum } from '../../paxos/quorum.js'
+import type { Endpoint } from '../../types.js'
+import { fromHex, toHex } from '../../wire/bytes.js'
+import type { ControlBody } from '../../wire/control-codec.js'
+import { tutti } from '../../wire/generated/control.js'
+import { MEMBERS_MAX } from '../../wire/limits.js'
+import type { Profile } from '../../wire/profile.js'
+import {
+  type AgreedView,
+  compareViews,
+  compareVotes,
+  decodeView,
+  encodeView,
+  type Peer,
+} from '../../wire/view-codec.js'
+import { soleTerms } from '../agreement/negotiation.js'
 import { votersOf } from './voters.js'
 
 const ANNOUNCE_MS = 100

@@ -1,4 +1,4 @@
-import { isQuorum } from '../paxos/quorum.js'
+import { isQuorum } from '../../paxos/quorum.js'
 
 /** How long two members can fail to reach each other before one of them is excluded. */
 const PAIR_MS = 3_000

@@ -1,6 +1,6 @@
-import type { Member } from '../types.js'
-import { hash32 } from '../wire/checksum.js'
-import { keyOf } from '../wire/endpoints.js'
+import type { Member } from '../../types.js'
+import { hash32 } from '../../wire/checksum.js'
+import { keyOf } from '../../wire/endpoints.js'
 
 const utf8 = new TextEncoder()
 

@@ -1,8 +1,8 @@
-import type { Role } from '../wire/profile.js'
-import { isEnrolled, type Topology } from '../wire/topology.js'
-import type { AgreedView, Peer } from '../wire/view-codec.js'
-import type { FailureDetector } from './failure-detector.js'
-import { hasSuccessor, marksOf } from './successors.js'
+import type { Role } from '../../wire/profile.js'
+import { isEnrolled, type Topology } from '../../wire/topology.js'
+import type { AgreedView, Peer } from '../../wire/view-codec.js'
+import { hasSuccessor, marksOf } from '../discovery/successors.js'
+import type { FailureDetector } from '../failure/failure-detector.js'
 import { isSurvivor, type Outlook } from './survivor.js'
 
 /** How long a side of a network partition waits for a quorum before it continues without one, if the group allows that. */

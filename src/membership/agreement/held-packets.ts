@@ -1,6 +1,6 @@
-import type { tutti } from '../wire/generated/control.js'
-import { serial } from '../wire/seqno.js'
-import type { ClosableStreams } from './effects.js'
+import type { tutti } from '../../wire/generated/control.js'
+import { serial } from '../../wire/seqno.js'
+import type { ClosableStreams } from '../effects.js'
 
 /** The part of a promise that says which packets its sender holds. */
 type Held = Pick<tutti.Promise.$Properties, 'origins' | 'received'>

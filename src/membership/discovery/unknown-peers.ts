@@ -1,6 +1,6 @@
-import type { Endpoint } from '../types.js'
-import { keyOf } from '../wire/endpoints.js'
-import { MEMBERS_MAX } from '../wire/limits.js'
+import type { Endpoint } from '../../types.js'
+import { keyOf } from '../../wire/endpoints.js'
+import { MEMBERS_MAX } from '../../wire/limits.js'
 
 /** The endpoints outside the view from which frames have come since the last beacon. The oldest one gives way to a new one. */
 export class UnknownPeers {

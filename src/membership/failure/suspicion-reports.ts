@@ -1,8 +1,8 @@
-import type { ControlBody } from '../wire/control-codec.js'
-import type { tutti } from '../wire/generated/control.js'
-import type { ClosableStreams } from './effects.js'
+import type { ControlBody } from '../../wire/control-codec.js'
+import type { tutti } from '../../wire/generated/control.js'
+import type { ClosableStreams } from '../effects.js'
+import { ResendTimer } from '../resend-timer.js'
 import type { FailureDetector } from './failure-detector.js'
-import { ResendTimer } from './resend-timer.js'
 import { Suspicions, VALID_MS } from './suspicions.js'
 
 const REPORT_MS_MIN = 40

@@ -1,7 +1,7 @@
-import type { Endpoint } from '../types.js'
-import type { ControlBody } from '../wire/control-codec.js'
-import { isEnrolled } from '../wire/topology.js'
-import { type AgreedView, encodeDecision, type Peer, type ViewDecision } from '../wire/view-codec.js'
+import type { Endpoint } from '../../types.js'
+import type { ControlBody } from '../../wire/control-codec.js'
+import { isEnrolled } from '../../wire/topology.js'
+import { type AgreedView, encodeDecision, type Peer, type ViewDecision } from '../../wire/view-codec.js'
 
 /** Number of closed views whose decisions a member keeps. A member that paused for longer than these learns only that it is excluded. */
 const DECISIONS_MAX = 32

@@ -1,4 +1,4 @@
-import type { AgreedView, Peer } from '../wire/view-codec.js'
+import type { AgreedView, Peer } from '../../wire/view-codec.js'
 
 /** Ranks of a view's voters, in order of seniority. */
 export const votersOf = ({ members }: AgreedView): number[] => [...members.keys()].filter(rank => members[rank].voter)

@@ -1,8 +1,8 @@
-import type { Endpoint } from '../types.js'
-import { MEMBERS_MAX } from '../wire/limits.js'
-import type { Profile } from '../wire/profile.js'
-import { Shares } from '../wire/shares.js'
-import type { Peer } from '../wire/view-codec.js'
+import type { Endpoint } from '../../types.js'
+import { MEMBERS_MAX } from '../../wire/limits.js'
+import type { Profile } from '../../wire/profile.js'
+import { Shares } from '../../wire/shares.js'
+import type { Peer } from '../../wire/view-codec.js'
 
 /** How long an answer counts. The joiner may have given up since then; otherwise it repeats its request. */
 const FRESH_MS = 1_000

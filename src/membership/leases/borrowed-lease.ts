@@ -1,4 +1,4 @@
-import type { tutti } from '../wire/generated/control.js'
+import type { tutti } from '../../wire/generated/control.js'
 import { LEASE_MS } from './leadership.js'
 
 /** How long before its end a follower renews its lease. */

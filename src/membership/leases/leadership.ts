@@ -1,6 +1,6 @@
-import { isQuorum } from '../paxos/quorum.js'
-import type { AgreedView } from '../wire/view-codec.js'
-import { NEVER } from './failure-detector.js'
+import { isQuorum } from '../../paxos/quorum.js'
+import type { AgreedView } from '../../wire/view-codec.js'
+import { NEVER } from '../failure/failure-detector.js'
 
 /** How long a lease lasts after the last sign that a quorum follows its holder. A status message and its echo take up to 0.65 s. */
 export const LEASE_MS = 1_000

@@ -1,10 +1,10 @@
-import type { Endpoint } from '../types.js'
-import type { ControlBody } from '../wire/control-codec.js'
-import type { Topology } from '../wire/topology.js'
-import type { ViewDecision } from '../wire/view-codec.js'
+import type { Endpoint } from '../../types.js'
+import type { ControlBody } from '../../wire/control-codec.js'
+import type { Topology } from '../../wire/topology.js'
+import type { ViewDecision } from '../../wire/view-codec.js'
+import { ResendTimer } from '../resend-timer.js'
+import type { ViewWatch } from '../view-watch.js'
 import { type DecisionLog, decideFrame, type PastRank, REPEAT_MS } from './decision-log.js'
-import { ResendTimer } from './resend-timer.js'
-import type { ViewWatch } from './view-watch.js'
 
 const DECISION_MS_MIN = 15
 const DECISION_MS_MAX = 240

@@ -1,7 +1,7 @@
-import type { ViewDecision } from '../wire/view-codec.js'
+import type { ViewDecision } from '../../wire/view-codec.js'
+import type { ClosableStreams } from '../effects.js'
+import type { ViewWatch } from '../view-watch.js'
 import type { DecisionLog, PastRank } from './decision-log.js'
-import type { ClosableStreams } from './effects.js'
-import type { ViewWatch } from './view-watch.js'
 
 /** How long a member fetches the packets up to the cut before it gives up its place in the next view. */
 const FILL_MS_MAX = 3_000

@@ -1,4 +1,4 @@
-import type { Topology } from '../wire/topology.js'
+import type { Topology } from '../../wire/topology.js'
 
 /** A time before every event: the member was never received. */
 export const NEVER = -1

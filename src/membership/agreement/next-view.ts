@@ -1,10 +1,12 @@
-import { randomId } from '../wire/bytes.js'
-import { isSame } from '../wire/endpoints.js'
-import { hasFeature, SHARED_STATE } from '../wire/features.js'
-import { MEMBERS_MAX } from '../wire/limits.js'
-import type { AgreedView, Peer, ViewDecision } from '../wire/view-codec.js'
-import type { ClosableStreams, MembershipOptions } from './effects.js'
-import type { Joiner } from './invitations.js'
+import { randomId } from '../../wire/bytes.js'
+import { isSame } from '../../wire/endpoints.js'
+import { hasFeature, SHARED_STATE } from '../../wire/features.js'
+import { MEMBERS_MAX } from '../../wire/limits.js'
+import type { AgreedView, Peer, ViewDecision } from '../../wire/view-codec.js'
+import type { Joiner } from '../discovery/invitations.js'
+import type { ClosableStreams, MembershipOptions } from '../effects.js'
+import { isAbleToVote, spreadVotes } from '../quorum/voters.js'
+import { assignState } from '../state-holders.js'
 import {
   isNextBacklogged,
   missingFeature,
@@ -14,8 +16,6 @@ import {
   type Profiles,
   soleTerms,
 } from './negotiation.js'
-import { assignState } from './state-holders.js'
-import { isAbleToVote, spreadVotes } from './voters.js'
 
 /** A view admits at most as many joiners as members stay, or this number. Invented joiners can so only slow a group down. */
 const JOINERS_MAX_MIN = 64

@@ -1,4 +1,4 @@
-import type { PastRank } from './decision-log.js'
+import type { PastRank } from '../agreement/decision-log.js'
 
 /** How long an excluded member waits before it rejoins. The time doubles with each exclusion. */
 const REST_MS_MIN = 1_000
