@@ -27,6 +27,8 @@ type Files = ReadonlyMap<string, SimFile>
 export class SimDisk {
   /** Bytes of all files together. A write beyond it fails with ENOSPC. */
   bytesMax = Number.POSITIVE_INFINITY
+  /** Each call takes this much longer, as on an overloaded disk. */
+  delayMs = 0
   /** Writes or syncs fail with EIO. */
   failing: 'write' | 'sync' | undefined
   /** Writes or syncs that begin now never end. The end of the process clears this. */
@@ -38,9 +40,25 @@ export class SimDisk {
   /** Number of changes of the directory that are on disk. */
   #synced = 0
   #mount: Mount | undefined
+  #isHung = false
 
   constructor(options: SimDiskOptions) {
     this.#options = options
+  }
+
+  get isHung(): boolean {
+    return this.#isHung
+  }
+
+  /** No call ends until `resume`, as with a detached volume. That includes the calls under way, and those of later processes. */
+  hang(): void {
+    this.#isHung = true
+  }
+
+  /** Ends `hang`: the calls that have waited go on. */
+  resume(): void {
+    this.#isHung = false
+    this.#mount?.resume()
   }
 
   /** Opens the log, as `openFileLog` does for a real directory. Its reserve has only 64 KiB, which saves time, and its segments 4 KiB. */
@@ -118,6 +136,8 @@ class Mount implements Disk {
   readonly #disk: SimDisk
   readonly #options: SimDiskOptions
   readonly #writes = new Set<Write>()
+  /** Calls that wait for a hung disk. */
+  readonly #hung: (() => void)[] = []
   #isStopped = false
 
   constructor(disk: SimDisk, options: SimDiskOptions) {
@@ -136,6 +156,10 @@ class Mount implements Disk {
       const bytes = Buffer.concat(pieces)
       file.write(bytes.subarray(0, random.below(bytes.length + 1)), at)
     }
+  }
+
+  resume(): void {
+    for (const begin of this.#hung.splice(0)) begin()
   }
 
   list(): Promise<readonly DiskEntry[]> {
@@ -222,13 +246,16 @@ class Mount implements Disk {
 
   #call<T>(act: () => T, ms = this.#options.callMs ?? ([0.02, 0.2] as const)): Promise<T> {
     return new Promise((resolve, reject) => {
-      this.timer(this.#options.random.between(ms[0], ms[1]), () => {
+      const begin = () => void this.timer(this.#options.random.between(ms[0], ms[1]) + this.#disk.delayMs, end)
+      const end = () => {
+        if (this.#disk.isHung) return void this.#hung.push(begin)
         try {
           resolve(act())
         } catch (error) {
           reject(error)
         }
-      })
+      }
+      begin()
     })
   }
 }

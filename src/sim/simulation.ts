@@ -311,7 +311,7 @@ export class Simulation {
     }
   }
 
-  /** The disk of a member's log. Its `bytesMax`, `failing` and `stalling` make it fail. @param dir  the option `log.dir` of that member */
+  /** The disk of a member's log. Its `bytesMax`, `failing` and `hang` make it fail. @param dir  the option `log.dir` of that member */
   disk(name: string, dir: string): SimDisk {
     return this.#disks.get(name, dir)
   }

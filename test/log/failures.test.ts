@@ -42,6 +42,32 @@ describe('a failing disk', () => {
   })
 })
 
+describe('a hung disk', () => {
+  it('ends no call, not even one under way, until it resumes', async () => {
+    const host = simHost()
+    const [log, progress] = await started(host)
+    log.append([entry('a')], true)
+    host.disk.hang()
+    await host.sim.run(60_000)
+    expect(progress.writtenTo).toBe(0)
+    host.disk.resume()
+    await host.until(progress.when(() => progress.syncedTo === 1))
+  })
+
+  it('also holds up the next process', async () => {
+    const host = simHost()
+    await started(host)
+    host.disk.hang()
+    host.disk.crash()
+    let isOpen = false
+    const opening = host.open().then(() => (isOpen = true))
+    await host.sim.run(60_000)
+    expect(isOpen).toBe(false)
+    host.disk.resume()
+    await host.until(opening)
+  })
+})
+
 describe('a full disk', () => {
   it('has room for votes in the reserve, and continues when there is room again', async () => {
     const host = simHost()
