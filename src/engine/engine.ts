@@ -229,6 +229,10 @@ export class Engine {
     else if (from === this.#current?.published.members[rank]) this.#current.consume(rank, first)
   }
 
+  get parked(): Pick<ParkedBytes, 'of' | 'excess'> {
+    return this.#parked
+  }
+
   /** These messages are consumed but not read, and count as `bytes` against their sender's window. */
   park(delivery: Delivery, bytes: number): void {
     this.#parked.add(delivery, bytes)

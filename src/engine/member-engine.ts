@@ -26,6 +26,7 @@ type ViewChanges =
   | 'pastLife'
   | 'holdOf'
   | 'slowTold'
+  | 'parked'
   | 'park'
   | 'unpark'
 

@@ -61,14 +61,11 @@ export class Parking {
     return bytes
   }
 
-  /** The parked bytes of one type, by the incarnation of their sender. */
-  bytesBySender(type: Delivery['type']): Map<string, number> {
-    const sums = new Map<string, number>()
-    for (const [delivery, bytes] of this.#parked) {
-      const { incarnation } = delivery.from
-      if (delivery.type === type) sums.set(incarnation, (sums.get(incarnation) ?? 0) + bytes)
-    }
-    return sums
+  /** Whether these messages count against the windows of all members, because their sender has gone. */
+  holdsAllWindows(delivery: Delivery): boolean {
+    const { parked, view } = this.#context.engine
+    if (!this.has(delivery) || parked!.excess === 0) return false
+    return !view.members.some(({ incarnation }) => incarnation === delivery.from.incarnation)
   }
 
   #watch(): void {

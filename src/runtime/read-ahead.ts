@@ -172,14 +172,13 @@ export class ReadAhead {
     if (this.#isFull && this.#isWatching) this.#allowMore()
     this.begin()
     if (!this.#isFull) return []
-    const { windowBytes } = windowOf(this.#context.engine.view, this.#context.options.windowBytesMax)
-    const sendersOver = (type: Delivery['type'], bytesMin: number): string[] =>
-      [...this.#parking.bytesBySender(type)].filter(([, bytes]) => bytes >= bytesMin).map(([sender]) => sender)
-    const held = {
-      messages: sendersOver('messages', windowBytes / 2),
-      told: sendersOver('told', DIRECT_WINDOW_BYTES / 2),
-    }
-    return stalled.filter(call => held[call.behind].some(sender => call.awaits(sender)))
+    const { view, parked } = this.#context.engine
+    const { windowBytes } = windowOf(view, this.#context.options.windowBytesMax)
+    const isHeld = (type: Delivery['type'], sender: string): boolean =>
+      (parked?.of(type, sender) ?? 0) >= (type === 'told' ? DIRECT_WINDOW_BYTES : windowBytes) / 2
+    return stalled.filter(call =>
+      view.members.some(({ incarnation }) => isHeld(call.behind, incarnation) && call.awaits(incarnation)),
+    )
   }
 
   /** Changes whenever the application reads an event, or a message that waits gets on. */
@@ -218,9 +217,10 @@ export class ReadAhead {
   }
 
   /** Whether these messages hold up what this member waits for, so that others must not take their place. */
-  #isInTheWay({ type, from: { incarnation } }: Delivery): boolean {
-    if (incarnation === this.#context.engine.self.incarnation) return true
-    return this.#calls.stalled.some(call => call.behind === type && call.awaits(incarnation))
+  #isInTheWay(delivery: Delivery): boolean {
+    const { incarnation } = delivery.from
+    if (incarnation === this.#context.engine.self.incarnation || this.#parking.holdsAllWindows(delivery)) return true
+    return this.#calls.stalled.some(call => call.behind === delivery.type && call.awaits(incarnation))
   }
 
   /** Sets aside the messages that have come for `sequence` since the last call, whatever their size. */

@@ -36,11 +36,15 @@ export class ParkedBytes {
     return this.#total > this.#limit
   }
 
+  /** What counts against all windows. */
+  get excess(): number {
+    return Math.max(0, this.#ofFormerMembers - this.#limit)
+  }
+
   /** What counts against the window of that member's stream to the group (`messages`), or to this member (`told`). */
   of(type: Delivery['type'], incarnation: string): number {
     if (this.#total === 0) return 0
-    const excess = Math.max(0, this.#ofFormerMembers - this.#limit)
-    return Math.min((this.#accounts[type].get(incarnation)?.bytes ?? 0) + excess, UNREAD_BYTES_MAX)
+    return Math.min((this.#accounts[type].get(incarnation)?.bytes ?? 0) + this.excess, UNREAD_BYTES_MAX)
   }
 
   add({ type, from: { incarnation } }: Delivery, bytes: number): void {

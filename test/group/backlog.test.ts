@@ -246,6 +246,44 @@ describe('a loop that awaits a call', () => {
     })
     expect(await sim.until(result, 7_000)).toBe(outcome)
   })
+
+  describe('behind the messages of former members, which close all windows', () => {
+    const OPTIONS = { ...QUIET, limits: { heldBytesMax: 0 } }
+    type Wait = (a: Group, b: Group, hasLeft: Promise<void>) => () => Promise<string>
+    const WAITS: Record<string, Wait> = {
+      lock: (a, b, hasLeft) => {
+        void lock(a, 'import', () => hasLeft.then(() => Promise.all(upTo(30).map(() => a.send(Buffer.alloc(1_000))))))
+        return () => lock(b, 'import', () => 'done')
+      },
+      send: (_, b, hasLeft) => () => hasLeft.then(() => b.send('last')).then(() => 'done'),
+    }
+
+    /** A member that stays fills the read-ahead of b. Then each visitor leaves a message of the given size. */
+    async function outcomeOf(wait: Wait, sizes: number[]) {
+      const [a, b, filler] = await membersOf(sim, ['a', 'b', 'filler'], OPTIONS)
+      for (const group of [a, filler]) group.on('message', () => {})
+      const visitors: Group[] = []
+      for (const i of sizes.keys()) visitors.push(await join(`visitor-${i}`, { ...OPTIONS, receive: false }))
+      let left!: () => void
+      const result = inLoop(b, wait(a, b, new Promise(resolve => (left = resolve))))
+      await sim.until(a.send('begin'))
+      for (const [i, group] of [filler, ...visitors].entries()) {
+        await sim.until(group.send(Buffer.alloc([300_000, ...sizes][i])))
+        await sim.run(500)
+      }
+      await sim.until(Promise.all(visitors.map(visitor => visitor.leave())))
+      left()
+      return sim.until(result, 7_000)
+    }
+
+    test.each(Object.keys(WAITS))('%s goes on', async name => {
+      expect(await outcomeOf(WAITS[name], [20_000])).toBe('done')
+    })
+
+    test.each(Object.keys(WAITS))('%s is told if they are more than it may read ahead', async name => {
+      expect(await outcomeOf(WAITS[name], [300_000, 20_000])).toBe('ERR_TUTTI_UNREAD')
+    })
+  })
 })
 
 describe('unread messages stay bounded', () => {

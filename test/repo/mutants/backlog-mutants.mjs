@@ -65,4 +65,18 @@ export const backlogMutants = [
     replace: 'return NOTHING',
     tests,
   },
+  {
+    name: 'backlog: does not read ahead past the messages of former members',
+    file: 'src/runtime/read-ahead.ts',
+    find: ' || this.#parking.holdsAllWindows(delivery)',
+    replace: '',
+    tests,
+  },
+  {
+    name: 'backlog: lets a call wait for ever behind the messages of former members',
+    file: 'src/runtime/read-ahead.ts',
+    find: '(parked?.of(type, sender) ?? 0) >=',
+    replace: '(parked.of(type, sender) - parked.excess) >=',
+    tests,
+  },
 ]
