@@ -1,11 +1,13 @@
 import { once } from 'node:events'
+import { pino } from 'pino'
 import type { Message } from '../delivery.js'
 import type { TuttiError } from '../errors.js'
 import type { Group } from '../group/group.js'
 import type { JoinOptions } from '../runtime/join-options.js'
 import type { View } from '../types.js'
+import { THIS_RELEASE } from './release.js'
 import { Replicator } from './replicator.js'
-import { joinRotating } from './rotation.js'
+import { rotating } from './rotation.js'
 import type { Schedule, ScheduledMember, ScheduledMessage } from './schedule.js'
 import type { Simulation } from './simulation.js'
 import type { ScheduledReplica } from './state-plan.js'
@@ -236,7 +238,16 @@ export class Actor {
   async #join(tally: Tally | undefined): Promise<Group> {
     try {
       const options = { ...this.#options, state: tally }
-      return await (this.#schedule.sealed ? joinRotating(this.#sim, GROUP, options) : this.#sim.join(GROUP, options))
+      return await (this.#schedule.sealed
+        ? this.#sim.until(
+            this.#sim.launch(
+              this.name,
+              GROUP,
+              { ...options, logger: pino({ enabled: false }) },
+              rotating(this.#sim, THIS_RELEASE, () => true),
+            ),
+          )
+        : this.#sim.join(GROUP, options))
     } catch (error) {
       if (this.doing === 'join') this.#restartWithoutState(error as TuttiError)
       throw error

@@ -7,6 +7,7 @@ export { type ByzantineWorkloadOptions, byzantineWorkload } from './byzantine/ru
 export { type CallsOptions, callsWorkload } from './calls/run.js'
 export { type Campaign, messageWorkload, replayOf, runCampaign } from './campaign.js'
 export { type Checker, checkers, checkTrace, type Violation } from './checkers/index.js'
+export type { ClusterOptions } from './cluster/options.js'
 export type { CutOptions, Impairment, Scope } from './conditions.js'
 export { type CongestionOptions, LINK_FAULT_KINDS } from './congestion.js'
 export { FAULT_KINDS, type Fault, type FaultKind, LARGE_GROUP_FAULT_KINDS } from './faults.js'

@@ -1,10 +1,16 @@
+import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { openGroup } from '../group/open-group.js'
+import { Group } from '../group/group.js'
+import { openChecked, openGroup } from '../group/open-group.js'
+import type { Ports } from '../ports.js'
 import { leader } from '../recipes/leader.js'
 import { lock } from '../recipes/lock.js'
 import { ReplicatedMap } from '../recipes/map.js'
 import { runOnce } from '../recipes/run-once.js'
+import { transactions } from '../recipes/transactions.js'
+import type { JoinOptions } from '../runtime/join-options.js'
+import { checkOptions } from '../runtime/options.js'
 
 /** The code that a simulated application runs. */
 export interface Release {
@@ -13,18 +19,57 @@ export interface Release {
   readonly lock: typeof lock
   readonly leader: typeof leader
   readonly runOnce: typeof runOnce
+  /** @internal */
+  readonly transactions?: typeof transactions
+  /** @internal */
+  readonly openChecked?: typeof openChecked
+  /** @internal */
+  readonly checkOptions?: typeof checkOptions
+  /** @internal What this release has and that build has not: options of `join` and of `log`, methods of a group, and recipes. */
+  readonly lacks?: ReadonlySet<string>
 }
 
-export const THIS_RELEASE: Release = { openGroup, ReplicatedMap, lock, leader, runOnce }
+export const THIS_RELEASE: Release = {
+  openGroup,
+  ReplicatedMap,
+  lock,
+  leader,
+  runOnce,
+  transactions,
+  openChecked,
+  checkOptions,
+}
 
-const MODULES = ['group/open-group', 'recipes/map', 'recipes/lock', 'recipes/leader', 'recipes/run-once']
+const MODULES = ['group/group', 'group/open-group', 'recipes/map', 'recipes/lock', 'recipes/leader', 'recipes/run-once']
+/** The first releases do not have these. */
+const LATER_MODULES = ['recipes/transactions', 'runtime/options']
 
 /** Loads another build of tutti. @param dir  the directory of its package.json */
 export async function loadRelease(dir: string): Promise<Release> {
-  const load = (name: string) => import(pathToFileURL(resolve(dir, `dist/src/${name}.js`)).href)
+  const pathOf = (name: string): string => resolve(dir, `dist/src/${name}.js`)
+  const paths = [...MODULES.map(pathOf), ...LATER_MODULES.map(pathOf).filter(existsSync)]
   try {
-    return Object.assign({}, ...(await Promise.all(MODULES.map(load))))
+    const build: Build = Object.assign({}, ...(await Promise.all(paths.map(path => import(pathToFileURL(path).href)))))
+    const [theirs, ours] = await Promise.all([build, { ...THIS_RELEASE, Group }].map(abilitiesOf))
+    return { ...build, lacks: new Set(ours.filter(name => !theirs.includes(name))) }
   } catch (cause) {
     throw new Error(`${dir} is not a build of tutti with maps and locks: ${(cause as Error).message}`, { cause })
   }
+}
+
+type Build = Release & { readonly Group: typeof Group }
+
+async function abilitiesOf(build: Build): Promise<string[]> {
+  // Every release lists the options that it knows when it refuses an unknown one, and then only closes its ports.
+  const known = (options: object): Promise<string[]> =>
+    build.openGroup('probe', options as JoinOptions, { network: { close() {} } } as Ports).then(
+      () => [],
+      ({ message }: Error) => /known are (.*)/.exec(message)?.[1].split(', ') ?? [],
+    )
+  return [
+    ...(await known({ unknown: true })),
+    ...(await known({ log: { unknown: true } })).map(name => `log.${name}`),
+    ...Object.getOwnPropertyNames(build.Group.prototype).map(name => `group.${name}`),
+    ...Object.keys(build),
+  ]
 }

@@ -1,8 +1,6 @@
-import { pino } from 'pino'
 import type { Group } from '../group/group.js'
-import { openChecked, type openGroup } from '../group/open-group.js'
-import type { JoinOptions } from '../runtime/join-options.js'
-import { checkOptions } from '../runtime/options.js'
+import type { openGroup } from '../group/open-group.js'
+import type { Release } from './release.js'
 import type { Simulation } from './simulation.js'
 
 /** Time between two steps of a rotation. Each member takes its steps at its own moments, at most one step behind the others. */
@@ -18,15 +16,14 @@ function secretsAt(nowMs: number): string[] {
   return [[old], [old, next], [next, old]][step % 3]
 }
 
-/** Like `sim.join`, for a member that keeps rotating its secret, even while it joins. */
-export function joinRotating(sim: Simulation, name: string, options: JoinOptions & { name: string }): Promise<Group> {
+/** Like the release's `openGroup`, for a member that has a secret and keeps rotating it, even while it joins. */
+export function rotating(sim: Simulation, release: Release, isRunning: () => boolean): typeof openGroup {
   const rotate = (group: Group): void =>
     sim.at(sim.nowMs + STEP_MS, () => {
+      if (!isRunning()) return
       group.rekey(secretsAt(sim.nowMs))
       rotate(group)
     })
-  const open: typeof openGroup = (group, given, ports) => openChecked(checkOptions(group, given), ports, rotate)
-  // Late and corrupted packets cause warnings about a different secret.
-  const logger = pino({ enabled: false }, { write() {} })
-  return sim.until(sim.launch(options.name, name, { ...options, logger, secret: secretsAt(sim.nowMs) }, open))
+  return (name, options, ports) =>
+    release.openChecked!(release.checkOptions!(name, { ...options, secret: secretsAt(sim.nowMs) }), ports, rotate)
 }

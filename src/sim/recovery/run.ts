@@ -1,34 +1,31 @@
-import { pino } from 'pino'
 import { PACKET_BYTES_MIN } from '../../wire/limits.js'
 import { SEAL_BYTES } from '../../wire/sealed.js'
 import { checkers, type Violation } from '../checkers/index.js'
-import { Congester, type CongestionOptions } from '../congestion.js'
+import { SimCluster } from '../cluster/cluster.js'
+import { type ClusterOptions, checkClusterOptions, sizeOf } from '../cluster/options.js'
 import { SeededRandom } from '../random.js'
-import { secretOf } from '../rotation.js'
 import { namesOf } from '../schedule.js'
-import { Simulation } from '../simulation.js'
+import type { SimDisk } from '../sim-disk.js'
+import type { Simulation } from '../simulation.js'
 import { traceText } from '../trace.js'
 import type { Verdict, Workload } from '../workload.js'
+import { Orders, type Program } from './application.js'
 import { checkRecovery, RECOVERY_CHECKERS } from './checkers.js'
-import { Host, type Program } from './host.js'
 
 const SIZES = [2, 2, 3, 3, 3, 3, 4, 5]
 const STEPS = [3, 5, 8, 14]
-/** A member that was excluded several times waits for up to 30 s. */
-const SETTLE_MS = 35_000
+/** A member without a log, which runs in some seeds and is never killed. */
+const GUEST = 'guest'
 
-export interface RecoveryOptions extends CongestionOptions {
-  /** The members' option of that name. There are one to four more hosts than that. */
-  readonly votersMax?: number | undefined
-  /** The members have a secret. */
-  readonly sealed?: boolean | undefined
-}
+export interface RecoveryOptions extends ClusterOptions {}
 
 /**
  * Members with logs send messages while they are killed, lose their power and their network, leave, and restart. Their disks fail, stall, or have no room. In some
  * seeds they also write checkpoints, or change a replicated map.
  */
 export function recoveryWorkload(options: RecoveryOptions = {}): Workload {
+  checkClusterOptions(options)
+  if (options.logs === false) throw new RangeError('the workload recovery is about logs, and cannot run without them')
   const guarantees = [...Object.keys(RECOVERY_CHECKERS), 'no-errors', ...checkers.map(({ name }) => name)]
   return { guarantees, run: seed => new RecoveryRun(seed, options).play() }
 }
@@ -37,10 +34,9 @@ class RecoveryRun {
   readonly #random: SeededRandom
   readonly #sim: Simulation
   readonly #program: Program
-  readonly #hosts: Host[]
-  readonly #congester: Congester
-  /** A member without a log, which runs in some seeds and is never killed. */
-  readonly #guest: Host
+  readonly #cluster: SimCluster<Orders>
+  /** The hosts with a log. */
+  readonly #hosts: readonly string[]
   /** Transfers of the log take long. Joiners have to request messages again that came meanwhile. */
   readonly #isSlow: boolean
   readonly #hasMessages: boolean
@@ -49,30 +45,27 @@ class RecoveryRun {
   readonly #written: string[] = []
   #count = 0
 
-  constructor(seed: number, { votersMax, sealed, congested }: RecoveryOptions) {
+  constructor(seed: number, cluster: RecoveryOptions) {
     const random = new SeededRandom(seed)
     const isSlow = seed % 2 === 0
-    const packetBytes = PACKET_BYTES_MIN + (sealed ? SEAL_BYTES : 0)
-    const sim = new Simulation({ seed, packetBytes, ...(isSlow ? { bytesPerMs: 100 } : {}) })
+    const packetBytes = PACKET_BYTES_MIN + (cluster.sealed ? SEAL_BYTES : 0)
     const checkpointBytes = random.pick([undefined, undefined, 500, 3_000])
     const log = { dir: 'log', sync: random.pick(['always', 'interval', 'never'] as const), checkpointBytes }
     const [hasState, hasMap] = [random.chance(0.5), random.chance(0.3)]
-    const options = {
-      packetBytes,
-      secret: sealed ? secretOf(0) : undefined,
-      log,
-      votersMax,
-      limits: isSlow ? { heldBytesMax: 0 } : {},
-      logger: pino({ enabled: false }, { write() {} }),
-    }
+    const options = { packetBytes, log, limits: isSlow ? { heldBytesMax: 0 } : {} }
+    const program = { options, hasState, hasMap, errors: [], mapDelayMs: () => random.pick([0, 0, 1_000]) }
+    const guest = { ...program, hasState: false, options: { ...options, log: undefined } }
     this.#random = random
-    this.#sim = sim
     this.#isSlow = isSlow
-    this.#program = { options, hasState, hasMap, mapDelayMs: () => random.pick([0, 0, 1_000]) }
-    const size = votersMax ? votersMax + 1 + random.below(4) : random.pick(SIZES)
-    this.#hosts = namesOf(size).map(name => new Host(name, sim, this.#program))
-    this.#congester = new Congester(sim, namesOf(size), { congested })
-    this.#guest = new Host('guest', sim, { ...this.#program, hasState: false, options: { ...options, log: undefined } })
+    this.#program = program
+    this.#hosts = namesOf(sizeOf(cluster, random, SIZES))
+    this.#cluster = new SimCluster(seed, cluster, {
+      group: 'orders',
+      hosts: this.#hosts,
+      network: { packetBytes, ...(isSlow && { bytesPerMs: 100 }) },
+      run: process => new Orders(process, process.host === GUEST ? guest : program),
+    })
+    this.#sim = this.#cluster.sim
     // Without messages of the group itself, a checkpoint needs no state of the application.
     this.#hasMessages = !hasMap || hasState || random.chance(0.5)
   }
@@ -83,7 +76,7 @@ class RecoveryRun {
     ])
     const { seed, hash } = this.#sim
     const trace = [...this.#sim.trace]
-    for (const host of [...this.#hosts, this.#guest]) host.kill(false)
+    this.#cluster.crash(this.#cluster.hosts)
     const events = trace.filter(line => 'event' in line)
     const figures = {
       'runs with a map': Number(this.#program.hasMap),
@@ -94,7 +87,7 @@ class RecoveryRun {
       'writes confirmed': this.#written.length,
       'messages replayed': events.filter(line => line.event === 'message' && line.replay).length,
       'recoveries with orphans': events.filter(line => line.event === 'recovered' && line.orphans).length,
-      ...this.#congester.figures,
+      ...this.#cluster.figures,
     }
     return { seed, hash, violations, figures, lines: () => trace.map(traceText) }
   }
@@ -102,12 +95,12 @@ class RecoveryRun {
   async #schedule(): Promise<Violation[]> {
     await this.#gather()
     if (this.#random.chance(0.2)) {
-      this.#guest.start()
-      await this.#sim.runUntil(() => this.#guest.process?.group !== undefined)
+      this.#cluster.start([GUEST])
+      await this.#sim.runUntil(() => this.#cluster.process(GUEST)?.group !== undefined)
     }
     const stopIntruder = this.#random.chance(0.05) && !this.#isSlow ? this.#sim.intrude() : undefined
     for (let steps = this.#random.pick(STEPS); steps > 0; steps--) {
-      this.#congester.strike()
+      this.#cluster.congest()
       await this.#work()
       await this.#wait()
       await this.#disturb()
@@ -123,14 +116,14 @@ class RecoveryRun {
     return this.#judge()
   }
 
-  get #anyHost(): Host {
+  get #anyHost(): string {
     return this.#random.pick(this.#hosts)
   }
 
   async #work(): Promise<void> {
     const random = this.#random
     const { hasState, hasMap } = this.#program
-    const isAnyJoining = this.#hosts.some(({ process }) => process !== null && !process.group?.self.voter)
+    const isAnyJoining = this.#cluster.processes.some(({ host, group }) => host !== GUEST && !group?.self.voter)
     // Only a long log has parts that a checkpoint replaces.
     for (let i = random.chance(this.#isSlow && isAnyJoining ? 0.5 : hasState ? 0.15 : 0) ? 80 : 0; i > 0; i--) {
       this.#send(this.#anyHost)
@@ -138,11 +131,11 @@ class RecoveryRun {
     }
     for (let i = random.below(8); i > 0; i--) this.#send(this.#anyHost)
     for (let i = !hasMap ? 0 : random.chance(0.2) ? 100 : random.below(4); i > 0; i--) this.#write(this.#anyHost)
-    this.#send(this.#guest)
-    this.#write(this.#guest)
+    this.#send(GUEST)
+    this.#write(GUEST)
     for (const host of this.#hosts) if (random.chance(0.2)) this.#checkpoint(host)
-    if (random.chance(0.1)) this.#anyHost.leave()
-    if (random.chance(0.1)) this.#breakDisk(this.#anyHost)
+    if (random.chance(0.1)) this.#cluster.application(this.#anyHost)?.leave()
+    if (random.chance(0.1)) this.#breakDisk(this.#diskOf(this.#anyHost))
     else if (random.chance(0.2)) this.#repairDisks()
   }
 
@@ -150,7 +143,7 @@ class RecoveryRun {
   async #wait(): Promise<void> {
     const random = this.#random
     if (random.chance(0.7)) return this.#sim.run(random.between(0, random.pick([2, 10, 40, 400, 2_000])))
-    const { process } = this.#anyHost
+    const process = this.#cluster.process(this.#anyHost)
     const progress = random.pick([() => this.#confirmed.size + this.#written.length, () => process?.group?.view.id])
     const before = progress()
     await this.#sim.runUntil(() => progress() !== before, 1_000).catch(() => {})
@@ -161,92 +154,81 @@ class RecoveryRun {
     const some = this.#hosts.filter(() => random.chance(0.5))
     const chance = random.below(20)
     if (chance < 4) this.#kill([this.#anyHost])
-    else if (chance < 6) this.#anyHost.start()
+    else if (chance < 6) this.#cluster.start([this.#anyHost])
     else if (chance < 8) this.#kill(this.#hosts)
-    else if (chance < 13) for (const host of this.#hosts) host.start()
-    else if (chance < 15) this.#sim.partition(some.map(({ name }) => name))
+    else if (chance < 13) this.#cluster.start(this.#hosts)
+    else if (chance < 15) this.#sim.partition(some)
     else if (chance < 16) this.#sim.impair({ loss: 0.1 })
     else if (chance < 19) this.#sim.heal()
     else await this.#orphan(this.#anyHost)
   }
 
   /** The survivor delivers messages that the others lose with their power. They restart without it. */
-  async #orphan(survivor: Host): Promise<void> {
+  async #orphan(survivor: string): Promise<void> {
     const others = this.#hosts.filter(host => host !== survivor)
-    for (const { process, disk } of others) if (process !== null) disk.stalling = 'write'
+    for (const host of others) if (this.#cluster.process(host)) this.#diskOf(host).stalling = 'write'
     this.#send(survivor)
     this.#write(survivor)
     await this.#sim.run(30)
     if (this.#random.chance(0.5)) this.#checkpoint(survivor)
-    const connect = this.#sim.partition([survivor.name])
-    for (const host of others) host.kill(true)
-    for (const host of others) host.start()
+    const connect = this.#sim.partition([survivor])
+    this.#cluster.crash(others, { losesPower: true })
+    this.#cluster.start(others)
     await this.#sim.run(1_800)
     connect()
   }
 
-  #send({ name, process }: Host): void {
-    if (process?.group === undefined || !this.#hasMessages) return
+  #send(name: string): void {
+    const application = this.#cluster.application(name)
+    if (application?.process.group === undefined || !this.#hasMessages) return
     const text = `${name} ${++this.#count}`
     const durable = this.#random.chance(0.8)
     this.#sent.set(text, name)
-    process.group.send(text, { durable }).then(
-      () => durable && this.#confirmed.set(text, process.lines.findLast(line => line.text === text)?.index),
+    application.process.group.send(text, { durable }).then(
+      () => durable && this.#confirmed.set(text, application.lines.findLast(line => line.text === text)?.index),
       () => {},
     )
   }
 
-  #write({ name, process }: Host): void {
+  #write(name: string): void {
     const key = `${name} ${++this.#count}`
-    process?.map?.set(key, this.#count).then(
-      () => this.#written.push(key),
-      () => {},
-    )
+    this.#cluster
+      .application(name)
+      ?.map?.set(key, this.#count)
+      .then(
+        () => this.#written.push(key),
+        () => {},
+      )
   }
 
-  #checkpoint(host: Host): void {
-    if (this.#program.hasState || !this.#hasMessages) host.checkpoint()
+  #checkpoint(host: string): void {
+    if (this.#program.hasState || !this.#hasMessages) this.#cluster.application(host)?.checkpoint()
   }
 
-  #kill(hosts: readonly Host[]): void {
-    for (const host of hosts) host.kill(this.#random.chance(0.7))
+  #kill(hosts: readonly string[]): void {
+    for (const host of hosts) this.#cluster.crash([host], { losesPower: this.#random.chance(0.7) })
   }
 
-  #breakDisk({ disk }: Host): void {
+  #diskOf(host: string): SimDisk {
+    return this.#sim.disk(host, 'log')
+  }
+
+  #breakDisk(disk: SimDisk): void {
     const used = [...disk.files.values()].reduce((sum, { length }) => sum + length, 0)
     if (this.#random.chance(0.5)) disk.bytesMax = used + this.#random.below(10_000)
     else disk.failing = this.#random.pick(['write', 'sync'])
   }
 
   #repairDisks(): void {
-    for (const { disk } of this.#hosts) {
+    for (const host of this.#hosts) {
+      const disk = this.#diskOf(host)
       disk.bytesMax = Number.POSITIVE_INFINITY
       disk.failing = undefined
     }
   }
 
-  /** Keeps all hosts running, until they have been in one view with all its votes for half a second. */
-  async #gather(): Promise<void> {
-    const hosts = this.#hosts
-    const votes = this.#program.options.votersMax ?? hosts.length
-    const isReady = ({ process }: Host) =>
-      process?.group?.hasQuorum &&
-      !process.isLeaving &&
-      process.group.view.members.filter(({ voter }) => voter).length === votes &&
-      hosts.every(({ process: other }) =>
-        process.group!.view.members.some(({ incarnation }) => incarnation === other?.group?.self.incarnation),
-      ) &&
-      (process.map !== undefined || !this.#program.hasMap)
-    const hasGuestArrived = () => {
-      const guest = this.#guest.process?.group
-      return guest === undefined || guest.view.id === hosts[0].process?.group?.view.id
-    }
-    const endMs = this.#sim.nowMs + SETTLE_MS
-    for (let calmMs = 0; calmMs < 500; calmMs = hosts.every(isReady) && hasGuestArrived() ? calmMs + 50 : 0) {
-      if (this.#sim.nowMs > endMs) throw new Error(`the members are not in one view after ${SETTLE_MS} ms`)
-      for (const host of hosts) host.start()
-      await this.#sim.run(50)
-    }
+  #gather(): Promise<void> {
+    return this.#cluster.mustSettle({ calmMs: 500 })
   }
 
   async #judge(): Promise<Violation[]> {
@@ -259,12 +241,12 @@ class RecoveryRun {
 
   #check(): Violation[] {
     const violations = checkRecovery({
-      members: this.#hosts.map(({ holding }) => holding),
+      members: this.#hosts.map(host => this.#cluster.application(host)!.holding),
       sent: this.#sent,
       confirmed: this.#confirmed,
       written: this.#written,
       hasGaps: this.#program.hasMap,
     })
-    return [...[...this.#hosts, this.#guest].flatMap(({ errors }) => errors), ...violations, ...this.#sim.check()]
+    return [...this.#program.errors, ...violations, ...this.#sim.check()]
   }
 }

@@ -1,0 +1,229 @@
+import type { Violation } from '../checkers/index.js'
+import { Congester } from '../congestion.js'
+import { SeededRandom } from '../random.js'
+import { type Release, THIS_RELEASE } from '../release.js'
+import { type CrashOptions, Simulation, type SimulationOptions } from '../simulation.js'
+import type { ClusterOptions } from './options.js'
+import { type Application, Process, type Site } from './process.js'
+
+/** What a workload decides about its cluster. */
+export interface ClusterPlan<App extends Application> {
+  /** The name of the group. */
+  readonly group: string
+  /** The hosts at the beginning. None runs until `start` or `settle`. */
+  readonly hosts: readonly string[]
+  /** Starts the application in a new process. It must call `process.join` at once. */
+  run(process: Process): App
+  readonly network?: Omit<SimulationOptions, 'seed'>
+  /** False: the calls and events of the members are not in `sim.trace`. Default: true. */
+  readonly isTraced?: boolean
+  /** True: all hosts keep the older build until `upgrade`. Default: some begin with it, and a restart may upgrade them. */
+  readonly upgradesByHand?: boolean
+  /** Gets a line of text for each change of the network. */
+  note?(text: string): void
+}
+
+export interface SettleOptions {
+  /** How long the cluster must stay settled. Default: 0. */
+  readonly calmMs?: number
+  /** Default: 45 s, because a member that was excluded several times waits for up to 30 s. */
+  readonly msMax?: number
+}
+
+interface Host<App> {
+  release: Release
+  starts: number
+  /** The latest one, which may have ended. */
+  process?: Process
+  application?: App
+}
+
+const LOOK_MS = 50
+
+/**
+ * The hosts of one simulated group. Each runs one process at a time, and keeps its disk in between. The cluster starts,
+ * kills and upgrades the processes, gives them the options of the deployment, and knows when they have settled. What
+ * they do, and when faults strike, is up to the workload.
+ */
+export class SimCluster<App extends Application = Application> {
+  readonly sim: Simulation
+  readonly options: ClusterOptions
+  readonly #plan: ClusterPlan<App>
+  readonly #site: Site
+  readonly #hosts = new Map<string, Host<App>>()
+  /** The hosts that were removed, and may be added again. */
+  readonly #removed = new Map<string, Host<App>>()
+  readonly #congester: Congester
+  /** Separate, so that the draws of the workload do not depend on an older release. */
+  readonly #upgrades: SeededRandom
+  #oldStarts = 0
+
+  constructor(seed: number, options: ClusterOptions, plan: ClusterPlan<App>) {
+    const { group, hosts, network, isTraced = true } = plan
+    this.sim = new Simulation({ ...network, seed })
+    this.options = options
+    this.#plan = plan
+    this.#site = { sim: this.sim, group, options, isTraced }
+    this.#congester = new Congester(this.sim, hosts, options)
+    this.#upgrades = new SeededRandom(seed).fork().fork().fork().fork()
+    const old = this.#upgradesByItself ? this.some(this.#upgrades, hosts) : hosts
+    for (const name of hosts)
+      this.#hosts.set(name, { release: (old.includes(name) && options.release) || THIS_RELEASE, starts: 0 })
+  }
+
+  /** The hosts that should run. */
+  get hosts(): string[] {
+    return [...this.#hosts.keys()]
+  }
+
+  /** The processes that run now. */
+  get processes(): Process[] {
+    return this.hosts.flatMap(host => this.process(host) ?? [])
+  }
+
+  /** Their applications. */
+  get applications(): App[] {
+    return this.hosts.flatMap(host => this.application(host) ?? [])
+  }
+
+  get isCongested(): boolean {
+    return this.#congester.isCongested
+  }
+
+  get figures(): Record<string, number> {
+    const figures = this.#congester.figures
+    return this.options.release ? { ...figures, 'processes of the older release': this.#oldStarts } : figures
+  }
+
+  /** Undefined if none runs on that host. */
+  process(host: string): Process | undefined {
+    const process = this.#hosts.get(host)?.process
+    return process?.isRunning ? process : undefined
+  }
+
+  application(host: string): App | undefined {
+    return this.process(host) && this.#hosts.get(host)!.application
+  }
+
+  /** The hosts in a random order. */
+  shuffled(random: SeededRandom, hosts: readonly string[] = this.hosts): string[] {
+    const rest = [...hosts]
+    return hosts.map(() => rest.splice(random.below(rest.length), 1)[0])
+  }
+
+  /** At least one host, and not all. */
+  some(random: SeededRandom, hosts: readonly string[] = this.hosts): string[] {
+    return this.shuffled(random, hosts).slice(1 + random.below(hosts.length - 1))
+  }
+
+  /** Starts a process on each of these hosts that has none. A new name adds a host. */
+  start(hosts: readonly string[] = this.hosts): void {
+    for (const name of hosts) {
+      const host = this.#hosts.get(name) ?? this.#add(name)
+      if (host.process?.isRunning) continue
+      // A process that has left ends only now, so that its application could read its last events.
+      host.process?.kill()
+      if (host.starts > 0 && this.#upgradesByItself && this.#upgrades.chance(0.5)) this.upgrade(name)
+      host.application = undefined
+      host.process = new Process(name, ++host.starts, host.release, this.#site, how => host.application?.stopped?.(how))
+      if (host.process.isOld) this.#oldStarts++
+      host.application = this.#plan.run(host.process)
+    }
+  }
+
+  /** Kills the processes of these hosts. */
+  crash(hosts: readonly string[], options: CrashOptions = {}): void {
+    for (const host of hosts) this.process(host)?.kill(options)
+  }
+
+  /** Takes a host out of the cluster for good, unless `start` names it again. Kill its process first, or let it leave. */
+  remove(name: string): void {
+    const host = this.#hosts.get(name)
+    if (host !== undefined) this.#removed.set(name, host)
+    this.#hosts.delete(name)
+  }
+
+  /** The next process of this host runs the current release. */
+  upgrade(host: string): void {
+    this.#hosts.get(host)!.release = THIS_RELEASE
+  }
+
+  /** Separates these hosts from the others. Returns a function that ends the partition. */
+  partition(side: readonly string[]): () => void {
+    this.#plan.note?.(`partition: ${side.join(' ')} | the others`)
+    return this.sim.partition(side)
+  }
+
+  /** In a congested seed, replaces the last faults of the switch by one or two new ones, until `heal`. */
+  congest(): void {
+    this.#congester.strike(text => this.#plan.note?.(`FAULT ${text}`))
+  }
+
+  heal(): void {
+    this.#plan.note?.('the network heals')
+    this.sim.heal()
+  }
+
+  /** Keeps all hosts running, and lets time pass until nothing is `unsettled`. Returns whether that happened in time. */
+  async settle({ calmMs = 0, msMax = 45_000 }: SettleOptions = {}): Promise<boolean> {
+    const { sim } = this
+    const endMs = sim.nowMs + msMax
+    for (let calmLooks = 0; calmLooks === 0 || calmLooks * LOOK_MS < calmMs; ) {
+      if (calmLooks === 0 && sim.nowMs >= endMs) return false
+      this.start()
+      await sim.run(LOOK_MS)
+      calmLooks = this.unsettled.length === 0 ? calmLooks + 1 : 0
+    }
+    return true
+  }
+
+  /** Like `settle`, but rejects with the reasons if the cluster does not settle. */
+  async mustSettle(options: SettleOptions = {}): Promise<void> {
+    if (await this.settle(options)) return
+    const reasons = this.unsettled.map(({ process, what }) => `${process} ${what}`)
+    throw new Error(`the members have not settled: ${reasons.join('; ')}`)
+  }
+
+  /** Why the hosts are not all in one view that has a quorum and all its votes, with applications that have finished. */
+  get unsettled(): Omit<Violation, 'checker'>[] {
+    const { processes } = this
+    return this.hosts.flatMap(host => {
+      const process = this.process(host)
+      const what = process ? (this.#faultOf(process, processes) ?? this.application(host)!.unfinished) : 'does not run'
+      return what === undefined ? [] : { process: host, what }
+    })
+  }
+
+  #faultOf({ group, isActive }: Process, processes: readonly Process[]): string | undefined {
+    if (group === undefined) return 'has not joined'
+    if (!isActive) return 'is paused or leaving'
+    if (!group.hasQuorum) return 'has no quorum'
+    const { id, members } = group.view
+    const incarnations = new Set(members.map(({ incarnation }) => incarnation))
+    const isWhole = processes.every(({ group }) => group?.view.id === id && incarnations.has(group.self.incarnation))
+    if (!isWhole || members.length !== processes.length)
+      return `is in view ${id} of ${members.map(({ name }) => name).join(' ')}`
+    const voters = members.filter(({ voter }) => voter).length
+    return voters < this.#votersOf(processes) ? `is in a view with only ${voters} voters` : undefined
+  }
+
+  /** How many of these processes must vote. In a group with logs, only members with a log can. */
+  #votersOf(processes: readonly Process[]): number {
+    const { votersMax = Infinity, servers = Infinity } = this.options
+    const logged = processes.filter(({ options }) => options.log !== undefined)
+    const able = logged.length > 0 ? logged : processes.filter(({ options }) => options.voter !== false)
+    return Math.min(able.length, votersMax, logged.length > 0 ? servers : Infinity)
+  }
+
+  get #upgradesByItself(): boolean {
+    return this.options.release !== undefined && this.options.upgrade !== false && !this.#plan.upgradesByHand
+  }
+
+  #add(name: string): Host<App> {
+    const { release, upgrade } = this.options
+    const isOld = upgrade === false || (this.#upgradesByItself && this.#upgrades.chance(0.5))
+    const host = this.#removed.get(name) ?? { release: (isOld && release) || THIS_RELEASE, starts: 0 }
+    this.#hosts.set(name, host)
+    return host
+  }
+}

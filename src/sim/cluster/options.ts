@@ -1,0 +1,71 @@
+import type { JoinOptions } from '../../runtime/join-options.js'
+import { MEMBERS_MAX, SERVERS_MAX, VOTERS_MAX_MIN } from '../../wire/limits.js'
+import type { CongestionOptions } from '../congestion.js'
+import type { SeededRandom } from '../random.js'
+import type { Release } from '../release.js'
+
+/** How the members of a workload are deployed. Every workload takes these options. */
+export interface ClusterOptions extends CongestionOptions {
+  /** True: the members keep logs in every seed. False: in none. Default: as the workload draws it. */
+  readonly logs?: boolean | undefined
+  /** The members have a secret, and rotate it every three seconds. Default: false. */
+  readonly sealed?: boolean | undefined
+  /** The members' option of that name. There are more hosts than that, so the group has followers. */
+  readonly votersMax?: number | undefined
+  /** The members' option of that name, at least 2. Without `votersMax`, there are as many hosts. */
+  readonly servers?: number | undefined
+  /** An older build, from `loadRelease`. Hosts begin with it, and are upgraded when they restart. */
+  readonly release?: Release | undefined
+  /** False: all hosts keep the older build. Default: true. */
+  readonly upgrade?: boolean | undefined
+}
+
+export const majorityOf = (count: number): number => (count >> 1) + 1
+
+/**
+ * @param needs  what the workload uses of a release, by the names in `Release.lacks`
+ * @throws RangeError if the options make no sense together
+ */
+export function checkClusterOptions(options: ClusterOptions, needs: readonly string[] = []): void {
+  const { logs, sealed, congested, votersMax, servers, release, upgrade } = options
+  for (const [name, value] of Object.entries({ logs, sealed, congested, upgrade }))
+    if (value !== undefined && typeof value !== 'boolean')
+      throw new TypeError(`${name} must be true or false, not ${value}`)
+  checkCount('votersMax', votersMax, VOTERS_MAX_MIN, MEMBERS_MAX)
+  checkCount('servers', servers, 2, SERVERS_MAX)
+  if (servers !== undefined && votersMax !== undefined && servers > votersMax)
+    throw new RangeError(`all servers vote, so there cannot be ${servers} of them with at most ${votersMax} voters`)
+  const used = [...needs, sealed && 'secret', votersMax && 'votersMax', servers && 'quorumMin']
+  const missing = used.find(name => name && release?.lacks?.has(name))
+  if (missing === 'quorumMin')
+    throw new RangeError('the older build has no `quorumMin`, so it cannot share a group with `servers`')
+  if (missing) throw new RangeError(`the older build has no \`${missing}\`, which this run needs`)
+}
+
+function checkCount(name: string, value: number | undefined, min: number, max: number): void {
+  if (value !== undefined && !(Number.isInteger(value) && value >= min && value <= max))
+    throw new RangeError(`${name} must be a whole number from ${min} to ${max}, not ${value}`)
+}
+
+/** The number of hosts that the options ask for, or else one of `sizes`. */
+export function sizeOf({ votersMax, servers }: ClusterOptions, random: SeededRandom, sizes: readonly number[]): number {
+  return votersMax === undefined ? (servers ?? random.pick(sizes)) : votersMax + 1 + random.below(4)
+}
+
+/** Combines the options of the cluster with an application's own, and translates them for the release that it runs. */
+export function joinOptionsOf(cluster: ClusterOptions, own: JoinOptions, { lacks }: Release): JoinOptions {
+  const { logs, votersMax, servers } = cluster
+  const options = { ...(logs && { log: { dir: 'log' } }), votersMax, servers, ...own }
+  if (options.servers !== undefined) {
+    // An older member needs the options that `servers` implies.
+    options.expect = options.quorumMin = lacks?.has('servers') ? majorityOf(options.servers) : undefined
+    if (lacks?.has('servers')) options.servers = undefined
+  }
+  if (options.log && lacks?.has('log.checkpointBytes'))
+    options.log = withoutUndefined({ ...options.log, checkpointBytes: undefined })
+  return withoutUndefined(options)
+}
+
+/** A release refuses an option that it does not know, even if it is undefined. */
+const withoutUndefined = <T extends object>(options: T): T =>
+  Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined)) as T

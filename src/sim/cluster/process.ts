@@ -1,0 +1,113 @@
+import { pino } from 'pino'
+import type { Group } from '../../group/group.js'
+import type { openGroup } from '../../group/open-group.js'
+import type { JoinOptions } from '../../runtime/join-options.js'
+import { type Release, THIS_RELEASE } from '../release.js'
+import { rotating } from '../rotation.js'
+import type { CrashOptions, Simulation } from '../simulation.js'
+import { type ClusterOptions, joinOptionsOf } from './options.js'
+
+/** The code of a workload in one process. */
+export interface Application {
+  /** What it still waits for, such as "waits for 2 calls". The cluster is not settled until this is undefined. */
+  readonly unfinished?: string | undefined
+  /** Its process has ended. @param how  such as "killed" */
+  stopped?(how: string): void
+}
+
+/** What the processes of one cluster share. */
+export interface Site {
+  readonly sim: Simulation
+  readonly group: string
+  readonly options: ClusterOptions
+  readonly isTraced: boolean
+}
+
+/** Faults cause warnings, such as those about late packets with another secret. */
+const SILENT = pino({ enabled: false }, { write() {} })
+
+/** One run of an application on a host, from its start until it is killed or has left. */
+export class Process {
+  readonly host: string
+  /** The host and the number of its start, such as `b#2`, as in the trace. */
+  readonly id: string
+  readonly release: Release
+  /** Undefined until it has joined. */
+  group: Group | undefined
+  /** What it has joined with. */
+  options: JoinOptions = {}
+  isRunning = true
+  isLeaving = false
+  readonly #site: Site
+  readonly #onStop: (how: string) => void
+  /** Whether the simulation has a life of this process, which it keeps after the member has left. */
+  #hasLife = false
+  #resumeMs = 0
+
+  constructor(host: string, nth: number, release: Release, site: Site, onStop: (how: string) => void) {
+    this.host = host
+    this.id = `${host}#${nth}`
+    this.release = release
+    this.#site = site
+    this.#onStop = onStop
+  }
+
+  get isOld(): boolean {
+    return this.release !== THIS_RELEASE
+  }
+
+  /** Whether it can make a call now: it has joined, and is neither paused nor leaving. */
+  get isActive(): boolean {
+    return this.group !== undefined && this.isRunning && !this.isLeaving && this.#site.sim.nowMs >= this.#resumeMs
+  }
+
+  /**
+   * Joins the cluster's group, and lets no time pass. The name is that of the host, unless `own` has one.
+   * @param own  options beside those of the cluster, or instead of them
+   * @param open  replaces `openGroup` in a cluster without a secret
+   */
+  async join(own: JoinOptions = {}, open: typeof openGroup = this.release.openGroup): Promise<Group> {
+    const { sim, group: name, options: cluster, isTraced } = this.#site
+    const options = { name: this.host, logger: SILENT, ...joinOptionsOf(cluster, own, this.release) }
+    const opener = cluster.sealed ? rotating(sim, this.release, () => this.isRunning) : open
+    this.options = options
+    this.#hasLife = true
+    const group = await (isTraced ? sim.launch(this.host, name, options, opener) : sim.start(name, options, opener))
+    this.group = group
+    // The application first gets the results of its last calls.
+    group.on('left', () => sim.at(sim.nowMs + 1, () => this.#stop('has left')))
+    return group
+  }
+
+  /** Leaves gracefully. The process ends once it has left. */
+  leave(): Promise<void> {
+    this.isLeaving = true
+    return this.group!.leave()
+  }
+
+  /** Kills the process. It has no effect on one that was killed before. */
+  kill(options: CrashOptions = {}, how = options.losesPower ? 'power cut' : 'killed'): void {
+    this.#stop(how)
+    if (this.#hasLife) this.#site.sim.crash(this.host, options)
+    this.#hasLife = false
+  }
+
+  pause(ms: number): void {
+    const { sim } = this.#site
+    this.#resumeMs = Math.max(this.#resumeMs, sim.nowMs + ms)
+    sim.pause(this.host, ms)
+  }
+
+  /** A timer of the process, which does not fire during a pause. */
+  async sleep(ms: number): Promise<void> {
+    const { sim } = this.#site
+    await sim.sleep(ms)
+    while (sim.nowMs < this.#resumeMs) await sim.sleep(this.#resumeMs - sim.nowMs + 1)
+  }
+
+  #stop(how: string): void {
+    if (!this.isRunning) return
+    this.isRunning = false
+    this.#onStop(how)
+  }
+}
