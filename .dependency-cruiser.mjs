@@ -68,7 +68,7 @@ const LAYERS = {
     packages: ['@msgpack/msgpack', ...Object.keys(manifest.peerDependencies)],
   },
   cli: {
-    layers: ['commit', 'services/transactions/forget', 'services/machines'],
+    layers: ['commit', 'services/transactions/forget', 'services/machines', 'wire/instruction'],
     api: true,
     node: true,
     packages: ['commander', 'pino'],

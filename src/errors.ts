@@ -31,7 +31,9 @@ export const ERROR_CODES = [
   'ERR_TUTTI_FATE_UNKNOWN',
   /** The group excluded this member and did not deliver the message. */
   'ERR_TUTTI_EXCLUDED',
-  /** `reform` was called although a quorum of the view is alive. */
+  /** An operator has told this member to leave, with `tutti remove`. */
+  'ERR_TUTTI_REMOVED',
+  /** `reform` was called although a quorum of the view is alive, or a removal would need one or end it. */
   'ERR_TUTTI_QUORUM',
   /** Leaving gracefully took too long, so the member closed without it. */
   'ERR_TUTTI_LEAVE_TIMEOUT',

@@ -148,6 +148,7 @@ export type {
   Sending,
   SendLimit,
   Snapshot,
+  Standing,
   StateOrigin,
   Stats,
   View,

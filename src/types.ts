@@ -113,7 +113,26 @@ export interface MemberReport {
   readonly waiting: { readonly reason: string; readonly members: readonly string[] } | null
   /** Null: its release does not report that. */
   readonly sending: Readonly<Sending> | null
+  /** Null: its release does not report that, and takes no instructions from `tutti remove` and `tutti reform`. */
+  readonly standing: Standing | null
   readonly counters: Pick<Stats, ReportedCounter>
+}
+
+/** What an operator must know of a member to choose the one that re-forms a group. */
+export interface Standing {
+  /** The member is in a view with a quorum, and its group no longer waits for its first members. */
+  readonly hasQuorum: boolean
+  readonly isWitness: boolean
+  /** The last view and message that its log has, or without a log its state. Null: the group cannot continue from this member. */
+  readonly history: {
+    readonly lineage: string
+    /** Rises with each restart of a group with logs. A view of a later era is newer, whatever its id. */
+    readonly era: number
+    /** 0: the member rejoins, and its state is outdated. */
+    readonly view: number
+    readonly index: number
+    readonly isLogged: boolean
+  } | null
 }
 
 export type ReportedCounter =

@@ -1,3 +1,5 @@
+import { printable } from './terminal.js'
+
 /** The width that every terminal has. */
 export const LINE_CHARS_MAX = 80
 
@@ -30,3 +32,15 @@ export function shortened(text: string, charsMax: number): string {
 }
 
 export const thousands = (value: number): string => Math.round(value).toLocaleString('en-US')
+
+/** Pads cells to left-aligned columns. */
+export function table(rows: readonly (readonly string[])[]): string[] {
+  const cells = rows.map(row => row.map(printable))
+  const widths = cells[0].map((_, i) => cells.reduce((width, row) => Math.max(width, row[i].length), 0))
+  return cells.map(row =>
+    row
+      .map((cell, i) => cell.padEnd(widths[i]))
+      .join('  ')
+      .trimEnd(),
+  )
+}

@@ -11,7 +11,7 @@ import {
 } from 'tutti/log'
 import { columns, shortened, thousands, wrapped } from './columns.js'
 import { endWithReader, FAILED } from './exit.js'
-import { printable, styler } from './terminal.js'
+import { print, printable, styler } from './terminal.js'
 
 interface LogFlags {
   readonly verify?: boolean
@@ -142,8 +142,4 @@ function sizeText(bytes: number): string {
   let size = bytes / 1_000
   for (; size >= 999.95 && units.length > 1; units.shift()) size /= 1_000
   return `${size.toFixed(1)} ${units[0]}`
-}
-
-function print(lines: readonly string[]): void {
-  process.stdout.write(lines.map(line => `${line}\n`).join(''))
 }

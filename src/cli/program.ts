@@ -10,6 +10,8 @@ const COMMANDS = new Map<string, () => Promise<Command>>([
   ['pipe', async () => (await import('./pipe/command.js')).pipeCommand()],
   ['witness', async () => (await import('./witness.js')).witnessCommand()],
   ['state', async () => (await import('./state.js')).stateCommand()],
+  ['remove', async () => (await import('./remove.js')).removeCommand()],
+  ['reform', async () => (await import('./reform.js')).reformCommand()],
   ['key', async () => (await import('./key.js')).keyCommand()],
   ['top', async () => (await import('./top/command.js')).topCommand()],
   ['probe', async () => (await import('./probe.js')).probeCommand()],

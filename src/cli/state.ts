@@ -1,16 +1,20 @@
 import { once } from 'node:events'
 import { inspect, types } from 'node:util'
 import { Command, Option } from 'commander'
-import { type Group, join, type StateInfo, TuttiError } from 'tutti'
+import { type Group, join, type MemberReport, type StateInfo, TuttiError } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 import { describe, type PendingTransaction } from '../commit/entry.js'
 import { LOCK_MACHINE, LOCK_STATE, spellingsOf } from '../services/machines/lock.js'
 import { MAP_PREFIX } from '../services/machines/map.js'
 import { TRANSACTIONS_MACHINE, TRANSACTIONS_PREFIX } from '../services/machines/transactions.js'
 import { forget } from '../services/transactions/forget.js'
-import { endWithReader } from './exit.js'
+import { table, wrapped } from './columns.js'
+import { endWithReader, FAILED } from './exit.js'
 import { addNetworkOptions, type NetworkFlags, networkOptionsOf, positiveNumber } from './member-options.js'
-import { printable } from './terminal.js'
+import { memberTable } from './operator/member-table.js'
+import { withOperator } from './operator/open.js'
+import { hasQuorum, silentIn } from './operator/reports.js'
+import { print, printable } from './terminal.js'
 
 interface StateFlags extends NetworkFlags {
   readonly json?: boolean
@@ -47,7 +51,8 @@ export function stateCommand(): Command {
     .addHelpText(
       'after',
       `
-The command joins the group for a moment, without a vote.
+The command joins the group for a moment, without a vote. If the group has no
+quorum, it lists the members and what each has instead, and exits with 1.
 
 Examples:
   tutti state shop
@@ -67,6 +72,10 @@ async function runState(name: string, map: string | undefined, flags: StateFlags
       ? new TuttiError('ERR_TUTTI_ABORTED', `no result from the group ${name} within ${flags.timeout} s`)
       : error
   }
+  if ((map ?? flags.drop ?? flags.acceptLoss ?? flags.forget) === undefined) {
+    const reports = await strandedMembers(name, flags, signal)
+    if (reports.length > 0) return showStranded(name, reports, flags.json === true)
+  }
   const group = await join(name, {
     ...networkOptionsOf(flags),
     voter: false,
@@ -80,6 +89,26 @@ async function runState(name: string, map: string | undefined, flags: StateFlags
     .finally(() => group.leave())
   endWithReader()
   for (const line of lines) if (!process.stdout.write(`${line}\n`)) await once(process.stdout, 'drain')
+}
+
+/** The reports of the members if none of them has a quorum, and otherwise none. */
+function strandedMembers(name: string, flags: NetworkFlags, signal: AbortSignal): Promise<MemberReport[]> {
+  const surveyed = withOperator(name, flags, operator => operator.survey(all => signal.aborted || all.some(hasQuorum)))
+  // `join` reports the same errors, but waits for a peer's name to appear.
+  return surveyed.then(
+    reports => (reports.some(hasQuorum) ? [] : reports),
+    () => [],
+  )
+}
+
+function showStranded(name: string, members: readonly MemberReport[], isJson: boolean): void {
+  const advice = members.some(({ standing }) => standing?.history !== null)
+    ? `has no quorum, so its states cannot be read. It continues when the missing members are back. If they are lost for good, run \`tutti reform ${name}\`.`
+    : 'has not begun: it waits for more servers.'
+  endWithReader()
+  if (isJson) print([toJson({ hasQuorum: false, members, missing: silentIn(members) })])
+  else print([...memberTable(members), '', ...wrapped(printable(`${name} ${advice}`))])
+  process.exitCode = FAILED
 }
 
 async function query(
@@ -182,17 +211,6 @@ function overviewLines(states: readonly StateInfo[], locks: readonly LockInfo[])
     ...table([['STATE', 'VERSION', 'HOLDERS', 'OPENING', 'WAITS FOR'], ...stateRows]),
     ...(locks.length === 0 ? [] : ['', ...table([['LOCK', 'HOLDER', 'TOKEN', 'WAITING'], ...lockRows])]),
   ]
-}
-
-function table(rows: readonly (readonly string[])[]): string[] {
-  const cells = rows.map(row => row.map(printable))
-  const widths = cells[0].map((_, i) => cells.reduce((width, row) => Math.max(width, row[i].length), 0))
-  return cells.map(row =>
-    row
-      .map((cell, i) => cell.padEnd(widths[i]))
-      .join('  ')
-      .trimEnd(),
-  )
 }
 
 const WHOLE = {

@@ -17,6 +17,10 @@ export function printable(text: string): string {
   return text.replace(/[\p{Cc}\p{Bidi_Control}]/gu, character => (character === '\t' ? ' ' : ''))
 }
 
+export function print(lines: readonly string[], stream: NodeJS.WritableStream = process.stdout): void {
+  stream.write(`${lines.join('\n')}\n`)
+}
+
 /** A block of lines at the bottom of a terminal that is redrawn in place. Lines above it stay. */
 export class LiveBlock {
   readonly #stream: WriteStream

@@ -8,7 +8,7 @@ import { Tokens } from '../membership/leases/tokens.js'
 import { Membership } from '../membership/membership.js'
 import { APPLICATION, type Lane } from '../multicast/lane.js'
 import { Slab } from '../slab.js'
-import type { Endpoint, Sealing, Sending } from '../types.js'
+import type { Endpoint, Sealing, Sending, Standing } from '../types.js'
 import type { BusyWatch } from '../view/busy-watch.js'
 import { type Counters, countDrop, newCounters, noteSource } from '../view/counters.js'
 import { type EngineConfig, environmentOf } from '../view/environment.js'
@@ -26,6 +26,7 @@ import { ControlSender } from './control-sender.js'
 import { CURTAILED, Departure, LEAVE_MS_MAX } from './departure.js'
 import { DirectStreams } from './direct-streams.js'
 import { reasonOfExclusion } from './exclusion-reason.js'
+import { Instructions } from './instructions.js'
 import { MemberStatus } from './member-status.js'
 import { Router } from './router.js'
 import { SendMeter } from './send-meter.js'
@@ -150,9 +151,10 @@ export class Engine {
     this.status = new MemberStatus(membership, views)
     this.#sends = new SendWatch(new SendMeter(config, counters, outbox.tally, nowMs), direct)
     this.surveys = new Surveys(this, this.#blocks, sender, random)
+    const instructions = new Instructions(this, membership, sender, random)
     this.#router = new Router(
       { groupTag, incarnation, counters, packetBytes, isOpen: () => !this.#isClosed },
-      { views, direct, membership, sender, surveys: this.surveys },
+      { views, direct, membership, sender, surveys: this.surveys, instructions },
     )
   }
 
@@ -274,6 +276,10 @@ export class Engine {
   /** This member has no quorum or no view, so `reform` is allowed. */
   get isStranded(): boolean {
     return this.#current === null || !this.#membership.hasQuorum
+  }
+
+  get standing(): Standing {
+    return this.#membership.standing
   }
 
   get sealing(): Sealing | undefined {

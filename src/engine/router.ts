@@ -8,6 +8,7 @@ import { CONTROL_BYTES_MAX } from '../wire/limits.js'
 import type { Train } from '../wire/train.js'
 import type { ControlSender } from './control-sender.js'
 import type { DirectStreams } from './direct-streams.js'
+import type { Instructions } from './instructions.js'
 import { PacketParser } from './packet-parser.js'
 import type { Surveys } from './surveys.js'
 import type { Views } from './views.js'
@@ -19,6 +20,7 @@ export interface Destinations {
   readonly membership: Membership
   readonly sender: ControlSender
   readonly surveys: Surveys
+  readonly instructions: Instructions
 }
 
 export interface RouterOptions {
@@ -86,7 +88,7 @@ export class Router {
 
   #control(bytes: Uint8Array, at: number, from: Endpoint): void {
     const { counters, incarnation, packetBytes } = this.#options
-    const { views, direct, membership, sender, surveys } = this.#to
+    const { views, direct, membership, sender, surveys, instructions } = this.#to
     // Invitations and their answers are the longest ones, and fit the packets of both sides.
     if (lengthOf(bytes, at) > Math.max(packetBytes, CONTROL_BYTES_MAX)) return countDrop(counters, 'malformed')
     const body = this.#controls.read(bytes, at, from, views.current?.view.members.length)
@@ -101,6 +103,7 @@ export class Router {
     if (stream !== undefined) return stream.control(tag, body, nowMs)
     if (body.survey) return surveys.answer(body.survey, lengthOf(bytes, at), from, nowMs)
     if (body.surveyed) return surveys.received(body.surveyed, from)
+    if (body.instruct) return instructions.received(body.instruct, lengthOf(bytes, at), from, nowMs)
     if (body.probe) return sender.answer(body.probe, tag, incarnation, from, current?.view.tag)
     if (body.hail || body.beat) sender.beaconReceived(lengthOf(bytes, at))
     if (isOurs) {

@@ -1,4 +1,4 @@
-import type { Endpoint, MemberReport, Sealing, Sending, View } from '../types.js'
+import type { Endpoint, MemberReport, Sealing, Sending, Standing, View } from '../types.js'
 import type { Counters } from '../view/counters.js'
 import type { Outbox } from '../view/outbox.js'
 import type { tutti } from '../wire/generated/control.js'
@@ -18,6 +18,7 @@ interface SurveyedEngine {
   readonly outbox: Outbox
   readonly sealing: Sealing | undefined
   readonly slowReaders: readonly string[]
+  readonly standing: Standing
   sending(nowMs: number): Sending
 }
 
@@ -76,6 +77,7 @@ export class Surveys {
       place,
       waiting,
       sending: this.#engine.sending(nowMs),
+      standing: this.#engine.standing,
       counters: reportedCounters(counters),
     }
   }

@@ -432,14 +432,16 @@ export class Group extends Messenger<GroupEvents> {
         this.#driver.stateReceived()
         this.#begin()
       },
-      failed: error => {
-        if (this.#lifecycle.hasJoined) this.#diagnostics.alert(error)
-        this.#ready.reject(error)
-        // The application has the error that matters.
-        this.leave().catch(() => {})
-      },
+      failed: error => this.#leaveBecause(error),
       reset: () => this.#diagnostics.reset(),
     }
+  }
+
+  #leaveBecause(error: TuttiError): void {
+    if (this.#lifecycle.hasJoined) this.#diagnostics.alert(error)
+    this.#ready.reject(error)
+    // The application has the error that matters.
+    this.leave().catch(() => {})
   }
 
   #deliver(batch: (DeliveredEvent | StateEvent)[], hasView: boolean): void {
@@ -506,6 +508,8 @@ export class Group extends Messenger<GroupEvents> {
     else if (event.type === 'abandoned') this.#endLife()
     else if (event.type === 'excluded') this.#rejoin(event.reason)
     else if (event.type === 'closed') this.#close(event.error)
+    else if (event.type === 'removed' && !this.#lifecycle.isLeaving)
+      this.#leaveBecause(new TuttiError('ERR_TUTTI_REMOVED', `an operator has removed this member from ${this.name}`))
   }
 
   #endLife(exclusion?: ExclusionReason): void {

@@ -1,13 +1,15 @@
 import { EventEmitter } from 'node:events'
 import { emitWarning } from 'node:process'
 import { Mismatches } from '../mismatches.js'
-import type { NetworkPort, Ports } from '../ports.js'
+import type { ClockPort, NetworkPort, Ports, RandomPort } from '../ports.js'
 import type { Keyring } from '../seal/keyring.js'
 import { SealedNetwork } from '../seal/sealed-network.js'
 import type { Endpoint, MemberReport } from '../types.js'
 import { hash32 } from '../wire/checksum.js'
-import { ControlReader, encodeControl } from '../wire/control-codec.js'
+import { type ControlBody, ControlReader, encodeControl } from '../wire/control-codec.js'
+import type { tutti } from '../wire/generated/control.js'
 import { CONTROL, judge, kindOf, NO_RANK, OK } from '../wire/header.js'
+import { decodeOutcome, encodeInstruction, type Instruction, type Outcome, TICKET_BYTES } from '../wire/instruction.js'
 import { CONTROL_BYTES_MAX } from '../wire/limits.js'
 import { isSealedFor, SEAL_BYTES } from '../wire/sealed.js'
 import { Surveyor } from '../wire/survey.js'
@@ -20,6 +22,9 @@ interface ObserverEvents {
   error: [error: Error]
 }
 
+const INSTRUCT_MS = 100
+const INSTRUCT_TRIES_MAX = 30
+
 /** Receives the reports of the members of a group without joining it. Created by `openObserver`. */
 export class Observer extends EventEmitter<ObserverEvents> {
   /** The group's name. */
@@ -30,11 +35,17 @@ export class Observer extends EventEmitter<ObserverEvents> {
   readonly #requestBytes: number
   readonly #surveyor: Surveyor
   readonly #reader = new ControlReader()
+  readonly #clock: ClockPort
+  readonly #random: RandomPort
+  /** Takes the answers to the instruction that is under way. */
+  #instructed: ((answer: tutti.Instructed.$Properties) => void) | undefined
 
   /** @internal Use `openObserver`. */
   constructor(group: string, { network, clock, random, cipher }: Ports, keyring?: Keyring) {
     super()
     this.name = group
+    this.#clock = clock
+    this.#random = random
     const difference = invisibleDifference(group)
     if (difference !== undefined) emitWarning(difference, { type: 'TuttiWarning', code: 'TUTTI_GROUP_NAME' })
     this.#groupTag = hash32(new TextEncoder().encode(group))
@@ -53,20 +64,53 @@ export class Observer extends EventEmitter<ObserverEvents> {
 
   /** Requests the reports of all members, which follow in events 'report'. A member answers at most once a second. */
   survey(): undefined {
-    const frame = { groupTag: this.#groupTag, viewTag: 0, rank: NO_RANK, packetBytes: CONTROL_BYTES_MAX }
-    for (const packet of encodeControl(this.#surveyor.request(this.#requestBytes), frame)) {
+    for (const packet of this.#packets(this.#surveyor.request(this.#requestBytes))) {
       this.#network.multicast(packet, 0, packet.length)
     }
+  }
+
+  /** @internal For the operator's commands, one instruction at a time. Resolves with undefined if the member does not answer. */
+  instruct(member: MemberReport, instruction: Instruction): Promise<Outcome | undefined> {
+    const nonce = this.#random.next()
+    let ticket: Uint8Array | undefined
+    let tries = 0
+    return new Promise(resolve => {
+      const end = (outcome?: Outcome): void => {
+        this.#clock.disarm()
+        this.#instructed = undefined
+        resolve(outcome)
+      }
+      const send = (): void => {
+        if (tries++ === INSTRUCT_TRIES_MAX) return end()
+        for (const packet of this.#packets(encodeInstruction(instruction, member, nonce, ticket)))
+          this.#network.unicast(member.endpoint, packet, 0, packet.length)
+        this.#clock.arm(this.#clock.now() + INSTRUCT_MS, send)
+      }
+      this.#instructed = answer => {
+        if (answer.nonce !== nonce) return
+        const outcome = decodeOutcome(answer)
+        if (outcome !== undefined) return end(outcome)
+        if (answer.ticket?.length !== TICKET_BYTES) return
+        ticket = answer.ticket
+        send()
+      }
+      send()
+    })
   }
 
   close(): Promise<void> {
     return this.#network.close()
   }
 
+  #packets(body: ControlBody): Uint8Array[] {
+    return encodeControl(body, { groupTag: this.#groupTag, viewTag: 0, rank: NO_RANK, packetBytes: CONTROL_BYTES_MAX })
+  }
+
   #receive(bytes: Uint8Array, from: Endpoint): void {
     if (isSealedFor(this.name, bytes)) return this.#mismatches.report('missing', from)
     if (judge(bytes, 0, bytes.length, this.#groupTag) !== OK || kindOf(bytes, 0) !== CONTROL) return
-    const surveyed = this.#reader.read(bytes, 0, from)?.surveyed
+    const { surveyed, instructed } = this.#reader.read(bytes, 0, from) ?? {}
+    if (instructed) this.#instructed?.(instructed)
     const report = surveyed && this.#surveyor.read(surveyed, from)
     if (report) this.emit('report', report)
   }

@@ -42,6 +42,8 @@ export type EngineEvent =
   | { readonly type: 'unblocked'; readonly reason: BlockReason }
   /** Another member has answered a survey. */
   | { readonly type: 'report'; readonly report: MemberReport }
+  /** An operator has told this member to leave. */
+  | { readonly type: 'removed' }
   /** A group of the same name has another history. `at`: one of its members. */
   | { readonly type: 'conflict'; readonly at: Endpoint }
   /** A group of the same name cannot merge with this one, because it has members of an older release. */

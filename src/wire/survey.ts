@@ -1,4 +1,4 @@
-import type { Endpoint, MemberReport, ReportedCounter, SendLimit } from '../types.js'
+import type { Endpoint, MemberReport, ReportedCounter, SendLimit, Standing } from '../types.js'
 import { fromHex, toHex } from './bytes.js'
 import type { ControlBody } from './control-codec.js'
 import { tutti } from './generated/control.js'
@@ -68,6 +68,7 @@ export function encodeReport(report: MemberReport, nonce: number, bytesMax: numb
   }
   if (report.sealed) surveyed.sealed = true
   if (report.plaintext) surveyed.plaintext = report.plaintext
+  if (report.standing !== null) surveyed.standing = encodeStanding(report.standing)
   if (waiting !== null) surveyed.reason = waiting.reason
   if (place !== null) {
     const { lineage, view, size, rank, leader } = place
@@ -105,7 +106,32 @@ function decodeReport(surveyed: tutti.Surveyed.$Properties, endpoint: Endpoint):
     place,
     waiting: reason ? { reason, members: waiting ?? [] } : null,
     sending: sendingOf(surveyed),
+    standing: surveyed.standing ? decodeStanding(surveyed.standing) : null,
     counters,
+  }
+}
+
+function encodeStanding({ hasQuorum, isWitness, history }: Standing): tutti.Standing.$Properties {
+  if (history === null) return { hasQuorum, witness: isWitness }
+  const { lineage, era, view, index, isLogged } = history
+  return { hasQuorum, witness: isWitness, lineage: fromHex(lineage), era, view, index, logged: isLogged }
+}
+
+function decodeStanding({
+  hasQuorum,
+  witness,
+  lineage,
+  era,
+  view,
+  index,
+  logged,
+}: tutti.Standing.$Properties): Standing {
+  const position = { era: era ?? 0, view: view ?? 0, index: index ?? 0 }
+  const isSound = lineage?.length === 8 && Object.values(position).every(Number.isSafeInteger)
+  return {
+    hasQuorum: hasQuorum === true,
+    isWitness: witness === true,
+    history: isSound ? { lineage: toHex(lineage), ...position, isLogged: logged === true } : null,
   }
 }
 

@@ -6,7 +6,22 @@ import { byTier, FULL } from '../tier.js'
 import { ownGroup, runTutti } from './pipe-process.js'
 import { runHere } from './run-here.js'
 
-const COMMANDS = ['demo', 'draw', 'chat', 'pipe', 'witness', 'state', 'key', 'top', 'probe', 'bench', 'log', 'sim']
+const COMMANDS = [
+  'demo',
+  'draw',
+  'chat',
+  'pipe',
+  'witness',
+  'state',
+  'remove',
+  'reform',
+  'key',
+  'top',
+  'probe',
+  'bench',
+  'log',
+  'sim',
+]
 
 describe('usage', () => {
   it.each(COMMANDS)('tutti %s --help has an example', async command => {

@@ -334,6 +334,39 @@ function controls(): GoldenControl[] {
       },
       outsider,
     ),
+    control(
+      'the standing of a restarted member',
+      {
+        surveyed: {
+          nonce: 7,
+          name: 'bob',
+          incarnation: base64(BOB),
+          standing: { lineage: base64('00ff00ff00ff00ff'), view: 3, index: 9, logged: true },
+        },
+      },
+      outsider,
+    ),
+    control(
+      'an instruction to exclude a member',
+      {
+        instruct: {
+          nonce: 7,
+          ticket: base64('0102030405060708'),
+          incarnation: base64(ALICE),
+          lineage: base64('00ff00ff00ff00ff'),
+          view: 3,
+          action: 2,
+          name: 'bob',
+        },
+      },
+      outsider,
+    ),
+    control(
+      'the ticket for an instruction',
+      { instructed: { nonce: 7, ticket: base64('0102030405060708') } },
+      outsider,
+    ),
+    control('the outcome of an instruction', { instructed: { nonce: 7, outcome: 1 } }, outsider),
     control('a report to the head of a section', {
       tally: { origins: [0, 900], received: [12, 4_294_967_295], consumed: [11, 4_294_967_290], urgent: true },
     }),

@@ -150,7 +150,7 @@ const REASONS: Readonly<Record<string, readonly [one: string, several: string, r
   'no-quorum': [
     'is missing, and the others do not form a quorum',
     'are missing, and the others do not form a quorum',
-    'The group continues when they are back. If they never return, call reform() at one survivor.',
+    'The group continues when they are back. If they never return, run `tutti reform GROUP`.',
   ],
   log: ['has a full disk', 'have full disks', 'Free space there.'],
   name: [

@@ -28,6 +28,8 @@ export class SuspicionReports {
   /** The members that this one has found slow, and until when it reports that. The others must know it before they vote. */
   #slow: readonly number[] = []
   #slowUntilMs = 0
+  /** See `remove`. */
+  readonly #removed = new Set<number>()
 
   /** @param voters  ranks, in order of seniority  @param send  to all members of the core */
   constructor(
@@ -66,7 +68,8 @@ export class SuspicionReports {
       unreachable.length === this.#unreachable.length && unreachable.every((rank, i) => rank === this.#unreachable[i])
     this.#unreachable = unreachable
     if (this.#detector.due(nowMs, probe) || !isSame) this.#changed(nowMs)
-    const slow = this.#streams.slow.excludable
+    const { excludable } = this.#streams.slow
+    const slow = this.#removed.size === 0 ? excludable : [...excludable, ...this.#removed]
     if (slow.length > 0) {
       this.#suspicions.slow(slow, nowMs)
       if (nowMs >= this.#slowUntilMs) this.#timer.restart(nowMs)
@@ -74,6 +77,11 @@ export class SuspicionReports {
       this.#slowUntilMs = nowMs + VALID_MS
     }
     if (this.#timer.due(nowMs)) this.#report(nowMs < this.#slowUntilMs ? this.#slow : [])
+  }
+
+  /** An operator wants the member excluded. It is reported as slow while the view lasts, because one such report is enough for every release. */
+  remove(rank: number): void {
+    this.#removed.add(rank)
   }
 
   /** Member `reporter` suspects these members, and no others. */

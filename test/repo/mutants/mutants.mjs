@@ -7,6 +7,7 @@ import { congestionMutants } from './congestion-mutants.mjs'
 import { followerMutants } from './follower-mutants.mjs'
 import { groupMutants } from './group-mutants.mjs'
 import { logMutants } from './log-mutants.mjs'
+import { operatorMutants } from './operator-mutants.mjs'
 import { orderMutants } from './order-mutants.mjs'
 import { sealMutants } from './seal-mutants.mjs'
 import { stateMutants } from './state-mutants.mjs'
@@ -21,6 +22,7 @@ export const mutants = [
   ...viewMutants,
   ...followerMutants,
   ...groupMutants,
+  ...operatorMutants,
   ...orderMutants,
   ...logMutants,
   ...stateMutants,

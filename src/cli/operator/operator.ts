@@ -1,0 +1,73 @@
+import { type MemberReport, type Observer, TuttiError } from 'tutti'
+import type { Instruction, Outcome } from '../../wire/instruction.js'
+
+/** A member answers an endpoint once a second. */
+const SURVEY_MS = 1_100
+/** How long the answers may take. */
+const ANSWER_MS = 200
+/** A member that has answered none of so many surveys counts as silent. */
+const SURVEYS_MAX = 3
+
+export interface Timer {
+  now(): number
+  sleep(ms: number): Promise<void>
+}
+
+/** Surveys and instructs the members of a group from outside. It needs no quorum. */
+export class Operator {
+  readonly group: string
+  readonly #observer: Observer
+  readonly #timer: Timer
+  #surveyAtMs = Number.NEGATIVE_INFINITY
+
+  constructor(observer: Observer, timer: Timer) {
+    this.group = observer.name
+    this.#observer = observer
+    this.#timer = timer
+  }
+
+  /** The latest report of each process that answers, by name. Surveys are repeated until `isEnough`, a few times at most. */
+  async survey(isEnough: (reports: readonly MemberReport[]) => boolean = () => false): Promise<MemberReport[]> {
+    // An excluded member has a new incarnation, but keeps its endpoint.
+    const byEndpoint = new Map<string, MemberReport>()
+    const add = (report: MemberReport) => byEndpoint.set(`${report.endpoint.address} ${report.endpoint.port}`, report)
+    this.#observer.on('report', add)
+    for (let surveys = 0; surveys < SURVEYS_MAX; surveys++) {
+      await this.#timer.sleep(Math.max(0, this.#surveyAtMs - this.#timer.now()))
+      this.#surveyAtMs = this.#timer.now() + SURVEY_MS
+      this.#observer.survey()
+      await this.#timer.sleep(ANSWER_MS)
+      if (isEnough([...byEndpoint.values()])) break
+    }
+    this.#observer.off('report', add)
+    return [...byEndpoint.values()].sort((a, b) => a.name.localeCompare(b.name, 'en'))
+  }
+
+  /** Like `survey`. @throws TuttiError if no member answers */
+  async find(isEnough?: (reports: readonly MemberReport[]) => boolean): Promise<MemberReport[]> {
+    const reports = await this.survey(isEnough)
+    if (reports.length > 0) return reports
+    const remedy = 'check the name, the network options and the secret. Members of a Byzantine group never answer'
+    throw new TuttiError('ERR_TUTTI_NETWORK', `no member of ${this.group} answers: ${remedy}`)
+  }
+
+  /** Surveys until the reports satisfy `isDone`, or the time is over. Returns the last ones. */
+  async watch(isDone: (reports: readonly MemberReport[]) => boolean, timeoutMs: number): Promise<MemberReport[]> {
+    const untilMs = this.#timer.now() + timeoutMs
+    for (;;) {
+      const reports = await this.survey(isDone)
+      if (isDone(reports) || this.#timer.now() >= untilMs) return reports
+    }
+  }
+
+  /** Resolves with undefined if the member has not answered. It may have carried out the instruction nevertheless. */
+  instruct(member: MemberReport, instruction: Instruction): Promise<Outcome | undefined> {
+    return this.#observer.instruct(member, instruction)
+  }
+
+  /** Returns a function that tells whether so much time has passed since this call. */
+  deadline(ms: number): () => boolean {
+    const untilMs = this.#timer.now() + ms
+    return () => this.#timer.now() >= untilMs
+  }
+}

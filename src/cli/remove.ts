@@ -1,0 +1,38 @@
+import { Command } from 'commander'
+import { wrapped } from './columns.js'
+import { addNetworkOptions, type NetworkFlags, positiveNumber } from './member-options.js'
+import { withOperator } from './operator/open.js'
+import { type Removed, removeMember } from './operator/removal.js'
+import { print, printable } from './terminal.js'
+
+interface RemoveFlags extends NetworkFlags {
+  readonly json?: boolean
+  readonly timeout: number
+}
+
+export function removeCommand(): Command {
+  const command = new Command('remove')
+    .description('take a member out of a running group')
+    .argument('<group>', 'name of the group')
+    .argument('<member>', 'name of the member')
+    .option('--timeout <seconds>', 'give up after this time', positiveNumber, 30)
+    .option('--json', 'print one JSON object')
+    .addHelpText(
+      'after',
+      `
+A member that answers leaves, and its program gets ERR_TUTTI_REMOVED. A silent
+one is excluded at once. The command does not join the group.
+
+Example:
+  tutti remove orders server-3`,
+    )
+  return addNetworkOptions(command).action(async (group: string, member: string, flags: RemoveFlags) => {
+    const removed = await withOperator(group, flags, operator => removeMember(operator, member, flags.timeout * 1_000))
+    print(flags.json ? [JSON.stringify(removed)] : wrapped(printable(removedText(removed, group))))
+  })
+}
+
+const removedText = ({ removed, how }: Removed, group: string): string =>
+  how === 'left'
+    ? `${removed} has left ${group}. It joins again only if its program does, or is started again.`
+    : `${removed} did not answer, and ${group} has excluded it. It rejoins if its process is still alive.`

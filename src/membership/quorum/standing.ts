@@ -1,0 +1,34 @@
+import type { Standing } from '../../types.js'
+import type { AgreedView } from '../../wire/view-codec.js'
+import type { MembershipOptions } from '../effects.js'
+import type { ViewWatch } from '../view-watch.js'
+
+/** What an operator must know of a member to choose the one that re-forms the group. @param lineage  the last one that it was in */
+export function standingOf(options: MembershipOptions, watch: ViewWatch | null, lineage: string | null): Standing {
+  const isProvisional = watch !== null && isUnused(watch.view, watch.streams.index)
+  return {
+    hasQuorum: watch?.hasQuorum === true && !isProvisional,
+    isWitness: options.profile.role === 'witness',
+    history: isProvisional || options.profile.role === 'non-voter' ? null : historyOf(options, watch, lineage),
+  }
+}
+
+function historyOf(
+  { self, memory, decisions }: MembershipOptions,
+  watch: ViewWatch | null,
+  lineage: string | null,
+): Standing['history'] {
+  if (memory !== undefined) {
+    const view = memory.last?.view
+    if (view === undefined || isUnused(view, memory.index)) return null
+    return { lineage: view.lineage, era: view.era, view: view.id, index: memory.index, isLogged: true }
+  }
+  if (lineage === null || !decisions.wasEnrolled) return null
+  // The state of a member that rejoins is older than that of any view.
+  const isCurrent = watch !== null && self.state !== 'awaited'
+  const [view, index] = isCurrent ? [watch.view.id, watch.streams.index] : [0, 0]
+  return { lineage, era: 0, view, index, isLogged: false }
+}
+
+/** The lineage is provisional, so no application has relied on it. */
+const isUnused = ({ expect, logged }: AgreedView, index: number): boolean => expect > 0 && !(logged && index > 0)

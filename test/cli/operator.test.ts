@@ -1,0 +1,50 @@
+import { type Group, join } from 'tutti'
+import { expect, onTestFinished, test } from 'vitest'
+import { loopback, temporaryDirectory, until } from '../compat/loopback.js'
+import { FULL } from '../tier.js'
+import { runTutti } from './pipe-process.js'
+
+function place() {
+  const options = loopback()
+  const tutti = (command: string, ...args: string[]) =>
+    runTutti([command, 'shop', ...args, '--interface', '127.0.0.1', '--port', `${options.port}`])
+  const start = async (name: string, dir?: string): Promise<Group> => {
+    const group = await join('shop', { ...options, name, log: dir === undefined ? undefined : { dir } })
+    onTestFinished(() => group.leave())
+    return group
+  }
+  return { tutti, start }
+}
+
+test('tutti remove makes a member leave', async () => {
+  const { tutti, start } = place()
+  const [a, b] = [await start('a'), await start('b')]
+  const error = new Promise(resolve => b.once('error', resolve))
+  expect(await tutti('remove', 'b', '--json')).toEqual({
+    code: 0,
+    stdout: '{"removed":"b","how":"left"}\n',
+    stderr: '',
+  })
+  expect(await error).toMatchObject({ code: 'ERR_TUTTI_REMOVED' })
+  expect(a.view.members).toHaveLength(1)
+})
+
+test.runIf(FULL)('tutti state shows a group without a quorum, and tutti reform continues it (FULL=1)', async () => {
+  const { tutti, start } = place()
+  const dir = temporaryDirectory()
+  const [a, b] = [await start('a', temporaryDirectory()), await start('b', dir)]
+  await a.send('kept', { durable: true })
+  await b.leave()
+  await a.leave()
+  const restarted = start('b', dir)
+
+  const state = await tutti('state')
+  expect(state).toMatchObject({ code: 1, stdout: expect.stringMatching(/^b +127\S+ +- +view \d+, message \d+ +a$/m) })
+  expect(await tutti('reform')).toMatchObject({ code: 2, stderr: expect.stringContaining('pass --yes') })
+  const { code, stdout, stderr } = await tutti('reform', '--yes', '--json')
+  expect([code, JSON.parse(stdout)]).toMatchObject([0, { founder: 'b', members: ['b'], missing: ['a'] }])
+  expect(stderr).toContain('Whatever only a received is lost')
+  const texts: string[] = []
+  ;(await restarted).on('message', message => texts.push(message.text()))
+  await until(() => texts.includes('kept'))
+})
