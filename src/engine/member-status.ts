@@ -1,4 +1,5 @@
 import type { JoinBlockerReason } from '../membership/discovery/join-blockers.js'
+import { stallCreditMs } from '../membership/leases/stall-credit.js'
 import type { Membership } from '../membership/membership.js'
 import type { Member } from '../types.js'
 import type { EngineEvent, SendBlockReason } from '../view/outbox.js'
@@ -30,6 +31,7 @@ export class MemberStatus {
   #lookAtMs = 0
   #leader: Member | undefined
   #hadQuorum = false
+  #hadLocks = false
   /** When this member looks again, because its lease may have ended. */
   deadlineMs = Number.POSITIVE_INFINITY
   /** The view at the last look. */
@@ -109,7 +111,7 @@ export class MemberStatus {
     return this.#membership.watch?.leadership.former.allMs ?? Number.POSITIVE_INFINITY
   }
 
-  /** The engine runs. Returns events if the leader has changed, or if this member has lost or found the quorum. */
+  /** The engine runs. Returns events if the leader has changed, if this member has lost or found the quorum, or if its locks end. */
   look(nowMs: number): EngineEvent[] {
     this.#nowMs = nowMs
     const view = this.#views.current?.view
@@ -117,13 +119,25 @@ export class MemberStatus {
     this.#view = view
     const leader = this.leader(nowMs)
     const hasQuorum = this.hasQuorum(nowMs)
-    this.deadlineMs = hasQuorum ? this.#membership.watch!.leadership.leaseEndMs(nowMs) : Number.POSITIVE_INFINITY
+    const untilMs = hasQuorum ? this.#membership.watch!.leadership.leaseEndMs(nowMs) : this.#locksEndMs(nowMs)
+    const hasLocks = nowMs < untilMs
+    this.deadlineMs = hasLocks ? untilMs : Number.POSITIVE_INFINITY
     this.#lookAtMs = Math.min(nowMs + LOOK_MS, this.deadlineMs)
     const events: EngineEvent[] = []
+    if (this.#hadLocks && !hasLocks) events.push({ type: 'lapsed' })
     if (hasQuorum !== this.#hadQuorum) events.push({ type: 'quorum', hasQuorum })
     if (leader?.incarnation !== this.#leader?.incarnation) events.push({ type: 'leader', leader })
     this.#leader = leader
     this.#hadQuorum = hasQuorum
+    this.#hadLocks = hasLocks
     return events
+  }
+
+  /** Until when this member keeps its locks without a lease. */
+  #locksEndMs(nowMs: number): number {
+    if (!this.#hadLocks || !this.#receivesQuorum(nowMs)) return Number.NEGATIVE_INFINITY
+    const { leadership, view } = this.#membership.watch!
+    const leaseEndMs = leadership.leaseEndMs(nowMs)
+    return leaseEndMs + stallCreditMs(leaseEndMs, this.#membership.pauses, view.failureTimeoutMs)
   }
 }

@@ -99,6 +99,7 @@ export class Group extends Messenger<GroupEvents> {
   /** The installed view gives this member a vote, or makes it a follower. */
   #isEnrolled = false
   #continuesApart = false
+  #lapsed = (): void => {}
 
   /** @internal Use `join`, or `openGroup` with your own ports. @param persisted  read from the log, if there is one */
   constructor(
@@ -327,6 +328,11 @@ export class Group extends Messenger<GroupEvents> {
     return this.#messaging.readAhead.during(call)
   }
 
+  /** @internal For recipes: sets the function that is called whenever this member has to give up its locks for lack of a quorum. */
+  onLapse(lapsed: () => void): void {
+    this.#lapsed = lapsed
+  }
+
   /** @internal For recipes: gives a warning to the logger, or prints it. */
   warn(code: string, text: string): void {
     this.#diagnostics.warn(code, text)
@@ -505,6 +511,7 @@ export class Group extends Messenger<GroupEvents> {
     this.#diagnostics.handle(event)
     if (event.type === 'blocked') this.#context.waits.begin()
     else if (event.type === 'mismatch') this.#mismatches.report(event.cause, event.at, event.name)
+    else if (event.type === 'lapsed') this.#lapsed()
     else if (event.type === 'abandoned') this.#endLife()
     else if (event.type === 'excluded') this.#rejoin(event.reason)
     else if (event.type === 'closed') this.#close(event.error)

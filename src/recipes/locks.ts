@@ -14,7 +14,7 @@ import { isConfirmed, oncePerGroup, report } from './shared-state.js'
 
 /** The right to do some work alone in the group. */
 export interface Lease {
-  /** Aborts when the work has to stop: the member has lost its quorum, is excluded or leaves, or the signal of the call has aborted. */
+  /** Aborts when the work has to stop: the member is cut off from its quorum, is excluded or leaves, or the signal of the call has aborted. */
   readonly signal: AbortSignal
   /** Higher than that of each earlier holder of the name. With it, a database can refuse the writes of an earlier holder. */
   readonly token: bigint
@@ -56,7 +56,8 @@ export class Locks {
       else for (const name of spellingsOf(change.name)) this.#grant(name)
     })
     replica.on('replaced', () => this.#replaced())
-    group.on('quorum', hasQuorum => (hasQuorum ? this.#review() : this.#endLeases()))
+    group.on('quorum', hasQuorum => hasQuorum && this.#review())
+    group.onLapse(() => this.#endLeases())
     group.on('left', () => this.#left())
     this.#review()
   }

@@ -9,6 +9,8 @@ import type { Endpoint, GroupState, Order } from '../types.js'
 import { hash32 } from '../wire/checksum.js'
 import { FEATURES } from '../wire/features.js'
 import {
+  FAILURE_TIMEOUT_MS,
+  FAILURE_TIMEOUT_MS_MAX,
   FAILURE_TIMEOUT_MS_MIN,
   MEMBERS_MAX,
   NAME_BYTES_MAX,
@@ -138,7 +140,12 @@ export function checkOptions(
     ...votingOf(options),
     receive: checkFlag('receive', options.receive ?? true),
     rules: {
-      failureTimeoutMs: whole('failureTimeoutMs', options.failureTimeoutMs ?? 600, FAILURE_TIMEOUT_MS_MIN, 60_000),
+      failureTimeoutMs: whole(
+        'failureTimeoutMs',
+        options.failureTimeoutMs ?? FAILURE_TIMEOUT_MS,
+        FAILURE_TIMEOUT_MS_MIN,
+        FAILURE_TIMEOUT_MS_MAX,
+      ),
       slowMs: slowMsOf(options.slowMember ?? 'wait'),
       continues: partition === 'continue',
       logged: false,

@@ -52,6 +52,8 @@ export type EngineEvent =
   | { readonly type: 'leader'; readonly leader: Member | undefined }
   /** This member has lost the quorum, or has it again. */
   | { readonly type: 'quorum'; readonly hasQuorum: boolean }
+  /** This member has lost the quorum, and no stall of its own explains that. Its locks end. */
+  | { readonly type: 'lapsed' }
   | { readonly type: 'faulty'; readonly fault: FaultyEvent }
   /** In a Byzantine group: the checkpoint of these members at that index differs from this member's. */
   | { readonly type: 'diverged'; readonly index: number; readonly members: readonly string[] }

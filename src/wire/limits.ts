@@ -3,6 +3,9 @@
 export const NAME_BYTES_MAX = 255
 /** A shorter silence is normal between two status messages. */
 export const FAILURE_TIMEOUT_MS_MIN = 400
+export const FAILURE_TIMEOUT_MS_MAX = 60_000
+/** The default. */
+export const FAILURE_TIMEOUT_MS = 600
 export const MEMBERS_MAX = 4096
 /** Fewer voters would not survive the loss of any one of them. */
 export const VOTERS_MAX_MIN = 3

@@ -444,6 +444,20 @@ export const viewMutants = [
     tests: ['test/protocol/scenarios/quorum-min.test.ts'],
   },
   {
+    name: 'keeps a lock for the whole timeout without a stall',
+    file: 'src/membership/leases/stall-credit.ts',
+    find: 'Math.min(pauses.msSince(leaseEndMs - LEASE_MS), creditMsMax)',
+    replace: 'creditMsMax',
+    tests: ['test/recipes/stalled-holder.test.ts'],
+  },
+  {
+    name: 'keeps a lock through stalls of any sum',
+    file: 'src/membership/leases/stall-credit.ts',
+    find: ', creditMsMax)',
+    replace: ')',
+    tests: ['test/recipes/stalled-holder.test.ts'],
+  },
+  {
     name: 'keeps its old tokens when the majority returns',
     file: 'src/membership/agreement/next-view.ts',
     find: 'Math.max(seen, knowledge.token)',
