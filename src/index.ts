@@ -1,12 +1,13 @@
 import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
-import { waitingForPeers, warn } from './group/diagnostics.js'
+import { waitingToJoin, warn } from './group/diagnostics.js'
 import type { Group } from './group/group.js'
 import { Observer } from './group/observer.js'
 import { openChecked } from './group/open-group.js'
+import { awaitLog } from './group/opening-log.js'
 import { PersistentState } from './log/persistent-state.js'
 import { FaultyNetwork, parseFaults } from './node/faulty-network.js'
-import { openFileLog } from './node/file-log.js'
+import { openFileLog, timer } from './node/file-log.js'
 import { familyOfHost } from './node/interfaces.js'
 import { checkSignals, leaveOn } from './node/leave-on.js'
 import { openMovingNetwork } from './node/moving-network.js'
@@ -34,14 +35,15 @@ export async function join(group: string, options: JoinOptions = {}): Promise<Gr
   const signatures = checked.byzantine && openSignatures(checked.name, checked.byzantine.key, checked.byzantine.members)
   const cipher = checked.keyring && (await loadCipher())
   const visited = new PersistentState()
-  const log =
+  const opening =
     checked.log &&
-    (await openFileLog({
+    openFileLog({
       ...checked.log,
       group,
       isByzantine: signatures !== undefined,
       visit: records => visited.takeAll(records),
-    }))
+    })
+  const log = opening && (await awaitLog(opening, checked, timer))
   const network = await openNetwork(checked, random).catch(async error => {
     await log?.close()
     throw error
@@ -93,7 +95,7 @@ async function openNetwork(options: CheckedOptions, random: NodeRandom): Promise
     ...options,
     findsEveryMember: options.byzantine !== undefined,
     warn: message => logger?.warn(message),
-    delayed: remedy => waitingForPeers(options, remedy),
+    delayed: remedy => waitingToJoin(options, 'peers', remedy),
     unresolved: problem => warn(options, 'TUTTI_PEERS', problem),
   })
   return faults === undefined ? network : new FaultyNetwork(network, faults, seed ?? random.next())
@@ -132,6 +134,7 @@ export { Replica } from './services/replica/replica.js'
 export type { Reply, Request } from './services/request.js'
 export { Slab, SlabPool } from './slab.js'
 export type {
+  DiskFault,
   Endpoint,
   ExcludedEvent,
   ExclusionReason,

@@ -147,6 +147,11 @@ export interface LogHandler {
    * caller should append no further packets meanwhile.
    */
   full(isFull: boolean): void
+  /**
+   * The oldest call to the disk, or a write that finds no room, has waited for so long; 0: none is late any more. Without this method,
+   * the log fails when a write has found no room for half a minute.
+   */
+  stalled?(ms: number): void
   /** The log cannot be written any more. This is final, because the system may have dropped data that it could not write. */
   failed(error: TuttiError): void
 }

@@ -33,9 +33,12 @@ export interface ViewEvent {
 
 /**
  * Why the group excluded a member: it was silent, packets did not reach it although others resent them, its application did not read
- * (`slowMember`), or its process did not run for some time.
+ * (`slowMember`), its process did not run for some time, or the disk of its log hung or was full.
  */
-export type ExclusionReason = 'silent' | 'no-progress' | 'slow' | 'paused'
+export type ExclusionReason = 'silent' | 'no-progress' | 'slow' | 'paused' | 'disk'
+
+/** The disk of a log has not ended a call within `log.timeoutMs`, or has no room. */
+export type DiskFault = 'hung' | 'full'
 
 /** The group has excluded this member, which rejoins as `incarnation`. The others may lack the last messages that it has delivered. */
 export interface ExcludedEvent {
@@ -94,6 +97,8 @@ export interface MemberReport {
   readonly sealed?: true
   /** The member's option of that name, while a running group is being closed. */
   readonly plaintext?: Plaintext
+  /** Present if the disk of the member's log hangs or is full. */
+  readonly diskFault?: DiskFault
   /** Time of the member's own clock, in milliseconds. Two reports give the rates of the counters between them. */
   readonly atMs: number
   /** The place of the member in its view; null: it has no view. */
@@ -161,6 +166,10 @@ export interface Sending {
 export interface Stats extends Sending {
   /** Names of the members whose applications hold up this one's messages now, to the group or to them alone. */
   slowReaders: string[]
+  /** Null: the disk of this member's log works, or there is no log. */
+  diskFault: DiskFault | null
+  /** Names of the members that stay although their disks hang or are full, because no quorum would remain. The group waits for them. */
+  awaitedDisks: string[]
   datagramsIn: number
   datagramsOut: number
   packetsIn: number

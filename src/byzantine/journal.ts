@@ -13,6 +13,8 @@ export interface JournalSink {
   /** Something that the engine may wait for has happened. */
   progressed(): void
   full(isFull: boolean): void
+  /** See LogHandler. */
+  stalled(ms: number): void
   /** A checkpoint could not be written. The log keeps the records that it would have replaced. */
   checkpointFailed(error: TuttiError): void
   failed(error: TuttiError): void
@@ -84,6 +86,7 @@ export class ByzantineJournal {
         sink.full(isFull)
         sink.progressed()
       },
+      stalled: ms => sink.stalled(ms),
       failed: error => sink.failed(error),
     })
   }

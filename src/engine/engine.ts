@@ -4,11 +4,12 @@ import { type ErrorCode, TuttiError } from '../errors.js'
 import { DecisionLog } from '../membership/agreement/decision-log.js'
 import { Exclusions } from '../membership/discovery/exclusions.js'
 import type { MembershipEffects } from '../membership/effects.js'
+import { SOUND_DISK } from '../membership/failure/disk-reports.js'
 import { Tokens } from '../membership/leases/tokens.js'
 import { Membership } from '../membership/membership.js'
 import { APPLICATION, type Lane } from '../multicast/lane.js'
 import { Slab } from '../slab.js'
-import type { Endpoint, Sealing, Sending, Standing } from '../types.js'
+import type { DiskFault, Endpoint, Sealing, Sending, Standing } from '../types.js'
 import type { BusyWatch } from '../view/busy-watch.js'
 import { type Counters, countDrop, newCounters, noteSource } from '../view/counters.js'
 import { type EngineConfig, environmentOf } from '../view/environment.js'
@@ -34,6 +35,7 @@ import { SendWatch } from './send-watch.js'
 import { Surveys } from './surveys.js'
 import { type PastLife, Views } from './views.js'
 
+export type { DiskHealth } from '../membership/failure/disk-reports.js'
 export type { Memory } from '../membership/quorum/group-restart.js'
 export type { EngineConfig } from '../view/environment.js'
 export type { EngineEvent, Progress } from '../view/outbox.js'
@@ -126,6 +128,7 @@ export class Engine {
         exclusions: this.#exclusions,
         tokens: this.#tokens,
         memory: config.memory,
+        disk: config.disk ?? SOUND_DISK,
         hasPeers: config.hasPeers ?? false,
         counters,
         random,
@@ -286,6 +289,10 @@ export class Engine {
     return this.#config.sealing?.()
   }
 
+  get diskFault(): DiskFault | null {
+    return this.#config.disk?.fault ?? null
+  }
+
   /** Whether the members of the group keep logs. */
   get isLogged(): boolean {
     return this.#views.isLogged ?? this.#config.rules.logged
@@ -394,7 +401,8 @@ export class Engine {
     this.outbox.events.push(...this.#blocks.end())
     const { hasQuorum, pauses } = this.#membership
     const isLagging = !this.#parked.isEmpty || this.#reading.isBusy
-    this.#views.exclude(cut, reasonOfExclusion(this.#current!, pauses.last, hasQuorum, isLagging, this.#nowMs))
+    const reason = reasonOfExclusion(this.#current!, pauses.last, hasQuorum, isLagging, this.#nowMs)
+    this.#views.exclude(cut, this.#membership.watch?.hasSteppedOut(this.#nowMs) ? 'disk' : reason)
   }
 
   /** The state for the next incarnation, after the group has excluded this one. */

@@ -36,5 +36,6 @@ export interface MemberEngine extends Pick<Engine, State | Inputs>, Partial<Pick
   readonly status: Pick<
     MemberStatus,
     'hasView' | 'hasQuorum' | 'leader' | 'blocker' | 'unanswered' | 'formerLeasesEndMs'
-  >
+  > &
+    Partial<Pick<MemberStatus, 'awaitedDisks'>>
 }

@@ -50,9 +50,16 @@ export class MemberStatus {
   blocker(nowMs: number): Blocker | null {
     const { current } = this.#views
     if (current === null) return this.#membership.joinBlocker(nowMs)
+    const disks = this.awaitedDisks(nowMs)
+    if (disks.length > 0) return { reason: 'log', members: disks }
     const reason =
       reasonOf(this.#membership.hasQuorum, current.out) ?? (current.slow.names.length > 0 ? 'window' : null)
     return reason && this.blockerFor(reason, nowMs)
+  }
+
+  /** Names of the members that stay although their disks have failed, because no quorum would remain. */
+  awaitedDisks(nowMs: number): string[] {
+    return this.#membership.watch?.awaitedDisks(nowMs) ?? []
   }
 
   /** Tells a window that readers keep closed from one that the network does. */

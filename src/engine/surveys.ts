@@ -1,4 +1,4 @@
-import type { Endpoint, MemberReport, Sealing, Sending, Standing, View } from '../types.js'
+import type { DiskFault, Endpoint, MemberReport, Sealing, Sending, Standing, View } from '../types.js'
 import type { Counters } from '../view/counters.js'
 import type { Outbox } from '../view/outbox.js'
 import type { tutti } from '../wire/generated/control.js'
@@ -18,6 +18,7 @@ interface SurveyedEngine {
   readonly outbox: Outbox
   readonly sealing: Sealing | undefined
   readonly slowReaders: readonly string[]
+  readonly diskFault: DiskFault | null
   readonly standing: Standing
   sending(nowMs: number): Sending
 }
@@ -62,7 +63,7 @@ export class Surveys {
 
   /** The report of this member itself. */
   report(nowMs: number): MemberReport {
-    const { self, counters } = this.#engine
+    const { self, counters, diskFault } = this.#engine
     const { name, incarnation, endpoint } = self
     const [place, waiting] = [this.#place(nowMs), this.#waiting(nowMs)]
     const voter = place !== null && this.#engine.view.members[place.rank]?.voter === true
@@ -73,6 +74,7 @@ export class Surveys {
       version: PACKAGE_VERSION,
       voter,
       ...this.#engine.sealing,
+      ...(diskFault && { diskFault }),
       atMs: nowMs,
       place,
       waiting,
@@ -96,6 +98,8 @@ export class Surveys {
   #waiting(nowMs: number): MemberReport['waiting'] {
     const { status, slowReaders } = this.#engine
     if (!status.hasView) return status.blocker(nowMs)
+    const disks = status.awaitedDisks(nowMs)
+    if (disks.length > 0) return { reason: 'log', members: disks }
     const { reported } = this.#blocks
     const blocker = reported && status.blockerFor(reported, nowMs)
     if (slowReaders.length === 0 || (blocker !== null && blocker.reason !== 'window')) return blocker

@@ -8,7 +8,7 @@ import type { Reporter } from '../runtime/context.js'
 import type { Lost } from '../runtime/in-flight.js'
 import type { CheckedOptions } from '../runtime/options.js'
 import type { Waiting } from '../runtime/wait-monitor.js'
-import type { Endpoint, ExclusionReason, FaultyEvent, Member, View, ViewChange } from '../types.js'
+import type { DiskFault, Endpoint, ExclusionReason, FaultyEvent, Member, View, ViewChange } from '../types.js'
 import { textOf } from '../wire/endpoints.js'
 import type { AgreedView } from '../wire/view-codec.js'
 import { type GroupEvents, type Listeners, listenerError } from './listeners.js'
@@ -26,16 +26,21 @@ const excludedChannel = channel('tutti:excluded')
 const TOO_SLOW =
   'this member was excluded because it reads too slowly (`slowMember`), and misses messages until it has rejoined: read faster, or in another process'
 
+const DISK_PROBLEMS: Record<DiskFault, string> = {
+  hung: 'does not answer: repair it, or raise log.timeoutMs if it is only slow. The member continues by itself afterwards',
+  full: 'is full: free space there. The member continues by itself afterwards',
+}
+
 /** Something that the operator should know. Without a logger, the process prints a warning. */
 export function warn({ group, logger }: CheckedOptions, code: string, text: string): void {
   if (logger !== undefined) logger.warn({ code }, text)
   else emitWarning(`group ${group}: ${text}`.replace(/\p{Cc}/gu, ''), { type: 'TuttiWarning', code })
 }
 
-/** `join` waits for the addresses of its peers, so there is no group yet. @throws TuttiError if the listener throws */
-export function waitingForPeers(options: CheckedOptions, remedy: string): void {
+/** `join` waits for its log or the addresses of its peers, so there is no group yet. @throws TuttiError if the listener throws */
+export function waitingToJoin(options: CheckedOptions, reason: 'log' | 'peers', remedy: string): void {
   const { logger, waiting: listener } = options
-  const waiting = { call: 'join', reason: 'peers', members: [] } as const
+  const waiting = { call: 'join', reason, members: [] } as const
   const text = `join waits: ${remedy}`
   if (logger !== undefined) logger.warn(waiting, text)
   else if (listener === undefined) warn(options, 'TUTTI_WAITING', text)
@@ -126,9 +131,15 @@ export class Diagnostics implements Reporter {
     )
   }
 
-  /** The disk of the log is full, or has room again. */
-  diskFull(isFull: boolean): void {
-    this.handle({ type: isFull ? 'blocked' : 'unblocked', reason: 'log', waiting: [this.#group.self.name] })
+  /** The disk of the log has another fault, or none any longer. */
+  disk(fault: DiskFault | null): void {
+    const group = this.#group
+    const { logger, log } = this.#options
+    if (fault === null) logger?.info('the disk of the log works again')
+    else if (logger !== undefined || group.listenerCount('disk') === 0)
+      this.warn('TUTTI_DISK', `the disk of the log${log ? ` in ${log.dir}` : ''} ${DISK_PROBLEMS[fault]}`)
+    this.#listeners.safely(() => group.emit('disk', fault))
+    this.handle({ type: fault === null ? 'unblocked' : 'blocked', reason: 'log', waiting: [group.self.name] })
   }
 
   /** Transactions wait for these absent members, or for none any longer. */

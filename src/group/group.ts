@@ -11,13 +11,21 @@ import type { PersistentState } from '../log/persistent-state.js'
 import { Mismatches } from '../mismatches.js'
 import type { Ports } from '../ports.js'
 import { MemberContext } from '../runtime/context.js'
+import { DiskWatch } from '../runtime/disk-watch.js'
 import { Dispatcher } from '../runtime/dispatcher.js'
 import { Driver, type DriverSink } from '../runtime/driver.js'
 import type { EventQueue } from '../runtime/event-queue.js'
 import type { JoinOptions } from '../runtime/join-options.js'
 import type { Lifecycle } from '../runtime/lifecycle.js'
 import type { AwaitedCall } from '../runtime/loop-calls.js'
-import { type CheckedOptions, checkFlag, checkKeys, checkName, engineConfigOf } from '../runtime/options.js'
+import {
+  type CheckedOptions,
+  checkFlag,
+  checkKeys,
+  checkName,
+  engineConfigOf,
+  LOG_TIMEOUT_MS,
+} from '../runtime/options.js'
 import { Parking } from '../runtime/parking.js'
 import { ReadAhead } from '../runtime/read-ahead.js'
 import { SendManager } from '../runtime/send-manager.js'
@@ -61,6 +69,9 @@ import { watchStrangers } from './strangers.js'
 const RESERVED = 'tutti:'
 const CHANNEL_OPTIONS = new Set(['receive'])
 
+const logLeftOpen = (): TuttiError =>
+  new TuttiError('ERR_TUTTI_LOG', 'this member has left, but its log stays locked until the disk answers again')
+
 /**
  * One member of one group, created by `join`.
  *
@@ -76,6 +87,7 @@ export class Group extends Messenger<GroupEvents> {
   readonly #diagnostics: Diagnostics
   readonly #mismatches: Mismatches
   readonly #sealed: SealedNetwork | undefined
+  readonly #disk: DiskWatch
   readonly #driver: Driver
   readonly #context: MemberContext
   readonly #lifecycle: Lifecycle
@@ -126,8 +138,15 @@ export class Group extends Messenger<GroupEvents> {
         mismatches: this.#mismatches,
         dropped: (cause, from) => this.#driver.dropped(cause, from),
       })
+    this.#disk = new DiskWatch(options.log?.timeoutMs ?? LOG_TIMEOUT_MS, {
+      now: () => ports.clock.now(),
+      after: (ms, fire) => this.#driver.after(ms, fire),
+      reported: fault => this.#lifecycle.isClosed || this.#diagnostics.disk(fault),
+      changed: () => this.#driver.poke(),
+    })
     this.#config = {
       ...engineConfigOf(options, ports, persisted),
+      disk: this.#disk,
       mayVote: incarnation => this.#replicas.mayVote(incarnation),
       sealing: () => this.#sealed?.sealing,
       hasChanges: () => this.#replicas.hasChanges,
@@ -202,7 +221,8 @@ export class Group extends Messenger<GroupEvents> {
     context.waits.begin()
     this.#byzantineJournal?.start({
       progressed: () => this.#driver.poke(),
-      full: isFull => this.#diagnostics.diskFull(isFull),
+      full: isFull => this.#disk.full(isFull),
+      stalled: ms => this.#disk.stalled(ms),
       checkpointFailed: error => this.#diagnostics.alert(error),
       failed: error => this.#close(error),
     })
@@ -426,7 +446,7 @@ export class Group extends Messenger<GroupEvents> {
       deliver: (batch, hasView) => outsideHandlers(() => this.#deliver(batch, hasView)),
       event: event => outsideHandlers(() => this.#handle(event)),
       failed: error => this.#diagnostics.networkFailed(error),
-      diskFull: isFull => this.#diagnostics.diskFull(isFull),
+      disk: this.#disk,
       dropped: watchStrangers(options, this.#ports, this.#mismatches),
       logFailed: error => this.#close(error),
     }
@@ -552,6 +572,7 @@ export class Group extends Messenger<GroupEvents> {
     const { nextTurn } = this.#context
     this.#driver
       .close(this.#logTransfer?.close() ?? this.#byzantineJournal?.idle)
+      .then(isLogClosed => isLogClosed || this.#lifecycle.close(error ?? logLeftOpen()))
       .then(nextTurn, nextTurn)
       .then(() => {
         if (!this.#lifecycle.hasJoined) this.#ready.reject(error ?? this.#lifecycle.error)

@@ -8,7 +8,16 @@ import type { Sent } from '../runtime/send-queue.js'
 import type { Waiting } from '../runtime/wait-monitor.js'
 import type { Answer, CallReply } from '../services/calls/types.js'
 import type { Request } from '../services/request.js'
-import type { ExclusionReason, FaultyEvent, Member, MemberReport, RecoveredEvent, View, ViewChange } from '../types.js'
+import type {
+  DiskFault,
+  ExclusionReason,
+  FaultyEvent,
+  Member,
+  MemberReport,
+  RecoveredEvent,
+  View,
+  ViewChange,
+} from '../types.js'
 import type { BlockReason } from '../view/outbox.js'
 
 /** The events of a channel, with the arguments of their listeners. A group has them too. */
@@ -49,6 +58,8 @@ export interface GroupEvents extends ChannelEvents {
   /** Messages have waited for half a second. `waiting` has the names of the members for which they wait. Repeated if another reader becomes slow. */
   blocked: [reason: BlockReason, waiting: readonly string[]]
   unblocked: [reason: BlockReason]
+  /** The disk of this member's log hangs or is full; null: it works again. The member steps out meanwhile, if a quorum remains. */
+  disk: [fault: DiskFault | null]
   /** The leader of the group has changed; undefined: there is none, as far as this member knows. */
   leader: [leader: Member | undefined]
   /** Another member has answered `survey`. */

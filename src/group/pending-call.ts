@@ -146,7 +146,7 @@ function remedyFor(
     case 'cap':
       return 'this member sends as much as its `bytesPerSecondMax` allows: send less, or raise it'
     case 'log':
-      return `the disk with the message log of ${names} is full: free space there`
+      return `the disk with the message log of ${names} is full or does not answer: free space there, or repair it`
     case 'view-change':
       return `${names} ${members.length === 1 ? 'has' : 'have'} not agreed to the next view yet: if this lasts, check the network there`
     case 'name':

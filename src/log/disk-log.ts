@@ -7,6 +7,7 @@ import { LogWriter, type WriterSettings } from './log-writer.js'
 import { type Fault, type LogScan, type Segment, scanLog } from './scan.js'
 import { BYZANTINE_LOG_VERSION, FILE_HEADER_BYTES, fileName, LOG_VERSION } from './segment.js'
 import { createFile, type LogIdentity, SegmentFiles } from './segment-files.js'
+import { TimedDisk } from './timed-disk.js'
 
 const SEGMENT_BYTES = 67_108_864
 
@@ -32,7 +33,8 @@ export interface LogSettings extends WriterSettings {
  * @throws TuttiError  ERR_TUTTI_LOG_CORRUPT, ERR_TUTTI_OPTION for a log of another group, ERR_TUTTI_UNSUPPORTED for one of a later release,
  *   or ERR_TUTTI_LOG
  */
-export async function openLog(disk: Disk, timer: Timer, settings: LogSettings): Promise<LogPort> {
+export async function openLog(directory: Disk, timer: Timer, settings: LogSettings): Promise<LogPort> {
+  const disk = new TimedDisk(directory, timer)
   const scan = await naming(disk, '', () => scanLog(disk, ({ records }) => settings.visit?.(records), settings.group))
   if (scan.fault?.isTorn === false) throw corrupt(disk, scan.fault)
   const version = scan.header?.version ?? (settings.isByzantine ? BYZANTINE_LOG_VERSION : LOG_VERSION)

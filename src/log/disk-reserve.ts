@@ -1,4 +1,5 @@
-import { type Disk, isFullError, naming, type Timer } from './disk.js'
+import { isFullError, naming, type Timer } from './disk.js'
+import type { TimedDisk } from './timed-disk.js'
 
 export const RESERVE_NAME = 'reserve'
 const ZEROS = new Uint8Array(65_536)
@@ -8,7 +9,9 @@ const ATTEMPTS_MAX = 30
 
 /** Handles a full disk: gives up the reserve, tries again, and recreates the reserve once there is room. */
 export class DiskReserve {
-  readonly #disk: Disk
+  /** A write waits for room without a limit. */
+  isPatient = false
+  readonly #disk: TimedDisk
   readonly #timer: Timer
   readonly #reserveBytes: number
   readonly #onChange: (isFull: boolean) => void
@@ -22,7 +25,7 @@ export class DiskReserve {
   #refilling = Promise.resolve()
 
   /** @param reserveBytes  a multiple of 64 KiB */
-  constructor(disk: Disk, timer: Timer, reserveBytes: number, onChange: (isFull: boolean) => void) {
+  constructor(disk: TimedDisk, timer: Timer, reserveBytes: number, onChange: (isFull: boolean) => void) {
     this.#disk = disk
     this.#timer = timer
     this.#reserveBytes = reserveBytes
@@ -39,26 +42,10 @@ export class DiskReserve {
 
   /** Repeats `write` until it finds room. Rejects with its error if that takes too long, and at once with any other error. */
   async fit(write: () => Promise<void>): Promise<void> {
-    for (let attempts = 0; ; ) {
-      try {
-        await write()
-        this.#isWaiting = false
-        return
-      } catch (error) {
-        if (!isFullError(error)) throw error
-        this.#isWaiting = true
-        this.#becomeFull()
-        await this.#refilling
-        if (this.#hasReserve) {
-          this.#hasReserve = false
-          await this.#disk.remove(RESERVE_NAME)
-          continue
-        }
-        if (++attempts > ATTEMPTS_MAX || this.#isClosed) throw error
-        await new Promise<void>(resolve => {
-          this.#timer(RETRY_MS, resolve)
-        })
-      }
+    try {
+      await write()
+    } catch (error) {
+      await this.#disk.time(this.#retry(write, error))
     }
   }
 
@@ -66,6 +53,28 @@ export class DiskReserve {
     this.#isClosed = true
     this.#cancel()
     await this.#refilling
+  }
+
+  /** @param failure  of the first attempt */
+  async #retry(write: () => Promise<void>, failure: unknown): Promise<void> {
+    for (let attempts = 0, error = failure; ; ) {
+      if (!isFullError(error)) throw error
+      this.#isWaiting = true
+      this.#becomeFull()
+      await this.#refilling
+      if (this.#hasReserve) {
+        this.#hasReserve = false
+        await this.#disk.remove(RESERVE_NAME)
+      } else if (this.#isClosed || (!this.isPatient && ++attempts > ATTEMPTS_MAX)) throw error
+      else await new Promise<void>(resolve => void this.#timer(RETRY_MS, resolve))
+      try {
+        await write()
+        this.#isWaiting = false
+        return
+      } catch (next) {
+        error = next
+      }
+    }
   }
 
   #becomeFull(): void {

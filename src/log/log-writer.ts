@@ -1,8 +1,9 @@
 import type { LogEntry, LogHandler } from '../ports.js'
 import { encodeBlock } from './block.js'
-import { type Disk, logError, type Timer } from './disk.js'
+import { logError, type Timer } from './disk.js'
 import { DiskReserve } from './disk-reserve.js'
 import type { SegmentFiles } from './segment-files.js'
+import type { TimedDisk } from './timed-disk.js'
 
 /**
  * When a member syncs its log besides the syncs that are requested. 'always': after each block. 'interval': every 200 ms. 'never': only when a
@@ -34,7 +35,7 @@ interface Append {
  * everything that was written before it (group commit).
  */
 export class LogWriter {
-  readonly #disk: Disk
+  readonly #disk: TimedDisk
   readonly #files: SegmentFiles
   readonly #room: DiskReserve
   readonly #timer: Timer
@@ -62,7 +63,7 @@ export class LogWriter {
 
   /** @param last  number of the last record in the log, which is synced */
   constructor(
-    disk: Disk,
+    disk: TimedDisk,
     files: SegmentFiles,
     timer: Timer,
     { sync, reserveBytes }: WriterSettings,
@@ -90,6 +91,8 @@ export class LogWriter {
 
   start(handler: LogHandler): void {
     this.#handler = handler
+    this.#disk.onStall = ms => handler.stalled?.(ms)
+    this.#room.isPatient = handler.stalled !== undefined
     this.#room.start().catch(error => this.#fail(error))
     // With this block behind it, a damaged last block does not look torn at the next start.
     this.#markSoon()

@@ -7,6 +7,7 @@ import type { Topology } from '../wire/topology.js'
 import type { AgreedView, GroupRules, Peer } from '../wire/view-codec.js'
 import type { DecisionLog } from './agreement/decision-log.js'
 import type { Exclusions } from './discovery/exclusions.js'
+import type { DiskHealth } from './failure/disk-reports.js'
 import type { SignsOfLife } from './failure/failure-detector.js'
 import type { Tokens } from './leases/tokens.js'
 import type { Memory } from './quorum/group-restart.js'
@@ -95,6 +96,7 @@ export interface MembershipOptions {
   readonly hasPeers: boolean
   /** The knowledge that this member's log has; undefined: there is no log. */
   readonly memory: Memory | undefined
+  readonly disk: DiskHealth
   readonly counters: MembershipCounters
   /** Returns 32 random bits as an unsigned integer. */
   readonly random: () => number

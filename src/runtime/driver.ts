@@ -10,6 +10,7 @@ import type { Endpoint, MemberReport, Stats } from '../types.js'
 import { countDrop, noteSource } from '../view/counters.js'
 import { isSame } from '../wire/endpoints.js'
 import { DATA, kindOf, lengthOf } from '../wire/header.js'
+import type { DiskWatch } from './disk-watch.js'
 import { Journal } from './journal.js'
 
 /** A shorter suspension of the host does not matter: every timeout is longer. */
@@ -26,8 +27,8 @@ export interface DriverSink {
   failed(error: Error): void
   /** The engine has dropped this datagram, or a part of it. */
   dropped?(bytes: Uint8Array, from: Endpoint): void
-  /** The disk of the log is full, or has room again. */
-  diskFull(isFull: boolean): void
+  /** Learns how the disk of the log does. */
+  readonly disk?: DiskWatch
   /** The log cannot be written any more. A member that forgets its votes can harm the group, so it ends now. */
   logFailed(error: TuttiError): void
 }
@@ -63,10 +64,8 @@ export class Driver {
     if (ports.log === undefined || persisted === undefined) return
     this.#journal = new Journal(ports.log, persisted, heldBytesMax, {
       progressed: () => this.#wake(),
-      full: isFull => {
-        sink.diskFull(isFull)
-        this.#wake()
-      },
+      full: isFull => sink.disk?.full(isFull),
+      stalled: ms => sink.disk?.stalled(ms),
       failed: error => sink.logFailed(error),
     })
   }
@@ -85,7 +84,7 @@ export class Driver {
     const blocker = status.blocker(this.#ports.clock.now())
     if (blocker?.reason !== 'window' && blocker?.reason !== 'network') return blocker
     if (!this.#isBlocked) return null
-    return this.#journal?.isFull ? { reason: 'log', members: [self.name] } : blocker
+    return this.#journal !== undefined && this.#sink.disk?.fault ? { reason: 'log', members: [self.name] } : blocker
   }
 
   /** See PersistentState. */
@@ -195,11 +194,13 @@ export class Driver {
   }
 
   stats(): Omit<Stats, 'sealed'> {
-    const { counters, slowReaders } = this.#engine
+    const { counters, slowReaders, status } = this.#engine
     const { dropped, droppedFrom } = counters
     const { clock, network } = this.#ports
     const sending = { ...this.#engine.sending(clock.now()), slowReaders: [...slowReaders] }
-    return { ...counters, ...sending, dropped: { ...dropped }, droppedFrom: { ...droppedFrom }, path: network.path }
+    const disks = { diskFault: this.#sink.disk?.fault ?? null, awaitedDisks: status.awaitedDisks?.(clock.now()) ?? [] }
+    const drops = { dropped: { ...dropped }, droppedFrom: { ...droppedFrom } }
+    return { ...counters, ...sending, ...disks, ...drops, path: network.path }
   }
 
   /** Returns this member's report, and requests those of the others. */
@@ -210,13 +211,16 @@ export class Driver {
     return surveys.report(this.#ports.clock.now())
   }
 
-  /** Closes the ports. Resolves when all datagrams have been sent. @param logIdle  resolves when no checkpoint is under way */
-  async close(logIdle?: Promise<unknown>): Promise<void> {
+  /**
+   * Closes the ports. Resolves when all datagrams have been sent, to false if the log stays open because its disk hangs.
+   * @param logIdle  resolves when no checkpoint is under way
+   */
+  async close(logIdle?: Promise<unknown>): Promise<boolean> {
     this.#isClosed = true
     this.#ports.clock.disarm()
     await this.#ports.network.close()
-    await logIdle
-    await this.#ports.log?.close()
+    const closed = Promise.resolve(logIdle).then(() => this.#ports.log?.close().then(() => true) ?? true)
+    return Promise.race([closed, this.#sink.disk?.whenHung.then(() => false) ?? closed])
   }
 
   #receive(bytes: Uint8Array, from: Endpoint, slab: Slab | undefined): void {

@@ -27,6 +27,11 @@ export interface LogOptions {
   sync?: 'always' | 'interval' | 'never' | undefined
   /** How many bytes the log grows between automatic checkpoints. Infinity: there are none. */
   checkpointBytes?: number | undefined
+  /**
+   * How long one call to the disk may take, or the disk may be full, before the member steps out of the group. Default: 5,000, or
+   * `failureTimeoutMs` if that is higher. Infinity: it never does.
+   */
+  timeoutMs?: number | undefined
 }
 
 /** Hosts as 'host', 'host:port' or '[address]:port', in an array or separated by commas. */

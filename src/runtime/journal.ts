@@ -27,6 +27,8 @@ export interface JournalHost {
   progressed(): void
   /** The disk is full, or has room again. */
   full(isFull: boolean): void
+  /** See LogHandler. */
+  stalled(ms: number): void
   /** The log cannot be written any more. */
   failed(error: TuttiError): void
 }
@@ -80,6 +82,7 @@ export class Journal {
         host.full(isFull)
         if (!isFull) for (const act of acts) act()
       },
+      stalled: ms => host.stalled(ms),
       failed: error => {
         this.#failure = error
         for (const { fail } of this.#unwritten) fail?.(error)
@@ -90,11 +93,6 @@ export class Journal {
 
   get port(): LogPort {
     return this.#port
-  }
-
-  /** The disk has no room, and the application's messages wait. */
-  get isFull(): boolean {
-    return this.#unroomed !== null
   }
 
   /** Incarnation of the member that sends its log to this one, or that has sent it. History learns of a new one a little later. */

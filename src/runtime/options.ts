@@ -27,7 +27,10 @@ import { type CheckedByzantineOptions, untrusted } from './byzantine-options.js'
 import type { JoinOptions, LogOptions, PeersFunction } from './join-options.js'
 import type { Waiting } from './wait-monitor.js'
 
-type CheckedLogOptions = LogOptions & Required<Pick<LogOptions, 'sync'>>
+type CheckedLogOptions = LogOptions & Required<Pick<LogOptions, 'sync'>> & { readonly timeoutMs: number }
+
+/** The default of `log.timeoutMs`. */
+export const LOG_TIMEOUT_MS = 5_000
 
 type GroupWideOption = 'failureTimeoutMs' | 'partition' | 'slowMember' | 'limits.messageBytesMax'
 
@@ -365,10 +368,16 @@ const isHost = (text: string): boolean => isIPv6(text) || /^(?!\d+$)[\p{L}\p{M}\
 
 const SYNC_LEVELS = ['always', 'interval', 'never'] as const
 
-function logOf({ log, receive, partition, byzantine }: JoinOptions): CheckedLogOptions | undefined {
+function logOf({
+  log,
+  receive,
+  partition,
+  byzantine,
+  failureTimeoutMs = 0,
+}: JoinOptions): CheckedLogOptions | undefined {
   if (log === undefined) return undefined
-  checkKeys('log', log, new Set(['dir', 'sync', 'checkpointBytes']))
-  const { dir, sync = 'interval', checkpointBytes } = log
+  checkKeys('log', log, new Set(['dir', 'sync', 'checkpointBytes', 'timeoutMs']))
+  const { dir, sync = 'interval', checkpointBytes, timeoutMs = Math.max(LOG_TIMEOUT_MS, failureTimeoutMs) } = log
   if (typeof dir !== 'string' || dir === '') throw wrong(`log.dir must be the path of a directory, not ${show(dir)}`)
   if (!SYNC_LEVELS.includes(sync)) throw wrong(`log.sync is 'always', 'interval' or 'never', not ${show(sync)}`)
   if (receive === false && byzantine === undefined) throw wrong('a member with receive: false cannot keep a log')
@@ -376,7 +385,9 @@ function logOf({ log, receive, partition, byzantine }: JoinOptions): CheckedLogO
     throw wrong("a group with logs has one history, so partition: 'continue' is not possible")
   if (checkpointBytes !== undefined && checkpointBytes !== Number.POSITIVE_INFINITY)
     whole('log.checkpointBytes', checkpointBytes, 1, Number.MAX_SAFE_INTEGER)
-  return { dir, sync, checkpointBytes }
+  if (log.timeoutMs !== undefined && timeoutMs !== Number.POSITIVE_INFINITY)
+    whole('log.timeoutMs', timeoutMs, 1_000, 3_600_000)
+  return { dir, sync, checkpointBytes, timeoutMs }
 }
 
 /** Replicated states need room for their own messages. */

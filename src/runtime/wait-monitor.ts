@@ -22,7 +22,7 @@ export interface Waiting {
 }
 
 /** How long a call may take before it is reported. */
-const REPORT_AFTER_MS = 2_000
+export const REPORT_AFTER_MS = 2_000
 const POLL_MS = 500
 
 export interface Pending extends Waiting {

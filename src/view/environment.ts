@@ -1,8 +1,9 @@
 import { BulkStreams } from '../congestion/bulk-streams.js'
 import { RateLimit } from '../congestion/rate-limit.js'
+import type { DiskHealth } from '../membership/failure/disk-reports.js'
 import type { Memory } from '../membership/quorum/group-restart.js'
 import { SlabPool } from '../slab.js'
-import type { Endpoint, Sealing } from '../types.js'
+import type { DiskFault, Endpoint, Sealing } from '../types.js'
 import { hash32 } from '../wire/checksum.js'
 import { Assembly } from '../wire/fragments.js'
 import { trainSlabs } from '../wire/packer.js'
@@ -44,6 +45,8 @@ export interface EngineConfig {
   /** The application has a state, or this member a log, that joiners receive. */
   readonly hasState: boolean
   readonly hasLog: boolean
+  /** The disk of the log. Default: it is sound. */
+  readonly disk?: DiskHealth & { readonly fault: DiskFault | null }
   /** The knowledge that the log has. */
   readonly memory?: Memory | undefined
   /** See MembershipOptions. Default: false. */

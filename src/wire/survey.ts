@@ -69,6 +69,7 @@ export function encodeReport(report: MemberReport, nonce: number, bytesMax: numb
   if (report.sealed) surveyed.sealed = true
   if (report.plaintext) surveyed.plaintext = report.plaintext
   if (report.standing !== null) surveyed.standing = encodeStanding(report.standing)
+  if (report.diskFault) surveyed.diskFault = report.diskFault
   if (waiting !== null) surveyed.reason = waiting.reason
   if (place !== null) {
     const { lineage, view, size, rank, leader } = place
@@ -87,7 +88,7 @@ export function encodeReport(report: MemberReport, nonce: number, bytesMax: numb
 
 /** Returns undefined if the report is malformed. */
 function decodeReport(surveyed: tutti.Surveyed.$Properties, endpoint: Endpoint): MemberReport | undefined {
-  const { name, incarnation, now, reason, waiting, plaintext } = surveyed
+  const { name, incarnation, now, reason, waiting, plaintext, diskFault } = surveyed
   if (!name || utf8.encode(name).length > NAME_BYTES_MAX || incarnation?.length !== 8) return undefined
   const counters = reportedCounters(surveyed)
   const numbers = [now ?? 0, surveyed.bytesPerSecond ?? 0, surveyed.roundTripMs ?? 0, ...Object.values(counters)]
@@ -102,6 +103,7 @@ function decodeReport(surveyed: tutti.Surveyed.$Properties, endpoint: Endpoint):
     voter: surveyed.voter ?? null,
     ...(surveyed.sealed && { sealed: true }),
     ...((plaintext === 'send' || plaintext === 'accept') && { plaintext }),
+    ...((diskFault === 'hung' || diskFault === 'full') && { diskFault }),
     atMs: now ?? 0,
     place,
     waiting: reason ? { reason, members: waiting ?? [] } : null,

@@ -86,7 +86,6 @@ export class Member {
       deliver: (batch: (DeliveredEvent | StateEvent)[]) => this.#deliver(batch),
       event: (event: EngineEvent) => this.#handle(event),
       failed: raise,
-      diskFull: () => {},
       logFailed: raise,
     }
     this.#driver = new Driver(this.engine, this.#ports(), sink, 0)

@@ -1,6 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import type { Timer } from '../../src/log/disk.js'
 import type { LogSettings } from '../../src/log/disk-log.js'
 import { openFileLog } from '../../src/node/file-log.js'
 import { SeededRandom } from '../../src/sim/random.js'
@@ -27,6 +28,7 @@ export async function fileHost(): Promise<FileHost> {
 export interface SimHost extends LogHost {
   readonly disk: SimDisk
   readonly sim: Simulation
+  readonly timer: Timer
 }
 
 export function simHost(seed = 1): SimHost {
@@ -44,6 +46,7 @@ export function simHost(seed = 1): SimHost {
   return {
     disk,
     sim,
+    timer,
     open: settings => disk.open({ ...SETTINGS, ...settings }),
     until: promise => sim.until(promise),
     close: async () => {},

@@ -10,6 +10,7 @@ async function openJournal() {
   const journal = new Journal(port, new PersistentState(), 1_000, {
     progressed: () => {},
     full: () => {},
+    stalled: () => {},
     failed: () => {},
   })
   const install = (id: number, provider: string | null, isFirst: boolean) =>
@@ -62,7 +63,12 @@ test('a written message is not consumed while the disk is full', async () => {
   const host = simHost()
   const port = await host.until(host.open({ sync: 'never' }))
   const start = vi.spyOn(port, 'start')
-  const journal = new Journal(port, new PersistentState(), 1_000, { progressed() {}, full() {}, failed() {} })
+  const journal = new Journal(port, new PersistentState(), 1_000, {
+    progressed() {},
+    full() {},
+    stalled() {},
+    failed() {},
+  })
   const [[disk]] = start.mock.calls
   const consume = vi.fn()
   disk.full(true)

@@ -407,8 +407,10 @@ test('a replicated state survives a crash of all members', async () => {
 })
 
 describe('a member with a failing disk', () => {
-  test('holds the senders back while the disk is full', async () => {
-    const [a, b] = [await open('a', { limits: SMALL_WINDOW }), await open('b'), await open('c')]
+  test('holds the senders back while the disk is full, until `log.timeoutMs`', async () => {
+    const log = { dir: 'log', timeoutMs: 60_000 }
+    const [a, b] = [await open('a', { limits: SMALL_WINDOW }), await open('b', { log }), await open('c')]
+    b.group.on('disk', () => {})
     const events: unknown[] = []
     b.group.on('blocked', (reason, waiting) => events.push([reason, waiting]))
     b.group.on('unblocked', reason => events.push(reason))

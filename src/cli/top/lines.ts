@@ -108,7 +108,8 @@ function identitiesOf(members: readonly MemberOverview[]): string[] {
 
 /** The name of a member, marked if others wait for it, and its part in the group. */
 function titleOf({ name, rank, isLeader, waitedForBy, report }: MemberOverview, charsMax: number): string {
-  const notes = [isLeader && 'leader', rank === 0 && 'sequencer', !report && 'no answer'].filter(Boolean)
+  const disk = report?.diskFault && `disk ${report.diskFault}`
+  const notes = [isLeader && 'leader', rank === 0 && 'sequencer', !report && 'no answer', disk].filter(Boolean)
   const text = notes.length > 0 ? ` (${notes.join(', ')})` : ''
   const mark = waitedForBy.length > 0 ? '! ' : '  '
   return mark + shortened(printable(name), Math.max(1, charsMax - text.length)) + text

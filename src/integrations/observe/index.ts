@@ -18,7 +18,7 @@ export { type Surveyed, watch } from './watch.js'
  * | `/` | a page with all members, live |
  * | `/view` | the view, as JSON |
  * | `/stats` | the counters of this member, as JSON |
- * | `/healthz` | status 200 with a quorum, 503 without |
+ * | `/healthz` | status 200; 503 without a quorum, or while a disk hangs or is full |
  * | `/metrics` | metrics for Prometheus |
  * | `/events` | server-sent events, each with an `Overview` |
  */
@@ -54,10 +54,20 @@ function responsesOf(group: Group): Responses {
       respondJson(response, { group: group.name, ...view, self: self.name, leader: leader?.name ?? null, hasQuorum })
     },
     '/stats': response => respondJson(response, group.stats()),
-    '/healthz': response =>
-      group.hasQuorum ? respondText(response, 200, 'ok') : respondText(response, 503, 'this member has no quorum'),
+    '/healthz': response => {
+      const problem = problemOf(group)
+      respondText(response, problem === undefined ? 200 : 503, problem ?? 'ok')
+    },
     '/metrics': response => respond(response, 200, 'text/plain; version=0.0.4; charset=utf-8', metricsText(group)),
   }
+}
+
+/** Why this member cannot serve its application. */
+function problemOf(group: Group): string | undefined {
+  const { diskFault, awaitedDisks } = group.stats()
+  if (diskFault !== null) return `the disk of this member's log is ${diskFault}`
+  if (!group.hasQuorum) return 'this member has no quorum'
+  return awaitedDisks.length > 0 ? `the group waits for the disk of ${awaitedDisks.join(', ')}` : undefined
 }
 
 function unavailable(reason: string): Responses {

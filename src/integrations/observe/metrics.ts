@@ -1,5 +1,5 @@
 import { emitWarning } from 'node:process'
-import type { Group, Sending, SendLimit, Stats } from 'tutti'
+import type { DiskFault, Group, Sending, SendLimit, Stats } from 'tutti'
 
 /** A metric of some groups, with a value for each set of labels. */
 export interface Metric {
@@ -23,7 +23,15 @@ interface Value {
 const COUNTERS: Record<
   Exclude<
     keyof Stats,
-    'dropped' | 'droppedPackets' | 'droppedFrom' | 'path' | 'sealed' | 'slowReaders' | keyof Sending
+    | 'dropped'
+    | 'droppedPackets'
+    | 'droppedFrom'
+    | 'path'
+    | 'sealed'
+    | 'slowReaders'
+    | 'diskFault'
+    | 'awaitedDisks'
+    | keyof Sending
   >,
   [string, string]
 > = {
@@ -75,6 +83,7 @@ const gauge = (
 })
 
 const SEND_LIMITS: readonly SendLimit[] = ['network', 'reader', 'cap']
+const DISK_FAULTS: readonly DiskFault[] = ['hung', 'full']
 
 /** Reasons for which messages have waited for more than half a second. Filled by `watchBlocks`. */
 const blocks = new WeakMap<Group, Set<string>>()
@@ -142,6 +151,17 @@ export const METRICS: readonly Metric[] = [
     aggregator: 'max',
     read: readSlowReaders,
   },
+  {
+    name: 'tutti_disk_fault',
+    help: "1 while the disk of this member's log has that fault",
+    type: 'gauge',
+    aggregator: 'max',
+    read: group => {
+      const { diskFault } = group.stats()
+      return DISK_FAULTS.map(fault => ({ labels: { group: group.name, fault }, value: Number(fault === diskFault) }))
+    },
+  },
+  gauge('awaited_disks', 'max', 'Failed disks for which the group waits', group => group.stats().awaitedDisks.length),
   ...Object.entries(COUNTERS).map(
     ([counter, [name, help]]): Metric => ({
       name: `tutti_${name}_total`,

@@ -152,7 +152,11 @@ const REASONS: Readonly<Record<string, readonly [one: string, several: string, r
     'are missing, and the others do not form a quorum',
     'The group continues when they are back. If they never return, run `tutti reform GROUP`.',
   ],
-  log: ['has a full disk', 'have full disks', 'Free space there.'],
+  log: [
+    'has a disk that is full or does not answer',
+    'have disks that are full or do not answer',
+    'Free space there, or repair the disk. Nothing needs a restart.',
+  ],
   name: [
     'does not answer, and a joiner has the same name',
     'do not answer, and joiners have the same names',

@@ -133,6 +133,7 @@ export const HTML: string = `<!doctype html>
       isLeader && 'leader',
       rank === 0 && 'sequencer',
       rank === null && 'not in a view',
+      report?.diskFault && 'disk ' + report.diskFault,
       report ? isAwaited && 'holds up the group' : 'does not answer',
     ]
     const title = element('td', {}, element('b', {}, name), element('small', {}, notes.filter(Boolean).join(', ')))

@@ -120,13 +120,13 @@ export class Discovery {
   /** A member of a logged group has restarted, and finds no quorum. */
   returned(revive: tutti.Revive.$Properties, from: Endpoint, nowMs: number): void {
     this.#defer(nowMs)
-    this.#groupRestart?.received(revive, from, nowMs)
+    if (!this.#options.disk.isHung) this.#groupRestart?.received(revive, from, nowMs)
   }
 
   /** A lineage invites this member, which accepts unless it expects a view of another one. */
   invited({ nonce, lineage, padding }: tutti.Invite.$Properties, from: Endpoint, nowMs: number): void {
     this.#signs.answerAtMs = this.#signs.invitedAtMs = nowMs
-    if (!this.#signs.group && nowMs < this.#deafUntilMs) return
+    if (this.#options.disk.hasFailed || (!this.#signs.group && nowMs < this.#deafUntilMs)) return
     const into = toHex(lineage ?? new Uint8Array())
     // Two groups that do not reach each other may both invite this member. One would then wait for a member that never comes.
     const { invitation } = this
@@ -236,6 +236,8 @@ export class Discovery {
 
   /** Why no view has this member yet. */
   joinBlocker(nowMs: number): JoinBlocker {
+    const { disk, self } = this.#options
+    if (disk.hasFailed) return { reason: 'log', members: [self.name] }
     const missing = this.#groupRestart?.missing(nowMs) ?? []
     if (missing.length > 0 && !this.#signs.group) return { reason: 'no-quorum', members: missing }
     return obstacleOf(this.#signs, this.#fromMs, this.#deafUntilMs, nowMs)
@@ -247,12 +249,13 @@ export class Discovery {
     return memory !== undefined && memory.index > 0 ? memory.last?.view.origin : undefined
   }
 
+  /** A restart would wait for a member that has the best log, but cannot store its vote. */
   #send(to: Endpoint | null, body: ControlBody): void {
-    this.#effects.send(to, 0, 0, body)
+    if (!this.#options.disk.isHung) this.#effects.send(to, 0, 0, body)
   }
 
   #request(to: Endpoint | null): void {
-    this.#send(to, joinRequest(this.#options, this.#lineage))
+    if (!this.#options.disk.hasFailed) this.#send(to, joinRequest(this.#options, this.#lineage))
   }
 
   #defer(nowMs: number): void {

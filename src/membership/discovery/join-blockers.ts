@@ -8,6 +8,7 @@
  * - 'multicast': the group excluded this member because it received no multicast, and it still receives none.
  * - 'packet-size': small answers arrive, and the full-size invitation does not.
  * - 'excluded': the group excluded this member more than once, so it waits longer each time.
+ * - 'log': the disk of this member's log hangs or is full.
  * - 'search': no packet of a group has arrived.
  */
 export type JoinBlockerReason =
@@ -19,6 +20,7 @@ export type JoinBlockerReason =
   | 'multicast'
   | 'packet-size'
   | 'excluded'
+  | 'log'
   | 'search'
 
 export interface JoinBlocker {

@@ -1,7 +1,8 @@
 import type { ControlBody } from '../../wire/control-codec.js'
-import type { tutti } from '../../wire/generated/control.js'
+import { tutti } from '../../wire/generated/control.js'
 import type { ClosableStreams } from '../effects.js'
 import { ResendTimer } from '../resend-timer.js'
+import type { DiskReports } from './disk-reports.js'
 import type { FailureDetector } from './failure-detector.js'
 import { Suspicions, VALID_MS } from './suspicions.js'
 
@@ -14,10 +15,13 @@ const WITHHOLD_MS = 1_000
 
 /** Reports which members this one suspects, and evaluates the reports of the others. */
 export class SuspicionReports {
+  /** Until when the others may act on this member's last request to exclude it. */
+  steppingOutUntilMs = 0
   readonly #self: number
   readonly #detector: FailureDetector
   readonly #streams: ClosableStreams
   readonly #suspicions: Suspicions
+  readonly #disks: DiskReports
   readonly #send: (body: ControlBody) => void
   readonly #isFollower: boolean
   readonly #timer = new ResendTimer(Number.POSITIVE_INFINITY, REPORT_MS_MIN, REPORT_MS_MAX)
@@ -28,6 +32,7 @@ export class SuspicionReports {
   /** The members that this one has found slow, and until when it reports that. The others must know it before they vote. */
   #slow: readonly number[] = []
   #slowUntilMs = 0
+  #disk = tutti.Suspect.Disk.SOUND
   /** See `remove`. */
   readonly #removed = new Set<number>()
 
@@ -37,12 +42,14 @@ export class SuspicionReports {
     voters: readonly number[],
     detector: FailureDetector,
     streams: ClosableStreams,
+    disks: DiskReports,
     send: (body: ControlBody) => void,
   ) {
     this.#self = self
     this.#detector = detector
     this.#streams = streams
     this.#suspicions = new Suspicions(streams.contacts.endpoints.length, self, voters)
+    this.#disks = disks
     this.#send = send
     this.#isFollower = streams.topology.isFollower(self)
   }
@@ -76,7 +83,24 @@ export class SuspicionReports {
       this.#slow = slow
       this.#slowUntilMs = nowMs + VALID_MS
     }
-    if (this.#timer.due(nowMs)) this.#report(nowMs < this.#slowUntilMs ? this.#slow : [])
+    const stepsOut = this.#watchDisk(nowMs)
+    if (!this.#timer.due(nowMs)) return
+    const others = nowMs < this.#slowUntilMs ? this.#slow : []
+    this.#report(stepsOut ? [...others, this.#self] : others)
+  }
+
+  /** Returns whether this member steps out. It then reports itself as slow, which every release acts on. */
+  #watchDisk(nowMs: number): boolean {
+    const disk = this.#disks.own
+    if (disk !== this.#disk) {
+      this.#disk = disk
+      this.#clearedReports = 0
+      this.#timer.restart(nowMs)
+    }
+    if (!this.#disks.stepsOut(this.#detector.suspects, nowMs)) return false
+    this.#suspicions.slow([this.#self], nowMs)
+    this.steppingOutUntilMs = nowMs + VALID_MS
+    return true
   }
 
   /** An operator wants the member excluded. It is reported as slow while the view lasts, because one such report is enough for every release. */
@@ -85,9 +109,10 @@ export class SuspicionReports {
   }
 
   /** Member `reporter` suspects these members, and no others. */
-  received(reporter: number, { accused, slow }: tutti.Suspect.$Properties, nowMs: number): void {
+  received(reporter: number, { accused, slow, disk }: tutti.Suspect.$Properties, nowMs: number): void {
     const suspects = accused ?? []
     this.#suspicions.slow(slow ?? [], nowMs)
+    this.#disks.received(reporter, disk ?? tutti.Suspect.Disk.SOUND, nowMs)
     this.#suspicions.reported(reporter, suspects, nowMs)
     const { length } = this.#streams.contacts.endpoints
     for (const rank of suspects) if (rank < length) this.#detector.accused(rank, nowMs)
@@ -123,8 +148,10 @@ export class SuspicionReports {
 
   #report(slow: readonly number[]): void {
     const accused = this.#accused
-    this.#send({ suspect: { accused, slow: [...slow] } })
-    this.#hasReported = accused.length + slow.length > 0 || ++this.#clearedReports < CLEARED_REPORTS
+    const disk = this.#disk === tutti.Suspect.Disk.SOUND ? undefined : this.#disk
+    this.#send({ suspect: { accused, slow: [...slow], disk } })
+    this.#hasReported =
+      accused.length + slow.length > 0 || disk !== undefined || ++this.#clearedReports < CLEARED_REPORTS
     if (!this.#hasReported) this.#timer.stop()
   }
 }

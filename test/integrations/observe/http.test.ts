@@ -52,6 +52,27 @@ test('/healthz is 503 without a quorum, and 200 with one', async () => {
   expect(await status()).toBe(200)
 })
 
+test('/healthz is 503 at a member whose disk hangs, and at the others if they wait for it', async () => {
+  const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'], { log: { dir: 'log', timeoutMs: 1_000 }, quorumMin: 2 })
+  for (const group of [b, c]) group.on('disk', () => {}).on('waiting', () => {})
+  const [getA, getC] = [await serve(observe(a)), await serve(observe(c))]
+  const health = async (get: typeof getA) => get('/healthz').then(async it => `${it.status} ${await it.text()}`.trim())
+  const hang = async (name: string) => {
+    sim.disk(name, 'log').hang()
+    a.offer('one')
+    await sim.run(4_000)
+  }
+  await hang('c')
+  expect([await health(getA), await health(getC)]).toEqual(['200 ok', "503 the disk of this member's log is hung"])
+  expect(await (await getC('/metrics')).text()).toContain('tutti_disk_fault{group="orders",fault="hung"} 1\n')
+  await hang('b')
+  expect(await health(getA)).toBe('503 the group waits for the disk of b')
+  expect(await (await getA('/metrics')).text()).toContain('tutti_awaited_disks{group="orders"} 1\n')
+  for (const name of ['b', 'c']) sim.disk(name, 'log').resume()
+  await sim.run(4_000)
+  expect([await health(getA), await health(getC)]).toEqual(['200 ok', '200 ok'])
+})
+
 describe('a member that is not in the group', () => {
   test('is not healthy before it has joined, and after it has left', async () => {
     let joined = (_: Group): void => {}

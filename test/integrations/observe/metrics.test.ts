@@ -34,6 +34,8 @@ const counted = (): number[] => {
     roundTripMs,
     limitedBy,
     slowReaders,
+    diskFault,
+    awaitedDisks,
     ...counters
   } = group.stats()
   return Object.values(counters).sort()

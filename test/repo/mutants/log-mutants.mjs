@@ -9,6 +9,34 @@ const mutant = (name, file, find, replace, ...tests) => ({
 
 export const logMutants = [
   mutant(
+    'lets a member with a failed disk step out although fewer than `quorumMin` would remain',
+    'membership/failure/disk-reports.ts',
+    ' && voters.filter(isSound).length >= this.#view.quorumMin',
+    '',
+    'protocol/recovery/failed-disks',
+  ),
+  mutant(
+    'counts on the votes of members whose disks are late',
+    'membership/failure/disk-reports.ts',
+    'this.#stateOf(rank, nowMs) === SOUND',
+    'this.#stateOf(rank, nowMs) !== FAILED',
+    'protocol/recovery/failed-disks',
+  ),
+  mutant(
+    'gives a slow disk no more time after it has returned',
+    'runtime/disk-watch.ts',
+    'Math.min(2 * this.#patience, PATIENCE_MAX)',
+    '1',
+    'protocol/recovery/failed-disks',
+  ),
+  mutant(
+    'lets a restart wait for a log whose disk hangs',
+    'membership/discovery/discovery.ts',
+    'if (!this.#options.disk.isHung) this.#effects.send(',
+    'this.#effects.send(',
+    'protocol/recovery/failed-disks',
+  ),
+  mutant(
     'lets the senders outrun an application that reads the log',
     'services/transfer/replay.ts',
     'if (this.#throttle === null) consume()',

@@ -68,6 +68,7 @@ expectTypeOf<Exclude<keyof GroupEvents, keyof ChannelEvents>>().toEqualTypeOf<
   | 'recovered'
   | 'reset'
   | 'rejoining'
+  | 'disk'
   | 'lost'
   | 'blocked'
   | 'unblocked'

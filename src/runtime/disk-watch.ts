@@ -1,0 +1,90 @@
+import { deferred } from '../async.js'
+import type { DiskHealth } from '../engine/engine.js'
+import type { DiskFault } from '../types.js'
+
+/** A disk that takes this long for a call may be about to fail. */
+const LATE_MS = 500
+/** Each hang that ends doubles the time limit, up to this factor. */
+const PATIENCE_MAX = 8
+/** After so long without a call that exceeds the first limit, that one applies again. */
+const STEADY_MS = 600_000
+
+export interface DiskWatchHost {
+  now(): number
+  after(ms: number, fire: () => void): void
+  /** `fault` has changed. */
+  reported(fault: DiskFault | null): void
+  /** Anything may have changed. */
+  changed(): void
+}
+
+/**
+ * Judges the disk of this member's log. A disk that is only slow looks hung until its call ends, so the limit grows with each such
+ * mistake. Otherwise a member would step out whenever the load is on it, and return as soon as it is off.
+ */
+export class DiskWatch implements DiskHealth {
+  fault: DiskFault | null = null
+  isHung = false
+  readonly #timeoutMs: number
+  readonly #host: DiskWatchHost
+  #patience = 1
+  #stalledMs = 0
+  #overdueAtMs = Number.NEGATIVE_INFINITY
+  /** Null: the disk has room. */
+  #full: { isLong: boolean } | null = null
+  #hang = deferred<void>()
+
+  /** @param timeoutMs  how long a call may take, or the disk may be full */
+  constructor(timeoutMs: number, host: DiskWatchHost) {
+    this.#timeoutMs = timeoutMs
+    this.#host = host
+  }
+
+  get isDoubtful(): boolean {
+    return this.#full !== null || this.#stalledMs >= LATE_MS
+  }
+
+  get hasFailed(): boolean {
+    return this.isHung || this.#full?.isLong === true
+  }
+
+  /** Resolves when `fault` is 'hung'. */
+  get whenHung(): Promise<void> {
+    return this.#hang.promise
+  }
+
+  /** See LogHandler. */
+  stalled(ms: number): void {
+    const nowMs = this.#host.now()
+    const wasHung = this.isHung
+    if (nowMs - this.#overdueAtMs > STEADY_MS) this.#patience = 1
+    if (ms >= this.#timeoutMs) this.#overdueAtMs = nowMs
+    this.#stalledMs = ms
+    this.isHung = ms >= this.#timeoutMs * this.#patience
+    if (wasHung && !this.isHung && this.#full === null) this.#patience = Math.min(2 * this.#patience, PATIENCE_MAX)
+    this.#review()
+  }
+
+  /** See LogHandler. */
+  full(isFull: boolean): void {
+    const full = isFull ? { isLong: false } : null
+    this.#full = full
+    if (full !== null) {
+      this.#host.after(this.#timeoutMs, () => {
+        full.isLong = true
+        this.#review()
+      })
+    }
+    this.#review()
+  }
+
+  #review(): void {
+    const fault = this.#full !== null ? 'full' : this.isHung ? 'hung' : null
+    this.#host.changed()
+    if (fault === this.fault) return
+    if (this.fault === 'hung') this.#hang = deferred()
+    else if (fault === 'hung') this.#hang.resolve()
+    this.fault = fault
+    this.#host.reported(fault)
+  }
+}
