@@ -23,7 +23,7 @@ const mapAt = (group: Group, name = 'prices') => sim.until(ReplicatedMap.open<un
 const list = { initial: (): unknown[] => [], apply: (state: unknown[], change: unknown) => void state.push(change) }
 const listAt = (group: Group) => sim.until(group.replicate('list', list))
 const isPending = async (promise: Promise<unknown>, ms = 5_000) =>
-  sim.until(Promise.race([promise.then(() => false), sim.sleep(ms).then(() => true)]))
+  sim.until(Promise.race([promise.then(() => false), sim.sleep(ms).then(() => true)]), 2 * ms)
 
 /** a alone has the map, and is cut off from b and a third member. */
 async function absentHolder() {
@@ -34,6 +34,94 @@ async function absentHolder() {
   await sim.runUntil(() => b.view.members.length === 2)
   return { third, a, b, map }
 }
+
+describe('a state that the group has closed while a holder is outside', () => {
+  /** b goes on with the map after a was cut off. */
+  async function outdatedHolder({ writes = true } = {}) {
+    const [third, a, b] = [await start('third'), await start('a'), await start('b')]
+    const [stale, map] = [await mapAt(a), await mapAt(b)]
+    await sim.until(stale.set('tea', 3))
+    sim.partition(['a'])
+    await sim.runUntil(() => b.view.members.length === 2)
+    if (writes) await sim.until(map.set('jam', 4))
+    return { third, b, stale, map }
+  }
+
+  async function givenUp() {
+    const members = await outdatedHolder()
+    members.map.close()
+    await sim.run(61_000)
+    return members
+  }
+
+  test('waits for an outdated holder for a minute, says so, and begins afresh', async () => {
+    const { b, map } = await outdatedHolder()
+    map.close()
+    const opening = ReplicatedMap.open(b, 'prices')
+    expect(await isPending(opening, 59_000)).toBe(true)
+    expect(waits.findLast(({ reason }) => reason === 'state')?.remedy).toMatch(/outdated copy at a.* 60 s/)
+    expect((await sim.until(opening, 2_000)).size).toBe(0)
+  })
+
+  test('ends at once if that holder has been away for long', async () => {
+    const { b, map } = await outdatedHolder()
+    await sim.run(61_000)
+    map.close()
+    await sim.run(100)
+    expect(await sim.until(b.states())).toEqual([])
+  })
+
+  test('ends although the members that saw it close have left', async () => {
+    const { third, b, map } = await outdatedHolder()
+    map.close()
+    const c = await start('c')
+    await sim.until(Promise.all([third.leave(), b.leave()]))
+    await sim.run(61_000)
+    expect(await sim.until(c.states())).toEqual([])
+  })
+
+  test('ends although it was closed during a view change', async () => {
+    const { b, map } = await outdatedHolder()
+    b.on('view', ({ members }) => members.length === 3 && map.close())
+    await start('c')
+    await sim.run(61_000)
+    expect(await sim.until(b.states())).toEqual([])
+  })
+
+  test('still waits for a holder with the current copy', async () => {
+    const { b, map } = await outdatedHolder({ writes: false })
+    map.close()
+    expect(await isPending(ReplicatedMap.open(b, 'prices'), 65_000)).toBe(true)
+  })
+
+  test('still waits for an outdated holder if the last current one has died', async () => {
+    const { third, map } = await outdatedHolder()
+    await start('c')
+    const kept = await start('d')
+    await mapAt(kept)
+    map.close()
+    await sim.run(100)
+    sim.crash('d')
+    expect(await isPending(ReplicatedMap.open(third, 'prices'), 65_000)).toBe(true)
+  })
+
+  test('gives a holder that returns too late the new state, and its own copy in an event', async () => {
+    const { b, stale } = await givenUp()
+    const discarded: unknown[] = []
+    stale.on('discarded', copy => discarded.push(...copy))
+    await sim.until((await mapAt(b)).set('ham', 5))
+    sim.heal()
+    await sim.runUntil(() => stale.has('ham'))
+    expect([discarded, [...stale]]).toEqual([[['tea', 3]], [['ham', 5]]])
+  })
+
+  test('continues from the copy of that holder, with a warning, if there is no new state', async () => {
+    const { b } = await givenUp()
+    sim.heal()
+    await sim.runUntil(() => b.view.members.length === 3)
+    expect([[...(await mapAt(b))], warnings]).toEqual([[['tea', 3]], ['a TUTTI_STATE_LOST']])
+  })
+})
 
 describe('a state whose only holder is outside the group', () => {
   test('waits for it, names it, and continues with its copy', async () => {

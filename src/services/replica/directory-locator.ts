@@ -1,8 +1,9 @@
 import type { Member, View } from '../../types.js'
 import { Topology } from '../../wire/topology.js'
+import { ABSENCE_MS, Absences } from './absences.js'
 import { builtInMachine, isKept, TABLES } from './built-in.js'
 import type { Copy } from './copy.js'
-import { Directory } from './directory.js'
+import { Directory, type Entry } from './directory.js'
 import { type LocalStates, type Locator, needsLog, type StateBlocker } from './locator.js'
 import type { KnownState, Notice, Report, Status } from './messages.js'
 import type { NoticeStream } from './notice-stream.js'
@@ -40,6 +41,7 @@ export class DirectoryLocator implements Locator {
   readonly #states: LocalStates
   readonly #notices: NoticeStream
   readonly #process: string
+  readonly #absences: Absences
   #last: Pick<Report, 'lineage' | 'hasStayed' | 'known'> = { lineage: '', hasStayed: false, known: [] }
   /** Incarnations of the members that have had a directory and its tables. */
   #briefed = new Set<string>()
@@ -51,6 +53,9 @@ export class DirectoryLocator implements Locator {
     this.#states = states
     this.#notices = notices
     this.#process = states.context.self.incarnation
+    this.#absences = new Absences(states.context, () => {
+      for (const name of this.round?.directory?.entries.keys() ?? []) this.#giveUp(name)
+    })
   }
 
   /** Ends the round, and keeps what it knew. */
@@ -63,6 +68,7 @@ export class DirectoryLocator implements Locator {
     if (!hasStayed) {
       this.#last = { ...this.#last, hasStayed }
       this.#briefed.clear()
+      this.#absences.clear()
       this.#informed = new Set()
     }
     this.round = undefined
@@ -181,11 +187,13 @@ export class DirectoryLocator implements Locator {
       return context.journal === undefined && directory.holdersOf(name).length === 0 ? needsLog(name) : undefined
     const members = directory.awaited(name).map(holder => holder.name)
     if (members.length === 0) return undefined
-    const problem = `the latest changes of the replicated state ${name} are only at ${members.join(', ')}, outside the group`
-    return {
-      members,
-      remedy: `${problem}: bring that host back, or give them up with group.acceptLoss() or \`tutti state --accept-loss\``,
-    }
+    const where = `at ${members.join(', ')}, outside the group`
+    const accept = 'with group.acceptLoss() or `tutti state --accept-loss`'
+    const remedy =
+      directory.outdated(name).length > 0
+        ? `the closed replicated state ${name} has an outdated copy ${where}: it begins afresh once that host has been away for ${ABSENCE_MS / 1_000} s, or at once ${accept}`
+        : `the latest changes of the replicated state ${name} are only ${where}: bring that host back, or give them up ${accept}`
+    return { members, remedy }
   }
 
   get missingReports(): StateBlocker | undefined {
@@ -255,6 +263,7 @@ export class DirectoryLocator implements Locator {
     const { logged } = this.#states.position.view
     const directory = new Directory(round.view, logged, round.reports)
     round.directory = directory
+    this.#absences.note(directory)
     const versions = new Map(this.#last.known.map(({ name, version }) => [name, version]))
     const copies = this.#states.copies()
     for (const copy of logged ? [] : copies) {
@@ -306,6 +315,7 @@ export class DirectoryLocator implements Locator {
     const { directory, view } = this.round!
     for (const name of names) {
       this.reconcile(name)
+      this.#giveUp(name)
       if (directory!.entries.has(name)) this.#states.noticed(name)
     }
     const tables = TABLES.filter(name => directory!.holdersOf(name).length > 0)
@@ -316,19 +326,26 @@ export class DirectoryLocator implements Locator {
     }
   }
 
+  /**
+   * Ends a closed state whose remaining holders are outdated and long gone. Not sooner: a holder that is cut off for a moment still
+   * has confirmed changes. The senior member decides, because it has watched for the longest time.
+   */
+  #giveUp(name: string): void {
+    const { id, view, self, directory } = this.round!
+    const holders = view.members[0].incarnation === self ? directory!.outdated(name) : []
+    if (holders.length > 0 && this.#absences.areLong(holders)) this.#notices.send(['accept', id, name])
+  }
+
   /** The next step of a copy that is neither current nor loading. */
   #seek({ id, self, view }: Round, directory: Directory, copy: Copy, status: Status | undefined): void {
     const { position, context } = this.#states
     const { name } = copy
     const role = status?.copy === copy.id && isSameVersion(status.version, copy.version) ? status.role : undefined
     if (role === 'holding' && !position.view.logged) {
-      const { version, lostCount } = directory.entries.get(name)!
-      if (lostCount > 0 && !copy.machine.expendable)
-        context.reporter.warn(
-          'TUTTI_STATE_LOST',
-          `replicated state ${name} continues without its last ${lostCount} changes, because no member that had them is left`,
-        )
-      copy.beginBacklog(version)
+      const entry = directory.entries.get(name)!
+      const loss = copy.machine.expendable ? undefined : lossOf(entry)
+      if (loss !== undefined) context.reporter.warn('TUTTI_STATE_LOST', `replicated state ${name} continues ${loss}`)
+      copy.beginBacklog(entry.version)
       return copy.resume()
     }
     const holders = directory.holdersOf(name).filter(({ incarnation }) => incarnation !== self)
@@ -367,6 +384,12 @@ export class DirectoryLocator implements Locator {
 
 function statusOf({ name, id, version, isCurrent, isLoading }: Copy): Status {
   return { name, copy: id, version, role: isCurrent ? 'holding' : isLoading ? 'receiving' : 'seeking' }
+}
+
+/** What the elected copy of a state lacks; undefined: nothing. */
+function lossOf({ lostCount, isRevived }: Entry): string | undefined {
+  if (lostCount > 0) return `without its last ${lostCount} changes, because no member that had them is left`
+  return isRevived ? 'from a copy that the group had given up, which may lack later changes' : undefined
 }
 
 /** Whether that member opens the state by itself. */

@@ -17,6 +17,10 @@ export interface Entry {
   absent: readonly Holder[]
   /** Number of changes that the last elected copy lacked. */
   lostCount: number
+  /** The last holder in the group has closed it, rather than failed or left. */
+  isClosed: boolean
+  /** The group had given the state up, and a former holder has brought it back in this view. */
+  isRevived: boolean
 }
 
 /**
@@ -44,9 +48,11 @@ export class Directory {
     for (const { known, hasStayed } of [...stayed, ...bySeniority.filter(hasNews)]) {
       for (const state of known) this.#merge(state, hasStayed)
     }
-    if (!isLogged) for (const { statuses } of bySeniority) for (const status of statuses) this.#offer(status)
+    for (const { statuses, lineage } of isLogged ? [] : bySeniority)
+      for (const status of statuses) this.#offer(status, lineage === view.lineage && stayed.length > 0)
     for (const [rank, report] of bySeniority.entries()) this.#enrol(view.members[rank].incarnation, report)
     for (const entry of this.#entries.values()) {
+      entry.isClosed = !hasHolder(entry) && (entry.isClosed || this.#hasClosedUnannounced(entry))
       entry.absent = isLogged ? [] : this.#stillAbsent(entry.absent)
       this.#elect(entry)
     }
@@ -58,14 +64,14 @@ export class Directory {
 
   /** What a member carries into the next view. */
   get known(): KnownState[] {
-    return [...this.#entries.values()].map(({ name, version, isBranching, statuses, absent }) => {
+    return [...this.#entries.values()].map(({ name, version, isBranching, isClosed, statuses, absent }) => {
       const present = this.#view.members.flatMap(({ name, incarnation, endpoint }) => {
         const status = statuses.get(incarnation)
         if (status === undefined || this.#isLogged) return []
         const count = status.role === 'seeking' ? commonCount(status.version ?? UNCHANGED, version) : version.count
         return { process: this.#reports.get(incarnation)!.process, incarnation, name, endpoint, count }
       })
-      return { name, version, isBranching, holders: [...present, ...absent] }
+      return { name, version, isBranching, ...(isClosed && { isClosed }), holders: [...present, ...absent] }
     })
   }
 
@@ -93,6 +99,13 @@ export class Directory {
     return entry.absent.filter(({ count }) => count > best)
   }
 
+  /** The absent holders of a state that the group has closed, if all their copies are outdated. */
+  outdated(name: string): readonly Holder[] {
+    const entry = this.#entries.get(name)
+    if (!entry?.isClosed || isHeld(entry)) return []
+    return entry.absent.every(({ count }) => count < entry.version.count) ? entry.absent : []
+  }
+
   /** Counts a change. Returns the version after it; null if the change is void, because its sender holds no copy. */
   change(name: string, from: string, index: number): Version | null {
     const entry = this.#entries.get(name)
@@ -113,7 +126,10 @@ export class Directory {
 
   close(incarnation: string, name: string): void {
     const entry = this.#entries.get(name)
-    if (entry?.statuses.delete(incarnation)) this.#elect(entry)
+    const wasHolder = this.holds(name, incarnation)
+    if (!entry?.statuses.delete(incarnation)) return
+    if (wasHolder) entry.isClosed = !hasHolder(entry)
+    this.#elect(entry)
   }
 
   /** An absent process has ended. */
@@ -124,7 +140,7 @@ export class Directory {
     }
   }
 
-  /** The operator gives up the copies of the absent holders. */
+  /** The operator or the group gives up the copies of the absent holders. */
   acceptLoss(name: string): void {
     const entry = this.#entries.get(name)
     if (entry === undefined) return
@@ -135,7 +151,16 @@ export class Directory {
   #entryOf(name: string): Entry {
     let entry = this.#entries.get(name)
     if (entry === undefined) {
-      entry = { name, version: UNCHANGED, isBranching: true, statuses: new Map(), absent: [], lostCount: 0 }
+      entry = {
+        name,
+        version: UNCHANGED,
+        isBranching: true,
+        statuses: new Map(),
+        absent: [],
+        lostCount: 0,
+        isClosed: false,
+        isRevived: false,
+      }
       this.#entries.set(name, entry)
     }
     return entry
@@ -144,27 +169,38 @@ export class Directory {
   #setStatus(entry: Entry, incarnation: string, status: Status): void {
     entry.statuses.set(incarnation, status)
     const { role, version } = status
+    if (role === 'holding') entry.isClosed = false
     if (this.#isLogged && role === 'holding' && version !== null && version.count > entry.version.count)
       entry.version = version
   }
 
   /** The history that was merged first stays, unless a later one only adds to it. */
-  #merge({ name, version, isBranching, holders }: KnownState, hasStayed: boolean): void {
+  #merge({ name, version, isBranching, isClosed, holders }: KnownState, hasStayed: boolean): void {
     const entry = this.#entryOf(name)
     // Another lineage may have freed a lock whose holder is still at work here.
     const mayAdvance = name !== LOCK_STATE || entry.version.count === 0
     if (mayAdvance && version.count > entry.version.count && contains(version, entry.version)) {
       entry.version = version
+      entry.isClosed = false
       entry.isBranching = isBranching || !hasStayed
     }
     const common = commonCount(version, entry.version)
+    if (isClosed === true && common === entry.version.count) entry.isClosed = true
     entry.absent = [...entry.absent, ...holders.map(holder => ({ ...holder, count: Math.min(holder.count, common) }))]
   }
 
-  /** A state without any change yields to a copy with changes. */
-  #offer({ name, role, version }: Status): void {
+  /** A state without any change yields to a copy with changes. @param isReturning  the members that stayed have known that copy */
+  #offer({ name, role, version }: Status, isReturning: boolean): void {
     const entry = this.#entryOf(name)
-    if (role === 'seeking' && version !== null && entry.version.count === 0) entry.version = version
+    if (role !== 'seeking' || version === null || entry.version.count > 0) return
+    entry.version = version
+    entry.isRevived = isReturning && version.count > 0
+  }
+
+  /** Whether a current holder of the last directory is in the view without its copy. The view change has overtaken its notice. */
+  #hasClosedUnannounced({ version, statuses, absent }: Entry): boolean {
+    const isGone = (incarnation: string): boolean => this.#reports.has(incarnation) && !statuses.has(incarnation)
+    return absent.some(({ incarnation, count }) => count === version.count && isGone(incarnation))
   }
 
   /** A member goes on holding or receiving a state only if the merge has left its version as it was. */
@@ -199,6 +235,7 @@ export class Directory {
     if (best === undefined) return
     entry.lostCount = entry.version.count - best.common
     entry.isBranching = true
+    entry.isClosed = false
     entry.version = best.status.version ?? UNCHANGED
     entry.statuses.set(best.incarnation, { ...best.status, role: 'holding' })
   }
@@ -206,6 +243,8 @@ export class Directory {
 
 /** A receiver may have the whole snapshot already, even if its provider has left. */
 const isHeld = ({ statuses }: Entry): boolean => [...statuses.values()].some(({ role }) => role !== 'seeking')
+
+const hasHolder = ({ statuses }: Entry): boolean => [...statuses.values()].some(({ role }) => role === 'holding')
 
 interface Candidate {
   readonly incarnation: string

@@ -64,6 +64,8 @@ export interface KnownState {
   readonly version: Version
   /** The next change begins an epoch. */
   readonly isBranching: boolean
+  /** The last holder in the group has closed it. Earlier releases drop this, so no election may depend on it. */
+  readonly isClosed?: true | undefined
   readonly holders: readonly Holder[]
 }
 

@@ -133,4 +133,32 @@ export const stateMutants = [
     replace: 'return undefined',
     tests: ['test/recipes/stale-states.test.ts'],
   },
+  {
+    name: 'states: gives up an absent holder at once',
+    file: 'src/services/replica/absences.ts',
+    find: 'return waitMs <= 0',
+    replace: 'return true',
+    tests: ['test/services/state-directory.test.ts'],
+  },
+  {
+    name: 'states: gives up an absent holder with the current copy',
+    file: 'src/services/replica/directory.ts',
+    find: 'count < entry.version.count',
+    replace: 'true',
+    tests: ['test/services/state-directory.test.ts'],
+  },
+  {
+    name: 'states: gives up an absent holder of a state that nobody closed',
+    file: 'src/services/replica/directory.ts',
+    find: '!entry?.isClosed || ',
+    replace: '!entry || ',
+    tests: ['test/services/state-directory.test.ts'],
+  },
+  {
+    name: 'states: gives up an absent holder, and hides its return',
+    file: 'src/services/replica/directory.ts',
+    find: 'isReturning && version.count > 0',
+    replace: 'false',
+    tests: ['test/services/state-directory.test.ts'],
+  },
 ]

@@ -1,0 +1,48 @@
+import type { MemberContext } from '../../runtime/context.js'
+import type { Directory } from './directory.js'
+import type { Holder } from './messages.js'
+
+/** After so long, the holder of an outdated copy no longer keeps a state alive that the others have closed. */
+export const ABSENCE_MS = 60_000
+
+/** For how long this member has known each holder to be outside the group. */
+export class Absences {
+  readonly #context: MemberContext
+  readonly #due: () => void
+  /** By process. */
+  #sinceMs = new Map<string, number>()
+  #alarmMs = Number.POSITIVE_INFINITY
+
+  /** @param due  called when `areLong` may have another answer */
+  constructor(context: MemberContext, due: () => void) {
+    this.#context = context
+    this.#due = due
+  }
+
+  /** A view has its directory. */
+  note({ entries }: Directory): void {
+    const nowMs = this.#context.clock.now()
+    const holders = [...entries.values()].flatMap(({ absent }) => absent)
+    this.#sinceMs = new Map(holders.map(({ process }) => [process, this.#sinceMs.get(process) ?? nowMs]))
+  }
+
+  /** This member has missed views, in which the holders may have been. */
+  clear(): void {
+    this.#sinceMs.clear()
+  }
+
+  /** Whether all these holders have been absent for ABSENCE_MS. If not, `due` follows. */
+  areLong(holders: readonly Holder[]): boolean {
+    const { clock, driver } = this.#context
+    const atMs = Math.max(...holders.map(({ process }) => this.#sinceMs.get(process)!)) + ABSENCE_MS
+    const waitMs = atMs - clock.now()
+    if (waitMs > 0 && atMs < this.#alarmMs) {
+      this.#alarmMs = atMs
+      driver.after(waitMs, () => {
+        this.#alarmMs = Number.POSITIVE_INFINITY
+        this.#due()
+      })
+    }
+    return waitMs <= 0
+  }
+}
