@@ -15,6 +15,7 @@ import {
   loadRelease,
   messageWorkload,
   ORDERS,
+  outagesWorkload,
   parseTrace,
   recoveryWorkload,
   replayOf,
@@ -36,6 +37,7 @@ export const WORKLOADS = [
   'messages',
   'state',
   'recovery',
+  'outages',
   'calls',
   'transactions',
   'backpressure',
@@ -111,6 +113,7 @@ Examples:
   tutti sim --congested --seeds 100            congested links in each run
   tutti sim --workload state --seeds 100       maps, locks, leaders and runOnce
   tutti sim --workload recovery --seeds 100    logs, power cuts, failing disks
+  tutti sim --workload outages --seeds 100     recovery without an operator
   tutti sim --workload byzantine --seeds 100   twins, liars and restarts
   tutti sim --workload calls --seeds 100       votes with wrong replicas
   tutti sim --workload backpressure            backlogs and slow readers
@@ -147,6 +150,14 @@ async function simulate(flags: SimFlags): Promise<boolean> {
 
 async function workloadOf(flags: SimFlags): Promise<Workload> {
   const { workload, release, upgrade, votersMax, sealed, congested } = flags
+  if (workload === 'outages')
+    return outagesWorkload({
+      votersMax,
+      sealed,
+      congested,
+      upgrade,
+      release: release === undefined ? undefined : await loadRelease(release),
+    })
   if (release !== undefined && workload !== 'state') throw new Error('--release needs --workload state')
   if (release === undefined && !upgrade) throw new Error('--no-upgrade needs --release')
   if (flags.twins !== undefined && workload !== 'byzantine') throw new Error('--twins needs --workload byzantine')

@@ -25,6 +25,7 @@ export interface SimNetworkOptions {
   readonly receiveBufferBytes: number
   readonly links?: Link | undefined
   readonly multicast?: boolean
+  readonly reusesPorts?: boolean | undefined
 }
 
 /** Sums over all members. */
@@ -74,6 +75,8 @@ export class SimNetwork {
   readonly #ports = new Map<number, SimNetworkPort>()
   /** Addresses by name. */
   readonly #hosts = new Map<string, string>()
+  /** By host: the number of its latest port. */
+  readonly #lastPorts = new Map<string, number>()
   readonly #dead = new Set<string>()
   readonly watches = new StepWatches()
   /** Called for everything that leaves a port. */
@@ -130,16 +133,18 @@ export class SimNetwork {
     }
   }
 
-  /** Opens a port for one process at one multicast address. A host keeps its address; every port gets a new number. */
+  /** Opens a port for one process at one multicast address. A host keeps its address; a port gets a new number, unless ports are reused. */
   open(process: SimProcess, multicastAddress: string): SimNetworkPort {
-    this.#dead.delete(process.name)
+    this.switchOn(process.name)
     let address = this.#hosts.get(process.name)
     if (address === undefined) {
       const n = this.#hosts.size + 1
       address = `10.0.${n >> 8}.${n & 255}`
       this.#hosts.set(process.name, address)
     }
-    const endpoint = { address, port: 40_000 + this.#opened++ }
+    const last = this.options.reusesPorts ? this.#lastPorts.get(process.name) : undefined
+    const endpoint = { address, port: last === undefined || this.#ports.has(last) ? 40_000 + this.#opened++ : last }
+    this.#lastPorts.set(process.name, endpoint.port)
     let group = this.#groups.get(multicastAddress)
     if (group === undefined) {
       group = new Set()
@@ -153,7 +158,7 @@ export class SimNetwork {
 
   close(port: SimNetworkPort): void {
     port.group.delete(port)
-    this.#ports.delete(port.endpoint.port)
+    if (this.#ports.get(port.endpoint.port) === port) this.#ports.delete(port.endpoint.port)
   }
 
   /** Gives the port another endpoint. */
@@ -190,6 +195,10 @@ export class SimNetwork {
   switchOff(name: string): void {
     this.#dead.add(name)
     this.traffic.packetsLost += this.#switch.switchOff(name)
+  }
+
+  switchOn(name: string): void {
+    this.#dead.delete(name)
   }
 
   #hostAt(address: string): string | undefined {

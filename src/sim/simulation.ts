@@ -37,6 +37,8 @@ export interface SimulationOptions extends Impairment {
   readonly links?: Link
   /** False: a switch without multicast. A host sends one copy to each member, as with the option `peers`. Default: true. */
   readonly multicast?: boolean
+  /** True: a member gets the endpoint of the last one on its host if that is free, as on a real host. Default: a new one. */
+  readonly reusesPorts?: boolean
 }
 
 export interface CrashOptions {
@@ -88,7 +90,7 @@ export class Simulation {
 
   constructor(options: SimulationOptions = {}) {
     const { seed = 1, latencyMs = [0.05, 0.5], bytesPerMs = 125_000, ...others } = options
-    const { packetBytes = 1400, receiveBufferBytes = 212_992, links, multicast = true, ...always } = others
+    const { packetBytes = 1400, receiveBufferBytes = 212_992, links, multicast = true, reusesPorts, ...always } = others
     if (!Number.isSafeInteger(seed) || seed < 0)
       throw new RangeError(`seed must be an integer from 0 to 2^53 - 1, not ${seed}`)
     if (typeof multicast !== 'boolean') throw new TypeError(`multicast must be true or false, not ${multicast}`)
@@ -97,7 +99,7 @@ export class Simulation {
     this.#world = new SimWorld(() => this.#lives.some(life => life.process.urgent))
     this.#conditions = new Conditions(always)
     this.#disks = new Disks(this, seed)
-    const network = { latencyMs, bytesPerMs, packetBytes, receiveBufferBytes, links, multicast }
+    const network = { latencyMs, bytesPerMs, packetBytes, receiveBufferBytes, links, multicast, reusesPorts }
     this.#network = new SimNetwork(network, this.#world, this.#random.fork(), this.#conditions, this.#digest)
     this.#network.onTransmit = (from, bytes, plain) => {
       this.#outsider?.capture(bytes)
@@ -154,9 +156,14 @@ export class Simulation {
   }
 
   /** @internal Like `join`, for a member of any release. It lets no time pass, and does not record the member's calls and events. */
-  async start(group: string, options: JoinOptions & { name: string }, open: typeof openGroup): Promise<Group> {
-    const { ports } = this.#spawn(group, options)
-    const log = options.log && (await this.#disks.open(options.name, group, options.log))
+  async start(
+    group: string,
+    options: JoinOptions & { name: string },
+    open: typeof openGroup,
+    host = options.name,
+  ): Promise<Group> {
+    const { ports } = this.#spawn(group, options, host)
+    const log = options.log && (await this.#disks.open(host, group, options.log))
     return open(group, options, { ...ports, log })
   }
 
@@ -329,6 +336,14 @@ export class Simulation {
       this.#network.close(port)
       recorder.crashed()
     }
+  }
+
+  /** Switches a host that runs no process off or on. It is silent while it is off, and refuses datagrams while it is on. */
+  power(name: string, isOn: boolean): void {
+    if (this.#lives.some(life => life.name === name && !life.process.stopped))
+      throw new RangeError(`a member runs on the host ${name}: crash it first`)
+    if (isOn) this.#network.switchOn(name)
+    else this.#network.switchOff(name)
   }
 
   /**

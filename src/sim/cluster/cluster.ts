@@ -116,14 +116,15 @@ export class SimCluster<App extends Application = Application> {
     return this.shuffled(random, hosts).slice(1 + random.below(hosts.length - 1))
   }
 
-  /** Starts a process on each of these hosts that has none. A new name adds a host. */
-  start(hosts: readonly string[] = this.hosts): void {
+  /** Starts a process on each of these hosts that has none. A new name adds a host. @param release  is installed there first */
+  start(hosts: readonly string[] = this.hosts, release?: Release): void {
     for (const name of hosts) {
       const host = this.#hosts.get(name) ?? this.#add(name)
       if (host.process?.isRunning) continue
       // A process that has left ends only now, so that its application could read its last events.
       host.process?.kill()
       if (host.starts > 0 && this.#upgradesByItself && this.#upgrades.chance(0.5)) this.upgrade(name)
+      host.release = release ?? host.release
       host.application = undefined
       host.process = new Process(name, ++host.starts, host.release, this.#site, how => host.application?.stopped?.(how))
       if (host.process.isOld) this.#oldStarts++

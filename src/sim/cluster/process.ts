@@ -1,6 +1,7 @@
 import { pino } from 'pino'
 import type { Group } from '../../group/group.js'
 import type { openGroup } from '../../group/open-group.js'
+import type { Ports } from '../../ports.js'
 import type { JoinOptions } from '../../runtime/join-options.js'
 import { type Release, THIS_RELEASE } from '../release.js'
 import { rotating } from '../rotation.js'
@@ -65,14 +66,22 @@ export class Process {
    * Joins the cluster's group, and lets no time pass. The name is that of the host, unless `own` has one.
    * @param own  options beside those of the cluster, or instead of them
    * @param open  replaces `openGroup` in a cluster without a secret
+   * @param tap  may replace the ports by ones that watch the member
    */
-  async join(own: JoinOptions = {}, open: typeof openGroup = this.release.openGroup): Promise<Group> {
+  async join(
+    own: JoinOptions = {},
+    open: typeof openGroup = this.release.openGroup,
+    tap = (ports: Ports): Ports => ports,
+  ): Promise<Group> {
     const { sim, group: name, options: cluster, isTraced } = this.#site
     const options = { name: this.host, logger: SILENT, ...joinOptionsOf(cluster, own, this.release) }
-    const opener = cluster.sealed ? rotating(sim, this.release, () => this.isRunning) : open
+    const untapped = cluster.sealed ? rotating(sim, this.release, () => this.isRunning) : open
+    const opener: typeof openGroup = (group, given, ports) => untapped(group, given, tap(ports))
     this.options = options
     this.#hasLife = true
-    const group = await (isTraced ? sim.launch(this.host, name, options, opener) : sim.start(name, options, opener))
+    const group = await (isTraced
+      ? sim.launch(this.host, name, options, opener)
+      : sim.start(name, options, opener, this.host))
     this.group = group
     // The application first gets the results of its last calls.
     group.on('left', () => sim.at(sim.nowMs + 1, () => this.#stop('has left')))

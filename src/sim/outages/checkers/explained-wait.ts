@@ -1,0 +1,43 @@
+import { type Entry, type History, votes } from '../history.js'
+import { at, type Finding } from './checker.js'
+
+/** The group reports a wait after two seconds, and starts counting again when the call changes. */
+const SILENCE_MS_MAX = 6_000
+/** The reasons that say that servers, their states or their disks are missing. */
+const ABSENCES = ['seats', 'no-quorum', 'voters', 'members', 'search', 'state', 'log', 'sync', 'disk']
+
+/** While the group does not write, each member with a pending call has said for what it waits, and what to do. */
+export function* explainedWait(history: History): Generator<Finding> {
+  for (const { calm, deadline } of history.aftermaths) {
+    const past = history.upTo(deadline)
+    if (past.confirmed('write').some(({ atMs }) => atMs >= calm.atMs)) continue
+    // An older release cannot be changed, and a process whose disk hangs may not have opened its log.
+    for (const { process } of past.running().filter(start => !start.isOld && !past.hasBadDisk(start))) {
+      const pending = [...past.calls.values()].find(call => call.process === process && call.outcome === undefined)
+      if (pending === undefined || deadline.atMs - pending.atMs < SILENCE_MS_MAX) continue
+      const progressMs = past.all('apply', process).at(-1)?.atMs ?? 0
+      const report = past.all('waiting', process).at(-1)
+      const fault = report === undefined || report.atMs < progressMs ? 'without a report' : faultOf(past, report)
+      if (fault !== undefined)
+        yield { process, what: `waited for ${past.nameOf(pending.call)} ${at(deadline)} ${fault}` }
+    }
+  }
+}
+
+function faultOf(history: History, { reason, members, remedy }: Entry<'waiting'>): string | undefined {
+  if (remedy === '') return 'without a remedy'
+  const starts = history.all('start').filter(votes)
+  const hasBadDisk = history.running().some(start => history.hasBadDisk(start))
+  if (!ABSENCES.includes(reason) && !hasBadDisk) return `and blamed '${reason}' on a healthy network: ${remedy}`
+  if (reason === 'seats' && members.length === 0 && history.confirmed('write').length > 0) return 'and named no seat'
+  // With logs a later process answers for an earlier one of its disk.
+  const identityOf = ({ disk, process }: Entry<'start'>) => disk ?? process
+  const present = history
+    .running()
+    .filter(start => !history.hasBadDisk(start))
+    .map(identityOf)
+  const absent = starts.filter(start => !present.includes(identityOf(start))).map(({ name }) => name)
+  if (members.length > 0 && !members.some(name => absent.includes(name)))
+    return `and blamed only members that are there: ${remedy}`
+  return undefined
+}

@@ -1,0 +1,46 @@
+import { type Entry, type History, votes } from '../history.js'
+import { at, type Finding } from './checker.js'
+
+/** A voter that has stopped may have supported a lease that lasts this much longer. */
+const LEASE_MS_MAX = 2_000
+
+const lineageOf = (history: History, { process, atMs }: Entry) => history.viewAt(process, atMs)?.lineage
+
+/** Without logs, two lineages can both have `quorumMin` voters if twice that many run. */
+function areExclusive(history: History, first: Entry<'grant'>, second: Entry<'grant'>): boolean {
+  if (history.scope.hasLogs || lineageOf(history, first) === lineageOf(history, second)) return true
+  if (history.scope.size === 'none') return false
+  const hosts = [second.atMs - LEASE_MS_MAX, second.atMs].flatMap(atMs => history.running(atMs).filter(votes))
+  return new Set(hosts.map(({ host }) => host)).size < 2 * history.quorumMin
+}
+
+/** The lock has one holder at a time. */
+export function* oneHolder(history: History): Generator<Finding> {
+  let held: Entry<'grant'>[] = []
+  for (const entry of history.entries) {
+    const { process } = entry
+    if (entry.type === 'stop' || entry.type === 'release') held = held.filter(grant => grant.process !== process)
+    if (entry.type !== 'grant') continue
+    for (const other of held)
+      yield areExclusive(history, other, entry)
+        ? { process, what: `got the lock ${at(entry)}, while ${other.process} held it` }
+        : 'lease in another lineage'
+    held.push(entry)
+  }
+}
+
+/** Each holder of the lock has a higher token than the earlier ones. */
+export function* risingTokens(history: History): Generator<Finding> {
+  const grants = history.all('grant')
+  for (const [i, grant] of grants.entries()) {
+    const notLower = grants.slice(0, i).filter(({ token }) => token >= grant.token)
+    if (notLower.length === 0) continue
+    const rival = notLower.find(earlier => areExclusive(history, earlier, grant))
+    yield rival === undefined
+      ? 'lease in another lineage'
+      : {
+          process: grant.process,
+          what: `got the token ${grant.token} ${at(grant)}, after ${rival.process} had ${rival.token}`,
+        }
+  }
+}

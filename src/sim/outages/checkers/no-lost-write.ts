@@ -1,0 +1,95 @@
+import { type Call, type Entry, type History, votes } from '../history.js'
+import { at, type Exception, type Finding } from './checker.js'
+
+/** The warning of a survivor that continues although the dead may have gone on without it. */
+const POSSIBLE_LOSS = 'TUTTI_POSSIBLE_LOSS'
+/** How long two lineages may need to meet on a healed network. */
+const MEETING_MS = 1_500
+/** A witness that has been in the group for this long has fetched the map. */
+const FETCH_MS = 3_000
+
+/** A member that is in the group after an outage has every write and durable message that was confirmed before. */
+export function* noLostWrite(history: History): Generator<Finding> {
+  const lost = new Set<number>()
+  for (const read of history.all('read')) {
+    const calm = history.all('calm').findLast(({ atMs }) => atMs <= read.atMs)!
+    const kept = { write: read.writes, send: read.messages }
+    for (const op of ['write', 'send'] as const)
+      for (const confirmed of history.confirmed(op)) {
+        const { call, outcome } = confirmed
+        if (outcome.atMs >= calm.atMs || kept[op]?.includes(call) !== false || lost.has(call)) continue
+        lost.add(call)
+        yield (!history.scope.hasLogs && excuseOf(history.upTo(read), confirmed, read)) || {
+          process: read.process,
+          what: `lacks ${history.nameOf(call)} ${at(read)}, which ${outcome.process} had confirmed ${at(outcome)}`,
+        }
+      }
+  }
+}
+
+type Confirmed = Call & { readonly outcome: Entry<'return'> }
+
+function excuseOf(history: History, write: Confirmed, read: Entry<'read'>): Exception | undefined {
+  const holders = holdersOf(history, write)
+  const hasOutlived = (process: string): boolean =>
+    history.stopMs(process) === Infinity ||
+    history
+      .all('copy', process)
+      .some(({ atMs, writes }) => atMs > holders.get(process)! && !writes.includes(write.call))
+  if (![...holders.keys()].some(hasOutlived)) return 'write lost with its last holder'
+  if (history.all('warning').some(({ code, atMs }) => code === POSSIBLE_LOSS && atMs >= write.atMs))
+    return 'write lost after a report of a possible loss'
+  if (hasRival(history, write, read, holders)) return 'write lost to a group that wrote behind a partition'
+  if (
+    history.scope.isMixed &&
+    history.all('start').some(({ process, isOld }) => isOld && history.stopMs(process) > write.atMs)
+  )
+    return 'write lost beside an older release'
+  return undefined
+}
+
+/** The voters that got the write, and when. A member without a vote cannot keep a group alive. */
+function holdersOf(history: History, { call, process, outcome }: Confirmed): Map<string, number> {
+  const got = [
+    ...history.all('apply').filter(({ write }) => write === call),
+    ...history.all('copy').filter(({ writes }) => writes.includes(call)),
+  ].filter(entry => votes(history.startOf(entry.process)))
+  const { lineage, voters } = history.viewAt(process, outcome.atMs)!
+  const witnesses = history.running(outcome.atMs).filter(start => {
+    const isSteady = history.viewAt(start.process, outcome.atMs - FETCH_MS)?.lineage === lineage
+    const hasStayed = history.all('excluded', start.process).every(({ atMs }) => atMs > outcome.atMs)
+    return start.role === 'witness' && voters.includes(start.name) && isSteady && hasStayed
+  })
+  const holders = new Map(witnesses.map(witness => [witness.process, outcome.atMs]))
+  for (const entry of got) holders.set(entry.process, Math.min(entry.atMs, holders.get(entry.process) ?? Infinity))
+  return holders
+}
+
+/**
+ * Whether the state that continues comes from processes that never had the write, and one of the two sides wrote while
+ * the network kept them apart. Without logs a majority that restarts there cannot know of the write, and only one
+ * side's writes can survive. Without a stated size, the side that wins must have been at least as large.
+ */
+function hasRival(
+  history: History,
+  write: Confirmed,
+  read: Entry<'read'>,
+  holders: ReadonlyMap<string, number>,
+): boolean {
+  const own = history.viewAt(write.process, write.outcome.atMs)!
+  const wasApart = ({ atMs }: Entry) => history.wasDisturbed(atMs - MEETING_MS, atMs)
+  const lineageOf = ({ process, atMs }: Entry) => history.viewAt(process, atMs)?.lineage
+  const rivals = history
+    .all('apply')
+    .filter(apply => read.writes.includes(apply.write) && lineageOf(apply) !== own.lineage)
+    .filter(({ process, atMs }) => atMs < (holders.get(process) ?? Infinity))
+  if (!rivals.some(apply => wasApart(write.outcome) || (apply.atMs > write.atMs && wasApart(apply)))) return false
+  if (history.scope.size !== 'none') return true
+  const lineages = new Set(rivals.map(lineageOf))
+  const isHolder = (name: string, atMs: number) =>
+    history.running(atMs).some(start => start.name === name && (holders.get(start.process) ?? Infinity) <= atMs)
+  return history
+    .all('view')
+    .filter(({ lineage, voters, atMs }) => lineages.has(lineage) && !voters.some(name => isHolder(name, atMs)))
+    .some(({ voters, others }) => voters.length + others.length >= own.voters.length)
+}

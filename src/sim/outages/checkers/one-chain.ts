@@ -1,0 +1,37 @@
+import type { Entry, History, StoredView } from '../history.js'
+import { compareStored } from '../ledger.js'
+import { at, type Finding } from './checker.js'
+
+/** With logs, the views form one chain: each has one successor, and no write is confirmed in an era or lineage that was replaced. */
+export function* oneChain(history: History): Generator<Finding> {
+  const installs = history.all('store').filter(({ as }) => as === 'view')
+  const firsts = new Map<string, Entry<'store'>>()
+  for (const install of installs) {
+    const { lineage, era, id, tag } = install.view
+    const place = `view ${id} of era ${era} of ${lineage}`
+    const first = firsts.get(place) ?? install
+    firsts.set(place, first)
+    if (first.view.tag !== tag)
+      yield { process: install.process, what: `installed another ${place} than ${first.process} ${at(install)}` }
+  }
+
+  const viewOf = ({ process, atMs }: Entry): StoredView | undefined =>
+    installs.findLast(install => install.process === process && install.atMs <= atMs)?.view
+  const confirmed = [...history.confirmed('write'), ...history.confirmed('send')].flatMap(call => {
+    const view = viewOf(call.outcome)
+    return view === undefined ? [] : { ...call, view, began: viewOf(call) ?? view }
+  })
+  for (const { process, call, atMs, view, outcome } of confirmed) {
+    const rival = confirmed.find(
+      earlier =>
+        earlier.outcome.atMs < outcome.atMs &&
+        (earlier.view.lineage !== view.lineage ||
+          (earlier.outcome.atMs < atMs && compareStored(earlier.began, view) > 0)),
+    )
+    if (rival !== undefined)
+      yield {
+        process,
+        what: `had ${history.nameOf(call)} confirmed ${at(outcome)} in a view that does not follow that of ${history.nameOf(rival.call)}`,
+      }
+  }
+}

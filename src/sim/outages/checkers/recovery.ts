@@ -1,0 +1,123 @@
+import { type Aftermath, type Entry, type History, type Operation, votes } from '../history.js'
+import { Ledger } from '../ledger.js'
+import { rule } from '../oracle.js'
+import { at, type Finding } from './checker.js'
+
+/** How long a group may take to continue, and a new process to get in. */
+export const RECOVERY_MS = 10_000
+/** A member that was excluded several times waits for up to 30 s. */
+export const RETURN_MS = 40_000
+
+/** When a call of each kind that began after the faults has first succeeded, at one process or at any. */
+function successMs(history: History, { calm }: Aftermath, op: Operation, process?: string): number {
+  const calls = history
+    .confirmed(op)
+    .filter(call => call.atMs >= calm.atMs && (process ?? call.process) === call.process)
+  return Math.min(...calls.map(({ outcome }) => outcome.atMs))
+}
+
+const operationsOf = ({ scope }: History): Operation[] =>
+  scope.hasLogs ? ['write', 'send', 'lock'] : ['write', 'lock']
+
+/** What the group has not done within its time. */
+function omissions(history: History, aftermath: Aftermath): string[] {
+  const { calm } = aftermath
+  const isLate = (atMs: number) => atMs > calm.atMs + RECOVERY_MS
+  const joiner = history.all('start').find(({ role, atMs }) => role === 'joiner' && atMs >= calm.atMs)
+  const isAdmitted = joiner !== undefined && !isLate(successMs(history, aftermath, 'open', joiner.process))
+  return [
+    ...operationsOf(history).filter(op => isLate(successMs(history, aftermath, op))),
+    ...(isAdmitted ? [] : ['join']),
+  ]
+}
+
+/** A view that was on its way when the faults ended may lack a quorum, so the oracle sees the views up to the deadline. */
+const rulingOf = (history: History, { deadline }: Aftermath) => rule(history.upTo(deadline))
+
+/** A group that the rules allow to continue writes, sends, grants a lock and admits a joiner in time. */
+export function* recovery(history: History): Generator<Finding> {
+  for (const aftermath of history.aftermaths) {
+    const omitted = omissions(history, aftermath)
+    if (omitted.length === 0) continue
+    const { demand, because } = rulingOf(history, aftermath)
+    if (demand === 'continue')
+      yield {
+        process: 'the group',
+        what: `did not ${omitted.join(', ')} within 10 s after the faults ended ${at(aftermath.calm)}, although ${because}`,
+      }
+  }
+}
+
+/** The aftermaths in which the group had to continue, and did. */
+const recoveries = (history: History): Aftermath[] =>
+  history.aftermaths.filter(
+    each => omissions(history, each).length === 0 && rulingOf(history, each).demand === 'continue',
+  )
+
+/** Once the group continues, every process with a working disk takes part again. */
+export function* everyoneReturns(history: History): Generator<Finding> {
+  for (const aftermath of recoveries(history)) {
+    const { calm, judged } = aftermath
+    const past = history.upTo(judged)
+    for (const start of past.running().filter(each => each.role !== 'joiner' && !past.hasBadDisk(each))) {
+      const { process, role } = start
+      const limitMs = past.all('excluded', process).length > 1 ? RETURN_MS : RECOVERY_MS
+      const isLate = (atMs: number) => atMs > Math.max(calm.atMs, start.atMs) + limitMs
+      const duties = role === 'witness' ? [] : operationsOf(history)
+      const late = duties.filter(op => isLate(successMs(history, aftermath, op, process)))
+      const omitted = isInNewestView(past, start) ? late : ['join', ...late]
+      if (omitted.length > 0)
+        yield {
+          process,
+          what: `did not ${omitted.join(', ')} in time, although the group continued after the faults ${at(calm)}`,
+        }
+    }
+  }
+}
+
+function isInNewestView(history: History, { name }: Entry<'start'>): boolean {
+  const writer = history.confirmed('write').reduce((a, b) => (b.outcome.atMs > a.outcome.atMs ? b : a))
+  const { voters, others } = history.viewAt(writer.process)!
+  return [...voters, ...others].includes(name)
+}
+
+/** If enough servers run, they take the seats of absent ones. Otherwise the oracle would excuse the next outage. */
+export function* seatsFilled(history: History): Generator<Finding> {
+  const { servers } = history.scope
+  for (const { calm, judged } of recoveries(history)) {
+    const past = history.upTo(judged)
+    const vacancy = vacancyIn(past)
+    if (vacancy !== undefined)
+      yield {
+        process: 'the group',
+        what: `had ${vacancy} after the faults ${at(calm)}, although ${servers} servers ran`,
+      }
+  }
+}
+
+/** Describes what the seats lack in the end. Undefined: nothing, or nothing that the running servers could change. */
+export function vacancyIn(history: History): string | undefined {
+  const { hasLogs, size, servers } = history.scope
+  if (!hasLogs || size !== 'servers') return undefined
+  const running = history.running()
+  const disks = running.filter(votes).map(({ disk }) => disk)
+  if (disks.length < servers || running.some(start => start.isOld || history.hasBadDisk(start))) return undefined
+  const ledger = new Ledger(history)
+  const { newest } = ledger
+  if (newest?.seats === undefined) return 'no seats'
+  if (newest.formerSeats !== undefined) return 'an open change of its seats'
+  const taken = ledger.seatsOf(newest)!.filter(disk => disks.includes(disk)).length
+  return taken === servers ? undefined : `${taken} running servers on its seats`
+}
+
+/** A group that the rules order to wait confirms nothing. */
+export function* restraint(history: History): Generator<Finding> {
+  for (const aftermath of history.aftermaths) {
+    const { calm, judged } = aftermath
+    const { demand, because } = rule(history.upTo(calm))
+    if (demand !== 'wait') continue
+    for (const op of operationsOf(history))
+      if (successMs(history, aftermath, op) <= judged.atMs)
+        yield { process: 'the group', what: `could ${op} after the faults ended ${at(calm)}, although ${because}` }
+  }
+}

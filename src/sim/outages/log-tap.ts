@@ -1,0 +1,62 @@
+import { decodeRecord } from '../../log/record.js'
+import type { LogEntry, LogPort } from '../../ports.js'
+import { toHex } from '../../wire/bytes.js'
+import { type AgreedView, decodeView } from '../../wire/view-codec.js'
+import type { Observation, StoredView } from './history.js'
+
+/** Returns a log that reports the views and votes that its member appends, and when each of these views is on disk. */
+export function tapLog(log: LogPort, note: (observation: Observation) => void): LogPort {
+  const unsynced: { readonly number: number; readonly tag: number }[] = []
+  const appended = ({ type, body }: LogEntry, number: number): void => {
+    const record = decodeRecord({ number, type, body: Buffer.concat(body) })
+    if (record?.type !== 'view' && record?.type !== 'vote') return
+    const view = decodeView(record.type === 'view' ? record.body.view : record.body.next)
+    const { incarnation } = record.body
+    // A view without an incarnation is a copy from the log of another member.
+    if (view === undefined || !incarnation?.length) return
+    note({ type: 'store', as: record.type, view: storedView(view), incarnation: toHex(incarnation) })
+    if (record.type === 'view') unsynced.push({ number, tag: view.tag })
+  }
+  const tapped: Partial<LogPort> = {
+    start: handler =>
+      log.start({
+        written: upTo => handler.written(upTo),
+        synced(upTo) {
+          while (unsynced[0]?.number <= upTo) note({ type: 'synced', tag: unsynced.shift()!.tag })
+          handler.synced(upTo)
+        },
+        full: isFull => handler.full(isFull),
+        failed: error => handler.failed(error),
+      }),
+    append(entries, sync) {
+      const last = log.append(entries, sync)
+      for (const [i, entry] of entries.entries()) appended(entry, last - entries.length + 1 + i)
+      return last
+    },
+  }
+  return new Proxy(log, {
+    get(_, key: keyof LogPort) {
+      const value = tapped[key] ?? log[key]
+      return typeof value === 'function' ? value.bind(log) : value
+    },
+  })
+}
+
+type Seats = readonly { readonly id: string }[] | undefined
+
+function storedView(view: AgreedView & { seats?: Seats; formerSeats?: Seats }): StoredView {
+  const { lineage, era, id, tag, expect, members, seats, formerSeats } = view
+  return {
+    lineage,
+    era,
+    id,
+    tag,
+    isProvisional: expect > 0,
+    members: members.map(member => {
+      const { name, incarnation, voter, seat } = member as typeof member & { seat?: string }
+      return { name, incarnation, voter, seat }
+    }),
+    seats: seats?.length ? seats.map(seat => seat.id) : undefined,
+    formerSeats: formerSeats?.length ? formerSeats.map(seat => seat.id) : undefined,
+  }
+}

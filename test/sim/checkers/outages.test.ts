@@ -1,0 +1,289 @@
+import { describe, expect, test } from 'vitest'
+import { EXCEPTIONS, type Exception } from '../../../src/sim/outages/checkers/checker.js'
+import { checkOutages, OUTAGE_CHECKERS } from '../../../src/sim/outages/checkers/index.js'
+import { History, type Observation, type Operation, type Role, type Scope } from '../../../src/sim/outages/history.js'
+import { type Ruling, rule } from '../../../src/sim/outages/oracle.js'
+
+/** Observations of one process at one moment, or milliseconds that pass. A process is named by its host and a number. */
+type Step = readonly [process: string, ...Observation[]] | number
+
+const LOGS: Scope = { servers: 3, size: 'servers', hasLogs: true, isMixed: false }
+const MEMORY: Scope = { ...LOGS, hasLogs: false }
+const UNSIZED: Scope = { ...MEMORY, size: 'none' }
+
+function historyOf(scope: Scope, steps: readonly Step[]): History {
+  let atMs = 0
+  const entries = steps.flatMap(step => {
+    atMs += typeof step === 'number' ? step : 1
+    if (typeof step === 'number') return []
+    const [process, ...observations] = step
+    return observations.map(observation => {
+      const hasNoDisk = observation.type === 'start' && !scope.hasLogs
+      return { ...observation, ...(hasNoDisk && { disk: undefined }), process, atMs }
+    })
+  })
+  return new History(scope, entries)
+}
+
+function start(process: string, { role = 'server' as Role, disk = process[0], isOld = false } = {}): Step {
+  return [process, { type: 'start', host: process[0], name: process[0], role, disk, isOld }]
+}
+const kill = (...processes: string[]): Step[] => processes.map(process => [process, { type: 'stop', how: 'killed' }])
+const cut = (...processes: string[]): Step[] => [
+  ...kill(...processes),
+  ...processes.map((process): Step => ['sim', { type: 'power', host: process[0], isOn: false }]),
+]
+const sim = (type: 'calm' | 'deadline' | 'judged'): Step => ['sim', { type }]
+const network = (isHealthy: boolean): Step => ['sim', { type: 'network', isHealthy }]
+const hang = (disk: string): Step => ['sim', { type: 'disk', disk, state: 'hung' }]
+
+const view = (id: number, processes: string, lineage = 'X'): Step[] =>
+  processes.split(' ').map(process => {
+    const voters = processes.split(' ').map(each => each[0])
+    return [process, { type: 'view', lineage, id, voters, others: [] }]
+  })
+
+/** Each log's seat is the name of its host. */
+function stored(
+  id: number,
+  processes: string,
+  seats?: string,
+  more: { formerSeats?: string[]; tag?: number; era?: number } = {},
+): Step[] {
+  const members = processes.split(' ').map(each => ({ name: each[0], incarnation: each, voter: true, seat: each[0] }))
+  const agreed = { lineage: 'X', era: 0, id, tag: id, isProvisional: false, members, seats: seats?.split(''), ...more }
+  return [
+    ...view(id, processes),
+    ...members.map(
+      ({ incarnation }): Step => [
+        incarnation,
+        { type: 'store', as: 'view', view: agreed, incarnation },
+        { type: 'synced', tag: agreed.tag },
+      ],
+    ),
+  ]
+}
+
+const call = (call: number, op: Operation): Observation => ({ type: 'call', call, op })
+const done = (n: number, op: Operation): Observation[] => [call(n, op), { type: 'return', call: n }]
+const apply = (write: number): Observation => ({ type: 'apply', write })
+const copy = (...writes: number[]): Observation => ({ type: 'copy', writes })
+const read = (writes: number[], messages?: number[]): Observation => ({ type: 'read', writes, messages })
+const grant = (token: bigint): Observation => ({ type: 'grant', token })
+const RELEASE: Observation = { type: 'release' }
+const waits = (reason: string, ...members: string[]): Observation => ({
+  type: 'waiting',
+  reason,
+  members,
+  remedy: 'act',
+})
+
+/** The servers are in view 1 with the map, and have the write 1. */
+function founded(
+  scope: Scope,
+  seats: string | undefined = scope.size === 'servers' ? 'abcde'.slice(0, scope.servers) : undefined,
+): Step[] {
+  const processes = ['a1', 'b1', 'c1', 'd1', 'e1'].slice(0, scope.servers)
+  return [
+    ...processes.map(process => start(process)),
+    ...(scope.hasLogs ? stored(1, processes.join(' '), seats || undefined) : view(1, processes.join(' '))),
+    ...processes.map((process): Step => [process, copy(), apply(1)]),
+    ['a1', ...done(1, 'write')],
+    5_000,
+  ]
+}
+
+/** After the faults, these processes do all their duties, and a joiner gets in. */
+const recovers = (processes: string, meanwhile: Step[] = []): Step[] => [
+  sim('calm'),
+  start('j1', { role: 'joiner' }),
+  ...meanwhile,
+  ['j1', ...done(99, 'open')],
+  ...processes
+    .split(' ')
+    .map(
+      (process, i): Step => [process, ...done(100 + i, 'write'), ...done(110 + i, 'send'), ...done(120 + i, 'lock')],
+    ),
+  sim('deadline'),
+  sim('judged'),
+]
+const stalls = (...meanwhile: Step[]): Step[] => [sim('calm'), ...meanwhile, 10_000, sim('deadline'), sim('judged')]
+
+describe('the oracle', () => {
+  const shrunk = (seats?: string): Step[] => [...kill('c1'), ...stored(2, 'a1 b1', seats), ...cut('a1'), start('c2')]
+  const QUORUM_MIN: Scope = { ...LOGS, size: 'quorumMin' }
+  const FIVE: Scope = { ...UNSIZED, servers: 5 }
+  const changing = [start('d1'), ...stored(2, 'a1 b1 d1', 'abd', { formerSeats: [...'abc'] })]
+
+  test.for<[string, Ruling['demand'], Scope, Step[]]>([
+    ['two seats of three, after the view has shrunk', 'continue', LOGS, shrunk('abc')],
+    ['the same if the group has failed to hand out seats', 'continue', LOGS, shrunk()],
+    ['the same without `servers`', 'wait', QUORUM_MIN, shrunk()],
+    ['the same after an older joiner has switched seats off', 'wait', { ...LOGS, isMixed: true }, shrunk()],
+    [
+      'one seat, and an empty disk under a known name',
+      'wait',
+      LOGS,
+      [...cut('a1', 'b1'), start('b2', { disk: 'new' })],
+    ],
+    ['one server', 'wait', LOGS, kill('a1', 'b1')],
+    ['one hung disk', 'continue', LOGS, [hang('a')]],
+    ['two hung disks', 'open', LOGS, [hang('a'), hang('b')]],
+    ['majorities of both sides of a change', 'continue', LOGS, [...changing, ...cut('a1')]],
+    ['a majority of only its new side', 'open', LOGS, [...changing, ...cut('a1', 'c1')]],
+    ['a living quorum without logs', 'continue', MEMORY, cut('a1')],
+    ['two rebooted hosts', 'continue', MEMORY, [...kill('a1', 'b1'), start('a2')]],
+    ['a rebooted host and a silent one', 'open', MEMORY, [...kill('a1'), ...cut('b1'), start('a2')]],
+    ['only new processes', 'continue', MEMORY, [...cut('a1', 'b1', 'c1'), start('d1'), start('e1')]],
+    ['three of five killed at once', 'continue', FIVE, kill('a1', 'b1', 'c1')],
+    ['the same behind a partition', 'open', FIVE, [network(false), ...kill('a1', 'b1', 'c1'), network(true)]],
+  ])('%s: %s', ([, demand, scope, steps]) => {
+    expect(rule(historyOf(scope, [...founded(scope), ...steps])).demand).toBe(demand)
+  })
+
+  test('the first founding needs all servers', () => {
+    const two = [start('a1'), start('b1')]
+    expect(rule(historyOf(LOGS, two)).demand).toBe('wait')
+    expect(rule(historyOf(LOGS, [...two, start('c1')])).demand).toBe('continue')
+  })
+})
+
+const check = (scope: Scope, steps: Step[]) => checkOutages(historyOf(scope, [...founded(scope), ...steps]))
+const alone = (...reports: Observation[]): Step[] => [
+  ...cut('b1', 'c1'),
+  ...stalls(['a1', call(2, 'write'), ...reports]),
+]
+const reads = (process: string, ...observations: Observation[]): Step[] => [sim('calm'), [process, ...observations]]
+
+/** b and c restart, and write in a lineage of their own. a then takes their map. */
+const replaced = (whileApart: Step[], rivals = 'b2 c2'): Step[] => [
+  ...kill('b1', 'c1'),
+  start('b2'),
+  start('c2'),
+  ...whileApart,
+  ...view(1, rivals, 'Y'),
+  ['b2', copy(), apply(2), ...done(2, 'write')],
+  network(true),
+  ...view(2, 'b2 c2 a1', 'Y'),
+  ...reads('a1', copy(2), read([2])),
+]
+
+test.for<[string, Scope, Step[]]>([
+  ['a recovery', LOGS, [...cut('a1'), ...stored(2, 'b1 c1', 'abc'), ...recovers('b1 c1'), ['b1', read([1], [])]]],
+  ['a wait with its reason', LOGS, alone(waits('seats', 'b', 'c'))],
+  ['leases in turn', LOGS, [['a1', grant(1n), RELEASE], ['b1', grant(2n)], ...kill('b1'), ['c1', grant(3n)]]],
+])('%s breaks nothing', ([, scope, steps]) => {
+  expect(check(scope, steps).violations).toEqual([])
+})
+
+const BROKEN: [checker: string, what: string, Scope, Step[]][] = [
+  ['recovery', 'a group that stays stuck', LOGS, [...cut('a1'), ...stalls()]],
+  ['recovery', 'a group that takes eleven seconds', MEMORY, recovers('a1 b1 c1', [11_000])],
+  [
+    'recovery',
+    'a joiner that stays outside',
+    MEMORY,
+    recovers('a1 b1 c1').filter(step => typeof step === 'number' || step[0] !== 'j1'),
+  ],
+  ['everyone-returns', 'a server that never writes again', MEMORY, recovers('a1 b1')],
+  [
+    'everyone-returns',
+    'a witness outside the view',
+    MEMORY,
+    [start('w1', { role: 'witness' }), ...recovers('a1 b1 c1')],
+  ],
+  [
+    'seats-filled',
+    'a new server without a seat',
+    LOGS,
+    [...cut('c1'), start('d1'), ...stored(2, 'a1 b1 d1', 'abc'), ...recovers('a1 b1 d1')],
+  ],
+  ['restraint', 'a write with one seat of three', LOGS, [...cut('b1', 'c1'), start('d1'), ...recovers('a1')]],
+  ['explained-wait', 'a wait in silence', LOGS, alone()],
+  [
+    'explained-wait',
+    'a report from before the last write',
+    LOGS,
+    [['a1', waits('seats', 'b')], ['a1', apply(7)], ...alone()],
+  ],
+  ['explained-wait', 'a wrong reason', LOGS, alone(waits('multicast'))],
+  ['explained-wait', 'a wrong name', LOGS, alone(waits('no-quorum', 'a'))],
+  ['explained-wait', 'no name', LOGS, alone(waits('seats'))],
+  [
+    'one-chain',
+    'two successors of a view',
+    LOGS,
+    [...stored(2, 'a1 b1', 'abc'), ...stored(2, 'c1', 'abc', { tag: 7 })],
+  ],
+  [
+    'one-chain',
+    'a write in a replaced era',
+    LOGS,
+    [...stored(2, 'b1 c1', 'abc', { era: 1 }), ['b1', ...done(2, 'write')], ['a1', ...done(3, 'write')]],
+  ],
+  [
+    'no-lost-write',
+    'a write lost with logs, even if all have died',
+    LOGS,
+    [...cut('a1', 'b1', 'c1'), start('a2'), ...reads('a2', read([]))],
+  ],
+  ['no-lost-write', 'a lost durable message', LOGS, [['a1', ...done(2, 'send')], ...reads('b1', read([1], []))]],
+  ['no-lost-write', 'a merge on a healthy network', MEMORY, replaced([])],
+  ['no-lost-write', 'a lone server that replaces the map of three', UNSIZED, replaced([network(false)], 'b2')],
+  [
+    'one-holder',
+    'two holders',
+    LOGS,
+    [
+      ['a1', grant(1n)],
+      ['b1', grant(2n)],
+    ],
+  ],
+  [
+    'one-holder',
+    'two holders in two lineages with a stated size',
+    MEMORY,
+    [...view(1, 'c1', 'Y'), ['a1', grant(1n)], ['c1', grant(2n)]],
+  ],
+  [
+    'rising-tokens',
+    'a token that repeats',
+    LOGS,
+    [
+      ['a1', grant(2n), RELEASE],
+      ['b1', grant(2n)],
+    ],
+  ],
+  ['no-errors', 'an error of a working disk', LOGS, [['a1', { type: 'error', code: 'ERR_TUTTI_LOG', message: '' }]]],
+  [
+    'no-errors',
+    'a refused join',
+    LOGS,
+    [['a1', call(2, 'join'), { type: 'reject', call: 2, code: 'ERR_TUTTI_NAME', message: '' }]],
+  ],
+]
+
+test.for(BROKEN)('%s catches %s', ([checker, , scope, steps]) => {
+  expect([...new Set(check(scope, steps).violations.map(violation => violation.checker))]).toEqual([checker])
+})
+
+test('every checker has a broken history', () => {
+  expect(new Set(BROKEN.map(([checker]) => checker))).toEqual(new Set(Object.keys(OUTAGE_CHECKERS)))
+})
+
+const EXCUSED: Record<Exception, [Scope, Step[]]> = {
+  'write lost with its last holder': [MEMORY, [...kill('a1', 'b1', 'c1'), start('a2'), ...reads('a2', read([]))]],
+  'write lost after a report of a possible loss': [
+    MEMORY,
+    replaced([['b2', { type: 'warning', code: 'TUTTI_POSSIBLE_LOSS', text: '' }]]),
+  ],
+  'write lost to a group that wrote behind a partition': [MEMORY, replaced([network(false)])],
+  'write lost beside an older release': [{ ...MEMORY, isMixed: true }, replaced([start('d1', { isOld: true })])],
+  'lease in another lineage': [UNSIZED, [...view(1, 'c1', 'Y'), ['a1', grant(1n)], ['c1', grant(2n)]]],
+}
+
+test.for(EXCEPTIONS)('the exception "%s" applies', exception => {
+  const { violations, exceptions } = check(...EXCUSED[exception])
+  expect(violations).toEqual([])
+  expect(Object.keys(exceptions).filter(name => exceptions[name] > 0)).toEqual([`excused: ${exception}`])
+})
