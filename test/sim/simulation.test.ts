@@ -182,6 +182,29 @@ it('a join that is refused rejects, and leaves no process behind', async () => {
   expect(() => sim.crash('a')).toThrow('no live member is named a')
 })
 
+it.for([true, false])('a restarted member has its old endpoint only with reusesPorts: %s', async reusesPorts => {
+  const sim = new Simulation({ reusesPorts })
+  const { endpoint } = (await sim.join('orders', { name: 'a' })).self
+  sim.crash('a')
+  const { self } = await sim.join('orders', { name: 'a' })
+  const other = await sim.join('bills', { name: 'a' })
+  expect(self.endpoint.address).toBe(endpoint.address)
+  expect(self.endpoint.port === endpoint.port).toBe(reusesPorts)
+  expect(other.self.endpoint.port).not.toBe(self.endpoint.port)
+})
+
+it.for([true, false])('a host without a process refuses datagrams only while it is on: %s', async isOn => {
+  const sim = new Simulation()
+  await sim.join('orders', { name: 'a' })
+  const junior = await sim.join('orders', { name: 'b' })
+  await sim.run(3_000)
+  expect(() => sim.power('a', isOn)).toThrow('a member runs on the host a')
+  sim.crash('a', { isSilent: isOn })
+  sim.power('a', isOn)
+  await sim.run(5_000)
+  expect(junior.hasQuorum).toBe(isOn)
+})
+
 it("one name may join several groups, which do not receive each other's messages", async () => {
   const sim = new Simulation({ seed: 6 })
   const groups = await Promise.all(['orders', 'bills'].map(group => sim.join(group, { name: 'a' })))
