@@ -40,6 +40,7 @@ import { outsideHandlers } from '../services/calls/nesting.js'
 import { CALLS_CHANNEL } from '../services/calls/payload.js'
 import { Calls } from '../services/calls/service.js'
 import type { Checkpoint } from '../services/checkpoint/checkpointer.js'
+import { CHECKPOINTS_CHANNEL } from '../services/checkpoint/exchange-messages.js'
 import { DURABILITY_CHANNEL, Durability } from '../services/durability.js'
 import type { StateCallOptions, StateInfo } from '../services/replica/administration.js'
 import { ReplicaManager } from '../services/replica/manager.js'
@@ -207,7 +208,15 @@ export class Group extends Messenger<GroupEvents> {
     const listener = this.#transferListener()
     this.#logTransfer =
       context.journal &&
-      new LogTransfer(services.channel(LOG_CHANNEL), context, this.events, listener, this.#replicas, durability)
+      new LogTransfer(
+        services.channel(LOG_CHANNEL),
+        context,
+        this.events,
+        listener,
+        this.#replicas,
+        durability,
+        services.channel(CHECKPOINTS_CHANNEL),
+      )
     this.#byzantineJournal = byzantine?.journal
     this.#byzantineReplicas =
       byzantine && new ByzantineReplicas(services.channel(BYZANTINE_STATES_CHANNEL), context, byzantine.roster)

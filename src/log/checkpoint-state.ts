@@ -42,9 +42,13 @@ async function loadState(port: LogPort, number: number): Promise<LoadedState> {
     for (let part = await parts.next(); !part.done; part = await parts.next())
       yield Buffer.from(part.value.buffer, part.value.byteOffset, part.value.length)
   }
+  return { number, header, states: statesIn(header), chunks: chunks() }
+}
+
+export function statesIn(header: tutti.CheckpointHeader): SavedStates {
   const { index, stateless, lag, fromSnapshot } = header
   const replicas = header.replicas.map(({ name, index }) => ({ name: name ?? '', index: index ?? 0 }))
-  return { number, header, states: { index, replicas, stateless, lag, fromSnapshot }, chunks: chunks() }
+  return { index, replicas, stateless, lag, fromSnapshot }
 }
 
 /** The last checkpoint whose messages the group has, or undefined. */

@@ -38,7 +38,10 @@ export interface ApplicationProgress {
 }
 
 /** The result of an automatic checkpoint, or the reason why there is none. */
-export type Outcome = 'saved' | 'later' | 'stateless' | 'explicit' | Pick<CollectedStates, 'pinning'>
+export type Outcome = 'saved' | 'later' | 'stateless' | 'explicit' | 'unserved' | Pick<CollectedStates, 'pinning'>
+
+/** A checkpoint of another member. */
+export type ForeignCheckpoint = Pick<LoadedState, 'states'> & { readonly chunks: AsyncIterable<Uint8Array> }
 
 /** The application's part of a new checkpoint. */
 interface Draft {
@@ -179,6 +182,24 @@ export class Checkpointer {
     })
   }
 
+  /**
+   * Writes a checkpoint of another member in place of an own one. Resolves to whether it lets the log be trimmed.
+   * @param fetch  returns one that is newer than message `after`, and has no message above `upTo`, the last one of this log
+   */
+  adopt(fetch: (after: number, upTo: number) => Promise<ForeignCheckpoint>): Promise<boolean> {
+    const { persisted } = this.#journal
+    return this.#inTurn(async () => {
+      const before = await this.#last()
+      if (this.isClosed || this.#journal.isIncomplete) return false
+      const { states, chunks } = await fetch(before?.states.index ?? 0, persisted.index)
+      if (!this.#advances(states.index, before)) return false
+      await this.#store(states, this.#journal.recordOf(states.index), chunks)
+      persisted.saved = Math.max(persisted.saved, lastIndexIn(states))
+      this.#trimTo(before)
+      return true
+    })
+  }
+
   get #deliveredIndex(): number {
     return Math.min(this.#journal.persisted.index, this.#context.deliveredIndex)
   }
@@ -243,8 +264,12 @@ export class Checkpointer {
     const states = { index, replicas, stateless: data === undefined, fromSnapshot, lag }
     persisted.saved = Math.max(persisted.saved, lastIndexIn(states))
     await this.#store(states, upTo, stateChunks(replicas, application))
-    // The log since the checkpoint before stays, because other members may lack these messages.
-    if (before?.states.lag === 0) this.#journal.trim(before.number, from)
+    this.#trimTo(before)
+  }
+
+  /** The log since the checkpoint before the newest one stays, because other members may lack these messages. */
+  #trimTo(before: LoadedState | undefined): void {
+    if (before?.states.lag === 0) this.#journal.trim(before.number, before.states.index)
   }
 
   async #store(states: SavedStates, upTo: number, chunks: AsyncIterable<Uint8Array>): Promise<void> {

@@ -1,5 +1,6 @@
 import type { Journal } from '../../runtime/journal.js'
 import type { Checkpointer } from './checkpointer.js'
+import type { CheckpointFetcher } from './fetcher.js'
 import type { GrowthReason, LogWarnings } from './warnings.js'
 
 const CHECKPOINT_BYTES = 16 << 20
@@ -18,6 +19,7 @@ const QUIET_ATTEMPTS = 4
 export class CheckpointPolicy {
   readonly #journal: Journal
   readonly #checkpoints: Checkpointer
+  readonly #fetcher: CheckpointFetcher | undefined
   readonly #warnings: LogWarnings
   readonly #checkpointBytes: number
   #intervalBytes: number
@@ -27,9 +29,17 @@ export class CheckpointPolicy {
   #attempts = 0
   #isBusy = false
 
-  constructor(journal: Journal, checkpoints: Checkpointer, warnings: LogWarnings, checkpointBytes = CHECKPOINT_BYTES) {
+  /** @param fetcher  only a witness has one */
+  constructor(
+    journal: Journal,
+    checkpoints: Checkpointer,
+    fetcher: CheckpointFetcher | undefined,
+    warnings: LogWarnings,
+    checkpointBytes = CHECKPOINT_BYTES,
+  ) {
     this.#journal = journal
     this.#checkpoints = checkpoints
+    this.#fetcher = fetcher
     this.#warnings = warnings
     this.#checkpointBytes = this.#intervalBytes = checkpointBytes
     this.#dueBytes = this.#coveredBytes + checkpointBytes
@@ -66,7 +76,9 @@ export class CheckpointPolicy {
     const grownBytes = this.#dueBytes - this.#coveredBytes
     if (grownBytes < this.#intervalBytes) return this.#schedule()
     this.#reportIfLarge('retained', this.#journal.overdueBytes)
-    const outcome = await this.#checkpoints.saveAutomatically()
+    const own = await this.#checkpoints.saveAutomatically()
+    const lacksState = own === 'stateless' || typeof own === 'object'
+    const outcome = lacksState && this.#fetcher !== undefined ? await this.#fetcher.fetch() : own
     if (outcome === 'saved') {
       this.#warnings.checkpointSucceeded()
       return this.#schedule()

@@ -6,6 +6,8 @@ const REMEDIES = {
   stateless:
     "it keeps all of the application's messages. Pass the option `state`, so that checkpoints can replace them",
   explicit: 'the application writes its own checkpoints. Call group.checkpoint more often',
+  unserved:
+    'a witness needs the checkpoints of a server, and none has a newer one. See the warnings of the servers, and run tutti 0.3 or later at all members',
   unread: 'a checkpoint waits for the application. Read the messages, and let state.snapshot return',
   retained: 'a joiner or the application has not finished reading it. Let that reader continue',
 } as const

@@ -10,6 +10,7 @@ import type { Member, ViewEvent } from '../../types.js'
 import { viewEvent } from '../../view/published.js'
 import { SHARED_STATE } from '../../wire/features.js'
 import { Checkpointer } from '../checkpoint/checkpointer.js'
+import { CheckpointExchange } from '../checkpoint/exchange.js'
 import { CheckpointPolicy } from '../checkpoint/policy.js'
 import type { SnapshotSource } from '../checkpoint/snapshot-source.js'
 import { LogWarnings } from '../checkpoint/warnings.js'
@@ -35,6 +36,7 @@ export class LogTransfer implements Transfer {
   readonly #listener: TransferListener
   readonly #replay: Replay
   readonly #sender: LogSender
+  readonly #exchange: CheckpointExchange
   /** Null: this member receives no log. */
   #receiver: LogReceiver | null = null
   /** Number of transfers that have begun or were abandoned. */
@@ -55,6 +57,7 @@ export class LogTransfer implements Transfer {
     listener: TransferListener,
     replicas: SnapshotSource,
     durability: Durability,
+    checkpointsChannel: ServiceChannel,
   ) {
     const { options } = context
     const journal = context.journal!
@@ -71,7 +74,9 @@ export class LogTransfer implements Transfer {
       isUnsettled: () => this.#replay.isUnsettled,
       betweenEvents: reached => this.#betweenEvents(reached),
     })
-    const policy = new CheckpointPolicy(journal, this.checkpoints, warnings, options.log?.checkpointBytes)
+    this.#exchange = new CheckpointExchange(checkpointsChannel, context, this.checkpoints)
+    const fetcher = options.witness ? this.#exchange.fetcher : undefined
+    const policy = new CheckpointPolicy(journal, this.checkpoints, fetcher, warnings, options.log?.checkpointBytes)
     journal.onAppend(() => policy.poll())
     this.#sender = new LogSender(journal, this.checkpoints, {
       link: (to, isWanted) => this.#linkToJoiner(to, isWanted),
@@ -108,6 +113,7 @@ export class LogTransfer implements Transfer {
     this.#features = view.features
     const boundary = this.#journal.persisted.views.findLast(logged => logged.view.tag === view.tag)?.number ?? 0
     this.#sender.installed(receivers, boundary)
+    this.#exchange.fetcher.installed(view)
     if (provider === null) return this.#complete()
     // The others can agree on a view before they learn that this member has the log.
     if (!isFirst && (this.provider?.incarnation ?? provider) === provider) return
@@ -145,7 +151,7 @@ export class LogTransfer implements Transfer {
   }
 
   received(delivery: Delivery): boolean {
-    if (delivery.channel !== this.#channel.tag) return false
+    if (delivery.channel !== this.#channel.tag) return this.#exchange.received(delivery)
     const { incarnation } = delivery.from
     const arrivals: Arrival[] = []
     for (const { data } of delivery.messages()) {
@@ -172,12 +178,14 @@ export class LogTransfer implements Transfer {
     this.#isLive = false
     this.#replay.stop()
     this.checkpoints.abandon()
+    this.#exchange.abandon()
     this.#stopReceiving()
   }
 
   /** This member closes. Resolves when no checkpoint is under way. */
   close(): Promise<unknown> {
     this.#receiver?.stop()
+    this.#exchange.abandon()
     return this.checkpoints.close()
   }
 

@@ -9,6 +9,27 @@ const mutant = (name, file, find, replace, ...tests) => ({
 
 export const logMutants = [
   mutant(
+    'gives a witness a checkpoint with messages that its log lacks',
+    'services/checkpoint/supplier.ts',
+    ' || lastIndexIn(state.states) > upTo',
+    '',
+    'services/checkpoint-supplier',
+  ),
+  mutant(
+    'gives a witness a checkpoint that lacks a state',
+    'services/checkpoint/supplier.ts',
+    ' || state.states.lag > 0',
+    '',
+    'services/checkpoint-supplier',
+  ),
+  mutant(
+    'lets a witness store a part of a checkpoint',
+    'services/checkpoint/fetcher.ts',
+    'this.#download?.inbox.abort(new Unserved())',
+    "this.#download?.inbox.add([['end', 0]], () => {})",
+    'protocol/recovery/witness-checkpoints',
+  ),
+  mutant(
     'lets a member with a failed disk step out although fewer than `quorumMin` would remain',
     'membership/failure/disk-reports.ts',
     ' && voters.filter(isSound).length >= this.#view.quorumMin',

@@ -1,0 +1,102 @@
+import { statesIn } from '../../log/checkpoint-state.js'
+import type { ServiceChannel } from '../../runtime/service-channel.js'
+import { CONTROL } from '../../runtime/traffic.js'
+import { hasFeature, LOG_UPKEEP } from '../../wire/features.js'
+import { tutti } from '../../wire/generated/control.js'
+import type { AgreedView } from '../../wire/view-codec.js'
+import { isGone } from '../chunks.js'
+import { Inbox } from '../inbox.js'
+import { pack } from '../msgpack/index.js'
+import type { Checkpointer, ForeignCheckpoint, Outcome } from './checkpointer.js'
+import type { Answer, Fetch } from './exchange-messages.js'
+
+/** The server has nothing to send, or it or this member has left the view. Another one may help. */
+class Unserved extends Error {}
+
+interface Download {
+  readonly id: number
+  /** Incarnation of the server. */
+  readonly from: string
+  readonly inbox: Inbox<Answer>
+}
+
+/**
+ * Fetches checkpoints for a witness, which cannot compute a custom state or the application's. It stores them as they are, and hands them
+ * on like its own.
+ */
+export class CheckpointFetcher {
+  readonly #channel: ServiceChannel
+  readonly #checkpoints: Checkpointer
+  /** Incarnations of the members that can be asked. */
+  #servers: readonly string[] = []
+  #download: Download | undefined
+  #lastId = 0
+
+  constructor(channel: ServiceChannel, checkpoints: Checkpointer) {
+    this.#channel = channel
+    this.#checkpoints = checkpoints
+  }
+
+  installed(view: AgreedView): void {
+    const servers = view.members.filter(({ voter, role }) => voter && role !== 'witness')
+    this.#servers = hasFeature(view, LOG_UPKEEP) ? servers.map(({ incarnation }) => incarnation) : []
+    if (!view.members.some(({ incarnation }) => incarnation === this.#download?.from)) this.#stop()
+  }
+
+  /** This member has lost its view, or closes. */
+  abandon(): void {
+    this.#servers = []
+    this.#stop()
+  }
+
+  /** @param release  opens the server's window, once these answers are written */
+  received(from: string, answers: readonly Answer[], release: () => void): void {
+    const download = this.#download
+    if (download?.from !== from) return release()
+    download.inbox.add(
+      answers.filter(([, id]) => id === download.id),
+      release,
+    )
+  }
+
+  /** Asks one server after the other, until one has a newer checkpoint. */
+  async fetch(): Promise<Outcome> {
+    for (const server of this.#servers) {
+      try {
+        if (await this.#checkpoints.adopt((after, upTo) => this.#ask(server, after, upTo))) return 'saved'
+      } catch (error) {
+        // The log wraps an error of the chunks that it writes.
+        if (![error, (error as Error).cause].some(each => each instanceof Unserved || isGone(each))) throw error
+      } finally {
+        this.#stop()
+      }
+    }
+    return 'unserved'
+  }
+
+  async #ask(from: string, after: number, upTo: number): Promise<ForeignCheckpoint> {
+    if (!this.#servers.includes(from)) throw new Unserved()
+    const download = { id: ++this.#lastId, from, inbox: new Inbox<Answer>() }
+    this.#download = download
+    await this.#channel.tell(from, pack(['fetch', download.id, after, upTo] satisfies Fetch), CONTROL)
+    const header: Uint8Array[] = []
+    for await (const part of partsIn(download.inbox)) {
+      if (part.length === 0) break
+      header.push(Buffer.from(part))
+    }
+    return { states: statesIn(tutti.CheckpointHeader.decode(Buffer.concat(header))), chunks: partsIn(download.inbox) }
+  }
+
+  #stop(): void {
+    this.#download?.inbox.abort(new Unserved())
+    this.#download = undefined
+  }
+}
+
+async function* partsIn(inbox: Inbox<Answer>): AsyncGenerator<Uint8Array> {
+  for await (const answer of inbox) {
+    if (answer[0] === 'none') throw new Unserved()
+    if (answer[0] === 'end') return
+    yield answer[2]
+  }
+}

@@ -1,0 +1,76 @@
+import { TuttiError } from '../../errors.js'
+import { type LoadedState, lastState } from '../../log/checkpoint-state.js'
+import { lastIndexIn } from '../../log/persistent-state.js'
+import type { MemberContext } from '../../runtime/context.js'
+import type { ServiceChannel } from '../../runtime/service-channel.js'
+import { CONTROL } from '../../runtime/traffic.js'
+import { tutti } from '../../wire/generated/control.js'
+import { chunkBytesFor, messageOf, type PeerLink, sendToPeer } from '../chunks.js'
+import { pack } from '../msgpack/index.js'
+import type { Checkpointer } from './checkpointer.js'
+import type { Answer, Fetch } from './exchange-messages.js'
+
+/** Sends this member's newest checkpoint to the witnesses that ask for it. */
+export class CheckpointSupplier {
+  readonly #channel: ServiceChannel
+  readonly #context: MemberContext
+  readonly #checkpoints: Checkpointer
+  /** By incarnation: the request that is being answered. The next one ends it. */
+  readonly #requests = new Map<string, Fetch>()
+
+  constructor(channel: ServiceChannel, context: MemberContext, checkpoints: Checkpointer) {
+    this.#channel = channel
+    this.#context = context
+    this.#checkpoints = checkpoints
+  }
+
+  async requested(by: string, request: Fetch): Promise<void> {
+    const link: PeerLink = {
+      payloadBytesMax: this.#channel.payloadBytesMax,
+      send: data => this.#channel.tell(by, data, CONTROL),
+      isWanted: () => this.#requests.get(by) === request,
+    }
+    this.#requests.set(by, request)
+    const release = this.#context.journal!.retain()
+    const isComplete = await this.#send(link, request).catch(cause => this.#failed(cause))
+    release()
+    const last: Answer = [isComplete ? 'end' : 'none', request[1]]
+    await sendToPeer(pack(last), link).catch(cause => this.#failed(cause))
+    if (link.isWanted!()) this.#requests.delete(by)
+  }
+
+  /** This member has lost its view, and its checkpoint may have messages that the group has not. */
+  abandon(): void {
+    this.#requests.clear()
+  }
+
+  async #send(link: PeerLink, [, id, after, upTo]: Fetch): Promise<boolean> {
+    const journal = this.#context.journal!
+    // A checkpoint that is under way may replace the file of the last one.
+    await this.#checkpoints.idle
+    const state = journal.isIncomplete ? undefined : await lastState(journal.port, journal.persisted)
+    if (state === undefined || state.states.lag > 0) return false
+    if (state.states.index <= after || lastIndexIn(state.states) > upTo) return false
+    // A Buffer would have a longer envelope than the empty array that measures it.
+    const encode = (part: Uint8Array): Uint8Array => pack(['part', id, new Uint8Array(part)] satisfies Answer)
+    const step = chunkBytesFor({ ...link, encode })
+    for await (const chunk of chunksOf(state)) {
+      for (let at = 0; at === 0 || at < chunk.length; at += step)
+        if (!(await sendToPeer(encode(chunk.subarray(at, at + step)), link))) return false
+    }
+    return true
+  }
+
+  #failed(cause: unknown): false {
+    const problem = `a checkpoint could not be sent to a witness: ${messageOf(cause)}`
+    if (!this.#checkpoints.isClosed) this.#context.reporter.alert(new TuttiError('ERR_TUTTI_STATE', problem, { cause }))
+    return false
+  }
+}
+
+/** The view and the votes in the header are this member's own, and stay here. */
+async function* chunksOf({ states, chunks }: LoadedState): AsyncGenerator<Uint8Array> {
+  yield tutti.CheckpointHeader.encode(states).finish()
+  yield new Uint8Array(0)
+  yield* chunks
+}
