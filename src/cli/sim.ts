@@ -3,6 +3,7 @@ import { readFile, writeFile } from 'node:fs/promises'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { type Order, TuttiError } from 'tutti'
 import {
+  type ByzantineWorkloadOptions,
   backpressureWorkload,
   byzantineWorkload,
   callsWorkload,
@@ -33,16 +34,28 @@ import { endWithReader, FAILED } from './exit.js'
 import { positiveNumber, wholeNumber } from './member-options.js'
 import { LiveBlock, styler } from './terminal.js'
 
-export const WORKLOADS = [
-  'messages',
-  'state',
-  'recovery',
-  'outages',
-  'calls',
-  'transactions',
-  'backpressure',
-  'byzantine',
-] as const
+const WORKLOAD_OF = {
+  messages: messageWorkload,
+  state: stateWorkload,
+  recovery: recoveryWorkload,
+  outages: outagesWorkload,
+  calls: callsWorkload,
+  transactions: transactionsWorkload,
+  backpressure: backpressureWorkload,
+  byzantine: byzantineWorkload,
+} satisfies Record<string, (options: ScheduleOptions & ByzantineWorkloadOptions) => Workload>
+
+export const WORKLOADS = Object.keys(WORKLOAD_OF) as (keyof typeof WORKLOAD_OF)[]
+
+/** The flags that only some workloads have. */
+const WORKLOADS_OF_FLAG: Partial<Record<keyof SimFlags, typeof WORKLOADS>> = {
+  members: ['messages', 'byzantine'],
+  seconds: ['messages'],
+  messages: ['messages'],
+  faults: ['messages'],
+  orders: ['messages'],
+  twins: ['byzantine'],
+}
 
 interface SimFlags {
   readonly workload: (typeof WORKLOADS)[number]
@@ -56,7 +69,9 @@ interface SimFlags {
   readonly orders?: readonly Order[]
   readonly sealed?: boolean
   readonly congested?: boolean
+  readonly logs?: boolean
   readonly votersMax?: number
+  readonly servers?: number
   readonly seed?: number
   readonly seeds: number
   readonly trace?: string
@@ -86,13 +101,16 @@ export function simCommand(): Command {
     )
     .option('--congested', 'slow links, small queues and TCP flows in every seed (default: in a third of them)')
     .option('--no-congested', 'in no seed')
-    .option('--sealed', 'give the members a secret; workload messages rotates it every three seconds')
+    .option('--logs', 'the members keep logs in every seed (default: as the workload draws it)')
+    .option('--no-logs', 'in no seed')
+    .option('--sealed', 'give the members a secret, which they rotate every three seconds')
+    .option('--servers <n>', 'the option servers of all members, at least 2; there are as many hosts', atLeast(2))
     .option(
       '--voters-max <n>',
       'the option votersMax of all members, at least 3; the groups then have followers',
       atLeast(3),
     )
-    .option('--release <dir>', 'workload state: start with this older build of tutti, and upgrade member by member')
+    .option('--release <dir>', 'hosts begin with this older build of tutti, and are upgraded when they restart')
     .option('--no-upgrade', 'with --release: all members keep the older build')
     .option(
       '--twins <n>',
@@ -111,6 +129,7 @@ Examples:
   tutti sim --seeds 100                        a hundred runs
   tutti sim --seed 7 --faults loss,partition   one run with these two faults
   tutti sim --congested --seeds 100            congested links in each run
+  tutti sim --logs --servers 3 --sealed        three servers with logs and a secret
   tutti sim --workload state --seeds 100       maps, locks, leaders and runOnce
   tutti sim --workload recovery --seeds 100    logs, power cuts, failing disks
   tutti sim --workload outages --seeds 100     recovery without an operator
@@ -149,43 +168,13 @@ async function simulate(flags: SimFlags): Promise<boolean> {
 }
 
 async function workloadOf(flags: SimFlags): Promise<Workload> {
-  const { workload, release, upgrade, votersMax, sealed, congested } = flags
-  if (workload === 'outages')
-    return outagesWorkload({
-      votersMax,
-      sealed,
-      congested,
-      upgrade,
-      release: release === undefined ? undefined : await loadRelease(release),
-    })
-  if (release !== undefined && workload !== 'state') throw new Error('--release needs --workload state')
+  const { workload, release, upgrade, twins } = flags
   if (release === undefined && !upgrade) throw new Error('--no-upgrade needs --release')
-  if (flags.twins !== undefined && workload !== 'byzantine') throw new Error('--twins needs --workload byzantine')
-  if (workload === 'messages') return messageWorkload(optionsOf(flags))
-  for (const [name, value] of Object.entries(optionsOf(flags)))
-    if (
-      value !== undefined &&
-      name !== 'votersMax' &&
-      name !== 'sealed' &&
-      name !== 'congested' &&
-      !(name === 'members' && workload === 'byzantine')
-    )
-      throw new Error(`--${name} needs --workload messages`)
-  const flag = votersMax !== undefined ? '--voters-max' : sealed && '--sealed'
-  if (flag && (release !== undefined || (workload !== 'state' && workload !== 'recovery')))
-    throw new Error(`${flag} needs --workload messages, state or recovery, and no --release`)
-  if (workload === 'byzantine') return byzantineWorkload(flags)
-  if (workload === 'calls') return callsWorkload({ congested })
-  if (workload === 'transactions') return transactionsWorkload({ congested })
-  if (workload === 'backpressure') return backpressureWorkload({ congested })
-  if (workload === 'recovery') return recoveryWorkload({ votersMax, sealed, congested })
-  return stateWorkload({
-    release: release === undefined ? undefined : await loadRelease(release),
-    upgrade,
-    votersMax,
-    sealed,
-    congested,
-  })
+  for (const [flag, workloads] of Object.entries(WORKLOADS_OF_FLAG))
+    if (flags[flag as keyof SimFlags] !== undefined && !workloads.includes(workload))
+      throw new Error(`--${flag} needs --workload ${workloads.join(' or ')}`)
+  const older = release === undefined ? undefined : await loadRelease(release)
+  return WORKLOAD_OF[workload]({ ...optionsOf(flags), release: older, upgrade, twins })
 }
 
 /** The command that repeats one run. */
@@ -216,25 +205,10 @@ async function judge(file: string, flags: SimFlags): Promise<boolean> {
   return held
 }
 
-const optionsOf = ({
-  members,
-  seconds,
-  messages,
-  faults,
-  orders,
-  sealed,
-  congested,
-  votersMax,
-}: SimFlags): ScheduleOptions => ({
-  members,
-  seconds,
-  messages,
-  faults,
-  orders,
-  sealed,
-  congested,
-  votersMax,
-})
+function optionsOf(flags: SimFlags): ScheduleOptions {
+  const { members, seconds, messages, faults, orders, logs, sealed, congested, votersMax, servers } = flags
+  return { members, seconds, messages, faults, orders, logs, sealed, congested, votersMax, servers }
+}
 
 /** Turns an error of the simulator about its options into an error of usage. */
 async function refused<T>(act: () => Promise<T>): Promise<T> {

@@ -1,19 +1,17 @@
 import { once } from 'node:events'
-import { pino } from 'pino'
 import type { Message } from '../delivery.js'
 import type { TuttiError } from '../errors.js'
 import type { Group } from '../group/group.js'
 import type { JoinOptions } from '../runtime/join-options.js'
 import type { View } from '../types.js'
-import { THIS_RELEASE } from './release.js'
+import type { SimCluster } from './cluster/cluster.js'
+import { majorityOf } from './cluster/options.js'
+import type { Application, Process } from './cluster/process.js'
 import { Replicator } from './replicator.js'
-import { rotating } from './rotation.js'
 import type { Schedule, ScheduledMember, ScheduledMessage } from './schedule.js'
 import type { Simulation } from './simulation.js'
 import type { ScheduledReplica } from './state-plan.js'
 import { Tally } from './tally.js'
-
-export const GROUP = 'simulated'
 
 /** Errors of sends that fail because a member is gone. They are not a failure of the run. */
 const GONE: ReadonlySet<unknown> = new Set([
@@ -42,7 +40,7 @@ interface Death {
 export type PersistentState = 'away' | 'seeking' | 'in' | 'blocked'
 
 /** Plays one member of a schedule through all lives of its process: it joins, reads, sends, leaves, crashes and restarts. */
-export class Actor {
+export class Actor implements Application {
   readonly name: string
   /** The current step, for the report of a run that got stuck; null when all steps are done. */
   doing: string | null = 'start'
@@ -56,10 +54,11 @@ export class Actor {
   crashesInJoin = 0
   /** How often it was killed as soon as another member, or it itself, had joined. */
   rollingRestarts = 0
+  readonly #cluster: SimCluster<Actor>
   readonly #sim: Simulation
   readonly #member: ScheduledMember
   readonly #messages: readonly ScheduledMessage[]
-  readonly #options: JoinOptions & { name: string }
+  readonly #options: JoinOptions
   readonly #schedule: Schedule
   readonly #replicas: readonly ScheduledReplica[]
   /** The states of all its lives. */
@@ -67,23 +66,22 @@ export class Actor {
   /** How often the group's state was lost while this member received it. */
   statesLost = 0
   #nextMessage = 0
+  #process: Process | undefined
   isRunning = false
-  #onDeath: () => void = () => {}
-  #onStart: () => void = () => {}
   #onJoined: () => void = () => {}
 
-  constructor(sim: Simulation, member: ScheduledMember, schedule: Schedule) {
+  constructor(cluster: SimCluster<Actor>, member: ScheduledMember, schedule: Schedule) {
     this.name = member.name
-    this.#sim = sim
+    this.#cluster = cluster
+    this.#sim = cluster.sim
     this.#member = member
     this.#messages = schedule.messages.filter(message => message.from === member.name)
     this.#schedule = schedule
     this.#replicas = schedule.replicas.filter(replica => replica.member === member.name)
-    const { windowBytesMax, state, votersMax } = schedule
+    const { windowBytesMax, state, payloadChecksum, logs, members } = schedule
     const limits = { windowBytesMax, heldBytesMax: state?.heldBytesMax }
-    // Schedules make members wait on purpose.
-    const waiting = () => {}
-    this.#options = { name: member.name, payloadChecksum: schedule.payloadChecksum, limits, waiting, votersMax }
+    // Logs of groups that were founded apart never merge.
+    this.#options = { payloadChecksum, limits, expect: logs ? majorityOf(members.length) : undefined }
   }
 
   /** Whether the member stays to the end of the schedule. */
@@ -91,24 +89,18 @@ export class Actor {
     return this.#member.leavesAtMs === Infinity
   }
 
-  /** Never resolves: a member that has finished its schedule can still be killed and restart. */
-  async live(): Promise<never> {
-    await this.#sim.sleep(this.#member.joinsAtMs)
-    for (;;) {
-      const died = new Promise<void>(resolve => {
-        this.#onDeath = resolve
-      })
-      this.isRunning = true
-      const onDeath = this.#onDeath
-      this.#life().catch(error => {
-        // Errors of a life that was killed do not matter.
-        if (onDeath === this.#onDeath && this.isRunning) this.failure = String(error)
-      })
-      await died
-      await new Promise<void>(resolve => {
-        this.#onStart = resolve
-      })
-    }
+  get unfinished(): string | undefined {
+    return this.doing === null ? undefined : `could not ${this.doing}`
+  }
+
+  run(process: Process): this {
+    this.#process = process
+    this.isRunning = true
+    this.#life(process).catch(error => {
+      // Errors of a life that was killed do not matter.
+      if (process === this.#process && this.isRunning) this.failure = String(error)
+    })
+    return this
   }
 
   crash({ backAtMs, isSilent, againMs }: Death): void {
@@ -116,7 +108,7 @@ export class Actor {
     this.isRunning = false
     this.crashes++
     if (this.doing === 'join') this.crashesInJoin++
-    this.#sim.crash(this.name, { isSilent })
+    this.#process!.kill({ isSilent, losesPower: isSilent })
     this.#return({ backAtMs, isSilent, againMs })
   }
 
@@ -141,9 +133,10 @@ export class Actor {
     this.group = null
     this.persisted = 'away'
     this.doing = 'come back'
-    this.#onDeath()
     this.#sim.at(backAtMs, () => {
-      this.#onStart()
+      // It may have left less than a moment ago.
+      this.#process!.kill()
+      this.#cluster.start([this.name])
       if (againMs === undefined) return
       this.#sim.at(backAtMs + againMs, () => this.crash({ backAtMs: backAtMs + againMs + AGAIN_MS, isSilent }))
     })
@@ -156,20 +149,23 @@ export class Actor {
     this.crash({ backAtMs: this.#sim.nowMs + awayMs, isSilent: false })
   }
 
-  async #life(): Promise<void> {
+  async #life(process: Process): Promise<void> {
     const sim = this.#sim
     this.doing = 'join'
     this.persisted = 'seeking'
-    const { state } = this.#schedule
-    const tally = state && new Tally(`${this.name}${this.tallies.length}`, state, ms => sim.sleep(ms))
+    const { state, logs } = this.#schedule
+    // With logs, all states begin with the first message, whoever has founded the group.
+    const origin = logs ? 'log' : `${this.name}${this.tallies.length}`
+    const tally = state && new Tally(origin, state, ms => sim.sleep(ms))
     if (tally !== undefined) this.tallies.push(tally)
-    const group = await this.#join(tally)
+    const group = await this.#join(process, tally)
     this.group = group
     this.groups.push(group)
     this.#watch(group)
     group.on('error', error => {
       if (this.isRunning && this.group === group) this.#restartWithoutState(error)
     })
+    group.on('reset', () => tally?.reset())
     const reading = this.#read(group, tally)
     const onJoined = this.#onJoined
     this.#onJoined = () => {}
@@ -235,19 +231,9 @@ export class Actor {
     }
   }
 
-  async #join(tally: Tally | undefined): Promise<Group> {
+  async #join(process: Process, tally: Tally | undefined): Promise<Group> {
     try {
-      const options = { ...this.#options, state: tally }
-      return await (this.#schedule.sealed
-        ? this.#sim.until(
-            this.#sim.launch(
-              this.name,
-              GROUP,
-              { ...options, logger: pino({ enabled: false }) },
-              rotating(this.#sim, THIS_RELEASE, () => true),
-            ),
-          )
-        : this.#sim.join(GROUP, options))
+      return await process.join({ ...this.#options, state: tally })
     } catch (error) {
       if (this.doing === 'join') this.#restartWithoutState(error as TuttiError)
       throw error

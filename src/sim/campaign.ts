@@ -1,9 +1,9 @@
 import { checkers } from './checkers/index.js'
 import { FIGURES, type Figures } from './figures.js'
 import { type Run, runSchedule } from './run.js'
-import { type ScheduleOptions, scheduleOf } from './schedule.js'
+import { checkScheduleOptions, type ScheduleOptions, scheduleOf } from './schedule.js'
 import { traceText } from './trace.js'
-import { seedsFrom, type Workload } from './workload.js'
+import { runWorkload, type Verdict, type Workload } from './workload.js'
 
 /** The results of many seeds. */
 export interface Campaign {
@@ -24,41 +24,39 @@ export async function runCampaign(
   report: (run: Run) => void = () => {},
 ): Promise<Campaign> {
   const failed: Omit<Run, 'trace'>[] = []
-  const hashes: string[] = []
-  const figures = Object.fromEntries(FIGURES.map(name => [name, 0])) as Figures
-  for (const seed of seedsFrom(first, count)) {
-    const run = await runSchedule(scheduleOf(seed, options))
-    for (const name of FIGURES) figures[name] += run.figures[name]
-    hashes.push(run.hash)
-    const { trace: _, ...rest } = run
+  const { hashes, figures } = await runWorkload(messageWorkload(options), first, count, ({ lines: _, ...run }) => {
+    const { trace: __, ...rest } = run
     if (run.violations.length > 0) failed.push(rest)
     report(run)
-  }
-  return { runs: count, hashes, failed, figures }
+  })
+  const none = Object.fromEntries(FIGURES.map(name => [name, 0])) as Figures
+  return { runs: count, hashes, failed, figures: { ...none, ...figures } }
 }
 
 /** Members send messages of all kinds. The lines of a run are a trace that `parseTrace` reads. */
-export function messageWorkload(options: ScheduleOptions = {}): Workload {
+export function messageWorkload(options: ScheduleOptions = {}): Workload<Run & Verdict> {
+  checkScheduleOptions(options)
   return {
     guarantees: checkers.map(checker => checker.name),
     async run(seed) {
-      const { hash, violations, figures, trace } = await runSchedule(scheduleOf(seed, options))
-      const ordered = Object.fromEntries(FIGURES.map(name => [name, figures[name]]))
-      return { seed, hash, violations, figures: ordered, lines: () => trace.map(line => traceText(line)) }
+      const run = await runSchedule(scheduleOf(seed, options))
+      return { ...run, lines: () => run.trace.map(line => traceText(line)) }
     },
   }
 }
 
-/** The command that plays one run again. */
+/** The command that plays one run again. For a run with `release`, add `--release` and its directory. */
 export function replayOf(seed: number, options: ScheduleOptions = {}): string {
-  const { members, seconds, messages, orders } = options
+  const { members, seconds, messages, orders, votersMax, servers, logs, congested } = options
   const faults = typeof options.faults === 'object' ? options.faults.join(',') : options.faults
-  const flags = { members, seconds, messages, faults, orders: orders?.join(','), 'voters-max': options.votersMax }
+  const flags = { members, seconds, messages, faults, orders: orders?.join(','), 'voters-max': votersMax, servers }
   const given = Object.entries(flags).filter(([, value]) => value !== undefined)
   return [
     `tutti sim --seed ${seed}`,
     ...given.map(([name, value]) => `--${name} ${value}`),
     ...(options.sealed ? ['--sealed'] : []),
-    ...(options.congested === undefined ? [] : [options.congested ? '--congested' : '--no-congested']),
+    ...Object.entries({ logs, congested }).flatMap(([name, is]) =>
+      is === undefined ? [] : `--${is ? '' : 'no-'}${name}`,
+    ),
   ].join(' ')
 }

@@ -1,5 +1,5 @@
 import type { Batch, GroupEvent, Message } from '../delivery.js'
-import { TuttiError } from '../errors.js'
+import type { TuttiError } from '../errors.js'
 import type { Group } from '../group/group.js'
 import type { SendOptions } from '../runtime/send-options.js'
 import type { Sent } from '../runtime/send-queue.js'
@@ -73,7 +73,7 @@ export class Recorder {
   }
 
   #recordCalls(group: Group): void {
-    const { send, offer, tell, leave, channel, replicate } = group
+    const { send, offer, tell, leave, channel, replicate, answer } = group
     group.send = (data, options) => {
       if (!isPayload(data)) return send.call(group, data, options)
       const id = this.#command(this.#send(data, options))
@@ -97,6 +97,17 @@ export class Recorder {
     group.replicate = (name, options) => {
       this.#line({ op: 'channel', name })
       return Reflect.apply(replicate, group, [name, options])
+    }
+    // Transactions and calls have indices too.
+    Object.defineProperty(group, 'commitService', {
+      get: () => {
+        this.#line({ op: 'channel', name: 'transactions' })
+        return Reflect.get(Object.getPrototypeOf(group), 'commitService', group)
+      },
+    })
+    group.answer = (handler, options) => {
+      this.#line({ op: 'channel', name: 'calls' })
+      return answer.call(group, handler, options)
     }
     group.leave = () => {
       this.#command({ op: 'leave' })
@@ -214,7 +225,9 @@ export class Recorder {
         return answer
       },
       (error: unknown) => {
-        const code = error instanceof TuttiError ? error.code : 'ERR_TUTTI_FATE_UNKNOWN'
+        // Not `instanceof`: an older release has a class of its own.
+        const given = (error as Partial<TuttiError> | undefined)?.code
+        const code = given?.startsWith('ERR_TUTTI_') ? given : 'ERR_TUTTI_FATE_UNKNOWN'
         this.#event({ event: 'error', code, message: String(error), id })
         throw error
       },

@@ -6,7 +6,7 @@ import type { Simulation } from './simulation.js'
 /** Time between two steps of a rotation. Each member takes its steps at its own moments, at most one step behind the others. */
 const STEP_MS = 1_000
 
-export const secretOf = (generation: number): string => `simulated secret ${generation}`
+const secretOf = (generation: number): string => `simulated secret ${generation}`
 
 /** The secrets of a member that takes its step at this time: it adds the next secret, seals with it, removes the old one. */
 function secretsAt(nowMs: number): string[] {

@@ -1,12 +1,13 @@
 import { Actor } from './actor.js'
 import type { Violation } from './checkers/index.js'
+import { SimCluster } from './cluster/cluster.js'
 import { congest } from './congestion.js'
 import type { Fault, LARGE_GROUP_FAULT_KINDS } from './faults.js'
 import { type Figures, figuresOf } from './figures.js'
 import { shrink, strikeRanks } from './large-group-faults.js'
 import { Operator } from './operator.js'
 import type { Schedule } from './schedule.js'
-import { Simulation } from './simulation.js'
+import type { Simulation } from './simulation.js'
 import type { TraceLine } from './trace.js'
 
 /** The result of one schedule. */
@@ -32,8 +33,13 @@ const SMALL_BYTES = 1_300
 
 /** Plays a schedule and checks its trace. */
 export async function runSchedule(schedule: Schedule): Promise<Run> {
-  const sim = new Simulation({ seed: schedule.seed })
-  const actors = schedule.members.map(member => new Actor(sim, member, schedule))
+  const cluster: SimCluster<Actor> = new SimCluster(schedule.seed, schedule, {
+    group: 'simulated',
+    hosts: schedule.members.map(({ name }) => name),
+    run: process => actors.find(({ name }) => name === process.host)!.run(process),
+  })
+  const { sim } = cluster
+  const actors = schedule.members.map(member => new Actor(cluster, member, schedule))
   const healedAtMs = Math.max(0, ...schedule.faults.map(fault => fault.untilMs))
   const operator = new Operator(sim, actors, () => sim.nowMs >= healedAtMs)
   let sequencerKills = 0
@@ -41,7 +47,7 @@ export async function runSchedule(schedule: Schedule): Promise<Run> {
     sequencerKills++
   }
   for (const fault of schedule.faults) strike(sim, fault, actors, onKill)
-  for (const actor of actors) void actor.live()
+  for (const { name, joinsAtMs } of schedule.members) sim.at(joinsAtMs, () => cluster.start([name]))
   const isDone = () => actors.every(({ doing, failure }) => doing === null || failure !== null)
   const check = () => [...sim.check(), ...operator.violations, ...disagreements(schedule, actors)]
   let failure = await sim
@@ -55,11 +61,8 @@ export async function runSchedule(schedule: Schedule): Promise<Run> {
     failure = await sim.run(healedAtMs + RECOVERY_MS - sim.nowMs).then(() => null, String)
     if (failure === null) violations = check()
   }
-  for (const actor of actors) {
-    if (actor.doing === null) continue
-    const what = `could not ${actor.doing}: ${actor.failure ?? failure}`
-    violations.unshift({ checker: 'progress', process: actor.name, what })
-  }
+  for (const { name, unfinished, failure: own } of actors)
+    if (unfinished) violations.unshift({ checker: 'progress', process: name, what: `${unfinished}: ${own ?? failure}` })
   const figures = figuresOf(sim, actors)
   figures.reforms = operator.reforms
   figures.sequencerKills = sequencerKills

@@ -1,12 +1,13 @@
 import type { Order } from '../types.js'
-import { type CongestionOptions, congestionRandom } from './congestion.js'
+import { type ClusterOptions, checkClusterOptions, majorityOf } from './cluster/options.js'
+import { congestionRandom } from './congestion.js'
 import { FAULTS_FROM_MS, type Fault, type FaultKind, faultsOf, inStorms, linkFaultsOf } from './faults.js'
 import { OrderMix } from './order-mix.js'
 import { SeededRandom } from './random.js'
 import { replicasOf, type ScheduledReplica, type ScheduledState, stateOf } from './state-plan.js'
 
 /** The plan of one run, drawn from a seed: joins, leaves, messages and faults. */
-export interface Schedule {
+export interface Schedule extends Omit<ClusterOptions, 'congested'> {
   readonly seed: number
   /** Simulated time. After four fifths of it all faults have ended and killed members are back; the rest is for repair. */
   readonly durationMs: number
@@ -20,9 +21,6 @@ export interface Schedule {
   /** Undefined: the members' applications have no state. */
   readonly state: ScheduledState | undefined
   readonly replicas: readonly ScheduledReplica[]
-  /** See `ScheduleOptions`. */
-  readonly sealed?: boolean
-  readonly votersMax?: number | undefined
 }
 
 export interface ScheduledMember {
@@ -45,8 +43,12 @@ export interface ScheduledMessage {
   readonly safe: boolean
 }
 
-export interface ScheduleOptions extends CongestionOptions {
-  /** At least 2. Default: drawn; 5 to 8, in some seeds 2 to 4, or 10 to 12, so that members suppress NACKs. */
+/** `votersMax` adds the faults of large groups. */
+export interface ScheduleOptions extends ClusterOptions {
+  /**
+   * At least 2. Default: four times `votersMax`, or `servers`, or else drawn; 5 to 8, in some seeds 2 to 4, or 10 to 12,
+   * so that members suppress NACKs.
+   */
   readonly members?: number
   /** At least 10. Default: 60. */
   readonly seconds?: number
@@ -56,10 +58,6 @@ export interface ScheduleOptions extends CongestionOptions {
   readonly faults?: number | readonly FaultKind[]
   /** Order classes of the messages. Default: all. Some seeds use only one of them. */
   readonly orders?: readonly Order[]
-  /** The members have a secret, and rotate it every three seconds. Default: false. */
-  readonly sealed?: boolean
-  /** The members' option of that name. It adds the faults of large groups, and the default of `members` is four times as much. */
-  readonly votersMax?: number
 }
 
 /** The longest duration of a burst. */
@@ -70,24 +68,34 @@ const FLOOD_BYTES_MAX = 300_000
 const MEMBERS_MIN = 2
 const SECONDS_MIN = 10
 
+/** @throws RangeError if the options make no sense together */
+export function checkScheduleOptions(options: ScheduleOptions): void {
+  const { members, seconds, messages, servers } = options
+  checkClusterOptions(options)
+  atLeast('members', members ?? MEMBERS_MIN, MEMBERS_MIN)
+  atLeast('seconds', seconds ?? SECONDS_MIN, SECONDS_MIN)
+  atLeast('messages', messages ?? 0, 0)
+  if (servers !== undefined) atLeast(`with ${servers} servers, members`, members ?? servers, servers)
+}
+
 export function scheduleOf(seed: number, options: ScheduleOptions = {}): Schedule {
-  const { members: count, seconds = 60, messages = 200, votersMax } = options
-  atLeast('members', count ?? MEMBERS_MIN, MEMBERS_MIN)
-  atLeast('seconds', seconds, SECONDS_MIN)
-  atLeast('messages', messages, 0)
+  checkScheduleOptions(options)
+  const { members: count, seconds = 60, messages = 200, logs, sealed, votersMax, servers, release, upgrade } = options
   const root = new SeededRandom(seed)
   const random = root.fork()
   // A separate generator, so that the rest of a schedule does not depend on its order classes.
   const mix = new OrderMix(options.orders, root.fork())
   const states = root.fork()
   const durationMs = seconds * 1_000
-  const names = namesOf(count ?? (votersMax === undefined ? sizeOfGroup(random) : 4 * votersMax))
+  const names = namesOf(count ?? (votersMax === undefined ? (servers ?? sizeOfGroup(random)) : 4 * votersMax))
   const faults = inStorms(
     faultsOf(options.faults ?? 3 + random.below(4), names, durationMs, random, votersMax),
     durationMs,
     random,
   )
-  const members = membersOf(names, faults, durationMs, random)
+  // A member that restarts after the others have left must still find as many as it expects.
+  const expected = servers ? majorityOf(servers) : logs ? majorityOf(names.length) : 0
+  const members = membersOf(names, names.length - expected, faults, durationMs, random)
   const ordinary = messagesOf(messages, members, faults, mix, durationMs, random)
   const congested = options.congested ?? (options.faults === undefined ? undefined : false)
   const congestion = congestionRandom(seed, { congested })
@@ -101,8 +109,12 @@ export function scheduleOf(seed: number, options: ScheduleOptions = {}): Schedul
     faults,
     windowBytesMax: random.chance(0.3) ? 16_384 * (1 + random.below(4)) : undefined,
     payloadChecksum: random.chance(0.1) || faults.some(fault => fault.kind === 'corrupt'),
-    sealed: options.sealed,
+    logs,
+    sealed,
     votersMax,
+    servers,
+    release,
+    upgrade,
     state: stateOf(states),
     replicas: replicasOf(names, durationMs, states),
   }
@@ -123,6 +135,7 @@ export const namesOf = (count: number): string[] =>
 
 function membersOf(
   names: readonly string[],
+  leaversMax: number,
   faults: readonly Fault[],
   durationMs: number,
   random: SeededRandom,
@@ -132,7 +145,7 @@ function membersOf(
   const spared = names.filter(name => !struck.has(name))
   const some = () => (spared.length > 0 ? [random.pick(spared), random.pick(spared)].slice(0, random.below(3)) : [])
   const late = new Set(some())
-  const leaving = new Set(some())
+  const leaving = new Set(some().slice(0, leaversMax))
   const slow = random.chance(0.3) ? random.pick(names) : undefined
   return names.map(name => {
     const joinsAtMs = late.has(name) ? random.between(3_000, durationMs * 0.5) : random.between(0, 300)

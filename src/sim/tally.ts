@@ -37,6 +37,11 @@ export class Tally implements GroupState {
     else this.#chain = hashOf(`${this.#chain} ${index} ${hash}`)
   }
 
+  /** The log is replayed from its beginning. */
+  reset(): void {
+    this.#messages = this.#sum = this.#chain = 0
+  }
+
   snapshot(): Snapshot {
     const { digest } = this
     const { bytes, partMs } = this.#plan

@@ -12,10 +12,10 @@ export interface Verdict {
 }
 
 /** An application, the faults that it suffers, and the checkers that judge it. */
-export interface Workload {
+export interface Workload<Result extends Verdict = Verdict> {
   /** Names of the checkers. */
   readonly guarantees: readonly string[]
-  run(seed: number): Promise<Verdict>
+  run(seed: number): Promise<Result>
 }
 
 /** The results of many seeds. */
@@ -27,11 +27,11 @@ export interface Verdicts {
 }
 
 /** Runs the seeds `first`, `first` + 1, ...; `report` is called after each. */
-export async function runWorkload(
-  workload: Workload,
+export async function runWorkload<Result extends Verdict>(
+  workload: Workload<Result>,
   first: number,
   count: number,
-  report: (verdict: Verdict) => void = () => {},
+  report: (verdict: Result) => void = () => {},
 ): Promise<Verdicts> {
   const hashes: string[] = []
   const failed: Verdicts['failed'][number][] = []
@@ -46,7 +46,7 @@ export async function runWorkload(
   return { hashes, failed, figures }
 }
 
-export function* seedsFrom(first: number, count: number): Generator<number> {
+function* seedsFrom(first: number, count: number): Generator<number> {
   // Larger numbers have no exact successor: the loop would run no seed, and the campaign would pass.
   if (!Number.isSafeInteger(first) || first < 0 || !Number.isSafeInteger(first + (count - 1)))
     throw new RangeError(`seeds are integers from 0 to 2^53 - 1, not ${first} and ${count - 1} more`)

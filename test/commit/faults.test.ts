@@ -1,43 +1,47 @@
 import type { JoinOptions } from 'tutti'
-import { runWorkload, Simulation, transactionsWorkload } from 'tutti/sim'
+import { runWorkload, transactionsWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { PROTOCOLS, type Protocol } from '../../src/commit/decision.js'
+import { Bank } from '../../src/sim/transactions/bank.js'
 import { checkTransactions } from '../../src/sim/transactions/checkers.js'
 import type { Event } from '../../src/sim/transactions/history.js'
-import { Host, settle } from '../../src/sim/transactions/host.js'
 import { byTier, FULL } from '../tier.js'
 
 const LOGS: JoinOptions = { log: { dir: 'log', sync: 'never' } }
 
 async function bank(protocol: Protocol = 'group', join: JoinOptions = {}, sides: string[][] = []) {
-  const sim = new Simulation({ seed: 3, latencyMs: [1, 1] })
-  const history: Event[] = []
-  const stage = { sim, history, join: { expect: 2, ...join }, options: { protocol, prepareMsMax: 5_000 } }
-  const hosts = [...'abc'].map(name => new Host(name, stage))
+  const options = { protocol, prepareMsMax: 5_000 }
+  const bank = new Bank(
+    3,
+    {},
+    { names: [...'abc'], join: { expect: 2, ...join }, options, network: { latencyMs: [1, 1] } },
+  )
+  const { cluster, hosts, history } = bank
+  const { sim } = cluster
   const [a, b, c] = hosts
   const who = (type: Event['type']) =>
     [...new Set(history.filter(event => event.type === type).map(({ host }) => host))].sort().join('')
   const violated = () => [...new Set(checkTransactions(history).map(({ checker }) => checker))]
   const recover = async () => {
     sim.heal()
-    await settle(sim, hosts, 15_000)
+    await bank.settle(15_000)
     return violated()
   }
   if (sides.length === 0) await recover()
   else {
     sim.partition(...sides)
-    for (const host of hosts) host.start()
+    cluster.start()
     await sim.runUntil(() => hosts.every(({ unfinished }) => unfinished === undefined))
   }
   const until = (type: Event['type'], names: string) => sim.runUntil(() => who(type) === names, 10_000)
-  return { sim, history, hosts, a, b, c, who, until, violated, recover }
+  return { sim, cluster, history, hosts, a, b, c, who, until, violated, recover }
 }
 
 test('a participant does not act on a vote that only it has (T1)', async () => {
   for (let i = 0; i < byTier(1, 3); i++) {
-    const { sim, a, who, recover } = await bank()
+    const { sim, cluster, a, who, recover } = await bank()
     // The first one is the sequencer, which can order its own vote.
-    const { name } = a.process!.group!.view.members[i]
+    const { name } = cluster.process('a')!.group!.view.members[i]
     a.call({ a: {}, b: {}, c: {}, [name]: { prepareMs: 40 } })
     await sim.run(20)
     sim.partition([name])

@@ -81,7 +81,14 @@ it.each([
 
 it.each([
   ['--workload state --members 3', '--members needs --workload messages'],
-  ['--release old', '--release needs --workload state'],
+  ['--no-upgrade', '--no-upgrade needs --release'],
+  ['--workload calls --twins 1', '--twins needs --workload byzantine'],
+  ['--workload recovery --no-logs', 'cannot run without them'],
+  ['--workload byzantine --servers 4', 'a Byzantine group has no servers'],
+  ['--workload byzantine --voters-max 3', 'a Byzantine group has no votersMax'],
+  ['--workload calls --servers 2', 'needs at least 3 servers'],
+  ['--servers 5 --voters-max 3', 'cannot be 5 of them with at most 3 voters'],
+  ['--servers 5 --members 3', 'members must be at least 5'],
   ['--workload state --release nowhere', 'nowhere is not a build of tutti'],
 ])('refuses %s', async (args, message) => {
   expect(await sim(...args.split(' '))).toMatchObject({ code: 2, stderr: expect.stringContaining(message) })

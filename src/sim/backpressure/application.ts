@@ -1,14 +1,12 @@
 import type { EventEmitter } from 'node:events'
-import { pino } from 'pino'
 import type { GroupEvent } from '../../delivery.js'
 import type { Channel } from '../../group/channel.js'
 import type { Group } from '../../group/group.js'
-import { openGroup } from '../../group/open-group.js'
-import { lock } from '../../recipes/lock.js'
-import { ReplicatedMap } from '../../recipes/map.js'
-import { type Transactions, transactions } from '../../recipes/transactions.js'
+import type { ReplicatedMap } from '../../recipes/map.js'
+import type { Transactions } from '../../recipes/transactions.js'
 import type { JoinOptions } from '../../runtime/join-options.js'
 import type { GroupState } from '../../types.js'
+import type { Application, Process } from '../cluster/process.js'
 import type { SeededRandom } from '../random.js'
 import type { Simulation } from '../simulation.js'
 import { failureOf, type History, type Operation, pathOf, type Reception, type SentMessage } from './history.js'
@@ -28,7 +26,6 @@ export interface Stage {
 
 type Envelope = Pick<Flood, 'stream' | 'messageBytes'> & Partial<Flood>
 
-const logger = pino({ enabled: false })
 const PARTICIPANT = { prepare() {}, commit() {}, abort() {} }
 /** A handler waits for the reader of its channel, so calls have their own. */
 const CALLS = 'calls'
@@ -38,20 +35,24 @@ const LOOP_CALLS = 30
 const OFFERED_BYTES = 1_000
 
 /** One member, which uses the public API alone. */
-export class Application {
+export class Shop implements Application {
   readonly name: string
   readonly reception: Reception
+  /** Resolves with whether it has joined, and opened the map and the transactions. */
+  readonly started: Promise<boolean>
+  readonly #process: Process
   readonly #stage: Stage
   /** The founders that stay. Calls name only these. */
   readonly #servers: readonly string[]
-  #isLeaving = false
   #group!: Group
   #map!: ReplicatedMap<number>
   #transactions!: Transactions
 
-  constructor(name: string, stage: Stage) {
+  constructor(process: Process, stage: Stage, restoresSlowly: boolean) {
+    const name = process.host
     const { founders, leaver } = stage.plan
     this.name = name
+    this.#process = process
     this.#stage = stage
     this.#servers = founders.filter(founder => founder !== leaver)
     const isPermanent = this.#servers.includes(name)
@@ -64,11 +65,11 @@ export class Application {
       unreadBytesMax: Infinity,
     }
     stage.history.receptions.push(this.reception)
+    this.started = this.#start(restoresSlowly)
   }
 
-  /** Joins, and opens the map and the transactions. Resolves with whether that succeeded. */
-  async start({ restoresSlowly = false } = {}): Promise<boolean> {
-    const { sim, plan, join, operations, relief } = this.#stage
+  async #start(restoresSlowly: boolean): Promise<boolean> {
+    const { plan, join, operations, relief } = this.#stage
     const { name } = this
     const state: GroupState = {
       snapshot: () => 'state',
@@ -80,16 +81,18 @@ export class Application {
     // A snapshot follows the messages that its provider has yet to read.
     const waitsForReader = plan.hasState && (restoresSlowly || plan.readers.some(({ stream }) => stream === 'group'))
     const joined = await operations.run(name, 'join', { waitsForReader }, async () => {
-      const options = { ...join, name, logger, state: plan.hasState ? state : undefined }
-      this.#group = await sim.start('shop', options, openGroup)
+      this.#group = await this.#process.join({ ...join, state: plan.hasState ? state : undefined })
       this.#listen()
     })
     return !joined.failure && !(await operations.run(name, 'open', {}, () => this.#open())).failure
   }
 
+  stopped(how: string): void {
+    if (!this.#process.isLeaving) this.#failed(`its end: ${how}`)
+  }
+
   leave(): Promise<Operation> {
-    this.#isLeaving = true
-    return this.#stage.operations.run(this.name, 'leave', {}, () => this.#group.leave())
+    return this.#stage.operations.run(this.name, 'leave', {}, () => this.#process.leave())
   }
 
   async send(envelope: Envelope, isInLoop = false): Promise<Operation> {
@@ -161,7 +164,7 @@ export class Application {
   /** Makes writes under a lock, and does not await them. */
   #hold(name: string, writes: number): Promise<void> {
     const { history } = this.#stage
-    return lock(this.#group, name, () => {
+    return this.#process.release.lock(this.#group, name, () => {
       const seen = Object.fromEntries(this.#map)
       for (let i = 0; i < writes; i++) void this.call('write')
       history.tenures.push({ lock: name, holder: this.name, seen, writesBefore: history.writes.length })
@@ -172,7 +175,7 @@ export class Application {
     const group = this.#group
     group.on('error', error => this.#failed(error))
     group.on('lost', () => this.#failed('lost messages'))
-    group.signal.addEventListener('abort', () => this.#isLeaving || this.#failed('its exclusion'))
+    group.signal.addEventListener('abort', () => this.#process.isLeaving || this.#failed('its exclusion'))
     group.on('request', request => request.reply('30 cents'))
     group.channel(CALLS).on('message', () => {})
     for (const stream of STREAMS) {
@@ -185,14 +188,15 @@ export class Application {
 
   async #open(): Promise<void> {
     const group = this.#group
+    const { release } = this.#process
     const { protocol } = this.#stage.plan
     const isServer = this.#servers.includes(this.name)
-    this.#map = await ReplicatedMap.open<number>(group, 'prices')
+    this.#map = await release.ReplicatedMap.open<number>(group, 'prices')
     this.#map.on('change', (_, id) => this.reception.applied.push(id!))
     if (isServer) await group.channel(CALLS).answer(() => '30 cents')
     // No timeout ends a transaction that waits for a backlog.
     const options = { protocol, prepareMsMax: 600_000 }
-    this.#transactions = await transactions(group, 'orders', isServer ? PARTICIPANT : null, options)
+    this.#transactions = await release.transactions!(group, 'orders', isServer ? PARTICIPANT : null, options)
     await this.#transactions.waitFor(this.#servers)
   }
 

@@ -1,7 +1,9 @@
 import { PROTOCOLS, type Protocol } from '../../commit/decision.js'
 import type { Order } from '../../types.js'
+import { type ClusterOptions, sizeOf } from '../cluster/options.js'
 import { ORDERS } from '../order-mix.js'
 import type { SeededRandom } from '../random.js'
+import { namesOf } from '../schedule.js'
 
 /** Where messages are read: in the group's own sequence, or in that of a channel. */
 export const STREAMS = ['group', 'jobs'] as const
@@ -56,14 +58,17 @@ const KIB = 1_024
 /** The window of `tell`, with the simulator's receive buffers. */
 export const DIRECT_WINDOW_BYTES = 256 * KIB
 
-export function planOf(random: SeededRandom): Plan {
+export function planOf(random: SeededRandom, options: ClusterOptions): Plan {
   const theme = random.chance(0.02) ? 'marathon' : random.chance(0.12) ? 'churn' : 'mix'
-  const votersMax = random.chance(0.15) ? 3 : undefined
-  const size = votersMax ? random.pick([5, 6]) : theme === 'mix' ? random.pick([2, 3, 3, 4, 5]) : 3
-  const founders = [...'abcdef'].slice(0, size)
+  const { logs, servers } = options
+  const votersMax = options.votersMax ?? (servers === undefined && random.chance(0.15) ? 3 : undefined)
+  const sizes = votersMax ? [5, 6] : [2, 3, 3, 4, 5]
+  const isFixed = theme !== 'mix' && votersMax === undefined && servers === undefined
+  const size = isFixed ? 3 : sizeOf(options, random, sizes)
+  const founders = namesOf(size)
   const leaver = size > 3 && random.chance(0.5) ? random.pick(founders) : undefined
   const stayers = founders.filter(name => name !== leaver)
-  const hasLogs = random.chance(0.2)
+  const hasLogs = logs ?? random.chance(0.2)
   const limits = {
     windowBytesMax: KIB * (theme === 'mix' ? random.pick([16, 16, 32, 64]) : 16),
     waitingSendsMax: random.pick([8, 30, 10_000]),

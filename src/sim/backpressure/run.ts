@@ -1,9 +1,9 @@
 import { deferred } from '../../async.js'
-import { Congester, type CongestionOptions } from '../congestion.js'
+import { SimCluster } from '../cluster/cluster.js'
+import { type ClusterOptions, checkClusterOptions } from '../cluster/options.js'
 import { SeededRandom } from '../random.js'
-import { Simulation } from '../simulation.js'
 import { traceLine, type Verdict, type Workload } from '../workload.js'
-import { Application, type Stage } from './application.js'
+import { Shop, type Stage } from './application.js'
 import { readAheadBytes, unreadBytesMax } from './bounds.js'
 import { BACKPRESSURE_CHECKERS, checkBackpressure } from './checkers.js'
 import { failureOf, type History, type Operation, pathOf } from './history.js'
@@ -19,17 +19,19 @@ const SETTLING_MS_MAX = 60_000
 const MARATHON_CALLS = 2_200
 
 /** Members use locks, maps, calls and transactions, join and leave, while readers keep other members' windows closed. */
-export function backpressureWorkload(options: CongestionOptions = {}): Workload {
+export function backpressureWorkload(options: ClusterOptions = {}): Workload {
+  checkClusterOptions(options, ['group.call', 'transactions'])
   return { guarantees: Object.keys(BACKPRESSURE_CHECKERS), run: seed => new BackpressureRun(seed, options).play() }
 }
 
 class BackpressureRun {
   readonly #stage: Stage
-  readonly #congester: Congester
+  readonly #cluster: SimCluster<Shop>
   readonly #relief = deferred<void>()
-  readonly #founders: readonly Application[]
+  /** The joiners that restore the state only once the readers read. */
+  readonly #slowJoiners = new Set<string>()
   /** The members that make calls. */
-  readonly #callers = new Set<Application>()
+  readonly #callers = new Set<Shop>()
   readonly #notes: { readonly atMs: number; readonly text: string }[] = []
   #isRelieved = false
   #joiners = 0
@@ -37,13 +39,24 @@ class BackpressureRun {
   #membersMax: number
   #backloggedSteps = 0
 
-  constructor(seed: number, congestion: CongestionOptions) {
+  constructor(seed: number, options: ClusterOptions) {
     const random = new SeededRandom(seed).fork().fork()
-    const plan = planOf(random)
+    const plan = planOf(random, options)
     const { founders, limits, votersMax, loss } = plan
-    const sim = new Simulation({ seed, loss })
-    this.#congester = new Congester(sim, founders, congestion)
-    const { isCongested } = this.#congester
+    this.#cluster = new SimCluster(
+      seed,
+      { ...options, votersMax, logs: plan.hasLogs },
+      {
+        group: 'shop',
+        hosts: founders,
+        network: { loss },
+        // The floods would fill the memory.
+        isTraced: false,
+        run: process => new Shop(process, this.#stage, this.#slowJoiners.has(process.host)),
+        note: text => this.#note(text),
+      },
+    )
+    const { sim, isCongested } = this.#cluster
     const history: History = {
       latencyMsMax: LATENCY_MS_MAX + (isCongested ? CONGESTION_DELAY_MS : 0),
       readAheadBytes: readAheadBytes(plan),
@@ -56,10 +69,9 @@ class BackpressureRun {
     }
     // No member fails, and neither loss nor congestion may exclude one.
     const failureTimeoutMs = isCongested || loss > 0 ? 3_000 : undefined
-    const join = { limits, votersMax, failureTimeoutMs, log: plan.hasLogs ? { dir: 'log' } : undefined }
+    const join = { limits, failureTimeoutMs }
     const operations = new Operations(sim, history, limits.waitingSendsMax)
     this.#stage = { sim, random, plan, join, history, operations, relief: this.#relief.promise }
-    this.#founders = founders.map(name => new Application(name, this.#stage))
     this.#members = this.#membersMax = founders.length
   }
 
@@ -81,13 +93,16 @@ class BackpressureRun {
 
   async #found(): Promise<void> {
     const { sim, plan } = this.#stage
-    const [first, ...others] = this.#founders
-    const founding = first.start()
-    await sim.runUntil(() => this.#stage.history.operations[0].endMs !== undefined)
-    await sim.until(Promise.all([founding, ...others.map(founder => founder.start())]))
+    const [first, ...others] = plan.founders
+    const founding = this.#start(first).started
+    // With `servers`, the first one cannot join alone.
+    if (this.#cluster.options.servers === undefined)
+      await sim.runUntil(() => this.#stage.history.operations[0].endMs !== undefined)
+    await sim.until(Promise.all([founding, ...others.map(name => this.#start(name).started)]))
     // The read-ahead that these calls have begun ends.
     await sim.run(200)
-    for (const founder of this.#founders) if (!plan.passive.includes(founder.name)) this.#callers.add(founder)
+    for (const founder of this.#cluster.applications)
+      if (!plan.passive.includes(founder.name)) this.#callers.add(founder)
   }
 
   /** Takes the steps. The readers hold out until each call that need not wait for them has ended, or is late. */
@@ -115,7 +130,7 @@ class BackpressureRun {
   /** Keeps the sender's queue filled until the readers read, or until it has sent all its messages. */
   async #flood(flood: Flood): Promise<void> {
     const { sim, random, operations } = this.#stage
-    const sender = this.#founder(flood.from)
+    const sender = this.#member(flood.from)
     for (let left = flood.messages; left > 0 && !this.#isRelieved; await sim.sleep(random.pick([1, 5, 20]))) {
       const missing = flood.depth - operations.backlog(pathOf(flood.from, flood.to))
       for (let i = 0; i < missing; i++, left--) void sender.send(flood)
@@ -124,15 +139,15 @@ class BackpressureRun {
 
   /** A small queue overflows. The release of the lock, and the writes before it, come after the backlog. */
   #overfill(flood: Flood): void {
-    const sender = this.#founder(flood.from)
+    const sender = this.#member(flood.from)
     if (this.#stage.random.chance(0.3)) void sender.call('import')
     for (let i = 0; i < 2; i++) void sender.send(flood)
   }
 
   #congest(): void {
     const { sim } = this.#stage
-    this.#congester.strike(text => this.#note(`fault: ${text}`))
-    sim.at(sim.nowMs + CONGESTION_MS, () => sim.heal())
+    this.#cluster.congest()
+    sim.at(sim.nowMs + CONGESTION_MS, () => this.#cluster.heal())
   }
 
   async #take(step: Step): Promise<void> {
@@ -143,7 +158,7 @@ class BackpressureRun {
     if (step === 'visit') void this.#visit()
     else if (step === 'join') void this.#join(true).then(joiner => joiner && this.#callers.add(joiner))
     else if (step === 'leave') {
-      const leaver = this.#founder(plan.leaver!)
+      const leaver = this.#member(plan.leaver!)
       this.#callers.delete(leaver)
       void leaver.leave().then(() => this.#members--)
     }
@@ -159,10 +174,12 @@ class BackpressureRun {
     }
   }
 
-  async #join(restoresSlowly: boolean): Promise<Application | undefined> {
-    const joiner = new Application(`j${++this.#joiners}`, this.#stage)
+  async #join(restoresSlowly: boolean): Promise<Shop | undefined> {
+    const name = `j${++this.#joiners}`
+    if (restoresSlowly) this.#slowJoiners.add(name)
+    const joiner = this.#start(name)
     this.#membersMax = Math.max(this.#membersMax, ++this.#members)
-    return (await joiner.start({ restoresSlowly })) ? joiner : undefined
+    return (await joiner.started) ? joiner : undefined
   }
 
   async #visit(): Promise<void> {
@@ -178,7 +195,7 @@ class BackpressureRun {
   /** One call after another, so that each vote and each write takes a packet. They follow a message that stays unread. */
   async #marathon(): Promise<void> {
     const { random, plan } = this.#stage
-    const isCalm = ({ name }: Application): boolean => plan.floods.every(({ from }) => from !== name)
+    const isCalm = ({ name }: Shop): boolean => plan.floods.every(({ from }) => from !== name)
     const caller = [...this.#callers].find(caller => isCalm(caller) && caller.name !== plan.leaver)
     if (caller === undefined) return
     const kind = random.pick(['transaction', 'transaction', 'write'] as const)
@@ -211,8 +228,13 @@ class BackpressureRun {
     await sim.run(300)
   }
 
-  #founder(name: string): Application {
-    return this.#founders.find(founder => founder.name === name)!
+  #start(name: string): Shop {
+    this.#cluster.start([name])
+    return this.#member(name)
+  }
+
+  #member(name: string): Shop {
+    return this.#cluster.application(name)!
   }
 
   #note(text: string): void {
@@ -247,7 +269,7 @@ class BackpressureRun {
       'calls in reading loops': count(({ isInLoop }) => isInLoop),
       'refused by a full queue': failures('ERR_TUTTI_OVERFLOW'),
       'beyond the read-ahead': failures('ERR_TUTTI_UNREAD'),
-      ...this.#congester.figures,
+      ...this.#cluster.figures,
     }
   }
 }

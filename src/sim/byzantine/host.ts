@@ -1,5 +1,4 @@
 import { text } from 'node:stream/consumers'
-import { pino } from 'pino'
 import { digestOf } from '../../byzantine/roster.js'
 import type { TuttiError } from '../../errors.js'
 import { rosterOf } from '../../group/byzantine.js'
@@ -7,11 +6,11 @@ import type { Group } from '../../group/group.js'
 import { openGroup } from '../../group/open-group.js'
 import { checkOptions } from '../../runtime/options.js'
 import type { Replica } from '../../services/replica/replica.js'
+import type { Application, Process } from '../cluster/process.js'
 import type { SeededRandom } from '../random.js'
 import type { Simulation } from '../simulation.js'
 import { Liar } from './liar.js'
 
-const SILENT = pino({ enabled: false }, { write() {} })
 const PLANTED = 'planted'
 const extend = (chain: string, link: string): string => digestOf(chain + link).slice(0, 16)
 
@@ -20,12 +19,11 @@ export interface Stage {
   readonly sim: Simulation
   readonly random: SeededRandom
   readonly names: readonly string[]
-  readonly isLogged: boolean
   readonly checkpointBytes: number
 }
 
 /** An application with two hash chains: `state` over the messages, and a replicated state over its changes. */
-export class Host {
+export class Host implements Application {
   readonly host: string
   readonly name: string
   /** Undefined while the member is down or joining. */
@@ -49,14 +47,12 @@ export class Host {
     this.host = host
   }
 
-  start(): void {
-    const { sim, names, isLogged, checkpointBytes } = this.#stage
+  run(process: Process): this {
+    const { names, checkpointBytes } = this.#stage
     const { name } = this
     const options = {
       name,
       byzantine: { key: name, members: Object.fromEntries(names.map(each => [each, each])), checkpointBytes },
-      log: isLogged ? { dir: 'log' } : undefined,
-      logger: SILENT,
       state: {
         snapshot: () => (this.#isLiar ? PLANTED : this.chain),
         restore: async (chunks: AsyncIterable<Buffer>) => {
@@ -64,12 +60,12 @@ export class Host {
         },
       },
     }
-    const joining = sim.launch(this.host, 'ledger', options, this.#isLiar ? this.#openLying : openGroup)
+    const joining = process.join(options, this.#isLiar ? this.#openLying : undefined)
     this.#track(joining.then(group => this.#joined(group)))
+    return this
   }
 
-  crash(losesPower: boolean): void {
-    this.#stage.sim.crash(this.host, { losesPower })
+  stopped(): void {
     this.group = this.replica = undefined
     this.#isOpening = false
     this.chain = ''

@@ -1,15 +1,17 @@
 import { MEMBERS_MAX } from '../../byzantine/roster.js'
 import type { Violation } from '../checkers/index.js'
-import { Congester, type CongestionOptions } from '../congestion.js'
+import { SimCluster } from '../cluster/cluster.js'
+import { type ClusterOptions, checkClusterOptions } from '../cluster/options.js'
 import { SeededRandom } from '../random.js'
-import { Simulation } from '../simulation.js'
+import type { Simulation } from '../simulation.js'
 import { traceText } from '../trace.js'
 import type { Verdict, Workload } from '../workload.js'
 import { BYZANTINE_GUARANTEES } from './checkers.js'
 import { Host, type Stage } from './host.js'
 import { LIES } from './liar.js'
 
-export interface ByzantineWorkloadOptions extends CongestionOptions {
+/** Not with `votersMax` or `servers`. With `sealed`, all faulty members are twins, because a liar works on plain packets. */
+export interface ByzantineWorkloadOptions extends ClusterOptions {
   /** 4, 7, 10 … Default: 4 or 7, drawn from the seed. */
   readonly members?: number | undefined
   /** This many members are twins. More than k are a negative control. Default: up to k twins or liars. */
@@ -23,6 +25,10 @@ const SETTLE_MS = 30_000
 /** Members of a Byzantine group send and write while twins, liars, partitions, loss and restarts disturb them. */
 export function byzantineWorkload(options: ByzantineWorkloadOptions = {}): Workload {
   const { members = 4, twins = 0 } = options
+  for (const option of ['votersMax', 'servers'] as const)
+    if (options[option] !== undefined)
+      throw new RangeError(`a Byzantine group has no ${option}: its members are fixed, and all of them vote`)
+  checkClusterOptions(options, ['byzantine'])
   if (members < 4 || members > MEMBERS_MAX || members % 3 !== 1)
     throw new RangeError(`a Byzantine group has 4, 7, 10 … ${MEMBERS_MAX} members, not ${members}`)
   if (twins > members - 2) throw new RangeError(`${members} members can have at most ${members - 2} twins`)
@@ -33,35 +39,43 @@ class Run implements Stage {
   readonly sim: Simulation
   readonly random: SeededRandom
   readonly names: readonly string[]
-  readonly isLogged: boolean
   readonly checkpointBytes: number
   readonly #hosts: Host[]
   readonly #honest: Host[]
   readonly #twins: Host[]
   /** Without logs, a member that restarts counts as one of the k. */
   readonly #restartable: Host[]
-  readonly #congester: Congester
+  readonly #cluster: SimCluster<Host>
   #restarts = 0
 
-  constructor(seed: number, { members, twins, congested }: ByzantineWorkloadOptions) {
+  constructor(seed: number, options: ByzantineWorkloadOptions) {
+    const { members, twins, sealed } = options
     const random = new SeededRandom(seed).fork()
     const size = members ?? (twins === undefined && random.chance(0.15) ? 7 : 4)
     const faultsMax = (size - 1) / 3
-    this.sim = new Simulation({ seed })
     this.random = random
     this.names = Array.from({ length: size }, (_, rank) => `m${String(rank).padStart(2, '0')}`)
-    this.#congester = new Congester(this.sim, this.names, { congested })
-    this.isLogged = random.chance(0.3)
+    const logs = options.logs ?? random.chance(0.3)
+    this.#cluster = new SimCluster(
+      seed,
+      { ...options, logs },
+      {
+        group: 'ledger',
+        hosts: this.names,
+        run: process => [...this.#hosts, ...this.#twins].find(({ host }) => host === process.host)!.run(process),
+      },
+    )
+    this.sim = this.#cluster.sim
     this.checkpointBytes = random.pick([65_536, 131_072, 1_048_576])
     const { faulty } = this.sim.auditor
     const faults = twins ?? faultsMax - (random.chance(0.2) ? 1 : 0)
     // The first ranks are the first primaries.
     while (faulty.size < faults) faulty.add(random.chance(0.6) ? this.names[faulty.size] : random.pick(this.names))
-    const twinned = [...faulty].filter(() => twins !== undefined || random.chance(0.4))
+    const twinned = [...faulty].filter(() => twins !== undefined || sealed || random.chance(0.4))
     this.#hosts = this.names.map(name => new Host(this, name, faulty.has(name) && !twinned.includes(name)))
     this.#twins = twinned.map(name => new Host(this, name, false, `${name}'`))
     this.#honest = this.#hosts.filter(({ name }) => !faulty.has(name))
-    this.#restartable = this.isLogged ? this.#honest : this.#honest.slice(0, Math.max(0, faultsMax - faults))
+    this.#restartable = logs ? this.#honest : this.#honest.slice(0, Math.max(0, faultsMax - faults))
   }
 
   async play(): Promise<Verdict> {
@@ -84,7 +98,7 @@ class Run implements Stage {
   }
 
   async #start(hosts: readonly Host[]): Promise<void> {
-    for (const host of hosts) host.start()
+    this.#cluster.start(hosts.map(({ host }) => host))
     await this.sim.runUntil(() => hosts.every(({ pending }) => pending === 0), SETTLE_MS)
   }
 
@@ -105,7 +119,7 @@ class Run implements Stage {
   #disturb(): void {
     const { sim, random } = this
     sim.heal()
-    this.#congester.strike()
+    this.#cluster.congest()
     if (random.chance(0.5)) sim.impair({ loss: random.pick([0.05, 0.25]), duplicate: 0.02, reorder: 0.05 })
     const side = [...this.#twins, ...this.#honest.filter(() => random.chance(0.35))].map(({ host }) => host)
     if (side.length > 0 && random.chance(0.6)) sim.partition(side)
@@ -119,9 +133,9 @@ class Run implements Stage {
   async #restart(): Promise<void> {
     const { sim, random } = this
     const hosts = random.chance(0.2) ? this.#restartable : [random.pick(this.#restartable)]
-    for (const host of hosts) host.crash(random.chance(0.7))
+    for (const { host } of hosts) this.#cluster.crash([host], { losesPower: random.chance(0.7) })
     await sim.run(random.between(0, 30))
-    for (const host of hosts) host.start()
+    this.#cluster.start(hosts.map(({ host }) => host))
     this.#restarts += hosts.length
   }
 
@@ -156,7 +170,7 @@ class Run implements Stage {
       lockedRoundChanges: rounds(changes.filter(({ lock }) => lock !== null)),
       skipsToCheckpoints: this.#honest.reduce((sum, { group }) => sum + (group?.stats().exclusions ?? 0), 0),
       convictions: new Set(honest.flatMap(({ accused }) => accused)).size,
-      ...this.#congester.figures,
+      ...this.#cluster.figures,
     }
   }
 }

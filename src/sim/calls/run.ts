@@ -1,25 +1,27 @@
 import type { TuttiError } from '../../errors.js'
 import type { Group } from '../../group/group.js'
-import { openGroup } from '../../group/open-group.js'
 import type { GroupState, Member } from '../../types.js'
-import type { Violation } from '../checkers/index.js'
-import { Congester, type CongestionOptions } from '../congestion.js'
+import { checkers, type Violation } from '../checkers/index.js'
+import { SimCluster } from '../cluster/cluster.js'
+import { type ClusterOptions, checkClusterOptions } from '../cluster/options.js'
+import type { Application, Process } from '../cluster/process.js'
 import { SeededRandom } from '../random.js'
-import { Simulation } from '../simulation.js'
+import { namesOf } from '../schedule.js'
+import type { Simulation } from '../simulation.js'
 import { traceLine, type Verdict, type Workload } from '../workload.js'
 import { CALL_CHECKERS, type CallRecord, checkCalls } from './checkers.js'
 
-export interface CallsOptions extends CongestionOptions {
+export interface CallsOptions extends ClusterOptions {
   /** The negative control: k + 1 of the 2k + 1 replicas are wrong, and `majority` must fail. */
   readonly tooManyWrong?: boolean
 }
 
 const FAULTS = ['crash of k', 'new client', 'graceful restart', 'partition', 'pause', 'packet loss'] as const
-const CLIENT = 'z'
+const CLIENT = 'client'
 
-/** One process. */
-interface Application {
-  group?: Group
+/** The application of a replica, or of the client. */
+interface Caller extends Application {
+  readonly process: Process
   /** A digest of the messages that it has received. */
   state: number
   readonly calls: CallRecord[]
@@ -34,7 +36,10 @@ interface Registration {
 
 /** 2k + 1 replicas answer calls, k of them with the same wrong answer, while processes and the network fail. */
 export function callsWorkload(options: CallsOptions = {}): Workload {
-  return { guarantees: Object.keys(CALL_CHECKERS), run: seed => new CallsRun(seed, options).play() }
+  checkClusterOptions(options, ['group.call'])
+  if (options.servers === 2) throw new RangeError('the workload calls needs at least 3 servers, to outvote a wrong one')
+  const guarantees = [...Object.keys(CALL_CHECKERS), ...checkers.map(({ name }) => name)]
+  return { guarantees, run: seed => new CallsRun(seed, options).play() }
 }
 
 class CallsRun {
@@ -42,9 +47,12 @@ class CallsRun {
   readonly #random: SeededRandom
   readonly #replicas: readonly string[]
   readonly #correct: string[]
-  readonly #congester: Congester
+  readonly #cluster: SimCluster<Caller>
+  /** How many replicas may crash together, so that a quorum remains. */
+  readonly #crashesMax: number
+  /** The replicas alone are the `servers`, so the client has neither a vote nor a log. */
+  readonly #isClientGuest: boolean
   readonly #partition: 'majority' | 'continue'
-  readonly #running = new Map<string, Application>()
   readonly #registrations: Registration[] = []
   /** By request, with the number of registrations before the call. */
   readonly #calls = new Map<string, { readonly record: CallRecord; readonly registered: number }>()
@@ -52,14 +60,22 @@ class CallsRun {
   readonly #lines: string[] = []
   readonly #errors: Violation[] = []
 
-  constructor(seed: number, { tooManyWrong, congested }: CallsOptions) {
+  constructor(seed: number, options: CallsOptions) {
+    const { tooManyWrong, logs, votersMax, servers } = options
     const random = new SeededRandom(seed).fork().fork()
-    const k = random.pick([1, 1, 1, 2])
+    const k = votersMax ? votersMax >> 1 : servers ? (servers - 1) >> 1 : random.pick([1, 1, 1, 2])
     this.#random = random
-    this.#sim = new Simulation({ seed })
-    this.#partition = random.pick(['majority', 'continue'])
-    this.#replicas = [...'abcde'].slice(0, 2 * k + 1)
-    this.#congester = new Congester(this.#sim, [...this.#replicas, CLIENT], { congested })
+    this.#partition = logs ? 'majority' : random.pick(['majority', 'continue'])
+    this.#replicas = namesOf(2 * k + 1)
+    this.#crashesMax = Math.min(k, ((votersMax ?? Infinity) - 1) / 2)
+    this.#isClientGuest = votersMax === undefined && servers === this.#replicas.length
+    this.#cluster = new SimCluster(seed, options, {
+      group: 'calls',
+      hosts: [...this.#replicas, CLIENT],
+      run: process => this.#run(process),
+      note: text => this.#lines.push(traceLine(this.#sim.nowMs, 'sim', text)),
+    })
+    this.#sim = this.#cluster.sim
     this.#correct = [...this.#replicas]
     while (this.#correct.length > (tooManyWrong ? k : k + 1))
       this.#correct.splice(random.below(this.#correct.length), 1)
@@ -68,19 +84,20 @@ class CallsRun {
   async play(): Promise<Verdict> {
     const sim = this.#sim
     try {
-      if (this.#random.chance(0.2)) await this.#foundApart()
-      await this.#settle()
+      // Logs of groups that were founded apart never merge.
+      if (this.#random.chance(0.2) && !this.#cluster.options.logs) await this.#foundApart()
+      await this.#cluster.mustSettle()
       for (let left = this.#random.pick([1, 1, 1, 2]); left > 0; left--) await this.#inflict(this.#random.pick(FAULTS))
-      if (this.#congester.isCongested) await this.#congest()
+      if (this.#cluster.isCongested) await this.#congest()
       await sim.run(100)
-      await this.#settle()
-      for (const application of this.#running.values()) this.#call(application, true)
+      await this.#cluster.mustSettle()
+      for (const application of this.#cluster.applications) this.#call(application, true)
       for (let ms = 0; ms < 5_000 && this.#history.some(isOpen); ms += 50) await sim.run(50)
     } catch (error) {
       this.#failed('sim', error)
     }
-    const violations = [...this.#errors, ...checkCalls(this.#history)]
-    const figures = { ...this.#figures, ...this.#congester.figures }
+    const violations = [...this.#errors, ...checkCalls(this.#history), ...sim.check()]
+    const figures = { ...this.#figures, ...this.#cluster.figures }
     return { seed: sim.seed, hash: sim.hash, violations, figures, lines: () => this.#lines }
   }
 
@@ -90,83 +107,69 @@ class CallsRun {
 
   /** Two groups come into being, and merge when the network heals. */
   async #foundApart(): Promise<void> {
-    this.#sim.partition(this.#replicas.slice(1 + this.#random.below(2)))
-    this.#startMissing()
+    this.#cluster.partition(this.#replicas.slice(1 + this.#random.below(2)))
+    this.#cluster.start()
     await this.#work(700)
-    this.#sim.heal()
-  }
-
-  #startMissing(): void {
-    for (const name of [...this.#replicas, CLIENT])
-      if (!this.#running.has(name)) this.#start(name).catch(error => this.#failed(name, error))
+    this.#cluster.heal()
   }
 
   async #inflict(fault: (typeof FAULTS)[number]): Promise<void> {
     const sim = this.#sim
     const random = this.#random
-    const victim = random.pick([...this.#running.keys()])
+    const victim = random.pick(this.#cluster.hosts)
     await this.#work(random.pick([0.3, 2, 10]))
     this.#note(victim, `fault: ${fault}`)
-    if (fault === 'crash of k') for (const name of this.#correct.slice(1)) this.#crash(name)
+    if (fault === 'crash of k') for (const name of this.#correct.slice(1, 1 + this.#crashesMax)) this.#crash(name)
     else if (fault === 'new client') this.#crash(CLIENT)
     else if (fault === 'partition') sim.partition([...new Set([victim, random.pick(this.#replicas)])])
     else if (fault === 'pause') sim.pause(victim, 800)
     else if (fault === 'packet loss') sim.impair({ loss: 0.1 })
-    else {
-      await sim.until(this.#running.get(victim)!.group!.leave())
-      this.#running.delete(victim)
-    }
+    else await sim.until(this.#cluster.process(victim)!.leave())
     await this.#work(fault === 'partition' || fault === 'pause' ? 900 : 100)
-    sim.heal()
-    await this.#settle()
+    this.#cluster.heal()
+    await this.#cluster.mustSettle()
   }
 
   /** Congestion can exclude members. So it strikes alone: together with a crash, the quorum could be lost for good. */
   async #congest(): Promise<void> {
-    this.#congester.strike(text => this.#lines.push(traceLine(this.#sim.nowMs, 'sim', `fault: ${text}`)))
+    this.#cluster.congest()
     for (const ms of [10, 100, 800]) await this.#work(ms)
-    this.#sim.heal()
-    await this.#settle()
+    this.#cluster.heal()
+    await this.#cluster.mustSettle()
   }
 
   async #work(ms: number): Promise<void> {
     for (let i = 0; i < 4; i++) {
-      this.#act(this.#random.pick([...this.#running.values()]))
+      this.#act(this.#random.pick(this.#cluster.applications))
       await this.#sim.run(ms / 4)
     }
   }
 
   /** Makes a call between two changes of the state. */
-  #act(application: Application): void {
-    application.group?.offer(String(this.#random.below(1_000)))
+  #act(application: Caller): void {
+    const { group, isRunning, isLeaving } = application.process
+    if (group === undefined || !isRunning || isLeaving) return
+    group.offer(String(this.#random.below(1_000)))
     this.#call(application, false)
-    application.group?.offer(String(this.#random.below(1_000)))
-  }
-
-  /** Starts the missing processes, and waits until all of them vote in one view. */
-  async #settle(): Promise<void> {
-    const names = [...this.#replicas, CLIENT]
-    this.#startMissing()
-    await this.#sim.runUntil(() => {
-      const groups = names.map(name => this.#running.get(name)!.group)
-      const isComplete = (group: Group | undefined): boolean =>
-        group?.hasQuorum === true &&
-        group.view.id === groups[0]?.view.id &&
-        group.view.members.filter(({ voter }) => voter).length === names.length
-      return groups.every(isComplete)
-    })
+    group.offer(String(this.#random.below(1_000)))
   }
 
   #crash(name: string): void {
-    this.#sim.crash(name, { isSilent: this.#random.chance(0.2) })
-    for (const call of this.#running.get(name)!.calls) if (isOpen(call)) call.outcome = 'crashed'
-    this.#running.get(name)!.group = undefined
-    this.#running.delete(name)
+    this.#cluster.crash([name], { isSilent: this.#random.chance(0.2) })
   }
 
-  async #start(name: string): Promise<void> {
-    const application: Application = { state: 0, calls: [] }
-    this.#running.set(name, application)
+  #run(process: Process): Caller {
+    const calls: CallRecord[] = []
+    const stopped = (): void => {
+      for (const call of calls) if (isOpen(call) && !process.isLeaving) call.outcome = 'crashed'
+    }
+    const application = { process, state: 0, calls, stopped }
+    this.#join(application).catch(error => this.#failed(process.host, error))
+    return application
+  }
+
+  async #join(application: Caller): Promise<void> {
+    const name = application.process.host
     const state: GroupState = {
       snapshot: () => String(application.state),
       restore: async chunks => {
@@ -174,16 +177,16 @@ class CallsRun {
         for await (const chunk of chunks) application.state = Number(String(chunk))
       },
     }
-    const options = {
-      name,
+    const group = await application.process.join({
       state,
       order: 'total',
       partition: this.#partition,
       failureTimeoutMs: 400,
-      waiting: () => {},
-    } as const
-    const group = await this.#sim.start('calls', options, openGroup)
-    application.group = group
+      ...(name === CLIENT && this.#isClientGuest && { voter: false, log: undefined }),
+    })
+    group.on('reset', () => {
+      application.state = 0
+    })
     group.on('message', message => {
       application.state = (application.state * 31 + Number(message.text())) % 1_000_003
     })
@@ -199,7 +202,7 @@ class CallsRun {
     if (name !== CLIENT) this.#answer(application, group)
   }
 
-  #answer(application: Application, group: Group): void {
+  #answer(application: Caller, group: Group): void {
     const isCorrect = this.#correct.includes(group.self.name)
     // The wrong answers tend to arrive first.
     const delayMs = isCorrect ? this.#random.pick([0, 0, 3, 15]) : 0
@@ -228,8 +231,8 @@ class CallsRun {
       .map(({ replica }) => replica)
   }
 
-  async #call({ group, calls }: Application, isCalm: boolean): Promise<void> {
-    if (group === undefined) return
+  async #call({ process, calls }: Caller, isCalm: boolean): Promise<void> {
+    const group = process.group!
     const mode = isCalm ? 'majority' : this.#random.pick(['majority', 'majority', 'majority', 'first', 'all'] as const)
     const electorateMin =
       mode === 'majority' && (isCalm || this.#random.chance(0.4)) ? this.#replicas.length : undefined

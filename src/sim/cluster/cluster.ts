@@ -28,6 +28,8 @@ export interface SettleOptions {
   readonly calmMs?: number
   /** Default: 45 s, because a member that was excluded several times waits for up to 30 s. */
   readonly msMax?: number
+  /** A further condition. */
+  also?(): boolean
 }
 
 interface Host<App> {
@@ -166,14 +168,14 @@ export class SimCluster<App extends Application = Application> {
   }
 
   /** Keeps all hosts running, and lets time pass until nothing is `unsettled`. Returns whether that happened in time. */
-  async settle({ calmMs = 0, msMax = 45_000 }: SettleOptions = {}): Promise<boolean> {
+  async settle({ calmMs = 0, msMax = 45_000, also = () => true }: SettleOptions = {}): Promise<boolean> {
     const { sim } = this
     const endMs = sim.nowMs + msMax
     for (let calmLooks = 0; calmLooks === 0 || calmLooks * LOOK_MS < calmMs; ) {
       if (calmLooks === 0 && sim.nowMs >= endMs) return false
       this.start()
       await sim.run(LOOK_MS)
-      calmLooks = this.unsettled.length === 0 ? calmLooks + 1 : 0
+      calmLooks = this.unsettled.length === 0 && also() ? calmLooks + 1 : 0
     }
     return true
   }

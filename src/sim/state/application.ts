@@ -5,9 +5,9 @@ import type { Lease } from '../../recipes/lock.js'
 import type { ReplicatedMap } from '../../recipes/map.js'
 import type { JoinOptions } from '../../runtime/join-options.js'
 import type { Waiting } from '../../runtime/wait-monitor.js'
-import type { View } from '../../types.js'
-import { type Release, THIS_RELEASE } from '../release.js'
-import type { CrashOptions, Simulation } from '../simulation.js'
+import type { Order, View } from '../../types.js'
+import type { Application, Process } from '../cluster/process.js'
+import type { Simulation } from '../simulation.js'
 import type { Entry, Observation, Operation, StateName } from './history.js'
 import type { HostPlan, Plan } from './plan.js'
 
@@ -31,53 +31,33 @@ const openList = (group: Group) => group.replicate('list', LIST)
 const writesOf = (values: Iterable<Value>): number[] => [...values].flatMap(value => value.writes)
 
 /** One process. It uses shared state through the public API, and records all that it sees. */
-export class Application {
+export class StateUser implements Application {
   readonly host: HostPlan
-  readonly #id: string
+  readonly process: Process
   readonly #stage: Stage
-  readonly #release: Release
   readonly #opening = new Set<StateName>()
-  #group: Group | undefined
   #map: ReplicatedMap<Value> | undefined
   #list: Awaited<ReturnType<typeof openList>> | undefined
   #pending = 0
-  #resumeMs = 0
-  #isLeaving = false
-  isStopped = false
+  #sends = 0
+  /** It records nothing more. */
+  #isSilent = false
   isLeader = false
   /** When this member installed its latest view. */
   viewAtMs = 0
   /** The latest report about a call that is still pending. */
   #waiting: Waiting | undefined
 
-  constructor(id: string, host: HostPlan, stage: Stage, release: Release) {
-    this.#id = id
+  constructor(process: Process, host: HostPlan, stage: Stage) {
+    this.process = process
     this.host = host
     this.#stage = stage
-    this.#release = release
-    this.#note({ type: 'start', role: host.isWitness ? 'witness' : this.isOld ? 'old release' : 'member' })
-    this.#call('join', {}, async () => this.#joined(await stage.sim.start('app', this.#options(), release.openGroup)))
+    this.#note({ type: 'start', role: host.isWitness ? 'witness' : process.isOld ? 'old release' : 'member' })
+    this.#call('join', {}, async () => this.#joined(await process.join(this.#options())))
   }
 
-  get isOld(): boolean {
-    return this.#release !== THIS_RELEASE
-  }
-
-  /** Whether the process can make a call now. */
-  get isActive(): boolean {
-    return this.#group !== undefined && !this.isStopped && !this.#isLeaving && this.#stage.sim.nowMs >= this.#resumeMs
-  }
-
-  /** Whether this member's view has all hosts and all votes, and no call is pending. */
-  get isSettled(): boolean {
-    if (!this.isActive || this.#pending > 0 || !this.#group!.hasQuorum) return false
-    const { hosts, options } = this.#stage.plan
-    const { members } = this.#group!.view
-    return members.length === hosts && members.filter(member => member.voter).length === (options.votersMax ?? hosts)
-  }
-
-  get hasQuorum(): boolean {
-    return this.#group?.hasQuorum === true
+  get unfinished(): string | undefined {
+    return this.#pending > 0 ? `waits for ${this.#pending} calls` : undefined
   }
 
   has(state: StateName): boolean {
@@ -126,13 +106,19 @@ export class Application {
       this.#call(safe ? 'append' : 'append-unsafe', { state: 'list' }, call => list.send(this.#value(call), { safe }))
   }
 
+  /** A plain message, for the checkers of messages. It would keep a log from making checkpoints, which need a `state` for it. */
+  send(order: Order): void {
+    if (this.#stage.plan.checkpointBytes === undefined)
+      this.process.group!.offer(`${this.process.id} ${++this.#sends}`, { order })
+  }
+
   runOnce(key: string): void {
-    this.#call('runOnce', { key }, () => this.#release.runOnce(this.#group!, key))
+    this.#call('runOnce', { key }, () => this.process.release.runOnce(this.process.group!, key))
   }
 
   lock(holdMs: number): void {
-    const work = (lease: Lease) => this.#hold('lock', lease, this.#sleep(holdMs))
-    this.#call('lock', {}, () => this.#release.lock(this.#group!, 'lock', work))
+    const work = (lease: Lease) => this.#hold('lock', lease, this.process.sleep(holdMs))
+    this.#call('lock', {}, () => this.process.release.lock(this.process.group!, 'lock', work))
   }
 
   /** Gives up the absent holders of the state that this member waits for. */
@@ -143,56 +129,46 @@ export class Application {
     ] as const) {
       const remedy = this.#waiting?.remedy ?? ''
       if (remedy.includes('acceptLoss') && remedy.includes(`state ${name} `))
-        this.#call('acceptLoss', { state }, () => this.#group!.acceptLoss(name))
+        this.#call('acceptLoss', { state }, () => this.process.group!.acceptLoss(name))
     }
   }
 
   reform(): void {
     this.#note({ type: 'reform' })
-    this.#group!.reform()
+    this.process.group!.reform()
   }
 
   pause(ms: number): void {
-    if (!this.isActive) return
+    if (!this.process.isActive) return
     this.#note({ type: 'pause', ms })
-    this.#resumeMs = this.#stage.sim.nowMs + ms
-    this.#stage.sim.pause(this.host.name, ms)
+    this.process.pause(ms)
   }
 
   leave(): void {
-    if (!this.isActive) return
-    this.#isLeaving = true
-    this.#call('leave', {}, () => this.#group!.leave())
+    if (this.process.isActive) this.#call('leave', {}, () => this.process.leave())
   }
 
-  stop(how: string, options: CrashOptions = {}): void {
-    if (this.isStopped) return
+  stopped(how: string): void {
     this.#note({ type: 'stop', how })
-    this.#kill(options)
+    this.#isSilent = true
   }
 
   /** Records the final copies, and ends the process. */
   end(): void {
-    if (this.isStopped) return
     if (this.#map) this.#copy('map', 'final', this.#map.values())
     if (this.#list) this.#copy('list', 'final', this.#list.state)
     this.#note({ type: 'end' })
-    this.#kill({})
+    this.#isSilent = true
+    this.process.kill()
   }
 
-  #kill(options: CrashOptions): void {
-    this.isStopped = true
-    this.#stage.sim.crash(this.host.name, options)
-  }
-
-  #options(): JoinOptions & { name: string } {
+  #options(): JoinOptions {
     const { options, quorumMin, checkpointBytes } = this.#stage.plan
     return {
       ...options,
       ...(quorumMin > 1 && { quorumMin }),
       ...(this.host.isWitness && { witness: true }),
-      ...(options.log && !this.isOld && { log: { ...options.log, checkpointBytes } }),
-      name: this.host.name,
+      ...(options.log && { log: { ...options.log, checkpointBytes } }),
       logger: pino(
         { level: 'warn' },
         { write: line => this.#note({ type: 'note', text: `warns: ${JSON.parse(line).msg}` }) },
@@ -206,14 +182,12 @@ export class Application {
   }
 
   #joined(group: Group): void {
-    this.#group = group
     group.on('view', view => this.#view(view))
     group.on('message', () => {})
     group.on('reset', () => this.#note({ type: 'note', text: 'reset' }))
     group.on('excluded', (_, reason) => this.#note({ type: 'note', text: `is excluded: ${reason}` }))
     group.on('quorum', has => this.#note({ type: 'note', text: has ? 'has a quorum' : 'has no quorum' }))
     group.on('error', error => this.#failed(error))
-    group.on('left', () => void this.#stage.sim.sleep(1).then(() => this.stop('has left')))
     for (const state of this.host.opens) this.open(state)
     // An older member keeps the keys of runOnce only after its own first call.
     if (this.#stage.plan.isMixed) this.runOnce('start')
@@ -223,7 +197,7 @@ export class Application {
       await this.#hold('leader', lease)
       this.isLeader = false
     }
-    this.#release.leader(group, 'leader', lead).catch(error => this.#failed(error))
+    this.process.release.leader(group, 'leader', lead).catch(error => this.#failed(error))
   }
 
   #view({ lineage, id, members }: View): void {
@@ -233,7 +207,7 @@ export class Application {
   }
 
   async #openMap(): Promise<void> {
-    const map = await this.#release.ReplicatedMap.open<Value>(this.#group!, 'stock')
+    const map = await this.process.release.ReplicatedMap.open<Value>(this.process.group!, 'stock')
     this.#map = map
     this.#copy('map', 'opened', map.values())
     map.on('change', (_, value) => this.#note({ type: 'apply', state: 'map', write: value!.writes.at(-1)! }))
@@ -242,7 +216,7 @@ export class Application {
   }
 
   async #openList(): Promise<void> {
-    const list = await openList(this.#group!)
+    const list = await openList(this.process.group!)
     this.#list = list
     this.#copy('list', 'opened', list.state)
     list.on('change', value => this.#note({ type: 'apply', state: 'list', write: value.writes[0] }))
@@ -259,18 +233,11 @@ export class Application {
       const release = () => {
         if (isHeld) this.#note({ type: 'release', name, token })
         isHeld = false
-        if (!this.isStopped) resolve()
+        if (!this.#isSilent) resolve()
       }
       signal.addEventListener('abort', release, { once: true })
       void work?.then(release)
     })
-  }
-
-  /** A timer of the process, which does not fire during a pause. */
-  async #sleep(ms: number): Promise<void> {
-    const { sim } = this.#stage
-    await sim.sleep(ms)
-    while (sim.nowMs < this.#resumeMs) await sim.sleep(this.#resumeMs - sim.nowMs + 1)
   }
 
   #call(op: Operation, subject: { state?: StateName; key?: string }, act: (call: number) => Promise<unknown>): void {
@@ -285,7 +252,7 @@ export class Application {
       result => settled({ type: 'return', call, ...(typeof result === 'boolean' && { won: result }) }),
       ({ code, name, message }: TuttiError) => {
         settled({ type: 'reject', call, code: code ?? name, message })
-        if (op === 'join') this.stop('could not join')
+        if (op === 'join') this.process.kill({}, 'could not join')
       },
     )
   }
@@ -303,6 +270,7 @@ export class Application {
   }
 
   #note(observation: Observation): void {
-    if (!this.isStopped) this.#stage.entries.push({ ...observation, atMs: this.#stage.sim.nowMs, process: this.#id })
+    if (!this.#isSilent)
+      this.#stage.entries.push({ ...observation, atMs: this.#stage.sim.nowMs, process: this.process.id })
   }
 }

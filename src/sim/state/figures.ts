@@ -11,7 +11,6 @@ export function figuresOf(plan: Plan, history: History): Record<string, number> 
     'runs with quorumMin': Number(plan.quorumMin > 1),
     'runs with small limits': Number(plan.options.limits !== undefined),
     processes: history.all('start').length,
-    'processes of the older release': history.all('start').filter(({ role }) => role === 'old release').length,
     'processes that changed lineage': history.all('start').filter(({ process }) => lineagesOf(process) > 1).length,
     calls: history.calls.size,
     'rejected calls': history.all('reject').length,

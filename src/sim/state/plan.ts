@@ -1,21 +1,11 @@
 import type { JoinOptions } from '../../runtime/join-options.js'
-import type { CongestionOptions } from '../congestion.js'
+import { type ClusterOptions, majorityOf, sizeOf } from '../cluster/options.js'
 import type { SeededRandom } from '../random.js'
-import type { Release } from '../release.js'
-import { secretOf } from '../rotation.js'
 import { namesOf } from '../schedule.js'
 import { type Scope, STATES, type StateName } from './history.js'
 
-export interface StateOptions extends CongestionOptions {
-  /** An older build. The group starts with it, and is upgraded member by member. */
-  readonly release?: Release | undefined
-  /** False: all members keep the older build. Default true. */
-  readonly upgrade?: boolean | undefined
-  /** The members' option of that name. There are one to four more hosts than that. Not with `release`. */
-  readonly votersMax?: number | undefined
-  /** The members have a secret. Not with `release`. */
-  readonly sealed?: boolean | undefined
-}
+/** With `release`, the whole group starts with the older build, and is upgraded member by member. */
+export interface StateOptions extends ClusterOptions {}
 
 /** What the application on one host uses. */
 export interface HostPlan {
@@ -44,14 +34,13 @@ export interface Plan extends Scope {
 
 const SMALL_LIMITS = { messageBytesMax: 4_096, windowBytesMax: 65_536, heldBytesMax: 0 }
 
-export function planOf(random: SeededRandom, { release, upgrade = true, votersMax, sealed }: StateOptions): Plan {
+export function planOf(random: SeededRandom, options: StateOptions): Plan {
+  const { release, upgrade = true, votersMax, servers, logs } = options
   const isMixed = release !== undefined && upgrade
-  const hosts = votersMax
-    ? votersMax + 1 + random.below(4)
-    : random.pick(isMixed ? [3, 3, 4] : [2, 3, 3, 3, 3, 3, 4, 5])
-  const majority = Math.floor(hosts / 2) + 1
-  const hasLogs = random.chance(0.3)
-  const hasWitness = random.chance(0.3) && hosts > 2 && release === undefined
+  const hosts = sizeOf(options, random, isMixed ? [3, 3, 4] : [2, 3, 3, 3, 3, 3, 4, 5])
+  const majority = majorityOf(hosts)
+  const hasLogs = logs ?? random.chance(0.3)
+  const hasWitness = random.chance(0.3) && hosts > 2 && !release?.lacks?.has('witness')
   const isUniform = random.chance(0.3) || isMixed
   const members = namesOf(hosts).map((name, i): HostPlan => {
     const isWitness = hasWitness && i === hosts - 1
@@ -59,16 +48,15 @@ export function planOf(random: SeededRandom, { release, upgrade = true, votersMa
     const opens = mayOpen.filter(() => isUniform || random.chance(0.7))
     return { name, isWitness, opens, mayOpen, isCandidate: !isWitness && (isUniform || random.chance(0.6)) }
   })
+  const hasQuorumMin = random.chance(0.4) && !release?.lacks?.has('quorumMin') && majority <= (votersMax ?? hosts)
   return {
     hosts,
     hasLogs,
-    quorumMin: random.chance(0.4) && release === undefined && majority <= (votersMax ?? hosts) ? majority : 1,
+    quorumMin: servers ? majorityOf(servers) : hasQuorumMin ? majority : 1,
     isMixed,
     members,
     options: {
       expect: random.chance(0.7) || isMixed ? majority : 1,
-      ...(votersMax && { votersMax }),
-      ...(sealed && { secret: secretOf(0) }),
       ...(random.chance(0.25) && !isMixed && { limits: SMALL_LIMITS }),
       ...(hasLogs && { log: { dir: 'log', sync: random.pick(['always', 'interval', 'never'] as const) } }),
     },

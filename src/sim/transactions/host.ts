@@ -1,15 +1,13 @@
-import { pino } from 'pino'
-import type { Group } from '../../group/group.js'
-import { openGroup } from '../../group/open-group.js'
-import {
-  type Outcome,
-  type Participant,
-  type TransactionError,
-  type Transactions,
-  type TransactionsOptions,
-  transactions,
+import type {
+  Outcome,
+  Participant,
+  TransactionError,
+  Transactions,
+  TransactionsOptions,
 } from '../../recipes/transactions.js'
 import type { JoinOptions } from '../../runtime/join-options.js'
+import type { Order } from '../../types.js'
+import type { Application, Process } from '../cluster/process.js'
 import type { CrashOptions, Simulation } from '../simulation.js'
 import type { Event, Observation } from './history.js'
 
@@ -30,20 +28,20 @@ export interface Stage {
   readonly options: TransactionsOptions
 }
 
-interface Process {
-  group?: Group
+/** What one process of a host holds. */
+interface Session {
+  readonly process: Process
   transactions?: Transactions
   calls: number
 }
 
-const logger = pino({ enabled: false })
 const INJECTED = new Error('the resource is unavailable')
 const never = (): Promise<never> => new Promise(() => {})
 
 /** A host with a resource that survives crashes, and a process that uses it through the public API. */
-export class Host {
+export class Host implements Application {
   readonly name: string
-  process: Process | undefined
+  #session: Session | undefined
   readonly #stage: Stage
   readonly #parts = new Map<string, Part>()
   readonly #tombstones = new Set<string>()
@@ -53,24 +51,25 @@ export class Host {
     this.#stage = stage
   }
 
-  /** What this host has not finished. */
   get unfinished(): string | undefined {
-    if (this.process?.transactions === undefined) return 'has not opened the transactions'
-    const { transactions, calls } = this.process
+    if (this.#session?.transactions === undefined) return 'has not opened the transactions'
+    const { transactions, calls } = this.#session
     const [pending] = transactions.pending()
     if (pending !== undefined) return `still lists ${JSON.stringify(pending)}`
     return calls > 0 ? `waits for ${calls} calls` : undefined
   }
 
-  start(): void {
-    if (this.process !== undefined) return
-    const { sim, join, options } = this.#stage
-    const process: Process = { calls: 0 }
-    this.process = process
+  /** The number of participants that this host knows. */
+  get participants(): number {
+    return this.#session?.transactions?.participants.length ?? 0
+  }
+
+  run(process: Process): this {
+    const session: Session = { process, calls: 0 }
+    this.#session = session
     this.note({ type: 'note', text: 'starts' })
-    this.#spawn(process, async () => {
-      const group = await sim.start('bank', { ...join, name: this.name, logger }, openGroup)
-      process.group = group
+    this.#spawn(session, async () => {
+      const group = await process.join(this.#stage.join)
       group.on('message', () => {})
       group.on('view', ({ lineage, id, members }) =>
         this.note({ type: 'note', text: `view ${lineage} ${id}: ${members.map(({ name }) => name).join(' ')}` }),
@@ -80,45 +79,40 @@ export class Host {
         (reason, names) => reason === 'commit' && this.note({ type: 'note', text: `blocked by ${names}` }),
       )
       group.on('error', error => error.cause !== INJECTED && this.note({ type: 'error', text: error.message }))
-      process.transactions = await transactions(group, 'transfers', this.#participant(process), options)
+      await this.#open(session)
     })
+    return this
   }
 
   crash(options: CrashOptions = {}): void {
-    if (this.process === undefined) return
-    this.process = undefined
-    this.note({ type: 'note', text: options.losesPower ? 'loses power' : 'is killed' })
-    this.#stage.sim.crash(this.name, options)
+    this.#session?.process.kill(options)
+  }
+
+  stopped(how: string): void {
+    this.#session = undefined
+    this.note({ type: 'note', text: `stops: ${how}` })
   }
 
   /** Closes the transactions and opens them again. */
   reopen(): void {
-    const { process } = this
-    if (process?.transactions === undefined) return
-    const closed = process.transactions.close()
-    process.transactions = undefined
-    this.#spawn(process, async () => {
-      await closed
-      process.transactions = await transactions(
-        process.group!,
-        'transfers',
-        this.#participant(process),
-        this.#stage.options,
-      )
-    })
+    const session = this.#session
+    if (session?.transactions === undefined) return
+    const closed = session.transactions.close()
+    session.transactions = undefined
+    this.#spawn(session, () => closed.then(() => this.#open(session)))
   }
 
   call(behaviours: Readonly<Record<string, Behaviour>>, cancelMs?: number): void {
-    const { process } = this
-    if (process?.transactions === undefined) return
-    const { transactions } = process
+    const session = this.#session
+    if (session?.transactions === undefined) return
+    const { process, transactions } = session
     const { sim, history } = this.#stage
     const call = history.length
     const parts = Object.fromEntries(Object.entries(behaviours).map(([name, part]) => [name, { ...part, call }]))
     const cancel = new AbortController()
-    if (cancelMs !== undefined) sim.at(sim.nowMs + cancelMs, () => this.process === process && cancel.abort())
+    if (cancelMs !== undefined) sim.at(sim.nowMs + cancelMs, () => process.isRunning && cancel.abort())
     this.note({ type: 'call', call, participants: Object.keys(parts) })
-    this.#spawn(process, async () => {
+    this.#spawn(session, async () => {
       try {
         const { id } = await transactions.transaction(parts, { signal: cancel.signal })
         this.note({ type: 'return', call, id, result: 'committed' })
@@ -134,16 +128,28 @@ export class Host {
     })
   }
 
+  /** A plain message, for the checkers of messages. It would keep a log from making checkpoints, which need a `state` for it. */
+  send(order: Order): void {
+    if (this.#stage.join.log?.checkpointBytes !== undefined) return
+    this.#session?.process.group?.offer(`${this.name} ${this.#stage.history.length}`, { order })
+  }
+
   note(observation: Observation): void {
     const event = { ...observation, host: this.name, atMs: this.#stage.sim.nowMs }
     this.#stage.history.push(event)
   }
 
-  #spawn(process: Process, task: () => Promise<void>): void {
-    process.calls++
+  async #open(session: Session): Promise<void> {
+    const { process } = session
+    const open = process.release.transactions!
+    session.transactions = await open(process.group!, 'transfers', this.#participant(process), this.#stage.options)
+  }
+
+  #spawn(session: Session, task: () => Promise<void>): void {
+    session.calls++
     task()
-      .catch(error => this.process === process && this.note({ type: 'error', text: String(error.stack) }))
-      .finally(() => process.calls--)
+      .catch(error => session.process.isRunning && this.note({ type: 'error', text: String(error.stack) }))
+      .finally(() => session.calls--)
   }
 
   #participant(process: Process): Participant<Part> {
@@ -151,7 +157,7 @@ export class Host {
     const finish = async (id: string, outcome: Outcome): Promise<void> => {
       const part = this.#parts.get(id)
       if (part?.finishMs) await sim.sleep(part.finishMs)
-      if (this.process !== process) return never()
+      if (!process.isRunning) return never()
       this.#parts.delete(id)
       if (part?.fault === 'fails once') throw INJECTED
       if (outcome === 'aborted') this.#tombstones.add(id)
@@ -165,7 +171,7 @@ export class Host {
           this.#parts.set(id, part)
           this.note({ type: 'held', call: part.call, id })
         }
-        if (this.process !== process || part.fault === 'hangs') return never()
+        if (!process.isRunning || part.fault === 'hangs') return never()
         if (isRefused) throw INJECTED
         this.note({ type: 'yes', id })
       },
@@ -173,23 +179,4 @@ export class Host {
       abort: ({ id }) => finish(id, 'aborted'),
     }
   }
-}
-
-/** Starts all hosts, and lets time pass until each is a participant and has finished everything. Returns whether they did. */
-export async function settle(sim: Simulation, hosts: readonly Host[], msMax = 45_000): Promise<boolean> {
-  const problemOf = ({ unfinished, process }: Host): string | undefined =>
-    unfinished ??
-    (process!.group!.hasQuorum && process!.transactions!.participants.length === hosts.length
-      ? undefined
-      : 'lacks participants')
-  for (const host of hosts) host.start()
-  for (let ms = 0; ms < msMax; ms += 50) {
-    await sim.run(50)
-    if (hosts.every(host => problemOf(host) === undefined)) return true
-  }
-  for (const host of hosts) {
-    const text = problemOf(host)
-    if (text !== undefined) host.note({ type: 'stuck', text })
-  }
-  return false
 }
