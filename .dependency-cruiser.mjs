@@ -42,7 +42,7 @@ const LAYERS = {
 
   runtime: { layers: [...BELOW_RUNTIME, 'seal', 'multicast', 'engine', 'byzantine'], node: true, packages: ['pino'] },
   services: {
-    layers: [...BELOW_RUNTIME, 'copies', 'runtime', 'paxos', 'commit', 'byzantine'],
+    layers: [...BELOW_RUNTIME, 'copies', 'runtime', 'paxos', 'membership/quorum/voters', 'commit', 'byzantine'],
     node: true,
     packages: ['@msgpack/msgpack'],
   },

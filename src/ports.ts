@@ -177,6 +177,8 @@ export interface LogPort {
    * @param sync  sync these records, and all before them, as soon as they are written; at the level 'always' that is so for all
    */
   append(entries: readonly LogEntry[], sync: boolean): number
+  /** Records of that version of the format follow. Before it writes them, the port makes sure that releases without it refuse the log. */
+  raiseVersion?(version: number): void
   /**
    * Reads the written records from number `from` on, in groups. It also yields records that are written meanwhile, and ends
    * when it has reached the last one.

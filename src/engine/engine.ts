@@ -7,6 +7,7 @@ import type { MembershipEffects } from '../membership/effects.js'
 import { SOUND_DISK } from '../membership/failure/disk-reports.js'
 import { Tokens } from '../membership/leases/tokens.js'
 import { Membership } from '../membership/membership.js'
+import { highestBallot } from '../membership/quorum/restart-rules.js'
 import { APPLICATION, type Lane } from '../multicast/lane.js'
 import { Slab } from '../slab.js'
 import type { DiskFault, Endpoint, Sealing, Sending, Standing } from '../types.js'
@@ -77,6 +78,7 @@ export class Engine {
    */
   constructor(config: EngineConfig, incarnation: string, nowMs: number, before?: PastLife) {
     const { random, endpoint, name, receiveBufferBytes, checkBodies, messageBytesMax, packetBytes, rules } = config
+    const { memory } = config
     this.#config = config
     this.#nowMs = nowMs
     const state = config.hasState ? 'awaited' : 'none'
@@ -116,6 +118,13 @@ export class Engine {
         rules,
         profile: {
           ...(config.profile ?? { features: FEATURES }),
+          seat: config.hasLog ? (memory?.seat ?? incarnation) : undefined,
+          get promised() {
+            return (
+              (memory && highestBallot({ promised: memory.promised, vote: memory.vote, view: memory.last?.view })) ||
+              undefined
+            )
+          },
           get isBacklogged() {
             return parked.isBacklogged || undefined
           },
@@ -127,7 +136,7 @@ export class Engine {
         decisions: this.#decisions,
         exclusions: this.#exclusions,
         tokens: this.#tokens,
-        memory: config.memory,
+        memory,
         disk: config.disk ?? SOUND_DISK,
         hasPeers: config.hasPeers ?? false,
         counters,

@@ -55,7 +55,7 @@ import { SNAPSHOT_CHANNEL, SnapshotTransfer } from '../services/transfer/snapsho
 import type { ExclusionReason, Member, MemberReport, Stats, View, ViewEvent } from '../types.js'
 import { randomId } from '../wire/bytes.js'
 import { channelTag } from '../wire/channel-tags.js'
-import { isEnrolled } from '../wire/topology.js'
+import { awaitsSeat, isEnrolled } from '../wire/topology.js'
 import { headcount, lacksVoters } from '../wire/view-codec.js'
 import { Channel, type ChannelOptions } from './channel.js'
 import { Diagnostics } from './diagnostics.js'
@@ -528,7 +528,7 @@ export class Group extends Messenger<GroupEvents> {
     if (lacksVoters(agreed)) this.#context.waits.begin()
     this.#context.install(view)
     const { rank } = this.#context
-    this.#isEnrolled = rank >= 0 && isEnrolled(agreed, rank)
+    this.#isEnrolled = rank >= 0 && isEnrolled(agreed, rank) && !awaitsSeat(agreed, rank)
     this.#diagnostics.view(view, change)
     this.#diagnostics.compareOptions(agreed)
     this.#leaseWaiter.poll()
@@ -551,6 +551,7 @@ export class Group extends Messenger<GroupEvents> {
   #endLife(exclusion?: ExclusionReason): void {
     this.#lifecycle.renew(exclusion)
     this.#services.abandon()
+    this.#context.journal?.undoReplacement()
   }
 
   /** The group has excluded this member, which rejoins as a new incarnation. Its port may have moved. */

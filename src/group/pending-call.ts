@@ -5,6 +5,8 @@ import type { SendManager } from '../runtime/send-manager.js'
 import type { ServiceRegistry } from '../runtime/service-registry.js'
 import type { Transfer } from '../runtime/transfer.js'
 import type { Pending, Waiting } from '../runtime/wait-monitor.js'
+import { holdsSeat } from '../wire/seats.js'
+import { awaitsSeat } from '../wire/topology.js'
 import { headcount, lacksVoters } from '../wire/view-codec.js'
 
 /** The call of the application that waits now, or null. An excluded member joins again. */
@@ -67,6 +69,8 @@ function blocked(
     const remedy = `${provider.name} sends the group's state, ${Math.round(receivedBytes / 1e6)} MB so far`
     return { call: 'join', reason: 'state', members: [provider.name], remedy }
   }
+  const seatless = engineBlocker === null && phase === 'joining' && engine.status.hasView ? withoutSeat(engine) : null
+  if (seatless !== null) return seatless
   const blocker = engineBlocker ?? (lacksMembers ? { reason: 'members' as const, members: [] } : null)
   if (blocker?.reason === 'window' && blocker.members.every(name => isReceiving(name, engine))) {
     const names = blocker.members.join(', ')
@@ -81,13 +85,31 @@ function blocked(
   }
   if (blocker.reason === 'no-quorum' && phase === 'joining' && options.log !== undefined) {
     // This member answers for its earlier incarnation.
-    const members = blocker.members.filter(name => name !== engine.self.name)
+    const members = blocker.members.filter(name => name !== engine.self.name || options.servers !== undefined)
     const last = `if none is, stop this one and run \`tutti log ${options.log.dir} --reform\``
     return { call, reason: 'no-quorum', members, remedy: `${remedyFor('no-quorum', members, port, expect)}; ${last}` }
   }
   const remedy = remedyFor(blocker.reason, blocker.members, port, expect)
   const mayBeDisk = blocker.reason === 'window' && engine.isLogged
   return { call, ...blocker, remedy: mayBeDisk ? `${remedy}; or the disk of the log there is full or slow` : remedy }
+}
+
+/** This member has the log, but its join waits for the seats. */
+function withoutSeat({ view, self }: MemberEngine): Pending | null {
+  const rank = view.members.findIndex(({ incarnation }) => incarnation === self.incarnation)
+  if (!awaitsSeat(view, rank)) return null
+  if (view.seats === undefined) {
+    const problem = `a group with logs begins only when all ${view.servers} servers are there, not ${headcount(view)}`
+    return {
+      call: 'join',
+      reason: 'members',
+      members: [],
+      remedy: `${problem}: start the others, or lower \`servers\``,
+    }
+  }
+  const members = view.members.filter(peer => !peer.voter && holdsSeat(view, peer)).map(({ name }) => name)
+  const remedy = `this member's new seat counts once ${members.join(', ') || 'a quorum'} has the log: wait, or check the disk there`
+  return { call: 'join', reason: 'view-change', members, remedy }
 }
 
 /** A message to one member waits for its window. */

@@ -118,6 +118,10 @@ class DiskLog implements LogPort {
     return this.#writer.append(entries, sync)
   }
 
+  raiseVersion(version: number): void {
+    this.#files.raiseVersion(version)
+  }
+
   async *read(from: number, chunkBytes?: number): AsyncGenerator<readonly LogRecord[]> {
     // The first segment may be about to disappear.
     await this.#releasing

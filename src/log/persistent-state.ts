@@ -1,9 +1,10 @@
-import type { LogRecord } from '../ports.js'
+import type { LogEntry, LogRecord } from '../ports.js'
 import { toHex } from '../wire/bytes.js'
 import type { tutti } from '../wire/generated/control.js'
+import { decodeSeatId } from '../wire/seats.js'
 import { type AgreedView, compareVotes, decodeView } from '../wire/view-codec.js'
 import { messagesHead } from './messages-record.js'
-import { decodeRecord, typeOf } from './record.js'
+import { decodeRecord, encodeRecord, typeOf } from './record.js'
 import { RecordIndex } from './record-index.js'
 
 /** Views that stay in memory after their records are gone. They tell a member that returns that its messages were no orphans. */
@@ -22,6 +23,12 @@ export interface LoggedView {
 export interface Cut {
   readonly number: number
   readonly index: number
+}
+
+/** A replacement of the whole log that has begun, and what the log knew before it. */
+interface Staged extends Pick<PersistentState, 'index' | 'from' | 'saved' | 'applicationIndex'> {
+  /** Number of its cut. */
+  readonly number: number
 }
 
 /** The knowledge of a member that its log has: the last view, the last message, and its vote on the next view. */
@@ -47,7 +54,15 @@ export class PersistentState {
   /** Its vote for the newest view; null: none. */
   vote: { readonly ballot: number; readonly value: AgreedView } | null = null
 
+  /** The random number of this log, to which a seat can belong: the first incarnation that has written it. */
+  seat: string | undefined
+  /** The record of `undo`, until the log has it. No other record may come first. */
+  dueUndo: LogEntry | undefined
+
   #index = 0
+  #staged: Staged | undefined
+  /** The records of replacements that broke off, by their first and last number. */
+  readonly #undone: (readonly [first: number, last: number])[] = []
   /** Number of the record of the last view that this member has installed itself. */
   #installedAt = 0
 
@@ -64,7 +79,23 @@ export class PersistentState {
 
   /** Whether the group does not have the message `index` of that record. @param upTo  later cuts than this record do not count */
   isCut(number: number, index: number, upTo = Number.POSITIVE_INFINITY): boolean {
-    return this.cuts.some(cut => cut.number > number && cut.number <= upTo && cut.index < index)
+    return (
+      this.isUndone(number) || this.cuts.some(cut => cut.number > number && cut.number <= upTo && cut.index < index)
+    )
+  }
+
+  /** Whether the record, or the checkpoint with that number, belongs to a replacement that broke off. */
+  isUndone(number: number): boolean {
+    return this.#undone.some(([first, last]) => number >= first && number <= last)
+  }
+
+  /** Gives an unfinished replacement up, so that the log is as it was before. @param last  number of the last record */
+  undo(last: number): void {
+    if (this.#staged === undefined) return
+    const { number, index } = this.#staged
+    this.dueUndo = encodeRecord('cut', { index, undoes: number })
+    this.#index = index
+    this.#undo(number, last + 1)
   }
 
   get last(): LoggedView | undefined {
@@ -100,20 +131,40 @@ export class PersistentState {
     const decoded = decodeRecord(record)
     if (decoded?.type === 'view') this.#installed(decoded.body, decoded.number)
     else if (decoded?.type === 'vote') this.voted(decoded.body)
-    else if (decoded?.type === 'cut') {
-      this.#index = decoded.body.index ?? 0
-      if (this.#index === 0) this.from = this.saved = 0
-      this.applicationIndex = Math.min(this.applicationIndex, this.#index)
-      this.cuts.push({ number: decoded.number, index: this.#index })
-    }
+    else if (decoded?.type === 'cut') this.#cut(decoded.body, decoded.number)
   }
 
-  voted({ promised, ballot, next, incarnation }: tutti.VoteRecord.$Properties): void {
+  #cut({ index, staged, undoes }: tutti.CutRecord.$Properties, number: number): void {
+    const { from, saved, applicationIndex } = this
+    if (staged) this.#staged = { number, index: this.index, from, saved, applicationIndex }
+    this.#index = index ?? 0
+    this.dueUndo = undefined
+    if (undoes) return this.#undo(undoes, number)
+    if (this.#index === 0) this.from = this.saved = 0
+    this.applicationIndex = Math.min(this.applicationIndex, this.#index)
+    this.cuts.push({ number, index: this.#index })
+  }
+
+  /** If the staged cut is trimmed already, a later checkpoint knows the rest. */
+  #undo(first: number, last: number): void {
+    this.#undone.push([first, last - 1])
+    for (const list of [this.views, this.cuts]) while ((list.at(-1)?.number ?? 0) >= first) list.pop()
+    this.records.forgetFrom(first)
+    if (this.#staged === undefined) return
+    const { from, saved, applicationIndex } = this.#staged
+    Object.assign(this, { from, saved, applicationIndex })
+    this.#staged = undefined
+  }
+
+  voted({ promised, ballot, next, incarnation, seat }: tutti.VoteRecord.$Properties): void {
+    this.seat ??= decodeSeatId(seat)
     // The view for which the member votes may contain this incarnation. It must answer for that view after a crash.
     if (incarnation?.length === 8) this.lives.add(toHex(incarnation))
     this.promised = Math.max(this.promised, promised ?? 0)
     const value = decodeView(next)
     if (value === undefined) return
+    // The vote may decide that era.
+    if (value.seats !== undefined) this.promised = Math.max(this.promised, value.era)
     const vote = { ballot: ballot ?? 0, value }
     if (this.vote === null || compareVotes(vote, this.vote) >= 0) this.vote = vote
   }
@@ -147,6 +198,8 @@ export class PersistentState {
     // The view comes from the log of another member.
     if (incarnation?.length !== 8) return
     this.#installedAt = number
+    this.#staged = undefined
+    this.seat ??= decodeSeatId(record.seat)
     const { members } = installed.view
     for (const life of this.lives) if (!members.some(member => member.incarnation === life)) this.lives.delete(life)
     this.lives.add(toHex(incarnation))

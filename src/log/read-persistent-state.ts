@@ -12,6 +12,7 @@ export async function readPersistentState(port: LogPort, visited?: PersistentSta
   if (visited === undefined) for await (const records of port.read(1)) persisted.takeAll(records)
   if (persisted.isByzantine)
     throw new TuttiError('ERR_TUTTI_OPTION', 'the log belongs to a Byzantine group, and needs the option `byzantine`')
+  persisted.undo(port.last)
   const state = await lastState(port, persisted)
   if (state !== undefined) persisted.begin(state.header, state.number)
   return persisted

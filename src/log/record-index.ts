@@ -37,6 +37,11 @@ export class RecordIndex {
     if (this.#marks.length > MARKS_MAX) this.#marks = this.#marks.filter((_, i) => i % 2 === 0 || i > MARKS_MAX / 2)
   }
 
+  /** The records from that number on do not count. */
+  forgetFrom(number: number): void {
+    this.#marks = this.#marks.filter(mark => mark.number < number)
+  }
+
   /** A record up to which no message has an index above `index`. */
   recordOf(index: number): number {
     return this.#marks.findLast(mark => mark.index <= index)?.number ?? 0

@@ -65,8 +65,11 @@ export async function reform(disk: Disk, timer: Timer, { random, timeOfDayMs }: 
       tokenBase: Math.max(last.view.tokenBase + index, Math.floor(timeOfDayMs * 1_000)),
       era: 0,
       replaced: [],
+      seats: undefined,
+      formerSeats: undefined,
     }
-    await writer.write([encodeRecord('view', { view: encodeView(view), index, incarnation: fromHex(incarnation) })])
+    const record = encodeRecord('view', { view: encodeView(view), index, incarnation: fromHex(incarnation) })
+    await writer.write(persisted.dueUndo ? [persisted.dueUndo, record] : [record])
     const without = last.view.members.map(({ name }) => name).filter(name => name !== self.name)
     return { group: header!.group, name: self.name, index, without, isSalvaged }
   } finally {

@@ -3,12 +3,12 @@ import { type Block, validBlocks } from './block.js'
 import { blocksIn } from './block-reader.js'
 import type { Disk } from './disk.js'
 import {
-  BYZANTINE_LOG_VERSION,
   decodeFileHeader,
   FILE_HEADER_BYTES,
   type FileHeader,
   fileName,
   numberIn,
+  SEATS_LOG_VERSION,
 } from './segment.js'
 
 /** A segment, up to the end of its last good block. */
@@ -29,7 +29,7 @@ export interface Fault {
 }
 
 export interface LogScan {
-  /** Of the first good file; undefined if there is none. */
+  /** Of the first good file, with the version of the last one; undefined if there is none. */
   readonly header: FileHeader | undefined
   readonly segments: readonly Segment[]
   /** From the oldest to the newest. */
@@ -52,7 +52,8 @@ export async function scanLog(disk: Disk, visit: (block: Block) => void, group?:
   const checkpoints = numbered(entries, 'checkpoint').map(({ first }) => first)
   const headers: (FileHeader | undefined)[] = []
   for (const { name } of files) headers.push(await headerOf(disk, name))
-  const header = headers.find(each => each !== undefined)
+  const good = headers.filter(each => each !== undefined)
+  const header = good.length === 0 ? undefined : { ...good[0], version: good.at(-1)!.version }
   if (header !== undefined && group !== undefined && header.group !== group) {
     throw new TuttiError('ERR_TUTTI_OPTION', `${disk.path} has the log of the group "${header.group}", not "${group}".`)
   }
@@ -112,10 +113,10 @@ export const numbered = (
 
 async function headerOf(disk: Disk, name: string): Promise<FileHeader | undefined> {
   const header = decodeFileHeader(await disk.read(name, 0, FILE_HEADER_BYTES))
-  if (header !== undefined && header.version > BYZANTINE_LOG_VERSION) {
+  if (header !== undefined && header.version > SEATS_LOG_VERSION) {
     throw new TuttiError(
       'ERR_TUTTI_UNSUPPORTED',
-      `${disk.path}/${name} has version ${header.version} of the log's format, and this release reads up to version ${BYZANTINE_LOG_VERSION}: update tutti.`,
+      `${disk.path}/${name} has version ${header.version} of the log's format, and this release reads up to version ${SEATS_LOG_VERSION}: update tutti.`,
     )
   }
   return header

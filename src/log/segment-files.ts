@@ -26,7 +26,9 @@ export class SegmentFiles {
   /** From the oldest to the newest, and never empty. */
   readonly segments: Segment[]
   readonly #disk: Disk
-  readonly #identity: LogIdentity
+  #identity: LogIdentity
+  /** The current segment has an older version than `#identity`. */
+  #isOutdated = false
   readonly #segmentBytes: number
   #current: OpenFile
   /** Full segments, open until their sync. */
@@ -53,6 +55,13 @@ export class SegmentFiles {
     this.#isEnding = this.segments.at(-1)!.bytes >= SEGMENT_BYTES_MIN
   }
 
+  /** The next records go into a segment of at least that version. */
+  raiseVersion(version: number): void {
+    if (version <= this.#identity.version) return
+    this.#identity = { ...this.#identity, version }
+    this.#isOutdated = true
+  }
+
   /**
    * Writes a block that begins with record `first`. If the disk is full, it rejects with the error of the system, and the caller may try the same
    * block again.
@@ -60,7 +69,9 @@ export class SegmentFiles {
   async write(block: EncodedBlock, first: number): Promise<void> {
     const { bytes, first: begin } = this.segments.at(-1)!
     const isFull = bytes + block.bytes > this.#segmentBytes || (this.#isEnding && block.bytes > BLOCK_HEADER_BYTES)
-    if (isFull && first > begin) await this.#roll(first)
+    const isOutdated = this.#isOutdated && block.bytes > BLOCK_HEADER_BYTES
+    if ((isFull || isOutdated) && first > begin) await this.#roll(first)
+    else if (isOutdated) await this.#rewriteHeader(first)
     const segment = this.segments.at(-1)!
     try {
       await this.#current.file.write(block.pieces, segment.bytes)
@@ -90,6 +101,23 @@ export class SegmentFiles {
     for (const { file } of [...this.#full, this.#current]) await file.close()
   }
 
+  /** The current segment has no record yet, so it can begin again. */
+  async #rewriteHeader(first: number): Promise<void> {
+    const { name, file } = this.#current
+    const emptied = await naming(this.#disk, name, () => this.#disk.open(name, FILE_HEADER_BYTES))
+    try {
+      this.segments.at(-1)!.bytes = FILE_HEADER_BYTES
+      await naming(this.#disk, name, () => emptied.sync())
+      await naming(this.#disk, name, () =>
+        file.write([encodeFileHeader({ ...this.#identity, kind: 'segment', first })], 0),
+      )
+      await naming(this.#disk, name, () => emptied.sync())
+      this.#isOutdated = false
+    } finally {
+      await emptied.close()
+    }
+  }
+
   async #roll(first: number): Promise<void> {
     if (this.#full.length >= FULL_MAX) {
       await new Promise<void>(resolve => {
@@ -97,8 +125,10 @@ export class SegmentFiles {
       })
     }
     const name = fileName('segment', first)
-    const file = await createFile(this.#disk, name, 'segment', first, this.#identity)
+    const identity = this.#identity
+    const file = await createFile(this.#disk, name, 'segment', first, identity)
     this.#isEnding = false
+    this.#isOutdated = identity !== this.#identity
     this.#full.push(this.#current)
     this.#current = { name, file }
     this.segments.push({ name, first, bytes: FILE_HEADER_BYTES })

@@ -1,7 +1,7 @@
 import { invariant } from '../errors.js'
 import type { Vote } from './acceptor.js'
 import { type Ballot, NO_BALLOT } from './ballot.js'
-import { isQuorum } from './quorum.js'
+import type { Electorate } from './quorum.js'
 
 /**
  * One ballot at its proposer ("Paxos Made Simple", 2.2; steps 1, 3 and 5 of "The Part-Time Parliament", 2.3).
@@ -14,19 +14,19 @@ import { isQuorum } from './quorum.js'
  */
 export class Proposer<V> {
   readonly ballot: Ballot
-  readonly #voters: readonly number[]
+  readonly #electorate: Electorate
   readonly #promised = new Set<number>()
   readonly #accepted = new Set<number>()
   /** The latest vote that came with a promise. */
   #latest: Vote<V> | null = null
   #proposal: { readonly value: V } | null = null
 
-  /** @param voters  in order of seniority */
-  constructor(ballot: Ballot, voters: readonly number[]) {
+  constructor(ballot: Ballot, electorate: Electorate) {
+    const voters = electorate.acceptors
     invariant(ballot > NO_BALLOT, 'a ballot needs a number')
     invariant(new Set(voters).size === voters.length, 'a voter has one vote')
     this.ballot = ballot
-    this.#voters = voters
+    this.#electorate = electorate
   }
 
   /**
@@ -35,14 +35,14 @@ export class Proposer<V> {
    */
   promised(id: number, accepted: Vote<V> | null): void {
     // A later promise had no influence on the proposed value, and may contain votes of this very ballot.
-    if (this.#proposal !== null || !this.#voters.includes(id)) return
+    if (this.#proposal !== null || !this.#electorate.acceptors.includes(id)) return
     this.#promised.add(id)
     if (accepted !== null && accepted.ballot > (this.#latest?.ballot ?? NO_BALLOT)) this.#latest = accepted
   }
 
   /** A quorum of the voters has promised. */
   get isPromised(): boolean {
-    return isQuorum(this.#voters, id => this.#promised.has(id))
+    return this.#electorate.isQuorum(id => this.#promised.has(id))
   }
 
   /**
@@ -77,6 +77,6 @@ export class Proposer<V> {
 
   /** A quorum of the voters has voted: `proposed` is decided. */
   get isChosen(): boolean {
-    return isQuorum(this.#voters, id => this.#accepted.has(id))
+    return this.#electorate.isQuorum(id => this.#accepted.has(id))
   }
 }

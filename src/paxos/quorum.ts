@@ -1,3 +1,15 @@
+/** The acceptors of a decision, and the sets of them that are quorums. Any two quorums share an acceptor. */
+export interface Electorate {
+  readonly acceptors: readonly number[]
+  isQuorum(present: (id: number) => boolean): boolean
+}
+
+/** @param voters  see `isQuorum` */
+export const electorateOfVoters = (voters: readonly number[]): Electorate => ({
+  acceptors: voters,
+  isQuorum: present => isQuorum(voters, present),
+})
+
 /**
  * A quorum is a majority of the voters, or exactly half of them with the most senior one. Any two quorums share a
  * voter, which is the only property that Paxos needs ("The Part-Time Parliament", 2.1, B2). With 2 or 4 voters, this

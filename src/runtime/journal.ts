@@ -3,11 +3,12 @@ import type { TuttiError } from '../errors.js'
 import { messagesHead, messagesRecord } from '../log/messages-record.js'
 import type { PersistentState } from '../log/persistent-state.js'
 import { encodeRecord, RECORD_TYPES } from '../log/record.js'
+import { SEATS_LOG_VERSION } from '../log/segment.js'
 import type { LogEntry, LogPort } from '../ports.js'
 import type { Slab } from '../slab.js'
 import type { PendingVote } from '../view/outbox.js'
 import { fromHex } from '../wire/bytes.js'
-import { encodeView } from '../wire/view-codec.js'
+import { type AgreedView, encodeView } from '../wire/view-codec.js'
 import { type HeldRecord, HeldRecords } from './held-records.js'
 import { LogMemory } from './log-memory.js'
 
@@ -89,6 +90,7 @@ export class Journal {
         host.failed(error)
       },
     })
+    this.undoReplacement()
   }
 
   get port(): LogPort {
@@ -159,28 +161,35 @@ export class Journal {
     incarnation: string,
   ): void {
     const records: HeldRecord[] = []
+    const own = () => ({ incarnation: fromHex(incarnation), seat: fromHex(this.persisted.seat ?? incarnation) })
     for (const event of events) {
       if (event instanceof Delivery) {
         const { index, count, bytes } = event
         if (index !== undefined) records.push({ entry: this.#entryOf(event), index: index + count - 1, bytes })
       } else if (event.type === 'state') {
         const { view, index, provider, isFirst } = event
+        this.#fitFormat(view)
         // The others can agree on a view before they learn that this member has the log.
         if (isFirst || (this.#held !== null && provider !== null && provider !== this.#provider)) {
           this.#add(records.splice(0))
           this.#beginWith(provider)
         }
-        const entry = encodeRecord('view', { view: encodeView(view), index, incarnation: fromHex(incarnation) })
+        const entry = encodeRecord('view', { view: encodeView(view), index, ...own() })
         records.push({ entry, index, bytes: 0 })
       }
     }
     this.#add(records)
+    for (const { vote } of pendingVotes) this.#fitFormat(vote?.value)
     // Votes do not wait for the log of another member, which may never arrive.
     this.append(
-      pendingVotes.map(vote => voteRecord(vote, incarnation)),
+      pendingVotes.map(vote => voteRecord(vote, own())),
       true,
     )
     for (const { act } of pendingVotes) this.whenSynced(act)
+  }
+
+  #fitFormat(view: AgreedView | null | undefined): void {
+    if (view?.seats !== undefined) this.#port.raiseVersion?.(SEATS_LOG_VERSION)
   }
 
   #add(records: readonly HeldRecord[]): void {
@@ -194,6 +203,7 @@ export class Journal {
 
   /** The records that wait for an earlier provider are void. @param provider  has everything before the next view; null: this member has */
   #beginWith(provider: string | null): void {
+    this.undoReplacement()
     this.#provider = provider
     this.#held?.end(0)
     this.#held = provider === null ? null : new HeldRecords(this.#heldBytesMax)
@@ -240,7 +250,24 @@ export class Journal {
 
   /** The messages of this log with an index above `index` do not count any longer. */
   cut(index: number): void {
-    this.append([encodeRecord('cut', { index })], false)
+    this.#appendCut(encodeRecord('cut', { index }))
+  }
+
+  /** Like `cut(0)`, but the log is as it was if its replacement does not arrive completely. A restart may need it until then. */
+  beginReplacement(): void {
+    this.#appendCut(encodeRecord('cut', { index: 0, staged: true }))
+  }
+
+  /** The rest of the replacement will not arrive, if one has begun. */
+  undoReplacement(): void {
+    this.persisted.undo(this.last)
+    if (this.persisted.dueUndo === undefined) return
+    this.#provider = null
+    this.#appendCut(this.persisted.dueUndo)
+  }
+
+  #appendCut(entry: LogEntry): void {
+    this.append([entry], false)
     this.persisted.records.mark()
     this.#dueTrim = undefined
   }
@@ -333,7 +360,7 @@ export class Journal {
   }
 }
 
-function voteRecord({ promised, vote }: PendingVote, incarnation: string): LogEntry {
+function voteRecord({ promised, vote }: PendingVote, own: { incarnation: Uint8Array; seat: Uint8Array }): LogEntry {
   const next = vote?.value ? encodeView(vote.value) : undefined
-  return encodeRecord('vote', { promised, ballot: vote?.ballot, next, incarnation: fromHex(incarnation) })
+  return encodeRecord('vote', { promised, ballot: vote?.ballot, next, ...own })
 }

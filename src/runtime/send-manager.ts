@@ -4,6 +4,7 @@ import { TuttiError } from '../errors.js'
 import { APPLICATION, type Lane, PROTOCOL } from '../multicast/lane.js'
 import type { View } from '../types.js'
 import { orderOfClass } from '../wire/order.js'
+import { lacksSeats } from '../wire/view-codec.js'
 import type { MemberContext } from './context.js'
 import { InFlight, type Lost, type ViewOutcome } from './in-flight.js'
 import { isSafeClass, tooLarge } from './send-options.js'
@@ -177,7 +178,9 @@ export class SendManager {
 
   /** This member leaves once its messages are sent. @param isGiving  see Engine */
   leave(isGiving: () => boolean): void {
-    this.#context.driver.leave(() => this.toGroup.length > 0, isGiving)
+    // Nothing is ever sent in a view without a majority of the seats, and nobody there needs the messages of protocols.
+    const isIdle = () => this.#context.viewTag !== undefined && lacksSeats(this.#context.engine.view)
+    this.#context.driver.leave(() => (isIdle() ? this.toGroup.applicationLength : this.toGroup.length) > 0, isGiving)
   }
 
   /** This member closes. */

@@ -55,6 +55,11 @@ export class SendQueue {
     return this.#control.length + this.#inOrder.length
   }
 
+  /** Number of those that are not messages of protocols. */
+  get applicationLength(): number {
+    return this.#inOrder.length
+  }
+
   /** A send waits for the window, perhaps with the rest of its message. */
   get isWaiting(): boolean {
     return this.first !== undefined

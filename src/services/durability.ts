@@ -1,7 +1,8 @@
 import { type Deferred, deferred } from '../async.js'
 import type { DeliveredEvent, Message, StateEvent } from '../delivery.js'
 import { TuttiError } from '../errors.js'
-import { isQuorum } from '../paxos/quorum.js'
+import { electorateOf } from '../membership/quorum/voters.js'
+import { type Electorate, electorateOfVoters } from '../paxos/quorum.js'
 import type { MemberContext } from '../runtime/context.js'
 import type { Service } from '../runtime/service.js'
 import type { ServiceChannel } from '../runtime/service-channel.js'
@@ -43,8 +44,10 @@ export class Durability implements Service {
   /** Distinguishes the views of all lineages. */
   #name = ''
   #self = ''
+  #electorate: Electorate = electorateOfVoters([])
+  /** The members of `#electorate`. */
   #voters: readonly Member[] = []
-  /** For each voter: the last message that it has on disk; -1: it may not have the view there. */
+  /** By rank: the last message that it has on disk; -1: it may not have the view there. */
   #stored: number[] = []
   #isAsking = false
   #maySubscribe = false
@@ -90,8 +93,9 @@ export class Durability implements Service {
     this.#view = view
     this.#name = `${view.lineage} ${view.id}`
     this.#self = this.#context.self.incarnation
-    this.#voters = view.members.filter(({ voter }) => voter)
-    this.#stored = this.#voters.map(() => -1)
+    this.#electorate = electorateOf(agreed)
+    this.#voters = this.#electorate.acceptors.map(rank => view.members[rank])
+    this.#stored = view.members.map(() => -1)
     this.#maySubscribe = hasFeature(agreed, SYNC_ON_DELIVERY)
     this.#isSubscribed = false
     this.#subscribers.clear()
@@ -130,7 +134,8 @@ export class Durability implements Service {
   get pending(): Pending | null {
     const [first] = this.#waiting
     if (first === undefined || this.#view === null) return null
-    const members = this.#voters.filter((_, i) => this.#stored[i] < first.index).map(({ name }) => name)
+    const { acceptors } = this.#electorate
+    const members = this.#voters.filter((_, i) => this.#stored[acceptors[i]] < first.index).map(({ name }) => name)
     const remedy = `a durable message is not on disk at ${members.join(', ')}: check the disks there`
     return { call: 'send', reason: 'sync', members, remedy, subject: first }
   }
@@ -180,7 +185,8 @@ export class Durability implements Service {
     const [, view, index] = message
     const i = this.#voters.findIndex(({ incarnation }) => incarnation === from)
     if (view !== this.#name || i < 0) return
-    this.#stored[i] = Math.max(this.#stored[i], index)
+    const rank = this.#electorate.acceptors[i]
+    this.#stored[rank] = Math.max(this.#stored[rank], index)
     this.#settle()
   }
 
@@ -208,7 +214,7 @@ export class Durability implements Service {
 
   #settle(): void {
     const waiting = this.#waiting
-    const voters = [...this.#voters.keys()]
-    while (waiting.length > 0 && isQuorum(voters, i => this.#stored[i] >= waiting[0].index)) waiting.shift()!.resolve()
+    const hasFirst = (rank: number): boolean => this.#stored[rank] >= waiting[0].index
+    while (waiting.length > 0 && this.#electorate.isQuorum(hasFirst)) waiting.shift()!.resolve()
   }
 }

@@ -1,5 +1,6 @@
 import type { tutti } from './generated/control.js'
 import { MEMBERS_MAX, SERVERS_MAX, VOTERS_MAX_MIN } from './limits.js'
+import { decodeSeatId, encodeSeatId } from './seats.js'
 
 /** A witness votes, but neither founds a group nor leads. A non-voter does none of the three. Ordinary members have no role. */
 export type Role = 'witness' | 'non-voter'
@@ -20,24 +21,31 @@ export interface Profile {
   readonly votersMax?: number | undefined
   /** Likewise. */
   readonly servers?: number | undefined
+  /** The random number of its log. */
+  readonly seat?: string | undefined
+  /** The highest era, or ballot of a restart, that its log knows. */
+  readonly promised?: number | undefined
   /** See ParkedBytes. */
   readonly isBacklogged?: true | undefined
 }
 
 export function encodeProfile(profile: Profile): tutti.Profile.$Properties {
-  const { features, role, quorumMin, votersMax, servers, isBacklogged } = profile
-  return { features, role: encodeRole(role), quorumMin, votersMax, servers, backlogged: isBacklogged }
+  const { features, role, quorumMin, votersMax, servers, promised, isBacklogged } = profile
+  const seat = encodeSeatId(profile.seat)
+  return { features, role: encodeRole(role), quorumMin, votersMax, servers, seat, promised, backlogged: isBacklogged }
 }
 
 /** A release that sends no profile has no features. */
 export function decodeProfile(profile: tutti.Profile.$Properties | null | undefined): Profile {
-  const { features, role, quorumMin, votersMax, servers, backlogged } = profile ?? {}
+  const { features, role, quorumMin, votersMax, servers, seat, promised, backlogged } = profile ?? {}
   return {
     features: features ?? 0,
     role: decodeRole(role),
     quorumMin: Math.min(quorumMin ?? 0, MEMBERS_MAX) || undefined,
     votersMax: decodeVotersMax(votersMax),
     servers: decodeServers(servers),
+    seat: decodeSeatId(seat),
+    promised: Number.isSafeInteger(promised) && promised! > 0 ? promised! : undefined,
     isBacklogged: backlogged || undefined,
   }
 }

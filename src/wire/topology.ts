@@ -1,3 +1,4 @@
+import { holdsSeat } from './seats.js'
 import type { AgreedView } from './view-codec.js'
 
 /**
@@ -49,8 +50,18 @@ export class Topology {
   }
 }
 
-/** Whether a member has all that it can get in this group: a vote, or the state and a place behind a full set of voters. */
-export function isEnrolled({ members, votersMax }: AgreedView, rank: number): boolean {
+/** Whether a member has all that it can get in this group: a vote, or the state and a place behind a full set of voters or seats. */
+export function isEnrolled({ members, votersMax, seats }: AgreedView, rank: number): boolean {
   const { voter, state } = members[rank]
+  if (seats !== undefined && state === 'held') return true
   return voter || (votersMax !== undefined && state !== 'awaited' && members[votersMax - 1]?.voter === true)
+}
+
+/** Whether the first seats of a group are not given yet, or the group cannot rely on this member's new seat yet. */
+export function awaitsSeat(
+  { logged, servers, expect, seats, formerSeats, members }: AgreedView,
+  rank: number,
+): boolean {
+  if (seats === undefined) return logged && servers !== undefined && expect > 0
+  return formerSeats !== undefined && members[rank].voter && !holdsSeat({ seats: formerSeats }, members[rank])
 }

@@ -11,6 +11,7 @@ import {
 } from './limits.js'
 import type { Member, View } from './members.js'
 import { decodeRole, decodeServers, decodeVotersMax, encodeRole, type Role } from './profile.js'
+import { decodeSeatId, decodeSeating, encodeSeatId, encodeSeating, isSeatMajority, type Seating } from './seats.js'
 import { serial } from './seqno.js'
 
 /** A member, with the data that others need to send to it. */
@@ -26,6 +27,8 @@ export interface Peer extends Member {
   readonly hasLog: boolean
   /** Known in views with the feature SHARED_STATE. */
   readonly role?: Role | undefined
+  /** The random number of its log. Known in logged views with `servers`. */
+  readonly seat?: string | undefined
 }
 
 /** The rules that the founder sets for all views of its group. */
@@ -43,7 +46,7 @@ export interface GroupRules {
 /**
  * A view with everything that its members must read in the same way. It is part of the decision that makes the view.
  */
-export interface AgreedView extends View, GroupRules {
+export interface AgreedView extends View, GroupRules, Seating {
   /**
    * 32 random bits that the proposer draws. Packets carry the tag, because the id alone could mean two views of two
    * lineages.
@@ -58,7 +61,7 @@ export interface AgreedView extends View, GroupRules {
   readonly messageBytesMax: number
   /** The fencing token of a message in total order is this number plus the message's index. */
   readonly tokenBase: number
-  /** The ballot of the restart from which the lineage came last (membership/revival.ts); 0: none. */
+  /** The ballot of the restart from which the lineage came last (group-restart.ts); 0: none. */
   readonly era: number
   /** If a restart founded this view: the views whose quorums had to agree. */
   readonly replaced: readonly AgreedView[]
@@ -87,6 +90,9 @@ export const headcount = ({ members }: Pick<AgreedView, 'members'>): number =>
 /** Whether the view has fewer voters than `quorumMin`. */
 export const lacksVoters = ({ members, quorumMin }: AgreedView): boolean =>
   quorumMin > 1 && members.filter(({ voter }) => voter).length < quorumMin
+
+/** Whether too few seats are in the view for any quorum. Only a restart continues the group then. */
+export const lacksSeats = (view: AgreedView): boolean => view.seats !== undefined && !isSeatMajority(view, view.members)
 
 /** The decision of the voters of a closing view. */
 export interface ViewDecision {
@@ -119,6 +125,7 @@ export function identityOf(peer: Peer): tutti.Identity.$Properties {
     provider: peer.provider === null ? undefined : fromHex(peer.provider),
     hasLog: peer.hasLog,
     role: encodeRole(peer.role),
+    seat: encodeSeatId(peer.seat),
   }
 }
 
@@ -138,6 +145,7 @@ export function peerOf(identity: tutti.Identity.$Properties | null | undefined):
     provider: provider?.length === 8 ? toHex(provider) : null,
     hasLog: identity?.hasLog ?? false,
     role: decodeRole(identity?.role),
+    seat: decodeSeatId(identity?.seat),
   }
 }
 
@@ -171,6 +179,7 @@ export function encodeView(view: AgreedView): tutti.View.$Properties {
     quorumMin: view.quorumMin > 1 ? view.quorumMin : undefined,
     votersMax: view.votersMax,
     servers: view.servers,
+    ...encodeSeating(view),
     expect: view.expect || undefined,
     hasMessages: view.hasMessages,
     backlogged: view.isBacklogged,
@@ -195,6 +204,8 @@ export function decodeView(view: tutti.View.$Properties | null | undefined, dept
   if (replaced.includes(undefined)) return undefined
   const members = (view?.members ?? []).map(peerOf)
   if (members.length === 0 || members.length > MEMBERS_MAX || members.includes(undefined)) return undefined
+  const seating = decodeSeating(view)
+  if (seating === undefined) return undefined
   return {
     lineage: toHex(lineage),
     origin: toHex(view?.origin?.length === 8 ? view.origin : lineage),
@@ -217,6 +228,7 @@ export function decodeView(view: tutti.View.$Properties | null | undefined, dept
     quorumMin: view?.quorumMin || 1,
     votersMax: decodeVotersMax(view?.votersMax),
     servers: decodeServers(view?.servers),
+    ...seating,
     expect: view?.expect ?? 0,
     hasMessages: view?.hasMessages || undefined,
     isBacklogged: view?.backlogged || undefined,

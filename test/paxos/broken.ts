@@ -1,7 +1,7 @@
 import { Acceptor, type Vote } from '../../src/paxos/acceptor.js'
 import { type Ballot, ballotOf, NO_BALLOT } from '../../src/paxos/ballot.js'
 import { Proposer } from '../../src/paxos/proposer.js'
-import { isQuorum } from '../../src/paxos/quorum.js'
+import { electorateOfVoters, isQuorum } from '../../src/paxos/quorum.js'
 import { type Parts, SOUND, type Value } from './synod.js'
 
 /** Proposers and acceptors that each break one rule, as a programmer could by mistake. */
@@ -69,7 +69,7 @@ class BoundBy extends Proposer<Value> {
   #vote: Vote<Value> | null = null
 
   constructor(ballot: Ballot, voters: readonly number[], isBetter: (vote: Vote<Value>, than: Vote<Value>) => boolean) {
-    super(ballot, voters)
+    super(ballot, electorateOfVoters(voters))
     this.#isBetter = isBetter
   }
 
@@ -96,7 +96,7 @@ class Counting extends Proposer<Value> {
     voters: readonly number[],
     isEnough: { readonly promises?: Enough; readonly votes?: Enough },
   ) {
-    super(ballot, voters)
+    super(ballot, electorateOfVoters(voters))
     this.#isEnough = isEnough
     this.#voterIds = voters
   }
@@ -147,7 +147,7 @@ export const BROKEN: readonly { readonly what: string; readonly voters: number; 
   {
     what: 'a proposer that ignores the value that it must propose',
     voters: 3,
-    parts: { ...SOUND, proposer: (ballot, voters) => new IgnoresBound(ballot, voters) },
+    parts: { ...SOUND, proposer: (ballot, voters) => new IgnoresBound(ballot, electorateOfVoters(voters)) },
   },
   {
     what: 'a proposer bound by the earliest vote',

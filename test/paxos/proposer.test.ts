@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { ballotOf, NO_BALLOT } from '../../src/paxos/ballot.js'
 import { Proposer } from '../../src/paxos/proposer.js'
+import { electorateOfVoters } from '../../src/paxos/quorum.js'
 
 /**
  * The rules for a proposer in "Paxos Made Simple", 2.2, and for the priest who begins a ballot in "The Part-Time
@@ -13,7 +14,7 @@ const OWN = ballotOf(9, 0)
 const voted = <V>(round: number, value: V) => ({ ballot: ballotOf(round, 0), value })
 
 function promisedBy(...ids: number[]): Proposer<string> {
-  const proposer = new Proposer<string>(OWN, VOTERS)
+  const proposer = new Proposer<string>(OWN, electorateOfVoters(VOTERS))
   for (const id of ids) proposer.promised(id, null)
   return proposer
 }
@@ -43,7 +44,7 @@ describe('prepare', () => {
 
   test('if the number of voters is even, half of them are enough if the most senior one is among them', () => {
     const promisedOf = (...ids: number[]) => {
-      const proposer = new Proposer<string>(OWN, [7, 2])
+      const proposer = new Proposer<string>(OWN, electorateOfVoters([7, 2]))
       for (const id of ids) proposer.promised(id, null)
       return proposer.isPromised
     }
@@ -69,7 +70,7 @@ describe('the value', () => {
       [2, voted(3, 'red')],
     ] as const
     for (let first = 0; first < told.length; first++) {
-      const proposer = new Proposer<string>(OWN, VOTERS)
+      const proposer = new Proposer<string>(OWN, electorateOfVoters(VOTERS))
       for (const [id, vote] of [...told.slice(first), ...told.slice(0, first)]) proposer.promised(id, vote)
       expect(proposer.bound).toBe('blue')
       expect(() => proposer.propose('red')).toThrow('invariant')
@@ -87,7 +88,7 @@ describe('the value', () => {
 
   test('of one ballot that was decoded twice is the first object', () => {
     const [one, other] = [{ colour: 'red' }, { colour: 'red' }]
-    const proposer = new Proposer<{ colour: string }>(OWN, VOTERS)
+    const proposer = new Proposer<{ colour: string }>(OWN, electorateOfVoters(VOTERS))
     proposer.promised(7, voted(3, one))
     proposer.promised(2, voted(3, other))
     proposer.promised(9, null)
@@ -98,7 +99,7 @@ describe('the value', () => {
 
   test('in five ballots like those of "The Part-Time Parliament", 2.1, is that of the latest earlier vote', () => {
     const boundOf = (round: number, told: [number, ReturnType<typeof voted<string>> | null][]) => {
-      const proposer = new Proposer<string>(ballotOf(round, 0), VOTERS)
+      const proposer = new Proposer<string>(ballotOf(round, 0), electorateOfVoters(VOTERS))
       for (const [id, vote] of told) proposer.promised(id, vote)
       expect(proposer.isPromised).toBe(true)
       return proposer.bound
@@ -195,13 +196,13 @@ describe('accept', () => {
 })
 
 test('without voters no ballot is promised and no value chosen', () => {
-  const proposer = new Proposer<string>(OWN, [])
+  const proposer = new Proposer<string>(OWN, electorateOfVoters([]))
   proposer.promised(7, null)
   expect(proposer.isPromised).toBe(false)
   expect(proposer.isChosen).toBe(false)
 })
 
 test('a ballot has a number, and a voter one vote', () => {
-  expect(() => new Proposer(NO_BALLOT, VOTERS)).toThrow('invariant')
-  expect(() => new Proposer(OWN, [7, 2, 7])).toThrow('invariant')
+  expect(() => new Proposer(NO_BALLOT, electorateOfVoters(VOTERS))).toThrow('invariant')
+  expect(() => new Proposer(OWN, electorateOfVoters([7, 2, 7]))).toThrow('invariant')
 })

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { Acceptor } from '../../src/paxos/acceptor.js'
 import { ballotOf } from '../../src/paxos/ballot.js'
 import { Proposer } from '../../src/paxos/proposer.js'
+import { electorateOfVoters } from '../../src/paxos/quorum.js'
 
 /** Ballots one after the other, from "Paxos Made Simple", 2.2 and 2.4. */
 
@@ -16,7 +17,7 @@ class Parliament {
 
   /** Begins a ballot whose prepare reaches `ids`. */
   prepare(round: number, ...ids: number[]): Proposer<string> {
-    const proposer = new Proposer<string>(ballotOf(round, 0), this.#voters)
+    const proposer = new Proposer<string>(ballotOf(round, 0), electorateOfVoters(this.#voters))
     for (const id of ids) {
       const acceptor = this.#acceptors.get(id)!
       if (acceptor.prepare(proposer.ballot)) proposer.promised(id, acceptor.accepted)

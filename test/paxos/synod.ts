@@ -1,6 +1,7 @@
 import { Acceptor, type Vote } from '../../src/paxos/acceptor.js'
 import { type Ballot, ballotOf } from '../../src/paxos/ballot.js'
 import { Proposer } from '../../src/paxos/proposer.js'
+import { electorateOfVoters } from '../../src/paxos/quorum.js'
 import type { SeededRandom } from '../../src/sim/random.js'
 import { Judge } from './judge.js'
 
@@ -18,7 +19,7 @@ export interface Parts {
 
 export const SOUND: Parts = {
   acceptor: () => new Acceptor(),
-  proposer: (ballot, voters) => new Proposer(ballot, voters),
+  proposer: (ballot, voters) => new Proposer(ballot, electorateOfVoters(voters)),
   ballot: ballotOf,
 }
 

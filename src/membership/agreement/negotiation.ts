@@ -28,9 +28,7 @@ export function nextTerms(
   joining: readonly Joiner[],
 ): Terms {
   const features = nextFeatures(view, profiles, joining)
-  const servers = hasFeature({ features }, SEATS)
-    ? (highest('servers', members, profiles, joining) ?? view.servers)
-    : undefined
+  const servers = nextServers(view, members, profiles, joining)
   if (!hasFeature({ features }, SHARED_STATE))
     return { members: members.map(peer => ({ ...peer, role: undefined })), features, servers, quorumMin: 1, expect: 0 }
   const quorumMin = highest('quorumMin', members, profiles, joining) ?? view.quorumMin
@@ -39,6 +37,17 @@ export function nextTerms(
   const expect = Math.max(quorumMin, Math.min(view.expect, ...expects))
   const isProvisional = view.expect > 0 && headcount({ members }) < expect
   return { members, features, servers, quorumMin, expect: isProvisional ? expect : 0 }
+}
+
+/** The stated number of voters in the view after `view`, which has `members`. */
+export function nextServers(
+  view: AgreedView,
+  members: readonly Peer[],
+  profiles: Profiles,
+  joining: readonly Joiner[],
+): number | undefined {
+  if (!hasFeature({ features: nextFeatures(view, profiles, joining) }, SEATS)) return undefined
+  return highest('servers', members, profiles, joining) ?? view.servers
 }
 
 /** The limit on the voters of the view after `view`, in which `staying` stay. It leaves room for `quorumMin`. */
@@ -74,7 +83,12 @@ function highest(
   return Math.max(0, ...announced(members, profiles, joining).map(profile => profile?.[term] ?? 0)) || undefined
 }
 
-function announced(members: readonly Peer[], profiles: Profiles, joining: readonly Joiner[]): (Profile | undefined)[] {
+/** The profiles of `members`, as far as they are known. */
+export function announced(
+  members: readonly Peer[],
+  profiles: Profiles,
+  joining: readonly Joiner[],
+): (Profile | undefined)[] {
   return [...members.map(({ incarnation }) => profiles.get(incarnation)), ...joining.map(({ profile }) => profile)]
 }
 
@@ -82,7 +96,7 @@ function announced(members: readonly Peer[], profiles: Profiles, joining: readon
 export function soleTerms(member: Peer, profile: Profile, before?: AgreedView): Terms {
   const { features, role, quorumMin, votersMax, servers } = profile
   return {
-    members: [{ ...member, role }],
+    members: [{ ...member, role, seat: (servers ?? before?.servers) === undefined ? undefined : profile.seat }],
     features,
     quorumMin: quorumMin ?? before?.quorumMin ?? 1,
     votersMax: votersMax ?? before?.votersMax,

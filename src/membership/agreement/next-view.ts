@@ -2,15 +2,20 @@ import { randomId } from '../../wire/bytes.js'
 import { isSame } from '../../wire/endpoints.js'
 import { hasFeature, SHARED_STATE } from '../../wire/features.js'
 import { MEMBERS_MAX } from '../../wire/limits.js'
+import type { Profile } from '../../wire/profile.js'
+import { allSeats } from '../../wire/seats.js'
 import type { AgreedView, Peer, ViewDecision } from '../../wire/view-codec.js'
 import type { Joiner } from '../discovery/invitations.js'
 import type { ClosableStreams, MembershipOptions } from '../effects.js'
+import { nextEra, nextSeating, votesBySeats } from '../quorum/seating.js'
 import { isAbleToVote, spreadVotes } from '../quorum/voters.js'
 import { assignState } from '../state-holders.js'
 import {
+  announced,
   isNextBacklogged,
   missingFeature,
   nextFeatures,
+  nextServers,
   nextTerms,
   nextVotersMax,
   type Profiles,
@@ -25,6 +30,8 @@ export interface Knowledge extends Pick<MembershipOptions, 'mayVote'> {
   /** Incarnations of the members that have received the state. */
   readonly received: ReadonlySet<string>
   readonly profiles: Profiles
+  /** Ids of the absent seats that an operator has given up. */
+  readonly givenUp?: ReadonlySet<string>
   /** Index of the last message that it has delivered in total order. */
   readonly index: number
   /** No message was sent in the closing view, and none in total order before it. */
@@ -56,13 +63,29 @@ export function nextView(
   const others = [...staying, ...joiners.map(({ peer }) => peer)]
   const remaining = isLogLeaving(view, others, received) ? [last, ...staying] : staying
   const joining = admissible(view, remaining, joiners)
-  const withRole = (peer: Peer): Peer => ({ ...peer, role: profiles.get(peer.incarnation)?.role })
+  const servers = nextServers(view, remaining, profiles, joining)
+  const seatIn = (profile: Profile | undefined) => (view.logged && servers !== undefined ? profile?.seat : undefined)
+  const withRole = (peer: Peer): Peer => {
+    const profile = profiles.get(peer.incarnation)
+    return { ...peer, role: profile?.role, seat: seatIn(profile) }
+  }
   const known = view.members.length === 1 ? remaining.map(peer => asSeenBy(joining, peer)) : remaining
-  const entering = assignState([...known.map(withRole), ...joining.map(({ peer }) => peer)], received)
+  const entering = assignState(
+    [...known.map(withRole), ...joining.map(({ peer, profile }) => ({ ...peer, seat: seatIn(profile) }))],
+    received,
+  )
   const isShared = hasFeature({ features: nextFeatures(view, profiles, joining) }, SHARED_STATE)
-  const votersMax = nextVotersMax(view, remaining, profiles, joining)
-  const members = assignVotes(view, entering, isShared ? knowledge.mayVote : () => true, votersMax) ?? [withRole(last)]
+  const seating = nextSeating(view, entering, servers, knowledge.givenUp)
+  const isSeated = seating.seats !== undefined
+  const limit = nextVotersMax(view, remaining, profiles, joining)
+  const votersMax = limit && Math.max(limit, servers ?? 0, allSeats(seating).length)
+  const mayVote = isShared ? knowledge.mayVote : () => true
+  const voting = isSeated ? votesBySeats(seating, entering) : assignVotes(view, entering, mayVote, votersMax)
+  const members = voting ?? [withRole(last)]
   const terms = nextTerms(view, members, profiles, joining)
+  // A logged group that states its size is provisional until all its servers have seats.
+  const isFounding = view.logged && servers !== undefined && view.expect > 0
+  const expect = isSeated ? 0 : isFounding ? servers : terms.expect
   const checkBodies = view.checkBodies || joining.some(joiner => joiner.checkBodies)
   const merged = new Set(joining.map(({ lineage }) => lineage).filter(lineage => lineage !== null))
   merged.delete(view.lineage)
@@ -75,6 +98,10 @@ export function nextView(
   const next = {
     ...view,
     ...terms,
+    ...seating,
+    servers,
+    expect,
+    era: isSeated ? nextEra(view, announced(members, profiles, joining), tag) : view.era,
     votersMax,
     hasMessages,
     isBacklogged: isNextBacklogged(view, members, profiles, joining),
@@ -133,10 +160,13 @@ function admissible(view: AgreedView, staying: readonly Peer[], joiners: readonl
   // second request must not bring this same incarnation back: it would believe that it had stayed, though its messages do not
   // count. It must learn that it is excluded.
   const present = new Set(view.members.map(({ incarnation }) => incarnation))
+  // Two members never speak for one log.
+  const seats = new Set(staying.map(({ seat }) => seat))
   const isNew = ({ incarnation }: Peer) => !present.has(incarnation)
   // Of two joiners with one name the first enters; the other one repeats its request, and is refused then.
   return joiners
     .filter(joiner => missingFeature(view, joiner) === null)
+    .filter(({ profile: { seat } }) => seat === undefined || (!seats.has(seat) && seats.add(seat)))
     .filter(({ peer }) => isNew(peer) && !names.has(peer.name) && names.add(peer.name))
     .slice(0, Math.min(MEMBERS_MAX - staying.length, Math.max(JOINERS_MAX_MIN, staying.length)))
 }

@@ -5,6 +5,7 @@ import { Topology } from '../../wire/topology.js'
 import type { AgreedView, Peer, ViewDecision } from '../../wire/view-codec.js'
 import type { Joiner } from '../discovery/invitations.js'
 import type { MembershipOptions } from '../effects.js'
+import { wouldReseat } from '../quorum/seating.js'
 import { isAbleToVote, spreadVotes } from '../quorum/voters.js'
 import { nextFeatures } from './negotiation.js'
 import { isLogLeaving, nextView } from './next-view.js'
@@ -47,6 +48,8 @@ export class RequestedChanges {
   readonly #leaving = new Set<number>()
   /** Incarnations of the members that have the group's state now. */
   readonly #received = new Set<string>()
+  /** Ids of the absent seats that an operator has given up. */
+  readonly #givenUp = new Set<string>()
   /** The lineage that replaces this one, and until when that is planned. */
   #merge: Merge | null = null
   #intoUntilMs = 0
@@ -91,7 +94,8 @@ export class RequestedChanges {
 
   /** The answers of `mayVote` may have changed. */
   reviewVotes(nowMs: number): void {
-    if (this.#view.members.some(member => this.#isPromotable(member))) this.#request(nowMs + COLLECT_MS)
+    if (wouldReseat(this.#view, this.#givenUp)) this.#request(nowMs)
+    else if (this.#view.members.some(member => this.#isPromotable(member))) this.#request(nowMs + COLLECT_MS)
     else if (this.#wouldMoveVote) this.#request(nowMs + PROMOTE_MS)
   }
 
@@ -99,7 +103,7 @@ export class RequestedChanges {
   get #wouldMoveVote(): boolean {
     const view = this.#view
     const { members, votersMax } = view
-    if (votersMax === undefined || members.length <= votersMax) return false
+    if (votersMax === undefined || members.length <= votersMax || view.seats !== undefined) return false
     const isReady = (peer: Peer) => peer.voter || (isAbleToVote(view, peer) && this.#options.mayVote(peer.incarnation))
     const core = members.slice(0, votersMax)
     return spreadVotes(members.filter(isReady), votersMax).some((peer, i) => i < votersMax && !core.includes(peer))
@@ -142,6 +146,7 @@ export class RequestedChanges {
     const knowledge = {
       received: this.#received,
       profiles: this.#profiles,
+      givenUp: this.#givenUp,
       mayVote,
       index,
       isEmpty,

@@ -1,13 +1,13 @@
 import { Acceptor, type Vote } from '../../paxos/acceptor.js'
 import { type Ballot, ballotOf, proposerOf, roundOf } from '../../paxos/ballot.js'
 import { Proposer } from '../../paxos/proposer.js'
-import { isQuorum } from '../../paxos/quorum.js'
+import type { Electorate } from '../../paxos/quorum.js'
 import type { ControlBody } from '../../wire/control-codec.js'
 import type { tutti } from '../../wire/generated/control.js'
 import { distance, later } from '../../wire/seqno.js'
 import { type AgreedView, encodeDecision, type ViewDecision } from '../../wire/view-codec.js'
 import type { ClosableStreams, MembershipCounters } from '../effects.js'
-import { votersOf } from '../quorum/voters.js'
+import { electorateOf } from '../quorum/voters.js'
 import { ResendTimer } from '../resend-timer.js'
 import { encodeHeld } from './held-packets.js'
 
@@ -75,7 +75,7 @@ export class ViewAgreement {
   patientUntilMs = Number.POSITIVE_INFINITY
   readonly #view: AgreedView
   readonly #self: number
-  readonly #voters: readonly number[]
+  readonly #electorate: Electorate
   readonly #streams: ClosableStreams
   readonly #counters: MembershipCounters
   readonly #effects: AgreementEffects
@@ -97,7 +97,7 @@ export class ViewAgreement {
   ) {
     this.#view = view
     this.#self = self
-    this.#voters = votersOf(view)
+    this.#electorate = electorateOf(view)
     this.#streams = streams
     this.#counters = counters
     this.#effects = effects
@@ -139,7 +139,7 @@ export class ViewAgreement {
     this.round++
     const ballot = ballotOf(this.round, this.#self)
     this.#own = {
-      proposer: new Proposer(ballot, this.#voters),
+      proposer: new Proposer(ballot, this.#electorate),
       digests: new Map(),
       phase: 'prepare',
       cut: [],
@@ -291,7 +291,7 @@ export class ViewAgreement {
 
   #unanswered({ phase, digests, lacking, proposer }: OwnBallot): readonly number[] {
     if (phase === 'fill') return [...lacking]
-    if (phase === 'accept') return this.#voters.filter(rank => !proposer.hasVoted(rank))
+    if (phase === 'accept') return this.#electorate.acceptors.filter(rank => !proposer.hasVoted(rank))
     return [...this.#view.members.keys()].filter(rank => !digests.has(rank))
   }
 
@@ -307,7 +307,7 @@ export class ViewAgreement {
     if (own.phase === 'prepare') {
       if (!isCalm || !proposer.isPromised || this.waiting(excluded).length > 0) return
       // A proposer that has lost its quorum since the promises would propose a view of itself alone, and the others would vote for it (C13).
-      if (!isQuorum(this.#voters, rank => own.digests.has(rank) && !excluded.has(rank))) return
+      if (!this.#electorate.isQuorum(rank => own.digests.has(rank) && !excluded.has(rank))) return
       const { bound } = proposer
       // A decision that may have been chosen is proposed unchanged. Its members are filled, and the next view excludes the dead ones (C3).
       if (bound !== null) {

@@ -12,6 +12,7 @@ import { type AgreedView, identityOf, type Peer, peerOf } from '../../wire/view-
 import { type DecisionLog, decideFrame, REPEAT_MS } from '../agreement/decision-log.js'
 import { missingFeature } from '../agreement/negotiation.js'
 import type { MembershipOptions } from '../effects.js'
+import { originIn } from '../quorum/group-restart.js'
 import type { ViewWatch } from '../view-watch.js'
 import { isBlank } from './beacons.js'
 import { Invitations, type Joiner } from './invitations.js'
@@ -46,7 +47,7 @@ export function joinRequest(
   // The state of another lineage, or of an earlier incarnation, does not count.
   const state = self.state === 'none' ? 'none' : 'awaited'
   const member = identityOf({ ...self, state })
-  const origin = memory?.last && memory.index > 0 ? fromHex(memory.last.view.origin) : undefined
+  const origin = originIn(memory)
   return {
     join: {
       member,
@@ -54,7 +55,7 @@ export function joinRequest(
       lineage: known,
       padding,
       token: tokens.seen,
-      origin,
+      origin: origin === undefined ? undefined : fromHex(origin),
       profile: encodeProfile(profile),
       expect: decisions.wasEstablished ? undefined : expect,
     },
@@ -104,7 +105,10 @@ export class Admission {
       return
     }
     if (this.#isRepeated(claimed, from)) return
-    const namesake = view.members.findIndex(member => member.name === name)
+    const profile = decodeProfile(join.profile)
+    const namesake = view.members.findIndex(
+      peer => peer.name === name || (peer.seat !== undefined && peer.seat === profile.seat),
+    )
     // The process of that member may have restarted. All members probe it, so that enough of them can confirm that it is gone.
     if (namesake >= 0) watch.detector.doubt(namesake, nowMs)
     const packetBytes = Math.min(view.packetBytes, claimed.packetBytes)
@@ -114,15 +118,14 @@ export class Admission {
     if (!isCoordinator) return
     // The joiner would give up its messages for a group that does not have them.
     if ((view.logged || isBlank(watch)) && join.origin?.length === 8 && toHex(join.origin) !== view.origin) return
-    const profile = decodeProfile(join.profile)
     const lineage = join.lineage?.length === 8 ? toHex(join.lineage) : null
     const missing = missingFeature(view, { profile, lineage })
     if (missing !== null) return this.#refuse(incarnation, from, 'ERR_TUTTI_VERSION', missing)
     const misfit = misfitOf(claimed, view)
     if (misfit !== null) return this.#refuse(incarnation, from, 'ERR_TUTTI_OPTION', misfit)
-    if (namesake === watch.rank) return this.#refuseName(name, incarnation, from)
+    if (namesake === watch.rank) return this.#refuseName(name, view.members[namesake], incarnation, from)
     if (namesake >= 0 && !watch.detector.suspects.has(namesake)) {
-      this.#wait(incarnation, from, 'name', [name])
+      this.#wait(incarnation, from, 'name', [view.members[namesake].name])
       return watch.probe(namesake, this.#namesakes.probe(namesake, name, incarnation, from))
     }
     if (lineage !== null && lineage !== view.lineage) {
@@ -184,7 +187,7 @@ export class Admission {
     if (toHex(incarnation ?? new Uint8Array()) !== member.incarnation) return watch.detector.refused(rank, nowMs)
     // A member in another view has not installed this one yet, or has left it.
     if (view === watch.view.tag) watch.detector.answered(rank, nowMs)
-    if (namesake !== undefined) this.#refuseName(namesake.name, namesake.incarnation, namesake.from)
+    if (namesake !== undefined) this.#refuseName(namesake.name, member, namesake.incarnation, namesake.from)
   }
 
   /** The joiner is a member already, but has not received the decision. */
@@ -203,7 +206,9 @@ export class Admission {
     this.#send(to, 0, 0, { wait })
   }
 
-  #refuseName(name: string, incarnation: string, to: Endpoint): void {
+  #refuseName(name: string, member: Peer, incarnation: string, to: Endpoint): void {
+    const copied = `the log is a copy of that of the live member ${member.name}: start with an empty directory`
+    if (name !== member.name) return this.#refuse(incarnation, to, 'ERR_TUTTI_OPTION', copied)
     this.#refuse(incarnation, to, 'ERR_TUTTI_NAME', `the group has a live member named ${name}: pass another \`name\``)
   }
 

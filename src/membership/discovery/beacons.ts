@@ -130,9 +130,11 @@ export class Beacons {
     watch: ViewWatch,
     nowMs: number,
   ): 'ignore' | 'join' | 'excluded' | 'conflict' | 'outdated' {
-    if (beacon.lineage?.length !== 8 || !beacon.canDecide) return 'ignore'
+    if (beacon.lineage?.length !== 8) return 'ignore'
     const theirs = toHex(beacon.lineage)
-    const { lineage: ours, origin, id, logged } = watch.view
+    const { lineage: ours, origin, id, logged, seats } = watch.view
+    // A later view without a quorum may need this member's seat for a restart.
+    if (!beacon.canDecide && (seats === undefined || theirs !== ours)) return 'ignore'
     const isForeign = logged && toHex(beacon.origin?.length === 8 ? beacon.origin : beacon.lineage) !== origin
     if (isForeign && historyOf(watch)) {
       return beacon.hasHistory && this.#mayReport(nowMs) ? 'conflict' : 'ignore'

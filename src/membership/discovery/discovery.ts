@@ -6,7 +6,9 @@ import type { tutti } from '../../wire/generated/control.js'
 import { VERSION } from '../../wire/header.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import type { MembershipEffects, MembershipOptions } from '../effects.js'
-import { GroupRestart } from '../quorum/group-restart.js'
+import { GroupRestart, originIn } from '../quorum/group-restart.js'
+import { missing } from '../quorum/restart-rules.js'
+import { ReturnedLogs, returnedOf } from '../quorum/returned-logs.js'
 import { joinRequest } from './admission.js'
 import { type JoinBlocker, obstacleOf, type Signs } from './join-blockers.js'
 
@@ -20,6 +22,8 @@ const GIVEN_UP_MS = 10_000
 const LISTEN_PAUSE_MS = 100
 /** How long a member that was excluded without multicast waits for some before it rejoins. Peers may send it to members only. */
 const DEAF_MS_MAX = 60_000
+/** How long a sign of a group shows that it still runs. */
+const GROUP_MS = 2_000
 const JOIN_MS_MIN = 30
 const JOIN_MS_MAX = 400
 /** How long a joiner that has accepted an invitation refuses those of other lineages. */
@@ -55,11 +59,15 @@ export class Discovery {
   readonly #lineage: string | null
   readonly #effects: MembershipEffects
   readonly #groupRestart: GroupRestart | undefined
+  /** Others that try to restart the group, if this member has no log that could help them. */
+  readonly #returned = new ReturnedLogs()
   #deadlineMs: number
   readonly #fromMs: number
   readonly #deferMs: number
   #intervalMs = JOIN_MS_MIN
   #foundAtMs: number
+  /** When the last sign of a group arrived. */
+  #groupAtMs = Number.NEGATIVE_INFINITY
   /** When a request last answered the status of a member. */
   #answeredAtMs = Number.NEGATIVE_INFINITY
   /** Their incarnations. */
@@ -108,7 +116,10 @@ export class Discovery {
     if (!hasHistory) return
     const send = (to: Endpoint | null, body: ControlBody) => this.#send(to, body)
     const persistVote: MembershipEffects['persistVote'] = (...args) => effects.persistVote(...args)
-    this.#groupRestart = new GroupRestart({ self, profile, memory, random, send, persistVote }, nowMs)
+    this.#groupRestart = new GroupRestart(
+      { self, profile, memory, hasPeers: options.hasPeers, random, send, persistVote },
+      nowMs,
+    )
     // Otherwise this member could restart the lineage that it has just ended, before the other one admits it.
     if (past === 'given up') this.#groupRestart.groupReceived(nowMs)
   }
@@ -120,6 +131,8 @@ export class Discovery {
   /** A member of a logged group has restarted, and finds no quorum. */
   returned(revive: tutti.Revive.$Properties, from: Endpoint, nowMs: number): void {
     this.#defer(nowMs)
+    const returned = this.#groupRestart === undefined ? returnedOf(revive, from) : undefined
+    if (returned !== undefined) this.#returned.add(returned, nowMs)
     if (!this.#options.disk.isHung) this.#groupRestart?.received(revive, from, nowMs)
   }
 
@@ -168,12 +181,13 @@ export class Discovery {
 
   /** A frame of an established group arrived. Only a beacon shows whether the group continues the messages in this member's log. */
   groupReceived(nowMs: number): void {
-    if (this.#origin === undefined) this.#found(nowMs)
+    if (this.#origin === undefined) this.#found(true, nowMs)
   }
 
-  #found(nowMs: number): void {
+  #found(canDecide: boolean, nowMs: number): void {
     this.#defer(nowMs)
-    this.#groupRestart?.groupReceived(nowMs)
+    this.#groupRestart?.groupReceived(nowMs, canDecide)
+    this.#groupAtMs = nowMs
     if (this.#signs.group) return
     this.#signs.group = true
     this.#intervalMs = JOIN_MS_MIN
@@ -181,10 +195,10 @@ export class Discovery {
   }
 
   /** The coordinator of a group has sent a beacon. Its group may be no peer of this member, so the request goes to its endpoint. */
-  beaconReceived({ lineage, origin }: tutti.Hail.$Properties, from: Endpoint, nowMs: number): void {
+  beaconReceived({ lineage, origin, canDecide }: tutti.Hail.$Properties, from: Endpoint, nowMs: number): void {
     const theirs = toHex((origin?.length ? origin : lineage) ?? new Uint8Array())
     if (this.#origin !== undefined && this.#origin !== theirs) return
-    this.#found(nowMs)
+    this.#found(canDecide === true, nowMs)
     this.#coordinator = from
     if (nowMs >= this.#fromMs) this.#request(from)
   }
@@ -213,7 +227,8 @@ export class Discovery {
 
   /** Whether a decided view has this member. Without an invitation it may only be listed in a lineage that it has left. */
   isAdmittedTo(next: AgreedView | null): next is AgreedView {
-    if (next === null || next.lineage !== this.invitation?.lineage) return false
+    if (next === null || this.#groupRestart?.forbids(next)) return false
+    if (next.lineage !== this.invitation?.lineage && !this.#groupRestart?.hasPromised(next)) return false
     return next.members.some(({ incarnation }) => incarnation === this.#options.self.incarnation)
   }
 
@@ -238,15 +253,17 @@ export class Discovery {
   joinBlocker(nowMs: number): JoinBlocker {
     const { disk, self } = this.#options
     if (disk.hasFailed) return { reason: 'log', members: [self.name] }
-    const missing = this.#groupRestart?.missing(nowMs) ?? []
-    if (missing.length > 0 && !this.#signs.group) return { reason: 'no-quorum', members: missing }
+    const returned = this.#returned.present(nowMs)
+    const members = this.#groupRestart?.missing(nowMs) ?? (returned.length > 0 ? missing(returned) : [])
+    // A group that has answered earlier may have stopped since.
+    const isAlone = !this.#signs.group || nowMs - this.#groupAtMs >= GROUP_MS
+    if (members.length > 0 && isAlone) return { reason: 'no-quorum', members }
     return obstacleOf(this.#signs, this.#fromMs, this.#deafUntilMs, nowMs)
   }
 
-  /** The origin of the lineage whose messages this member's log has; undefined: it has none. */
+  /** The origin of the lineage to which this member's log belongs, or undefined. */
   get #origin(): string | undefined {
-    const { memory } = this.#options
-    return memory !== undefined && memory.index > 0 ? memory.last?.view.origin : undefined
+    return originIn(this.#options.memory)
   }
 
   /** A restart would wait for a member that has the best log, but cannot store its vote. */

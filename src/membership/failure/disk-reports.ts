@@ -1,7 +1,6 @@
-import { isQuorum } from '../../paxos/quorum.js'
 import { tutti } from '../../wire/generated/control.js'
 import type { AgreedView } from '../../wire/view-codec.js'
-import { votersOf } from '../quorum/voters.js'
+import { electorateOf, votersOf } from '../quorum/voters.js'
 import { VALID_MS } from './suspicions.js'
 
 const { SOUND, DOUBTFUL, FAILED } = tutti.Suspect.Disk
@@ -62,7 +61,7 @@ export class DiskReports {
   #areOthersEnough(suspects: ReadonlySet<number>, nowMs: number): boolean {
     const voters = votersOf(this.#view)
     const isSound = (rank: number): boolean => !suspects.has(rank) && this.#stateOf(rank, nowMs) === SOUND
-    return isQuorum(voters, isSound) && voters.filter(isSound).length >= this.#view.quorumMin
+    return electorateOf(this.#view).isQuorum(isSound) && voters.filter(isSound).length >= this.#view.quorumMin
   }
 
   #stateOf(rank: number, nowMs: number): tutti.Suspect.Disk {

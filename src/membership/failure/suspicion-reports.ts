@@ -1,3 +1,4 @@
+import type { Electorate } from '../../paxos/quorum.js'
 import type { ControlBody } from '../../wire/control-codec.js'
 import { tutti } from '../../wire/generated/control.js'
 import type { ClosableStreams } from '../effects.js'
@@ -36,10 +37,10 @@ export class SuspicionReports {
   /** See `remove`. */
   readonly #removed = new Set<number>()
 
-  /** @param voters  ranks, in order of seniority  @param send  to all members of the core */
+  /** @param send  to all members of the core */
   constructor(
     self: number,
-    voters: readonly number[],
+    electorate: Electorate,
     detector: FailureDetector,
     streams: ClosableStreams,
     disks: DiskReports,
@@ -48,7 +49,7 @@ export class SuspicionReports {
     this.#self = self
     this.#detector = detector
     this.#streams = streams
-    this.#suspicions = new Suspicions(streams.contacts.endpoints.length, self, voters)
+    this.#suspicions = new Suspicions(streams.contacts.endpoints.length, self, electorate)
     this.#disks = disks
     this.#send = send
     this.#isFollower = streams.topology.isFollower(self)

@@ -1,4 +1,4 @@
-import { isQuorum } from '../../paxos/quorum.js'
+import type { Electorate } from '../../paxos/quorum.js'
 
 /** How long two members can fail to reach each other before one of them is excluded. */
 const PAIR_MS = 3_000
@@ -15,7 +15,9 @@ const NOBODY: ReadonlySet<number> = new Set()
  */
 export class Suspicions {
   readonly #self: number
-  readonly #voters: readonly number[]
+  readonly #electorate: Electorate
+  /** All members together are a quorum. */
+  readonly #isComplete: boolean
   readonly #size: number
   /** By reporter, in the order of ranks: the members that it suspects, and since when. Members that suspect nobody have no entry. */
   #since = new Map<number, Map<number, number>>()
@@ -23,11 +25,11 @@ export class Suspicions {
   /** By rank: until when the member counts as slow. */
   readonly #slowUntilMs = new Map<number, number>()
 
-  /** @param voters  ranks, in order of seniority */
-  constructor(size: number, self: number, voters: readonly number[]) {
+  constructor(size: number, self: number, electorate: Electorate) {
     this.#size = size
     this.#self = self
-    this.#voters = voters
+    this.#electorate = electorate
+    this.#isComplete = electorate.isQuorum(() => true)
   }
 
   /** Member `reporter` suspects these members, and no others. */
@@ -62,7 +64,7 @@ export class Suspicions {
 
   /** Whether the members that this one does not suspect are a quorum of the voters. */
   get hasQuorum(): boolean {
-    return this.#isPeaceful || isQuorum(this.#voters, rank => !this.#suspects(this.#self, rank))
+    return this.#isPeaceful ? this.#isComplete : this.#electorate.isQuorum(rank => !this.#suspects(this.#self, rank))
   }
 
   /** Ranks of the members that should be excluded, as far as this member knows. */
@@ -85,7 +87,7 @@ export class Suspicions {
     for (const rank of this.#disconnected(nowMs)) if (rank !== this.#self) excluded.add(rank)
     const isSlow = (rank: number) => this.#slowUntilMs.has(rank)
     // If no quorum would remain, the group waits for them after all.
-    if (isQuorum(this.#voters, rank => !excluded.has(rank) && !isSlow(rank))) {
+    if (this.#electorate.isQuorum(rank => !excluded.has(rank) && !isSlow(rank))) {
       for (const rank of this.#slowUntilMs.keys()) excluded.add(rank)
     }
     return excluded
@@ -110,7 +112,7 @@ export class Suspicions {
   /** The member has reported for DEAF_MS that it hears from no quorum. */
   #isDeaf(rank: number, nowMs: number): boolean {
     if (rank === this.#self) return false
-    return !isQuorum(this.#voters, other => {
+    return !this.#electorate.isQuorum(other => {
       const sinceMs = this.#since.get(rank)?.get(other)
       return sinceMs === undefined || nowMs - sinceMs < DEAF_MS
     })
@@ -134,6 +136,6 @@ export class Suspicions {
     const going = new Set<number>()
     pairs.sort((p, q) => p.junior - q.junior)
     for (const { senior, junior } of pairs) if (!going.has(senior)) going.add(junior)
-    return isQuorum(this.#voters, rank => !going.has(rank)) ? going : new Set(pairs.map(({ senior }) => senior))
+    return this.#electorate.isQuorum(rank => !going.has(rank)) ? going : new Set(pairs.map(({ senior }) => senior))
   }
 }

@@ -1,4 +1,4 @@
-import { isQuorum } from '../../paxos/quorum.js'
+import type { Electorate } from '../../paxos/quorum.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import { NEVER } from '../failure/failure-detector.js'
 
@@ -20,6 +20,7 @@ export interface Following {
   readonly self: number
   /** Ranks, in order of seniority. */
   readonly voters: readonly number[]
+  readonly electorate: Electorate
   /** By rank: the member has received a packet of this one that was sent at this time or later. */
   reachedAtMs(rank: number): number
   /** By rank: when this member sent the last status message that the other one has echoed in this view, or NEVER. */
@@ -97,10 +98,11 @@ export class Leadership {
 
   /** When the lease of this member ends if no further echo arrives. */
   leaseEndMs(nowMs: number): number {
-    const { self, voters, reachedAtMs, borrowed } = this.#following
+    const { self, electorate, reachedAtMs, borrowed } = this.#following
     if (borrowed !== undefined) return borrowed.untilMs
-    const reached = voters.map(rank => (rank === self ? Number.POSITIVE_INFINITY : reachedAtMs(rank)))
-    const isFollowedFrom = (atMs: number) => isQuorum([...voters.keys()], i => reached[i] >= atMs)
+    const reachedAt = (rank: number): number => (rank === self ? Number.POSITIVE_INFINITY : reachedAtMs(rank))
+    const reached = electorate.acceptors.map(reachedAt)
+    const isFollowedFrom = (atMs: number) => electorate.isQuorum(rank => reachedAt(rank) >= atMs)
     return Math.min(Math.max(...reached.filter(isFollowedFrom)), this.#supportedAtMs(nowMs)) + LEASE_MS
   }
 

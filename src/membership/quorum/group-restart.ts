@@ -1,28 +1,22 @@
 import type { Vote } from '../../paxos/acceptor.js'
 import { type Ballot, ballotOf, roundOf } from '../../paxos/ballot.js'
-import { isQuorum } from '../../paxos/quorum.js'
 import type { Endpoint } from '../../types.js'
-import { fromHex, toHex } from '../../wire/bytes.js'
+import { fromHex } from '../../wire/bytes.js'
 import type { ControlBody } from '../../wire/control-codec.js'
 import { tutti } from '../../wire/generated/control.js'
-import { MEMBERS_MAX } from '../../wire/limits.js'
-import type { Profile } from '../../wire/profile.js'
-import {
-  type AgreedView,
-  compareViews,
-  compareVotes,
-  decodeView,
-  encodeView,
-  type Peer,
-} from '../../wire/view-codec.js'
-import { soleTerms } from '../agreement/negotiation.js'
-import { votersOf } from './voters.js'
+import { encodeProfile, type Profile } from '../../wire/profile.js'
+import { type AgreedView, compareViews, decodeView, encodeView, identityOf, type Peer } from '../../wire/view-codec.js'
+import { best, foundingView, highestBallot, isEnough, missing, newest, type Returned } from './restart-rules.js'
+import { FRESH_MS, ReturnedLogs, returnedOf } from './returned-logs.js'
+import { RESTART_RANKS } from './seating.js'
 
 const ANNOUNCE_MS = 100
-/** How long the knowledge of another member counts after its last message. */
-const FRESH_MS = 1_500
 /** How long a quorum waits for the other members, which would otherwise need the messages that they miss from it. */
 const GATHER_MS = 1_000
+/** The same with seats, where a majority has every confirmed message, and the group may be waiting for this restart. */
+const SEATS_GATHER_MS = 150
+/** With seats: how long after the beacon of a group with a quorum this member begins no ballot. */
+const SEATS_REST_MS = 700
 /** How long a ballot may take. */
 const BALLOT_MS = 1_500
 /** Rounds of others may be ahead of this member's log by this number, and by one more each ROUND_MS. So forged ballots cannot use them up. */
@@ -38,27 +32,24 @@ export interface Memory {
   readonly lives: ReadonlySet<string>
   /** The highest ballot of a restart that the member has promised. */
   readonly promised: Ballot
+  /** The random number of the log; undefined until it has a view or a vote of this release. */
+  readonly seat?: string | undefined
   /** Its vote for the newest view. */
   readonly vote: Vote<AgreedView> | null
 }
 
-interface Returned {
-  readonly incarnation: string
-  readonly lives: readonly string[]
-  readonly view: AgreedView
-  readonly index: number
-  readonly promised: Ballot
-  readonly vote: Vote<AgreedView> | null
-}
-
-interface Heard extends Returned {
-  readonly atMs: number
-}
+/** The origin of the history to which a log is bound, by its messages or by a seat; undefined: it may join any group. */
+export const originIn = (memory: Memory | undefined): string | undefined =>
+  memory?.last !== undefined && (memory.index > 0 || memory.last.view.seats !== undefined)
+    ? memory.last.view.origin
+    : undefined
 
 export interface RevivalOptions {
   readonly self: Peer
   readonly profile: Profile
   readonly memory: Memory
+  /** See MembershipOptions. */
+  readonly hasPeers: boolean
   readonly random: () => number
   readonly send: (to: Endpoint | null, body: ControlBody) => void
   /** Stores a promise or a vote, and calls `act` when it is on disk. */
@@ -67,6 +58,7 @@ export interface RevivalOptions {
 
 /**
  * Continues a group of which no view has a quorum left, from the logs of its members. The member with the most messages founds the next view, and the others join it.
+ * With seats, those that have promised are in that view from the start (docs/internals/seats.md).
  *
  * It needs the promises of a quorum of the last view in the logs. A later view may have been decided without a trace there, but its voters have stored their votes. So
  * it also needs a quorum of the newest view for which members have voted. If that view is the attempt of another founder, it may not have been decided, and it hides the views
@@ -78,8 +70,7 @@ export interface RevivalOptions {
 export class GroupRestart {
   deadlineMs: number
   readonly #options: RevivalOptions
-  /** By incarnation. */
-  readonly #heard = new Map<string, Heard>()
+  readonly #heard = new ReturnedLogs()
   /** The highest plausible round at the time 0. */
   readonly #roundBase: number
   #gatheredAtMs = Number.POSITIVE_INFINITY
@@ -104,28 +95,36 @@ export class GroupRestart {
     this.#roundBase = roundOf(highestBallot(this.#self)) + ROUNDS_AHEAD - nowMs / ROUND_MS
   }
 
-  /** Names of the members of the last view that are missing. */
+  /** Names of the members or seats that are missing. */
   missing(nowMs: number): string[] {
-    const present = this.#present(nowMs)
-    const { members } = newest(present).view
-    return members.filter(({ voter, incarnation }) => voter && !has(present, incarnation)).map(({ name }) => name)
+    return missing(this.#present(nowMs))
   }
 
-  /** A group is alive, so this member can join it. */
-  groupReceived(nowMs: number): void {
-    this.#restUntilMs = nowMs + FRESH_MS
+  /** A group is alive, so this member can join it. @param canDecide  its beacon says that it has a quorum */
+  groupReceived(nowMs: number, canDecide = true): void {
+    if (this.#self.view.seats === undefined) this.#restUntilMs = nowMs + FRESH_MS
+    else if (canDecide) this.#restUntilMs = nowMs + SEATS_REST_MS
+  }
+
+  /** Whether that view has seats, and this member has promised a later ballot than its era. The log must not count in both. */
+  forbids({ seats, era }: AgreedView): boolean {
+    return seats !== undefined && era < highestBallot(this.#self)
+  }
+
+  /** Whether that view is the result of the ballot that this member has promised last. */
+  hasPromised({ era, members }: AgreedView): boolean {
+    return this.#granted?.ballot === era && this.#granted.to === members[0].incarnation
   }
 
   received(message: tutti.Revive.$Properties, from: Endpoint, nowMs: number): void {
-    const sender = returnedOf(message)
+    const sender = returnedOf(message, from)
     if (sender === undefined || sender.incarnation === this.#options.self.incarnation) return
     if (sender.view.lineage !== this.#self.view.lineage) return
     const ballot = message.ballot ?? 0
     const proposed = decodeView(message.proposed)
     const isPlausible = (each: Ballot) => Number.isInteger(each) && roundOf(each) <= this.#roundBase + nowMs / ROUND_MS
     if (![ballot, highestBallot(sender), proposed?.era ?? 0].every(isPlausible)) return
-    if (this.#heard.size >= MEMBERS_MAX && !this.#heard.has(sender.incarnation)) return
-    this.#heard.set(sender.incarnation, { ...sender, atMs: nowMs })
+    if (!this.#heard.add(sender, nowMs)) return
     const { Step } = tutti.Revive
     if (message.step === Step.PREPARE) this.#prepare(ballot, sender, from)
     else if (message.step === Step.ACCEPT) this.#accept(ballot, sender, proposed, from)
@@ -136,27 +135,31 @@ export class GroupRestart {
 
   /** Returns the view that this member founds now, or null. */
   due(nowMs: number): AgreedView | null {
-    if (nowMs < this.deadlineMs) return null
-    this.deadlineMs = nowMs + ANNOUNCE_MS * (0.5 + this.#options.random() / 2 ** 32)
+    const isDue = nowMs >= this.deadlineMs
+    if (isDue) this.deadlineMs = nowMs + ANNOUNCE_MS * (0.5 + this.#options.random() / 2 ** 32)
+    else if (this.#ballot === 0) return null
+    const before = this.#step
     const founded = this.#advance(nowMs)
     if (founded !== null) return founded
-    const { Step } = tutti.Revive
-    const isOpen = this.#ballot > 0
-    const step = isOpen ? (this.#next === null ? Step.PREPARE : Step.ACCEPT) : Step.STANDING
-    this.#options.send(null, this.#message(step, this.#ballot, this.#next))
+    if (isDue || this.#step !== before) this.#options.send(null, this.#message(this.#step, this.#ballot, this.#next))
     return null
   }
 
+  get #step(): tutti.Revive.Step {
+    const { Step } = tutti.Revive
+    return this.#ballot > 0 ? (this.#next === null ? Step.PREPARE : Step.ACCEPT) : Step.STANDING
+  }
+
   get #self(): Returned {
-    const { self, memory } = this.#options
+    const { self, memory, profile } = this.#options
     const { incarnation } = self
     const [promised, vote] = [this.#promised, this.#vote]
-    return { incarnation, lives: [...memory.lives], view: memory.last!.view, index: memory.index, promised, vote }
+    const log = { lives: [...memory.lives], view: memory.last!.view, index: memory.index, promised, vote }
+    return { incarnation, ...log, seat: profile.seat, peer: self, profile }
   }
 
   #present(nowMs: number): Returned[] {
-    for (const [incarnation, { atMs }] of this.#heard) if (nowMs - atMs > FRESH_MS) this.#heard.delete(incarnation)
-    return [this.#self, ...this.#heard.values()]
+    return [this.#self, ...this.#heard.present(nowMs)]
   }
 
   #advance(nowMs: number): AgreedView | null {
@@ -173,13 +176,15 @@ export class GroupRestart {
     }
     this.#gatheredAtMs = Math.min(this.#gatheredAtMs, nowMs)
     const isComplete = this.missing(nowMs).length === 0
-    if (isComplete || nowMs - this.#gatheredAtMs >= GATHER_MS) this.#begin(present, nowMs)
+    const gatherMs = newest(present).seats === undefined ? GATHER_MS : SEATS_GATHER_MS
+    if (isComplete || nowMs - this.#gatheredAtMs >= gatherMs) this.#begin(present, nowMs)
     return null
   }
 
   #begin(present: readonly Returned[], nowMs: number): void {
     const { view, lives } = this.#self
-    const rank = view.members.findIndex(({ incarnation }) => lives.includes(incarnation))
+    const ownRank = view.members.findIndex(({ incarnation }) => lives.includes(incarnation))
+    const rank = view.seats === undefined ? ownRank : this.#options.random() % RESTART_RANKS
     // The view comes from the log of another member, whose transfer was interrupted.
     if (rank < 0) return
     const round = 1 + roundOf(Math.max(...present.map(highestBallot)))
@@ -204,7 +209,7 @@ export class GroupRestart {
         this.#ballot = 0
         return null
       }
-      const next = this.#founding(promised)
+      const next = foundingView(self, promised, this.#ballot, this.#options.random() || 1)
       this.#next = next
       const ballot = this.#ballot
       if (self.promised > ballot) this.#ballot = 0
@@ -217,21 +222,14 @@ export class GroupRestart {
     return self.promised > this.#ballot ? null : this.#next
   }
 
-  #founding(promised: readonly Returned[]): AgreedView {
-    const { self, profile, random } = this.#options
-    const { view } = this.#self
-    const ids = promised.flatMap(({ view, vote }) => [view.id, vote?.value.id ?? 0])
-    const { packetBytes } = self
-    const founder: Peer = { ...self, voter: true, state: 'held', provider: null }
-    const replaced = concerned(promised).map(each => ({ ...each, replaced: [] }))
-    const [id, tag] = [Math.max(...ids) + 1, random() || 1]
-    return { ...view, id, tag, ...soleTerms(founder, profile, view), packetBytes, era: this.#ballot, replaced }
-  }
-
-  #prepare(ballot: Ballot, { incarnation }: Returned, from: Endpoint): void {
+  #prepare(ballot: Ballot, { incarnation, seat, view }: Returned, from: Endpoint): void {
+    const self = this.#self
+    // A release without seats would count the wrong quorum.
+    const isMisread = seat === undefined && compareViews(view, self.view) <= 0
+    if (self.view.seats !== undefined && isMisread) return
     const granted = this.#granted
     const isRepeated = granted !== null && granted.ballot === ballot && granted.to === incarnation
-    if (ballot <= this.#promised && !isRepeated) return
+    if (ballot <= highestBallot(self) && !isRepeated) return
     this.#granted = { ballot, to: incarnation }
     this.#ballot = 0
     this.#persistVote(ballot, this.#vote, () => this.#answer(from, tutti.Revive.Step.PROMISE, ballot))
@@ -244,7 +242,10 @@ export class GroupRestart {
   }
 
   #answer(to: Endpoint, step: tutti.Revive.Step, ballot: Ballot): void {
-    this.#options.send(to, this.#message(step, ballot, null))
+    const { revive } = this.#message(step, ballot, null)
+    this.#options.send(to, {
+      revive: this.#options.hasPeers ? { ...revive, address: to.address, port: to.port } : revive,
+    })
   }
 
   #persistVote(ballot: Ballot, vote: Vote<AgreedView> | null, act: () => void): void {
@@ -253,7 +254,7 @@ export class GroupRestart {
     this.#options.persistVote(ballot, vote, act)
   }
 
-  #message(step: tutti.Revive.Step, ballot: Ballot, next: AgreedView | null): ControlBody {
+  #message(step: tutti.Revive.Step, ballot: Ballot, next: AgreedView | null): { revive: tutti.Revive.$Properties } {
     const { incarnation, lives, view, index, promised, vote } = this.#self
     return {
       revive: {
@@ -267,57 +268,9 @@ export class GroupRestart {
         voted: vote?.ballot ?? 0,
         next: vote === null ? undefined : encodeView(vote.value),
         proposed: next === null ? undefined : encodeView(next),
+        member: identityOf(this.#options.self),
+        profile: encodeProfile(this.#options.profile),
       },
     }
   }
 }
-
-function returnedOf(message: tutti.Revive.$Properties): Returned | undefined {
-  const { incarnation, lives, index, promised, voted, next } = message
-  const view = decodeView(message.view)
-  if (view === undefined || incarnation?.length !== 8 || !Number.isSafeInteger(index ?? 0)) return undefined
-  const value = decodeView(next)
-  const vote = value === undefined ? null : { ballot: voted ?? 0, value }
-  return {
-    incarnation: toHex(incarnation),
-    lives: (lives ?? []).map(toHex),
-    view,
-    index: index ?? 0,
-    promised: promised ?? 0,
-    vote,
-  }
-}
-
-const highestBallot = ({ promised, view, vote }: Returned): Ballot => Math.max(promised, view.era, vote?.value.era ?? 0)
-
-const has = (present: readonly Returned[], incarnation: string): boolean =>
-  present.some(({ lives }) => lives.includes(incarnation))
-
-/** The members whose logs have the latest view. */
-const newest = (present: readonly Returned[]): Returned =>
-  present.reduce((a, b) => (compareViews(b.view, a.view) > 0 ? b : a))
-
-/** The member of the latest view with the most messages. */
-function best(present: readonly Returned[]): Returned {
-  const { view } = newest(present)
-  const isMember = ({ lives }: Returned) => view.members.some(({ incarnation }) => lives.includes(incarnation))
-  const candidates = present.filter(each => compareViews(each.view, view) === 0 && isMember(each))
-  const isBetter = (a: Returned, b: Returned) =>
-    a.index === b.index ? a.incarnation < b.incarnation : a.index > b.index
-  return candidates.reduce((a, b) => (isBetter(b, a) ? b : a), candidates[0] ?? present[0])
-}
-
-/** The views of which a quorum has to agree, as far as these members know. */
-function concerned(known: readonly Returned[]): AgreedView[] {
-  const { view } = newest(known)
-  const isLater = (each: AgreedView) => compareViews(each, view) > 0
-  const votes = known.flatMap(({ vote }) => (vote !== null && isLater(vote.value) ? [vote] : []))
-  if (votes.length === 0) return [view]
-  const { value } = votes.reduce((a, b) => (compareVotes(b, a) > 0 ? b : a))
-  return [view, value, ...value.replaced.filter(isLater)]
-}
-
-/** Whether these members have all quorums that are needed. @param known  the members whose knowledge counts. Default: `present` */
-const isEnough = (present: readonly Returned[], known = present): boolean =>
-  known.length > 0 &&
-  concerned(known).every(view => isQuorum(votersOf(view), rank => has(present, view.members[rank].incarnation)))

@@ -1,4 +1,7 @@
+import { toHex } from '../../wire/bytes.js'
+import type { tutti } from '../../wire/generated/control.js'
 import type { Role } from '../../wire/profile.js'
+import { decodeSeatId, holdsSeat } from '../../wire/seats.js'
 import { isEnrolled, type Topology } from '../../wire/topology.js'
 import type { AgreedView, Peer } from '../../wire/view-codec.js'
 import { hasSuccessor, marksOf } from '../discovery/successors.js'
@@ -11,6 +14,8 @@ const FORK_MS = 2_000
 const FORK_STAGGER_MS = 20
 /** How long a joiner without a vote waits for a quorum before it looks for a group again. */
 const ORPHAN_MS = 2_500
+/** How long the call of a seat without a view counts. It repeats it several times in this time. */
+const CALLED_MS = 400
 
 /** What a member knows of its view. */
 export interface Situation extends Outlook {
@@ -27,6 +32,8 @@ export interface Situation extends Outlook {
 export class QuorumLoss {
   /** Members that have restarted from their logs look for this one. */
   hasRestartedPeers = false
+  /** Until when a restart could use this member's seat. */
+  #calledUntilMs = 0
   /** When the view last had a quorum. */
   quorumAtMs: number
   readonly #situation: Situation
@@ -63,9 +70,23 @@ export class QuorumLoss {
     return left[0] === self && areWitnesses && this.areMissingGone(marksOf(server))
   }
 
+  /** A member of a logged group has no view, and tells what its log has. */
+  returned({ view: last, profile }: tutti.Revive.$Properties, nowMs: number): void {
+    const { view, self, detector } = this.#situation
+    this.hasRestartedPeers = true
+    const seat = decodeSeatId(profile?.seat)
+    if (view.seats === undefined || seat === undefined || toHex(last?.lineage ?? new Uint8Array()) !== view.lineage)
+      return
+    const restarted = view.members.findIndex(member => member.seat === seat)
+    if (restarted >= 0 && restarted !== self) detector.doubt(restarted, nowMs)
+    const counts = holdsSeat(view, { seat }) || (last?.id ?? 0) > view.id
+    if (counts && view.members[self].hasLog) this.#calledUntilMs = nowMs + CALLED_MS
+  }
+
   /** Whether the quorum is gone for long, and this member is still joining, or members of a logged group have restarted. */
   isOrphan(nowMs: number): boolean {
     const { view, self } = this.#situation
+    if (nowMs < this.#calledUntilMs) return true
     const mayStartOver = (this.hasRestartedPeers && view.logged) || !isEnrolled(view, self)
     return mayStartOver && nowMs - this.quorumAtMs >= ORPHAN_MS
   }

@@ -1,7 +1,24 @@
+import { type Electorate, electorateOfVoters } from '../../paxos/quorum.js'
+import { holdsSeat, isSeatMajority } from '../../wire/seats.js'
 import type { AgreedView, Peer } from '../../wire/view-codec.js'
 
 /** Ranks of a view's voters, in order of seniority. */
 export const votersOf = ({ members }: AgreedView): number[] => [...members.keys()].filter(rank => members[rank].voter)
+
+/**
+ * The quorums of a view, by rank. With seats, a member counts as soon as it is in the view, even while it receives the log; but each quorum
+ * needs a voter, which has the log.
+ */
+export function electorateOf(view: AgreedView): Electorate {
+  const { members, seats } = view
+  if (seats === undefined) return electorateOfVoters(votersOf(view))
+  const acceptors = [...members.keys()].filter(rank => members[rank].voter || holdsSeat(view, members[rank]))
+  const isQuorum = (present: (rank: number) => boolean): boolean => {
+    const peers = acceptors.filter(present).map(rank => members[rank])
+    return peers.some(({ voter }) => voter) && isSeatMajority(view, peers)
+  }
+  return { acceptors, isQuorum }
+}
 
 /** Whether a member could vote: it has the group's state, and a log if the group keeps them. */
 export const isAbleToVote = ({ logged }: Pick<AgreedView, 'logged'>, { state, hasLog, role }: Peer): boolean =>

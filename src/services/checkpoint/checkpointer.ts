@@ -15,6 +15,7 @@ import type { CheckedOptions } from '../../runtime/options.js'
 import type { Snapshot } from '../../types.js'
 import { fromHex } from '../../wire/bytes.js'
 import type { tutti } from '../../wire/generated/control.js'
+import { encodeSeatId } from '../../wire/seats.js'
 import { encodeView } from '../../wire/view-codec.js'
 import { chunksOf, SNAPSHOT_PARTS_PER_TURN } from '../chunks.js'
 import type { CollectedStates, SnapshotSource } from './snapshot-source.js'
@@ -176,6 +177,7 @@ export class Checkpointer {
     const { state, witness } = this.#options
     return this.#inTurn(async () => {
       await this.#store(states, last, chunks)
+      if (persisted.isUndone(last)) return
       persisted.saved = lastIndexIn(states)
       persisted.from = states.index - states.lag
       if (!states.stateless && state === undefined && !witness) this.#warnings.skipped(states.index)
@@ -286,12 +288,12 @@ export class Checkpointer {
 
   /** The knowledge of this member, as far as the log may lose it with its records up to number `upTo`. */
   #headerOf(states: SavedStates, upTo: number): tutti.CheckpointHeader.$Properties {
-    const { views, promised, vote, lives } = this.#journal.persisted
+    const { views, promised, vote, lives, seat } = this.#journal.persisted
     const last = views.findLast(({ number, index }) => number <= upTo && index <= states.index - states.lag)
     return {
       ...states,
       view: last && { view: encodeView(last.view), index: last.index },
-      vote: { promised, ballot: vote?.ballot, next: vote?.value && encodeView(vote.value) },
+      vote: { promised, ballot: vote?.ballot, next: vote?.value && encodeView(vote.value), seat: encodeSeatId(seat) },
       lives: [...lives].map(fromHex),
     }
   }

@@ -11,6 +11,8 @@ import { FORMAT, type Message, type Request } from './log-messages.js'
 export interface LogReceiverHost {
   readonly journal: Journal
   readonly checkpoints: Checkpointer
+  /** The joiner's first view has seats. */
+  readonly hasSeats: boolean
   request(request: Request): Promise<unknown>
   consume(delivery: Delivery): void
   /** Messages with a higher index are not those of the group. */
@@ -65,7 +67,8 @@ export class LogReceiver {
       const message = await this.#next()
       if (message[0] === 'begin') {
         const [, common, kept] = message
-        if (kept < persisted.index || kept === 0) journal.cut(kept)
+        if (kept === 0 && host.hasSeats) journal.beginReplacement()
+        else if (kept < persisted.index || kept === 0) journal.cut(kept)
         host.cut(common)
         // The records wait for the state. After a crash they would be useless without it.
       } else if (message[0] === 'state') await checkpoints.receive(message[1], this.#parts())

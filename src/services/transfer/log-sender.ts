@@ -88,7 +88,9 @@ export class LogSender {
     // Its log is void if its checkpoint has such messages, or if the next ones are gone here.
     const kept = common < saved || common < persisted.from ? 0 : common
     // Until a quorum has the new view, a restart of the group may depend on the messages that the joiner removes.
-    if (kept < index && !(await this.#host.confirm())) return
+    // With seats, that quorum may need the joiner. Its orphans were never confirmed, and it keeps a void log until it has the new one.
+    const hasSeats = persisted.views.find(({ number }) => number === boundary)?.view.seats !== undefined
+    if (kept < index && !hasSeats && !(await this.#host.confirm())) return
     await to.send(['begin', common, kept])
     const begin = kept < persisted.from ? await this.#giveState(to) : kept
     await this.#journal.whenWritten(boundary)
@@ -129,7 +131,8 @@ export class LogSender {
       for (const record of group) {
         if (record.number > upTo) break
         if (!to.isOpen) return
-        if (isMissing(record)) await to.sendRecord(record.type, record.body)
+        if (isMissing(record) && !this.#journal.persisted.isUndone(record.number))
+          await to.sendRecord(record.type, record.body)
       }
       if (group.at(-1)!.number >= upTo) break
     }

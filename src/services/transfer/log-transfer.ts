@@ -122,6 +122,7 @@ export class LogTransfer implements Transfer {
     this.#receiver = new LogReceiver(this.#context.member(provider)!, index, {
       journal: this.#journal,
       checkpoints: this.checkpoints,
+      hasSeats: view.seats !== undefined,
       request: request => sendToPeer(pack(request), this.#linkTo(provider)),
       consume: delivery => this.#channel.consume(delivery),
       cut: index => this.#replay.cut(index),

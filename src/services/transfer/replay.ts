@@ -166,6 +166,7 @@ export class Replay {
         for (const record of records) {
           if (record.number > upTo) break
           next = record.number + 1
+          if (persisted.isUndone(record.number)) continue
           if (typeOf(record) === 'view') view = persisted.views.find(({ number }) => number === record.number)?.view
           else if (typeOf(record) === 'messages') {
             const delivery = this.#deliveryOf(record, view, reading)

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { Leadership, unknownLeases } from '../../../src/membership/leases/leadership.js'
+import { electorateOfVoters } from '../../../src/paxos/quorum.js'
 import type { Member } from '../../engine/harness.js'
 import { byTier } from '../../tier.js'
 import { viewOf } from '../recovery/views.js'
@@ -38,7 +39,12 @@ test('a leader that receives the others, but that none of them follows, loses it
   let reachedMs = 0
   const following = { self: 0, voters: [0, 1, 2], reachedAtMs: (rank: number) => (rank === 1 ? reachedMs : 0) }
   const view = viewOf(1, 'a1', 'b1', 'c1')
-  const leadership = new Leadership(view, { ...following, echoedAtMs: [] }, unknownLeases(view, 0), 0)
+  const leadership = new Leadership(
+    view,
+    { ...following, electorate: electorateOfVoters([0, 1, 2]), echoedAtMs: [] },
+    unknownLeases(view, 0),
+    0,
+  )
   expect(leadership.at(999, true)).toBe(0)
   expect(leadership.at(1_000, true)).toBeUndefined()
   reachedMs = 500

@@ -94,7 +94,7 @@ export const groupMutants = [
   {
     name: 'excludes slow members though no quorum would remain',
     file: 'src/membership/failure/suspicions.ts',
-    find: 'if (isQuorum(this.#voters, rank => !excluded.has(rank) && !isSlow(rank))) {',
+    find: 'if (this.#electorate.isQuorum(rank => !excluded.has(rank) && !isSlow(rank))) {',
     replace: 'if (excluded.size >= 0) {',
     tests: ['test/protocol/scenarios/exclusions.test.ts'],
   },

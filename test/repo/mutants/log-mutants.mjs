@@ -81,20 +81,20 @@ export const logMutants = [
   mutant(
     'confirms a durable send when one member has it on disk',
     'services/durability.ts',
-    'isQuorum(voters, i => this.#stored[i] >= waiting[0].index)',
-    'voters.some(i => this.#stored[i] >= waiting[0].index)',
+    'this.#electorate.isQuorum(hasFirst)',
+    'this.#electorate.acceptors.some(hasFirst)',
     'protocol/recovery/rules',
   ),
   mutant(
     'continues a group from any log (R11)',
-    'membership/quorum/group-restart.ts',
+    'membership/quorum/restart-rules.ts',
     'a.index === b.index ? a.incarnation < b.incarnation : a.index > b.index',
     'a.incarnation < b.incarnation',
     'protocol/recovery/group-restart',
   ),
   mutant(
     'continues a group without a quorum of its last view',
-    'membership/quorum/group-restart.ts',
+    'membership/quorum/restart-rules.ts',
     'isQuorum(votersOf(view), rank =>',
     'votersOf(view).some(rank =>',
     'services/log',
@@ -185,9 +185,9 @@ export const logMutants = [
   ),
   mutant(
     'restarts with the quorum of a view that is in no log (R2)',
-    'membership/quorum/group-restart.ts',
-    'return [view, value, ...',
-    'return [value, ...',
+    'membership/quorum/restart-rules.ts',
+    'return [view, ...later.filter(',
+    'return [later[0] ?? view, ...later.filter(',
     'protocol/recovery/group-restart',
   ),
   mutant(
@@ -200,7 +200,7 @@ export const logMutants = [
   mutant(
     'promises one ballot to two incarnations (R5)',
     'membership/quorum/group-restart.ts',
-    'ballot <= this.#promised && !isRepeated',
+    'ballot <= highestBallot(self) && !isRepeated',
     'ballot < this.#promised',
     'protocol/recovery/group-restart',
   ),
@@ -213,9 +213,9 @@ export const logMutants = [
   ),
   mutant(
     'ignores views that may have been decided (R7)',
-    'membership/quorum/group-restart.ts',
-    'if (votes.length === 0) return',
-    'if (votes.length >= 0) return',
+    'membership/quorum/restart-rules.ts',
+    'votes.length === 0 ? []',
+    'votes.length >= 0 ? []',
     'protocol/recovery/group-restart',
   ),
   mutant(
@@ -227,9 +227,9 @@ export const logMutants = [
   ),
   mutant(
     'continues the era before the restart (R9)',
-    'membership/quorum/group-restart.ts',
-    'era: this.#ballot, ',
-    '',
+    'membership/quorum/restart-rules.ts',
+    'view), era, replaced }',
+    'view), replaced }',
     'protocol/recovery/group-restart',
   ),
   mutant(

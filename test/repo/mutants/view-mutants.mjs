@@ -334,7 +334,7 @@ export const viewMutants = [
   {
     name: 'excludes the juniors of disconnected pairs though too few members stay',
     file: 'src/membership/failure/suspicions.ts',
-    find: 'return isQuorum(this.#voters, rank => !going.has(rank)) ? going : new Set(pairs.map(({ senior }) => senior))',
+    find: 'return this.#electorate.isQuorum(rank => !going.has(rank)) ? going : new Set(pairs.map(({ senior }) => senior))',
     replace: 'return going',
     tests: ['test/group/membership.test.ts'],
   },

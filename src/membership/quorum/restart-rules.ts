@@ -1,0 +1,127 @@
+import type { Vote } from '../../paxos/acceptor.js'
+import type { Ballot } from '../../paxos/ballot.js'
+import { isQuorum } from '../../paxos/quorum.js'
+import type { Endpoint } from '../../types.js'
+import type { Profile } from '../../wire/profile.js'
+import { absentSeats, allSeats, holdsSeat, isSeatMajority } from '../../wire/seats.js'
+import { type AgreedView, compareViews, compareVotes, type Peer } from '../../wire/view-codec.js'
+import { soleTerms } from '../agreement/negotiation.js'
+import { votersOf } from './voters.js'
+
+/** What a member that has a log and no view tells the others. */
+export interface Returned {
+  readonly incarnation: string
+  readonly lives: readonly string[]
+  readonly view: AgreedView
+  readonly index: number
+  readonly promised: Ballot
+  readonly vote: Vote<AgreedView> | null
+  /** The following are undefined if its release has no seats. */
+  readonly seat?: string | undefined
+  readonly peer?: Peer | undefined
+  readonly profile?: Profile | undefined
+  /** Without multicast: the endpoint from which it has received the ballot. */
+  readonly askedFrom?: Endpoint | undefined
+}
+
+interface Promises {
+  readonly promised: Ballot
+  readonly view: AgreedView | undefined
+  readonly vote: Vote<AgreedView> | null
+}
+
+export const highestBallot = ({ promised, view, vote }: Promises): Ballot =>
+  Math.max(promised, view?.era ?? 0, vote?.value.era ?? 0)
+
+const has = (present: readonly Returned[], incarnation: string): boolean =>
+  present.some(({ lives }) => lives.includes(incarnation))
+
+const hasSeats = ({ seats }: AgreedView): boolean => seats !== undefined
+
+/** The latest view in their logs. An older release passes a view on without its seats. */
+export const newest = (present: readonly Returned[]): AgreedView =>
+  present
+    .map(({ view }) => view)
+    .reduce((a, b) => ((compareViews(b, a) || Number(hasSeats(b)) - Number(hasSeats(a))) > 0 ? b : a))
+
+/** The member of the latest view with the most messages. With seats, any log that has that view will do. */
+export function best(present: readonly Returned[]): Returned {
+  const view = newest(present)
+  const isMember = ({ lives }: Returned) => view.members.some(({ incarnation }) => lives.includes(incarnation))
+  const mayFound = hasSeats(view) ? (each: Returned) => hasSeats(each.view) : isMember
+  const candidates = present.filter(each => compareViews(each.view, view) === 0 && mayFound(each))
+  const isBetter = (a: Returned, b: Returned) =>
+    a.index === b.index ? a.incarnation < b.incarnation : a.index > b.index
+  return candidates.reduce((a, b) => (isBetter(b, a) ? b : a), candidates[0] ?? present[0])
+}
+
+/** The views of which a quorum has to agree, as far as these members know. */
+function concerned(known: readonly Returned[]): AgreedView[] {
+  const view = newest(known)
+  const isLater = (each: AgreedView) => compareViews(each, view) > 0
+  const votes = known.flatMap(({ vote }) => (vote !== null && isLater(vote.value) ? [vote] : []))
+  // A seat votes before it has the log. Its vote must not hide one for a view that has confirmed messages without seats.
+  const voted = new Set([...newestOf(votes), ...newestOf(votes.filter(({ value }) => !hasSeats(value)))])
+  const later = [...voted].flatMap(value => [value, ...value.replaced.filter(isLater)])
+  // Other seats count alone only after a majority of these has stored the change, which one of `known` would then have.
+  return [view, ...later.filter(each => !hasSeats(view) || !hasSeats(each))]
+}
+
+const newestOf = (votes: readonly Vote<AgreedView>[]): AgreedView[] =>
+  votes.length === 0 ? [] : [votes.reduce((a, b) => (compareVotes(b, a) > 0 ? b : a)).value]
+
+const hasQuorum = (view: AgreedView, present: readonly Returned[]): boolean =>
+  hasSeats(view)
+    ? isSeatMajority(view, present)
+    : isQuorum(votersOf(view), rank => has(present, view.members[rank].incarnation))
+
+/** Whether these members have all quorums that are needed. @param known  the members whose knowledge counts. Default: `present` */
+export const isEnough = (present: readonly Returned[], known = present): boolean =>
+  known.length > 0 && concerned(known).every(view => hasQuorum(view, present))
+
+/** Names of the voters or seats that are not among them, in the last view and in those that lack a quorum. */
+export function missing(present: readonly Returned[]): string[] {
+  const absentFrom = (view: AgreedView): readonly { readonly name: string }[] =>
+    hasSeats(view)
+      ? absentSeats(allSeats(view), present)
+      : view.members.filter(({ voter, incarnation }) => voter && !has(present, incarnation))
+  const views = concerned(present).filter((view, i) => i === 0 || !hasQuorum(view, present))
+  return [...new Set(views.flatMap(absentFrom).map(({ name }) => name))]
+}
+
+/** The view with which `founder` continues the group. Without seats it is alone there. @param tag  random, not 0 */
+export function foundingView(founder: Returned, promised: readonly Returned[], era: Ballot, tag: number): AgreedView {
+  const { view } = founder
+  const lastId = Math.max(...promised.flatMap(({ view, vote }) => [view.id, vote?.value.id ?? 0]))
+  const self: Peer = { ...founder.peer!, voter: true, state: 'held', provider: null }
+  const replaced = concerned(promised).map(each => ({ ...each, replaced: [] }))
+  const alone = { ...view, id: lastId + 1, tag, ...soleTerms(self, founder.profile!, view), era, replaced }
+  if (!hasSeats(view)) return { ...alone, packetBytes: self.packetBytes }
+  const others = seatHolders(founder, promised)
+  const endpoint = others.find(({ askedFrom }) => askedFrom !== undefined)?.askedFrom ?? self.endpoint
+  const joiners = others.map(({ peer, profile, seat }): Peer => {
+    return { ...peer!, role: profile!.role, seat, voter: false, state: 'awaited', provider: self.incarnation }
+  })
+  const members = [{ ...alone.members[0], endpoint }, ...joiners]
+  return {
+    ...alone,
+    // A member enters no view that directly follows its last one (DecisionLog).
+    id: lastId + 2,
+    members,
+    features: others.reduce((features, { profile }) => features & profile!.features, alone.features) >>> 0,
+    votersMax: alone.votersMax && Math.max(alone.votersMax, members.length),
+    isBacklogged: [founder, ...others].some(({ profile }) => profile!.isBacklogged) || undefined,
+    packetBytes: Math.min(...members.map(({ packetBytes }) => packetBytes)),
+    replaced: replaced.filter(each => !hasSeats(each)),
+  }
+}
+
+/** The other promisers with seats. If a process has restarted during the ballot, only its last incarnation counts. */
+function seatHolders(founder: Returned, promised: readonly Returned[]): Returned[] {
+  const holders = [founder]
+  for (const each of promised.toReversed()) {
+    const isTaken = holders.some(({ seat, peer }) => seat === each.seat || peer!.name === each.peer?.name)
+    if (each.peer !== undefined && holdsSeat(founder.view, each) && !isTaken) holders.push(each)
+  }
+  return holders.slice(1)
+}

@@ -1,0 +1,111 @@
+import { ballotOf, roundOf } from '../../paxos/ballot.js'
+import type { Profile } from '../../wire/profile.js'
+import { absentSeats, holdsSeat, isSeatMajority, type Seat, type Seating } from '../../wire/seats.js'
+import type { AgreedView, Peer } from '../../wire/view-codec.js'
+import { isAbleToVote } from './voters.js'
+
+/** The ballots of restarts have lower ranks than this, and the eras that a decided view begins have the others. */
+export const RESTART_RANKS = 2 ** 15
+/** One view raises the era by at most this many rounds, so that a forged request cannot use them up. */
+const ROUNDS_MAX = 500
+
+const NO_SEATS: Seating = { seats: undefined, formerSeats: undefined }
+
+/**
+ * The seats of the view after `view`: docs/internals/seats.md.
+ *
+ * @param members  of that view, by seniority
+ * @param servers  its value of the option
+ * @param givenUp  ids of the absent seats that an operator has given up
+ */
+export function nextSeating(
+  view: AgreedView,
+  members: readonly Peer[],
+  servers: number | undefined,
+  givenUp: ReadonlySet<string> = new Set(),
+): Seating {
+  if (!view.logged || servers === undefined) return NO_SEATS
+  if (view.seats === undefined) {
+    const seats = filled([], members, servers)
+    // If a majority could found a group, one lost disk and one latecomer would begin a second history.
+    const needed = view.expect > 0 ? servers : (servers >> 1) + 1
+    return seats.length >= needed ? { seats, formerSeats: undefined } : NO_SEATS
+  }
+  const seats = renamed(view.seats, members)
+  if (view.formerSeats !== undefined && !isChangeStored(view)) return { seats, formerSeats: view.formerSeats }
+  const gone = absentSeats(seats, members).filter(({ id }) => givenUp.has(id))
+  const kept = seats.filter(seat => !gone.includes(seat))
+  const wanted = filled(trimmed(kept, members, servers), members, servers)
+  const change = { seats: wanted, formerSeats: seats }
+  return isSameSeats(wanted, seats) || !isSeatMajority(change, members) ? { seats, formerSeats: undefined } : change
+}
+
+/** Whether any quorum that decides on the next view has this one on disk. A voter stores its view before its vote; a joiner may not. */
+const isChangeStored = (view: AgreedView): boolean => view.members.every(peer => peer.voter || !holdsSeat(view, peer))
+
+/** Whether the next view would have other seats, although it had the same members. */
+export function wouldReseat(view: AgreedView, givenUp: ReadonlySet<string>): boolean {
+  const { seats, formerSeats } = nextSeating(view, view.members, view.servers, givenUp)
+  return !isSameSeats(seats, view.seats) || !isSameSeats(formerSeats, view.formerSeats)
+}
+
+const isSameSeats = (a: readonly Seat[] = [], b: readonly Seat[] = []): boolean =>
+  a.length === b.length && a.every(({ id }, i) => id === b[i].id)
+
+const renamed = (seats: readonly Seat[], members: readonly Peer[]): Seat[] =>
+  seats.map(({ id, name }) => ({ id, name: members.find(({ seat }) => seat === id)?.name ?? name }))
+
+/** At most `servers` of the seats. The absent ones go first, then those of the most junior members. */
+function trimmed(seats: readonly Seat[], members: readonly Peer[], servers: number): Seat[] {
+  const present = members.flatMap(peer => seats.filter(({ id }) => id === peer.seat))
+  const kept = [...present, ...absentSeats(seats, members)].slice(0, servers)
+  return seats.filter(seat => kept.includes(seat))
+}
+
+/** Gives free and absent seats to members that have the log and no seat, first to those on hosts with few seats. */
+function filled(before: readonly Seat[], members: readonly Peer[], servers: number): Seat[] {
+  const seats = [...before]
+  const holders = (): Peer[] => members.filter(peer => holdsSeat({ seats }, peer))
+  const seatsAt = ({ endpoint }: Peer): number =>
+    holders().filter(each => each.endpoint.address === endpoint.address).length
+  const spares = members.filter(
+    peer => peer.seat !== undefined && isAbleToVote({ logged: true }, peer) && !holdsSeat({ seats }, peer),
+  )
+  while (spares.length > 0) {
+    const absent = absentSeats(seats, members)
+    if (seats.length >= servers && absent.length === 0) break
+    // A server that has lost its disk takes its own seat again.
+    const namesake = spares.find(peer => absent.some(({ name }) => name === peer.name))
+    const peer = namesake ?? spares.reduce((a, b) => (seatsAt(b) < seatsAt(a) ? b : a))
+    const replaced = absent.find(({ name }) => name === peer.name) ?? (seats.length < servers ? undefined : absent[0])
+    seats[replaced === undefined ? seats.length : seats.indexOf(replaced)] = { id: peer.seat!, name: peer.name }
+    spares.splice(spares.indexOf(peer), 1)
+  }
+  return seats
+}
+
+/**
+ * The members with their votes: first those with a seat and the log, then those with a seat, so that all of them are in the core. Until one
+ * with a seat has the log, a founder without a seat keeps its vote. Null if nobody has the log.
+ */
+export function votesBySeats(seating: Seating, members: readonly Peer[]): Peer[] | null {
+  const able = members.filter(peer => isAbleToVote({ logged: true }, peer))
+  const seated = members.filter(peer => holdsSeat(seating, peer))
+  const ready = able.filter(peer => seated.includes(peer))
+  const voters = ready.length > 0 ? ready : able.slice(0, 1)
+  if (voters.length === 0) return null
+  return [...new Set([...voters, ...seated, ...members])].map(peer => ({ ...peer, voter: voters.includes(peer) }))
+}
+
+/**
+ * The era of a view with seats that follows `view`. A log that has promised a restart enters no view of an older era, so the group outbids
+ * that ballot. The majority that decides this has not promised it, and from then on never will.
+ *
+ * @param random  32 bits, which keep eras apart that were proposed in the same round
+ */
+export function nextEra({ era }: AgreedView, profiles: readonly (Profile | undefined)[], random: number): number {
+  const promised = Math.max(0, ...profiles.map(profile => profile?.promised ?? 0))
+  if (promised <= era) return era
+  const round = Math.min(roundOf(promised), roundOf(era) + ROUNDS_MAX) + 1
+  return ballotOf(round, RESTART_RANKS + (random % RESTART_RANKS))
+}

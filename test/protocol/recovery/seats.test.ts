@@ -1,0 +1,200 @@
+import { beforeEach, describe, expect, test } from 'vitest'
+import { namesIn, SeatedWorld, votersIn } from './seated-world.js'
+
+let world: SeatedWorld
+beforeEach(() => {
+  world = new SeatedWorld()
+})
+
+describe('the first founding', () => {
+  test('needs all servers, and says so (S6)', async () => {
+    const joins = [world.start('a'), world.start('b')]
+    expect(await world.isPending(Promise.race(joins))).toBe(true)
+    expect(world.waits.get('a')).toMatchObject({ call: 'join', reason: 'members' })
+    expect(world.waits.get('a')!.remedy).toContain('all 3 servers')
+    const [a] = await Promise.all([...joins, world.start('c')])
+    expect(votersIn(a)).toEqual(['a', 'b', 'c'])
+  })
+
+  test('is not repeated by a lost disk and a new server (S6)', async () => {
+    const [a] = await world.found()
+    await world.write(a, 'one')
+    world.cutPower('a', 'b', 'c')
+    const joins = [world.replace('b'), world.start('d')]
+    expect(await world.isPending(Promise.race(joins))).toBe(true)
+    const [b] = await Promise.all([...joins, world.start('a'), world.start('c')])
+    await world.run(100)
+    expect(b.texts).toEqual(['one'])
+  })
+
+  test('of one server needs nobody else', async () => {
+    const [a] = await world.found(['a'])
+    await world.write(a, 'one')
+    world.cutPower('a')
+    expect((await world.restart('a'))[0].texts).toEqual(['one'])
+  })
+})
+
+describe('a majority of the seats', () => {
+  test('continues although the senior of the last view is lost (S3)', async () => {
+    const [, b, c] = await world.found()
+    await world.until(c.group.leave())
+    await world.write(b, 'one')
+    world.cutPower('a')
+    await world.run(3_000)
+    const returned = await world.start('c')
+    await world.write(b, 'two')
+    expect([b.texts, returned.texts]).toEqual([
+      ['one', 'two'],
+      ['one', 'two'],
+    ])
+  })
+
+  test.each([
+    ['a', 'b'],
+    ['a', 'c'],
+    ['b', 'c'],
+  ])('restarts as %s and %s after all have left, one by one', async (...names) => {
+    const [a, b, c] = await world.found()
+    await world.until(c.group.leave())
+    await world.write(a, 'one')
+    await world.until(b.group.leave())
+    await world.until(a.group.leave())
+    const members = await world.restart(...names)
+    await world.write(members[1], 'two')
+    expect(members.map(({ texts }) => texts)).toEqual([
+      ['one', 'two'],
+      ['one', 'two'],
+    ])
+  })
+
+  test('is needed for a durable message, also by the senior (S2)', async () => {
+    const [a, , c] = await world.found()
+    await world.until(c.group.leave())
+    world.stall('sync', 'b')
+    expect(await world.isPending(a.group.send('one', { durable: true }))).toBe(true)
+  })
+
+  test('is needed for a decision, also by the senior (S2)', async () => {
+    const [a, , c] = await world.found()
+    await world.until(c.group.leave())
+    world.cutPower('b')
+    await world.run(5_000)
+    expect([namesIn(a), a.group.hasQuorum, a.group.leader]).toEqual([['a', 'b'], false, undefined])
+  })
+
+  test('is named by a view that lacks it, whose members still leave at once', async () => {
+    const members = await world.found(['a', 'b', 'c', 'd', 'e'])
+    for (const member of members) await world.openMap(member)
+    const [a, b, ...others] = members
+    for (const { group } of others) await world.until(group.leave())
+    const abort = new AbortController()
+    expect(await world.isPending(a.group.send('one', { signal: abort.signal }))).toBe(true)
+    expect(world.waits.get('a')).toMatchObject({ reason: 'no-quorum', members: ['c', 'd', 'e'] })
+    abort.abort()
+    await world.until(a.group.leave(), 100)
+    await world.until(b.group.leave(), 100)
+  })
+
+  test('finds itself from two views', async () => {
+    const [, b, c] = await world.found()
+    world.partition(['c'])
+    await world.write(b, 'one')
+    await world.until(b.group.leave())
+    world.cutPower('a')
+    const returned = world.start('b')
+    await world.run(1_000)
+    world.heal()
+    await world.write(c, 'two')
+    expect((await returned).texts).toEqual(['one', 'two'])
+  })
+})
+
+describe('a seat', () => {
+  test('belongs to a log, not to a name (S1)', async () => {
+    const [a, , c] = await world.found()
+    await world.until(c.group.leave())
+    await world.write(a, 'one')
+    world.cutPower('a', 'b')
+    const joins = [world.replace('b'), world.start('c')]
+    expect(await world.isPending(Promise.race(joins))).toBe(true)
+    expect(world.waits.get('c')).toMatchObject({ reason: 'no-quorum', members: ['a', 'b'] })
+  })
+
+  test('stays with its log under another name', async () => {
+    const [a] = await world.found()
+    await world.write(a, 'one')
+    world.cutPower('a', 'b', 'c')
+    const joins = ['b', 'c'].map(host =>
+      world.launch(host, 'orders', { name: `new-${host}`, servers: 3, packetBytes: 512, log: { dir: 'log' } }),
+    )
+    const [b] = await world.until(Promise.all(joins))
+    await world.until(b.send('two', { durable: true }))
+    expect(b.view.members.map(({ name }) => name).sort()).toEqual(['new-b', 'new-c'])
+  })
+
+  test('goes to a new server, which counts once its join has resolved (S4)', async () => {
+    const [a] = await world.found()
+    await world.write(a, 'one')
+    world.cutPower('c')
+    const d = await world.start('d')
+    await world.write(d, 'two')
+    world.cutPower('a', 'b', 'd')
+    const [b] = await world.restart('b', 'd')
+    expect(b.texts).toEqual(['one', 'two'])
+  })
+
+  test('is not given to a further member until one is free', async () => {
+    const [a, b] = await world.found()
+    const d = await world.start('d')
+    await world.write(d, 'one')
+    await world.run(1_000)
+    const { id } = d.group.view
+    await world.run(3_000)
+    expect([d.group.view.id, namesIn(d), votersIn(d)]).toEqual([id, ['a', 'b', 'c', 'd'], ['a', 'b', 'c']])
+    await world.until(a.group.leave())
+    await world.until(b.group.leave())
+    await world.write(d, 'two')
+    expect(votersIn(d)).toEqual(['c', 'd'])
+  })
+
+  test('passes through a rolling deployment with new names and disks', async () => {
+    let members = await world.found()
+    for (const name of ['d', 'e', 'f']) {
+      const fresh = await world.start(name)
+      await world.until(members[0].group.leave())
+      members = [...members.slice(1), fresh]
+      await world.write(fresh, name)
+    }
+    await world.run(500)
+    world.cutPower('d', 'e', 'f')
+    expect((await world.restart('e', 'f'))[1].texts).toEqual(['d', 'e', 'f'])
+  })
+
+  test('is added when the group grows, and removed when it shrinks', async () => {
+    const members = await world.found()
+    world.servers = 5
+    members.push(await world.start('d'), await world.start('e'))
+    expect(votersIn(members[4])).toEqual(['a', 'b', 'c', 'd', 'e'])
+    world.servers = 3
+    for (const { group } of members.slice(3)) await world.until(group.leave())
+    await world.run(500)
+    world.cutPower('a')
+    await world.write(members[1], 'one')
+    expect(votersIn(members[1])).toEqual(['b', 'c'])
+  })
+})
+
+test('a group without seats adopts them in a rolling restart', async () => {
+  const plain = { servers: undefined, expect: 1 }
+  const members = [await world.start('a', plain), await world.start('b', plain), await world.start('c', plain)]
+  await world.write(members[0], 'one')
+  for (const [i, name] of ['a', 'b', 'c'].entries()) {
+    await world.until(members[i].group.leave())
+    members[i] = await world.start(name)
+  }
+  await world.until(members[2].group.leave())
+  await world.write(members[0], 'two')
+  world.cutPower('a', 'b')
+  expect((await world.restart('b', 'c'))[1].texts).toEqual(['one', 'two'])
+})
