@@ -59,7 +59,7 @@ const LAYERS = {
     packages: ['pino'],
   },
   index: { layers: [...BELOW_RUNTIME, 'seal', 'byzantine', 'runtime', 'services', 'group', 'node'], node: true },
-  'log-directory': { layers: ['errors', 'ports', 'log', 'node'] },
+  'log-directory': { layers: ['errors', 'ports', 'log', 'node', 'runtime/restore-options'] },
   recipes: { layers: ['async', 'runtime/traffic', 'services', 'commit'], api: true, node: true },
   integrations: {
     layers: ['async'],
@@ -68,7 +68,7 @@ const LAYERS = {
     packages: ['@msgpack/msgpack', ...Object.keys(manifest.peerDependencies)],
   },
   cli: {
-    layers: ['commit', 'services/transactions/forget', 'services/machines', 'wire/instruction'],
+    layers: ['commit', 'services/transactions/forget', 'services/machines', 'wire/instruction', 'node/backup-files'],
     api: true,
     node: true,
     packages: ['commander', 'pino'],

@@ -2,16 +2,21 @@
  * `tutti/log`: tools for the directory in which a member keeps its message log. docs/internals/log-format.md describes the files.
  */
 import { TuttiError } from './errors.js'
+import { type BackupSummary, openBackup, verifyBackup } from './log/backup/reader.js'
+import { restore } from './log/backup/restore.js'
+import { copyStoppedLog } from './log/backup/stopped.js'
 import { type Disk, naming } from './log/disk.js'
 import { type Reformed, reform } from './log/reform.js'
 import { type Salvaged, salvage } from './log/salvage.js'
 import { numberIn } from './log/segment.js'
 import { type LogSummary, summarize } from './log/summary.js'
+import { createLogDirectory, readBackupFile, writeBackupFile } from './node/backup-files.js'
 import { openDirectory, readDirectory } from './node/file-disk.js'
-import { timer } from './node/file-log.js'
+import { openFileLog, timer } from './node/file-log.js'
 import { NodeClock } from './node/node-clock.js'
 import { NodeRandom } from './node/node-random.js'
 import { setAside } from './node/set-aside.js'
+import { checkRestoreOptions, type RestoreOptions } from './runtime/restore-options.js'
 
 /** Reads the log in a directory, even while a member uses it, and returns what is in it. */
 export async function inspectLog(dir: string): Promise<LogSummary> {
@@ -69,6 +74,56 @@ export async function setLogAside(dir: string): Promise<string> {
   }
 }
 
+/**
+ * Copies the log of a stopped member to a new file. The log does not change.
+ *
+ * @throws TuttiError  ERR_TUTTI_LOG_LOCKED while a member uses the log, ERR_TUTTI_UNSUPPORTED for that of a Byzantine group
+ */
+export async function backupLog(dir: string, file: string): Promise<BackupSummary> {
+  // No member can use a log on a read-only mount, such as a snapshot of a volume.
+  const disk = await lockExisting(dir).catch(error =>
+    error.code === 'EROFS' ? openExisting(dir) : Promise.reject(error),
+  )
+  try {
+    return await writeBackupFile(file, copyStoppedLog(disk, new NodeClock().timeOfDay()))
+  } finally {
+    await disk.release()
+  }
+}
+
+/** Reads a whole backup, and returns what is in it. @throws TuttiError  ERR_TUTTI_LOG_CORRUPT if it is damaged or incomplete */
+export async function inspectBackup(file: string): Promise<BackupSummary> {
+  return verifyBackup(readBackupFile(file), file)
+}
+
+/** A restored log. `group` is the name of the new group. */
+export interface Restored extends BackupSummary {
+  /** The group confirms writes once it has so many voters. */
+  readonly quorumMin: number
+}
+
+/**
+ * Makes a log from a backup, in a directory that has none. The member that starts with it founds a new group, which never merges with the
+ * old one.
+ *
+ * @throws TuttiError  ERR_TUTTI_LOG_CORRUPT if the backup is damaged or incomplete, ERR_TUTTI_OPTION if `dir` has a log
+ */
+export async function restoreLog(file: string, dir: string, options: RestoreOptions = {}): Promise<Restored> {
+  const bytes = readBackupFile(file)
+  try {
+    const backup = await openBackup(bytes, file)
+    const { group, terms } = checkRestoreOptions(options, backup.summary.group, backup.view)
+    const random = new NodeRandom()
+    const settings = { random: () => random.next(), timeOfDayMs: new NodeClock().timeOfDay(), terms }
+    await createLogDirectory(dir, async draft =>
+      restore(backup, await openFileLog({ dir: draft, group, sync: 'never' }), settings),
+    )
+    return { ...backup.summary, group, quorumMin: terms.quorumMin }
+  } finally {
+    await bytes.return(undefined)
+  }
+}
+
 /** Opens the directory of a log that no member uses. */
 async function lockExisting(dir: string): Promise<Disk> {
   await (await openExisting(dir)).release()
@@ -86,6 +141,7 @@ async function openExisting(dir: string): Promise<Disk> {
 const isLogFile = (name: string): boolean =>
   numberIn('segment', name) !== undefined || numberIn('checkpoint', name) !== undefined
 
+export type { BackupSummary } from './log/backup/reader.js'
 export { type MessagesHead, messagesHead } from './log/messages-record.js'
 export { type DecodedRecord, decodeRecord, type RecordType, typeOf } from './log/record.js'
 export type { Reformed } from './log/reform.js'
@@ -94,3 +150,4 @@ export type { Fault } from './log/scan.js'
 export type { LogSummary, SenderSummary, ViewSummary } from './log/summary.js'
 export { type FileLogOptions, openFileLog } from './node/file-log.js'
 export type { LogEntry, LogHandler, LogPort, LogRecord } from './ports.js'
+export type { RestoreOptions } from './runtime/restore-options.js'

@@ -12,6 +12,8 @@ const COMMANDS = new Map<string, () => Promise<Command>>([
   ['state', async () => (await import('./state.js')).stateCommand()],
   ['remove', async () => (await import('./remove.js')).removeCommand()],
   ['reform', async () => (await import('./reform.js')).reformCommand()],
+  ['backup', async () => (await import('./backup.js')).backupCommand()],
+  ['restore', async () => (await import('./restore.js')).restoreCommand()],
   ['key', async () => (await import('./key.js')).keyCommand()],
   ['top', async () => (await import('./top/command.js')).topCommand()],
   ['probe', async () => (await import('./probe.js')).probeCommand()],

@@ -34,6 +34,8 @@ import type { Transfer, TransferListener } from '../runtime/transfer.js'
 import { checkKeyring } from '../seal/keyring.js'
 import { SealedNetwork } from '../seal/sealed-network.js'
 import type { Secret } from '../seal/secrets.js'
+import { BACKUP_CHANNEL } from '../services/backup/messages.js'
+import { Backups } from '../services/backup/service.js'
 import { CheckpointTransfer } from '../services/byzantine/checkpoint-transfer.js'
 import { BYZANTINE_STATES_CHANNEL, ByzantineReplicas } from '../services/byzantine/replicas.js'
 import { outsideHandlers } from '../services/calls/nesting.js'
@@ -97,6 +99,7 @@ export class Group extends Messenger<GroupEvents> {
   readonly #services: ServiceRegistry
   readonly #replicas: ReplicaManager
   readonly #commits: CommitService
+  readonly #backups: Backups
   readonly #logTransfer: LogTransfer | undefined
   readonly #byzantineReplicas: ByzantineReplicas | undefined
   readonly #byzantineJournal: ByzantineJournal | undefined
@@ -204,6 +207,11 @@ export class Group extends Messenger<GroupEvents> {
       COMMIT_CHANNEL,
       channel => new CommitService(channel, context, this.#replicas, names => this.#diagnostics.commitBlocked(names)),
     )
+    const backupHost = {
+      timeOfDayMs: () => clock.timeOfDay(),
+      checkpointsIdle: async () => this.#logTransfer?.checkpoints.idle,
+    }
+    this.#backups = services.register(BACKUP_CHANNEL, channel => new Backups(channel, context, backupHost))
 
     const listener = this.#transferListener()
     this.#logTransfer =
@@ -335,6 +343,11 @@ export class Group extends Messenger<GroupEvents> {
   /** @internal For `tutti/transactions`. */
   get commitService(): CommitService {
     return this.#commits
+  }
+
+  /** @internal For `tutti backup`: the bytes of a backup of the log of the member with that name. */
+  backupFrom(name: string): AsyncIterable<Uint8Array> {
+    return this.#backups.fetch(name)
   }
 
   /** @internal For recipes: the group has `partition: 'continue'`, whatever this member has passed. */

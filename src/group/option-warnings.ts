@@ -58,7 +58,7 @@ export function ignoredOptions(
     .map(option => `${option}: ${own[option]} has no effect, because the group was founded with ${agreed[option]}`)
   if (ignored.length === 0) return undefined
   const remedy = view.logged
-    ? 'found a new group with other log directories and copy the data, because the logs keep the old value'
+    ? 'found a new group with `tutti backup` and `tutti restore`, because the logs keep the old value'
     : 'stop all members, including witnesses and pipes, and start one with the new value first'
   return `${ignored.join('; ')}. To change that, ${remedy}`
 }

@@ -1,5 +1,5 @@
-import type { LogPort } from '../ports.js'
 import { tutti } from '../wire/generated/control.js'
+import type { LogReader } from './log-reader.js'
 import { lastIndexIn, type PersistentState } from './persistent-state.js'
 
 /** Ends a replicated state in a checkpoint. */
@@ -34,7 +34,7 @@ export interface ReplicaSnapshot {
 }
 
 /** The header is a chunk of its own, and comes first. */
-async function loadState(port: LogPort, number: number): Promise<LoadedState> {
+async function loadState(port: LogReader, number: number): Promise<LoadedState> {
   const parts = port.load(number)[Symbol.asyncIterator]()
   const first = await parts.next()
   const header = tutti.CheckpointHeader.decode(first.done ? new Uint8Array(0) : first.value)
@@ -52,7 +52,7 @@ export function statesIn(header: tutti.CheckpointHeader): SavedStates {
 }
 
 /** The last checkpoint whose messages the group has, or undefined. */
-export async function lastState(port: LogPort, persisted: PersistentState): Promise<LoadedState | undefined> {
+export async function lastState(port: LogReader, persisted: PersistentState): Promise<LoadedState | undefined> {
   for (const number of port.checkpoints.toReversed()) {
     const state = await loadState(port, number)
     if (!persisted.isCut(number, lastIndexIn(state.states))) return state

@@ -1,13 +1,13 @@
 import { TuttiError } from '../errors.js'
-import type { LogPort } from '../ports.js'
 import { lastState } from './checkpoint-state.js'
+import type { LogReader } from './log-reader.js'
 import { PersistentState } from './persistent-state.js'
 
 /**
  * Returns the knowledge of a member whose log was just opened.
  * @param visited  has taken all records while the log was opened. Without it, the log is read again
  */
-export async function readPersistentState(port: LogPort, visited?: PersistentState): Promise<PersistentState> {
+export async function readPersistentState(port: LogReader, visited?: PersistentState): Promise<PersistentState> {
   const persisted = visited ?? new PersistentState()
   if (visited === undefined) for await (const records of port.read(1)) persisted.takeAll(records)
   if (persisted.isByzantine)

@@ -1,8 +1,10 @@
+import { once } from 'node:events'
 import { type Group, join } from 'tutti'
 import { expect, onTestFinished, test } from 'vitest'
 import { loopback, temporaryDirectory, until } from '../compat/loopback.js'
 import { FULL } from '../tier.js'
 import { runTutti } from './pipe-process.js'
+import { runHere } from './run-here.js'
 
 function place() {
   const options = loopback()
@@ -27,6 +29,20 @@ test('tutti remove makes a member leave', async () => {
   })
   expect(await error).toMatchObject({ code: 'ERR_TUTTI_REMOVED' })
   expect(a.view.members).toHaveLength(1)
+})
+
+test('tutti backup copies a running group, and tutti restore starts a new one from it', async () => {
+  const [old, restored] = [place(), place()]
+  const dir = temporaryDirectory()
+  await (await old.start('a', `${dir}/a`)).send('kept', { durable: true })
+  expect(await old.tutti('backup', `${dir}/file`)).toMatchObject({
+    code: 0,
+    stdout: expect.stringMatching(/^Saved shop up to/),
+    stderr: '',
+  })
+  expect(await runHere('restore', `${dir}/file`, `${dir}/b`)).toMatchObject({ code: 0, stderr: '' })
+  const [message] = await once(await restored.start('b', `${dir}/b`), 'message')
+  expect([message.from.name, message.text()]).toEqual(['a', 'kept'])
 })
 
 test.runIf(FULL)('tutti state shows a group without a quorum, and tutti reform continues it (FULL=1)', async () => {

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { readdirSync, readFileSync, rmSync } from 'node:fs'
 import { lock } from 'tutti/lock'
-import { inspectLog } from 'tutti/log'
+import { backupLog, inspectLog, restoreLog } from 'tutti/log'
 import { runOnce } from 'tutti/run-once'
 import { describe, expect, test } from 'vitest'
 import {
@@ -24,6 +24,19 @@ const recorded = release ? [`${release}.tar.gz`] : []
 test.each(recorded)('record %s', file => recordLogs(`${FIXTURES}/${file}`))
 
 describe.each([...readdirSync(FIXTURES), ...recorded])('the logs in %s', file => {
+  test('can be backed up, and restored to a new group', async () => {
+    const [old, dir] = [temporaryDirectory(), temporaryDirectory()]
+    execFileSync('tar', ['-xzf', `${FIXTURES}/${file}`, '-C', old, '--strip-components=1', 'killed'])
+    const facts: Facts = JSON.parse(readFileSync(`${old}/facts.json`, 'utf8'))
+    await backupLog(`${old}/b`, `${old}/backup`)
+    await restoreLog(`${old}/backup`, `${dir}/a`)
+    for (const { group, map, sum, messages } of await startMembers(dir)) {
+      expect(messages).toEqual(MESSAGES.map((message, i) => [...message, facts.indexes[i]]))
+      expect([new Map(map), sum.state]).toStrictEqual([ENTRIES, 42])
+      expect(await lock(group, 'invoices', ({ token }) => token)).toBeGreaterThan(BigInt(facts.token))
+    }
+  })
+
   test.each(ENDINGS)('open whole, and can be continued (%s)', async ending => {
     const dir = temporaryDirectory()
     execFileSync('tar', ['-xzf', `${FIXTURES}/${file}`, '-C', dir, '--strip-components=1', ending])

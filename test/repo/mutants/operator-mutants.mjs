@@ -1,3 +1,4 @@
+const BACKUP = ['test/protocol/operator/backup.test.ts']
 const REFORMING = ['test/protocol/operator/reforming.test.ts']
 const REMOVAL = ['test/protocol/operator/removal.test.ts']
 
@@ -44,5 +45,33 @@ export const operatorMutants = [
     find: 'others.length < view.quorumMin ||',
     replace: '',
     tests: REMOVAL,
+  },
+  {
+    name: 'backup: a restored group keeps the origin of the old one',
+    file: 'src/log/backup/restore.ts',
+    find: 'origin: lineage,',
+    replace: '',
+    tests: BACKUP,
+  },
+  {
+    name: 'backup: the tokens of a restored group begin with the time of day alone',
+    file: 'src/log/backup/restore.ts',
+    find: 'last.tokenBase + summary.index',
+    replace: '0',
+    tests: BACKUP,
+  },
+  {
+    name: 'backup: leaves out the changes of a state that the checkpoint lacks',
+    file: 'src/log/backup/copy.ts',
+    find: ' - checkpoint.states.lag',
+    replace: '',
+    tests: BACKUP,
+  },
+  {
+    name: 'backup: restores over a log',
+    file: 'src/node/backup-files.ts',
+    find: 'logFilesIn(await readdir(disk.path)).length > 0',
+    replace: 'false',
+    tests: ['test/log/backup.test.ts'],
   },
 ]

@@ -1,0 +1,103 @@
+import { Command, Option } from 'commander'
+import { type Group, join, TuttiError } from 'tutti'
+import { type BackupSummary, backupLog } from 'tutti/log'
+import { writeBackupFile } from '../node/backup-files.js'
+import { thousands, wrapped } from './columns.js'
+import { addNetworkOptions, type NetworkFlags, networkOptionsOf, positiveNumber } from './member-options.js'
+import { backupSources } from './operator/backup-sources.js'
+import { withOperator } from './operator/open.js'
+import { print, printable } from './terminal.js'
+
+interface BackupFlags extends NetworkFlags {
+  readonly log?: string
+  readonly from?: string
+  readonly timeout: number
+  readonly json?: boolean
+}
+
+const USAGE = 'pass GROUP and FILE for a running group, or --log DIR and FILE for a stopped member'
+
+export function backupCommand(): Command {
+  const command = new Command('backup')
+    .description("copy a running group that keeps logs, or a stopped member's log, to a file")
+    .usage('[options] <group> <file>\n       tutti backup --log <dir> <file>')
+    .argument('[group]', 'name of the running group')
+    .argument('[file]', 'the new file')
+    .option('--log <dir>', 'copy the log of a stopped member instead')
+    .addOption(new Option('--from <member>', 'the member that sends its log (default: any)').conflicts('log'))
+    .option('--timeout <seconds>', 'give up after this time without progress', positiveNumber, 30)
+    .option('--json', 'print one JSON object')
+    .addHelpText(
+      'after',
+      `
+The backup of a running group has every write that was confirmed before the
+command began. The command joins for that time, without a vote.
+
+Examples:
+  tutti backup orders orders.backup
+  tutti backup --log ./orders-a orders.backup`,
+    )
+  return addNetworkOptions(command).action(
+    async (first: string | undefined, second: string | undefined, flags: BackupFlags) => {
+      const { log, json } = flags
+      const file = log === undefined ? second : first
+      if (file === undefined || (log !== undefined && second !== undefined))
+        throw new TuttiError('ERR_TUTTI_OPTION', USAGE)
+      const summary = log === undefined ? await backupGroup(first!, file, flags) : await backupLog(log, file)
+      const text = `Saved ${summary.group} up to message ${thousands(summary.index)} in ${file}.`
+      print(json ? [JSON.stringify(summary)] : wrapped(printable(text)))
+    },
+  )
+}
+
+async function backupGroup(name: string, file: string, flags: BackupFlags): Promise<BackupSummary> {
+  const sources = await withOperator(name, flags, operator => backupSources(operator, flags.from))
+  const stop = new AbortController()
+  const abort = (problem: string) => stop.abort(new TuttiError('ERR_TUTTI_ABORTED', `${problem}, and wrote no file`))
+  const timer = setTimeout(
+    () => abort(`the backup made no progress for ${flags.timeout} s`),
+    Math.min(flags.timeout * 1_000, 2 ** 31 - 1),
+  ).unref()
+  // The group need not wait for its failure timeout then.
+  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => abort('the backup was interrupted'))
+  const blameSignal = (error: unknown): never => {
+    throw stop.signal.reason ?? error
+  }
+  const group = await join(name, {
+    ...networkOptionsOf(flags),
+    voter: false,
+    receive: false,
+    signal: stop.signal,
+    waiting: ({ remedy }) => process.stderr.write(`tutti: waiting: ${printable(remedy)}\n`),
+  }).catch(blameSignal)
+  // The result of the backup does not depend on a graceful end.
+  const leave = () => group.leave().catch(() => {})
+  stop.signal.addEventListener('abort', leave)
+  async function* bytesFrom(source: string): AsyncGenerator<Uint8Array> {
+    for await (const chunk of group.backupFrom(source)) {
+      timer.refresh()
+      yield chunk
+    }
+    clearTimeout(timer)
+    await leave()
+  }
+  return saveFromAny(group, sources, source => writeBackupFile(file, bytesFrom(source)))
+    .catch(blameSignal)
+    .finally(leave)
+}
+
+/** Begins again with the next member if one fails. */
+async function saveFromAny(
+  group: Group,
+  [source, ...others]: readonly string[],
+  save: (source: string) => Promise<BackupSummary>,
+): Promise<BackupSummary> {
+  const { signal } = group
+  try {
+    return await save(source)
+  } catch (error) {
+    if (others.length === 0 || signal.aborted || (error as TuttiError).code !== 'ERR_TUTTI_STATE') throw error
+    process.stderr.write(`tutti: ${printable(`${(error as Error).message}; trying ${others[0]}`)}\n`)
+    return saveFromAny(group, others, save)
+  }
+}

@@ -1,0 +1,36 @@
+import { type MemberReport, TuttiError } from 'tutti'
+import type { Operator } from './operator.js'
+import { hasQuorum, silentIn } from './reports.js'
+
+/**
+ * Names of the members that can send a backup, the best one first. The senior comes last, because it orders the messages.
+ * @param from  the only one to consider
+ * @throws TuttiError that says why there is none
+ */
+export async function backupSources(operator: Operator, from?: string): Promise<string[]> {
+  const { group } = operator
+  const stopped = 'stop a member, and run `tutti backup --log DIR FILE` there'
+  const isComplete = (reports: readonly MemberReport[]) => reports.some(hasQuorum) && silentIn(reports).length === 0
+  const running = (await operator.find(isComplete)).filter(hasQuorum)
+  if (running.length === 0)
+    throw new TuttiError('ERR_TUTTI_QUORUM', `${group} has no quorum: start the missing members, or ${stopped}`)
+  const apart = running.find(({ place }) => place?.lineage !== running[0].place?.lineage)
+  if (apart !== undefined) {
+    const problem = `${running[0].name} and ${apart.name} are in two different groups named ${group}`
+    throw new TuttiError('ERR_TUTTI_LINEAGE', `${problem}: stop one of the groups, or ${stopped}`)
+  }
+  const considered = running.filter(({ name }) => from === undefined || name === from)
+  if (considered.length === 0) throw new TuttiError('ERR_TUTTI_NOT_MEMBER', `no member '${from}' of ${group} answers`)
+  const sources = considered.filter(({ standing }) => standing?.history?.isLogged)
+  const older = considered.find(({ standing }) => standing === null)
+  if (sources.length === 0 && older !== undefined)
+    throw new TuttiError(
+      'ERR_TUTTI_VERSION',
+      `${older.name} runs tutti ${older.version}, which sends no backups: ${stopped}`,
+    )
+  if (sources.length === 0)
+    throw new TuttiError('ERR_TUTTI_OPTION', `${from ?? group} keeps no log, and a backup is a copy of one`)
+  // A member without a vote may still be receiving the log.
+  const merit = ({ voter, standing }: MemberReport) => 2 * Number(voter) + Number(!standing?.isWitness)
+  return sources.sort((a, b) => merit(b) - merit(a) || b.place!.rank - a.place!.rank).map(({ name }) => name)
+}

@@ -1,0 +1,65 @@
+import { Command } from 'commander'
+import { TuttiError } from 'tutti'
+import { type BackupSummary, inspectBackup, type Restored, type RestoreOptions, restoreLog } from 'tutti/log'
+import { thousands, wrapped } from './columns.js'
+import { wholeNumber } from './member-options.js'
+import { print, printable } from './terminal.js'
+
+interface RestoreFlags extends Omit<RestoreOptions, 'slowMember'> {
+  readonly slowMember?: number | 'wait'
+  readonly verify?: boolean
+  readonly json?: boolean
+}
+
+export function restoreCommand(): Command {
+  return new Command('restore')
+    .description('make a log from a backup, with which one member starts a new group')
+    .argument('<file>', 'the backup')
+    .argument('[dir]', 'the directory of the new log')
+    .option('--group <name>', 'name of the new group')
+    .option('--servers <voters>', 'number of voters that the deployment has', wholeNumber)
+    .option('--quorum-min <voters>', 'fewest voters that may confirm writes', wholeNumber)
+    .option('--voters-max <voters>', 'most members that vote', wholeNumber)
+    .option('--failure-timeout-ms <ms>', 'silence after which a member is suspected', wholeNumber)
+    .option('--slow-member <ms>', 'exclude a slow reader after this time, or `wait`', waitOrMs)
+    .option('--message-bytes-max <bytes>', 'size of the largest message', wholeNumber)
+    .option('--verify', 'only check the backup; needs no directory')
+    .option('--json', 'print one JSON object')
+    .addHelpText(
+      'after',
+      `
+Options that are left out keep the values of the old group. Restore to one
+server, and start the others with empty directories. It never overwrites a log.
+
+Examples:
+  tutti restore orders.backup ./orders-a
+  tutti restore orders.backup ./staging --group staging --servers 1
+  tutti restore orders.backup --verify`,
+    )
+    .action(runRestore)
+}
+
+const waitOrMs = (text: string): number | 'wait' => (text === 'wait' ? text : wholeNumber(text))
+
+async function runRestore(file: string, dir: string | undefined, flags: RestoreFlags): Promise<void> {
+  const { verify, json, slowMember, ...options } = flags
+  if ((dir === undefined) !== (verify === true))
+    throw new TuttiError('ERR_TUTTI_OPTION', 'pass either the directory of the new log, or --verify')
+  const show = (result: object, text: string) => print(json ? [JSON.stringify(result)] : wrapped(printable(text)))
+  if (dir === undefined) {
+    const summary = await inspectBackup(file)
+    return show(summary, `The backup is intact. It has ${summary.group} ${extentOf(summary)}.`)
+  }
+  const slow = typeof slowMember === 'number' ? ({ afterMs: slowMember, then: 'exclude' } as const) : slowMember
+  const restored = await restoreLog(file, dir, { ...options, slowMember: slow })
+  show(restored, restoredText(restored, dir))
+}
+
+const extentOf = ({ index, takenAtMs }: BackupSummary): string =>
+  `up to message ${thousands(index)}, as of ${new Date(takenAtMs).toISOString()}`
+
+function restoredText(restored: Restored, dir: string): string {
+  const { group, quorumMin } = restored
+  const needs = quorumMin > 1 ? ` It confirms writes once ${quorumMin} servers run.` : ''
+  return `Restored ${group} ${extentOf(restored)}. Start one member with ${dir}, and then the others with empty directories.${needs}`
+}

@@ -1,0 +1,84 @@
+import { TuttiError } from '../../errors.js'
+import type { LogEntry } from '../../ports.js'
+import { tutti } from '../../wire/generated/control.js'
+import { type AgreedView, encodeView } from '../../wire/view-codec.js'
+import { lastState } from '../checkpoint-state.js'
+import type { LogReader } from '../log-reader.js'
+import { messagesHead } from '../messages-record.js'
+import type { LoggedView, PersistentState } from '../persistent-state.js'
+import { encodeRecord, typeOf } from '../record.js'
+import { CHECKPOINT_PART, encodeBackup, HEADER } from './format.js'
+
+export interface CopySource {
+  readonly group: string
+  readonly log: LogReader
+  /** A running member goes on changing it. Its log must not be trimmed or cut until the copy ends. */
+  readonly persisted: PersistentState
+  readonly timeOfDayMs: number
+  /** Resolves when all records that `persisted` has taken so far can be read. */
+  whenReadable?(): Promise<void>
+}
+
+/**
+ * The bytes of a backup: the last checkpoint of a log, and the views and messages since then. Nothing that belongs to the log's own member
+ * is copied, such as its votes and incarnations.
+ */
+export const copyLog = (source: CopySource): AsyncGenerator<Uint8Array> => encodeBackup(entriesOf(source))
+
+async function* entriesOf({ group, log, persisted, timeOfDayMs, whenReadable }: CopySource): AsyncGenerator<LogEntry> {
+  const checkpoint = await lastState(log, persisted)
+  const after = checkpoint === undefined ? 0 : checkpoint.states.index - checkpoint.states.lag
+  const { index, saved, validViews } = persisted
+  const first = validViews.findLastIndex(view => view.index <= after)
+  if (index === 0) throw new TuttiError('ERR_TUTTI_STATE', `The log of ${group} has no messages to back up.`)
+  if (first < 0 || index < saved)
+    throw new TuttiError('ERR_TUTTI_STATE', 'The member has not received all of the log yet: back up another one.')
+  const views = validViews.slice(first)
+  await whenReadable?.()
+
+  const view = encodeView(portable(views.at(-1)!.view))
+  const header = { group, takenAt: timeOfDayMs, index, view, checkpoint: checkpoint?.states }
+  yield { type: HEADER, body: [tutti.BackupHeader.encode(header).finish()] }
+  for await (const chunk of checkpoint?.chunks ?? []) yield { type: CHECKPOINT_PART, body: [chunk] }
+
+  // The views come from memory, because the record of the first one may be gone.
+  const from = views[0].number + 1
+  let position = after
+  for await (const records of position < index ? log.read(from) : []) {
+    for (const record of records) {
+      if (position === index) break
+      if (typeOf(record) !== 'messages') continue
+      const head = messagesHead(record)
+      const last = head.index + head.count - 1
+      if (last <= position || persisted.isCut(record.number, last)) continue
+      while (views.length > 0 && views[0].number < record.number) yield viewEntry(views.shift()!)
+      yield { type: record.type, body: [record.body] }
+      position = last
+    }
+    if (position === index) break
+  }
+  yield* views.map(viewEntry)
+}
+
+const viewEntry = ({ view, index }: LoggedView): LogEntry =>
+  encodeRecord('view', { view: encodeView(portable(view)), index })
+
+/** The parts of a view that mean something in another group. They are named one by one, so that nothing about its quorums comes along. */
+export function portable(view: AgreedView): AgreedView {
+  const { lineage, origin, id, tag, members, primary, forks, era, tokenBase, features, packetBytes } = view
+  const { failureTimeoutMs, slowMs, continues, logged, checkBodies, messageBytesMax } = view
+  const { quorumMin, votersMax, servers, hasMessages } = view
+  return {
+    ...{ lineage, origin, id, tag, primary, forks, era, tokenBase, features, packetBytes },
+    ...{ failureTimeoutMs, slowMs, continues, logged, checkBodies, messageBytesMax },
+    ...{ quorumMin, votersMax, servers, hasMessages },
+    members: members.map(
+      ({ name, incarnation, endpoint, voter, role, state, hasLog, receiveBufferBytes, packetBytes }) => ({
+        ...{ name, incarnation, endpoint, voter, role, state, hasLog, receiveBufferBytes, packetBytes },
+        provider: null,
+      }),
+    ),
+    replaced: [],
+    expect: 0,
+  }
+}

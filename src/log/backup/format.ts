@@ -1,0 +1,111 @@
+import { TuttiError } from '../../errors.js'
+import type { LogEntry, LogRecord } from '../../ports.js'
+import { BLOCK_HEADER_BYTES, blockBytes, encodeBlock, readBlock } from '../block.js'
+
+/*
+ * A backup is one file: the line "tutti backup 1", and blocks as in a log. An empty block ends it. Its records are a header, the parts of
+ * a checkpoint, and views and messages (docs/internals/log-format.md, "Backups").
+ */
+const SIGNATURE = 'tutti backup '
+const FIRST_LINE = `${SIGNATURE}1\n`
+const SALT = 0x74757462
+/** A block ends with the record that brings it to this size. */
+const BLOCK_BYTES = 262_144
+
+/** The types of records that only a backup has: a `BackupHeader`, and a chunk of the checkpoint. */
+export const HEADER = 128
+export const CHECKPOINT_PART = 129
+
+/** The bytes of a backup with these records. */
+export async function* encodeBackup(entries: AsyncIterable<LogEntry>): AsyncGenerator<Uint8Array> {
+  yield Buffer.from(FIRST_LINE)
+  let next = 1
+  let batch: LogEntry[] = []
+  let bytes = 0
+  const takeBlock = (): Uint8Array => {
+    const { pieces } = encodeBlock(batch, next, 0, SALT)
+    next += batch.length
+    batch = []
+    bytes = 0
+    return Buffer.concat(pieces)
+  }
+  for await (const entry of entries) {
+    batch.push(entry)
+    for (const { length } of entry.body) bytes += length
+    if (bytes >= BLOCK_BYTES) yield takeBlock()
+  }
+  if (batch.length > 0) yield takeBlock()
+  yield takeBlock()
+}
+
+/**
+ * The records of a backup. They are a whole backup only if the iteration ends without an error.
+ * @param name  of the file, for messages
+ * @throws TuttiError  ERR_TUTTI_LOG_CORRUPT, ERR_TUTTI_OPTION if it is no backup, ERR_TUTTI_UNSUPPORTED for one of a later release
+ */
+export async function* decodeBackup(chunks: AsyncIterable<Uint8Array>, name: string): AsyncGenerator<LogRecord> {
+  const input = new Input(chunks)
+  try {
+    checkFirstLine(Buffer.from(await input.take(FIRST_LINE.length)).toString('latin1'), name)
+    for (let next = 1; ; ) {
+      const { offset } = input
+      const head = await input.take(BLOCK_HEADER_BYTES)
+      if (head.length < BLOCK_HEADER_BYTES) throw damaged(name, `is incomplete: it ends after ${input.offset} bytes`)
+      const bytes = Buffer.concat([head, await input.take(blockBytes(head, 0) - BLOCK_HEADER_BYTES)])
+      if (bytes.length < blockBytes(head, 0))
+        throw damaged(name, `is incomplete or damaged: it ends inside the block at offset ${offset}`)
+      const block = readBlock(bytes, 0, SALT)
+      if (block?.first !== next) throw damaged(name, `is damaged at offset ${offset}`)
+      if (block.records.length === 0) break
+      yield* block.records
+      next += block.records.length
+    }
+    if ((await input.take(1)).length > 0) throw damaged(name, 'is damaged: other data follows its end')
+  } finally {
+    await input.close()
+  }
+}
+
+function checkFirstLine(line: string, name: string): void {
+  if (line === FIRST_LINE) return
+  if (FIRST_LINE.startsWith(line)) throw damaged(name, `is incomplete: it ends after ${line.length} bytes`)
+  if (line.startsWith(SIGNATURE))
+    throw new TuttiError('ERR_TUTTI_UNSUPPORTED', `A later release has written the backup ${name}: update tutti.`)
+  throw new TuttiError('ERR_TUTTI_OPTION', `${name} is not a file that \`tutti backup\` has written.`)
+}
+
+export const damaged = (name: string, problem: string): TuttiError =>
+  new TuttiError('ERR_TUTTI_LOG_CORRUPT', `The backup ${name} ${problem}. Use another one.`)
+
+/** Reads a stream in pieces of given lengths. */
+class Input {
+  offset = 0
+  readonly #chunks: AsyncIterator<Uint8Array>
+  #rest: Uint8Array = new Uint8Array()
+
+  constructor(chunks: AsyncIterable<Uint8Array>) {
+    this.#chunks = chunks[Symbol.asyncIterator]()
+  }
+
+  /** Returns fewer bytes only at the end of the stream. */
+  async take(length: number): Promise<Uint8Array> {
+    const pieces: Uint8Array[] = []
+    for (let left = length; left > 0; ) {
+      if (this.#rest.length === 0) {
+        const { done, value } = await this.#chunks.next()
+        if (done) break
+        this.#rest = value
+      }
+      const piece = this.#rest.subarray(0, left)
+      pieces.push(piece)
+      this.#rest = this.#rest.subarray(piece.length)
+      this.offset += piece.length
+      left -= piece.length
+    }
+    return Buffer.concat(pieces)
+  }
+
+  async close(): Promise<void> {
+    await this.#chunks.return?.()
+  }
+}

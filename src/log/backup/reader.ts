@@ -1,0 +1,68 @@
+import type { LogRecord } from '../../ports.js'
+import { tutti } from '../../wire/generated/control.js'
+import { type AgreedView, decodeView } from '../../wire/view-codec.js'
+import { MESSAGES_HEAD_BYTES, messagesHead } from '../messages-record.js'
+import { typeOf } from '../record.js'
+import { CHECKPOINT_PART, damaged, decodeBackup, HEADER } from './format.js'
+
+/** What a backup has. */
+export interface BackupSummary {
+  readonly group: string
+  /** Milliseconds since 1970, by the clock of the host that has the log. */
+  readonly takenAtMs: number
+  /** Index of the last message. */
+  readonly index: number
+}
+
+/** A backup that is being read: first its checkpoint, then its records. Damage shows only when the reading reaches it. */
+export interface OpenBackup {
+  readonly summary: BackupSummary
+  /** The last one. */
+  readonly view: AgreedView
+  readonly checkpoint: {
+    readonly header: tutti.CheckpointHeader.$Properties
+    readonly chunks: AsyncIterable<Uint8Array>
+  } | null
+  /** Views and messages. */
+  readonly records: AsyncIterable<LogRecord>
+}
+
+/** @param name  of the file, for messages  @throws TuttiError  see `decodeBackup` */
+export async function openBackup(bytes: AsyncIterable<Uint8Array>, name: string): Promise<OpenBackup> {
+  const all = decodeBackup(bytes, name)
+  let next = await all.next()
+  const header = next.value?.type === HEADER ? tutti.BackupHeader.decode(next.value.body) : undefined
+  const view = decodeView(header?.view)
+  if (header === undefined || view === undefined) throw damaged(name, 'has no valid header')
+  const { group, takenAt, index, checkpoint } = header
+  next = await all.next()
+
+  async function* chunks(): AsyncGenerator<Uint8Array> {
+    for (; next.value?.type === CHECKPOINT_PART; next = await all.next()) yield next.value.body
+  }
+  async function* records(): AsyncGenerator<LogRecord> {
+    let position = (checkpoint?.index ?? 0) - (checkpoint?.lag ?? 0)
+    for (; !next.done; next = await all.next()) {
+      const record = next.value
+      if (typeOf(record) === 'messages' && record.body.length >= MESSAGES_HEAD_BYTES) {
+        const head = messagesHead(record)
+        position = head.index + head.count - 1
+      } else if (typeOf(record) !== 'view') throw damaged(name, `has a record of the unknown type ${record.type}`)
+      yield record
+    }
+    if (position !== index) throw damaged(name, `ends at message ${position} instead of ${index}`)
+  }
+  return {
+    summary: { group, takenAtMs: takenAt, index },
+    view,
+    checkpoint: checkpoint ? { header: checkpoint, chunks: chunks() } : null,
+    records: records(),
+  }
+}
+
+/** Reads a whole backup, and so checks it. @throws TuttiError  see `decodeBackup` */
+export async function verifyBackup(bytes: AsyncIterable<Uint8Array>, name: string): Promise<BackupSummary> {
+  const { summary, checkpoint, records } = await openBackup(bytes, name)
+  for (const part of [checkpoint?.chunks ?? [], records]) for await (const _ of part);
+  return summary
+}

@@ -1,0 +1,167 @@
+import { Readable } from 'node:stream'
+import { buffer } from 'node:stream/consumers'
+import type { Group, JoinOptions } from 'tutti'
+import { lock } from 'tutti/lock'
+import { expect, test } from 'vitest'
+import { backupSources } from '../../../src/cli/operator/backup-sources.js'
+import { openBackup, verifyBackup } from '../../../src/log/backup/reader.js'
+import { restore } from '../../../src/log/backup/restore.js'
+import { checkRestoreOptions, type RestoreOptions } from '../../../src/runtime/restore-options.js'
+import { SeededRandom } from '../../../src/sim/random.js'
+import { NO_LOG, namesAt, OperatedWorld } from './world.js'
+
+const secret = '5f0c8a1be4d7936250aa17c3e98b4d6f'
+const CHECKPOINTS: JoinOptions = { log: { dir: 'log', sync: 'never', checkpointBytes: 2_000 } }
+const SUM = { initial: () => 0, apply: (sum: number, more: number) => sum + more }
+
+const joinAsTool = (world: OperatedWorld, options: JoinOptions = {}): Promise<Group> =>
+  world.join('orders', { name: 'tool', voter: false, receive: false, secret: options.secret })
+
+async function takeBackup(world: OperatedWorld, from: string, options?: JoinOptions): Promise<Buffer> {
+  const tool = await joinAsTool(world, options)
+  const bytes = await world.until(buffer(Readable.from(tool.backupFrom(from))))
+  await world.until(tool.leave())
+  return bytes
+}
+
+/** The clock of the restoring host is far behind. */
+async function restoreAt(world: OperatedWorld, host: string, bytes: Buffer, options: RestoreOptions = {}) {
+  const backup = await openBackup(Readable.from([bytes]), 'file')
+  const { group, terms } = checkRestoreOptions(options, backup.summary.group, backup.view)
+  const log = await world.until(world.disk(host, 'log').open({ group, salt: 7, sync: 'never' }))
+  const random = new SeededRandom(world.seed + 99)
+  await world.until(restore(backup, log, { random: () => random.next(), timeOfDayMs: 0, terms }))
+}
+
+test.each<[string, JoinOptions, number]>([
+  ['whole logs', {}, 1],
+  ['checkpoints and a secret', { ...CHECKPOINTS, secret }, 3],
+  ['small messages', { ...CHECKPOINTS, limits: { messageBytesMax: 400 } }, 4],
+])('a backup under writes restores every write that was confirmed before it: %s', async (_, options, seed) => {
+  const world = new OperatedWorld({ seed, loss: 0.01 })
+  const members = await world.startAll('abc', options)
+  const [a] = members
+  const [sum] = await world.until(Promise.all(members.map(({ group }) => group.replicate('sum', SUM))))
+  const map = await world.openMap(a)
+  let confirmed = 0
+  let isWriting = true
+  const writing = (async () => {
+    for (let i = 0; isWriting; confirmed = ++i)
+      await Promise.all([a.group.send(`${i}`.padEnd(100), { durable: true }), map.set(`${i}`, i), sum.send(1)])
+  })()
+  await world.runUntil(() => confirmed >= 20)
+  const before = confirmed
+  const bytes = await takeBackup(world, 'c', options)
+  expect(confirmed).toBeGreaterThan(before)
+  isWriting = false
+  await world.until(writing)
+  world.cutPower('a', 'b', 'c')
+
+  await restoreAt(world, 'x', bytes)
+  for (const member of await world.startAll('xy', options)) {
+    const [restoredMap, restoredSum] = [
+      await world.openMap(member),
+      await world.until(member.group.replicate('sum', SUM)),
+    ]
+    expect(member.texts).toEqual(a.texts.slice(0, member.texts.length))
+    expect([...restoredMap]).toEqual([...map].slice(0, restoredMap.size))
+    for (const count of [member.texts.length, restoredMap.size, restoredSum.state]) {
+      expect(count).toBeGreaterThanOrEqual(before)
+      expect(Math.abs(count - member.texts.length)).toBeLessThanOrEqual(1)
+    }
+    expect(member.errors).toEqual([])
+  }
+})
+
+test('a custom state survives that the source has never opened', async () => {
+  const world = new OperatedWorld()
+  const [a, b] = await world.startAll('ab', CHECKPOINTS)
+  const sum = await world.until(a.group.replicate('sum', SUM))
+  for (const n of [1, 2]) {
+    await world.until(sum.send(n))
+    await world.confirm(a, `${n}`)
+    await world.until(b.group.checkpoint())
+  }
+  const bytes = await takeBackup(world, 'b')
+  world.cutPower('a', 'b')
+  await restoreAt(world, 'x', bytes)
+  const [x] = await world.startAll('x')
+  expect([x.texts, (await world.until(x.group.replicate('sum', SUM))).state]).toEqual([['1', '2'], 3])
+})
+
+test('a restored group has its new options, frees old locks with higher tokens, and restarts', async () => {
+  const world = new OperatedWorld()
+  await world.run(5_000)
+  const [a] = await world.startAll('abc', { failureTimeoutMs: 1_000 })
+  const held = await world.until(
+    new Promise<bigint>(resolve => lock(a.group, 'printer', ({ token }) => new Promise(() => resolve(token)))),
+  )
+  const bytes = await takeBackup(world, 'b')
+  world.cutPower('a', 'b', 'c')
+  await restoreAt(world, 'x', bytes, { messageBytesMax: 1_000 })
+  const x = await world.start('x')
+  expect(await world.until(lock(x.group, 'printer', ({ token }) => token))).toBeGreaterThan(held)
+  await expect(x.group.send(new Uint8Array(1_001))).rejects.toMatchObject({ code: 'ERR_TUTTI_MESSAGE_SIZE' })
+  await world.confirm(x, 'new')
+  world.cutPower('x')
+  expect((await world.restart('x'))[0].texts).toEqual(['new'])
+})
+
+test('a group with `servers` is restored to one server, and the others join it', async () => {
+  const world = new OperatedWorld()
+  const start = (names: string) => Promise.all([...names].map(name => world.start(name, { servers: 3 })))
+  const [a] = await start('abc')
+  await world.confirm(a, 'old')
+  const bytes = await takeBackup(world, 'b')
+  world.cutPower('a', 'b', 'c')
+  await restoreAt(world, 'x', bytes)
+  const [, y, z] = await start('xyz')
+  await world.confirm(y, 'new')
+  await world.run(100)
+  expect(z.texts).toEqual(['old', 'new'])
+})
+
+test('a restored group never merges with the old one', async () => {
+  const world = new OperatedWorld()
+  const [a] = await world.startAll('ab')
+  await world.confirm(a, 'both')
+  await restoreAt(world, 'x', await takeBackup(world, 'b'))
+  await world.confirm(a, 'old')
+  const x = await world.start('x')
+  await world.confirm(x, 'new')
+  await world.run(5_000)
+  expect([namesAt(a), a.texts, namesAt(x), x.texts]).toEqual([['a', 'b'], ['both', 'old'], ['x'], ['both', 'new']])
+  expect(x.errors[0]).toMatchObject({ code: 'ERR_TUTTI_LINEAGE' })
+})
+
+test('a tool that stalls or dies takes no vote and holds up no write, and its source may die too', async () => {
+  const world = new OperatedWorld({ receiveBufferBytes: 1 << 20 })
+  const [a, b] = await world.startAll('abc', { state: undefined })
+  await world.until(a.group.send(new Uint8Array(1_100_000)))
+  const tool = await joinAsTool(world)
+  const bytes = tool.backupFrom('c')[Symbol.asyncIterator]()
+  await world.until(bytes.next())
+  expect(tool.self.voter).toBe(false)
+  await world.confirm(a, 'meanwhile')
+  world.cutPower('c')
+  const rest = buffer(Readable.from({ [Symbol.asyncIterator]: () => bytes }))
+  await expect(world.until(rest)).rejects.toThrow('c could not send its log: it has left')
+  const whole = await world.until(buffer(Readable.from(tool.backupFrom('b'))))
+  expect(await verifyBackup(Readable.from([whole]), 'file')).toMatchObject({ group: 'orders' })
+  world.cutPower('tool')
+  await world.confirm(b, 'after')
+})
+
+test('the source of a backup is a junior with a log, in a group that has a quorum', async () => {
+  const world = new OperatedWorld()
+  await world.startAll('abc')
+  const operator = await world.operator()
+  expect(await world.until(backupSources(operator))).toEqual(['c', 'b', 'a'])
+  await expect(world.until(backupSources(operator, 'x'))).rejects.toMatchObject({ code: 'ERR_TUTTI_NOT_MEMBER' })
+  world.cutPower('a', 'b')
+  await world.run(3_000)
+  await expect(world.until(backupSources(operator))).rejects.toMatchObject({ code: 'ERR_TUTTI_QUORUM' })
+  world.cutPower('c')
+  await world.start('d', NO_LOG)
+  await expect(world.until(backupSources(operator))).rejects.toThrow('orders keeps no log')
+})
