@@ -47,6 +47,10 @@ export class LineProcess {
     return this.#ended
   }
 
+  signal(signal) {
+    this.#child.kill(signal)
+  }
+
   tell(command) {
     this.#child.stdin.write(`${command}\n`)
   }

@@ -1,0 +1,33 @@
+// `command(server, all)` starts one server with default timeouts. Each has a `name`, an `address` and a `dir`.
+import { fileURLToPath } from 'node:url'
+import { STORES } from '../stores/stores.mjs'
+
+/** On the loopback interface of each host. */
+export const CLIENT_PORT = 2379
+
+const peerUrlOf = ({ address }) => `http://${address}:2380`
+
+export const SYSTEMS = {
+  tutti: {
+    title: 'tutti',
+    command: ({ name, dir }) => [
+      process.execPath,
+      fileURLToPath(new URL('server.mjs', import.meta.url)),
+      name,
+      dir,
+      CLIENT_PORT,
+    ],
+  },
+  etcd: {
+    ...STORES.etcd,
+    command(server, all) {
+      const [clientUrl, peerUrl] = [`http://127.0.0.1:${CLIENT_PORT}`, peerUrlOf(server)]
+      return [
+        ...['etcd', '--name', server.name, '--data-dir', server.dir],
+        ...['--listen-client-urls', clientUrl, '--advertise-client-urls', clientUrl],
+        ...['--listen-peer-urls', peerUrl, '--initial-advertise-peer-urls', peerUrl],
+        ...['--initial-cluster', all.map(each => `${each.name}=${peerUrlOf(each)}`).join()],
+      ]
+    },
+  },
+}

@@ -1,0 +1,25 @@
+import { execFile } from 'node:child_process'
+import { promisify } from 'node:util'
+import { expect, test } from 'vitest'
+import { whyNoNamespaces } from '../../bench/harness/namespaces/availability.js'
+import { has } from '../../bench/peers/packages.mjs'
+import { FULL } from '../tier.js'
+
+const isPossible = FULL && whyNoNamespaces() === undefined
+const run = async (...args: string[]) =>
+  (await promisify(execFile)(process.execPath, ['bench/outages/run.mjs', 'two', '--down-seconds', '1', ...args])).stdout
+
+for (const system of ['tutti', 'etcd']) {
+  test.runIf(isPossible && (system === 'tutti' || has(system)))(
+    `the benchmark of outages measures ${system}`,
+    async () => {
+      expect(await run('--only', system)).toMatch(
+        /writes after \d+ ms, 0 of [1-9]\d* confirmed writes lost, no operator\n$/,
+      )
+    },
+  )
+}
+
+test.runIf(isPossible)('the benchmark of outages reports a store that has not recovered in time', async () => {
+  expect(await run('--only', 'tutti', '--patience-seconds', '0.001')).toMatch(/no write within .* needs an operator\n$/)
+})
