@@ -191,10 +191,10 @@ export class OutageApplication implements Application {
   async #lock(holdMs: number): Promise<boolean> {
     const { release, group } = this.process
     let wasHeld = false
-    const hold = async ({ token, signal }: Lease): Promise<void> => {
+    const hold = async ({ token, signal }: Lease, call: number): Promise<void> => {
       if (signal.aborted) return
       wasHeld = true
-      this.#note({ type: 'grant', token })
+      this.#note({ type: 'grant', token, call, writes: [...this.#map!.values()] })
       await new Promise<void>(resolve => {
         let isHeld = true
         const end = (): void => {
@@ -207,7 +207,7 @@ export class OutageApplication implements Application {
       })
     }
     this.#locks++
-    await this.#call('lock', () => release.lock(group!, 'lock', hold))
+    await this.#call('lock', call => release.lock(group!, 'lock', lease => hold(lease, call)))
     this.#locks--
     return wasHeld
   }

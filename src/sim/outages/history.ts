@@ -44,7 +44,7 @@ export type Observation =
   | { type: 'copy'; writes: readonly number[] }
   /** The state of a process that has shown since the last `calm` that it is in the group. */
   | { type: 'read'; writes: readonly number[]; messages?: readonly number[] | undefined }
-  | { type: 'grant'; token: bigint }
+  | { type: 'grant'; token: bigint; call: number; writes: readonly number[] }
   | { type: 'release' }
   | { type: 'waiting'; reason: string; members: readonly string[]; remedy: string }
   | { type: 'warning'; code: string; text: string }

@@ -23,7 +23,7 @@ export interface Plan extends Scope {
 export function planOf(random: SeededRandom, options: ClusterOptions): Plan {
   const { votersMax, release, upgrade = true } = options
   const servers = options.servers ?? Math.min(random.pick([3, 3, 3, 4, 5, 5]), votersMax ?? Infinity)
-  const hasLogs = options.logs ?? random.chance(0.6)
+  const hasLogs = options.logs ?? random.chance(0.5)
   // Without a stated size, each empty log may found a history of its own.
   const otherSize = hasLogs ? 'quorumMin' : random.pick(['quorumMin', 'none', 'none'] as const)
   const size = options.servers !== undefined || random.chance(hasLogs ? 0.8 : 0.6) ? 'servers' : otherSize
@@ -44,6 +44,6 @@ export function planOf(random: SeededRandom, options: ClusterOptions): Plan {
         }
       : undefined,
     latencyMs: random.chance(0.2) ? [2, 10] : [0.05, 0.5],
-    outages: random.pick([1, 2, 3, 4]),
+    outages: random.pick([2, 3, 4]),
   }
 }

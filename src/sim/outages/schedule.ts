@@ -7,6 +7,7 @@ const FAULTS = [
   'crash of several',
   'power cut',
   'power cut of all',
+  'loss during maintenance',
   'reboot',
   'reboot with a late link',
   'partition',
@@ -22,6 +23,15 @@ const RELEASE_FAULTS = ['rolling upgrade', 'older joiner'] as const
 export const OUTAGE_FAULTS = [...FAULTS, ...DISK_FAULTS, ...RELEASE_FAULTS]
 export type OutageFault = (typeof OUTAGE_FAULTS)[number]
 
+/** How much more often than others a fault is drawn. These end in a lost quorum, or switch seats on and off. */
+const WEIGHTS: Partial<Record<OutageFault, number>> = {
+  'crash of several': 2,
+  'loss during maintenance': 3,
+  reboot: 2,
+  'reboot with a late link': 2,
+  'rolling upgrade': 8,
+  'older joiner': 8,
+}
 /** The most hosts that scaling adds to those of the plan. */
 const GROWTH_MAX = 2
 
@@ -67,7 +77,7 @@ export class Schedule {
       if (random.chance(0.4)) site.heal()
       if (random.chance(0.3)) this.repair(0.5)
     }
-    this.repair(random.pick([0, 0.5, 0.5, 1]))
+    this.repair(random.pick([0, 0, 0.5, 0.5, 1]))
     await this.#work(random.pick([0, 0, 300, 2_500]))
     site.heal()
   }
@@ -96,9 +106,8 @@ export class Schedule {
       'rolling upgrade': plan.isMixed && hasOld,
       'older joiner': plan.isMixed && !hasOld && mayGrow,
     }
-    // A mixed run would otherwise seldom get seats, or lose them again.
-    const favoured = RELEASE_FAULTS.flatMap(fault => Array<OutageFault>(6).fill(fault))
-    return [...OUTAGE_FAULTS, ...favoured].filter(fault => isPossible[fault] ?? true)
+    const possible = OUTAGE_FAULTS.filter(fault => isPossible[fault] ?? true)
+    return possible.flatMap(fault => Array<OutageFault>(WEIGHTS[fault] ?? 1).fill(fault))
   }
 
   async #inflict(fault: OutageFault): Promise<void> {
@@ -118,6 +127,8 @@ export class Schedule {
         return this.#each(random.chance(0.6) ? [voter] : this.#some(), host => site.power(host, false))
       case 'power cut of all':
         return this.#each(this.#shuffled(site.hosts), host => site.power(host, false))
+      case 'loss during maintenance':
+        return this.#loseDuringMaintenance()
       case 'reboot':
         return this.#reboot(this.#some())
       case 'reboot with a late link': {
@@ -153,6 +164,22 @@ export class Schedule {
       case 'lost disk':
         return site.loseDisk(voter)
     }
+  }
+
+  /** A minority is away. When the view has shrunk, others fail, and then the first ones return. */
+  async #loseDuringMaintenance(): Promise<void> {
+    const random = this.#random
+    const site = this.#site
+    const voters = this.#shuffled(site.voters)
+    const minority = Math.max(1, (site.plan.servers - 1) >> 1)
+    const away = voters.splice(0, minority)
+    if (random.chance(0.5)) await site.stop(away)
+    else await this.#each(away, host => site.power(host, false))
+    await this.#work(random.pick([300, 2_500, 4_000]))
+    const isSilent = random.chance(0.6)
+    await this.#each(voters.slice(0, minority), host => (isSilent ? site.power(host, false) : site.kill(host)))
+    await this.#work(this.#durationMs)
+    await this.#each(away, host => site.start(host))
   }
 
   /** The hosts are silent for a time. Then they refuse packets, until their processes start. */
@@ -254,9 +281,10 @@ export class Schedule {
     return hosts.map(() => rest.splice(this.#random.below(rest.length), 1)[0])
   }
 
-  /** At least one host, and not all unless there is only one. */
+  /** At least one host, and not all unless there is only one. It is more often a majority than a minority. */
   #some(): Host[] {
     const { hosts } = this.#site
-    return this.#shuffled(hosts).slice(0, 1 + this.#random.below(hosts.length - 1))
+    const draw = () => 1 + this.#random.below(hosts.length - 1)
+    return this.#shuffled(hosts).slice(0, Math.max(draw(), draw()))
   }
 }

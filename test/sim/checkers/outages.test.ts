@@ -69,7 +69,7 @@ const done = (n: number, op: Operation): Observation[] => [call(n, op), { type: 
 const apply = (write: number): Observation => ({ type: 'apply', write })
 const copy = (...writes: number[]): Observation => ({ type: 'copy', writes })
 const read = (writes: number[], messages?: number[]): Observation => ({ type: 'read', writes, messages })
-const grant = (token: bigint): Observation => ({ type: 'grant', token })
+const grant = (token: bigint): Observation => ({ type: 'grant', token, call: 1, writes: [1] })
 const RELEASE: Observation = { type: 'release' }
 const waits = (reason: string, ...members: string[]): Observation => ({
   type: 'waiting',
@@ -176,7 +176,11 @@ test.for<[string, Scope, Step[]]>([
   expect(check(scope, steps).violations).toEqual([])
 })
 
+const STALE: Step = ['b1', call(2, 'lock'), { type: 'grant', token: 1n, call: 2, writes: [] }, copy(1)]
+
 const BROKEN: [checker: string, what: string, Scope, Step[]][] = [
+  ['current-holder', 'a stale map with logs', LOGS, [STALE]],
+  ['current-holder', 'a stale map without logs', MEMORY, [STALE]],
   ['recovery', 'a group that stays stuck', LOGS, [...cut('a1'), ...stalls()]],
   ['recovery', 'a group that takes eleven seconds', MEMORY, recovers('a1 b1 c1', [11_000])],
   [

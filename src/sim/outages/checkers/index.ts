@@ -2,7 +2,7 @@ import type { Violation } from '../../checkers/index.js'
 import type { History } from '../history.js'
 import { EXCEPTIONS, type OutageChecker } from './checker.js'
 import { explainedWait } from './explained-wait.js'
-import { oneHolder, risingTokens } from './leases.js'
+import { currentHolder, oneHolder, risingTokens } from './leases.js'
 import { noErrors } from './no-errors.js'
 import { noLostWrite } from './no-lost-write.js'
 import { oneChain } from './one-chain.js'
@@ -18,6 +18,7 @@ export const OUTAGE_CHECKERS: Readonly<Record<string, OutageChecker>> = {
   'no-lost-write': noLostWrite,
   'one-holder': oneHolder,
   'rising-tokens': risingTokens,
+  'current-holder': currentHolder,
   'no-errors': noErrors,
 }
 

@@ -44,3 +44,21 @@ export function* risingTokens(history: History): Generator<Finding> {
         }
   }
 }
+
+/** The map of the lock's holder has the writes that were confirmed before it called `lock`, unless they are lost for good. */
+export function* currentHolder(history: History): Generator<Finding> {
+  const writes = history.confirmed('write')
+  for (const grant of history.all('grant')) {
+    const { process } = grant
+    if (history.scope.isMixed && history.startOf(process).isOld) continue
+    const calledMs = history.calls.get(grant.call)!.atMs
+    const arrives = (write: number): boolean =>
+      history.all('copy', process).some(copy => copy.atMs >= grant.atMs && copy.writes.includes(write))
+    const missing = writes.find(({ call, outcome }) => {
+      if (outcome.atMs >= calledMs || grant.writes.includes(call)) return false
+      return history.scope.hasLogs || (lineageOf(history, outcome) === lineageOf(history, grant) && arrives(call))
+    })
+    if (missing !== undefined)
+      yield { process, what: `got the lock ${at(grant)} while its map lacked ${history.nameOf(missing.call)}` }
+  }
+}
