@@ -40,10 +40,9 @@ Example:
 async function runReform(operator: Operator, { from, yes, json }: ReformFlags): Promise<void> {
   let plan = await planReform(operator, from)
   print([...memberTable(plan.reports), '', ...planText(plan, operator.group)], json ? process.stderr : process.stdout)
-  if (!yes) {
-    await confirm(operator.group)
-    plan = await reviewPlan(operator, plan, from)
-  }
+  if (!yes) await confirm(operator.group)
+  // Also with --yes: servers that have just started may be about to continue by themselves.
+  plan = await reviewPlan(operator, plan, from)
   const reformed = await reformGroup(operator, plan)
   const { missing, founder } = plan
   if (json) print([JSON.stringify({ ...reformed, missing, index: founder.standing.history.index })])
