@@ -79,7 +79,7 @@ export class Message<Type extends 'message' | 'told' = 'message' | 'told'> {
   /** Number of the view in which the message was sent and delivered. */
   readonly view: number
   readonly order: Order
-  /** In total order: position in the sequence, counted from 1 without gaps. The messages of all channels share one sequence. A lineage that a last survivor founds continues the count. */
+  /** In total order: position in the sequence, counted from 1 without gaps. The messages of all channels share one sequence. A lineage that the survivors of a lost quorum found continues the count. */
   readonly index: number | undefined
   readonly safe: Safe
   /** The message comes from this member's log, after a restart. */

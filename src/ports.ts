@@ -98,7 +98,7 @@ export interface NetworkPort {
 
 export interface ClockPort {
   /**
-   * Monotonic time in milliseconds, with a fraction. It is for timeouts, and for the rule of the last survivor (membership/quorum/survivor.ts).
+   * Monotonic time in milliseconds, with a fraction. It is for timeouts, and for the timing test of survivors (membership/quorum/survivor.ts).
    */
   now(): number
   /**

@@ -152,6 +152,7 @@ export class Engine {
         },
         conflict: at => outbox.events.push({ type: 'conflict', at }),
         outdated: at => outbox.events.push({ type: 'outdated', at }),
+        presumed: dead => outbox.events.push({ type: 'presumed', dead }),
         abandon: () => this.#abandon(),
         persistVote: (promised, vote, act) => this.#persistVote(promised, vote, act),
         excluded: cut => this.#excluded(cut),
@@ -285,9 +286,9 @@ export class Engine {
     this.#membership.reform(nowMs)
   }
 
-  /** This member has no quorum or no view, so `reform` is allowed. */
+  /** This member has no quorum, no view or a provisional one, so `reform` is allowed. */
   get isStranded(): boolean {
-    return this.#current === null || !this.#membership.hasQuorum
+    return this.#current === null || !this.#membership.hasQuorum || this.#current.view.expect > 0
   }
 
   get standing(): Standing {

@@ -1,6 +1,7 @@
 import type { JoinBlockerReason } from '../membership/discovery/join-blockers.js'
 import { stallCreditMs } from '../membership/leases/stall-credit.js'
 import type { Membership } from '../membership/membership.js'
+import { outageRemedy } from '../membership/quorum/outage.js'
 import type { Member } from '../types.js'
 import type { EngineEvent, SendBlockReason } from '../view/outbox.js'
 import { type Hold, holdOf } from '../view/send-limit.js'
@@ -66,7 +67,10 @@ export class MemberStatus {
   blockerFor(reason: SendBlockReason, nowMs: number): Blocker {
     const { current } = this.#views
     const mayBeNetwork = reason === 'window' && current !== null && current.slow.names.length === 0
-    return { reason: mayBeNetwork ? holdOf(current.out) : reason, members: this.waitingFor(reason, nowMs) }
+    const members = this.waitingFor(reason, nowMs)
+    const outage = reason === 'no-quorum' && this.#membership.watch?.quorumLoss.outage(nowMs)
+    if (outage) return { reason, members, remedy: outageRemedy(members, outage) }
+    return { reason: mayBeNetwork ? holdOf(current.out) : reason, members }
   }
 
   /** Names of the members for which this one waits. */

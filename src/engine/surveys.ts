@@ -7,7 +7,7 @@ import { encodeReport, PACKAGE_VERSION, reportedCounters, Surveyor } from '../wi
 import type { Peer } from '../wire/view-codec.js'
 import type { BlockWatch } from './block-watch.js'
 import type { ControlSender } from './control-sender.js'
-import type { MemberStatus } from './member-status.js'
+import type { Blocker, MemberStatus } from './member-status.js'
 
 /** The parts of the engine that surveys use. */
 interface SurveyedEngine {
@@ -97,12 +97,12 @@ export class Surveys {
 
   #waiting(nowMs: number): MemberReport['waiting'] {
     const { status, slowReaders } = this.#engine
-    if (!status.hasView) return status.blocker(nowMs)
+    if (!status.hasView) return withoutRemedy(status.blocker(nowMs))
     const disks = status.awaitedDisks(nowMs)
     if (disks.length > 0) return { reason: 'log', members: disks }
     const { reported } = this.#blocks
     const blocker = reported && status.blockerFor(reported, nowMs)
-    if (slowReaders.length === 0 || (blocker !== null && blocker.reason !== 'window')) return blocker
+    if (slowReaders.length === 0 || (blocker !== null && blocker.reason !== 'window')) return withoutRemedy(blocker)
     return { reason: 'window', members: slowReaders }
   }
 
@@ -116,3 +116,7 @@ export class Surveys {
     return true
   }
 }
+
+/** The reports of other members have no remedy either. */
+const withoutRemedy = (blocker: Blocker | null): MemberReport['waiting'] =>
+  blocker && { reason: blocker.reason, members: blocker.members }

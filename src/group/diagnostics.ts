@@ -102,6 +102,7 @@ export class Diagnostics implements Reporter {
     else if (event.type === 'faulty') this.#faulty(event.fault)
     else if (event.type === 'diverged') this.#diverged(event.index, event.members)
     else if (event.type === 'outdated') this.#outdated(event.at)
+    else if (event.type === 'presumed') this.#presumed(event.dead)
     else if (event.type === 'report') this.#listeners.safely(() => group.emit('report', event.report))
     else if (event.type === 'unblocked') this.#listeners.safely(() => group.emit('unblocked', event.reason))
     else if (event.type === 'blocked') {
@@ -179,6 +180,12 @@ export class Diagnostics implements Reporter {
   #outdated(at: Endpoint): void {
     const problem = `another group of this name, with a member at ${textOf(at)}, runs a release without quorumMin`
     this.warn('TUTTI_OUTDATED', `${problem} and cannot join: upgrade its members`)
+  }
+
+  #presumed(dead: readonly string[]): void {
+    const problem = `the quorum was lost with ${dead.join(', ')}, and the group continues from this member's state`
+    const loss = 'messages and changes that they confirmed without this member are lost'
+    this.warn('TUTTI_POSSIBLE_LOSS', `${problem}: ${loss}. Only logs rule that out`)
   }
 
   #conflict(at: Endpoint): void {

@@ -66,6 +66,7 @@ import { LeaseWaiter } from './lease-waiter.js'
 import type { GroupEvents } from './listeners.js'
 import { type Messaging, Messenger } from './messenger.js'
 import { blamingSecrets, pendingCall } from './pending-call.js'
+import { SizeWarnings } from './size-warnings.js'
 import { watchStrangers } from './strangers.js'
 
 /** The channels of tutti itself have names that begin like this. */
@@ -106,6 +107,7 @@ export class Group extends Messenger<GroupEvents> {
   readonly #transfer: Transfer
   readonly #dispatcher: Dispatcher
   readonly #leaseWaiter: LeaseWaiter
+  readonly #sizeWarnings: SizeWarnings
   readonly #messaging: Messaging
   /** The open channels, and the event queues of the group (0) and of these channels. By tag. */
   readonly #channels = new Map<number, Channel>()
@@ -233,6 +235,7 @@ export class Group extends Messenger<GroupEvents> {
       : (this.#logTransfer ?? new SnapshotTransfer(services.channel(SNAPSHOT_CHANNEL), context, this.events, listener))
     this.#dispatcher = new Dispatcher(context, this.#queues, readAhead, services, this.#transfer)
     this.#leaseWaiter = new LeaseWaiter(context)
+    this.#sizeWarnings = new SizeWarnings(context)
     this.#messaging = { context, sends, readAhead, drains, requests, calls, durability }
     this.connect(this.#messaging)
     context.waits.begin()
@@ -316,6 +319,7 @@ export class Group extends Messenger<GroupEvents> {
    * replicate it, or the initial one if there is none.
    */
   replicate<State, Change>(name: string, options: ReplicaOptions<State, Change>): Promise<Replica<State, Change>> {
+    this.#sizeWarnings.opened(name)
     return (this.#byzantineReplicas ?? this.#replicas).open(name, options)
   }
 
@@ -538,12 +542,13 @@ export class Group extends Messenger<GroupEvents> {
   #installed({ view, change, agreed }: ViewEvent): void {
     this.#headcount = headcount(agreed)
     this.#continuesApart = agreed.continues
-    if (lacksVoters(agreed)) this.#context.waits.begin()
+    if (lacksVoters(agreed) || agreed.expect > 0) this.#context.waits.begin()
     this.#context.install(view)
     const { rank } = this.#context
     this.#isEnrolled = rank >= 0 && isEnrolled(agreed, rank) && !awaitsSeat(agreed, rank)
     this.#diagnostics.view(view, change)
     this.#diagnostics.compareOptions(agreed)
+    this.#sizeWarnings.installed(agreed)
     this.#leaseWaiter.poll()
     this.#sends.install(view)
   }

@@ -46,9 +46,13 @@ export function blamingSecrets(pending: Pending | null): Pending | null {
   return { ...pending, remedy: `${problem}: compare the secrets first. Otherwise, ${pending.remedy}` }
 }
 
-/** Writes, locks and leaders wait while the view is smaller than `quorumMin`. */
+/** Writes, locks and leaders wait while the view is smaller than `quorumMin`, or provisional. */
 function tooFewVoters(call: Waiting['call'], { engine }: MemberContext): Pending | null {
-  if (call !== 'send' || !lacksVoters(engine.view)) return null
+  if (call !== 'send') return null
+  if (!lacksVoters(engine.view)) {
+    const remedy = `this member is in a new group with fewer than ${engine.view.expect} members (\`expect\`), so it has no leader, and locks and writes wait: start or reconnect the others`
+    return engine.view.expect > 0 ? { call, reason: 'members', members: [], remedy } : null
+  }
   const remedy = `the group has fewer than ${engine.view.quorumMin} voters (\`quorumMin\`), so it has no leader, and locks and writes wait: start or reconnect the others`
   return { call, reason: 'voters', members: [], remedy }
 }
@@ -151,12 +155,7 @@ const isReceiving = (name: string, { view }: MemberEngine): boolean =>
 const PORTS = 16
 
 /** The remedy for a reason. @param port  of the group  @param expect  the number of members for which `join` waits */
-function remedyFor(
-  reason: Blocker['reason'] | 'members',
-  members: readonly string[],
-  port: number,
-  expect: number,
-): string {
+function remedyFor(reason: Blocker['reason'], members: readonly string[], port: number, expect: number): string {
   const names = members.join(', ') || 'the missing members'
   switch (reason) {
     case 'no-quorum':

@@ -63,6 +63,8 @@ export interface MembershipEffects {
   conflict(at: Endpoint): void
   /** A group of the same name cannot merge with this one, because it has members of an older release. */
   outdated(at: Endpoint): void
+  /** This member continues the group, although the dead voters with these names may have gone on without it. */
+  presumed(dead: readonly string[]): void
   /** This member has left its view, and looks for another one. */
   abandon(): void
   /** The group has excluded this member. `cut`: the last packet of each member that counts, by rank; null: unknown. */

@@ -209,6 +209,7 @@ export function engineConfigOf(
       quorumMin: options.quorumMin,
       votersMax: options.votersMax,
       servers: options.servers,
+      expect: roleOf(options) === undefined ? options.expect : undefined,
     },
     expect: options.expect,
     hasState: options.state !== undefined || log !== undefined,

@@ -1,13 +1,14 @@
 import { proposerOf } from '../paxos/ballot.js'
 import type { Endpoint } from '../types.js'
+import { toHex } from '../wire/bytes.js'
 import { hash32 } from '../wire/checksum.js'
 import { type Control, ControlReader } from '../wire/control-codec.js'
 import { tutti } from '../wire/generated/control.js'
 import { CONTROL, judge, kindOf, OK, rankOf, viewTagOf } from '../wire/header.js'
 import type { AgreementEvent } from './trace.js'
 
-/** By tag of a view: the ranks of its voters. */
-export type Voters = Map<number, number[]>
+/** By tag of a view: the ranks of its voters, and its lineage. */
+export type Voters = Map<number, { readonly voters: number[]; readonly lineage: string }>
 
 const NOBODY: Endpoint = { address: '', port: 0 }
 
@@ -44,24 +45,29 @@ export class AgreementTap {
       const ballot = accept.ballot ?? 0
       const value = this.#value(accept.value)
       // Only a founder's first view comes from no decision. The founder is its one voter.
-      const voters = this.#voters.get(tag) ?? [0]
+      const voters = this.#voters.get(tag)?.voters ?? [0]
       return [
-        { event: 'proposed', tag, ballot, value, voters },
+        { event: 'proposed', tag, ballot, value, voters, ...this.#founds(tag, accept.value) },
         { event: 'accepted', tag, ballot, rank: proposerOf(ballot) },
       ]
     }
     if (accepted) return [{ event: 'accepted', tag, ballot: accepted.ballot ?? 0, rank }]
-    return decide ? [{ event: 'decided', tag, value: this.#value(decide.value) }] : []
+    return decide
+      ? [{ event: 'decided', tag, value: this.#value(decide.value), ...this.#founds(tag, decide.value) }]
+      : []
+  }
+
+  #founds(tag: number, value: tutti.Value.$Properties | null | undefined): { founds: true } | undefined {
+    const [closing, next] = [this.#voters.get(tag)?.lineage, value?.next?.lineage]
+    return closing !== undefined && next && toHex(next) !== closing ? { founds: true } : undefined
   }
 
   /** Returns a short name for a value, and notes the voters of the view that it describes. */
   #value(value: tutti.Value.$Properties | null | undefined): string {
-    const { tag, members } = value?.next ?? {}
-    if (tag && members) {
-      this.#voters.set(
-        tag,
-        [...members.keys()].filter(rank => members[rank].voter),
-      )
+    const { tag, members, lineage } = value?.next ?? {}
+    if (tag && members && lineage) {
+      const voters = [...members.keys()].filter(rank => members[rank].voter)
+      this.#voters.set(tag, { voters, lineage: toHex(lineage) })
     }
     const hash = hash32(tutti.Value.encode(value ?? {}).finish())
     return hash.toString(16).padStart(8, '0')

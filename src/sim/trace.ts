@@ -117,9 +117,11 @@ export type AgreementEvent =
       readonly value: string
       /** Ranks of the closing view's voters. */
       readonly voters: readonly number[]
+      /** The value begins a lineage, as that of the survivors of a dead quorum does. */
+      readonly founds?: boolean
     }
   | { readonly event: 'accepted'; readonly tag: number; readonly ballot: number; readonly rank: number }
-  | { readonly event: 'decided'; readonly tag: number; readonly value: string }
+  | { readonly event: 'decided'; readonly tag: number; readonly value: string; readonly founds?: boolean }
 
 /** One line of a trace file, without the newline. */
 export const traceText = (line: TraceLine): string => JSON.stringify(line)
@@ -200,9 +202,9 @@ const EVENTS: Record<string, Record<string, Check>> = {
   left: {},
   crashed: {},
   promised: { tag: count, ballot: count, rank: count, accepted: vote },
-  proposed: { tag: count, ballot: count, value: string, voters: counts },
+  proposed: { tag: count, ballot: count, value: string, voters: counts, founds: optional(flag) },
   accepted: { tag: count, ballot: count, rank: count },
-  decided: { tag: count, value: string },
+  decided: { tag: count, value: string, founds: optional(flag) },
 }
 
 const known = (line: Fields): boolean => String(line.op) in COMMANDS || String(line.event) in EVENTS

@@ -48,6 +48,8 @@ export type EngineEvent =
   | { readonly type: 'conflict'; readonly at: Endpoint }
   /** A group of the same name cannot merge with this one, because it has members of an older release. */
   | { readonly type: 'outdated'; readonly at: Endpoint }
+  /** This member continues the group, although these dead voters may have gone on without it. */
+  | { readonly type: 'presumed'; readonly dead: readonly string[] }
   /** Undefined: there is none, as far as this member knows. */
   | { readonly type: 'leader'; readonly leader: Member | undefined }
   /** This member has lost the quorum, or has it again. */

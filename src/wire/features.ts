@@ -27,12 +27,15 @@ export const PARKING = 1 << 6
 /** `servers`, and the seats of a group with logs (docs/internals/seats.md). */
 export const SEATS = 1 << 7
 
+/** Views carry their lineage's weight, which counts in merges (membership/discovery/precedence.ts). */
+export const WEIGHT = 1 << 8
+
 /** A witness fetches the checkpoints of the servers (services/checkpoint/fetcher.ts). */
 export const LOG_UPKEEP = 1 << 9
 
 /** The features of this release. */
 export const FEATURES =
-  SHARED_STATE | SYNC_ON_DELIVERY | FOLLOWERS | CONGESTION | CHANNEL_SWITCHES | PARKING | SEATS | LOG_UPKEEP
+  SHARED_STATE | SYNC_ON_DELIVERY | FOLLOWERS | CONGESTION | CHANNEL_SWITCHES | PARKING | SEATS | WEIGHT | LOG_UPKEEP
 
 export const hasFeature = ({ features }: { readonly features: number }, feature: number): boolean =>
   (features & feature) === feature

@@ -25,19 +25,31 @@ export interface Profile {
   readonly seat?: string | undefined
   /** The highest era, or ballot of a restart, that its log knows. */
   readonly promised?: number | undefined
+  /** The number of members for which its `join` waits. A member with a role states none. */
+  readonly expect?: number | undefined
   /** See ParkedBytes. */
   readonly isBacklogged?: true | undefined
 }
 
 export function encodeProfile(profile: Profile): tutti.Profile.$Properties {
-  const { features, role, quorumMin, votersMax, servers, promised, isBacklogged } = profile
+  const { features, role, quorumMin, votersMax, servers, expect, promised, isBacklogged } = profile
   const seat = encodeSeatId(profile.seat)
-  return { features, role: encodeRole(role), quorumMin, votersMax, servers, seat, promised, backlogged: isBacklogged }
+  return {
+    features,
+    role: encodeRole(role),
+    quorumMin,
+    votersMax,
+    servers,
+    expect,
+    seat,
+    promised,
+    backlogged: isBacklogged,
+  }
 }
 
 /** A release that sends no profile has no features. */
 export function decodeProfile(profile: tutti.Profile.$Properties | null | undefined): Profile {
-  const { features, role, quorumMin, votersMax, servers, seat, promised, backlogged } = profile ?? {}
+  const { features, role, quorumMin, votersMax, servers, expect, seat, promised, backlogged } = profile ?? {}
   return {
     features: features ?? 0,
     role: decodeRole(role),
@@ -46,6 +58,7 @@ export function decodeProfile(profile: tutti.Profile.$Properties | null | undefi
     servers: decodeServers(servers),
     seat: decodeSeatId(seat),
     promised: Number.isSafeInteger(promised) && promised! > 0 ? promised! : undefined,
+    expect: expect || undefined,
     isBacklogged: backlogged || undefined,
   }
 }

@@ -77,6 +77,8 @@ export interface AgreedView extends View, GroupRules, Seating {
   readonly servers?: number | undefined
   /** The lineage is provisional until it has this many members; 0: it is established. */
   readonly expect: number
+  /** See `weightOf`; this view does not count yet. Known in views with the feature WEIGHT. */
+  readonly weight?: number | undefined
   /** A message was sent to the group in an earlier view. Known in views with the feature SHARED_STATE. */
   readonly hasMessages?: true | undefined
   /** A member has parked more than its limit, so the window of a new stream is closed until its receivers report. */
@@ -181,6 +183,7 @@ export function encodeView(view: AgreedView): tutti.View.$Properties {
     servers: view.servers,
     ...encodeSeating(view),
     expect: view.expect || undefined,
+    weight: view.weight,
     hasMessages: view.hasMessages,
     backlogged: view.isBacklogged,
   }
@@ -230,6 +233,7 @@ export function decodeView(view: tutti.View.$Properties | null | undefined, dept
     servers: decodeServers(view?.servers),
     ...seating,
     expect: view?.expect ?? 0,
+    weight: view?.weight || undefined,
     hasMessages: view?.hasMessages || undefined,
     isBacklogged: view?.backlogged || undefined,
   }

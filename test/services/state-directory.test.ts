@@ -15,7 +15,7 @@ beforeEach(() => {
 })
 
 function start(name: string, options: JoinOptions = {}) {
-  const warn = ({ code }: { code?: string }) => code && warnings.push(`${name} ${code}`)
+  const warn = ({ code }: { code?: string }) => code && code !== 'TUTTI_NO_SIZE' && warnings.push(`${name} ${code}`)
   const logger = { warn, info() {}, debug() {}, error() {} } as never
   return sim.join('shop', { name, logger, waiting: waiting => waits.push(waiting), ...options })
 }

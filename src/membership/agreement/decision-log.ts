@@ -49,10 +49,12 @@ export class DecisionLog {
   readonly #entered = new Map<string, number>()
   /** `join` resolves only once a member is enrolled. Before that, its application has received nothing. */
   wasEnrolled = false
-  /** This process was enrolled in a lineage that was not provisional. */
-  wasEstablished = false
-  /** The members of the last view that this process was in. */
-  lastMembers: readonly Peer[] = []
+  /** The last view that this process was in. */
+  lastView: AgreedView | undefined
+
+  get lastMembers(): readonly Peer[] {
+    return this.lastView?.members ?? []
+  }
 
   /** The view `closed`, in which this member had `rank`, ends with `decision`. */
   add(closed: AgreedView, rank: number, decision: ViewDecision): void {
@@ -69,10 +71,9 @@ export class DecisionLog {
 
   /** This member has installed a view, in which it has that rank. */
   entered(view: AgreedView, rank: number): void {
-    const { lineage, id, members, expect } = view
+    const { lineage, id } = view
     this.wasEnrolled ||= isEnrolled(view, rank)
-    this.wasEstablished ||= isEnrolled(view, rank) && expect === 0
-    this.lastMembers = members
+    this.lastView = view
     this.#entered.delete(lineage)
     this.#entered.set(lineage, id)
     if (this.#entered.size > DECISIONS_MAX) this.#entered.delete(this.#entered.keys().next().value!)

@@ -32,8 +32,11 @@ export function nextTerms(
   if (!hasFeature({ features }, SHARED_STATE))
     return { members: members.map(peer => ({ ...peer, role: undefined })), features, servers, quorumMin: 1, expect: 0 }
   const quorumMin = highest('quorumMin', members, profiles, joining) ?? view.quorumMin
-  // The lineage is established as soon as the application of one member can change a state in it.
-  const expects = joining.filter(({ profile }) => profile.role === undefined).map(({ expect }) => expect)
+  // The lineage is established as soon as the application of one member can change a state in it. A founder may have restarted from its log with a lower `expect`.
+  const expects = [
+    ...joining.filter(({ profile }) => profile.role === undefined).map(({ expect }) => expect),
+    ...members.map(({ incarnation }) => profiles.get(incarnation)?.expect ?? view.expect),
+  ]
   const expect = Math.max(quorumMin, Math.min(view.expect, ...expects))
   const isProvisional = view.expect > 0 && headcount({ members }) < expect
   return { members, features, servers, quorumMin, expect: isProvisional ? expect : 0 }

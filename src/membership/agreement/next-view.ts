@@ -1,11 +1,12 @@
 import { randomId } from '../../wire/bytes.js'
 import { isSame } from '../../wire/endpoints.js'
-import { hasFeature, SHARED_STATE } from '../../wire/features.js'
+import { hasFeature, SHARED_STATE, WEIGHT } from '../../wire/features.js'
 import { MEMBERS_MAX } from '../../wire/limits.js'
 import type { Profile } from '../../wire/profile.js'
 import { allSeats } from '../../wire/seats.js'
 import type { AgreedView, Peer, ViewDecision } from '../../wire/view-codec.js'
 import type { Joiner } from '../discovery/invitations.js'
+import { weightOf } from '../discovery/precedence.js'
 import type { ClosableStreams, MembershipOptions } from '../effects.js'
 import { nextEra, nextSeating, votesBySeats } from '../quorum/seating.js'
 import { isAbleToVote, spreadVotes } from '../quorum/voters.js'
@@ -26,7 +27,7 @@ import {
 const JOINERS_MAX_MIN = 64
 
 /** What the proposer of a view knows. */
-export interface Knowledge extends Pick<MembershipOptions, 'mayVote'> {
+export interface Knowledge extends Pick<MembershipOptions, 'mayVote' | 'hasChanges'> {
   /** Incarnations of the members that have received the state. */
   readonly received: ReadonlySet<string>
   readonly profiles: Profiles
@@ -103,6 +104,7 @@ export function nextView(
     expect,
     era: isSeated ? nextEra(view, announced(members, profiles, joining), tag) : view.era,
     votersMax,
+    weight: (hasFeature(terms, WEIGHT) && weightOf(view, knowledge.hasChanges())) || undefined,
     hasMessages,
     isBacklogged: isNextBacklogged(view, members, profiles, joining),
     id: view.id + 1,
@@ -184,7 +186,7 @@ export function firstView(options: MembershipOptions): AgreedView {
     id: 1,
     tag: random() || 1,
     ...terms,
-    expect: expect > 1 && !options.decisions.wasEstablished ? expect : 0,
+    expect: expect > 1 ? expect : 0,
     primary: true,
     forks: 0,
     ...options.rules,
@@ -230,6 +232,7 @@ export function aloneAfter({ view, streams }: Closed, forks: 0 | 1, options: Mem
     ...view,
     ...terms,
     lineage,
+    weight: weightOf(view, options.hasChanges()) || undefined,
     hasMessages,
     id: view.id + 1,
     tag,

@@ -7,7 +7,7 @@ import type { Joiner } from '../discovery/invitations.js'
 import type { MembershipOptions } from '../effects.js'
 import { wouldReseat } from '../quorum/seating.js'
 import { isAbleToVote, spreadVotes } from '../quorum/voters.js'
-import { nextFeatures } from './negotiation.js'
+import { nextFeatures, nextTerms } from './negotiation.js'
 import { isLogLeaving, nextView } from './next-view.js'
 
 /** How long the coordinator waits for more requests before it changes the view, so that members that start together enter together. */
@@ -29,7 +29,7 @@ export interface Joiners {
   take(nowMs: number): readonly Joiner[]
 }
 
-export type ChangeOptions = Pick<MembershipOptions, 'random' | 'mayVote' | 'tokens'>
+export type ChangeOptions = Pick<MembershipOptions, 'random' | 'mayVote' | 'hasChanges' | 'tokens'>
 
 /** The plan to end a lineage in favour of another one. */
 export interface Merge {
@@ -119,6 +119,8 @@ export class RequestedChanges {
   announced(rank: number, profile: Profile, nowMs: number): void {
     const view = this.#view
     this.#profiles.set(view.members[rank].incarnation, profile)
+    const waitsForExpect = view.expect > 0 && !(view.logged && view.servers !== undefined)
+    if (waitsForExpect && nextTerms(view, view.members, this.#profiles, []).expect === 0) this.#request(nowMs)
     if (this.#profiles.size < view.members.length) return
     if (nextFeatures(view, this.#profiles, []) !== view.features) this.#request(nowMs + COLLECT_MS)
   }
@@ -142,12 +144,13 @@ export class RequestedChanges {
     if (this.isGivingWay(nowMs)) return { next: null, cut, into: this.#merge!.into, merged: [], gone: [] }
     const staying = promised.filter(rank => !this.#leaving.has(rank)).map(rank => members[rank])
     const joiners = this.#joiners.take(nowMs)
-    const { random, mayVote, tokens } = this.#options
+    const { random, mayVote, hasChanges, tokens } = this.#options
     const knowledge = {
       received: this.#received,
       profiles: this.#profiles,
       givenUp: this.#givenUp,
       mayVote,
+      hasChanges,
       index,
       isEmpty,
       token: tokens.base,

@@ -39,6 +39,8 @@ export interface AgreementEffects {
 /** A ballot that this member proposes. */
 interface OwnBallot {
   readonly proposer: Proposer<ViewDecision>
+  /** The voters that decide in place of a dead quorum (quorum-loss.ts); undefined in an ordinary ballot. */
+  readonly survivors: Electorate | undefined
   /** By rank: the packets that a member holds, as it has promised. */
   readonly digests: Map<number, readonly number[]>
   phase: 'prepare' | 'fill' | 'accept'
@@ -73,6 +75,8 @@ export class ViewAgreement {
   chosen: ViewDecision | null = null
   /** When this member begins its own ballot, if the promised one has made no progress until then. */
   patientUntilMs = Number.POSITIVE_INFINITY
+  /** Ranks of the members in whose ballots this one has promised or voted. */
+  readonly proposers = new Set<number>()
   readonly #view: AgreedView
   readonly #self: number
   readonly #electorate: Electorate
@@ -117,6 +121,14 @@ export class ViewAgreement {
     return this.#own !== null
   }
 
+  get isProposingToSurvivors(): boolean {
+    return this.#own?.survivors !== undefined
+  }
+
+  isProposingTo(survivors: readonly number[]): boolean {
+    return this.#own?.survivors?.acceptors.join() === survivors.join()
+  }
+
   /** Rank of the proposer of the last promised ballot. */
   get proposer(): number {
     return proposerOf(this.#acceptor.promised)
@@ -134,12 +146,13 @@ export class ViewAgreement {
   }
 
   /** Begins a ballot above all that this member knows. */
-  begin(nowMs: number): void {
+  begin(nowMs: number, survivors?: Electorate): void {
     if (this.#own !== null) this.#failures++
     this.round++
     const ballot = ballotOf(this.round, this.#self)
     this.#own = {
-      proposer: new Proposer(ballot, this.#electorate),
+      proposer: new Proposer(ballot, survivors ?? this.#electorate),
+      survivors,
       digests: new Map(),
       phase: 'prepare',
       cut: [],
@@ -149,6 +162,12 @@ export class ViewAgreement {
       timer: new ResendTimer(nowMs, RESEND_MS_MIN, RESEND_MS_MAX),
     }
     this.#promise(ballot)
+  }
+
+  /** Gives up this member's ballot. */
+  withdraw(nowMs: number): void {
+    this.#own = null
+    this.#progress(true, nowMs)
   }
 
   /** This process has paused. Frames of the proposer may still wait to be read. */
@@ -190,7 +209,8 @@ export class ViewAgreement {
     own.heard.add(rank)
     if (own.phase !== 'prepare') return
     own.digests.set(rank, received)
-    own.proposer.promised(rank, accepted)
+    // Only survivors have proposed so far. Each abandons its ballot with this promise, so nobody will learn of an earlier choice.
+    own.proposer.promised(rank, own.survivors ? null : accepted)
   }
 
   fill(ballot: Ballot, cut: readonly number[], heard: readonly number[], nowMs: number): void {
@@ -248,6 +268,7 @@ export class ViewAgreement {
 
   #promise(ballot: Ballot): void {
     this.#acceptor.prepare(ballot)
+    this.proposers.add(proposerOf(ballot))
     const received = [...this.#streams.wedge()]
     const { accepted } = this.#acceptor
     const proposer = proposerOf(ballot)
@@ -282,6 +303,7 @@ export class ViewAgreement {
 
   #vote(ballot: Ballot, decision: ViewDecision): void {
     this.#acceptor.accept(ballot, decision)
+    this.proposers.add(proposerOf(ballot))
     const proposer = proposerOf(ballot)
     this.#effects.persistVote(0, { ballot, value: decision.next }, () => {
       if (proposer === this.#self) this.accepted(proposer, ballot)
@@ -307,7 +329,7 @@ export class ViewAgreement {
     if (own.phase === 'prepare') {
       if (!isCalm || !proposer.isPromised || this.waiting(excluded).length > 0) return
       // A proposer that has lost its quorum since the promises would propose a view of itself alone, and the others would vote for it (C13).
-      if (!this.#electorate.isQuorum(rank => own.digests.has(rank) && !excluded.has(rank))) return
+      if (!(own.survivors ?? this.#electorate).isQuorum(rank => own.digests.has(rank) && !excluded.has(rank))) return
       const { bound } = proposer
       // A decision that may have been chosen is proposed unchanged. Its members are filled, and the next view excludes the dead ones (C3).
       if (bound !== null) {
@@ -316,7 +338,7 @@ export class ViewAgreement {
       } else this.#cut(own, nowMs, excluded)
     }
     if (own.phase === 'fill') {
-      if (own.staying.some(rank => excluded.has(rank))) return this.begin(nowMs)
+      if (own.staying.some(rank => excluded.has(rank))) return this.begin(nowMs, own.survivors)
       if (own.lacking.size > 0) return
       this.#propose(own, this.#effects.plan(own.staying, own.cut, nowMs), nowMs)
     }

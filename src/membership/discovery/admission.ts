@@ -6,15 +6,16 @@ import { isSame } from '../../wire/endpoints.js'
 import type { tutti } from '../../wire/generated/control.js'
 import { HEADER_BYTES } from '../../wire/header.js'
 import { MEMBERS_MAX } from '../../wire/limits.js'
-import { decodeProfile, encodeProfile } from '../../wire/profile.js'
+import { decodeProfile, encodeProfile, type Profile } from '../../wire/profile.js'
 import { Shares } from '../../wire/shares.js'
-import { type AgreedView, identityOf, type Peer, peerOf } from '../../wire/view-codec.js'
+import { type AgreedView, identityOf, lacksVoters, type Peer, peerOf } from '../../wire/view-codec.js'
 import { type DecisionLog, decideFrame, REPEAT_MS } from '../agreement/decision-log.js'
 import { missingFeature } from '../agreement/negotiation.js'
 import type { MembershipOptions } from '../effects.js'
 import { originIn } from '../quorum/group-restart.js'
+import type { Outage } from '../quorum/outage.js'
 import type { ViewWatch } from '../view-watch.js'
-import { isBlank } from './beacons.js'
+import { isProvisional } from './beacons.js'
 import { Invitations, type Joiner } from './invitations.js'
 import { INVITED } from './join-blockers.js'
 
@@ -38,7 +39,7 @@ const NEVER_FOUNDS = new Uint8Array(1)
 
 /** The request to join. @param lineage  the one that this member knows, or null */
 export function joinRequest(
-  { self, checkBodies, tokens, memory, profile, expect, decisions }: MembershipOptions,
+  { self, checkBodies, tokens, memory, profile, expect }: MembershipOptions,
   lineage: string | null,
 ): ControlBody {
   const padding = new Uint8Array(Math.ceil(self.packetBytes / AMPLIFICATION_MAX))
@@ -57,7 +58,7 @@ export function joinRequest(
       token: tokens.seen,
       origin: origin === undefined ? undefined : fromHex(origin),
       profile: encodeProfile(profile),
-      expect: decisions.wasEstablished ? undefined : expect,
+      expect,
     },
   }
 }
@@ -114,15 +115,17 @@ export class Admission {
     const packetBytes = Math.min(view.packetBytes, claimed.packetBytes)
     if ((join.padding?.length ?? 0) * AMPLIFICATION_MAX < packetBytes) return
     // A member that cannot decide on a view invites nobody: another group might.
-    if (!watch.hasQuorum) return this.#wait(incarnation, from, 'no-quorum', watch.waiting(nowMs))
+    if (!watch.hasQuorum)
+      return this.#wait(incarnation, from, 'no-quorum', watch.waiting(nowMs), watch.quorumLoss.outage(nowMs))
     if (!isCoordinator) return
     // The joiner would give up its messages for a group that does not have them.
-    if ((view.logged || isBlank(watch)) && join.origin?.length === 8 && toHex(join.origin) !== view.origin) return
+    if (join.origin?.length === 8 && (!view.logged || toHex(join.origin) !== view.origin)) return
     const lineage = join.lineage?.length === 8 ? toHex(join.lineage) : null
     const missing = missingFeature(view, { profile, lineage })
     if (missing !== null) return this.#refuse(incarnation, from, 'ERR_TUTTI_VERSION', missing)
     const misfit = misfitOf(claimed, view)
     if (misfit !== null) return this.#refuse(incarnation, from, 'ERR_TUTTI_OPTION', misfit)
+    if (isProvisional(watch) && isClient(claimed, profile, view)) return this.#wait(incarnation, from, 'members', [])
     if (namesake === watch.rank) return this.#refuseName(name, view.members[namesake], incarnation, from)
     if (namesake >= 0 && !watch.detector.suspects.has(namesake)) {
       this.#wait(incarnation, from, 'name', [view.members[namesake].name])
@@ -201,8 +204,10 @@ export class Admission {
   }
 
   /** The joiner has to wait. @param members  those for which the group waits */
-  #wait(incarnation: string, to: Endpoint, reason: string, members: readonly string[]): void {
-    const wait = { incarnation: fromHex(incarnation), reason, members: fitting(members) }
+  #wait(incarnation: string, to: Endpoint, reason: string, members: readonly string[], outage?: Outage): void {
+    const named = fitting(members)
+    const silent = outage?.silent.map(name => named.indexOf(name)).filter(at => at >= 0)
+    const wait = { incarnation: fromHex(incarnation), reason, members: named, needed: outage?.needed, silent }
     this.#send(to, 0, 0, { wait })
   }
 
@@ -226,6 +231,13 @@ function fitting(names: readonly string[]): string[] {
     return bytes <= NAMES_BYTES_MAX
   })
 }
+
+/**
+ * Whether a joiner could not help a provisional lineage to a quorum. It stays outside, because its messages would give the lineage a history: 1. A
+ * server with a new disk waits for the others. 2. A client on its host joins it, and opens a map. 3. The server's log differs from theirs for good.
+ */
+const isClient = ({ hasLog }: Peer, { role }: Profile, view: AgreedView): boolean =>
+  role === 'non-voter' || (view.logged && !hasLog && (lacksVoters(view) || view.servers !== undefined))
 
 /** Why the options of a joiner do not fit a group with or without logs, or null. */
 function misfitOf({ hasLog, state, role }: Peer, { logged }: AgreedView): string | null {

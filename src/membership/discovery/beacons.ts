@@ -1,15 +1,16 @@
-import type { Endpoint } from '../../types.js'
+import type { Endpoint, Member } from '../../types.js'
 import { fromHex, toHex } from '../../wire/bytes.js'
+import { hash32 } from '../../wire/checksum.js'
 import type { ControlBody } from '../../wire/control-codec.js'
-import { hasFeature, SHARED_STATE } from '../../wire/features.js'
+import { keyOf } from '../../wire/endpoints.js'
+import { hasFeature, SHARED_STATE, WEIGHT } from '../../wire/features.js'
 import { tutti } from '../../wire/generated/control.js'
 import { isEnrolled } from '../../wire/topology.js'
-import { originOf } from '../../wire/view-codec.js'
+import { lacksVoters, originOf } from '../../wire/view-codec.js'
 import type { Merge } from '../agreement/requested-changes.js'
 import type { MembershipEffects, MembershipOptions } from '../effects.js'
 import type { ViewWatch } from '../view-watch.js'
-import { type Claim, PROVISIONAL_FORKS, precedes } from './precedence.js'
-import { marksOf } from './successors.js'
+import { type Claim, compareWeight, PROVISIONAL_FORKS, precedes, weightOf } from './precedence.js'
 import { UnknownPeers } from './unknown-peers.js'
 
 const BEACON_MS = 500
@@ -39,7 +40,7 @@ interface Wanted {
 
 /**
  * Beacons let lineages of one group find each other. The coordinator of each lineage multicasts them; the receiver decides which lineage
- * ends (C7).
+ * ends (C7). The survivors of a lost quorum send them too, so that the newest one can count the others.
  *
  * With peers, a process may list one member only, and no member may list it. So each member refers such outsiders to the coordinator, whose
  * next beacon goes to them too.
@@ -82,10 +83,16 @@ export class Beacons {
     const { contacts } = watch.streams
     const unknownPeers = this.#unknownPeers.take().filter(from => !contacts.isMember(from))
     const coordinator = watch.coordinator(nowMs)
-    if (coordinator === watch.rank) {
+    const isSurvivor = watch.quorumLoss.survivor !== undefined
+    const newer = watch.quorumLoss.newerSurvivor(nowMs)
+    if (coordinator === watch.rank || (isSurvivor && newer === undefined)) {
       const beacon = this.#beaconOf(watch, nowMs)
       for (const to of [null, ...unknownPeers]) this.#send(to, 0, 0, beacon)
-    } else if (coordinator !== undefined) {
+      return
+    }
+    // Followers are many, so only the newest survivor multicasts.
+    if (isSurvivor) this.#send(newer!, 0, 0, this.#beaconOf(watch, nowMs))
+    if (coordinator !== undefined) {
       for (const refer of unknownPeers)
         this.#send(contacts.endpoints[coordinator], watch.view.tag, watch.rank, { refer })
     }
@@ -127,15 +134,19 @@ export class Beacons {
    */
   received(
     beacon: tutti.Hail.$Properties,
+    from: Endpoint,
     watch: ViewWatch,
     nowMs: number,
   ): 'ignore' | 'join' | 'excluded' | 'conflict' | 'outdated' {
     if (beacon.lineage?.length !== 8) return 'ignore'
-    const theirs = toHex(beacon.lineage)
+    const claim = claimIn(beacon)
+    if (!watch.hasQuorum)
+      watch.quorumLoss.beaconReceived(beacon, compareWeight(this.#claimOf(watch), claim), from, nowMs)
+    const theirs = claim.lineage
     const { lineage: ours, origin, id, logged, seats } = watch.view
     // A later view without a quorum may need this member's seat for a restart.
     if (!beacon.canDecide && (seats === undefined || theirs !== ours)) return 'ignore'
-    const isForeign = logged && toHex(beacon.origin?.length === 8 ? beacon.origin : beacon.lineage) !== origin
+    const isForeign = logged && claim.origin !== origin
     if (isForeign && historyOf(watch)) {
       return beacon.hasHistory && this.#mayReport(nowMs) ? 'conflict' : 'ignore'
     }
@@ -147,7 +158,7 @@ export class Beacons {
     const wanted = { lineage: theirs, beacon, isForeign, untilMs: nowMs + WANTED_MS }
     const isWanted = watch.hasQuorum
       ? watch.isCoordinator(nowMs) && this.#yields(wanted, watch)
-      : mayMove(beacon, watch)
+      : this.#mayMove(beacon, watch)
     if (!isWanted) return losesQuorumMin(beacon, watch) && this.#mayReport(nowMs) ? 'outdated' : 'ignore'
     this.#wanted = wanted
     return 'join'
@@ -165,16 +176,26 @@ export class Beacons {
     if (wanted?.lineage !== into || nowMs >= wanted.untilMs) return 'stay'
     const { beacon, isForeign } = wanted
     if (isForeign && historyOf(watch)) return 'stay'
-    if (!watch.hasQuorum) return mayMove(beacon, watch) ? 'go' : 'stay'
+    if (!watch.hasQuorum) return this.#mayMove(beacon, watch) ? 'go' : 'stay'
     if (!this.#yields(wanted, watch)) return 'stay'
     return { into, isDue: isEmpty => (isEmpty || !isForeign) && this.#yields(wanted, watch) }
   }
 
   /** Whether this member's lineage, which has a quorum, gives way to the other one. */
-  #yields({ lineage, beacon, isForeign }: Wanted, watch: ViewWatch): boolean {
-    if ((isForeign || isBlank(watch)) && beacon.hasHistory) return true
+  #yields({ beacon, isForeign }: Wanted, watch: ViewWatch): boolean {
+    if ((isForeign || !watch.view.logged) && beacon.hasHistory) return true
     if (losesQuorumMin(beacon, watch)) return false
-    return precedes({ lineage, forks: beacon.forks ?? 0, substance: beacon.substance }, this.#claimOf(watch))
+    return precedes(claimIn(beacon), this.#claimOf(watch))
+  }
+
+  /**
+   * Whether a member without a quorum may move to the lineage of that beacon. A lighter one may consist of restarted servers, whose state would replace
+   * the group's. And the member must not establish a provisional one while a missing voter may continue: 1. A partition separates {a, b}, and a
+   * continues. 2. c starts, and waits for a second member. 3. b joins c. 4. Both sides lead.
+   */
+  #mayMove(beacon: tutti.Hail.$Properties, watch: ViewWatch): boolean {
+    if (losesQuorumMin(beacon, watch) || compareWeight(claimIn(beacon), this.#claimOf(watch)) < 0) return false
+    return beacon.forks !== PROVISIONAL_FORKS || isProvisional(watch) || watch.quorumLoss.areMissingDead
   }
 
   /** Limits the reports about a lineage that cannot merge with this one. */
@@ -188,8 +209,15 @@ export class Beacons {
     const { view } = watch
     const forks = isProvisional(watch) ? PROVISIONAL_FORKS : view.forks
     const voters = view.members.filter((_, rank) => isEnrolled(view, rank)).length
-    const substance = { history: this.#history(watch), voters, logged: view.logged }
-    return { lineage: view.lineage, forks, substance: hasFeature(view, SHARED_STATE) ? substance : undefined }
+    const hasChanges = this.#options.hasChanges()
+    const weighed = hasFeature(view, WEIGHT) &&
+      !view.logged && {
+        weight: weightOf(view, hasChanges),
+        confirms: hasChanges && view.quorumMin > 1 && !lacksVoters(view),
+      }
+    const substance = { history: this.#history(watch), voters, logged: view.logged, ...weighed }
+    const { lineage, origin } = view
+    return { lineage, origin, forks, substance: hasFeature(view, SHARED_STATE) ? substance : undefined }
   }
 
   #history({ streams }: ViewWatch): tutti.Substance.History {
@@ -214,6 +242,7 @@ export class Beacons {
         hasHistory,
         substance,
         marks,
+        survivor: watch.quorumLoss.survivor,
       },
     }
   }
@@ -230,27 +259,23 @@ export class Beacons {
   }
 }
 
+function claimIn({ lineage, origin, forks, substance }: tutti.Hail.$Properties): Claim {
+  const first = origin?.length === 8 ? origin : lineage!
+  return { lineage: toHex(lineage!), origin: toHex(first), forks: forks ?? 0, substance }
+}
+
+const utf8 = new TextEncoder()
+
+/** Hashes of a member's name and endpoint. A member of 0.2 without a quorum needs them to find out that its voters have restarted. */
+const marksOf = ({ name, endpoint }: Member): number[] =>
+  [name, keyOf(endpoint)].map(text => hash32(utf8.encode(text)) >>> 0)
+
 /** The lineage has never had the members that its founder expects, so no application has relied on it. */
-const isProvisional = (watch: ViewWatch): boolean => watch.view.expect > 0 && !historyOf(watch)
+export const isProvisional = (watch: ViewWatch): boolean => watch.view.expect > 0 && !historyOf(watch)
 
 /** The other lineage has members of an older release, which would switch off the `quorumMin` on which this one relies. */
 const losesQuorumMin = ({ substance }: tutti.Hail.$Properties, watch: ViewWatch): boolean =>
   !substance && watch.view.quorumMin > 1 && !isProvisional(watch)
-
-/**
- * Whether a member without a quorum may move to the lineage of that beacon. It must not establish a provisional one while a missing voter may
- * continue: 1. A partition separates {a, b}, and a continues. 2. c starts, and waits for a second member. 3. b joins c. 4. Both sides lead.
- */
-function mayMove(beacon: tutti.Hail.$Properties, watch: ViewWatch): boolean {
-  if (losesQuorumMin(beacon, watch)) return false
-  return (
-    beacon.forks !== PROVISIONAL_FORKS || isProvisional(watch) || watch.quorumLoss.areMissingGone(beacon.marks ?? [])
-  )
-}
-
-/** The members have no log and no state. They may have started before those with the logs, and give way to them. */
-export const isBlank = ({ view, streams }: ViewWatch): boolean =>
-  streams.index === 0 && view.members.every(({ state }) => state === 'none')
 
 /** The members' logs have messages. */
 const historyOf = ({ view, streams }: ViewWatch): boolean => view.logged && streams.index > 0

@@ -158,9 +158,11 @@ export class Discovery {
   /** The group cannot admit this member yet. */
   waits(wait: tutti.Wait.$Properties, nowMs: number): void {
     if (!this.#isFor(wait)) return
-    const { reason, members } = wait
+    const members = wait.members ?? []
+    const silent = members.filter((_, at) => wait.silent?.includes(at))
+    const outage = wait.needed ? { silent, needed: wait.needed } : undefined
     this.#signs.answerAtMs = nowMs
-    this.#signs.wait = { reason: reason ?? '', members: members ?? [], atMs: nowMs }
+    this.#signs.wait = { reason: wait.reason ?? '', members, outage, atMs: nowMs }
     this.#defer(nowMs)
   }
 
@@ -170,6 +172,8 @@ export class Discovery {
    */
   refused(refuse: tutti.Refuse.$Properties, from: Endpoint, nowMs: number): boolean {
     if (!this.#isFor(refuse)) return false
+    // A group without logs and of an older release. It is not the group of the messages in this member's log.
+    if (refuse.code === 'ERR_TUTTI_OPTION' && this.#origin !== undefined) return false
     this.#signs.refusedAtMs = nowMs
     return this.#lineage === null || this.#options.decisions.lastMembers.some(({ endpoint }) => isSame(endpoint, from))
   }

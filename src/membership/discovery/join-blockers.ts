@@ -1,7 +1,10 @@
+import { type Outage, outageRemedy } from '../quorum/outage.js'
+
 /**
  * Why a request to join is not fulfilled yet:
  * - 'no-quorum': the group has lost its quorum, and waits for `members`.
  * - 'view-change': the next view waits for `members`.
+ * - 'members': the group is provisional, and this member could not vote in it.
  * - 'name': a member of the same name seems to be alive.
  * - 'refused': a process that was not in the last view of this member has refused it.
  * - 'answers': packets of the group arrive, but no answer to the request does.
@@ -14,6 +17,7 @@
 export type JoinBlockerReason =
   | 'no-quorum'
   | 'view-change'
+  | 'members'
   | 'name'
   | 'refused'
   | 'answers'
@@ -27,6 +31,8 @@ export interface JoinBlocker {
   readonly reason: JoinBlockerReason
   /** Names of the members for which the group waits, if that is the reason. */
   readonly members: readonly string[]
+  /** Replaces the usual remedy for the reason. */
+  readonly remedy?: string
 }
 
 /** The signs of a group that a joiner has received. */
@@ -40,13 +46,20 @@ export interface Signs {
   /** When the last refusal arrived. */
   refusedAtMs: number
   /** The last answer that was no invitation. */
-  wait: { readonly reason: string; readonly members: readonly string[]; readonly atMs: number } | null
+  wait: {
+    readonly reason: string
+    readonly members: readonly string[]
+    readonly outage: Outage | undefined
+    readonly atMs: number
+  } | null
 }
 
 /** The reason in the Wait with which a coordinator accompanies each invitation. */
 export const INVITED = 'invited'
 /** How long an answer counts. A joiner repeats its request about every 400 ms. */
 const ANSWER_MS = 2_000
+const PROVISIONAL =
+  'the group still waits for its servers (`servers`, `expect` or `quorumMin`), and admits members without a vote afterwards: start the other servers'
 
 /** @param fromMs  when the member begins to request  @param deafUntilMs  until when it waits for multicast */
 export function obstacleOf(signs: Signs, fromMs: number, deafUntilMs: number, nowMs: number): JoinBlocker {
@@ -55,7 +68,9 @@ export function obstacleOf(signs: Signs, fromMs: number, deafUntilMs: number, no
   if (nowMs < fromMs) return { reason: 'excluded', members: [] }
   if (nowMs - refusedAtMs < ANSWER_MS) return { reason: 'refused', members: [] }
   if (wait !== null && nowMs - wait.atMs < ANSWER_MS) {
-    const { reason, members } = wait
+    const { reason, members, outage } = wait
+    if (reason === 'members') return { reason, members, remedy: PROVISIONAL }
+    if (reason === 'no-quorum' && outage) return { reason, members, remedy: outageRemedy(members, outage) }
     if (reason === 'no-quorum' || reason === 'view-change' || reason === 'name') return { reason, members }
     if (reason === INVITED)
       return { reason: nowMs - invitedAtMs < ANSWER_MS ? 'view-change' : 'packet-size', members: [] }

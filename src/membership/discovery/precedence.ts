@@ -1,4 +1,5 @@
 import type { tutti } from '../../wire/generated/control.js'
+import { type AgreedView, headcount } from '../../wire/view-codec.js'
 
 /**
  * A provisional lineage claims this many forks in its beacons. It so loses against every established one, also in the eyes of a release that
@@ -6,21 +7,49 @@ import type { tutti } from '../../wire/generated/control.js'
  */
 export const PROVISIONAL_FORKS = 0xffffffff
 
-/** What a beacon says about the weight of its lineage. */
+/** What a beacon says about its lineage. */
 export interface Claim {
   readonly lineage: string
+  readonly origin: string
   readonly forks: number
-  /** Absent if the lineage has members of an older release. */
+  /** Absent if the lineage has members of 0.1. */
   readonly substance?: tutti.Substance.$Properties | null | undefined
 }
 
-/** Whether lineage `a` continues if it meets `b`: fewer forks, then more history, then more voters, then the lower number. */
+/**
+ * The most members that a primary view with changed state has had, up to this one. Unlike the size, it outlasts an outage, and so tells a group
+ * from the servers that have restarted without it. Logs tell that by themselves.
+ */
+export function weightOf(view: AgreedView, hasChanges: boolean): number {
+  const counts = hasChanges && view.primary && view.expect === 0 && !view.logged
+  return Math.max(view.weight ?? 0, counts ? headcount(view) : 0)
+}
+
+/** Whether lineage `a` continues if it meets `b`. The first difference decides. */
 export function precedes(a: Claim, b: Claim): boolean {
-  const lead = b.forks - a.forks || compareSubstance(a.substance, b.substance)
+  const lead =
+    Number(b.forks === PROVISIONAL_FORKS) - Number(a.forks === PROVISIONAL_FORKS) ||
+    compareConfirmed(a, b) ||
+    (areSides(a, b) ? 0 : compareWeight(a, b)) ||
+    b.forks - a.forks ||
+    compareSubstance(a.substance, b.substance)
   return lead === 0 ? a.lineage < b.lineage : lead > 0
 }
 
-/** Both sides must apply the same rule, so substance counts only if both state it, and are of the same kind. */
+/** Both sides must apply the same rule, and a lineage with members of an older release states no weight. */
+const areWeighed = (a: Claim, b: Claim): boolean => a.substance?.weight != null && b.substance?.weight != null
+
+/** Positive if `a` is heavier. */
+export const compareWeight = (a: Claim, b: Claim): number =>
+  areWeighed(a, b) ? a.substance!.weight! - b.substance!.weight! : 0
+
+const compareConfirmed = (a: Claim, b: Claim): number =>
+  areWeighed(a, b) ? Number(a.substance!.confirms ?? false) - Number(b.substance!.confirms ?? false) : 0
+
+/** One has forked from the other. It can only be heavier by a first change that it applied alone, before it noticed the partition. */
+const areSides = (a: Claim, b: Claim): boolean => a.origin === b.origin && a.forks !== b.forks
+
+/** Substance counts only if both state it, and are of the same kind. */
 function compareSubstance(a: Claim['substance'], b: Claim['substance']): number {
   if (!a || !b || Boolean(a.logged) !== Boolean(b.logged)) return 0
   return (a.history ?? 0) - (b.history ?? 0) || (a.voters ?? 0) - (b.voters ?? 0)

@@ -92,13 +92,15 @@ export class Leadership {
   at(nowMs: number, hasQuorum: boolean): number | undefined {
     const { self, voters } = this.#following
     if (!hasQuorum || nowMs < this.former.leadersMs) return undefined
-    if (this.#leader < 0 || voters.length < this.#view.quorumMin) return undefined
+    if (this.#leader < 0 || voters.length < this.#view.quorumMin || this.#view.expect > 0) return undefined
     return this.#leader === self && nowMs >= this.leaseEndMs(nowMs) ? undefined : this.#leader
   }
 
   /** When the lease of this member ends if no further echo arrives. */
   leaseEndMs(nowMs: number): number {
     const { self, electorate, reachedAtMs, borrowed } = this.#following
+    // A provisional lineage may be a minority beside the real group.
+    if (this.#view.expect > 0) return Number.NEGATIVE_INFINITY
     if (borrowed !== undefined) return borrowed.untilMs
     const reachedAt = (rank: number): number => (rank === self ? Number.POSITIVE_INFINITY : reachedAtMs(rank))
     const reached = electorate.acceptors.map(reachedAt)

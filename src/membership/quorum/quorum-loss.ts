@@ -1,14 +1,17 @@
+import type { Endpoint } from '../../types.js'
 import { toHex } from '../../wire/bytes.js'
 import type { tutti } from '../../wire/generated/control.js'
-import type { Role } from '../../wire/profile.js'
+import { decodeProfile, type Role } from '../../wire/profile.js'
 import { decodeSeatId, holdsSeat } from '../../wire/seats.js'
-import { isEnrolled, type Topology } from '../../wire/topology.js'
-import type { AgreedView, Peer } from '../../wire/view-codec.js'
-import { hasSuccessor, marksOf } from '../discovery/successors.js'
+import { isEnrolled } from '../../wire/topology.js'
+import { type AgreedView, headcount, type Peer } from '../../wire/view-codec.js'
+import type { ClosableStreams } from '../effects.js'
 import type { FailureDetector } from '../failure/failure-detector.js'
+import { Census, PRESENT_MS } from './census.js'
+import type { Outage } from './outage.js'
 import { isSurvivor, type Outlook } from './survivor.js'
 
-/** How long a side of a network partition waits for a quorum before it continues without one, if the group allows that. */
+/** How long a member waits for a quorum before it continues although others may have continued too. */
 const FORK_MS = 2_000
 /** Followers do not know which others are on their side. Each waits this much longer than the one before, whose lineage it can then join. */
 const FORK_STAGGER_MS = 20
@@ -16,19 +19,27 @@ const FORK_STAGGER_MS = 20
 const ORPHAN_MS = 2_500
 /** How long the call of a seat without a view counts. It repeats it several times in this time. */
 const CALLED_MS = 400
+/** How long a survivor that could continue listens for a newer one. A link that has just come up brings a beacon in this time. */
+const LISTEN_MS = 700
+/** How often it counts the processes. */
+const COUNT_MS = 50
 
 /** What a member knows of its view. */
 export interface Situation extends Outlook {
   readonly view: AgreedView
-  readonly topology: Topology
+  readonly streams: Pick<ClosableStreams, 'topology' | 'contacts' | 'index'>
   readonly role: Role | undefined
   readonly detector: FailureDetector
   hasQuorum(): boolean
-  /** This member has promised or voted on the next view. */
-  isClosing(): boolean
+  isLeaving(): boolean
+  /** Ranks of the members in whose ballots this one has promised or voted. */
+  proposers(): Iterable<number>
 }
 
-/** Decides whether a member whose view has lost its quorum does something else than wait. */
+/**
+ * Decides whether a member whose view has lost its quorum does something else than wait. Without logs, the group continues once every missing
+ * voter is dead: for *certain* if they cannot have decided anything, and otherwise on a *presumption*. docs/internals/membership.md has the rules.
+ */
 export class QuorumLoss {
   /** Members that have restarted from their logs look for this one. */
   hasRestartedPeers = false
@@ -37,37 +48,48 @@ export class QuorumLoss {
   /** When the view last had a quorum. */
   quorumAtMs: number
   readonly #situation: Situation
+  /** Few views lose their quorum, so it is created late. */
+  #census: Census | undefined
+  /** The newest survivor that has sent a beacon lately, if it is newer than this member. */
+  #newer: { readonly endpoint: Endpoint; readonly place: Place; readonly untilMs: number } | undefined
+  /** Since when nothing but a newer survivor would keep this member from continuing. */
+  #readyFromMs = Number.POSITIVE_INFINITY
+  #countAtMs = 0
 
   constructor(situation: Situation, nowMs: number) {
     this.#situation = situation
     this.quorumAtMs = nowMs
   }
 
-  /** Whether this member may continue alone: the quorum is dead, has decided nothing, and cannot return with messages in its logs. */
-  isSurvivor(nowMs: number): boolean {
-    const { view, hasQuorum, isClosing } = this.#situation
-    return !view.logged && !hasQuorum() && !isClosing() && isSurvivor(this.#situation, nowMs)
+  /**
+   * Whether this member runs a ballot among the survivors: the missing voters are dead, cannot return with messages in their logs, and have
+   * decided nothing. They could not exclude this member, so a decision of theirs would have needed its promise.
+   */
+  isCertain(nowMs: number): boolean {
+    const { view, detector, hasQuorum, proposers } = this.#situation
+    if (view.logged || hasQuorum() || !isSurvivor(this.#situation, nowMs)) return false
+    return ![...proposers()].some(rank => detector.suspects.has(rank))
+  }
+
+  /** Whether this member continues alone, and lets the others join it, although the dead may have gone on without it. */
+  isPresumed(nowMs: number): boolean {
+    if (nowMs < this.#countAtMs) return false
+    this.#countAtMs = nowMs + COUNT_MS
+    const isReady = this.#stands && this.#silent(nowMs).length === 0 && this.#areEnough(nowMs)
+    if (!isReady) this.#readyFromMs = Number.POSITIVE_INFINITY
+    else if (this.#readyFromMs > nowMs || this.#readyFromMs <= this.quorumAtMs) this.#readyFromMs = nowMs
+    const isDue = nowMs >= Math.max(this.quorumAtMs + FORK_MS, this.#readyFromMs + LISTEN_MS)
+    return isDue && this.newerSurvivor(nowMs) === undefined
   }
 
   /** Whether this member founds a new lineage for its side of a network partition. */
   isFork(nowMs: number): boolean {
-    const { view, topology, self, role, detector, hasQuorum } = this.#situation
+    const { view, streams, self, role, detector, hasQuorum } = this.#situation
     if (role === 'non-voter' || !view.continues || hasQuorum() || nowMs - this.quorumAtMs < FORK_MS) return false
-    const senior = [...Array(topology.coreSize).keys()].find(rank => !detector.suspects.has(rank))
+    const { coreSize } = streams.topology
+    const senior = [...Array(coreSize).keys()].find(rank => !detector.suspects.has(rank))
     if (senior !== undefined) return senior === self
-    return nowMs - this.quorumAtMs >= FORK_MS + FORK_STAGGER_MS * (self - topology.coreSize)
-  }
-
-  /**
-   * Whether only witnesses are left, and this one re-forms the group for a restarted server. Without witnesses the server would
-   * found a fresh group; with them it would wait forever, because no application calls `reform` at a witness.
-   */
-  isLastWitness(server: Peer, nowMs: number): boolean {
-    const { view, voters, self, detector, hasQuorum } = this.#situation
-    if (view.logged || hasQuorum() || nowMs - this.quorumAtMs < FORK_MS) return false
-    const left = voters.filter(rank => !detector.suspects.has(rank))
-    const areWitnesses = left.every(rank => view.members[rank].role === 'witness')
-    return left[0] === self && areWitnesses && this.areMissingGone(marksOf(server))
+    return nowMs - this.quorumAtMs >= FORK_MS + FORK_STAGGER_MS * (self - coreSize)
   }
 
   /** A member of a logged group has no view, and tells what its log has. */
@@ -91,10 +113,111 @@ export class QuorumLoss {
     return mayStartOver && nowMs - this.quorumAtMs >= ORPHAN_MS
   }
 
-  /** Whether each missing voter is dead, or has a successor among the processes with these marks. */
-  areMissingGone(marks: readonly number[]): boolean {
+  get areMissingDead(): boolean {
+    return this.#missing.every(rank => this.#situation.detector.isDead(rank))
+  }
+
+  /** What the group waits for; undefined: it has a quorum, or keeps logs. */
+  outage(nowMs: number): Outage | undefined {
+    return this.#isStranded ? { silent: this.#silent(nowMs), needed: this.#needed } : undefined
+  }
+
+  /** What this member's beacons say about it, if it could continue the group. */
+  get survivor(): tutti.Survivor.$Properties | undefined {
+    const { self, streams } = this.#situation
+    return this.#stands ? { index: streams.index, rank: self } : undefined
+  }
+
+  /** The endpoint of the member that continues the group in place of this one. */
+  newerSurvivor(nowMs: number): Endpoint | undefined {
+    return this.#newer !== undefined && nowMs < this.#newer.untilMs ? this.#newer.endpoint : undefined
+  }
+
+  joinerReceived({ name, hasLog }: Peer, join: tutti.Join.$Properties, from: Endpoint, nowMs: number): void {
+    if (!this.#isStranded || hasLog || decodeProfile(join.profile).role === 'non-voter') return
+    this.#counted.add(from, { size: 1, isOutsider: true, name }, nowMs)
+  }
+
+  /** @param lead  how much heavier this member's lineage is than that of the beacon */
+  beaconReceived(beacon: tutti.Hail.$Properties, lead: number, from: Endpoint, nowMs: number): void {
+    if (!this.#isStranded || beacon.substance?.logged) return
+    const { view, self, streams } = this.#situation
+    const { survivor, substance } = beacon
+    const isOurs = toHex(beacon.lineage!) === view.lineage
+    if (isOurs || lead >= 0) {
+      const size = survivor || isOurs ? 1 : Math.max(1, substance?.voters ?? 1)
+      this.#counted.add(from, { size, isOutsider: !isOurs }, nowMs)
+    }
+    const id = beacon.view ?? 0
+    // The dead may have continued in another lineage, and left a survivor there.
+    const isHeir = survivor && lead <= 0 && beacon.origin && toHex(beacon.origin) === view.origin
+    if (id === view.id ? !(isOurs && survivor) : !(isOurs || isHeir)) return
+    const place = { id, index: survivor?.index ?? 0, rank: survivor?.rank ?? 0 }
+    const own = { id: view.id, index: streams.index, rank: self }
+    const best = this.newerSurvivor(nowMs) === undefined ? own : this.#newer!.place
+    if (compare(place, best) >= 0 && compare(place, own) > 0)
+      this.#newer = { endpoint: from, place, untilMs: nowMs + PRESENT_MS }
+  }
+
+  get #counted(): Census {
+    this.#census ??= new Census()
+    return this.#census
+  }
+
+  get #isStranded(): boolean {
+    return !this.#situation.view.logged && !this.#situation.hasQuorum()
+  }
+
+  /** Whether this member has the group's state, and could be its only voter. */
+  get #stands(): boolean {
+    const { view, self, role, isLeaving } = this.#situation
+    return this.#isStranded && role !== 'non-voter' && isEnrolled(view, self) && !isLeaving()
+  }
+
+  get #missing(): number[] {
+    const { voters, detector } = this.#situation
+    return voters.filter(rank => detector.suspects.has(rank))
+  }
+
+  /** No application calls `reform` at a witness, and without one the first server to restart would found a group. So witnesses ask for less. */
+  get #areOnlyWitnessesLeft(): boolean {
     const { view, voters, detector } = this.#situation
-    const missing = voters.filter(rank => detector.suspects.has(rank))
-    return missing.every(rank => detector.isDead(rank) || hasSuccessor(view.members[rank], marks))
+    const left = voters.filter(rank => !detector.suspects.has(rank))
+    return left.length > 0 && left.every(rank => view.members[rank].role === 'witness')
+  }
+
+  /** Names of the missing voters that may be alive. */
+  #silent(nowMs: number): string[] {
+    const { view, detector } = this.#situation
+    const silent = this.#missing.filter(rank => !detector.isDead(rank)).map(rank => view.members[rank].name)
+    const returned = this.#areOnlyWitnessesLeft ? this.#counted.outsiders(nowMs) : []
+    return silent.filter(name => !returned.some(joiner => joiner.name === name))
+  }
+
+  /** With fewer processes, the rest of the deployment could be a group of its own behind a partition. */
+  get #needed(): number {
+    const { view } = this.#situation
+    return view.quorumMin > 1 ? view.quorumMin : (view.servers ?? headcount(view))
+  }
+
+  #areEnough(nowMs: number): boolean {
+    const { view, self, streams, detector } = this.#situation
+    if (this.#areOnlyWitnessesLeft && this.#counted.outsiders(nowMs).length > 0) return true
+    // Nobody watches all followers. They count by their beacons.
+    const isThere = (rank: number) =>
+      rank === self ||
+      (!streams.topology.isFollower(rank) && !detector.suspects.has(rank) && view.members[rank].role !== 'non-voter')
+    const members = streams.contacts.endpoints.filter((_, rank) => isThere(rank))
+    return this.#counted.count(members, nowMs) >= this.#needed
   }
 }
+
+/** How far a survivor has come: its view, its last message in total order, and its rank. */
+interface Place {
+  readonly id: number
+  readonly index: number
+  readonly rank: number
+}
+
+/** Positive if `a` is newer. Between equals, seniority decides. */
+const compare = (a: Place, b: Place): number => a.id - b.id || a.index - b.index || b.rank - a.rank

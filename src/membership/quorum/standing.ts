@@ -6,10 +6,12 @@ import type { ViewWatch } from '../view-watch.js'
 /** What an operator must know of a member to choose the one that re-forms the group. @param lineage  the last one that it was in */
 export function standingOf(options: MembershipOptions, watch: ViewWatch | null, lineage: string | null): Standing {
   const isProvisional = watch !== null && isUnused(watch.view, watch.streams.index)
+  // An excluded member may have brought its state there.
+  const isBlank = isProvisional && !options.hasChanges()
   return {
     hasQuorum: watch?.hasQuorum === true && !isProvisional,
     isWitness: options.profile.role === 'witness',
-    history: isProvisional || options.profile.role === 'non-voter' ? null : historyOf(options, watch, lineage),
+    history: isBlank || options.profile.role === 'non-voter' ? null : historyOf(options, watch, lineage),
   }
 }
 
@@ -25,7 +27,7 @@ function historyOf(
   }
   if (lineage === null || !decisions.wasEnrolled) return null
   // The state of a member that rejoins is older than that of any view.
-  const isCurrent = watch !== null && self.state !== 'awaited'
+  const isCurrent = watch?.view.expect === 0 && self.state !== 'awaited'
   const [view, index] = isCurrent ? [watch.view.id, watch.streams.index] : [0, 0]
   return { lineage, era: 0, view, index, isLogged: false }
 }

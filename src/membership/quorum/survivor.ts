@@ -19,7 +19,7 @@ export interface Outlook {
 }
 
 /**
- * Whether a member may continue alone: it is the most senior voter left, the others are dead, and they cannot have excluded it before.
+ * Whether a member may continue with the other survivors: it is the most senior voter left, the missing ones are dead, and they cannot have excluded it before.
  *
  * A refused port shows that a process is dead, but not what it did before. Two runs look the same to b, the junior of two:
  * 1. a is killed right after its last status message.

@@ -182,7 +182,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     this.#notices.reset()
     this.position.view = agreed
     if (!hasStayed) this.position.index = 0
-    this.hasEnoughVoters = !lacksVoters(agreed)
+    this.hasEnoughVoters = !lacksVoters(agreed) && agreed.expect === 0
     this.locator = locator
     if (locator === this.#directory) {
       this.#search.reset()

@@ -10,7 +10,7 @@ export interface WriteTarget {
   isCurrent(): boolean
   /** A change that is sent now is expected to count. */
   isWritable(): boolean
-  /** The view has as many voters as `quorumMin` demands. */
+  /** The view has as many voters as `quorumMin` demands, and its lineage is not provisional. */
   hasEnoughVoters(): boolean
   /** Resolves when the message is safe, and durable in a group with logs; if not `safe`, when it is on its way. */
   multicast(message: Uint8Array, options: MulticastOptions): Promise<unknown>

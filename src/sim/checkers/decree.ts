@@ -21,6 +21,7 @@ export interface Stated {
   /** 0 for a decision. */
   readonly ballot: number
   readonly value: string
+  readonly founds?: boolean | undefined
 }
 
 export interface Promised {
@@ -65,10 +66,10 @@ export function noteAgreement(decrees: Map<number, Decree>, line: Extract<TraceL
   switch (line.event) {
     case 'proposed':
       if (line.voters.length > 0) decree.voters ??= line.voters
-      state(decree.proposals, { process, ballot: line.ballot, value: line.value })
+      state(decree.proposals, { process, ballot: line.ballot, value: line.value, founds: line.founds })
       break
     case 'decided':
-      state(decree.decisions, { process, ballot: 0, value: line.value })
+      state(decree.decisions, { process, ballot: 0, value: line.value, founds: line.founds })
       break
     case 'promised':
       promise(decree, process, line)

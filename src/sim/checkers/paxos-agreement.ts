@@ -5,7 +5,8 @@ import { isQuorum } from './quorum.js'
 
 /**
  * Only one value is chosen as the successor of a view: each ballot has one value, a value is chosen when a quorum votes
- * for it in one ballot, and every decision has the chosen value.
+ * for it in one ballot, and every decision has the chosen value. The survivors of a dead quorum may pass over a choice
+ * whose proposer has abandoned its ballot for theirs, and so never learns of it.
  */
 export const paxosAgreement: Checker = {
   name: 'paxos-agreement',
@@ -50,6 +51,12 @@ function choices(decree: Decree): Choice[] {
     const proposal = proposals.find(each => each.ballot === ballot)
     if (proposal === undefined || !isQuorum(voters, rank => ranks.has(rank))) return []
     const { process, value } = proposal
+    if (isPassedOver(decree, process, ballot)) return []
     return [{ process, value, text: `got a quorum for ${value} in ballot ${ballotText(ballot)}` }]
   })
+}
+
+function isPassedOver({ decisions, answers }: Decree, proposer: string, ballot: number): boolean {
+  const hasAbandoned = answers.get(proposer)?.some(answer => answer.ballot > ballot)
+  return decisions.some(({ process, founds }) => founds && (process === proposer || hasAbandoned))
 }

@@ -5,7 +5,8 @@ import { isQuorum } from './quorum.js'
 
 /**
  * Members vote for, report and decide only proposed values. A proposal has the value of the latest vote that the promises
- * of a quorum report, or any value if they report none ("Paxos Made Simple", P2c).
+ * of a quorum report, or any value if they report none ("Paxos Made Simple", P2c). The survivors of a dead quorum need neither, if their
+ * proposer has answered only ballots that were abandoned for its own.
  */
 export const paxosValidity: Checker = {
   name: 'paxos-validity',
@@ -56,15 +57,19 @@ function judgeReports(decree: Decree, report: Report): void {
 function judgeDecisions({ decisions, proposals, voters }: Decree, report: Report): void {
   // With one or two voters one vote can be a quorum, and its owner decides without a proposal.
   if (voters === undefined || voters.length <= 2) return
-  for (const { process, value } of decisions) {
-    if (!proposals.some(proposal => proposal.value === value))
+  for (const { process, value, founds } of decisions) {
+    // One vote can be a quorum of the survivors too.
+    if (!founds && !proposals.some(proposal => proposal.value === value))
       report(process, `decided ${value}, which no member proposed`)
   }
 }
 
-function judgeProposal(decree: Decree, { process, ballot, value }: Stated, report: Report): void {
+function judgeProposal(decree: Decree, { process, ballot, value, founds }: Stated, report: Report): void {
   const { voters } = decree
   if (voters === undefined) return
+  const earlier = (decree.answers.get(process) ?? []).filter(answer => answer.ballot < ballot)
+  const isSurvivor = (rank: number) => rank === proposerOf(ballot) || decree.promises.get(ballot)?.has(rank)
+  if (founds && earlier.every(answer => isSurvivor(proposerOf(answer.ballot)))) return
   const reports = reportedTo(decree, ballot)
   const isQuorumUpTo = (latest: number): boolean => isQuorum(voters, rank => (reports.get(rank) ?? Infinity) <= latest)
   if (!isQuorumUpTo(ballot)) {

@@ -43,6 +43,9 @@ export interface Scope {
   readonly hosts: number
   readonly hasLogs: boolean
   readonly quorumMin: number
+  /** Members of an older release take part. */
+  readonly isMixed?: boolean
+  readonly options?: { readonly expect?: number | undefined }
 }
 
 /** A call and its outcome. */

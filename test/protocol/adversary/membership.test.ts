@@ -174,7 +174,9 @@ test('a blocked member probes a dead one at a bounded rate, though the host refu
   // b has promised a next view, and cannot know whether a decided it: so b must not continue alone.
   story.diesOf('a', 'decide', 0)
   story.start('c')
-  story.run(3_000)
+  story.run(500)
+  story.crash('c')
+  story.run(2_500)
   const { probes, turns } = b
   story.run(10_000)
   expect(b.log).toEqual(['blocked no-quorum: a'])

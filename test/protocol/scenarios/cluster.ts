@@ -11,6 +11,7 @@ export class Cluster {
   readonly waits: Record<string, Waiting> = {}
   /** By name: the views of its last process. */
   readonly views: Record<string, ViewEvent[]> = {}
+  readonly warnings: { readonly name: string; readonly code: string }[] = []
   readonly #common: JoinOptions
 
   constructor(seed: number, common: JoinOptions = {}) {
@@ -23,7 +24,9 @@ export class Cluster {
     const waiting = (report: Waiting) => {
       this.waits[name] = report
     }
-    const group = await this.sim.start('shop', { ...this.#common, ...options, name, waiting }, open)
+    const warn = ({ code }: { code?: string }) => code && this.warnings.push({ name, code })
+    const logger = { info() {}, warn }
+    const group = await this.sim.start('shop', { logger, ...this.#common, ...options, name, waiting }, open)
     this.groups[name] = group
     this.views[name] = []
     void collectViews(group, this.views[name])

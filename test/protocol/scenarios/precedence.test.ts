@@ -28,7 +28,7 @@ describe('a provisional lineage', () => {
     await cluster.untilOne('a', 'b', 'c')
   })
 
-  test('attracts it once it holds the successor of that voter', () => {
+  test('attracts it once that voter is dead, but not for a process with its name', () => {
     const story = new Story()
     const [, b] = story.group('a', 'b')
     story.vanishes('a')
@@ -36,8 +36,10 @@ describe('a provisional lineage', () => {
     story.startWith({ expect: 2 }, 'a')
     story.run(3_000)
     connect()
+    story.run(5_000)
+    expect(b.view).toBe('a b')
+    story.crash('a')
     story.untilOne("a'", 'b')
-    expect(b.log).toContain('merged lost')
   })
 
   test('is established by a member that expects fewer', () => {

@@ -127,15 +127,19 @@ describe('the junior of two', () => {
     expect(b.log.at(-1)).toBe('blocked no-quorum: a')
   })
 
-  test('blocks if it has promised the senior a next view, which may have been decided', () => {
+  test('waits for a second process if it has promised the senior a next view, which may have been decided', () => {
     const story = new Story()
     const [, b] = story.group('a', 'b')
     story.run(1_000)
     story.diesOf('a', 'decide', 0)
     story.start('c')
+    story.run(500)
+    story.crash('c')
     story.run(3_000)
     expect(b.view).toBe('a b')
     expect(b.log.at(-1)).toMatch(/^blocked/)
+    story.start('d')
+    story.untilOne('b', 'd')
     expect(story.faults).toEqual([])
   })
 })

@@ -83,8 +83,9 @@ describe('a member with voter: false', () => {
     await cluster.add('t', { voter: false })
     expect(cluster.groups).toEqual({})
     await cluster.add('a', { expect: 2 })
-    expect(Object.keys(cluster.groups)).toEqual(['t'])
+    expect(cluster.groups).toEqual({})
     await cluster.add('b')
+    await cluster.sim.run(1_000)
     const { view } = cluster.groups.a
     expect(view.members.map(({ name, voter }) => `${name} ${voter}`)).toEqual(['a true', 'b true', 't false'])
     await cluster.sim.run(2_000)

@@ -129,7 +129,7 @@ export const groupMutants = [
   {
     name: 'prefers the lower lineage to the one that had the quorum',
     file: 'src/membership/discovery/precedence.ts',
-    find: 'b.forks - a.forks || compareSubstance(a.substance, b.substance)',
+    find: 'b.forks - a.forks ||\n    compareSubstance(a.substance, b.substance)',
     replace: '0',
     tests: ['test/protocol/scenarios/continue.test.ts'],
   },

@@ -9,6 +9,7 @@ import { groupMutants } from './group-mutants.mjs'
 import { logMutants } from './log-mutants.mjs'
 import { operatorMutants } from './operator-mutants.mjs'
 import { orderMutants } from './order-mutants.mjs'
+import { outageMutants } from './outage-mutants.mjs'
 import { sealMutants } from './seal-mutants.mjs'
 import { stateMutants } from './state-mutants.mjs'
 import { viewMutants } from './view-mutants.mjs'
@@ -24,6 +25,7 @@ export const mutants = [
   ...groupMutants,
   ...operatorMutants,
   ...orderMutants,
+  ...outageMutants,
   ...logMutants,
   ...stateMutants,
   ...callMutants,

@@ -236,8 +236,8 @@ export const viewMutants = [
   {
     name: 'gives up its lineage alone though a quorum could decide that',
     file: 'src/membership/discovery/beacons.ts',
-    find: 'if (!watch.hasQuorum) return mayMove',
-    replace: 'if (watch.rank >= 0) return mayMove',
+    find: 'if (!watch.hasQuorum) return this.#mayMove',
+    replace: 'if (watch.rank >= 0) return this.#mayMove',
     tests: ['test/group/membership.test.ts'],
   },
   {
@@ -360,10 +360,10 @@ export const viewMutants = [
     tests: ['test/protocol/scenarios/restarts.test.ts'],
   },
   {
-    name: 'continues alone though it has promised a next view',
+    name: 'continues alone though it has promised a next view to a dead voter',
     file: 'src/membership/quorum/quorum-loss.ts',
-    find: ' && !isClosing()',
-    replace: '',
+    find: '![...proposers()].some(rank => detector.suspects.has(rank))',
+    replace: 'true',
     tests: ['test/protocol/scenarios/restarts.test.ts'],
   },
   {
@@ -404,15 +404,8 @@ export const viewMutants = [
   {
     name: 'moves to a provisional lineage while a missing voter may be alive',
     file: 'src/membership/discovery/beacons.ts',
-    find: 'watch.quorumLoss.areMissingGone(beacon.marks ?? [])',
+    find: 'watch.quorumLoss.areMissingDead',
     replace: 'true',
-    tests: ['test/protocol/scenarios/precedence.test.ts'],
-  },
-  {
-    name: 'ignores the successors in a provisional lineage',
-    file: 'src/membership/discovery/beacons.ts',
-    find: 'beacon.marks ?? []',
-    replace: '[]',
     tests: ['test/protocol/scenarios/precedence.test.ts'],
   },
   {
@@ -488,8 +481,8 @@ export const viewMutants = [
   {
     name: 're-forms at a witness while a server may be alive',
     file: 'src/membership/quorum/quorum-loss.ts',
-    find: ' && this.areMissingGone(marksOf(server))',
-    replace: '',
+    find: 'joiner.name === name',
+    replace: 'true',
     tests: ['test/protocol/scenarios/roles.test.ts'],
   },
   {

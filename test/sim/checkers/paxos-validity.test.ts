@@ -60,6 +60,18 @@ it('catches a proposal without a quorum of promises', () => {
   ).toHaveLength(1)
 })
 
+it('lets survivors found a lineage, unless their proposer has promised a member that is not among them', () => {
+  const survivors = (earlier: string) => `
+      a promises ${earlier} as 0
+      a promises 2.0 as 0
+      b promises 2.0 as 1
+      a founds X in 2.0 to 0 1 2 3 4`
+  expect(whatIsWrong(survivors('1.1'))).toEqual([])
+  expect(whatIsWrong(survivors('1.2'))).toEqual([
+    'a proposed X in ballot 2.0 without the promises of a quorum (view tag 7)',
+  ])
+})
+
 it('catches a proposal that differs from the value in the promises', () => {
   expect(
     whatIsWrong(`${first}

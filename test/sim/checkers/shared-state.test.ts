@@ -63,6 +63,7 @@ const BROKEN: [checker: string, title: string, steps: Step[], scope?: Partial<Sc
   ['no-lost-write', 'a loss to an empty state', [['a', ...set(1)], ['a', view('Y'), discarded(1), copy('replaced')]]],
   ['no-lost-write', 'a loss within a lineage', [['a', ...set(1)], ['b', ...set(2)], LOSS]],
   ['no-lost-write', 'a loss to a change after the merge', [['a', ...set(1)], ['a', view('Y')], ['c', ...set(2)], LOSS]],
+  ['no-lost-write', 'a loss of a write that a provisional lineage confirmed', [['b', ...set(2)], ['a', view('Y')], ['a', ...set(1)], ['a', view('X')], LOSS], { options: { expect: 4 } }],
   ['no-lost-write', 'a loss of a write after acceptLoss', [['b', call(3, 'acceptLoss'), done(3)], ['a', ...set(1)], ['b', ...set(2)], LOSS]],
   ['no-lost-write', 'an overwritten update', [['a', ...set(1), ...set(2), copy('final', 2)]]],
   ['no-lost-write', 'a loss despite logs', [['a', ...set(1), STOP], ['b', copy('final')]], { hasLogs: true }],

@@ -137,14 +137,15 @@ function lineOf(text: string): TraceLine {
       }),
     ],
     [
-      /^proposes (\S+) in (\S+) to ?(.*)$/,
-      (value, ballot, voters) => ({
+      /^(proposes|founds) (\S+) in (\S+) to ?(.*)$/,
+      (verb, value, ballot, voters) => ({
         process,
         event: 'proposed',
         tag: TAG,
         ballot: ballotOf(ballot),
         value,
         voters: words(voters).map(Number),
+        ...(verb === 'founds' && { founds: true }),
       }),
     ],
     [

@@ -60,10 +60,26 @@ function excuseOf(
     // A change that was requested after the holder had arrived with the write is not that of another group.
     const calledMs = history.calls.get(change.write)!.atMs
     const view = history.all('view', holder).findLast(view => view.atMs < calledMs)
-    return view?.lineage !== lineage || view!.atMs < write.atMs
+    return view?.lineage !== lineage || (view!.atMs < write.atMs && wasEstablished(history, write))
   }
   if (history.all('apply').some(isRival)) return 'write lost in a merge'
   return isLossAccepted(history, write, atMs) ? 'write lost by acceptLoss' : undefined
+}
+
+/**
+ * Whether the lineage that confirmed a write was entitled to: it had had the expected members, or a survivor had continued it from another one. An
+ * excluded member of an older release forgets its `expect`.
+ */
+function wasEstablished(history: History, { outcome }: Call): boolean {
+  const { isMixed, options } = history.scope
+  const views = history.all('view').filter(({ lineage }) => lineage === history.lineageAt(outcome!))
+  const proves = (view: Entry<'view'>): boolean => {
+    const before = history.all('view', view.process).findLast(({ atMs }) => atMs < view.atMs)
+    const size = view.voters.length + view.others.length
+    const isContinued = before?.lineage !== view.lineage && (size === 1 || before?.id === view.id - 1)
+    return isContinued || size >= (options?.expect ?? 1)
+  }
+  return isMixed === true || views.some(view => view.atMs <= outcome!.atMs && proves(view))
 }
 
 /** Whether an operator gave up the state between a write and `atMs`. */

@@ -1,0 +1,337 @@
+import type { JoinOptions } from 'tutti'
+import { ReplicatedMap } from 'tutti/map'
+import { describe, expect, test } from 'vitest'
+import { precedes } from '../../../src/membership/discovery/precedence.js'
+import { Census } from '../../../src/membership/quorum/census.js'
+import { Cluster } from './cluster.js'
+import { Story, viewsOf } from './story.js'
+
+/** A cluster in which every member opens one map. */
+class Shop extends Cluster {
+  readonly maps: Record<string, ReplicatedMap<number>> = {}
+
+  /** Starts these servers together, and gives them a second. */
+  async open(names: string, options: JoinOptions = {}): Promise<void> {
+    for (const name of names) {
+      delete this.maps[name]
+      void this.start(name, options).then(async group => {
+        this.maps[name] = await ReplicatedMap.open<number>(group, 'prices')
+      })
+    }
+    await this.sim.run(1_000)
+  }
+
+  /** Lets time pass until each of these members has the apples. */
+  untilStocked(names: string): Promise<void> {
+    return this.sim.runUntil(() => [...names].every(name => this.maps[name]?.get('apples') === 3), 9_000)
+  }
+
+  /** The hosts lose power, and are silent until they start again. */
+  async powerOff(names: string): Promise<void> {
+    for (const name of names) this.crash(name, true)
+    await this.sim.run(3_000)
+  }
+
+  get reportedLosses(): string[] {
+    return this.warnings.filter(({ code }) => code === 'TUTTI_POSSIBLE_LOSS').map(({ name }) => name)
+  }
+}
+
+/** The servers, in this order of seniority, with three apples in their map. w is a witness. */
+async function stocked(names: string, common: JoinOptions = {}): Promise<Shop> {
+  const shop = new Shop(1, common)
+  for (const name of names) await (name === 'w' ? shop.add(name, { witness: true }) : shop.open(name))
+  await shop.sim.until(shop.maps[names[0]].set('apples', 3))
+  await shop.sim.run(500)
+  return shop
+}
+
+describe('if the dead voters cannot have decided anything', () => {
+  test.each([1, 2, 3])('all survivors continue, and deliver the same messages (%i)', seed => {
+    const story = new Story({ seed })
+    const [a, b] = story.group('a', 'b', 'c', 'd', 'e')
+    story.run(1_000)
+    const { lineage } = a.engine.view
+    story.losing(({ from, to }) => from === 'c' && to === 'a')
+    story.member('c').send('c#0:')
+    story.run(3)
+    for (const name of 'cde') story.crash(name)
+    expect(story.untilOne('a', 'b')).toBeLessThan(1_500)
+    for (const member of [a, b]) {
+      expect(viewsOf(member)).toEqual(['a b'])
+      expect(member.log).toContain('c: c#0:')
+      expect(member.engine.view.lineage).not.toBe(lineage)
+    }
+    expect(story.faults).toEqual([])
+  })
+
+  test('they continue although a ballot of a survivor has chosen a view that nobody knows', () => {
+    const story = new Story()
+    const [a] = story.group('a', 'b', 'c', 'd', 'e')
+    story.run(1_000)
+    story.losing(({ is, from }) => is === 'accepted' && 'cd'.includes(from))
+    story.crash('e')
+    story.until(() => story.sent.some(({ is, from }) => is === 'accepted' && from === 'd'))
+    for (const name of 'cd') story.crash(name)
+    story.untilOne('a', 'b')
+    expect(viewsOf(a)).toEqual(['a b'])
+    expect(story.faults).toEqual([])
+  })
+
+  test('they do not wait for a joiner that was invited to the old lineage', () => {
+    const story = new Story()
+    const [a] = story.group('a', 'b', 'c')
+    story.run(1_000)
+    story.start('d')
+    story.until(() => story.sent.some(({ is }) => is === 'willing'))
+    for (const name of 'bc') story.crash(name)
+    story.untilOne('a', 'd')
+    expect(viewsOf(a)[0]).toBe('a')
+  })
+
+  test('followers stay with the last voter, and no loss is reported', async () => {
+    const shop = await stocked('abcde', { votersMax: 3 })
+    const { incarnation } = shop.groups.e.self
+    for (const name of 'ab') shop.crash(name)
+    await shop.untilOne(...'cde')
+    expect([shop.groups.e.self.incarnation, shop.reportedLosses]).toEqual([incarnation, []])
+  })
+})
+
+describe('if the dead voters may have gone on', () => {
+  test.each<[JoinOptions, number]>([
+    [{}, 5],
+    [{ quorumMin: 2 }, 2],
+    [{ servers: 5 }, 3],
+  ])('the survivor of five with %j continues once %i processes are there, and says so', async (options, needed) => {
+    const shop = await stocked('abcde', options)
+    await shop.powerOff('bcde')
+    // The other hosts come back without their processes.
+    await shop.open('bcde', { voter: false })
+    const returning = 'vwxy'.slice(0, needed - 1)
+    await shop.open(returning.slice(1))
+    await shop.sim.run(3_000)
+    expect(shop.waits.a).toMatchObject({ reason: 'no-quorum', members: [...'bcde'] })
+    expect(shop.waits.a.remedy).toContain(`continues once ${needed} members are running`)
+    expect(shop.waits.b.remedy).toBe(shop.waits.a.remedy)
+    await shop.open(returning[0])
+    await shop.untilStocked(`${returning}bcde`)
+    expect(shop.reportedLosses).toEqual(['a'])
+  })
+
+  test('the group waits for a silent host, and names it', async () => {
+    const shop = await stocked('abc', { servers: 3 })
+    await shop.powerOff('bc')
+    await shop.open('bd')
+    await shop.sim.run(5_000)
+    for (const name of 'abd') expect(shop.waits[name].remedy).toContain('and c may still be running')
+    expect(shop.reportedLosses).toEqual([])
+  })
+
+  test('a process with the name of a silent voter proves nothing', () => {
+    const story = new Story()
+    const [, b] = story.group('a', 'b')
+    story.vanishes('a')
+    story.start('a')
+    story.run(5_000)
+    expect(b.view).toBe('a b')
+  })
+
+  test('a follower continues, and counts the others', async () => {
+    const shop = await stocked('abcdef', { votersMax: 3 })
+    await shop.powerOff('abc')
+    await shop.open('abc')
+    await shop.untilStocked('abc')
+    await shop.sim.runUntil(() => shop.groups.f.view.members.length === 6, 3_000)
+    expect(shop.reportedLosses).toEqual(['d'])
+  })
+
+  test('the survivor of a later view continues, not the senior', async () => {
+    const shop = await stocked('abcde', { quorumMin: 2 })
+    const connect = shop.sim.partition(['a'])
+    await shop.sim.runUntil(() => shop.groups.b.view.members.length === 4)
+    await shop.open('f')
+    await shop.sim.until(shop.maps.b.set('pears', 4))
+    await shop.powerOff('bcde')
+    connect()
+    await shop.open('bcde')
+    await shop.untilStocked('bcde')
+    await shop.sim.runUntil(() => shop.maps.a.get('pears') === 4, 5_000)
+    expect(shop.reportedLosses).toEqual(['f'])
+  })
+
+  test('of two survivors of one view, the one that has delivered more continues', async () => {
+    const shop = await stocked('abcde', { quorumMin: 2 })
+    const connect = shop.sim.partition(['b'])
+    await shop.sim.until(shop.maps.a.set('pears', 4, { safe: false }))
+    await shop.sim.run(20)
+    await shop.powerOff('ade')
+    connect()
+    await shop.open('ade')
+    await shop.sim.runUntil(() => shop.maps.b.get('pears') === 4, 5_000)
+    expect(shop.reportedLosses).toEqual(['c'])
+  })
+
+  test('servers that have founded a lighter lineage count, and get the state', async () => {
+    const shop = await stocked('abc')
+    await shop.powerOff('bc')
+    const connect = shop.sim.partition(['a'])
+    await shop.open('bc')
+    await shop.sim.until(shop.maps.b.set('pears', 4))
+    connect()
+    await shop.untilStocked('bc')
+  })
+
+  test('a witness continues for the first server, even one that has moved to another host', async () => {
+    const shop = await stocked('abw')
+    await shop.leave('b')
+    await shop.powerOff('a')
+    const moved = shop.sim.launch('elsewhere', 'shop', { name: 'a' }).then(group => ReplicatedMap.open(group, 'prices'))
+    expect((await shop.sim.until(moved)).get('apples')).toBe(3)
+  })
+
+  test('a witness does not wait for the second server', async () => {
+    const shop = await stocked('abw')
+    await shop.powerOff('ab')
+    await shop.open('b', { voter: false })
+    await shop.open('a')
+    await shop.untilStocked('a')
+  })
+})
+
+test('a joiner that has entered another lineage counts once', () => {
+  const census = new Census()
+  const [b, c] = [1, 2].map(port => ({ address: '10.0.0.1', port }))
+  for (const from of [b, c]) census.add(from, { size: 1, isOutsider: true }, 0)
+  census.add(b, { size: 2, isOutsider: true }, 100)
+  expect([census.count([], 200), census.count([], 2_000)]).toEqual([2, 0])
+})
+
+describe('a provisional lineage', () => {
+  test('grants no lease and confirms no write for an excluded member, which can re-form it', async () => {
+    const shop = await stocked('abcde', { expect: 3 })
+    shop.crash('e')
+    shop.groups.d.once('rejoining', () => shop.sim.partition(['d', 'e']))
+    shop.sim.pause('d', 2_000)
+    await shop.sim.run(2_500)
+    await shop.open('e')
+    let isConfirmed = false
+    void shop.maps.d.set('pears', 4).then(() => (isConfirmed = true))
+    await shop.sim.run(4_000)
+    expect(shop.groups.d.view.members.map(({ name }) => name)).toEqual(['e', 'd'])
+    expect([isConfirmed, shop.groups.d.hasQuorum, shop.groups.d.leader]).toEqual([false, false, undefined])
+    expect(shop.waits.d).toMatchObject({ call: 'send', reason: 'members' })
+    shop.groups.d.reform()
+    await shop.sim.runUntil(() => isConfirmed, 3_000)
+  })
+
+  test.each<JoinOptions>([{ voter: false }, {}])('of an empty log keeps out a client with %j', async client => {
+    const shop = new Shop(1)
+    const server = (dir: string) => ({ expect: 2, quorumMin: 2, log: { dir } })
+    await shop.open('abc', server('old'))
+    await shop.sim.until(shop.maps.a.set('apples', 3))
+    await shop.powerOff('c')
+    const connect = shop.sim.partition(['c', 't'])
+    await shop.open('c', server('new'))
+    await shop.open('t', client)
+    await shop.sim.run(2_000)
+    expect(shop.waits.t).toMatchObject({
+      reason: 'members',
+      remedy: expect.stringContaining('start the other servers'),
+    })
+    connect()
+    await shop.untilStocked('ct')
+  })
+
+  test('in a log is established by a restart with a lower expect', async () => {
+    const shop = new Shop(1, { log: { dir: 'log' } })
+    await shop.open('a', { expect: 3 })
+    shop.crash('a')
+    await shop.open('a')
+    await shop.sim.runUntil(() => shop.leaders.includes('a'), 3_000)
+  })
+})
+
+describe('in a merge', () => {
+  /** c restarts behind a partition, and changes the map. */
+  async function restartAlone(shop: Shop): Promise<() => void> {
+    const connect = shop.sim.partition(['c'])
+    await shop.open('c')
+    await shop.sim.until(shop.maps.c.set('pears', 4))
+    return connect
+  }
+
+  test('members without a quorum stay away from a lighter lineage', async () => {
+    const shop = await stocked('abc')
+    const connectB = shop.sim.partition(['b'])
+    await shop.powerOff('c')
+    ;(await restartAlone(shop))()
+    await shop.sim.run(3_000)
+    connectB()
+    await shop.untilStocked('abc')
+  })
+
+  test('weight outlasts the members, and outranks voters', async () => {
+    const shop = await stocked('abc')
+    for (const name of 'bc') await shop.leave(name)
+    const connect = shop.sim.partition(['a'])
+    await shop.open('bc')
+    await shop.sim.until(shop.maps.b.set('pears', 4))
+    connect()
+    await shop.untilStocked('abc')
+  })
+
+  test('weight outranks forks', async () => {
+    const shop = await stocked('abc', { partition: 'continue' })
+    shop.sim.partition(['a'], ['b'], ['c'])
+    await shop.sim.run(4_000)
+    shop.sim.heal()
+    await shop.untilOne(...'abc')
+    await shop.powerOff('c')
+    ;(await restartAlone(shop))()
+    await shop.untilStocked('abc')
+  })
+
+  test('a side is not heavier for a first change that it has applied alone', async () => {
+    const shop = new Shop(1, { partition: 'continue' })
+    for (const name of 'abc') await shop.open(name)
+    const connect = shop.sim.partition(['a'])
+    void shop.maps.a.set('pears', 4, { safe: false }).catch(() => {})
+    await shop.sim.run(4_000)
+    await shop.sim.until(shop.maps.b.set('apples', 3))
+    connect()
+    await shop.untilStocked('abc')
+  })
+
+  test('weight counts only if both sides state it', () => {
+    const heavy = { lineage: '1', origin: '1', forks: 0, substance: { voters: 1, weight: 3, confirms: true } }
+    const older = { lineage: '2', origin: '2', forks: 0, substance: { voters: 2 } }
+    expect([precedes(heavy, older), precedes(older, heavy)]).toEqual([false, true])
+  })
+
+  test('the changes of a majority outrank weight', async () => {
+    const shop = await stocked('abc', { servers: 3 })
+    for (const name of 'bc') await shop.leave(name)
+    const connect = shop.sim.partition(['a'])
+    await shop.open('bc')
+    await shop.sim.until(shop.maps.b.set('pears', 4))
+    connect()
+    await shop.sim.runUntil(() => shop.maps.a.get('pears') === 4, 5_000)
+  })
+
+  test('a re-formed group has the weight that the other survivors ask for', async () => {
+    const shop = await stocked('abcde')
+    await shop.powerOff('cde')
+    shop.groups.b.reform()
+    await shop.untilOne('a', 'b')
+  })
+
+  test('logs with messages outrank a group without logs, which cannot refuse them', async () => {
+    const shop = await stocked('a', { log: { dir: 'log' } })
+    await shop.powerOff('a')
+    await shop.open('xy', { log: undefined })
+    await shop.sim.until(shop.maps.x.set('pears', 4))
+    await shop.open('a')
+    await shop.untilStocked('axy')
+  })
+})

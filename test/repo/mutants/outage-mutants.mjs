@@ -1,0 +1,41 @@
+const tests = ['test/protocol/scenarios/outages.test.ts']
+const QUORUM_LOSS = 'src/membership/quorum/quorum-loss.ts'
+const PRECEDENCE = 'src/membership/discovery/precedence.ts'
+const BEACONS = 'src/membership/discovery/beacons.ts'
+const ADMISSION = 'src/membership/discovery/admission.ts'
+
+const mutant = (name, file, find, replace) => ({ name: `outages: ${name}`, file, find, replace, tests })
+
+/** Mistakes in the recovery of groups without logs, and in merges. */
+export const outageMutants = [
+  mutant('survivors keep their lineage', 'src/membership/view-watch.ts', 'areSurvivors && next !== null', 'false'),
+  mutant('takes a silent voter for dead', QUORUM_LOSS, 'this.#silent(nowMs).length === 0 && ', ''),
+  mutant('continues with too few processes', QUORUM_LOSS, ' && this.#areEnough(nowMs)', ''),
+  mutant('counts joiners that never vote', QUORUM_LOSS, " || decodeProfile(join.profile).role === 'non-voter'", ''),
+  mutant('ignores a survivor of a later view', QUORUM_LOSS, 'a.id - b.id || ', ''),
+  mutant('ignores a survivor that has delivered more', QUORUM_LOSS, 'a.index - b.index || ', ''),
+  mutant('lets a name prove a death', QUORUM_LOSS, 'returned = this.#areOnlyWitnessesLeft ?', 'returned = true ?'),
+  mutant('counts a joiner again in its lineage', 'src/membership/quorum/census.ts', 'this.#countsFromMs = nowMs', '{}'),
+  mutant(
+    'hides a possible loss',
+    'src/membership/membership.ts',
+    'if (isPresumed) this.#effects',
+    'if (false) this.#effects',
+  ),
+  mutant(
+    'grants a lease in a provisional lineage',
+    'src/membership/leases/leadership.ts',
+    'if (this.#view.expect > 0) return',
+    'if (false) return',
+  ),
+  mutant('confirms writes in a provisional lineage', 'src/services/replica/manager.ts', ' && agreed.expect === 0', ''),
+  mutant('admits a client to a provisional lineage', ADMISSION, 'if (isProvisional(watch) &&', 'if (false &&'),
+  mutant('forgets its expect after an exclusion', ADMISSION, '      expect,\n', 'expect: lineage ? 0 : expect,\n'),
+  mutant('moves to a lighter lineage', BEACONS, ' || compareWeight(claimIn(beacon), this.#claimOf(watch)) < 0', ''),
+  mutant('keeps a group without logs beside logged messages', BEACONS, 'isForeign || !watch.view.logged', 'isForeign'),
+  mutant('ignores weight in a merge', PRECEDENCE, '(areSides(a, b) ? 0 : compareWeight(a, b)) ||', ''),
+  mutant('weighs a side against the primary one', PRECEDENCE, 'areSides(a, b) ? 0', 'false ? 0'),
+  mutant('forgets the weight of earlier views', PRECEDENCE, 'view.weight ?? 0', '0'),
+  mutant('prefers weight to the changes of a majority', PRECEDENCE, '    compareConfirmed(a, b) ||\n', ''),
+  mutant('weighs a lineage that states no weight', PRECEDENCE, '!= null && b.substance', '!= null || b.substance'),
+]
