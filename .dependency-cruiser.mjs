@@ -68,7 +68,16 @@ const LAYERS = {
     packages: ['@msgpack/msgpack', ...Object.keys(manifest.peerDependencies)],
   },
   cli: {
-    layers: ['commit', 'services/transactions/forget', 'services/machines', 'wire/instruction', 'node/backup-files'],
+    layers: [
+      'commit',
+      'services/transactions/forget',
+      'services/machines',
+      'wire/instruction',
+      'node/backup-files',
+      'services/msgpack',
+      'services/replica/messages',
+      'wire/channel-tags',
+    ],
     api: true,
     node: true,
     packages: ['commander', 'pino'],

@@ -147,6 +147,7 @@ export type {
   Order,
   Plaintext,
   RecoveredEvent,
+  RemovedMessages,
   ReportedCounter,
   Sending,
   SendLimit,

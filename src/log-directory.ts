@@ -2,11 +2,12 @@
  * `tutti/log`: tools for the directory in which a member keeps its message log. docs/internals/log-format.md describes the files.
  */
 import { TuttiError } from './errors.js'
-import { type BackupSummary, openBackup, verifyBackup } from './log/backup/reader.js'
+import { type BackupSummary, openWholeBackup, verifyBackup } from './log/backup/reader.js'
 import { restore } from './log/backup/restore.js'
 import { copyStoppedLog } from './log/backup/stopped.js'
 import { type Disk, naming } from './log/disk.js'
 import { type Reformed, reform } from './log/reform.js'
+import { type RemovedMessage, removedMessages } from './log/removed-messages.js'
 import { type Salvaged, salvage } from './log/salvage.js'
 import { numberIn } from './log/segment.js'
 import { type LogSummary, summarize } from './log/summary.js'
@@ -23,6 +24,16 @@ export async function inspectLog(dir: string): Promise<LogSummary> {
   const disk = await openExisting(dir)
   try {
     return await summarize(disk)
+  } finally {
+    await disk.release()
+  }
+}
+
+/** Reads the messages that the member has removed from its log because the group lacked them, as far as the directory keeps them. */
+export async function* readRemoved(dir: string): AsyncGenerator<RemovedMessage> {
+  const disk = await openExisting(dir)
+  try {
+    yield* removedMessages(disk)
   } finally {
     await disk.release()
   }
@@ -111,7 +122,7 @@ export interface Restored extends BackupSummary {
 export async function restoreLog(file: string, dir: string, options: RestoreOptions = {}): Promise<Restored> {
   const bytes = readBackupFile(file)
   try {
-    const backup = await openBackup(bytes, file)
+    const backup = await openWholeBackup(bytes, file)
     const { group, terms } = checkRestoreOptions(options, backup.summary.group, backup.view)
     const random = new NodeRandom()
     const settings = { random: () => random.next(), timeOfDayMs: new NodeClock().timeOfDay(), terms }
@@ -145,6 +156,7 @@ export type { BackupSummary } from './log/backup/reader.js'
 export { type MessagesHead, messagesHead } from './log/messages-record.js'
 export { type DecodedRecord, decodeRecord, type RecordType, typeOf } from './log/record.js'
 export type { Reformed } from './log/reform.js'
+export type { RemovalSummary, RemovedMessage } from './log/removed-messages.js'
 export type { Salvaged } from './log/salvage.js'
 export type { Fault } from './log/scan.js'
 export type { LogSummary, SenderSummary, ViewSummary } from './log/summary.js'

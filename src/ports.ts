@@ -190,6 +190,11 @@ export interface LogPort {
    * complete or absent. One call at a time.
    */
   save(upTo: number, chunks: AsyncIterable<Uint8Array>): Promise<void>
+  /**
+   * Stores a backup with messages that the member is about to remove, unless one with that key exists. Resolves with its path when it is on
+   * disk. Only the newest few stay. One call at a time.
+   */
+  keep?(key: string, bytes: AsyncIterable<Uint8Array>): Promise<string>
   /** Reads a checkpoint. */
   load(checkpoint: number): AsyncIterable<Uint8Array>
   /**

@@ -56,6 +56,16 @@ export interface RecoveredEvent {
   readonly orphans: number
   /** Bytes at the end of the log that a crash had left incomplete. */
   readonly cutBytes: number
+  /** Present if this member has removed messages from its log, because the group does not have them. */
+  readonly removed?: RemovedMessages
+}
+
+export interface RemovedMessages {
+  /** Indexes of the first and the last one. */
+  readonly first: number
+  readonly last: number
+  /** Path of the file that keeps them; null: they could not be kept. */
+  readonly file: string | null
 }
 
 /** Two lineages of one group have merged. `lineage` continues; `won`: this member was in it. */

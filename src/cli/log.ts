@@ -1,8 +1,10 @@
+import { once } from 'node:events'
 import { Command, Option } from 'commander'
 import {
   inspectLog,
   type LogSummary,
   type Reformed,
+  readRemoved,
   reformLog,
   type Salvaged,
   salvageLog,
@@ -11,10 +13,12 @@ import {
 } from 'tutti/log'
 import { columns, shortened, thousands, wrapped } from './columns.js'
 import { endWithReader, FAILED } from './exit.js'
+import { removalLines, removedLine } from './removed-lines.js'
 import { print, printable, styler } from './terminal.js'
 
 interface LogFlags {
   readonly verify?: boolean
+  readonly removed?: boolean
   readonly salvage?: string
   readonly adopt?: boolean
   readonly reform?: boolean
@@ -41,7 +45,13 @@ export function logCommand(): Command {
         'adopt',
       ]),
     )
-    .option('--json', 'print one JSON object')
+    .addOption(
+      new Option(
+        '--removed',
+        'print the messages that the member has removed, because the group lacked them',
+      ).conflicts(['verify', 'salvage', 'adopt', 'reform']),
+    )
+    .option('--json', 'print one JSON object; with --removed, one for each message')
     .addHelpText(
       'after',
       `
@@ -71,12 +81,24 @@ Exit codes: 0 the log is intact or was saved, 1 it is damaged, 2 wrong usage.`,
         print(flags.json ? [JSON.stringify(reformed)] : wrapped(reformText(reformed)))
         return
       }
+      if (flags.removed) return printRemoved(dir, flags.json === true)
       const summary = await inspectLog(dir)
       const verdict = verdictOf(summary, dir)
       if (flags.json) print([JSON.stringify({ intact: verdict === undefined, ...summary })])
-      else print([...(flags.verify ? [] : listing(summary)), ...wrapped(verdict ?? 'The log is intact.')])
+      else print([...(flags.verify ? [] : listing(summary, dir)), ...wrapped(verdict ?? 'The log is intact.')])
       if (verdict !== undefined) process.exitCode = FAILED
     })
+}
+
+/** The notes go to stderr, so that each line of stdout is a message. */
+async function printRemoved(dir: string, isJson: boolean): Promise<void> {
+  const { removals } = await inspectLog(dir)
+  const notes = removals.flatMap(removal => removalLines(removal, dir))
+  print(removals.length > 0 ? notes : ['The log has no removed messages.'], process.stderr)
+  for await (const message of readRemoved(dir)) {
+    const line = removedLine(message, isJson)
+    if (line !== undefined && !process.stdout.write(`${line}\n`)) await once(process.stdout, 'drain')
+  }
 }
 
 /** Undefined if the log is intact. A torn tail is normal: the next start of the member removes it. */
@@ -89,7 +111,10 @@ function verdictOf({ fault, checkpoints, isSalvaged }: LogSummary, dir: string):
   return isSalvaged ? `The log was salvaged, and may lack messages. ${remedy('--reform')}` : undefined
 }
 
-function listing({ group, last, index, segments, checkpoints, views, fault, records }: LogSummary): string[] {
+function listing(
+  { group, last, index, segments, checkpoints, views, fault, records, removals }: LogSummary,
+  dir: string,
+): string[] {
   const style = styler(process.stdout)
   const bytes = segments.reduce((sum, segment) => sum + segment.bytes, 0)
   const lines = [
@@ -102,6 +127,7 @@ function listing({ group, last, index, segments, checkpoints, views, fault, reco
   ]
   if (fault?.isTorn) lines.push(`${fault.bytes} bytes at the end are incomplete, and the next start removes them`)
   for (const view of views) lines.push('', ...viewText(view))
+  for (const removal of removals) lines.push('', ...removalLines(removal, dir))
   return [...lines, '']
 }
 

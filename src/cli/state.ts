@@ -1,5 +1,4 @@
 import { once } from 'node:events'
-import { inspect, types } from 'node:util'
 import { Command, Option } from 'commander'
 import { type Group, join, type MemberReport, type StateInfo, TuttiError } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
@@ -15,6 +14,7 @@ import { memberTable } from './operator/member-table.js'
 import { withOperator } from './operator/open.js'
 import { hasQuorum, silentIn } from './operator/reports.js'
 import { print, printable } from './terminal.js'
+import { toJson, valueText } from './values.js'
 
 interface StateFlags extends NetworkFlags {
   readonly json?: boolean
@@ -213,34 +213,6 @@ function overviewLines(states: readonly StateInfo[], locks: readonly LockInfo[])
   ]
 }
 
-const WHOLE = {
-  depth: null,
-  maxArrayLength: null,
-  maxStringLength: null,
-  breakLength: Number.POSITIVE_INFINITY,
-  compact: true,
-}
-
 function* entryLines(entries: Iterable<[unknown, unknown]>, isJson: boolean): Generator<string> {
-  for (const [key, value] of entries)
-    yield isJson ? toJson({ key, value }) : printable(`${inspect(key, WHOLE)} => ${inspect(value, WHOLE)}`)
-}
-
-/** Bigints become strings; maps, sets and binary data become arrays. Characters that control a terminal are escaped. */
-function toJson(value: unknown): string {
-  const json = JSON.stringify(
-    value,
-    function (this: Record<string, unknown>, key: string, converted: unknown): unknown {
-      // For a Buffer, `converted` is the result of its `toJSON`.
-      const part = this[key]
-      if (typeof part === 'bigint') return String(part)
-      if (part instanceof ArrayBuffer) return [...new Uint8Array(part)]
-      if (part instanceof DataView) return [...new Uint8Array(part.buffer, part.byteOffset, part.byteLength)]
-      return part instanceof Map || part instanceof Set || types.isTypedArray(part) ? [...part] : converted
-    },
-  )
-  return json.replace(
-    /[\p{Cc}\p{Bidi_Control}]/gu,
-    character => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  )
+  for (const [key, value] of entries) yield isJson ? toJson({ key, value }) : `${valueText(key)} => ${valueText(value)}`
 }

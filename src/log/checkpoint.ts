@@ -1,7 +1,7 @@
 import { TuttiError } from '../errors.js'
 import { type EncodedBlock, encodeBlock } from './block.js'
 import { blocksIn } from './block-reader.js'
-import { type Disk, damageRemedy, logError, naming } from './disk.js'
+import { type Disk, damageRemedy, logError, naming, writeStream } from './disk.js'
 import { FILE_HEADER_BYTES, fileName } from './segment.js'
 import { createFile, type LogIdentity } from './segment-files.js'
 
@@ -12,8 +12,6 @@ import { createFile, type LogIdentity } from './segment-files.js'
 const CHUNK = 0
 /** Blocks are written together up to this size, because each write waits for a turn of the event loop. */
 const WRITE_BYTES = 1_048_576
-/** One sync of a whole large file would hold up those of the log, and look like a hung disk. */
-const SYNC_WRITES = 16
 
 /** Writes a checkpoint under a temporary name, so that it never exists in part under its own. */
 export async function saveCheckpoint(
@@ -27,14 +25,7 @@ export async function saveCheckpoint(
   let file: Awaited<ReturnType<typeof createFile>> | undefined
   try {
     file = await createFile(disk, temporary, 'checkpoint', upTo, identity)
-    let at = FILE_HEADER_BYTES
-    let writes = 0
-    for await (const bytes of joined(blocksOf(chunks, identity.salt))) {
-      await file.write([bytes], at)
-      at += bytes.length
-      if (++writes % SYNC_WRITES === 0) await file.sync()
-    }
-    await file.sync()
+    await writeStream(file, joined(blocksOf(chunks, identity.salt)), FILE_HEADER_BYTES)
     await file.close()
     file = undefined
     await disk.rename(temporary, name)

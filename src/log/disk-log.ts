@@ -4,6 +4,7 @@ import { blocksIn } from './block-reader.js'
 import { loadCheckpoint, saveCheckpoint } from './checkpoint.js'
 import { type Disk, type DiskFile, damageRemedy, naming, type Timer } from './disk.js'
 import { LogWriter, type WriterSettings } from './log-writer.js'
+import { saveRemoved } from './removed-files.js'
 import { type Fault, type LogScan, type Segment, scanLog } from './scan.js'
 import { BYZANTINE_LOG_VERSION, FILE_HEADER_BYTES, fileName, LOG_VERSION } from './segment.js'
 import { createFile, type LogIdentity, SegmentFiles } from './segment-files.js'
@@ -155,6 +156,10 @@ class DiskLog implements LogPort {
 
   load(checkpoint: number): AsyncIterable<Uint8Array> {
     return loadCheckpoint(this.#disk, this.#identity.salt, checkpoint)
+  }
+
+  keep(key: string, bytes: AsyncIterable<Uint8Array>): Promise<string> {
+    return saveRemoved(this.#disk, key, bytes)
   }
 
   release(upTo: number): void {

@@ -37,6 +37,24 @@ export interface DiskFile {
 /** Calls `fire` once after `ms`, and returns a function that cancels this. */
 export type Timer = (ms: number, fire: () => void) => () => void
 
+/** One sync of a whole large file would hold up those of the log, and look like a hung disk. */
+const SYNC_BYTES = 16 << 20
+
+/** Writes the chunks from offset `from` on, and syncs them. Returns the offset behind them. */
+export async function writeStream(file: DiskFile, chunks: AsyncIterable<Uint8Array>, from: number): Promise<number> {
+  let at = from
+  let syncedTo = from
+  for await (const chunk of chunks) {
+    await file.write([chunk], at)
+    at += chunk.length
+    if (at - syncedTo < SYNC_BYTES) continue
+    await file.sync()
+    syncedTo = at
+  }
+  await file.sync()
+  return at
+}
+
 const FULL_CODES = ['ENOSPC', 'EDQUOT']
 
 /** Whether the system refused to write because the disk or the user's quota is full. */

@@ -47,6 +47,11 @@ export class RecordIndex {
     return this.#marks.findLast(mark => mark.index <= index)?.number ?? 0
   }
 
+  /** An index after which all messages take at most that many bytes. */
+  indexWithin(bytes: number): number {
+    return this.#marks.find(mark => this.bytes - mark.bytes <= bytes)?.index ?? this.#index
+  }
+
   /** The value of `bytes` at that record, or a little earlier. */
   bytesAt(number: number): number {
     return this.#marks.findLast(mark => mark.number <= number)!.bytes

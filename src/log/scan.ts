@@ -2,6 +2,7 @@ import { TuttiError } from '../errors.js'
 import { type Block, validBlocks } from './block.js'
 import { blocksIn } from './block-reader.js'
 import type { Disk } from './disk.js'
+import { REMOVED_DRAFT } from './removed-files.js'
 import {
   decodeFileHeader,
   FILE_HEADER_BYTES,
@@ -86,6 +87,7 @@ export async function scanLog(disk: Disk, visit: (block: Block) => void, group?:
   }
   const kept = new Set(segments.map(({ name }) => name))
   const isSurplus = (name: string) =>
+    name === REMOVED_DRAFT ||
     (name.endsWith('.tmp') && numberIn('checkpoint', name.slice(0, -'.tmp'.length)) !== undefined) ||
     (numberIn('segment', name) !== undefined && !kept.has(name))
   const surplus = entries.map(({ name }) => name).filter(isSurplus)

@@ -6,6 +6,7 @@ import type { Disk } from './disk.js'
 import { messagesHead } from './messages-record.js'
 import { PersistentState } from './persistent-state.js'
 import { decodeRecord, type RecordType, typeOf } from './record.js'
+import { type RemovalSummary, summarizeRemovals } from './removed-messages.js'
 import { type Fault, numbered, scanLog } from './scan.js'
 
 /** The messages of one sender in one view. */
@@ -48,6 +49,8 @@ export interface LogSummary {
   readonly records: Readonly<Partial<Record<RecordType | 'unknown', number>>>
   readonly views: readonly ViewSummary[]
   readonly fault: Fault | undefined
+  /** The files with messages that the member has removed, because the group did not have them. */
+  readonly removals: readonly RemovalSummary[]
 }
 
 /** Reads a whole log, and counts what is in it. It changes nothing. */
@@ -77,7 +80,19 @@ export async function summarize(disk: Disk): Promise<LogSummary> {
   // A rank without a name and without messages is a hole.
   const named = views.map(view => ({ ...view, senders: view.senders.filter(Boolean) }))
   const { index, isSalvaged } = persisted
-  return { group: header?.group, last, index, isSalvaged, segments, checkpoints, records, views: named, fault }
+  const removals = await summarizeRemovals(disk)
+  return {
+    group: header?.group,
+    last,
+    index,
+    isSalvaged,
+    segments,
+    checkpoints,
+    records,
+    views: named,
+    fault,
+    removals,
+  }
 }
 
 function viewIn(record: LogRecord): ViewSummary {

@@ -30,7 +30,7 @@ export const SEATS = 1 << 7
 /** Views carry their lineage's weight, which counts in merges (membership/discovery/precedence.ts). */
 export const WEIGHT = 1 << 8
 
-/** A witness fetches the checkpoints of the servers (services/checkpoint/fetcher.ts). */
+/** A witness fetches the checkpoints of the servers, and a joiner learns where its log departs from the group's. */
 export const LOG_UPKEEP = 1 << 9
 
 /** The features of this release. */

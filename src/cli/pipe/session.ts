@@ -167,7 +167,8 @@ export class PipeSession {
     if (event.type === 'merged') this.#output.event('merged', { lineage: event.lineage, won: event.won })
     else if (event.type === 'excluded')
       this.#output.event('excluded', { incarnation: event.incarnation, reason: event.reason })
-    else if (event.type === 'recovered') this.#output.event('recovered', { replayed: event.replayed })
+    else if (event.type === 'recovered')
+      this.#output.event('recovered', { replayed: event.replayed, removed: event.removed })
     else this.#output.message(event)
   }
 

@@ -17,6 +17,8 @@ export interface CopySource {
   readonly timeOfDayMs: number
   /** Resolves when all records that `persisted` has taken so far can be read. */
   whenReadable?(): Promise<void>
+  /** The member is about to remove the messages above `after`. With `beginsAfter`, only the messages above that are copied. */
+  readonly removal?: { readonly after: number; readonly beginsAfter: number | undefined }
 }
 
 /**
@@ -25,9 +27,10 @@ export interface CopySource {
  */
 export const copyLog = (source: CopySource): AsyncGenerator<Uint8Array> => encodeBackup(entriesOf(source))
 
-async function* entriesOf({ group, log, persisted, timeOfDayMs, whenReadable }: CopySource): AsyncGenerator<LogEntry> {
-  const checkpoint = await lastState(log, persisted)
-  const after = checkpoint === undefined ? 0 : checkpoint.states.index - checkpoint.states.lag
+async function* entriesOf(source: CopySource): AsyncGenerator<LogEntry> {
+  const { group, log, persisted, timeOfDayMs, whenReadable, removal } = source
+  const checkpoint = removal?.beginsAfter === undefined ? await lastState(log, persisted) : undefined
+  const after = checkpoint === undefined ? (removal?.beginsAfter ?? 0) : checkpoint.states.index - checkpoint.states.lag
   const { index, saved, validViews } = persisted
   const first = validViews.findLastIndex(view => view.index <= after)
   if (index === 0) throw new TuttiError('ERR_TUTTI_STATE', `The log of ${group} has no messages to back up.`)
@@ -38,7 +41,8 @@ async function* entriesOf({ group, log, persisted, timeOfDayMs, whenReadable }: 
 
   const view = encodeView(portable(views.at(-1)!.view))
   const header = { group, takenAt: timeOfDayMs, index, view, checkpoint: checkpoint?.states }
-  yield { type: HEADER, body: [tutti.BackupHeader.encode(header).finish()] }
+  const removed = { removedAfter: removal?.after, beginsAfter: removal?.beginsAfter }
+  yield { type: HEADER, body: [tutti.BackupHeader.encode({ ...header, ...removed }).finish()] }
   for await (const chunk of checkpoint?.chunks ?? []) yield { type: CHECKPOINT_PART, body: [chunk] }
 
   // The views come from memory, because the record of the first one may be gone.

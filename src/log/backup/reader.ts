@@ -1,3 +1,4 @@
+import { TuttiError } from '../../errors.js'
 import type { LogRecord } from '../../ports.js'
 import { tutti } from '../../wire/generated/control.js'
 import { type AgreedView, decodeView } from '../../wire/view-codec.js'
@@ -23,6 +24,8 @@ export interface OpenBackup {
     readonly header: tutti.CheckpointHeader.$Properties
     readonly chunks: AsyncIterable<Uint8Array>
   } | null
+  /** See `BackupHeader`. */
+  readonly removal: { readonly after: number; readonly beginsAfter: number }
   /** Views and messages. */
   readonly records: AsyncIterable<LogRecord>
 }
@@ -34,7 +37,7 @@ export async function openBackup(bytes: AsyncIterable<Uint8Array>, name: string)
   const header = next.value?.type === HEADER ? tutti.BackupHeader.decode(next.value.body) : undefined
   const view = decodeView(header?.view)
   if (header === undefined || view === undefined) throw damaged(name, 'has no valid header')
-  const { group, takenAt, index, checkpoint } = header
+  const { group, takenAt, index, checkpoint, removedAfter, beginsAfter } = header
   next = await all.next()
 
   async function* chunks(): AsyncGenerator<Uint8Array> {
@@ -56,13 +59,22 @@ export async function openBackup(bytes: AsyncIterable<Uint8Array>, name: string)
     summary: { group, takenAtMs: takenAt, index },
     view,
     checkpoint: checkpoint ? { header: checkpoint, chunks: chunks() } : null,
+    removal: { after: removedAfter, beginsAfter },
     records: records(),
   }
 }
 
+/** Like `openBackup`, for one that is to be restored. @throws TuttiError  also ERR_TUTTI_OPTION if it has only removed messages */
+export async function openWholeBackup(bytes: AsyncIterable<Uint8Array>, name: string): Promise<OpenBackup> {
+  const backup = await openBackup(bytes, name)
+  if (backup.removal.beginsAfter === 0) return backup
+  const problem = `${name} has only the newest messages of a log, so it cannot be restored.`
+  throw new TuttiError('ERR_TUTTI_OPTION', `${problem} \`tutti log DIR --removed\` prints them.`)
+}
+
 /** Reads a whole backup, and so checks it. @throws TuttiError  see `decodeBackup` */
 export async function verifyBackup(bytes: AsyncIterable<Uint8Array>, name: string): Promise<BackupSummary> {
-  const { summary, checkpoint, records } = await openBackup(bytes, name)
+  const { summary, checkpoint, records } = await openWholeBackup(bytes, name)
   for (const part of [checkpoint?.chunks ?? [], records]) for await (const _ of part);
   return summary
 }

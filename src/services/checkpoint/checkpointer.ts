@@ -116,6 +116,13 @@ export class Checkpointer {
     })
   }
 
+  /** Runs `act` while no checkpoint is written, and with the result of `lastBytes`. `idle` and `close` wait for it. */
+  alone<T>(act: (lastBytes: number) => Promise<T>): Promise<T> {
+    const lastBytes = this.lastBytes()
+    lastBytes.catch(() => {})
+    return this.#inTurn(async () => act(await lastBytes))
+  }
+
   /** Resolves with the index of the newest checkpoint on disk. @param given  Default: the result of `state.snapshot` */
   async save(given?: Checkpoint): Promise<{ readonly index: number }> {
     const { persisted, isIncomplete } = this.#journal

@@ -1,5 +1,6 @@
 import type { SavedStates } from '../../log/checkpoint-state.js'
 import { bytes, flag, listOf, MessageFormat, number, objectOf, text, tupleOf } from '../formats.js'
+import type { ViewMark } from './divergence.js'
 
 export const LOG_CHANNEL = 'tutti:history'
 
@@ -7,12 +8,16 @@ export const LOG_CHANNEL = 'tutti:history'
 export type Request =
   /** It needs the log after the last view and message of its own. Its newest checkpoint ends with message `saved`. */
   | ['after', lineage: string, view: number, index: number, saved: number]
+  /** The same with the tag of that view, because a group that was restored from copies uses its id again. Only in views with LOG_UPKEEP. */
+  | ['since', lineage: string, view: number, index: number, saved: number, tag: number]
   /** It has dropped messages that came while it received the log: those after index `after`, up to `upTo`. */
   | ['more', after: number, upTo: number]
 
 /** A message between a joiner and the member that sends it the log. */
 export type Message =
   | Request
+  /** Precedes 'begin' if the view of a 'since' is not among these, the sender's own. */
+  | ['views', views: readonly ViewMark[]]
   /** The messages of the joiner up to index `common` are those of the group. Its log keeps those up to `kept`. */
   | ['begin', common: number, kept: number]
   /** The sender has no record of the next messages any more, but the state after message `index`. Its parts follow, and an 'end' of their own. */
@@ -27,7 +32,9 @@ export type Message =
 
 export const FORMAT = new MessageFormat<Message>({
   after: [text, number, number, number],
+  since: [text, number, number, number, number],
   more: [number, number],
+  views: [listOf(tupleOf(number, number))],
   begin: [number, number],
   state: [
     objectOf({

@@ -6,6 +6,7 @@ import type { Journal } from '../../runtime/journal.js'
 import type { Member } from '../../types.js'
 import type { Checkpointer } from '../checkpoint/checkpointer.js'
 import { Inbox } from '../inbox.js'
+import { divergence, marksOf } from './divergence.js'
 import { FORMAT, type Message, type Request } from './log-messages.js'
 
 export interface LogReceiverHost {
@@ -13,8 +14,12 @@ export interface LogReceiverHost {
   readonly checkpoints: Checkpointer
   /** The joiner's first view has seats. */
   readonly hasSeats: boolean
+  /** The provider understands 'since'. */
+  readonly knowsTags: boolean
   request(request: Request): Promise<unknown>
   consume(delivery: Delivery): void
+  /** Saves the messages with a higher index, before they are removed. Never rejects. */
+  keep(index: number): Promise<void>
   /** Messages with a higher index are not those of the group. */
   cut(index: number): void
   /** The log has everything before this member's first view. */
@@ -62,11 +67,18 @@ export class LogReceiver {
     await checkpoints.idle
     if (this.#isOver) return
     const last = persisted.last?.view
-    await host.request(['after', last?.lineage ?? '', last?.id ?? 0, persisted.index, persisted.saved])
+    const end = [last?.lineage ?? '', last?.id ?? 0, persisted.index, persisted.saved] as const
+    await host.request(host.knowsTags ? ['since', ...end, last?.tag ?? 0] : ['after', ...end])
+    /** Later messages are known not to be the group's. Of a log that is merely too old, the provider cannot confirm any. */
+    let shared: number | undefined
     for (let expected = index; ; ) {
       const message = await this.#next()
-      if (message[0] === 'begin') {
+      if (message[0] === 'views') shared = divergence(marksOf(persisted.validViews), persisted.index, message[1])
+      else if (message[0] === 'begin') {
         const [, common, kept] = message
+        shared ??= host.knowsTags || common > 0 ? common : persisted.index
+        if (shared < persisted.index) await host.keep(shared)
+        if (this.#isOver) return
         if (kept === 0 && host.hasSeats) journal.beginReplacement()
         else if (kept < persisted.index || kept === 0) journal.cut(kept)
         host.cut(common)

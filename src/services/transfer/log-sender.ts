@@ -6,6 +6,7 @@ import type { LogRecord } from '../../ports.js'
 import type { Journal } from '../../runtime/journal.js'
 import { encodeView } from '../../wire/view-codec.js'
 import type { Checkpointer } from '../checkpoint/checkpointer.js'
+import { marksOf } from './divergence.js'
 import type { LogLink } from './log-link.js'
 import type { Request } from './log-messages.js'
 
@@ -65,11 +66,11 @@ export class LogSender {
   requested(by: string, request: Request): void {
     const joiner = this.#joiners.get(by)
     if (joiner === undefined) {
-      if (request[0] === 'after') this.#early.set(by, request)
+      if (request[0] !== 'more') this.#early.set(by, request)
       return
     }
     const link = this.#host.link(by, () => this.#joiners.get(by) === joiner)
-    const given = request[0] === 'after' ? this.#give(link, joiner.boundary, request) : this.#giveMore(link, request)
+    const given = request[0] !== 'more' ? this.#give(link, joiner.boundary, request) : this.#giveMore(link, request)
     this.#giving++
     given.catch(this.#host.failed).finally(() => this.#giving--)
   }
@@ -78,11 +79,14 @@ export class LogSender {
   async #give(
     to: LogLink,
     boundary: number,
-    [, lineage, id, index, saved]: Extract<Request, ['after', ...unknown[]]>,
+    [, lineage, id, index, saved, tag]: Exclude<Request, ['more', ...unknown[]]>,
   ): Promise<void> {
     const { persisted } = this.#journal
     const views = persisted.validViews
-    const at = views.findIndex(({ view }) => view.lineage === lineage && view.id === id)
+    const at = views.findIndex(
+      ({ view }) => view.lineage === lineage && view.id === id && view.tag === (tag ?? view.tag),
+    )
+    if (at < 0 && tag !== undefined && index > 0) await to.send(['views', marksOf(views)])
     // The joiner may have messages at the end of its last view that the group has not.
     const common = at < 0 ? 0 : Math.min(index, views[at + 1]?.index ?? persisted.index)
     // Its log is void if its checkpoint has such messages, or if the next ones are gone here.

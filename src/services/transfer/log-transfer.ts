@@ -8,7 +8,7 @@ import { CONTROL } from '../../runtime/traffic.js'
 import type { Transfer, TransferListener } from '../../runtime/transfer.js'
 import type { Member, ViewEvent } from '../../types.js'
 import { viewEvent } from '../../view/published.js'
-import { SHARED_STATE } from '../../wire/features.js'
+import { hasFeature, LOG_UPKEEP, SHARED_STATE } from '../../wire/features.js'
 import { Checkpointer } from '../checkpoint/checkpointer.js'
 import { CheckpointExchange } from '../checkpoint/exchange.js'
 import { CheckpointPolicy } from '../checkpoint/policy.js'
@@ -21,6 +21,7 @@ import { LogLink } from './log-link.js'
 import { FORMAT } from './log-messages.js'
 import { type Arrival, LogReceiver } from './log-receiver.js'
 import { LogSender } from './log-sender.js'
+import { keepRemoved } from './removal.js'
 import { Replay } from './replay.js'
 
 /**
@@ -123,8 +124,12 @@ export class LogTransfer implements Transfer {
       journal: this.#journal,
       checkpoints: this.checkpoints,
       hasSeats: view.seats !== undefined,
+      knowsTags: hasFeature(view, LOG_UPKEEP),
       request: request => sendToPeer(pack(request), this.#linkTo(provider)),
       consume: delivery => this.#channel.consume(delivery),
+      keep: async index => {
+        this.#replay.removed = await keepRemoved(this.#context, this.checkpoints, index)
+      },
       cut: index => this.#replay.cut(index),
       completed: () => {
         this.#complete()
@@ -158,7 +163,8 @@ export class LogTransfer implements Transfer {
     for (const { data } of delivery.messages()) {
       const message = FORMAT.read(data)
       if (message === null) this.#channel.countMalformed()
-      else if (message[0] === 'after' || message[0] === 'more') this.#sender.requested(incarnation, message)
+      else if (message[0] === 'after' || message[0] === 'since' || message[0] === 'more')
+        this.#sender.requested(incarnation, message)
       else arrivals.push([message, data.length])
     }
     if (this.#receiver?.provider.incarnation === incarnation) this.#receiver.add(arrivals, delivery)

@@ -11,7 +11,7 @@ import type { Journal } from '../../runtime/journal.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
 import type { TransferListener } from '../../runtime/transfer.js'
 import { Slab } from '../../slab.js'
-import type { GroupState, RecoveredEvent, View } from '../../types.js'
+import type { GroupState, RecoveredEvent, RemovedMessages, View } from '../../types.js'
 import { publish } from '../../view/published.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 
@@ -34,6 +34,8 @@ interface Reading {
  * the application listens, and nothing is kept in memory.
  */
 export class Replay {
+  /** For the next `recovered`. */
+  removed: RemovedMessages | undefined
   readonly #journal: Journal
   readonly #state: GroupState | undefined
   readonly #channel: ServiceChannel
@@ -181,7 +183,9 @@ export class Replay {
     }
     const orphans = this.#orphans
     this.#orphans = 0
-    const recovered: RecoveredEvent = { type: 'recovered', replayed, orphans, cutBytes: port.cutBytes }
+    const removed = this.removed && { removed: this.removed }
+    this.removed = undefined
+    const recovered: RecoveredEvent = { type: 'recovered', replayed, orphans, cutBytes: port.cutBytes, ...removed }
     return [recovered, ...first]
   }
 

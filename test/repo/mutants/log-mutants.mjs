@@ -9,6 +9,20 @@ const mutant = (name, file, find, replace, ...tests) => ({
 
 export const logMutants = [
   mutant(
+    "takes a view of a restored group for the joiner's, because their ids are equal",
+    'services/transfer/log-sender.ts',
+    ' && view.tag === (tag ?? view.tag)',
+    '',
+    'protocol/recovery/removed-messages',
+  ),
+  mutant(
+    'removes messages before they are saved',
+    'services/transfer/log-receiver.ts',
+    'await host.keep(shared)',
+    'void host.keep(shared)',
+    'protocol/recovery/removed-messages',
+  ),
+  mutant(
     'gives a witness a checkpoint with messages that its log lacks',
     'services/checkpoint/supplier.ts',
     ' || lastIndexIn(state.states) > upTo',

@@ -1,0 +1,32 @@
+import { inspect, types } from 'node:util'
+import { printable } from './terminal.js'
+
+const WHOLE = {
+  depth: null,
+  maxArrayLength: null,
+  maxStringLength: null,
+  breakLength: Number.POSITIVE_INFINITY,
+  compact: true,
+}
+
+/** A whole value in one line. */
+export const valueText = (value: unknown): string => printable(inspect(value, WHOLE))
+
+/** Bigints become strings; maps, sets and binary data become arrays. Characters that control a terminal are escaped. */
+export function toJson(value: unknown): string {
+  const json = JSON.stringify(
+    value,
+    function (this: Record<string, unknown>, key: string, converted: unknown): unknown {
+      // For a Buffer, `converted` is the result of its `toJSON`.
+      const part = this[key]
+      if (typeof part === 'bigint') return String(part)
+      if (part instanceof ArrayBuffer) return [...new Uint8Array(part)]
+      if (part instanceof DataView) return [...new Uint8Array(part.buffer, part.byteOffset, part.byteLength)]
+      return part instanceof Map || part instanceof Set || types.isTypedArray(part) ? [...part] : converted
+    },
+  )
+  return json.replace(
+    /[\p{Cc}\p{Bidi_Control}]/gu,
+    character => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  )
+}
