@@ -1,6 +1,6 @@
 import { tutti } from '../../wire/generated/control.js'
 import type { AgreedView } from '../../wire/view-codec.js'
-import { electorateOf, votersOf } from '../quorum/voters.js'
+import { electorateOf } from '../quorum/voters.js'
 import { VALID_MS } from './suspicions.js'
 
 const { SOUND, DOUBTFUL, FAILED } = tutti.Suspect.Disk
@@ -35,6 +35,10 @@ export class DiskReports {
     this.#disk = disk
   }
 
+  get isHung(): boolean {
+    return this.#disk.isHung
+  }
+
   /** What this member reports. */
   get own(): tutti.Suspect.Disk {
     return this.#disk.hasFailed ? FAILED : this.#disk.isDoubtful ? DOUBTFUL : SOUND
@@ -57,11 +61,12 @@ export class DiskReports {
     return failed.length === 0 || this.#areOthersEnough(suspects, nowMs) ? [] : failed
   }
 
-  /** Whether the voters with sound disks can decide on a view, and confirm writes in it. */
+  /** Whether the members with sound disks can decide on a view, and confirm writes. Joiners count, because they may wait for this one's log. */
   #areOthersEnough(suspects: ReadonlySet<number>, nowMs: number): boolean {
-    const voters = votersOf(this.#view)
+    const { members, quorumMin } = this.#view
     const isSound = (rank: number): boolean => !suspects.has(rank) && this.#stateOf(rank, nowMs) === SOUND
-    return electorateOf(this.#view).isQuorum(isSound) && voters.filter(isSound).length >= this.#view.quorumMin
+    const logs = members.filter(({ hasLog }, rank) => hasLog && isSound(rank))
+    return electorateOf(this.#view).isQuorum(isSound) && logs.length >= quorumMin
   }
 
   #stateOf(rank: number, nowMs: number): tutti.Suspect.Disk {

@@ -105,6 +105,11 @@ export class QuorumLoss {
     if (counts && view.members[self].hasLog) this.#calledUntilMs = nowMs + CALLED_MS
   }
 
+  /** Whether a seat without a view has just asked for a restart. */
+  isCalled(nowMs: number): boolean {
+    return nowMs < this.#calledUntilMs
+  }
+
   /** Whether the quorum is gone for long, and this member is still joining, or members of a logged group have restarted. */
   isOrphan(nowMs: number): boolean {
     const { view, self } = this.#situation

@@ -168,6 +168,37 @@ describe.each(['quorumMin', 'servers'] as const)('three servers with %s', option
   })
 })
 
+describe('with seats', () => {
+  test.each([
+    ['hung', 'a'],
+    ['hung', 'c'],
+    ['full', 'a'],
+  ] as const)('a server that returns takes the place of a %s disk at %s', async (fault, name) => {
+    const world = await new Servers().open('abc', OPTIONS.servers)
+    const other = name === 'a' ? 'c' : 'a'
+    world.crash('b')
+    await world.runUntil(() => world.members(other) === 'ac')
+    world.break(name, fault)
+    world.write(other).catch(() => {})
+    await world.runUntil(() => world.groups[other].stats().awaitedDisks.length > 0)
+    const { group } = await world.start('b', { ...OPTIONS.servers, packetBytes: 1_400 })
+    await world.until(group.send('again', { durable: true }), 3_000)
+    await world.runUntil(() => world.reports[name].length === 2, 1_000)
+    expect(world.reports[name]).toEqual([`disk ${fault}`, 'excluded disk'])
+    world.repair(name)
+    await world.runUntil(() => world.texts[name].includes('again'), 5_000)
+  })
+
+  test.each(['a', 'c'])('a joiner gets the log although the disk of %s hangs from its admission on', async name => {
+    const world = await new Servers().open('abc', OPTIONS.servers)
+    world.crash('b')
+    await world.until(world.write('a'))
+    world.groups[name].once('view', () => world.break(name, 'hung'))
+    const { group } = await world.start('b', { ...OPTIONS.servers, packetBytes: 1_400 })
+    await world.until(group.send('again', { durable: true }), 3_000)
+  })
+})
+
 describe('a slow disk under load', () => {
   test('stays if its calls end in time, however long their queue is', async () => {
     const world = await new Servers().open('abc', OPTIONS.quorumMin)

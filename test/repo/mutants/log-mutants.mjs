@@ -46,7 +46,7 @@ export const logMutants = [
   mutant(
     'lets a member with a failed disk step out although fewer than `quorumMin` would remain',
     'membership/failure/disk-reports.ts',
-    ' && voters.filter(isSound).length >= this.#view.quorumMin',
+    ' && logs.length >= quorumMin',
     '',
     'protocol/recovery/failed-disks',
   ),
