@@ -7,7 +7,7 @@ import type { Checkpointer } from '../checkpoint/checkpointer.js'
 import { messageOf } from '../chunks.js'
 
 const CAUSE =
-  'After a crash of all members that is normal, and none of them was confirmed. If the others were restored from copies or re-formed, confirmed writes may be among them'
+  'A crash of all members can leave such messages, which were never confirmed. But if the others were started from old copies or re-formed, confirmed writes may be among them'
 
 /**
  * Saves and reports the messages above index `after`, which this member is about to remove because the group lacks them. If they cannot be
