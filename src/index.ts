@@ -149,6 +149,7 @@ export type {
   RecoveredEvent,
   RemovedMessages,
   ReportedCounter,
+  ReportedSeat,
   Sending,
   SendLimit,
   Snapshot,

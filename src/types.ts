@@ -130,7 +130,23 @@ export interface MemberReport {
   readonly sending: Readonly<Sending> | null
   /** Null: its release does not report that, and takes no instructions from `tutti remove` and `tutti reform`. */
   readonly standing: Standing | null
+  /** The seats of its view, or of the last view in its log, as far as the report has room. Absent: there are none. */
+  readonly seats?: readonly ReportedSeat[]
+  /** The id that a seat of its log would have. Absent with `seats`, or without a log. */
+  readonly seat?: string
   readonly counters: Pick<Stats, ReportedCounter>
+}
+
+/** A vote that belongs to a log, in a group with logs and `servers`. */
+export interface ReportedSeat {
+  /** The random number in the log, as 16 hexadecimal digits. */
+  readonly id: string
+  /** The name under which its member was last seen. */
+  readonly name: string
+  /** Its member's part in the view of the reporting member. 'receiving': it does not have the log yet. */
+  readonly member: 'voting' | 'receiving' | 'absent'
+  /** It counts only until a change of seats is stored. */
+  readonly isFormer: boolean
 }
 
 /** What an operator must know of a member to choose the one that re-forms a group. */

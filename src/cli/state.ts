@@ -13,11 +13,13 @@ import { addNetworkOptions, type NetworkFlags, networkOptionsOf, positiveNumber 
 import { memberTable } from './operator/member-table.js'
 import { withOperator } from './operator/open.js'
 import { hasQuorum, silentIn } from './operator/reports.js'
+import { type SeatInfo, seatsIn, seatTable, withoutSeats } from './operator/seats.js'
 import { print, printable } from './terminal.js'
 import { toJson, valueText } from './values.js'
 
 interface StateFlags extends NetworkFlags {
   readonly json?: boolean
+  readonly seats?: boolean
   readonly drop?: string
   readonly acceptLoss?: string
   readonly forget?: string
@@ -35,7 +37,7 @@ type TransactionInfo = PendingTransaction & { readonly name: string }
 
 export function stateCommand(): Command {
   const command = new Command('state')
-    .description("list the replicated states, locks and transactions of a group, or print a map's entries")
+    .description("list the seats, states, locks and transactions of a group, or print a map's entries")
     .argument('<group>', 'name of the group')
     .argument('[map]', 'name of a map whose entries to print')
     .option('--json', 'print JSON: one object, or one line for each entry')
@@ -46,6 +48,9 @@ export function stateCommand(): Command {
         'drop',
         'acceptLoss',
       ]),
+    )
+    .addOption(
+      new Option('--seats', 'list only the seats, without joining').conflicts(['drop', 'acceptLoss', 'forget']),
     )
     .option('--timeout <seconds>', 'give up after this time', positiveNumber, 30)
     .addHelpText(
@@ -72,10 +77,10 @@ async function runState(name: string, map: string | undefined, flags: StateFlags
       ? new TuttiError('ERR_TUTTI_ABORTED', `no result from the group ${name} within ${flags.timeout} s`)
       : error
   }
-  if ((map ?? flags.drop ?? flags.acceptLoss ?? flags.forget) === undefined) {
-    const reports = await strandedMembers(name, flags, signal)
-    if (reports.length > 0) return showStranded(name, reports, flags.json === true)
-  }
+  if (flags.seats) return showSeats(name, map, flags)
+  const isOverview = (map ?? flags.drop ?? flags.acceptLoss ?? flags.forget) === undefined
+  const reports = isOverview ? await surveyed(name, flags, signal) : []
+  if (reports.length > 0 && !reports.some(hasQuorum)) return showStranded(name, reports, flags.json === true)
   const group = await join(name, {
     ...networkOptionsOf(flags),
     voter: false,
@@ -84,30 +89,41 @@ async function runState(name: string, map: string | undefined, flags: StateFlags
     waiting: ({ remedy }) => process.stderr.write(`tutti: waiting: ${printable(remedy)}\n`),
   }).catch(timedOut)
   // A slow reader of the output must not keep this member in the group.
-  const lines = await query(group, map, flags, signal)
+  const lines = await query(group, map, flags, seatsIn(reports), signal)
     .catch(timedOut)
     .finally(() => group.leave())
   endWithReader()
   for (const line of lines) if (!process.stdout.write(`${line}\n`)) await once(process.stdout, 'drain')
 }
 
-/** The reports of the members if none of them has a quorum, and otherwise none. */
-function strandedMembers(name: string, flags: NetworkFlags, signal: AbortSignal): Promise<MemberReport[]> {
-  const surveyed = withOperator(name, flags, operator => operator.survey(all => signal.aborted || all.some(hasQuorum)))
+function surveyed(name: string, flags: NetworkFlags, signal: AbortSignal): Promise<MemberReport[]> {
+  const reports = withOperator(name, flags, operator => operator.survey(all => signal.aborted || all.some(hasQuorum)))
   // `join` reports the same errors, but waits for a peer's name to appear.
-  return surveyed.then(
-    reports => (reports.some(hasQuorum) ? [] : reports),
-    () => [],
-  )
+  return reports.catch(() => [])
 }
 
+async function showSeats(name: string, map: string | undefined, flags: StateFlags): Promise<void> {
+  if (map !== undefined) throw new TuttiError('ERR_TUTTI_OPTION', 'pass either a map to print, or --seats')
+  const reports = await withOperator(name, flags, operator => operator.find(all => all.some(hasQuorum)))
+  const seats = seatsIn(reports)
+  if (seats.length === 0) throw withoutSeats(name)
+  endWithReader()
+  print(flags.json ? [toJson({ hasQuorum: reports.some(hasQuorum), seats })] : seatTable(seats))
+}
+
+const seatLines = (seats: readonly SeatInfo[]): string[] => (seats.length === 0 ? [] : [...seatTable(seats), ''])
+
+const seatsField = (seats: readonly SeatInfo[]): { seats?: readonly SeatInfo[] } =>
+  seats.length === 0 ? {} : { seats }
+
 function showStranded(name: string, members: readonly MemberReport[], isJson: boolean): void {
+  const seats = seatsIn(members)
   const advice = members.some(({ standing }) => standing?.history !== null)
     ? `has no quorum, so its states cannot be read. It continues when the missing members are back. If they are lost for good, run \`tutti reform ${name}\`.`
     : 'has not begun: it waits for more servers.'
   endWithReader()
-  if (isJson) print([toJson({ hasQuorum: false, members, missing: silentIn(members) })])
-  else print([...memberTable(members), '', ...wrapped(printable(`${name} ${advice}`))])
+  if (isJson) print([toJson({ hasQuorum: false, members, missing: silentIn(members), ...seatsField(seats) })])
+  else print([...memberTable(members), '', ...seatLines(seats), ...wrapped(printable(`${name} ${advice}`))])
   process.exitCode = FAILED
 }
 
@@ -115,6 +131,7 @@ async function query(
   group: Group,
   map: string | undefined,
   { json, drop, acceptLoss, forget: member }: StateFlags,
+  seats: readonly SeatInfo[],
   signal: AbortSignal,
 ): Promise<Iterable<string>> {
   const states = await group.states({ signal })
@@ -164,8 +181,8 @@ async function query(
   for (const { name } of readable)
     for (const entry of (await openTable(name)).state.entries.values())
       transactions.push({ name: name.slice(TRANSACTIONS_PREFIX.length), ...describe(entry) })
-  if (json) return [toJson({ states, locks, transactions })]
-  return [...overviewLines(states, locks), ...transactionLines(transactions)]
+  if (json) return [toJson({ states, locks, transactions, ...seatsField(seats) })]
+  return [...seatLines(seats), ...overviewLines(states, locks), ...transactionLines(transactions)]
 }
 
 function transactionLines(transactions: readonly TransactionInfo[]): string[] {

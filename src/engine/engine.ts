@@ -10,7 +10,7 @@ import { Membership } from '../membership/membership.js'
 import { highestBallot } from '../membership/quorum/restart-rules.js'
 import { APPLICATION, type Lane } from '../multicast/lane.js'
 import { Slab } from '../slab.js'
-import type { DiskFault, Endpoint, Sealing, Sending, Standing } from '../types.js'
+import type { DiskFault, Endpoint, MemberReport, Sealing, Sending, Standing } from '../types.js'
 import type { BusyWatch } from '../view/busy-watch.js'
 import { type Counters, countDrop, newCounters, noteSource } from '../view/counters.js'
 import { type EngineConfig, environmentOf } from '../view/environment.js'
@@ -289,6 +289,10 @@ export class Engine {
   /** This member has no quorum, no view or a provisional one, so `reform` is allowed. */
   get isStranded(): boolean {
     return this.#current === null || !this.#membership.hasQuorum || this.#current.view.expect > 0
+  }
+
+  get seats(): Pick<MemberReport, 'seat' | 'seats'> {
+    return this.#membership.seats
   }
 
   get standing(): Standing {

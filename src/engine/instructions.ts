@@ -6,6 +6,7 @@ import { fromHex, randomId, toHex } from '../wire/bytes.js'
 import { keyOf } from '../wire/endpoints.js'
 import type { tutti } from '../wire/generated/control.js'
 import { addresseeOf, decodeInstruction, encodeOutcome, type Instruction, type Outcome } from '../wire/instruction.js'
+import { absentSeats } from '../wire/seats.js'
 import { isEnrolled } from '../wire/topology.js'
 import type { Peer } from '../wire/view-codec.js'
 import type { ControlSender } from './control-sender.js'
@@ -82,6 +83,8 @@ export class Instructions {
         return this.#exclude(instruction.name)
       case 'reform':
         return this.#reform(nowMs)
+      case 'unseat':
+        return this.#unseat(instruction.name, nowMs)
       default:
         return 'unsupported'
     }
@@ -100,6 +103,16 @@ export class Instructions {
     const rank = watch?.view.members.findIndex(member => member.name === name) ?? -1
     if (watch === null || rank < 0 || rank === watch.rank) return 'outdated'
     return watch.exclude(rank) ? 'done' : 'no quorum'
+  }
+
+  #unseat(id: string, nowMs: number): Outcome {
+    const { watch } = this.#membership
+    if (!watch?.hasQuorum) return 'no quorum'
+    const { seats = [], members, quorumMin } = watch.view
+    if (!watch.isCoordinator(nowMs) || !absentSeats(seats, members).some(seat => seat.id === id)) return 'outdated'
+    if (seats.length <= quorumMin) return 'needed'
+    watch.giveUpSeat(id, nowMs)
+    return 'done'
   }
 
   #reform(nowMs: number): Outcome {

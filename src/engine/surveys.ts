@@ -20,6 +20,7 @@ interface SurveyedEngine {
   readonly slowReaders: readonly string[]
   readonly diskFault: DiskFault | null
   readonly standing: Standing
+  readonly seats: Pick<MemberReport, 'seat' | 'seats'>
   sending(nowMs: number): Sending
 }
 
@@ -80,6 +81,7 @@ export class Surveys {
       waiting,
       sending: this.#engine.sending(nowMs),
       standing: this.#engine.standing,
+      ...this.#engine.seats,
       counters: reportedCounters(counters),
     }
   }

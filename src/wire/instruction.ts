@@ -8,6 +8,8 @@ export type Instruction =
   /** Exclude another member, which does not answer. */
   | { readonly action: 'exclude'; readonly name: string }
   | { readonly action: 'reform' }
+  /** Remove the absent seat with that id. */
+  | { readonly action: 'unseat'; readonly name: string }
 
 /** The member that is instructed, and the view in which the operator has seen it; null: in none. */
 export interface Addressee {
@@ -16,7 +18,7 @@ export interface Addressee {
 }
 
 /** By number on the wire. proto/control.proto has their meanings. */
-const ACTIONS = [undefined, 'leave', 'exclude', 'reform'] as const
+const ACTIONS = [undefined, 'leave', 'exclude', 'reform', 'unseat'] as const
 const OUTCOMES = [undefined, 'done', 'outdated', 'unsupported', 'has quorum', 'no quorum', 'needed'] as const
 
 export type Outcome = NonNullable<(typeof OUTCOMES)[number]>
@@ -38,7 +40,7 @@ export function encodeInstruction(
       lineage: place && fromHex(place.lineage),
       view: place?.view,
       action: ACTIONS.indexOf(instruction.action),
-      name: instruction.action === 'exclude' ? instruction.name : undefined,
+      name: 'name' in instruction ? instruction.name : undefined,
     },
   }
 }
@@ -46,7 +48,7 @@ export function encodeInstruction(
 /** Returns undefined if the action is one of a later release. */
 export function decodeInstruction({ action, name }: tutti.Instruct.$Properties): Instruction | undefined {
   const known = ACTIONS[action ?? 0]
-  return known === 'exclude' ? { action: known, name: name ?? '' } : known && { action: known }
+  return known === 'exclude' || known === 'unseat' ? { action: known, name: name ?? '' } : known && { action: known }
 }
 
 export function addresseeOf({ incarnation, lineage, view }: tutti.Instruct.$Properties): Addressee {

@@ -1,9 +1,10 @@
-import type { Endpoint, MemberReport, ReportedCounter, SendLimit, Standing } from '../types.js'
+import type { Endpoint, MemberReport, ReportedCounter, ReportedSeat, SendLimit, Standing } from '../types.js'
 import { fromHex, toHex } from './bytes.js'
 import type { ControlBody } from './control-codec.js'
 import { tutti } from './generated/control.js'
 import { HEADER_BYTES } from './header.js'
 import { CONTROL_BYTES_MAX, MEMBERS_MAX, NAME_BYTES_MAX } from './limits.js'
+import { decodeSeatId, encodeSeatId } from './seats.js'
 
 /** The version in package.json, which a bundle cannot read. */
 export const PACKAGE_VERSION = '0.3.0'
@@ -75,6 +76,7 @@ export function encodeReport(report: MemberReport, nonce: number, bytesMax: numb
     const { lineage, view, size, rank, leader } = place
     Object.assign(surveyed, { lineage: fromHex(lineage), view, size, rank, leader })
   }
+  surveyed.seat = encodeSeatId(report.seat)
   let room = bytesMax - HEADER_BYTES - WRAPPER_BYTES - tutti.Surveyed.encode(surveyed).finish().length
   const fitting = (names: readonly string[] = []) =>
     names.filter(name => {
@@ -82,6 +84,10 @@ export function encodeReport(report: MemberReport, nonce: number, bytesMax: numb
       return room >= 0
     })
   surveyed.waiting = fitting(waiting?.members)
+  surveyed.seats = report.seats?.map(encodeSeat).filter(seat => {
+    room -= SEAT_OVERHEAD_BYTES + tutti.ReportedSeat.encode(seat).finish().length
+    return room >= 0
+  })
   surveyed.members = fitting(place?.next)
   return { surveyed }
 }
@@ -109,8 +115,30 @@ function decodeReport(surveyed: tutti.Surveyed.$Properties, endpoint: Endpoint):
     waiting: reason ? { reason, members: waiting ?? [] } : null,
     sending: sendingOf(surveyed),
     standing: surveyed.standing ? decodeStanding(surveyed.standing) : null,
+    ...seatsOf(surveyed),
     counters,
   }
+}
+
+/** By number on the wire. */
+const SEAT_MEMBERS = ['absent', 'receiving', 'voting'] as const
+/** The tag and the length of a seat. */
+const SEAT_OVERHEAD_BYTES = 4
+
+const encodeSeat = ({ id, name, member, isFormer }: ReportedSeat): tutti.ReportedSeat.$Properties => ({
+  seat: { id: fromHex(id), name },
+  member: SEAT_MEMBERS.indexOf(member),
+  former: isFormer,
+})
+
+function seatsOf(surveyed: tutti.Surveyed.$Properties): Pick<MemberReport, 'seat' | 'seats'> {
+  const own = decodeSeatId(surveyed.seat)
+  const seats = (surveyed.seats ?? []).flatMap(({ seat, member, former }): ReportedSeat[] => {
+    const id = decodeSeatId(seat?.id)
+    if (id === undefined) return []
+    return [{ id, name: seat?.name ?? '', member: SEAT_MEMBERS[member ?? 0] ?? 'absent', isFormer: former === true }]
+  })
+  return { ...(own !== undefined && { seat: own }), ...(seats.length > 0 && { seats }) }
 }
 
 function encodeStanding({ hasQuorum, isWitness, history }: Standing): tutti.Standing.$Properties {

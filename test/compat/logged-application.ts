@@ -61,7 +61,7 @@ async function startMember(options: JoinOptions) {
     snapshot: () => JSON.stringify(member.messages),
     restore: async chunks => Object.assign(member, { messages: await json(chunks), isRestored: true }),
   }
-  const group = await join('old-logs', { ...options, expect: NAMES.length, state })
+  const group = await join('old-logs', { expect: NAMES.length, ...options, state })
   onTestFinished(() => group.leave())
   group.on('message', ({ from, data, index }) => member.messages.push([from.name, data.toString('base64'), index!]))
   await new Promise(resolve => group.once('view', resolve))
@@ -71,15 +71,15 @@ async function startMember(options: JoinOptions) {
   return Object.assign(member, { group, map, cleared, sum })
 }
 
-export function startMembers(dir: string) {
+export function startMembers(dir: string, options: JoinOptions = {}, names = NAMES) {
   const network = loopback()
-  return Promise.all(NAMES.map(name => startMember({ ...network, name, log: { dir: `${dir}/${name}` } })))
+  return Promise.all(names.map(name => startMember({ ...network, ...options, name, log: { dir: `${dir}/${name}` } })))
 }
 
 /** Runs the application with the current build, and archives its logs. */
 export async function recordLogs(archive: string): Promise<void> {
   const dir = temporaryDirectory()
-  const members = await startMembers(`${dir}/left`)
+  const members = await startMembers(`${dir}/left`, { servers: NAMES.length })
   const [a, b] = members
   await a.map.set('deleted', 1)
   for (const phase of PHASES) {

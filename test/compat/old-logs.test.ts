@@ -45,9 +45,14 @@ describe.each([...readdirSync(FIXTURES), ...recorded])('the logs in %s', file =>
     const entries = new Map(ENTRIES)
     for (const name of NAMES) expect((await inspectLog(`${dir}/${name}`)).fault, name).toBeFalsy()
 
-    // At the second start the logs have records of both releases, and b has lost its disk.
-    for (const start of ['first start', 'second start']) {
-      const members = await startMembers(dir)
+    // At the second start the logs have records of both releases, b has lost its disk, and the group adopts seats. So the third needs no c.
+    const starts = [
+      ['first start', {}, NAMES],
+      ['second start', { servers: 3 }, NAMES],
+      ['third start', { servers: 3, expect: 2 }, ['a', 'b']],
+    ] as const
+    for (const [start, options, names] of starts) {
+      const members = await startMembers(dir, options, [...names])
       const [a, b] = members
       expect(a.isRestored).toBe(true)
       for (const { group, map, cleared, sum, messages: received } of members) {
@@ -69,7 +74,7 @@ describe.each([...readdirSync(FIXTURES), ...recorded])('the logs in %s', file =>
       expect(last[2]).toBeGreaterThan(previous[2])
       messages.push(last)
       for (const { group } of members) await group.leave()
-      rmSync(`${dir}/b`, { recursive: true })
+      if (start === 'first start') rmSync(`${dir}/b`, { recursive: true })
     }
   })
 })

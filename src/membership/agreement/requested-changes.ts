@@ -92,6 +92,10 @@ export class RequestedChanges {
     if (this.#isPromotable(this.#view.members[rank])) this.#request(nowMs + PROMOTE_MS)
   }
 
+  giveUpSeat(id: string): void {
+    this.#givenUp.add(id)
+  }
+
   /** The answers of `mayVote` may have changed. */
   reviewVotes(nowMs: number): void {
     if (wouldReseat(this.#view, this.#givenUp)) this.#request(nowMs)

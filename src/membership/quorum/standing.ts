@@ -1,4 +1,5 @@
-import type { Standing } from '../../types.js'
+import type { MemberReport, ReportedSeat, Standing } from '../../types.js'
+import { allSeats } from '../../wire/seats.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import type { MembershipOptions } from '../effects.js'
 import type { ViewWatch } from '../view-watch.js'
@@ -34,3 +35,18 @@ function historyOf(
 
 /** The lineage is provisional, so no application has relied on it. */
 const isUnused = ({ expect, logged }: AgreedView, index: number): boolean => expect > 0 && !(logged && index > 0)
+
+/** The seats of this member's view, or of the last view in its log. */
+export function reportedSeats(
+  { memory, profile }: MembershipOptions,
+  watch: ViewWatch | null,
+): Pick<MemberReport, 'seat' | 'seats'> {
+  const view = watch?.view ?? memory?.last?.view
+  if (view?.seats === undefined) return {}
+  const seats = allSeats(view).map(({ id, name }): ReportedSeat => {
+    const holder = watch?.view.members.find(({ seat }, rank) => seat === id && !watch.detector.suspects.has(rank))
+    const member = holder === undefined ? 'absent' : holder.voter ? 'voting' : 'receiving'
+    return { id, name, member, isFormer: !view.seats!.some(seat => seat.id === id) }
+  })
+  return profile.seat === undefined ? { seats } : { seats, seat: profile.seat }
+}

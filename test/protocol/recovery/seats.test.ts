@@ -118,7 +118,10 @@ describe('a seat', () => {
     world.cutPower('a', 'b')
     const joins = [world.replace('b'), world.start('c')]
     expect(await world.isPending(Promise.race(joins))).toBe(true)
-    expect(world.waits.get('c')).toMatchObject({ reason: 'no-quorum', members: ['a', 'b'] })
+    for (const name of 'bc') expect(world.waits.get(name)).toMatchObject({ reason: 'no-quorum', members: ['a', 'b'] })
+    const [b] = await Promise.all([...joins, world.start('a')])
+    await world.run(100)
+    expect(b.texts).toEqual(['one'])
   })
 
   test('stays with its log under another name', async () => {
@@ -197,4 +200,83 @@ test('a group without seats adopts them in a rolling restart', async () => {
   await world.write(members[0], 'two')
   world.cutPower('a', 'b')
   expect((await world.restart('b', 'c'))[1].texts).toEqual(['one', 'two'])
+})
+
+test('a log that has promised a failed restart joins in a higher era (S3)', async () => {
+  const [a] = await world.found()
+  await world.write(a, 'one')
+  // So c has the best log, and begins ballots that nobody receives.
+  world.stall('write', 'a', 'b')
+  await world.until(a.group.send('orphan'))
+  await world.run(300)
+  world.cutPower('a', 'b')
+  world.crash('c')
+  world.cut('c', 'a')
+  world.cut('c', 'b')
+  const joins = [world.start('b'), world.start('c')]
+  await world.run(5_000)
+  await world.start('a')
+  const b = await joins[0]
+  await world.write(b, 'two')
+  world.heal()
+  const c = await joins[1]
+  await world.write(c, 'three')
+  world.cutPower('a', 'b', 'c')
+  expect((await world.restart('a', 'c'))[1].texts).toEqual(['one', 'two', 'three'])
+})
+
+describe('a log that must be replaced (S5)', () => {
+  /** Only a and b have 'one', and a has trimmed the messages that follow b's last one. Both have lost power. */
+  async function trimPastB(): Promise<string[]> {
+    const [a, , c] = await world.found()
+    await world.until(c.group.leave())
+    await world.write(a, 'one')
+    world.stall('write', 'b')
+    for (let round = 0; round < 2; round++) {
+      await world.fill(a, 30)
+      await world.until(a.group.checkpoint())
+    }
+    await world.fill(a, 30)
+    await world.run(100)
+    world.cutPower('b')
+    world.crash('a')
+    return a.texts
+  }
+
+  const hasFile = (ending: string) => [...world.disk('b', 'log').files.keys()].some(name => name.endsWith(ending))
+
+  test('does not wait for a quorum that needs it', async () => {
+    const texts = await trimPastB()
+    const [, b] = await world.restart('a', 'b')
+    expect([b.texts, hasFile('.state')]).toEqual([texts, true])
+  })
+
+  test.each([
+    ['.tmp', 'runs on'],
+    ['.state', 'runs on'],
+    ['.tmp', 'crashes'],
+    ['.state', 'crashes'],
+  ])('still counts if the provider is lost at a file %s, and the member %s', async (ending, fate) => {
+    await trimPastB()
+    world.shape({ bytesPerMs: 50, queueBytes: 2_048 }, 'b')
+    void world.launch('a', 'orders', { name: 'a', packetBytes: 512, log: { dir: 'log' }, waiting() {} })
+    let joining = world.start('b')
+    joining.catch(() => {})
+    await world.runUntil(() => hasFile(ending))
+    await world.run(ending === '.state' ? 30 : 0)
+    world.cutPower('a')
+    if (fate === 'crashes') {
+      world.crash('b')
+      joining = world.start('b')
+    }
+    const [b, c] = await Promise.all([joining, world.start('c')])
+    await world.write(c, 'two')
+    await world.run(100)
+    expect([b.texts, c.texts]).toEqual(Array(2).fill(['one', 'two']))
+    await world.fill(b, 30)
+    await world.until(b.group.checkpoint())
+    world.cutPower('c')
+    world.crash('b')
+    expect((await world.restart('b', 'c')).map(({ texts }) => texts)).toEqual([b.texts, b.texts])
+  })
 })

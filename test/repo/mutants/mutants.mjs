@@ -11,6 +11,7 @@ import { operatorMutants } from './operator-mutants.mjs'
 import { orderMutants } from './order-mutants.mjs'
 import { outageMutants } from './outage-mutants.mjs'
 import { sealMutants } from './seal-mutants.mjs'
+import { seatMutants } from './seat-mutants.mjs'
 import { stateMutants } from './state-mutants.mjs'
 import { viewMutants } from './view-mutants.mjs'
 
@@ -27,6 +28,7 @@ export const mutants = [
   ...orderMutants,
   ...outageMutants,
   ...logMutants,
+  ...seatMutants,
   ...stateMutants,
   ...callMutants,
   ...channelMutants,

@@ -1,0 +1,84 @@
+import { type MemberReport, type ReportedSeat, TuttiError } from 'tutti'
+import { table } from '../columns.js'
+import type { Operator } from './operator.js'
+import { removeMember } from './removal.js'
+import { hasQuorum } from './reports.js'
+
+export interface SeatInfo extends Pick<ReportedSeat, 'id' | 'name' | 'isFormer'> {
+  /** 'receiving': its member gets the log. 'waiting': it has no view with a quorum. */
+  readonly state: 'voting' | 'receiving' | 'waiting' | 'absent'
+}
+
+/** The seats as the member with the newest view knows them; none if the group has no seats. */
+export function seatsIn(reports: readonly MemberReport[]): SeatInfo[] {
+  const witness = bestInformed(reports)
+  return (witness?.seats ?? []).map(({ id, name, isFormer, member }) => {
+    const holder = reports.find(({ seat }) => seat === id)
+    const isRunning = hasQuorum(witness!) && member !== 'absent'
+    return { id, name: holder?.name ?? name, isFormer, state: isRunning ? member : holder ? 'waiting' : 'absent' }
+  })
+}
+
+function bestInformed(reports: readonly MemberReport[]): MemberReport | undefined {
+  const viewOf = ({ place, standing }: MemberReport): number => place?.view ?? standing?.history?.view ?? 0
+  const byRank = (a: MemberReport, b: MemberReport): number =>
+    Number(hasQuorum(b)) - Number(hasQuorum(a)) || viewOf(b) - viewOf(a)
+  return reports.filter(({ seats }) => seats !== undefined).toSorted(byRank)[0]
+}
+
+const STATES = { voting: 'votes', receiving: 'receives the log', waiting: 'waits for a quorum', absent: 'absent' }
+
+export function seatTable(seats: readonly SeatInfo[]): string[] {
+  const rows = seats.map(({ id, name, state, isFormer }) => [
+    id,
+    name,
+    isFormer ? `${STATES[state]}, being removed` : STATES[state],
+  ])
+  return table([['SEAT', 'MEMBER', 'STATE'], ...rows])
+}
+
+/** Takes a seat from its log, after removing its member if that still runs. @param which  its id, or the name of its member */
+export async function removeSeat(operator: Operator, which: string, timeoutMs: number): Promise<SeatInfo> {
+  const { group } = operator
+  const isOver = operator.deadline(timeoutMs)
+  let reports = await operator.find(reports => coordinatorIn(reports) !== undefined)
+  const seat = seatNamed(seatsIn(reports), which, group)
+  if (!reports.some(hasQuorum)) {
+    const remedy = `start the missing members, or run \`tutti reform ${group}\``
+    throw new TuttiError('ERR_TUTTI_QUORUM', `${group} has no quorum that could remove a seat: ${remedy}`)
+  }
+  if (seat.state !== 'absent') await removeMember(operator, seat.name, timeoutMs)
+  const isDone = (reports: readonly MemberReport[]): boolean =>
+    reports.some(hasQuorum) && !seatsIn(reports).some(({ id }) => id === seat.id)
+  for (;;) {
+    // An instruction holds for one view only, so it is repeated.
+    const coordinator = coordinatorIn(reports)
+    const outcome = coordinator && (await operator.instruct(coordinator, { action: 'unseat', name: seat.id }))
+    if (outcome === 'needed') {
+      const remedy = 'start another server, which takes the seat, or lower `servers`'
+      throw new TuttiError(
+        'ERR_TUTTI_QUORUM',
+        `${group} would have too few seats without that of ${seat.name}: ${remedy}`,
+      )
+    }
+    reports = await operator.survey(isDone)
+    if (isDone(reports)) return seat
+    if (isOver())
+      throw new TuttiError('ERR_TUTTI_ABORTED', `${seat.name} still has its seat after ${timeoutMs / 1_000} s`)
+  }
+}
+
+const coordinatorIn = (reports: readonly MemberReport[]): MemberReport | undefined =>
+  reports.find(report => hasQuorum(report) && report.place?.rank === 0)
+
+function seatNamed(seats: readonly SeatInfo[], which: string, group: string): SeatInfo {
+  if (seats.length === 0) throw withoutSeats(group)
+  const found = seats.filter(({ id, name }) => id === which || name === which)
+  if (found.length === 1) return found[0]
+  const problem =
+    found.length === 0 ? `${group} has no seat '${which}'` : `several seats of ${group} are named '${which}'`
+  throw new TuttiError('ERR_TUTTI_NOT_MEMBER', `${problem}: pass an id from \`tutti state ${group} --seats\``)
+}
+
+export const withoutSeats = (group: string): TuttiError =>
+  new TuttiError('ERR_TUTTI_OPTION', `${group} has no seats: they need logs and the option \`servers\``)
