@@ -60,6 +60,7 @@ export class PersistentState {
   dueUndo: LogEntry | undefined
 
   #index = 0
+  #lastNumber = 0
   #staged: Staged | undefined
   /** The records of replacements that broke off, by their first and last number. */
   readonly #undone: (readonly [first: number, last: number])[] = []
@@ -89,13 +90,13 @@ export class PersistentState {
     return this.#undone.some(([first, last]) => number >= first && number <= last)
   }
 
-  /** Gives an unfinished replacement up, so that the log is as it was before. @param last  number of the last record */
-  undo(last: number): void {
+  /** Gives an unfinished replacement up, so that the log is as it was before. */
+  undo(): void {
     if (this.#staged === undefined) return
     const { number, index } = this.#staged
     this.dueUndo = encodeRecord('cut', { index, undoes: number })
     this.#index = index
-    this.#undo(number, last + 1)
+    this.#undo(number, this.#lastNumber + 1)
   }
 
   get last(): LoggedView | undefined {
@@ -108,6 +109,7 @@ export class PersistentState {
 
   /** The next record of the log. @param bodyBytes  its size, if `record` has only the beginning of the body */
   take(record: LogRecord, bodyBytes = record.body.length): void {
+    this.#lastNumber = record.number
     this.#apply(record)
     this.records.add(record.number, this.index, bodyBytes)
   }

@@ -12,7 +12,7 @@ export async function readPersistentState(port: LogReader, visited?: PersistentS
   if (visited === undefined) for await (const records of port.read(1)) persisted.takeAll(records)
   if (persisted.isByzantine)
     throw new TuttiError('ERR_TUTTI_OPTION', 'the log belongs to a Byzantine group, and needs the option `byzantine`')
-  persisted.undo(port.last)
+  persisted.undo()
   const state = await lastState(port, persisted)
   if (state !== undefined) persisted.begin(state.header, state.number)
   return persisted

@@ -69,7 +69,7 @@ export async function summarize(disk: Disk): Promise<LogSummary> {
       count(record, views.at(-1)!.senders as SenderSummary[])
     }
   })
-  persisted.undo(scan.last)
+  persisted.undo()
   const entries = await disk.list()
   const checkpoints = []
   for (const { first: upTo, bytes } of numbered(entries, 'checkpoint')) {

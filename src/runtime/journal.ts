@@ -260,7 +260,7 @@ export class Journal {
 
   /** The rest of the replacement will not arrive, if one has begun. */
   undoReplacement(): void {
-    this.persisted.undo(this.last)
+    this.persisted.undo()
     if (this.persisted.dueUndo === undefined) return
     this.#provider = null
     this.#appendCut(this.persisted.dueUndo)
