@@ -131,6 +131,7 @@ export class Engine {
         },
         expect: config.expect ?? 1,
         mayVote: config.mayVote ?? (() => true),
+        patienceMs: config.patienceMs ?? (() => 0),
         hasChanges: config.hasChanges ?? (() => false),
         lineage: before?.lineage ?? null,
         decisions: this.#decisions,

@@ -154,6 +154,7 @@ export class Group extends Messenger<GroupEvents> {
       ...engineConfigOf(options, ports, persisted),
       disk: this.#disk,
       mayVote: incarnation => this.#replicas.mayVote(incarnation),
+      patienceMs: (incarnation, fromMs) => this.#replicas.loads.patienceMs(incarnation, fromMs),
       sealing: () => this.#sealed?.sealing,
       hasChanges: () => this.#replicas.hasChanges,
     }

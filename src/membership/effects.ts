@@ -82,6 +82,8 @@ export interface MembershipOptions {
   readonly expect: number
   /** Asked at the coordinator, for views with SHARED_STATE. While it is false, that member gets no vote, unless no voter would be left. */
   readonly mayVote: (incarnation: string) => boolean
+  /** By how much a silence of that member that began at `fromMs` may exceed the timeout, because it is loading a state. */
+  readonly patienceMs: (incarnation: string, fromMs: number) => number
   /** Whether a replicated state of the group has been changed. */
   readonly hasChanges: () => boolean
   readonly checkBodies: boolean

@@ -40,6 +40,8 @@ export interface EngineConfig {
   readonly expect?: number
   /** See MembershipOptions. Default: every member may. */
   readonly mayVote?: (incarnation: string) => boolean
+  /** See MembershipOptions. Default: 0. */
+  readonly patienceMs?: (incarnation: string, fromMs: number) => number
   /** Whether a replicated state of the group has been changed. Such a lineage wins a merge with one that has only messages. */
   readonly hasChanges?: () => boolean
   /** The application has a state, or this member a log, that joiners receive. */

@@ -47,6 +47,9 @@ export interface SignsOfLife {
   }
 }
 
+/** By how much a silence of a member that began at `fromMs` may exceed the timeout. */
+type Patience = (rank: number, fromMs: number) => number
+
 /** The time in which this member watches a follower. */
 interface Watch {
   /** Silence counts from here at the earliest. */
@@ -87,6 +90,7 @@ export class FailureDetector {
   #freshFromMs = NEVER
   readonly #suspects = new Set<number>()
   readonly #silenceMsMin: number
+  readonly #patienceMs: Patience
   /** By rank: when the suspicion began, if the member's host refused its port; NEVER if it began for another reason. */
   readonly refusedAtMs: Float64Array
   /** When this member last cleared another one of suspicion. */
@@ -95,7 +99,15 @@ export class FailureDetector {
   resumedAtMs = Number.NEGATIVE_INFINITY
 
   /** @param self  this member's rank  @param silenceMsMin  the shortest silence after which a member is suspected */
-  constructor(self: number, topology: Topology, signs: SignsOfLife, nowMs: number, silenceMsMin: number) {
+  constructor(
+    self: number,
+    topology: Topology,
+    signs: SignsOfLife,
+    nowMs: number,
+    silenceMsMin: number,
+    patienceMs: Patience,
+  ) {
+    this.#patienceMs = patienceMs
     const { size } = topology
     this.#topology = topology
     this.#installedAtMs = nowMs
@@ -218,10 +230,12 @@ export class FailureDetector {
     this.#evaluate(rank)
     const wasSuspected = this.#suspects.has(rank)
     const silentFromMs = this.#silentFromMs(rank)
-    const untilMs = Math.min(
-      this.#silentUntilMs(rank, silentFromMs),
-      Math.max(this.#pathOpenAtMs(rank, nowMs), this.#countedFromMs(rank)) + Math.max(PATH_MS, this.#silenceMsMin),
-    )
+    const untilMs =
+      this.#patienceMs(rank, silentFromMs) +
+      Math.min(
+        this.#silentUntilMs(rank, silentFromMs),
+        Math.max(this.#pathOpenAtMs(rank, nowMs), this.#countedFromMs(rank)) + Math.max(PATH_MS, this.#silenceMsMin),
+      )
     if (nowMs >= untilMs || this.#refusals[rank] >= REFUSALS) {
       if (!wasSuspected) this.refusedAtMs[rank] = nowMs >= untilMs ? NEVER : nowMs
       this.#suspects.add(rank)

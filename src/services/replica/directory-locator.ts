@@ -264,6 +264,7 @@ export class DirectoryLocator implements Locator {
     const directory = new Directory(round.view, logged, round.reports)
     round.directory = directory
     this.#absences.note(directory)
+    this.#states.loads.review(directory)
     const versions = new Map(this.#last.known.map(({ name, version }) => [name, version]))
     const copies = this.#states.copies()
     for (const copy of logged ? [] : copies) {
@@ -307,6 +308,7 @@ export class DirectoryLocator implements Locator {
 
   #announced(round: Round, by: string, name: string): void {
     if (by === round.self) round.announcing.delete(name)
+    this.#states.loads.update(round.directory!, by, name)
     if (round.directory!.statusOf(name, by)?.role !== 'receiving') this.#states.sender.cancel(by, name)
     this.#review([name])
   }

@@ -3,6 +3,7 @@ import type { ServiceChannel } from '../../runtime/service-channel.js'
 import type { Member } from '../../types.js'
 import type { Durability } from '../durability.js'
 import type { Copy, Position } from './copy.js'
+import type { Loads } from './loads.js'
 import type { SnapshotSender } from './snapshot-exchange.js'
 import type { Version } from './version.js'
 
@@ -28,6 +29,7 @@ export interface LocalStates {
   readonly context: MemberContext
   readonly channel: ServiceChannel
   readonly durability: Durability
+  readonly loads: Loads
   readonly sender: SnapshotSender
   readonly position: Position
   copies(): Copy[]

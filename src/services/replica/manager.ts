@@ -17,6 +17,7 @@ import { builtInMachine, isKept, TABLES } from './built-in.js'
 import type { ChangeEnvelope } from './change-envelope.js'
 import type { Copy } from './copy.js'
 import { DirectoryLocator } from './directory-locator.js'
+import { Loads } from './loads.js'
 import type { Locator, StateBlocker } from './locator.js'
 import type { Machine } from './machine.js'
 import { TO_ALL, TO_ONE, type ToAll } from './messages.js'
@@ -38,6 +39,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
   readonly channel: ServiceChannel
   readonly durability: Durability
   readonly sender: SnapshotSender
+  readonly loads: Loads
   readonly log: ReplicaLog | undefined
   readonly administration: StateAdministration
   /** No state is open before the first view. */
@@ -61,6 +63,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     this.channel = channel
     this.context = context
     this.sender = new SnapshotSender(channel, context)
+    this.loads = new Loads(context.clock)
     this.log = context.journal && new ReplicaLog(context.journal, context)
     this.#notices = new NoticeStream(channel, error => this.#failAll(error))
     this.#directory = new DirectoryLocator(this, this.#notices)
@@ -181,6 +184,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     this.#directory.end(hasStayed)
     this.#notices.reset()
     this.position.view = agreed
+    this.loads.install(agreed)
     if (!hasStayed) this.position.index = 0
     this.hasEnoughVoters = !lacksVoters(agreed) && agreed.expect === 0
     this.locator = locator

@@ -161,4 +161,11 @@ export const stateMutants = [
     replace: 'false',
     tests: ['test/services/state-directory.test.ts'],
   },
+  {
+    name: 'states: stays patient with a member that has loaded its state',
+    file: 'src/services/replica/loads.ts',
+    find: 'fromMs <= load.endMs + ms',
+    replace: 'true',
+    tests: ['test/services/loading-member.test.ts'],
+  },
 ]

@@ -1,0 +1,80 @@
+import type { ClockPort } from '../../ports.js'
+import type { AgreedView } from '../../wire/view-codec.js'
+import type { Directory } from './directory.js'
+
+/** A loading member may be silent for this share of the time that it has loaded, besides the timeout. */
+const PATIENCE_SHARE = 0.1
+const PATIENCE_MS_MAX = 10_000
+
+/** Stands for the application's `state`, or the log. */
+const GROUP_STATE = Symbol('group state')
+
+interface Load {
+  /** The names of the states that the member is loading. */
+  readonly states: Set<string | symbol>
+  readonly beginMs: number
+  /** When it had the last of them; infinite: it has not. */
+  endMs: number
+}
+
+/**
+ * The members that are loading a state. V8 rehashes a growing Map and compacts a growing heap in single steps, which no slicing of the
+ * work shortens. Such a stall grows with the state and with the load of the host, as the time of loading does. An exclusion would begin
+ * the transfer again, and end it at the same place.
+ */
+export class Loads {
+  readonly #clock: ClockPort
+  /** By incarnation. */
+  readonly #loads = new Map<string, Load>()
+  /** Incarnations of the members that keep the log of the group. */
+  #loggers: ReadonlySet<string> = new Set()
+
+  constructor(clock: ClockPort) {
+    this.#clock = clock
+  }
+
+  /** By how much a silence of that member that began at `fromMs` may exceed the timeout. The heap is also collected just after a load. */
+  patienceMs(incarnation: string, fromMs: number): number {
+    const load = this.#loads.get(incarnation)
+    if (load === undefined) return 0
+    const ms = Math.min(PATIENCE_SHARE * (Math.min(fromMs, load.endMs) - load.beginMs), PATIENCE_MS_MAX)
+    return fromMs <= load.endMs + ms ? Math.max(0, ms) : 0
+  }
+
+  install({ members, logged }: AgreedView): void {
+    this.#loggers = new Set(members.filter(({ hasLog }) => logged && hasLog).map(({ incarnation }) => incarnation))
+    const present = new Set(members.map(({ incarnation }) => incarnation))
+    for (const incarnation of this.#loads.keys()) if (!present.has(incarnation)) this.#loads.delete(incarnation)
+    for (const { incarnation, state } of members) this.#set(incarnation, GROUP_STATE, state === 'awaited')
+  }
+
+  /** The view has its directory. */
+  review(directory: Directory): void {
+    for (const [incarnation, { states }] of this.#loads)
+      for (const name of states) if (typeof name === 'string') this.update(directory, incarnation, name)
+    for (const { name, statuses } of directory.entries.values())
+      for (const incarnation of statuses.keys()) this.update(directory, incarnation, name)
+  }
+
+  /** That member's part in a state may have changed. */
+  update(directory: Directory, incarnation: string, name: string): void {
+    const role = directory.statusOf(name, incarnation)?.role
+    // A member that finds no holder reads its log without another notice.
+    this.#set(incarnation, name, role === 'receiving' || (role === 'seeking' && this.#loggers.has(incarnation)))
+  }
+
+  #set(incarnation: string, state: string | symbol, isLoading: boolean): void {
+    const load = this.#loads.get(incarnation)
+    if (!isLoading) {
+      if (load?.states.delete(state) && load.states.size === 0) load.endMs = this.#clock.now()
+      return
+    }
+    if (load?.states.size) load.states.add(state)
+    else
+      this.#loads.set(incarnation, {
+        states: new Set([state]),
+        beginMs: this.#clock.now(),
+        endMs: Number.POSITIVE_INFINITY,
+      })
+  }
+}
