@@ -73,8 +73,8 @@ export const stateMutants = [
   {
     name: 'replicas: keeps an unchanged state when a copy with changes returns',
     file: 'src/services/replica/directory.ts',
-    find: 'entry.version.count === 0) entry.version = version',
-    replace: 'entry.version.count < 0) entry.version = version',
+    find: ' || entry.version.count > 0) return',
+    replace: ' || true) return',
     tests: ['test/services/state-directory.test.ts'],
   },
   {
