@@ -23,7 +23,7 @@ const PARTS = {
   ...Object.fromEntries(WORKLOADS.map(workload => [`seeds:${workload}`, sim(workload)])),
   ...Object.fromEntries(WORKLOADS.map(workload => [`seeds:${workload}-congested`, sim(workload, '--congested')])),
   ...Object.fromEntries(
-    ['messages', 'state', 'recovery'].flatMap(workload => [
+    ['messages', 'state', 'recovery', 'outages'].flatMap(workload => [
       [`seeds:${workload}-followers`, sim(workload, '--voters-max', '3')],
       [`seeds:${workload}-followers-congested`, sim(workload, '--voters-max', '3', '--congested')],
       [`seeds:${workload}-sealed`, sim(workload, '--sealed')],

@@ -15,8 +15,15 @@ export function* oneChain(history: History): Generator<Finding> {
       yield { process: install.process, what: `installed another ${place} than ${first.process} ${at(install)}` }
   }
 
-  const viewOf = ({ process, atMs }: Entry): StoredView | undefined =>
-    installs.findLast(install => install.process === process && install.atMs <= atMs)?.view
+  // A joiner stores its view only after the transfer, and a client never does.
+  const viewOf = ({ process, atMs }: Entry): StoredView | undefined => {
+    const own = history.viewAt(process, atMs)
+    const isOwn = ({ lineage, id, members }: StoredView): boolean =>
+      lineage === own?.lineage &&
+      id === own.id &&
+      members.every(({ name }) => [...own.voters, ...own.others].includes(name))
+    return installs.findLast(install => install.atMs <= atMs && isOwn(install.view))?.view
+  }
   const confirmed = [...history.confirmed('write'), ...history.confirmed('send')].flatMap(call => {
     const view = viewOf(call.outcome)
     return view === undefined ? [] : { ...call, view, began: viewOf(call) ?? view }
