@@ -6,8 +6,7 @@ import { join } from 'tutti'
 import { runCoordinator } from 'tutti/run-once'
 
 const group = await join('jobs', {
-  expect: 2,
-  quorumMin: 2, // a majority of all servers and witnesses: 2 of 3, 3 of 4 or 5
+  servers: 3, // all servers and witnesses; a majority of them must run
   waiting: ({ remedy }) => console.log(`waiting: ${remedy}`),
 })
 group.on('view', ({ members }) => console.log(`servers: ${members.map(({ name }) => name).join(', ')}`))

@@ -11,7 +11,7 @@ import { createInterface } from 'node:readline'
 import { join } from 'tutti'
 
 const name = process.argv[2] ?? 'a'
-const group = await join('counter', { name, expect: 2, log: { dir: `./counter-${name}` }, leaveOn: ['SIGINT'] })
+const group = await join('counter', { name, servers: 3, log: { dir: `./counter-${name}` }, leaveOn: ['SIGINT'] })
 
 const counter = await group.replicate('count', {
   initial: () => 0,

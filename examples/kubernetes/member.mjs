@@ -14,8 +14,7 @@ const joining = join('orders', {
   peers: PEERS,
   secret: TUTTI_SECRET,
   log: LOG_DIR ? { dir: LOG_DIR } : undefined,
-  expect: 2,
-  quorumMin: 2,
+  servers: 3,
   failureTimeoutMs: 3_000, // a busy node can stall a pod for longer than the default
   leaveOn: ['SIGINT', 'SIGTERM'],
 })

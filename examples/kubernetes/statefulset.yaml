@@ -6,7 +6,7 @@ spec:
   serviceName: orders-peers
   replicas: 3
   minReadySeconds: 10
-  podManagementPolicy: Parallel # the first pod is not ready until a second one runs
+  podManagementPolicy: Parallel # the first pod is not ready until the others run
   selector:
     matchLabels: { app: orders }
   template:

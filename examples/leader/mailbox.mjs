@@ -5,8 +5,7 @@ import { join } from 'tutti'
 import { leader } from 'tutti/leader'
 
 const group = await join('mail', {
-  expect: 2,
-  quorumMin: 2, // a majority of all servers and witnesses: 2 of 3, 3 of 4 or 5
+  servers: 3, // all servers and witnesses; a majority of them must run
   leaveOn: ['SIGINT', 'SIGTERM'],
   waiting: ({ remedy }) => console.log(`waiting: ${remedy}`),
 })

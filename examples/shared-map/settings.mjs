@@ -11,7 +11,7 @@ import { text } from 'node:stream/consumers'
 import { join } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 
-const group = await join('settings', { expect: 2, quorumMin: 2, leaveOn: ['SIGINT', 'SIGTERM'] })
+const group = await join('settings', { servers: 3, leaveOn: ['SIGINT', 'SIGTERM'] })
 const settings = await ReplicatedMap.open(group, 'settings')
 
 settings.on('change', (name, value, from) => console.log(`${from.name} has set ${name} to ${value}`))

@@ -102,7 +102,7 @@ function blocked(
 function withoutSeat({ view, self }: MemberEngine): Pending | null {
   const rank = view.members.findIndex(({ incarnation }) => incarnation === self.incarnation)
   if (!awaitsSeat(view, rank)) return null
-  if (view.seats === undefined) {
+  if (view.seats === undefined && headcount(view) < view.servers!) {
     const problem = `a group with logs begins only when all ${view.servers} servers are there, not ${headcount(view)}`
     return {
       call: 'join',
@@ -111,7 +111,9 @@ function withoutSeat({ view, self }: MemberEngine): Pending | null {
       remedy: `${problem}: start the others, or lower \`servers\``,
     }
   }
-  const members = view.members.filter(peer => !peer.voter && holdsSeat(view, peer)).map(({ name }) => name)
+  const members = view.members
+    .filter(peer => peer.state === 'awaited' && (view.seats === undefined || holdsSeat(view, peer)))
+    .map(({ name }) => name)
   const remedy = `this member's new seat counts once ${members.join(', ') || 'a quorum'} has the log: wait, or check the disk there`
   return { call: 'join', reason: 'view-change', members, remedy }
 }
