@@ -48,7 +48,7 @@ async function run(code: string, path = ''): Promise<string[]> {
   const sim = new Simulation()
   const groups: tutti.Group[] = []
   const errors: unknown[] = []
-  const size = Number(/expect: (\d+)/.exec(code)?.[1] ?? 2)
+  const size = Number(/(?:expect|servers): (\d+)/.exec(code)?.[1] ?? 2)
   const runs = Array.from({ length: size }, async (_, i) => {
     const name = `member-${i}`
     const join = async (groupName: string, options?: tutti.JoinOptions) => {

@@ -8,7 +8,7 @@ import { examples, killExamples } from './example.js'
 
 afterEach(killExamples)
 
-test.runIf(process.env.FULL === '1')('a pod is live while it waits, and ready with a second one (FULL=1)', async () => {
+test.runIf(process.env.FULL === '1')('a pod is live while it waits, and ready with the others (FULL=1)', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'tutti-pods-'))
   onTestFinished(() => rmSync(dir, { recursive: true, force: true }))
   const env = { PEERS: '127.0.0.1', TUTTI_SECRET: randomBytes(32).toString('hex') }
@@ -22,7 +22,7 @@ test.runIf(process.env.FULL === '1')('a pod is live while it waits, and ready wi
   const first = start('orders-0')
   await expect.poll(() => first.probe('/livez')).toBe(200)
   expect(await first.probe('/healthz')).toBe(503)
-  const second = start('orders-1')
-  for (const { probe } of [first, second]) await expect.poll(() => probe('/healthz')).toBe(200)
-  for (const { pod } of [first, second]) expect(await pod.kill('SIGTERM')).toBe('SIGTERM')
+  const pods = [first, start('orders-1'), start('orders-2')]
+  for (const { probe } of pods) await expect.poll(() => probe('/healthz')).toBe(200)
+  for (const { pod } of pods) expect(await pod.kill('SIGTERM')).toBe('SIGTERM')
 })
