@@ -5,12 +5,13 @@ import { hash32 } from '../wire/checksum.js'
 import { type Control, ControlReader } from '../wire/control-codec.js'
 import { tutti } from '../wire/generated/control.js'
 import { CONTROL, judge, kindOf, OK, rankOf, viewTagOf } from '../wire/header.js'
-import type { AgreementEvent } from './trace.js'
+import type { AgreementEvent, TraceSeats } from './trace.js'
 
-/** By tag of a view: the ranks of its voters, and its lineage. */
-export type Voters = Map<number, { readonly voters: number[]; readonly lineage: string }>
+/** By tag of a view: the ranks of its voters, its seats, and its lineage. */
+export type Voters = Map<number, { readonly voters: number[]; readonly seats: TraceSeats[]; readonly lineage: string }>
 
 const NOBODY: Endpoint = { address: '', port: 0 }
+const NO_SEAT = new Uint8Array()
 
 /**
  * Translates the control messages of one process into events of Paxos. A proposer's messages to itself are not on the
@@ -34,7 +35,13 @@ export class AgreementTap {
     return body == null ? [] : this.#events(body, viewTagOf(bytes, 0), rankOf(bytes, 0))
   }
 
-  #events({ prepare, promise, accept, accepted, decide }: Control, tag: number, rank: number): AgreementEvent[] {
+  #events(
+    { prepare, promise, accept, accepted, decide, revive }: Control,
+    tag: number,
+    rank: number,
+  ): AgreementEvent[] {
+    // The restart of a group with seats founds a view of several members.
+    this.#note(revive?.proposed)
     if (prepare) return [{ event: 'promised', tag, ballot: prepare.ballot ?? 0, rank }]
     if (promise) {
       const ballot = promise.acceptedBallot ?? 0
@@ -45,9 +52,17 @@ export class AgreementTap {
       const ballot = accept.ballot ?? 0
       const value = this.#value(accept.value)
       // Only a founder's first view comes from no decision. The founder is its one voter.
-      const voters = this.#voters.get(tag)?.voters ?? [0]
+      const { voters = [0], seats = [] } = this.#voters.get(tag) ?? {}
       return [
-        { event: 'proposed', tag, ballot, value, voters, ...this.#founds(tag, accept.value) },
+        {
+          event: 'proposed',
+          tag,
+          ballot,
+          value,
+          voters,
+          ...(seats.length > 0 && { seats }),
+          ...this.#founds(tag, accept.value),
+        },
         { event: 'accepted', tag, ballot, rank: proposerOf(ballot) },
       ]
     }
@@ -64,12 +79,23 @@ export class AgreementTap {
 
   /** Returns a short name for a value, and notes the voters of the view that it describes. */
   #value(value: tutti.Value.$Properties | null | undefined): string {
-    const { tag, members, lineage } = value?.next ?? {}
-    if (tag && members && lineage) {
-      const voters = [...members.keys()].filter(rank => members[rank].voter)
-      this.#voters.set(tag, { voters, lineage: toHex(lineage) })
-    }
+    this.#note(value?.next)
     const hash = hash32(tutti.Value.encode(value ?? {}).finish())
     return hash.toString(16).padStart(8, '0')
+  }
+
+  #note(view: tutti.View.$Properties | null | undefined): void {
+    const { tag, members, lineage, seats, formerSeats } = view ?? {}
+    if (!tag || !members || !lineage) return
+    const ranks = [...members.keys()]
+    const seatsOf = (list: readonly tutti.Seat.$Properties[]): TraceSeats => {
+      const ids = list.map(({ id }) => toHex(id!))
+      return { count: list.length, ranks: ranks.filter(rank => ids.includes(toHex(members[rank].seat ?? NO_SEAT))) }
+    }
+    this.#voters.set(tag, {
+      voters: ranks.filter(rank => members[rank].voter),
+      seats: [seats ?? [], formerSeats ?? []].filter(list => list.length > 0).map(seatsOf),
+      lineage: toHex(lineage),
+    })
   }
 }

@@ -91,6 +91,12 @@ type MemberEvent =
   | { readonly event: 'left' }
   | { readonly event: 'crashed' }
 
+/** A set of seats: their number, and the ranks of the members that hold one. */
+export interface TraceSeats {
+  readonly count: number
+  readonly ranks: readonly number[]
+}
+
 /** A vote of an acceptor. Larger ballots are later. `value` is a short name of the value. */
 export interface TraceVote {
   readonly ballot: number
@@ -117,6 +123,8 @@ export type AgreementEvent =
       readonly value: string
       /** Ranks of the closing view's voters. */
       readonly voters: readonly number[]
+      /** Its seats, and during a change its former ones too. A quorum then is a majority of each, with at least one voter. */
+      readonly seats?: readonly TraceSeats[]
       /** The value begins a lineage, as that of the survivors of a dead quorum does. */
       readonly founds?: boolean
     }
@@ -161,6 +169,7 @@ const vote: Check = value => {
   const { ballot, value: name } = (value ?? {}) as Fields
   return value === undefined || (count(ballot) && string(name))
 }
+const seats: Check = value => Array.isArray(value) && value.every(each => count(each?.count) && counts(each.ranks))
 const order: Check = value => value === 'fifo' || value === 'causal' || value === 'total'
 const safety: Check = value => value === undefined || value === 'close' || flag(value)
 const optional =
@@ -202,7 +211,14 @@ const EVENTS: Record<string, Record<string, Check>> = {
   left: {},
   crashed: {},
   promised: { tag: count, ballot: count, rank: count, accepted: vote },
-  proposed: { tag: count, ballot: count, value: string, voters: counts, founds: optional(flag) },
+  proposed: {
+    tag: count,
+    ballot: count,
+    value: string,
+    voters: counts,
+    seats: optional(seats),
+    founds: optional(flag),
+  },
   accepted: { tag: count, ballot: count, rank: count },
   decided: { tag: count, value: string, founds: optional(flag) },
 }

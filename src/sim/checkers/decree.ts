@@ -1,10 +1,12 @@
-import type { AgreementEvent, TraceLine, TraceVote } from '../trace.js'
+import type { AgreementEvent, TraceLine, TraceSeats, TraceVote } from '../trace.js'
 
 /** The messages that the voters of one closing view sent about the next view. */
 export interface Decree {
   readonly tag: number
   /** Ranks in order of seniority, from the first proposal; undefined if no proposal lists them. */
   voters: readonly number[] | undefined
+  /** From the same proposal; undefined: the view has none. */
+  seats?: readonly TraceSeats[] | undefined
   readonly proposals: Stated[]
   readonly decisions: Stated[]
   /** By ballot, the ranks that voted in it. */
@@ -66,6 +68,7 @@ export function noteAgreement(decrees: Map<number, Decree>, line: Extract<TraceL
   switch (line.event) {
     case 'proposed':
       if (line.voters.length > 0) decree.voters ??= line.voters
+      decree.seats ??= line.seats
       state(decree.proposals, { process, ballot: line.ballot, value: line.value, founds: line.founds })
       break
     case 'decided':

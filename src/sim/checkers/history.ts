@@ -18,6 +18,8 @@ export interface History {
   readonly decrees: ReadonlyMap<number, Decree>
   /** Some messages in total order belong to channels, and are not in the trace. */
   readonly hasChannels: boolean
+  /** The number of seats in the view that was closed last; 0: it had none. */
+  readonly seats: number
 }
 
 /** Codes of errors without an id that end a life. */
@@ -67,10 +69,12 @@ class Reader {
   /** Names of the groups with logs. */
   readonly #logged = new Set<string>()
   #hasChannels = false
+  #seats = 0
   #line = -1
 
   read(line: TraceLine): void {
     this.#line++
+    if ('event' in line && line.event === 'proposed') this.#seats = line.seats?.[0]?.count ?? 0
     if ('event' in line && noteAgreement(this.#decrees, line)) return
     let reading = this.#readings.get(line.process)
     if (reading === undefined) {
@@ -105,6 +109,7 @@ class Reader {
       livesOf,
       decrees: this.#decrees,
       hasChannels: this.#hasChannels,
+      seats: this.#seats,
     }
   }
 

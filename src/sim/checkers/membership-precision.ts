@@ -5,18 +5,19 @@ import { isQuorum } from './quorum.js'
 
 /**
  * After the network has healed, one view has all live members that do not want to leave, and no others. This does not
- * apply if the quorum is lost for good: if no view has a quorum of voters that are still in it.
+ * apply if the quorum is lost for good: if no view has a quorum of voters that are still in it, or too few live for a
+ * majority of the seats.
  */
 export const membershipPrecision: Checker = {
   name: 'membership-precision',
   kind: 'liveness',
-  check(trace, { processes } = historyOf(trace)) {
+  check(trace, { processes, seats } = historyOf(trace)) {
     const groups = new Map<string, Process[]>()
     for (const process of processes) {
       const isLive = process.isNamed && lifeOf(process).fate === 'live'
       if (isLive) groups.set(process.group, [...(groups.get(process.group) ?? []), process])
     }
-    return [...groups.values()].flatMap(judge)
+    return [...groups.values()].filter(live => 2 * live.length > seats).flatMap(judge)
   },
 }
 

@@ -1,7 +1,7 @@
 import type { Checker, Violation } from './checker.js'
 import { ballotText, type Decree, proposalAt } from './decree.js'
 import { historyOf } from './history.js'
-import { isQuorum } from './quorum.js'
+import { isQuorumOfView } from './quorum.js'
 
 /**
  * Only one value is chosen as the successor of a view: each ballot has one value, a value is chosen when a quorum votes
@@ -45,11 +45,11 @@ const decided = ({ process, value }: { process: string; value: string }): Choice
 
 /** The values that a quorum voted for, one for each such ballot, as far as the trace has the votes. */
 function choices(decree: Decree): Choice[] {
-  const { votes, proposals, voters } = decree
+  const { votes, proposals, voters, seats } = decree
   if (voters === undefined) return []
   return [...votes].flatMap(([ballot, ranks]) => {
     const proposal = proposals.find(each => each.ballot === ballot)
-    if (proposal === undefined || !isQuorum(voters, rank => ranks.has(rank))) return []
+    if (proposal === undefined || !isQuorumOfView(voters, seats, rank => ranks.has(rank))) return []
     const { process, value } = proposal
     if (isPassedOver(decree, process, ballot)) return []
     return [{ process, value, text: `got a quorum for ${value} in ballot ${ballotText(ballot)}` }]

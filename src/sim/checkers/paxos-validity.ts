@@ -1,7 +1,7 @@
 import type { Checker, Violation } from './checker.js'
 import { ballotText, type Decree, proposalAt, proposerOf, type Stated } from './decree.js'
 import { historyOf } from './history.js'
-import { isQuorum } from './quorum.js'
+import { isQuorumOfView } from './quorum.js'
 
 /**
  * Members vote for, report and decide only proposed values. A proposal has the value of the latest vote that the promises
@@ -65,13 +65,14 @@ function judgeDecisions({ decisions, proposals, voters }: Decree, report: Report
 }
 
 function judgeProposal(decree: Decree, { process, ballot, value, founds }: Stated, report: Report): void {
-  const { voters } = decree
+  const { voters, seats } = decree
   if (voters === undefined) return
   const earlier = (decree.answers.get(process) ?? []).filter(answer => answer.ballot < ballot)
   const isSurvivor = (rank: number) => rank === proposerOf(ballot) || decree.promises.get(ballot)?.has(rank)
   if (founds && earlier.every(answer => isSurvivor(proposerOf(answer.ballot)))) return
   const reports = reportedTo(decree, ballot)
-  const isQuorumUpTo = (latest: number): boolean => isQuorum(voters, rank => (reports.get(rank) ?? Infinity) <= latest)
+  const isQuorumUpTo = (latest: number): boolean =>
+    isQuorumOfView(voters, seats, rank => (reports.get(rank) ?? Infinity) <= latest)
   if (!isQuorumUpTo(ballot)) {
     return report(process, `proposed ${value} in ballot ${ballotText(ballot)} without the promises of a quorum`)
   }

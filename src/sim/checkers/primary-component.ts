@@ -34,6 +34,9 @@ export const primaryComponent: Checker = {
         judged.add(move)
         const able = ableVoters(before, stay, history)
         if (isQuorum(before.members.filter(isVoter), voter => able.includes(voter))) continue
+        // A member with a seat takes part before it is a voter.
+        const seated = able.length + before.members.filter(({ voter }) => !voter).length
+        if (history.seats > 0 && able.length > 0 && 2 * seated > history.seats) continue
         const voters = namesOf(before.members.filter(isVoter))
         report(
           `continued from view ${before.id} to view ${stay.id}, but of its voters ${voters} only ${namesOf(able)} can have agreed`,

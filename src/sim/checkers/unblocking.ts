@@ -5,12 +5,12 @@ import { isQuorum } from './quorum.js'
 
 /**
  * A group does not stay blocked while a quorum of its newest view is alive. A voter that is still in an earlier view counts:
- * the members that know the decision must send it to that voter (C4).
+ * the members that know the decision must send it to that voter (C4). With seats, a majority of their number must be alive too.
  */
 export const unblocking: Checker = {
   name: 'unblocking',
   kind: 'liveness',
-  check(trace, { lives } = historyOf(trace)) {
+  check(trace, { lives, seats } = historyOf(trace)) {
     const places = lives.flatMap(life => {
       const stay = life.stays.at(-1)
       return life.fate === 'live' && stay?.end === 'open' ? [{ life, stay }] : []
@@ -19,6 +19,7 @@ export const unblocking: Checker = {
       .filter(({ life }) => life.blockedBy.size > 0)
       .flatMap(({ life, stay }) => {
         const lineage = places.filter(place => place.stay.lineage === stay.lineage)
+        if (2 * lineage.length <= seats) return []
         const newest = lineage.map(place => place.stay).reduce((a, b) => (b.id > a.id ? b : a))
         if (!isAlive(newest, new Set(lineage.map(place => place.life.incarnation)))) return []
         return [{ checker: unblocking.name, process: life.process.id, what: what(life, newest) }]

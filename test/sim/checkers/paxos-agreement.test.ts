@@ -75,3 +75,14 @@ it('does not count members without a vote', () => {
       c decides Y`),
   ).toEqual([])
 })
+
+it('with seats, counts a majority of the new and of the former ones as a quorum', () => {
+  const chosenBy = (seats: string, ranks: readonly number[]) =>
+    whatIsWrong(`
+      a proposes X in 1.0 to 0 1, ${seats}
+      ${ranks.map(rank => `${'abc'[rank]} votes in 1.0 as ${rank}`).join('\n')}
+      c decides Y`).length === 1
+  expect(chosenBy('3 seats of 0 1 2', [0])).toBe(false)
+  expect(chosenBy('3 seats of 0 1 2', [1, 2])).toBe(true)
+  expect(chosenBy('3 seats of 0 1 2, 3 seats of 0 1', [1, 2])).toBe(false)
+})

@@ -146,3 +146,11 @@ it('ignores proposals without known voters', () => {
       a decides X`),
   ).toEqual([])
 })
+
+it('with seats, a proposal needs the promises of a majority of them, from voters or not', () => {
+  const proposal = 'b proposes X in 1.1 to 0 1, 3 seats of 0 1 2'
+  expect(whatIsWrong(`c promises 1.1 as 2\n${proposal}`)).toEqual([])
+  expect(whatIsWrong('a proposes X in 1.0 to 0 1, 3 seats of 0 1')).toEqual([
+    'a proposed X in ballot 1.0 without the promises of a quorum (view tag 7)',
+  ])
+})

@@ -27,6 +27,7 @@ import type { Order } from '../../../src/types.js'
  * Agreement on the successor of a view. A ballot is round.rank, and `as` gives the rank of the acceptor:
  *
  *   a promises 2.0 as 1 | a promises 2.0 as 1 with X in 1.2 | a proposes X in 2.0 to 0 1 2 | a votes in 2.0 as 1 | a decides X
+ *   a proposes X in 2.0 to 0 1, 3 seats of 0 1 2
  */
 export function transcript(text: string): TraceLine[] {
   return text
@@ -137,14 +138,15 @@ function lineOf(text: string): TraceLine {
       }),
     ],
     [
-      /^(proposes|founds) (\S+) in (\S+) to ?(.*)$/,
-      (verb, value, ballot, voters) => ({
+      /^(proposes|founds) (\S+) in (\S+) to ?([\d ]*)((?:, \d+ seats of [\d ]+)*)$/,
+      (verb, value, ballot, voters, seats) => ({
         process,
         event: 'proposed',
         tag: TAG,
         ballot: ballotOf(ballot),
         value,
         voters: words(voters).map(Number),
+        ...(seats && { seats: seats.split(', ').slice(1).map(seatsOf) }),
         ...(verb === 'founds' && { founds: true }),
       }),
     ],
@@ -164,4 +166,9 @@ function lineOf(text: string): TraceLine {
 function cut(text: string, by: string): [string, string] {
   const at = text.indexOf(by)
   return [text.slice(0, at), text.slice(at + 1)]
+}
+
+function seatsOf(text: string): { count: number; ranks: number[] } {
+  const [count, ...ranks] = text.match(/\d+/g)!.map(Number)
+  return { count, ranks }
 }

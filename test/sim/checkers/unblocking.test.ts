@@ -52,3 +52,14 @@ it('accepts what ended, a closed window, and a quorum that is dead or in another
       c blocks for no-quorum`),
   ).toEqual([])
 })
+
+it('accepts a wait while a majority of the seats is missing', () => {
+  const lastOfThree = `${trio}
+    a proposes X in 1.0 to 0 1 2, 3 seats of 0 1 2
+    c crashes
+    a sees 3: a b
+    b sees 3: a b
+    a blocks for no-quorum`
+  expect(whatIsWrong(lastOfThree)).toHaveLength(1)
+  expect(whatIsWrong(`${lastOfThree}\nb crashes`)).toEqual([])
+})
