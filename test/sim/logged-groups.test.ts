@@ -1,4 +1,4 @@
-import { checkTrace, recoveryWorkload } from 'tutti/sim'
+import { checkTrace } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { World } from '../protocol/recovery/world.js'
 
@@ -25,7 +25,28 @@ test.each([false, true])('replays and orphans are not violations (with a map: %s
 })
 
 test('messages of its first view that a member restores from a checkpoint are not missing', async () => {
-  expect((await recoveryWorkload().run(1447903369)).violations).toEqual([])
+  const world = new World()
+  const [a, b, c] = await world.startThree()
+  const checkpoint = () => world.until(Promise.all([a, b, c].map(({ group }) => group.checkpoint())))
+  await world.fill(a, 50)
+  await checkpoint()
+  // The second one trims the logs.
+  await world.confirm(a, 'saved')
+  await checkpoint()
+  // d's request for the log is late, so it gets a checkpoint that was made in its first view.
+  const joining = world.start('d')
+  await world.runUntil(() => a.group.view.members.length === 4)
+  const mend = [a, b, c].map(({ group }) => world.cut('d', group.self.name, { unicastOnly: true }))
+  await world.confirm(a, 'early')
+  await checkpoint()
+  for (const end of mend) end()
+  const d = await joining
+  await world.confirm(a, 'late')
+  await world.run(500)
+  expect(d.texts.slice(-2)).toEqual(['early', 'late'])
+  const delivered = world.trace.flatMap(line => (line.process === 'd#1' && 'index' in line ? line.data : []))
+  expect(delivered).toEqual(['late'])
+  expect(world.check()).toEqual([])
 })
 
 test('a wrong index after a restart is a violation', async () => {

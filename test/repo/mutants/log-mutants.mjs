@@ -8,6 +8,13 @@ const mutant = (name, file, find, replace, ...tests) => ({
 })
 
 export const logMutants = [
+  {
+    name: 'checkers: miss the messages that a joiner has restored from a checkpoint',
+    file: 'src/sim/checkers/history.ts',
+    find: 'if (restoredUpTo === 0) return',
+    replace: 'return',
+    tests: ['test/sim/logged-groups.test.ts'],
+  },
   mutant(
     "takes a view of a restored group for the joiner's, because their ids are equal",
     'services/transfer/log-sender.ts',
