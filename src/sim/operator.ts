@@ -2,6 +2,7 @@ import type { TuttiError } from '../errors.js'
 import type { Actor } from './actor.js'
 import type { Violation } from './checkers/index.js'
 import { unblocking } from './checkers/unblocking.js'
+import type { SimCluster } from './cluster/cluster.js'
 import type { Simulation } from './simulation.js'
 
 const LOOK_MS = 1_000
@@ -9,20 +10,22 @@ const LOOK_MS = 1_000
 const LOST_MS = 4_000
 
 /**
- * Plays the person who operates the group. If the quorum is lost for good, because too many members were killed, no
- * protocol can continue by itself. The operator knows that no other member is alive, and calls `reform` at a survivor.
+ * Plays the person who operates the group, and calls `reform` at a survivor where the rules make a group wait for ever.
+ * Any other group has to recover by itself, or its run fails.
  */
 export class Operator {
   reforms = 0
   /** Groups that the operator had to reform although a quorum was alive. */
   readonly violations: Violation[] = []
+  readonly #cluster: SimCluster
   readonly #sim: Simulation
   readonly #actors: readonly Actor[]
   readonly #isHealed: () => boolean
   #lostSinceMs = Number.POSITIVE_INFINITY
 
-  constructor(sim: Simulation, actors: readonly Actor[], isHealed: () => boolean) {
-    this.#sim = sim
+  constructor(cluster: SimCluster, actors: readonly Actor[], isHealed: () => boolean) {
+    this.#cluster = cluster
+    this.#sim = cluster.sim
     this.#actors = actors
     this.#isHealed = isHealed
     this.#look()
@@ -35,9 +38,28 @@ export class Operator {
     })
   }
 
+  /** Every host that has failed is back by now, so only members that have left for good can be missing. */
+  get #mustWait(): boolean {
+    const { options, processes } = this.#cluster
+    // An older member in a view switches the rules of recovery off.
+    if (options.release !== undefined) return true
+    // A schedule keeps a majority of the servers.
+    if (options.servers !== undefined) return false
+    const gone = this.#actors
+      .filter(({ name, stays }) => !stays && !this.#cluster.process(name))
+      .map(({ name }) => name)
+    // Logs need their own voters. Without logs, a survivor waits for as many processes as its view had.
+    return processes.some(({ group }) => {
+      const members = group?.view.members ?? []
+      return options.logs
+        ? members.some(({ name, voter }) => voter && gone.includes(name))
+        : members.length > processes.length
+    })
+  }
+
   #judge(): void {
     const isLost = !this.#actors.some(({ persisted }) => persisted === 'in')
-    if (!isLost || !this.#isHealed()) this.#lostSinceMs = Number.POSITIVE_INFINITY
+    if (!isLost || !this.#isHealed() || !this.#mustWait) this.#lostSinceMs = Number.POSITIVE_INFINITY
     else this.#lostSinceMs = Math.min(this.#lostSinceMs, this.#sim.nowMs)
     if (this.#sim.nowMs - this.#lostSinceMs < LOST_MS) return
     // Members that stay come first: a member that leaves soon would end the new lineage.

@@ -41,7 +41,7 @@ export async function runSchedule(schedule: Schedule): Promise<Run> {
   const { sim } = cluster
   const actors = schedule.members.map(member => new Actor(cluster, member, schedule))
   const healedAtMs = Math.max(0, ...schedule.faults.map(fault => fault.untilMs))
-  const operator = new Operator(sim, actors, () => sim.nowMs >= healedAtMs)
+  const operator = new Operator(cluster, actors, () => sim.nowMs >= healedAtMs)
   let sequencerKills = 0
   const onKill = (): void => {
     sequencerKills++

@@ -13,7 +13,7 @@ import { planOf, type StateOptions } from './plan.js'
 
 /** A member that was excluded several times waits for up to 30 s. */
 const SETTLE_MS = 40_000
-/** How long the operator watches a group without a quorum before calling `reform`. */
+/** How long the operator watches a group of an older release without a quorum before calling `reform`. */
 const REFORM_MS = 10_000
 
 const FAULTS = [
@@ -236,10 +236,11 @@ class StateRun {
     const isLed = (): boolean =>
       cluster.applications.some(({ isLeader }) => isLeader) ||
       !cluster.applications.some(({ host }) => host.isCandidate)
-    let hasReformed = false
+    // All hosts return, so only a group with an older release may need an operator.
+    let mayReform = cluster.options.release !== undefined
     for (let ms = 0; ms < SETTLE_MS; ms += REFORM_MS) {
       if (await cluster.settle({ calmMs: 300, msMax: REFORM_MS, also: isLed })) return true
-      if (!hasReformed) hasReformed = this.#reform()
+      if (mayReform) mayReform = !this.#reform()
     }
     this.#stage.entries.push({ type: 'unsettled', atMs: this.#sim.nowMs, process: 'sim' })
     return false
