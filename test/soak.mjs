@@ -2,32 +2,60 @@
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { Argument, program } from 'commander'
+import { createViteServer } from 'vitest/node'
 import { WORKLOADS } from '../dist/src/cli/sim.js'
 
+/** The flags of `tutti sim` for each variant of a workload. */
+const VARIANTS = {
+  '': [],
+  congested: ['--congested'],
+  sealed: ['--sealed'],
+  logs: ['--logs'],
+  followers: ['--voters-max', '3'],
+  'followers-congested': ['--voters-max', '3', '--congested'],
+  servers: ['--servers', '3', '--no-logs'],
+  seats: ['--servers', '3', '--logs'],
+  everything: ['--servers', '3', '--logs', '--voters-max', '3', '--sealed', '--congested'],
+  mixed: ['--release'],
+  'mixed-seats': ['--servers', '3', '--logs', '--release'],
+}
+
+/** Byzantine groups have neither followers nor `servers`, and the members of `recovery` always keep logs. */
+const isPossible = (workload, variant) =>
+  workload === 'byzantine'
+    ? !VARIANTS[variant].some(flag => flag === '--voters-max' || flag === '--servers')
+    : workload !== 'recovery' || (variant !== 'logs' && variant !== 'servers')
+
 const sim =
-  (workload, ...flags) =>
-  ({ seed, seeds }) => [
-    'dist/src/cli/main.js',
-    'sim',
-    '--workload',
-    workload,
-    '--seed',
-    seed,
-    '--seeds',
-    seeds ?? (workload === 'backpressure' ? '500' : '2000'),
-    ...flags,
-  ]
+  (workload, variant) =>
+  async ({ seed, seeds }) => {
+    const count = (variant === '' ? 2_000 : 500) / (workload === 'backpressure' ? 4 : 1)
+    const flags = VARIANTS[variant]
+    const release = flags.at(-1) === '--release' ? [await previousRelease()] : []
+    const run = ['--workload', workload, '--seed', seed, '--seeds', seeds ?? String(count)]
+    return ['dist/src/cli/main.js', 'sim', ...run, ...flags, ...release]
+  }
+
+/** Builds the previous release from the git history, and returns its directory. */
+async function previousRelease() {
+  const server = await createViteServer({ configFile: false, server: { middlewareMode: true, ws: false, watch: null } })
+  try {
+    const { buildRelease, RELEASES } = await server.ssrLoadModule(join(import.meta.dirname, 'compat/release.ts'))
+    return buildRelease(RELEASES.at(-1))
+  } finally {
+    await server.close()
+  }
+}
 
 /** For each part, the arguments of `node`. */
 const PARTS = {
-  ...Object.fromEntries(WORKLOADS.map(workload => [`seeds:${workload}`, sim(workload)])),
-  ...Object.fromEntries(WORKLOADS.map(workload => [`seeds:${workload}-congested`, sim(workload, '--congested')])),
   ...Object.fromEntries(
-    ['messages', 'state', 'recovery', 'outages'].flatMap(workload => [
-      [`seeds:${workload}-followers`, sim(workload, '--voters-max', '3')],
-      [`seeds:${workload}-followers-congested`, sim(workload, '--voters-max', '3', '--congested')],
-      [`seeds:${workload}-sealed`, sim(workload, '--sealed')],
-    ]),
+    Object.keys(VARIANTS).flatMap(variant =>
+      WORKLOADS.filter(workload => isPossible(workload, variant)).map(workload => [
+        `seeds:${workload}${variant && `-${variant}`}`,
+        sim(workload, variant),
+      ]),
+    ),
   ),
   tests: () => ['node_modules/vitest/vitest.mjs', 'run'],
   real: () => ['test/system/real/run.mjs'],
@@ -41,7 +69,10 @@ const PARTS = {
 program
   .name('npm run soak --')
   .addArgument(new Argument('[parts...]', 'default: all').choices(['seeds', ...Object.keys(PARTS)]))
-  .option('--seeds <count>', 'number of seeds for each workload (default: 2000; backpressure: 500)')
+  .option(
+    '--seeds <count>',
+    'number of seeds for each workload (default: 2000, and 500 of a variant; backpressure: a quarter)',
+  )
   .option('--seed <first>', 'the first seed', '1')
   .parse()
 
@@ -51,7 +82,7 @@ const summary = []
 for (const name of Object.keys(PARTS).filter(isChosen)) {
   console.log(`\n== ${name}`)
   const startMs = performance.now()
-  const { status } = spawnSync(process.execPath, PARTS[name](program.opts()), {
+  const { status } = spawnSync(process.execPath, await PARTS[name](program.opts()), {
     cwd: join(import.meta.dirname, '..'),
     env: { ...process.env, SOAK: '1', npm_lifecycle_event: 'test' },
     stdio: 'inherit',

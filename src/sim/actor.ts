@@ -3,7 +3,7 @@ import type { Message } from '../delivery.js'
 import type { TuttiError } from '../errors.js'
 import type { Group } from '../group/group.js'
 import type { JoinOptions } from '../runtime/join-options.js'
-import type { View } from '../types.js'
+import type { View, ViewChange } from '../types.js'
 import type { SimCluster } from './cluster/cluster.js'
 import { majorityOf } from './cluster/options.js'
 import type { Application, Process } from './cluster/process.js'
@@ -213,7 +213,9 @@ export class Actor implements Application {
   /** Members without a reading time use listeners; the others iterate, and wait after each message. */
   async #read(group: Group, tally: Tally | undefined): Promise<void> {
     const { readsMs } = this.#member
-    const entered = ({ lineage, id }: View): void => {
+    const entered = ({ lineage, id }: View, { stayed }: ViewChange): void => {
+      // A member that catches up from a log may already have the first messages of this view.
+      if (this.#schedule.logs && stayed.length === 0) return
       if (tally !== undefined) this.#sim.noteState(group, `view ${id} of ${lineage} from ${tally.origin}`, tally.digest)
     }
     const received = (message: Message<'message'>): void => tally?.add(message)
@@ -225,7 +227,7 @@ export class Actor implements Application {
       return
     }
     for await (const event of group) {
-      if (event.type === 'view') entered(event.view)
+      if (event.type === 'view') entered(event.view, event.change)
       else if (event.type === 'message') received(event)
       if ('text' in event) await this.#sim.sleep(readsMs)
     }

@@ -17,11 +17,14 @@ const CONGESTION_DELAY_MS = 2_000
 const SETTLING_MS_MAX = 60_000
 /** More than the packets of a sender's ring, so that no fixed reserve suffices. */
 const MARATHON_CALLS = 2_200
+/** What an older release promises too. With one of its members in the view, protocols cannot pass unread messages. */
+const MIXED_GUARANTEES = ['write-order', 'handover', 'delivery']
 
 /** Members use locks, maps, calls and transactions, join and leave, while readers keep other members' windows closed. */
 export function backpressureWorkload(options: ClusterOptions = {}): Workload {
   checkClusterOptions(options, ['group.call', 'transactions'])
-  return { guarantees: Object.keys(BACKPRESSURE_CHECKERS), run: seed => new BackpressureRun(seed, options).play() }
+  const guarantees = options.release === undefined ? Object.keys(BACKPRESSURE_CHECKERS) : MIXED_GUARANTEES
+  return { guarantees, run: seed => new BackpressureRun(seed, options).play(guarantees) }
 }
 
 class BackpressureRun {
@@ -75,7 +78,7 @@ class BackpressureRun {
     this.#members = this.#membersMax = founders.length
   }
 
-  async play(): Promise<Verdict> {
+  async play(guarantees: readonly string[]): Promise<Verdict> {
     const { sim, plan, history } = this.#stage
     this.#note(JSON.stringify(plan))
     try {
@@ -87,7 +90,7 @@ class BackpressureRun {
     }
     for (const reception of history.receptions)
       reception.unreadBytesMax = unreadBytesMax(plan, reception.member, this.#membersMax)
-    const violations = checkBackpressure(history)
+    const violations = checkBackpressure(history).filter(({ checker }) => guarantees.includes(checker))
     return { seed: sim.seed, hash: sim.hash, violations, figures: this.#figures(), lines: () => this.#lines() }
   }
 

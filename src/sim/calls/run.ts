@@ -182,7 +182,8 @@ class CallsRun {
       order: 'total',
       partition: this.#partition,
       failureTimeoutMs: 400,
-      ...(name === CLIENT && this.#isClientGuest && { voter: false, log: undefined }),
+      // In a group with logs, the state comes only with a log.
+      ...(name === CLIENT && this.#isClientGuest && { voter: false, log: undefined, state: undefined }),
     })
     group.on('reset', () => {
       application.state = 0

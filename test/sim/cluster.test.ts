@@ -1,0 +1,90 @@
+import { describe, expect, test } from 'vitest'
+import { SimCluster } from '../../src/sim/cluster/cluster.js'
+import { type ClusterOptions, checkClusterOptions, joinOptionsOf } from '../../src/sim/cluster/options.js'
+import { SeededRandom } from '../../src/sim/random.js'
+import { type Release, THIS_RELEASE } from '../../src/sim/release.js'
+
+/** This build, as if it were an older one. */
+const older = (...lacks: string[]): Release => ({ ...THIS_RELEASE, lacks: new Set(lacks) })
+
+function clusterOf(options: ClusterOptions = {}, hosts = 'abc') {
+  const ends: string[] = []
+  const cluster = new SimCluster(1, options, {
+    group: 'test',
+    hosts: [...hosts],
+    run(process) {
+      void process.join().then(group => group.on('message', () => {}))
+      return {
+        unfinished: undefined as string | undefined,
+        stopped: (how: string) => ends.push(`${process.id} ${how}`),
+      }
+    },
+  })
+  return { cluster, ends }
+}
+
+test('settling starts a new process on each host whose process was killed or has left', async () => {
+  const { cluster, ends } = clusterOf({}, 'abcd')
+  await cluster.mustSettle()
+  await cluster.sim.until(cluster.process('a')!.leave())
+  await cluster.sim.run(10)
+  cluster.crash(['b'], { losesPower: true })
+  await cluster.mustSettle()
+  expect(ends).toEqual(['a#1 has left', 'b#1 power cut'])
+  expect(cluster.processes.map(({ id }) => id)).toEqual(['a#2', 'b#2', 'c#1', 'd#1'])
+  expect(cluster.sim.check()).toEqual([])
+})
+
+test('a cluster that does not settle says what each host waits for', async () => {
+  const { cluster } = clusterOf()
+  await cluster.mustSettle()
+  cluster.application('b')!.unfinished = 'waits for a call'
+  await expect(cluster.mustSettle({ msMax: 100 })).rejects.toThrow('the members have not settled: b waits for a call')
+  cluster.crash(['c'])
+  const stale = expect.stringMatching(/^is in view \d+ of . . .$/)
+  expect(cluster.unsettled.map(({ what }) => what)).toEqual([stale, stale, 'does not run'])
+})
+
+test('the members get the options of the deployment', async () => {
+  const { cluster } = clusterOf({ logs: true, sealed: true, votersMax: 3, servers: 3 }, 'abcd')
+  await cluster.mustSettle()
+  const group = cluster.process('d')!.group!
+  expect([group.hasLog, group.stats().sealed]).toEqual([true, true])
+  expect(group.view.members.filter(({ voter }) => voter)).toHaveLength(3)
+})
+
+describe('with an older release', () => {
+  test('some hosts begin with it, and restarts upgrade them for good', () => {
+    const { cluster } = clusterOf({ release: older() }, 'abcde')
+    const counts = Array.from({ length: 12 }, () => {
+      cluster.crash(cluster.hosts)
+      cluster.start()
+      return cluster.processes.filter(({ isOld }) => isOld).length
+    })
+    expect(counts[0]).toBeGreaterThan(0)
+    expect(counts[0]).toBeLessThan(5)
+    expect(counts).toEqual(counts.toSorted((a, b) => b - a))
+    expect(counts.at(-1)).toBe(0)
+  })
+
+  test('a member gets what `servers` implies, and no option that it does not know', () => {
+    const own = { log: { dir: 'log', checkpointBytes: 500 }, state: undefined }
+    const options = joinOptionsOf({ servers: 5 }, own, older('servers', 'log.checkpointBytes'))
+    expect(options).toStrictEqual({ expect: 3, quorumMin: 3, log: { dir: 'log' } })
+  })
+
+  test.each<[ClusterOptions, string]>([
+    [{ sealed: true }, 'has no `secret`'],
+    [{ votersMax: 3 }, 'has no `votersMax`'],
+    [{ servers: 3 }, 'cannot share a group with `servers`'],
+  ])('%j is refused if it lacks that', (options, message) => {
+    const release = older('secret', 'votersMax', 'quorumMin')
+    expect(() => checkClusterOptions({ ...options, release })).toThrow(message)
+  })
+})
+
+test('`some` draws at least one host, and never all', () => {
+  const { cluster } = clusterOf()
+  const random = new SeededRandom(1)
+  expect(new Set(Array.from({ length: 30 }, () => cluster.some(random).length))).toEqual(new Set([1, 2]))
+})

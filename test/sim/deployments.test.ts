@@ -1,0 +1,59 @@
+import {
+  backpressureWorkload,
+  byzantineWorkload,
+  type ClusterOptions,
+  callsWorkload,
+  loadRelease,
+  messageWorkload,
+  recoveryWorkload,
+  replayOf,
+  runWorkload,
+  stateWorkload,
+  transactionsWorkload,
+} from 'tutti/sim'
+import { describe, expect, test } from 'vitest'
+import { buildRelease, hasRelease, V0_1, V0_2 } from '../compat/release.js'
+import { byTier, FULL, SOAK } from '../tier.js'
+
+const SEEDS = byTier(1, 1, 30)
+const timeout = SEEDS * 120_000
+
+const WORKLOADS = Object.entries({
+  calls: callsWorkload,
+  transactions: transactionsWorkload,
+  ...(FULL && {
+    messages: (options: ClusterOptions) => messageWorkload({ ...options, members: 4, seconds: 10, messages: 20 }),
+    recovery: recoveryWorkload,
+  }),
+  ...(SOAK && { state: stateWorkload, backpressure: backpressureWorkload }),
+})
+
+test.each(WORKLOADS)('%s: servers with logs, a secret and followers', { timeout }, async (_, workloadOf) => {
+  const workload = workloadOf({ logs: true, sealed: true, servers: 3, votersMax: 3 })
+  expect((await runWorkload(workload, 1, SEEDS)).failed).toEqual([])
+})
+
+test('the workloads of calls, transactions and state also run the checkers of messages', () => {
+  for (const workloadOf of [callsWorkload, transactionsWorkload, stateWorkload])
+    expect(workloadOf().guarantees).toEqual(expect.arrayContaining([...messageWorkload().guarantees]))
+})
+
+test('the command that repeats a run has the flags', () => {
+  expect(replayOf(7, { servers: 3, logs: true })).toBe('tutti sim --seed 7 --servers 3 --logs')
+  expect(replayOf(7, { logs: false })).toBe('tutti sim --seed 7 --no-logs')
+})
+
+describe.runIf(FULL && hasRelease(V0_1) && hasRelease(V0_2))('with members of an older release', () => {
+  test.each(WORKLOADS)('%s', { timeout }, async (_, workloadOf) => {
+    const { failed } = await runWorkload(workloadOf({ release: await loadRelease(buildRelease(V0_2)) }), 1, SEEDS)
+    expect(failed).toEqual([])
+  })
+
+  test('a workload that needs what the release lacks is refused', { timeout }, async () => {
+    const release = await loadRelease(buildRelease(V0_1))
+    expect(() => callsWorkload({ release })).toThrow('the older build has no `group.call`')
+    expect(() => transactionsWorkload({ release })).toThrow('the older build has no `transactions`')
+    expect(() => byzantineWorkload({ release })).toThrow('the older build has no `byzantine`')
+    expect(() => stateWorkload({ release, sealed: true })).toThrow('the older build has no `secret`')
+  })
+})
