@@ -75,8 +75,9 @@ export class DirectStreams {
     return peers
   }
 
-  /** Ends the streams to members that are gone. */
+  /** Ends the streams to members that are gone, and all of them if survivors continue in a new lineage: their tags name the old one. */
   install(view: AgreedView, published: View): void {
+    if (view.lineage !== this.#view?.lineage) this.close()
     this.#view = view
     this.#published = published
     if (this.#streams.size === 0) return

@@ -65,6 +65,18 @@ describe('if the dead voters cannot have decided anything', () => {
     expect(story.faults).toEqual([])
   })
 
+  test('survivors that have exchanged direct messages before still get the map from each other', async () => {
+    const shop = await stocked('ab')
+    await shop.open('c', { voter: false })
+    const { a, b, c } = shop.groups
+    await shop.sim.until(Promise.all([a.tell(c.self, 'hello'), b.tell(c.self, 'hello')]))
+    await shop.sim.run(1_000)
+    shop.crash('a')
+    await shop.sim.runUntil(() => c.view.lineage !== a.view.lineage, 3_000)
+    await shop.sim.until(shop.maps.c.set('pears', 4), 2_000)
+    expect(Object.fromEntries(shop.maps.c)).toEqual({ apples: 3, pears: 4 })
+  })
+
   test('they continue although a ballot of a survivor has chosen a view that nobody knows', () => {
     const story = new Story()
     const [a] = story.group('a', 'b', 'c', 'd', 'e')

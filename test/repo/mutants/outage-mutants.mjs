@@ -9,6 +9,12 @@ const mutant = (name, file, find, replace) => ({ name: `outages: ${name}`, file,
 /** Mistakes in the recovery of groups without logs, and in merges. */
 export const outageMutants = [
   mutant('survivors keep their lineage', 'src/membership/view-watch.ts', 'areSurvivors && next !== null', 'false'),
+  mutant(
+    'survivors keep their direct streams',
+    'src/engine/direct-streams.ts',
+    'view.lineage !== this.#view?.lineage',
+    'false',
+  ),
   mutant('takes a silent voter for dead', QUORUM_LOSS, 'this.#silent(nowMs).length === 0 && ', ''),
   mutant('continues with too few processes', QUORUM_LOSS, ' && this.#areEnough(nowMs)', ''),
   mutant('counts joiners that never vote', QUORUM_LOSS, " || decodeProfile(join.profile).role === 'non-voter'", ''),
