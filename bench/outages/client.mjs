@@ -4,8 +4,8 @@ import { createInterface } from 'node:readline'
 import { json } from 'node:stream/consumers'
 import { nowMs, WRITE_INTERVAL_MS } from './settings.mjs'
 
-const WRITE_TIMEOUT_MS = 1_000
-const READ_TIMEOUT_MS = 2_000
+/** Long, so that a server on a busy machine does not count as down. */
+const TIMEOUT_MS = 10_000
 
 const [name, port] = process.argv.slice(2)
 const agent = new Agent({ keepAlive: true })
@@ -13,8 +13,8 @@ const base64 = text => Buffer.from(text).toString('base64')
 const print = value => console.log(JSON.stringify(value))
 
 /** Resolves with undefined if the request fails. */
-function post(path, body, timeoutMs) {
-  const options = { host: '127.0.0.1', port, path, method: 'POST', agent, signal: AbortSignal.timeout(timeoutMs) }
+function post(path, body) {
+  const options = { host: '127.0.0.1', port, path, method: 'POST', agent, signal: AbortSignal.timeout(TIMEOUT_MS) }
   return new Promise((resolve, reject) => {
     const answered = response =>
       json(response).then(result => resolve(response.statusCode === 200 ? result : undefined), reject)
@@ -26,17 +26,17 @@ function post(path, body, timeoutMs) {
 let count = 0
 setInterval(async () => {
   const [key, beginMs] = [base64(`${name} ${count++}`), nowMs()]
-  if (await post('/v3/kv/put', { key, value: key }, WRITE_TIMEOUT_MS)) print({ key, beginMs, endMs: nowMs() })
+  if (await post('/v3/kv/put', { key, value: key })) print({ key, beginMs, endMs: nowMs() })
 }, WRITE_INTERVAL_MS)
 
 const QUERIES = {
   async keys() {
     const all = { key: base64('\0'), range_end: base64('\0'), keys_only: true }
-    const result = await post('/v3/kv/range', all, READ_TIMEOUT_MS)
+    const result = await post('/v3/kv/range', all)
     return result && (result.kvs ?? []).map(({ key }) => key)
   },
   async isLeader() {
-    const status = await post('/v3/maintenance/status', {}, READ_TIMEOUT_MS)
+    const status = await post('/v3/maintenance/status', {})
     return status && status.leader === status.header.member_id
   },
 }

@@ -61,8 +61,11 @@ async function start(cluster) {
     return servers[answers.indexOf(true)]
   }
   const leader = isWriting && (await poll(findLeader, untilMs))
-  if (!leader) throw new Error(`the cluster has not started within ${START_MS_MAX / 1_000} s`)
-  return [leader, ...servers.filter(server => server !== leader)]
+  if (leader) return [leader, ...servers.filter(server => server !== leader)]
+  const states = servers.map(
+    server => `${server.name}, ${cluster.writes([server]).length} writes: ${server.process.errors}`,
+  )
+  throw new Error([`the cluster has not started within ${START_MS_MAX / 1_000} s`, ...states].join('\n'))
 }
 
 /** Resolves with the first truthy result, or with null once the time is over. It tries at least once. */

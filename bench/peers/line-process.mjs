@@ -47,6 +47,11 @@ export class LineProcess {
     return this.#ended
   }
 
+  /** The end of its standard error. */
+  get errors() {
+    return this.#errors
+  }
+
   signal(signal) {
     this.#child.kill(signal)
   }
