@@ -69,7 +69,11 @@ async function abilitiesOf(build: Build): Promise<string[]> {
   return [
     ...(await known({ unknown: true })),
     ...(await known({ log: { unknown: true } })).map(name => `log.${name}`),
-    ...Object.getOwnPropertyNames(build.Group.prototype).map(name => `group.${name}`),
+    ...membersOf(build.Group.prototype).map(name => `group.${name}`),
     ...Object.keys(build),
   ]
 }
+
+/** The names of an object's properties, with the inherited ones. */
+const membersOf = (object: object | null): string[] =>
+  object === null ? [] : [...Object.getOwnPropertyNames(object), ...membersOf(Object.getPrototypeOf(object))]
