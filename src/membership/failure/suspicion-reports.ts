@@ -90,7 +90,7 @@ export class SuspicionReports {
     this.#report(stepsOut ? [...others, this.#self] : others)
   }
 
-  /** Returns whether this member steps out. It then reports itself as slow, which every release acts on. */
+  /** Returns whether this member steps out. It then reports itself as slow, which release 0.2 acts on too. */
   #watchDisk(nowMs: number): boolean {
     const disk = this.#disks.own
     if (disk !== this.#disk) {

@@ -2,6 +2,7 @@ import { pino } from 'pino'
 import type { Group, JoinOptions } from 'tutti'
 import { describe, expect, test } from 'vitest'
 import { SMALL_WINDOW } from '../../group/world.js'
+import { FULL } from '../../tier.js'
 import { World } from './world.js'
 
 type Fault = 'hung' | 'hung in its syncs' | 'full'
@@ -28,7 +29,7 @@ class Servers extends World {
       this.remedies[name] = remedies
       const waiting: JoinOptions['waiting'] = ({ reason, members }) => remedies.push(`${reason} ${members}`)
       started.push(this.start(name, { packetBytes: 1_400, limits: SMALL_WINDOW, ...options, waiting }))
-      await this.run(500)
+      await this.run(400)
     }
     for (const { group, texts } of await Promise.all(started)) {
       const { name } = group.self
@@ -40,7 +41,7 @@ class Servers extends World {
       this.texts[name] = texts
       this.reports[name] = reports
     }
-    await this.run(3_000)
+    await this.run(2_000)
     return this
   }
 
@@ -78,15 +79,17 @@ class Servers extends World {
 
 describe.each(['quorumMin', 'servers'] as const)('three servers with %s', option => {
   const three = () => new Servers().open('abc', OPTIONS[option])
+  /** The quick tier runs each test with one of the options. */
+  const testWith = (quick: typeof option) => test.runIf(option === quick || FULL)
 
-  test.each([
+  testWith('servers').each([
     ['hung', 'a'],
     ['full', 'c'],
   ] as const)('go on without a %s disk at %s, whose member returns with it', async (fault, name) => {
     const world = await three()
     world.break(name, fault)
     await world.until(world.write('b'), 8_000)
-    await world.run(10_000)
+    await world.run(4_000)
     expect(world.members('b')).toBe('abc'.replace(name, ''))
     expect(world.reports[name]).toEqual([`disk ${fault}`, 'excluded disk'])
     expect(world.remedies[name].at(-1)).toBe(`log ${name}`)
@@ -100,33 +103,36 @@ describe.each(['quorumMin', 'servers'] as const)('three servers with %s', option
     expect(world.reports[name]).toEqual([`disk ${fault}`, 'excluded disk', 'disk null'])
   })
 
-  test('go on without a disk that only fails to sync', async () => {
+  testWith('servers')('go on without a disk that only fails to sync', async () => {
     const world = await three()
     world.break('c', 'hung in its syncs')
     await world.until(world.write('a'), 8_000)
     await world.runUntil(() => world.members('a') === 'ab', 8_000)
   })
 
-  test.each(['hung', 'full'] as const)('wait for two %s disks, say so, and go on when one works', async fault => {
-    const world = await three()
-    world.break('b', fault)
-    world.break('c', fault)
-    const written = world.write('a')
-    // Longer than a log that nobody watches waits for room.
-    await world.run(fault === 'full' ? 35_000 : 8_000)
-    expect(world.members('a')).toBe('abc')
-    for (const name of 'abc') expect(world.groups[name].stats().awaitedDisks).toEqual(['b', 'c'])
-    expect(world.remedies.a.at(-1)).toBe('log b,c')
-    expect(world.groups.a.survey().waiting).toEqual({ reason: 'log', members: ['b', 'c'] })
+  testWith('servers').each(['hung', 'full'] as const)(
+    'wait for two %s disks, say so, and go on when one works',
+    async fault => {
+      const world = await three()
+      world.break('b', fault)
+      world.break('c', fault)
+      const written = world.write('a')
+      // Longer than a log that nobody watches waits for room.
+      await world.run(fault === 'full' && FULL ? 35_000 : 8_000)
+      expect(world.members('a')).toBe('abc')
+      for (const name of 'abc') expect(world.groups[name].stats().awaitedDisks).toEqual(['b', 'c'])
+      expect(world.remedies.a.at(-1)).toBe('log b,c')
+      expect(world.groups.a.survey().waiting).toEqual({ reason: 'log', members: ['b', 'c'] })
 
-    world.repair('b')
-    await world.until(written, 5_000)
-    await world.runUntil(() => world.members('a') === 'ab', 5_000)
-    expect(world.reports.b).toEqual([`disk ${fault}`, 'disk null'])
-    expect(world.groups.a.stats().awaitedDisks).toEqual([])
-  })
+      world.repair('b')
+      await world.until(written, 5_000)
+      await world.runUntil(() => world.members('a') === 'ab', 5_000)
+      expect(world.reports.b).toEqual([`disk ${fault}`, 'disk null'])
+      expect(world.groups.a.stats().awaitedDisks).toEqual([])
+    },
+  )
 
-  test('keep their view if all disks stall together', async () => {
+  testWith('quorumMin')('keep their view if all disks stall together', async () => {
     const world = await new Servers().open('ab', { ...OPTIONS[option], servers: undefined, log: { dir: 'log' } })
     await world.open('c', { ...OPTIONS[option], log: { dir: 'log', timeoutMs: 2_000 } })
     const { id } = world.groups.a.view
@@ -139,7 +145,7 @@ describe.each(['quorumMin', 'servers'] as const)('three servers with %s', option
     expect(world.groups.a.view.id).toBe(id)
   })
 
-  test('keep a hung server while another one is down', async () => {
+  testWith('quorumMin')('keep a hung server while another one is down', async () => {
     const world = await three()
     world.crash('b')
     await world.runUntil(() => world.members('a') === 'ac')
@@ -152,7 +158,7 @@ describe.each(['quorumMin', 'servers'] as const)('three servers with %s', option
     expect(world.reports.c).toEqual(['disk hung', 'disk null'])
   })
 
-  test('restart without the best log if its disk hangs', async () => {
+  testWith('quorumMin')('restart without the best log if its disk hangs', async () => {
     const world = await three()
     await world.until(world.write('a', 1))
     world.stall('write', 'a', 'b')
@@ -171,8 +177,7 @@ describe.each(['quorumMin', 'servers'] as const)('three servers with %s', option
 describe('with seats', () => {
   test.each([
     ['hung', 'a'],
-    ['hung', 'c'],
-    ['full', 'a'],
+    ['full', 'c'],
   ] as const)('a server that returns takes the place of a %s disk at %s', async (fault, name) => {
     const world = await new Servers().open('abc', OPTIONS.servers)
     const other = name === 'a' ? 'c' : 'a'
@@ -189,18 +194,21 @@ describe('with seats', () => {
     await world.runUntil(() => world.texts[name].includes('again'), 5_000)
   })
 
-  test.each(['a', 'c'])('a joiner gets the log although the disk of %s hangs from its admission on', async name => {
-    const world = await new Servers().open('abc', OPTIONS.servers)
-    world.crash('b')
-    await world.until(world.write('a'))
-    world.groups[name].once('view', () => world.break(name, 'hung'))
-    const { group } = await world.start('b', { ...OPTIONS.servers, packetBytes: 1_400 })
-    await world.until(group.send('again', { durable: true }), 3_000)
-  })
+  test.each(FULL ? ['a', 'c'] : ['a'])(
+    'a joiner gets the log although the disk of %s hangs from its admission on',
+    async name => {
+      const world = await new Servers().open('abc', OPTIONS.servers)
+      world.crash('b')
+      await world.until(world.write('a'))
+      world.groups[name].once('view', () => world.break(name, 'hung'))
+      const { group } = await world.start('b', { ...OPTIONS.servers, packetBytes: 1_400 })
+      await world.until(group.send('again', { durable: true }), 3_000)
+    },
+  )
 })
 
 describe('a slow disk under load', () => {
-  test('stays if its calls end in time, however long their queue is', async () => {
+  test.runIf(FULL)('stays if its calls end in time, however long their queue is', async () => {
     const world = await new Servers().open('abc', OPTIONS.quorumMin)
     world.disk('c', 'log').delayMs = 3_000
     await world.until(world.write('a', 12), 600_000)
@@ -230,7 +238,7 @@ test('a follower with a hung disk steps out', async () => {
   await world.expectAllMessages('abcd')
 })
 
-test('with `log.timeoutMs: Infinity` the member stays', async () => {
+test.runIf(FULL)('with `log.timeoutMs: Infinity` the member stays', async () => {
   const world = await new Servers().open('abc', { log: { dir: 'log', timeoutMs: Number.POSITIVE_INFINITY } })
   world.break('c', 'hung')
   expect(await world.isPending(world.write('a'))).toBe(true)

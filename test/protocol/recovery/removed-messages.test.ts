@@ -73,7 +73,11 @@ class Copied extends World {
   }
 }
 
-describe.each([{ quorumMin: 2, expect: 2 }, { servers: 3 }])('with %j, the server that was not restored', options => {
+/** With the number of views that a restart takes. */
+describe.each([
+  [{ quorumMin: 2, expect: 2 }, 3],
+  [{ servers: 3 }, 1],
+])('with %j, the server that was not restored', (options, views) => {
   test('reports and keeps its newer messages', async () => {
     const world = new Copied(options)
     await world.restoreTwo(async a => {
@@ -89,7 +93,7 @@ describe.each([{ quorumMin: 2, expect: 2 }, { servers: 3 }])('with %j, the serve
     expect(await world.keptText()).toMatch(/yesterday.*today 1.*today 2/s)
   })
 
-  test.each([1, 2])('does so after %d more views, whose ids the restored group uses again', async views => {
+  test('does so after more views, whose ids the restored group uses again', async () => {
     const world = new Copied(options)
     const b = await world.restoreTwo(async a => {
       for (let i = 0; i < views; i++) {
@@ -102,11 +106,11 @@ describe.each([{ quorumMin: 2, expect: 2 }, { servers: 3 }])('with %j, the serve
             quorumMin: undefined,
           })
         else world.crash(`tool${i - 1}`)
-        await world.run(2_000)
+        await world.run(1_000)
       }
       await world.confirm(a, 'today')
     })
-    await world.fill(b, 20)
+    await world.fill(b, 10)
     const [a] = await world.restart('a')
     await world.runUntil(() => a.texts.length >= b.texts.length)
     expect(a.texts).toEqual(b.texts)

@@ -1,5 +1,6 @@
 import type { Group, JoinOptions, Replica } from 'tutti'
 import { expect, test } from 'vitest'
+import { FULL } from '../../tier.js'
 import { type Application, World } from './world.js'
 
 const COUNTER = { initial: () => 0, apply: (count: number) => count + 1 }
@@ -36,7 +37,7 @@ class Witnessed extends World {
   }
 }
 
-test.each([{}, { servers: 3, quorumMin: undefined }])(
+test.each([{ servers: 3, quorumMin: undefined }, ...(FULL ? [{}] : [])])(
   'with %j a witness trims its log, and alone supplies a custom state, a map and the `state`',
   async options => {
     const world = new Witnessed()
@@ -61,7 +62,7 @@ test.each([{}, { servers: 3, quorumMin: undefined }])(
   },
 )
 
-test('a checkpoint passes a small limit for messages', async () => {
+test.runIf(FULL)('a checkpoint passes a small limit for messages', async () => {
   const world = new Witnessed()
   const [a] = await world.startAll({ limits: { messageBytesMax: 1_024 } })
   for (let i = 0; i < 20; i++)
@@ -71,7 +72,7 @@ test('a checkpoint passes a small limit for messages', async () => {
   expect(a.errors).toEqual([])
 })
 
-test('a witness asks the next server if one has no checkpoint', async () => {
+test.runIf(FULL)('a witness asks the next server if one has no checkpoint', async () => {
   const world = new Witnessed()
   const never = { log: { dir: 'log', checkpointBytes: Number.POSITIVE_INFINITY }, quorumMin: 1 }
   const [a, b] = [await world.start('a', never), await world.start('b'), await world.start('w')]

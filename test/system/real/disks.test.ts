@@ -52,15 +52,14 @@ async function expectAfterRestart(count: number): Promise<void> {
 }
 
 /** The disk of c is full until `free` is called. */
-async function expectWait([a, , c]: PipeProcess[], free: () => void): Promise<void> {
+async function expectStepOut([a, , c]: PipeProcess[], free: () => void): Promise<void> {
   const sent = send(a, 0, 600)
   await c.until(() => c.of('blocked').some(({ reason }) => reason === 'log'))
-  await a.until(() => a.of('waiting').some(({ call }) => call === 'send'))
-  expect(a.of('waiting').at(-1)).toMatchObject({ members: ['c'], remedy: expect.stringContaining('disk') })
-  expect(a.of('sent').length).toBeLessThan(600)
-  free()
   await sent
+  await c.until(() => c.of('excluded').some(({ reason }) => reason === 'disk'))
+  free()
   await c.until(() => c.of('unblocked').some(({ reason }) => reason === 'log'))
+  await c.until(() => c.of('message').length === 600)
   await expectAfterRestart(600)
 }
 
@@ -77,20 +76,20 @@ describe.skipIf(!isFull)('a process with a faulty disk (FULL=1)', () => {
     rmSync(dir, { recursive: true })
   })
 
-  test.skipIf(!isRoot)('holds the senders back while a small file system is full (needs root)', async () => {
+  test.skipIf(!isRoot)('steps out while a small file system is full (needs root)', async () => {
     mkdirSync(join(dir, 'c'))
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=40m', 'tmpfs', join(dir, 'c')])
     isMounted = true
     const ballast = join(dir, 'c', 'ballast')
     writeFileSync(ballast, Buffer.alloc(31 << 20))
-    await expectWait(await startAll(), () => rmSync(ballast))
+    await expectStepOut(await startAll(), () => rmSync(ballast))
   })
 
-  test.skipIf(!hasFiu)('holds the senders back while each write fails with ENOSPC (needs libfiu)', async () => {
+  test.skipIf(!hasFiu)('steps out while each write fails with ENOSPC (needs libfiu)', async () => {
     const members = await startAll(withFiu())
     const calls = ['pwrite', 'pwritev'].map(call => `name=posix/io/rw/${call}`)
     for (const call of calls) fiu(members[2], `enable ${call},failinfo=${constants.errno.ENOSPC}`)
-    await expectWait(members, () => {
+    await expectStepOut(members, () => {
       for (const call of calls) fiu(members[2], `disable ${call}`)
     })
   })
