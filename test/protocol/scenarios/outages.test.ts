@@ -3,6 +3,8 @@ import { ReplicatedMap } from 'tutti/map'
 import { describe, expect, test } from 'vitest'
 import { precedes } from '../../../src/membership/discovery/precedence.js'
 import { Census } from '../../../src/membership/quorum/census.js'
+import { hasRelease, importRelease, RELEASES } from '../../compat/release.js'
+import { FULL } from '../../tier.js'
 import { Cluster } from './cluster.js'
 import { Story, viewsOf } from './story.js'
 
@@ -346,4 +348,23 @@ describe('in a merge', () => {
     await shop.open('a')
     await shop.untilStocked('axy')
   })
+})
+
+describe.runIf(FULL && hasRelease()).each(RELEASES)('a survivor of the release %s (FULL=1)', release => {
+  test.each([false, true])(
+    'is in the next group; the hosts were silent at first: %s',
+    { timeout: 120_000 },
+    async isSilent => {
+      const { openGroup } = await importRelease<typeof import('tutti')>('tutti', release)
+      const cluster = new Cluster(1)
+      for (const name of 'aocde') await cluster.add(name, {}, name === 'o' ? openGroup : undefined)
+      const { incarnation } = cluster.groups.o.self
+      for (const name of 'cde') cluster.crash(name, isSilent)
+      await cluster.sim.run(3_000)
+      const returning = isSilent ? [...'cde'] : []
+      for (const name of returning) await cluster.add(name)
+      await cluster.untilOne('a', 'o', ...returning)
+      expect(cluster.groups.o.self.incarnation).toBe(incarnation)
+    },
+  )
 })
