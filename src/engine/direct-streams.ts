@@ -31,6 +31,8 @@ export class DirectStreams {
   readonly #byTag = new Map<number, DirectStream>()
   /** Deliveries that the application has not read, with their streams. A new stream may have replaced such a stream. */
   readonly #unread = new Map<Delivery, DirectStream>()
+  /** By incarnation, of the members that have come along from an earlier lineage: the one in which they met. Their streams keep its tags. */
+  #metIn = new Map<string, string>()
   /** Size of the messages to this member itself that it has not consumed. */
   #selfBytes = 0
   #isSelfAwaited = false
@@ -75,15 +77,26 @@ export class DirectStreams {
     return peers
   }
 
-  /** Ends the streams to members that are gone, and all of them if survivors continue in a new lineage: their tags name the old one. */
+  /** Ends the streams to members that are gone. */
   install(view: AgreedView, published: View): void {
-    if (view.lineage !== this.#view?.lineage) this.close()
+    if (this.#metIn.size > 0 || this.#view?.lineage !== view.lineage) this.#carryOver(view)
     this.#view = view
     this.#published = published
     if (this.#streams.size === 0) return
     const staying = new Set(view.members.map(({ incarnation }) => incarnation))
     for (const incarnation of this.#streams.keys()) if (!staying.has(incarnation)) this.#part(incarnation)
     for (const stream of this.#streams.values()) stream.adopt(view)
+  }
+
+  #carryOver(next: AgreedView): void {
+    const staying = new Set(next.members.map(({ incarnation }) => incarnation))
+    const companions = (this.#view?.members ?? []).filter(({ incarnation }) => staying.has(incarnation))
+    const met = companions.map(({ incarnation }) => [incarnation, this.#lineageWith(incarnation)] as const)
+    this.#metIn = new Map(met.filter(([, lineage]) => lineage !== next.lineage))
+  }
+
+  #lineageWith(incarnation: string): string {
+    return this.#metIn.get(incarnation) ?? this.#view!.lineage
   }
 
   /** This member has left the lineage, to which all its direct streams belong. */
@@ -116,10 +129,12 @@ export class DirectStreams {
     const known = this.#byTag.get(tag)
     if (known !== undefined && isSame(known.peer.endpoint, from)) return known
     if (tag === 0 || this.#view === null) return undefined
-    const { members, lineage } = this.#view
+    const { members } = this.#view
     const self = this.#options.self.incarnation
-    const hasTag = (other: string): boolean =>
-      other !== self && (streamTag(self, other, lineage) === tag || streamTag(other, self, lineage) === tag)
+    const hasTag = (other: string): boolean => {
+      const lineage = this.#lineageWith(other)
+      return other !== self && (streamTag(self, other, lineage) === tag || streamTag(other, self, lineage) === tag)
+    }
     const peer = members.find(({ endpoint, incarnation }) => isSame(endpoint, from) && hasTag(incarnation))
     if (peer === undefined) return undefined
     const stream = this.#streamTo(peer)
@@ -188,7 +203,7 @@ export class DirectStreams {
     const packetBytes = Math.min(this.#options.self.packetBytes, peer.packetBytes)
     const environment = { ...this.#options, packetBytes, messageBytesMax, view: () => this.#view! }
     const { outbox, counters } = this.#options
-    const stream: DirectStream = new DirectStream(peer, environment, {
+    const stream: DirectStream = new DirectStream(peer, this.#lineageWith(peer.incarnation), environment, {
       delivered: (slab, offset, end, count, _rank, seq, isAssembled) => {
         const { reader } = stream.incoming
         const last = outbox.deliveries.at(-1)

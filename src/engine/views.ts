@@ -83,7 +83,7 @@ export class Views {
     this.isLogged = view.logged
     counters.views++
     this.#exchangeState(streams, before === null)
-    const change = changeOf(last, streams.published, this.#isFirst)
+    const change = changeOf(last, streams.published, this.#isFirst, index === null && view.members.length > 1)
     this.#isFirst = false
     outbox.deliveries.push(viewEvent(streams.published, change, view, gone))
     outbox.hasView = true

@@ -83,9 +83,10 @@ export class DirectStream {
   #isRequested = false
   readonly #environment: DirectEnvironment
 
-  constructor(peer: Peer, environment: DirectEnvironment, sink: DeliverySink) {
+  /** @param lineage  the one in which the two members have met */
+  constructor(peer: Peer, lineage: string, environment: DirectEnvironment, sink: DeliverySink) {
     const { self, groupTag, packetBytes, messageBytesMax, outbox, pool, assembly, counters, random } = environment
-    const { lineage, isBacklogged } = environment.view()
+    const { isBacklogged } = environment.view()
     const { endpoint } = peer
     this.peer = peer
     this.outTag = streamTag(self.incarnation, peer.incarnation, lineage)

@@ -23,17 +23,22 @@ function byIncarnation(members: readonly Member[]): Map<string, Member> {
   return found
 }
 
-/** The changes in `view` for a member whose last view was `last`. @param isFirst  this process had no view before */
+/**
+ * The changes in `view` for a member whose last view was `last`.
+ * @param isFirst  this process had no view before
+ * @param isCompany  it enters the view with others, by the decision about the last one
+ */
 export function changeOf(
   last: { readonly published: View; readonly isOver: boolean } | null,
   view: View,
   isFirst: boolean,
+  isCompany = false,
 ): ViewChange {
   const old = last?.published.members ?? []
   const { members } = view
   const [before, now] = [byIncarnation(old), byIncarnation(members)]
   // After the end of a lineage each member joins another one by itself, and does not know which others were there until the end.
-  const isShared = last?.isOver === true && last.published.lineage === view.lineage
+  const isShared = last?.isOver === true && (isCompany || last.published.lineage === view.lineage)
   return {
     joined: members.filter(({ incarnation }) => !before.has(incarnation)),
     left: old.filter(({ incarnation }) => !now.has(incarnation)),

@@ -27,7 +27,7 @@ export const PARKING = 1 << 6
 /** `servers`, and the seats of a group with logs (docs/internals/seats.md). */
 export const SEATS = 1 << 7
 
-/** Views carry their lineage's weight, which counts in merges (membership/discovery/precedence.ts). */
+/** Views carry their lineage's weight, which counts in merges (membership/discovery/precedence.ts). Survivors enter a new lineage together. */
 export const WEIGHT = 1 << 8
 
 /** A witness fetches the checkpoints of the servers, and a joiner learns where its log departs from the group's. */

@@ -91,6 +91,7 @@ export class DirectoryLocator implements Locator {
     this.#informed = new Set(present.filter(each => this.#informed.has(each)))
     const known = this.#last.known.map(state => ({
       ...state,
+      isBranching: state.isBranching || view.lineage !== this.#last.lineage,
       holders: state.holders.filter(({ incarnation }) => !gone.includes(incarnation)),
     }))
     this.#beginRound(view, 0, known)

@@ -103,11 +103,28 @@ describe('if the dead voters cannot have decided anything', () => {
     expect(viewsOf(a)[0]).toBe('a')
   })
 
+  test('their direct streams go on, whichever end had opened them', () => {
+    const story = new Story()
+    const [a, b] = story.group('a', 'b', 'c', 'd', 'e')
+    story.run(1_000)
+    const connect = story.losing(({ is }) => is === 'tell')
+    b.send('before', a)
+    for (const name of 'cde') story.crash(name)
+    story.untilOne('a', 'b')
+    connect()
+    a.send('after', b)
+    story.run(1_000)
+    const told = [a, b].map(({ record }) => record.flatMap(({ event }) => (event.type === 'told' ? event.text() : [])))
+    expect(told).toEqual([['before'], ['after']])
+  })
+
   test('followers stay with the last voter, and no loss is reported', async () => {
     const shop = await stocked('abcde', { votersMax: 3 })
     const { incarnation } = shop.groups.e.self
     for (const name of 'ab') shop.crash(name)
     await shop.untilOne(...'cde')
+    expect(shop.views.e.at(-1)!.change.stayed).toHaveLength(3)
+    await shop.sim.until(shop.maps.e.set('pears', 4))
     expect([shop.groups.e.self.incarnation, shop.reportedLosses]).toEqual([incarnation, []])
   })
 })
@@ -358,13 +375,15 @@ describe.runIf(FULL && hasRelease()).each(RELEASES)('a survivor of the release %
       const { openGroup } = await importRelease<typeof import('tutti')>('tutti', release)
       const cluster = new Cluster(1)
       for (const name of 'aocde') await cluster.add(name, {}, name === 'o' ? openGroup : undefined)
-      const { incarnation } = cluster.groups.o.self
       for (const name of 'cde') cluster.crash(name, isSilent)
       await cluster.sim.run(3_000)
       const returning = isSilent ? [...'cde'] : []
       for (const name of returning) await cluster.add(name)
       await cluster.untilOne('a', 'o', ...returning)
-      expect(cluster.groups.o.self.incarnation).toBe(incarnation)
+      const told = cluster.groups.o.channel('tells')
+      const received = new Promise(resolve => told.once('told', resolve))
+      void cluster.groups.a.channel('tells').tell(cluster.groups.o.self, 'hello')
+      await cluster.sim.until(received)
     },
   )
 })

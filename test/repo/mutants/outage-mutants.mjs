@@ -10,10 +10,10 @@ const mutant = (name, file, find, replace) => ({ name: `outages: ${name}`, file,
 export const outageMutants = [
   mutant('survivors keep their lineage', 'src/membership/view-watch.ts', 'areSurvivors && next !== null', 'false'),
   mutant(
-    'survivors keep their direct streams',
+    'survivors forget the tags of their tells',
     'src/engine/direct-streams.ts',
-    'view.lineage !== this.#view?.lineage',
-    'false',
+    'this.#metIn.get(incarnation) ?? ',
+    '',
   ),
   mutant('takes a silent voter for dead', QUORUM_LOSS, 'this.#silent(nowMs).length === 0 && ', ''),
   mutant('continues with too few processes', QUORUM_LOSS, ' && this.#areEnough(nowMs)', ''),
