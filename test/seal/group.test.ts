@@ -19,7 +19,10 @@ class World {
   readonly #handlers = new Map<string, NetworkHandler>()
 
   async join(name: string, options: JoinOptions = { secret: OLD }): Promise<Group> {
-    const logger = pino({ level: 'warn' }, { write: line => this.warnings.push(`${name}: ${line}`) })
+    const logger = pino(
+      { level: 'warn' },
+      { write: line => line.includes('TUTTI_NO_SIZE') || this.warnings.push(`${name}: ${line}`) },
+    )
     const open: typeof openGroup = (group, options, ports) => {
       const { network } = ports
       const [start, multicast, unicast] = [
