@@ -37,14 +37,16 @@ async function absentHolder() {
 
 describe('a state that the group has closed while a holder is outside', () => {
   /** b goes on with the map after a was cut off. */
-  async function outdatedHolder({ writes = true } = {}) {
+  async function outdatedHolder({ writes = true, others: count = 0 } = {}) {
     const [third, a, b] = [await start('third'), await start('a'), await start('b')]
     const [stale, map] = [await mapAt(a), await mapAt(b)]
-    await sim.until(stale.set('tea', 3))
+    const others: ReplicatedMap<unknown>[] = []
+    for (let i = 0; i < count; i++) others.push(await mapAt(a, `room ${i}`).then(() => mapAt(b, `room ${i}`)))
+    for (const each of [map, ...others]) await sim.until(each.set('tea', 3))
     sim.partition(['a'])
     await sim.runUntil(() => b.view.members.length === 2)
-    if (writes) await sim.until(map.set('jam', 4))
-    return { third, b, stale, map }
+    if (writes) for (const each of [map, ...others]) await sim.until(each.set('jam', 4))
+    return { third, b, stale, map, others }
   }
 
   async function givenUp() {
@@ -80,12 +82,21 @@ describe('a state that the group has closed while a holder is outside', () => {
     expect(await sim.until(c.states())).toEqual([])
   })
 
-  test('ends although it was closed during a view change', async () => {
-    const { b, map } = await outdatedHolder()
-    b.on('view', ({ members }) => members.length === 3 && map.close())
-    await start('c')
+  test('ends although it is closed and opened again at any time during a view change', async () => {
+    const { b, others } = await outdatedHolder({ others: 40 })
     await sim.run(61_000)
-    expect(await sim.until(b.states())).toEqual([])
+    const c = await start('c')
+    const reopened: Promise<ReplicatedMap<unknown>>[] = []
+    const reopen = () => {
+      others[reopened.length].close()
+      reopened.push(ReplicatedMap.open(b, `room ${reopened.length}`))
+    }
+    void c.leave()
+    while (reopened.length < others.length) {
+      reopen()
+      await sim.run(0.2)
+    }
+    expect((await sim.until(Promise.all(reopened), 1_000)).map(({ size }) => size)).toEqual(others.map(() => 0))
   })
 
   test('still waits for a holder with the current copy', async () => {

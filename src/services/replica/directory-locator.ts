@@ -47,6 +47,8 @@ export class DirectoryLocator implements Locator {
   #briefed = new Set<string>()
   /** Incarnations of the members that have had this member's last directory, and have been in each view since. */
   #informed: ReadonlySet<string> = new Set()
+  /** By name: the copies that this member held in its last directory. */
+  #held: ReadonlyMap<string, number> = new Map()
   #isProbing = false
 
   constructor(states: LocalStates, notices: NoticeStream) {
@@ -64,6 +66,8 @@ export class DirectoryLocator implements Locator {
     if (round?.directory !== undefined) {
       this.#last = { lineage: round.view.lineage, hasStayed: true, known: round.directory.known }
       this.#informed = new Set(round.reports.keys())
+      const own = [...round.directory.entries.values()].flatMap(({ statuses }) => statuses.get(round.self) ?? [])
+      this.#held = new Map(own.filter(({ role }) => role === 'holding').map(({ name, copy }) => [name, copy]))
     }
     if (!hasStayed) {
       this.#last = { ...this.#last, hasStayed }
@@ -110,10 +114,18 @@ export class DirectoryLocator implements Locator {
     round.hasReported = true
     const statuses = this.#states.copies().map(statusOf)
     const isWitness = this.#states.context.options.witness
-    const known = this.#isRepresented(round)
-      ? this.#last.known.map(state => ({ ...state, holders: [] }))
-      : this.#last.known
+    const isRepresented = this.#isRepresented(round)
+    const known = this.#last.known.map(state => ({
+      ...state,
+      ...(isRepresented && { holders: [] }),
+      ...(this.#hasClosed(state.name) && { isClosed: true as const }),
+    }))
     this.#notices.send(['report', round.id, { ...this.#last, known, process: this.#process, isWitness, statuses }])
+  }
+
+  /** Whether the view change has overtaken this member's notice that it has closed the state. */
+  #hasClosed(name: string): boolean {
+    return this.#held.has(name) && this.#held.get(name) !== this.#states.copy(name)?.id
   }
 
   /** Whether this is a follower, and a member of the core reports the same holders. Each list can name every member. */

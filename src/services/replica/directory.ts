@@ -52,7 +52,6 @@ export class Directory {
       for (const status of statuses) this.#offer(status, lineage === view.lineage && stayed.length > 0)
     for (const [rank, report] of bySeniority.entries()) this.#enrol(view.members[rank].incarnation, report)
     for (const entry of this.#entries.values()) {
-      entry.isClosed = !hasHolder(entry) && (entry.isClosed || this.#hasClosedUnannounced(entry))
       entry.absent = isLogged ? [] : this.#stillAbsent(entry.absent)
       this.#elect(entry)
     }
@@ -120,7 +119,10 @@ export class Directory {
 
   update(incarnation: string, status: Status): void {
     const entry = this.#entryOf(status.name)
+    const before = entry.statuses.get(incarnation)
     this.#setStatus(entry, incarnation, status)
+    // The member has opened the state again before it could announce that it had closed it.
+    if (before?.role === 'holding' && before.copy !== status.copy) entry.isClosed = !hasHolder(entry)
     this.#elect(entry)
   }
 
@@ -195,12 +197,6 @@ export class Directory {
     if (role !== 'seeking' || version === null || entry.version.count > 0) return
     entry.version = version
     entry.isRevived = isReturning && version.count > 0
-  }
-
-  /** Whether a current holder of the last directory is in the view without its copy. The view change has overtaken its notice. */
-  #hasClosedUnannounced({ version, statuses, absent }: Entry): boolean {
-    const isGone = (incarnation: string): boolean => this.#reports.has(incarnation) && !statuses.has(incarnation)
-    return absent.some(({ incarnation, count }) => count === version.count && isGone(incarnation))
   }
 
   /** A member goes on holding or receiving a state only if the merge has left its version as it was. */
