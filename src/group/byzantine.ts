@@ -1,9 +1,14 @@
 import type { Membership } from '../byzantine/agreement.js'
+import { ByzantineEngine } from '../byzantine/engine.js'
 import { ByzantineJournal } from '../byzantine/journal.js'
+import { groupTagOf } from '../byzantine/packets.js'
 import { Roster } from '../byzantine/roster.js'
 import { TuttiError } from '../errors.js'
 import type { Ports } from '../ports.js'
 import type { CheckedOptions } from '../runtime/options.js'
+import { CheckpointTransfer } from '../services/byzantine/checkpoint-transfer.js'
+import { BYZANTINE_STATES_CHANNEL, ByzantineReplicas } from '../services/byzantine/replicas.js'
+import type { Mode, ModeHost, ModeServices } from './mode.js'
 
 export function rosterOf(options: CheckedOptions, { signatures, log }: Ports): Roster {
   if (signatures === undefined) throw new TuttiError('ERR_TUTTI_OPTION', 'a Byzantine group needs ports.signatures')
@@ -14,8 +19,29 @@ export function rosterOf(options: CheckedOptions, { signatures, log }: Ports): R
 }
 
 /** Prepares a member of a Byzantine group, and reads its log. */
-export async function openMembership(options: CheckedOptions, ports: Ports): Promise<Membership> {
+export async function openByzantineMode(options: CheckedOptions, ports: Ports): Promise<Mode> {
   const roster = rosterOf(options, ports)
   const journal = ports.log && (await ByzantineJournal.open(ports.log, roster, options.name))
-  return { roster, journal, signatures: ports.signatures!, roundTimeoutMs: options.byzantine!.roundTimeoutMs }
+  const { roundTimeoutMs } = options.byzantine!
+  const membership: Membership = { roster, journal, signatures: ports.signatures!, roundTimeoutMs }
+  return {
+    plainTag: groupTagOf(options.group),
+    persisted: undefined,
+    newEngine: (config, nowMs) => new ByzantineEngine(config, membership, nowMs),
+    start: host => startServices(membership, host),
+  }
+}
+
+function startServices({ roster, journal }: Membership, host: ModeHost): ModeServices {
+  const { context, registry, events, diagnostics, disk, transferListener, logFailed } = host
+  const replicas = new ByzantineReplicas(registry.channel(BYZANTINE_STATES_CHANNEL), context, roster)
+  const transfer = new CheckpointTransfer(replicas, context, events, transferListener)
+  journal?.start({
+    progressed: () => context.driver.poke(),
+    full: isFull => disk.full(isFull),
+    stalled: ms => disk.stalled(ms),
+    checkpointFailed: error => diagnostics.alert(error),
+    failed: logFailed,
+  })
+  return { transfer, replicas, trusting: undefined, close: () => journal?.idle }
 }

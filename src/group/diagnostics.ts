@@ -74,7 +74,6 @@ export class Diagnostics implements Reporter {
 
   /** Compares this member's options with those of a new view. After a merge, another founder's values apply. */
   compareOptions(view: AgreedView): void {
-    if (this.#options.byzantine !== undefined) return
     const ignored = ignoredOptions(this.#options, view)
     if (ignored !== undefined && ignored !== this.#ignored) this.warn('TUTTI_OPTION_IGNORED', ignored)
     this.#ignored = ignored

@@ -1,13 +1,8 @@
 import type { Deferred } from '../async.js'
-import type { Membership } from '../byzantine/agreement.js'
-import { ByzantineEngine } from '../byzantine/engine.js'
-import type { ByzantineJournal } from '../byzantine/journal.js'
-import { groupTagOf as byzantineTagOf } from '../byzantine/packets.js'
 import type { DeliveredEvent, StateEvent } from '../delivery.js'
-import { Engine, type EngineConfig, type EngineEvent } from '../engine/engine.js'
+import type { EngineConfig, EngineEvent } from '../engine/engine.js'
 import { TuttiError } from '../errors.js'
 import { INSPECT, type Inspect, print } from '../inspect.js'
-import type { PersistentState } from '../log/persistent-state.js'
 import { Mismatches } from '../mismatches.js'
 import type { Ports } from '../ports.js'
 import { MemberContext } from '../runtime/context.js'
@@ -34,39 +29,23 @@ import type { Transfer, TransferListener } from '../runtime/transfer.js'
 import { checkKeyring } from '../seal/keyring.js'
 import { SealedNetwork } from '../seal/sealed-network.js'
 import type { Secret } from '../seal/secrets.js'
-import { BACKUP_CHANNEL } from '../services/backup/messages.js'
-import { Backups } from '../services/backup/service.js'
-import { CheckpointTransfer } from '../services/byzantine/checkpoint-transfer.js'
-import { BYZANTINE_STATES_CHANNEL, ByzantineReplicas } from '../services/byzantine/replicas.js'
 import { outsideHandlers } from '../services/calls/nesting.js'
-import { CALLS_CHANNEL } from '../services/calls/payload.js'
-import { Calls } from '../services/calls/service.js'
 import type { Checkpoint } from '../services/checkpoint/checkpointer.js'
-import { CHECKPOINTS_CHANNEL } from '../services/checkpoint/exchange-messages.js'
-import { DURABILITY_CHANNEL, Durability } from '../services/durability.js'
 import type { StateCallOptions, StateInfo } from '../services/replica/administration.js'
-import { ReplicaManager } from '../services/replica/manager.js'
-import { REPLICAS_CHANNEL } from '../services/replica/messages.js'
 import type { ReplicaOptions } from '../services/replica/options.js'
 import type { Replica } from '../services/replica/replica.js'
-import { REQUESTS_CHANNEL, Requests } from '../services/requests.js'
-import { COMMIT_CHANNEL, CommitService } from '../services/transactions/service.js'
-import { LOG_CHANNEL } from '../services/transfer/log-messages.js'
-import { LogTransfer } from '../services/transfer/log-transfer.js'
-import { SNAPSHOT_CHANNEL, SnapshotTransfer } from '../services/transfer/snapshot-transfer.js'
+import type { CommitService } from '../services/transactions/service.js'
 import type { ExclusionReason, Member, MemberReport, Stats, View, ViewEvent } from '../types.js'
-import { randomId } from '../wire/bytes.js'
 import { channelTag } from '../wire/channel-tags.js'
 import { awaitsSeat, isEnrolled } from '../wire/topology.js'
 import { headcount, lacksVoters } from '../wire/view-codec.js'
 import { Channel, type ChannelOptions } from './channel.js'
 import { Diagnostics } from './diagnostics.js'
 import { Drains } from './drains.js'
-import { LeaseWaiter } from './lease-waiter.js'
 import type { GroupEvents } from './listeners.js'
 import { type Messaging, Messenger } from './messenger.js'
+import { type Mode, type ModeServices, trusted } from './mode.js'
 import { blamingSecrets, pendingCall } from './pending-call.js'
-import { SizeWarnings } from './size-warnings.js'
 import { watchStrangers } from './strangers.js'
 
 /** The channels of tutti itself have names that begin like this. */
@@ -97,17 +76,11 @@ export class Group extends Messenger<GroupEvents> {
   readonly #lifecycle: Lifecycle
   readonly #sends: SendManager
   readonly #parking: Parking
-  readonly #services: ServiceRegistry
-  readonly #replicas: ReplicaManager
-  readonly #commits: CommitService
-  readonly #backups: Backups
-  readonly #logTransfer: LogTransfer | undefined
-  readonly #byzantineReplicas: ByzantineReplicas | undefined
-  readonly #byzantineJournal: ByzantineJournal | undefined
+  readonly #registry: ServiceRegistry
+  readonly #mode: Mode
+  readonly #services: ModeServices
   readonly #transfer: Transfer
   readonly #dispatcher: Dispatcher
-  readonly #leaseWaiter: LeaseWaiter
-  readonly #sizeWarnings: SizeWarnings
   readonly #messaging: Messaging
   /** The open channels, and the event queues of the group (0) and of these channels. By tag. */
   readonly #channels = new Map<number, Channel>()
@@ -119,25 +92,20 @@ export class Group extends Messenger<GroupEvents> {
   #continuesApart = false
   #lapsed = (): void => {}
 
-  /** @internal Use `join`, or `openGroup` with your own ports. @param persisted  read from the log, if there is one */
-  constructor(
-    options: CheckedOptions,
-    ports: Ports,
-    ready: Deferred<Group>,
-    persisted?: PersistentState,
-    byzantine?: Membership,
-  ) {
+  /** @internal Use `join`, or `openGroup` with your own ports. */
+  constructor(options: CheckedOptions, ports: Ports, ready: Deferred<Group>, mode: Mode) {
     super(options.group, 0)
     this.name = options.group
     this.#ports = ports
     this.#ready = ready
+    this.#mode = mode
     this.#diagnostics = new Diagnostics(this, options, this.outlet)
     this.#mismatches = new Mismatches(ports.clock, (code, text) => this.#diagnostics.warn(code, text))
     this.#sealed =
       options.keyring &&
       new SealedNetwork(ports.network, {
         group: options.group,
-        plainTag: byzantine && byzantineTagOf(options.group),
+        plainTag: mode.plainTag,
         keyring: options.keyring,
         cipher: ports.cipher,
         clock: ports.clock,
@@ -150,17 +118,13 @@ export class Group extends Messenger<GroupEvents> {
       reported: fault => this.#lifecycle.isClosed || this.#diagnostics.disk(fault),
       changed: () => this.#driver.poke(),
     })
+    const { persisted } = mode
     this.#config = {
       ...engineConfigOf(options, ports, persisted),
       disk: this.#disk,
-      mayVote: incarnation => this.#replicas.mayVote(incarnation),
-      patienceMs: (incarnation, fromMs) => this.#replicas.loads.patienceMs(incarnation, fromMs),
       sealing: () => this.#sealed?.sealing,
-      hasChanges: () => this.#replicas.hasChanges,
     }
-    const engine = byzantine
-      ? new ByzantineEngine(this.#config, byzantine, ports.clock.now())
-      : new Engine(this.#config, randomId(this.#config.random), ports.clock.now())
+    const engine = mode.newEngine(this.#config, ports.clock.now())
     const { clock, random, log } = ports
     const network = this.#sealed ?? ports.network
     this.#driver = new Driver(
@@ -171,7 +135,7 @@ export class Group extends Messenger<GroupEvents> {
       persisted,
     )
     const pending = () => {
-      const call = pendingCall(this.#context, this.#sends, this.#services, this.#transfer)
+      const call = pendingCall(this.#context, this.#sends, this.#registry, this.#transfer)
       return this.#mismatches.secretsDiffer ? blamingSecrets(call) : call
     }
     const context = new MemberContext(options, this.#driver, ports.clock, this.#diagnostics, pending)
@@ -190,63 +154,27 @@ export class Group extends Messenger<GroupEvents> {
       delivery => readAhead.has(delivery),
     )
     const readAhead: ReadAhead = new ReadAhead(context, sends, this.#queues, parking, () => drains.isAwaited)
-    const services = new ServiceRegistry(context, sends, readAhead)
+    const registry = new ServiceRegistry(context, sends, readAhead)
     this.#context = context
     this.#lifecycle = context.lifecycle
     this.#sends = sends
     this.#parking = parking
-    this.#services = services
-
-    const durability = services.register(DURABILITY_CHANNEL, channel => new Durability(channel, context))
-    this.#replicas = services.register(REPLICAS_CHANNEL, channel => new ReplicaManager(channel, context, durability))
-    const requests = services.register(
-      REQUESTS_CHANNEL,
-      channel =>
-        new Requests(channel, context, (tag, request) => this.#messenger(tag)?.outlet.emitRequest(request) ?? false),
-    )
-    const hasState = (): boolean => this.#transfer.provider === undefined && this.#replicas.isCurrent
-    const calls = services.register(CALLS_CHANNEL, channel => new Calls(channel, context, requests, hasState))
-    this.#commits = services.register(
-      COMMIT_CHANNEL,
-      channel => new CommitService(channel, context, this.#replicas, names => this.#diagnostics.commitBlocked(names)),
-    )
-    const backupHost = {
-      timeOfDayMs: () => clock.timeOfDay(),
-      checkpointsIdle: async () => this.#logTransfer?.checkpoints.idle,
-    }
-    this.#backups = services.register(BACKUP_CHANNEL, channel => new Backups(channel, context, backupHost))
-
-    const listener = this.#transferListener()
-    this.#logTransfer =
-      context.journal &&
-      new LogTransfer(
-        services.channel(LOG_CHANNEL),
-        context,
-        this.events,
-        listener,
-        this.#replicas,
-        durability,
-        services.channel(CHECKPOINTS_CHANNEL),
-      )
-    this.#byzantineJournal = byzantine?.journal
-    this.#byzantineReplicas =
-      byzantine && new ByzantineReplicas(services.channel(BYZANTINE_STATES_CHANNEL), context, byzantine.roster)
-    this.#transfer = this.#byzantineReplicas
-      ? new CheckpointTransfer(this.#byzantineReplicas, context, this.events, listener)
-      : (this.#logTransfer ?? new SnapshotTransfer(services.channel(SNAPSHOT_CHANNEL), context, this.events, listener))
-    this.#dispatcher = new Dispatcher(context, this.#queues, readAhead, services, this.#transfer)
-    this.#leaseWaiter = new LeaseWaiter(context)
-    this.#sizeWarnings = new SizeWarnings(context)
-    this.#messaging = { context, sends, readAhead, drains, requests, calls, durability }
+    this.#registry = registry
+    this.#services = mode.start({
+      context,
+      registry,
+      events: this.events,
+      diagnostics: this.#diagnostics,
+      disk: this.#disk,
+      transferListener: this.#transferListener(),
+      request: (tag, request) => this.#messenger(tag)?.outlet.emitRequest(request) ?? false,
+      logFailed: error => this.#close(error),
+    })
+    this.#transfer = this.#services.transfer
+    this.#dispatcher = new Dispatcher(context, this.#queues, readAhead, registry, this.#transfer)
+    this.#messaging = { context, sends, readAhead, drains, trusting: this.#services.trusting }
     this.connect(this.#messaging)
     context.waits.begin()
-    this.#byzantineJournal?.start({
-      progressed: () => this.#driver.poke(),
-      full: isFull => this.#disk.full(isFull),
-      stalled: ms => this.#disk.stalled(ms),
-      checkpointFailed: error => this.#diagnostics.alert(error),
-      failed: error => this.#close(error),
-    })
     this.#driver.start()
   }
 
@@ -280,8 +208,7 @@ export class Group extends Messenger<GroupEvents> {
 
   /** Resolves when that member can no longer act for the group: it is out of the view, and has noticed that, or its process has ended. */
   async gone({ incarnation }: Pick<Member, 'incarnation'>): Promise<void> {
-    this.#context.requireTrust('gone')
-    return this.#leaseWaiter.gone(incarnation)
+    return trusted(this.#services, 'gone').leases.gone(incarnation)
   }
 
   /** The channel with that name, which is opened if necessary. Throws if it is open with other options. See `Channel`. */
@@ -298,7 +225,7 @@ export class Group extends Messenger<GroupEvents> {
       const problem = `the channel ${name} is open with receive: ${open.receive}`
       throw new TuttiError('ERR_TUTTI_OPTION', `${problem}: pass the same option everywhere, or close it first`)
     }
-    if (open !== undefined || this.#services.has(tag))
+    if (open !== undefined || this.#registry.has(tag))
       throw new TuttiError(
         'ERR_TUTTI_OPTION',
         `the channels ${open?.name ?? 'of tutti'} and ${name} have the same tag: rename one of them`,
@@ -308,7 +235,10 @@ export class Group extends Messenger<GroupEvents> {
       this.#channels.delete(tag)
       this.#queues.delete(tag)
       this.#messaging.drains.closed(channel.outlet)
-      this.#messaging.calls.stopAnswering(tag, new TuttiError('ERR_TUTTI_LEFT', `the channel ${name} is closed`))
+      this.#services.trusting?.calls.stopAnswering(
+        tag,
+        new TuttiError('ERR_TUTTI_LEFT', `the channel ${name} is closed`),
+      )
     })
     this.#channels.set(tag, channel)
     this.#queues.set(tag, channel.events)
@@ -320,14 +250,13 @@ export class Group extends Messenger<GroupEvents> {
    * replicate it, or the initial one if there is none.
    */
   replicate<State, Change>(name: string, options: ReplicaOptions<State, Change>): Promise<Replica<State, Change>> {
-    this.#sizeWarnings.opened(name)
-    return (this.#byzantineReplicas ?? this.#replicas).open(name, options)
+    this.#services.trusting?.sizeWarnings.opened(name)
+    return this.#services.replicas.open(name, options)
   }
 
   /** Lists the replicated states of the group, whether this member has opened them or not. */
   async states(options: StateCallOptions = {}): Promise<StateInfo[]> {
-    this.#context.requireTrust('states')
-    return this.#replicas.administration.list(options)
+    return trusted(this.#services, 'states').replicas.administration.list(options)
   }
 
   /**
@@ -335,24 +264,22 @@ export class Group extends Messenger<GroupEvents> {
    * copy in the group, or from `initial()`. Changes that only those holders have are lost.
    */
   async acceptLoss(name: string, options: StateCallOptions = {}): Promise<void> {
-    this.#context.requireTrust('acceptLoss')
-    return this.#replicas.administration.acceptLoss(name, options)
+    return trusted(this.#services, 'acceptLoss').replicas.administration.acceptLoss(name, options)
   }
 
   /** Deletes a replicated state from the logs and the witnesses. Rejects while an application has it open. */
   async dropState(name: string, options: StateCallOptions = {}): Promise<void> {
-    this.#context.requireTrust('dropState')
-    return this.#replicas.administration.drop(name, options)
+    return trusted(this.#services, 'dropState').replicas.administration.drop(name, options)
   }
 
   /** @internal For `tutti/transactions`. */
   get commitService(): CommitService {
-    return this.#commits
+    return trusted(this.#services, 'transactions()').commits
   }
 
   /** @internal For `tutti backup`: the bytes of a backup of the log of the member with that name. */
   backupFrom(name: string): AsyncIterable<Uint8Array> {
-    return this.#backups.fetch(name)
+    return trusted(this.#services, 'backups').backups.fetch(name)
   }
 
   /** @internal For recipes: the group has `partition: 'continue'`, whatever this member has passed. */
@@ -367,7 +294,7 @@ export class Group extends Messenger<GroupEvents> {
 
   /** @internal For recipes: see `ReplicaManager.refreshing`. */
   get refreshingStates(): Promise<void> | undefined {
-    return this.#replicas.refreshing
+    return this.#services.trusting?.replicas.refreshing
   }
 
   /** @internal For recipes: see `ReadAhead.during`. */
@@ -397,9 +324,9 @@ export class Group extends Messenger<GroupEvents> {
    */
   async checkpoint(state?: Checkpoint): Promise<{ readonly index: number }> {
     this.#lifecycle.checkOpen()
-    this.#context.requireTrust('a manual checkpoint')
-    if (this.#logTransfer === undefined) throw new TuttiError('ERR_TUTTI_OPTION', 'this member keeps no log')
-    return this.#logTransfer.checkpoints.save(state)
+    const { logTransfer } = trusted(this.#services, 'a manual checkpoint')
+    if (logTransfer === undefined) throw new TuttiError('ERR_TUTTI_OPTION', 'this member keeps no log')
+    return logTransfer.checkpoints.save(state)
   }
 
   /**
@@ -410,7 +337,7 @@ export class Group extends Messenger<GroupEvents> {
     if (!this.#lifecycle.isLeaving) {
       this.#lifecycle.leave()
       this.#context.waits.begin()
-      this.#services.leave(() => this.#depart())
+      this.#registry.leave(() => this.#depart())
     }
     return this.#lifecycle.left
   }
@@ -422,7 +349,7 @@ export class Group extends Messenger<GroupEvents> {
    */
   reform(): void {
     this.#lifecycle.checkOpen()
-    this.#context.requireTrust('reform')
+    trusted(this.#services, 'reform')
     this.#driver.reform()
   }
 
@@ -451,7 +378,7 @@ export class Group extends Messenger<GroupEvents> {
    * without a quorum.
    */
   survey(): MemberReport {
-    this.#context.requireTrust('survey')
+    trusted(this.#services, 'survey')
     return this.#driver.survey()
   }
 
@@ -499,8 +426,8 @@ export class Group extends Messenger<GroupEvents> {
 
   #deliver(batch: (DeliveredEvent | StateEvent)[], hasView: boolean): void {
     this.#sends.settle(batch, this.#context.engine.self.incarnation)
-    const { calls } = this.#messaging
-    if (calls.isAnswering) for (const part of calls.split(batch)) this.#dispatch(part, hasView)
+    const calls = this.#services.trusting?.calls
+    if (calls?.isAnswering) for (const part of calls.split(batch)) this.#dispatch(part, hasView)
     else this.#dispatch(batch, hasView)
     this.#parking.arrived(hasView)
     this.#sends.pump()
@@ -511,7 +438,7 @@ export class Group extends Messenger<GroupEvents> {
     // A member of a Byzantine group skips to a checkpoint with the same engine, and gets its view again.
     for (const event of hasView ? batch : [])
       if (event.type === 'excluded') this.#diagnostics.rejoining(event.incarnation, event.reason)
-    this.#messaging.durability.delivered(batch)
+    this.#services.trusting?.durability.delivered(batch)
     this.#dispatcher.push(batch)
     for (const view of views) this.#installed(view)
     this.#begin()
@@ -526,7 +453,7 @@ export class Group extends Messenger<GroupEvents> {
     const neverVotes = !this.#context.options.voter || (this.#context.engine.isLogged && !this.hasLog)
     const hasRights = this.#isEnrolled || (this.#context.view !== null && neverVotes)
     // The vote depends on every member's report, which an older release queues behind messages that only `join` lets the application read.
-    const isHeldUp = !hasRights && this.#replicas.awaitsReports && !this.#context.hasParking
+    const isHeldUp = !hasRights && this.#services.trusting?.replicas.awaitsReports && !this.#context.hasParking
     if (isHeldUp) this.#messaging.readAhead.setAsideAll(this.events)
     const isMissing = this.#transfer.provider !== undefined || !hasRights
     if (isMissing || this.#headcount < this.#context.options.expect) return
@@ -535,7 +462,7 @@ export class Group extends Messenger<GroupEvents> {
     this.#ready.resolve(this)
     // One turn later, the application has added its listeners.
     this.#ports.clock.defer(() => {
-      this.#services.joined()
+      this.#registry.joined()
       this.#diagnostics.joined()
     })
   }
@@ -548,9 +475,12 @@ export class Group extends Messenger<GroupEvents> {
     const { rank } = this.#context
     this.#isEnrolled = rank >= 0 && isEnrolled(agreed, rank) && !awaitsSeat(agreed, rank)
     this.#diagnostics.view(view, change)
-    this.#diagnostics.compareOptions(agreed)
-    this.#sizeWarnings.installed(agreed)
-    this.#leaseWaiter.poll()
+    const { trusting } = this.#services
+    if (trusting !== undefined) {
+      this.#diagnostics.compareOptions(agreed)
+      trusting.sizeWarnings.installed(agreed)
+      trusting.leases.poll()
+    }
     this.#sends.install(view)
   }
 
@@ -569,15 +499,16 @@ export class Group extends Messenger<GroupEvents> {
 
   #endLife(exclusion?: ExclusionReason): void {
     this.#lifecycle.renew(exclusion)
-    this.#services.abandon()
+    this.#registry.abandon()
     this.#context.journal?.undoReplacement()
   }
 
   /** The group has excluded this member, which rejoins as a new incarnation. Its port may have moved. */
   #rejoin(reason: ExclusionReason): void {
-    const incarnation = randomId(this.#config.random)
     const config = { ...this.#config, ...engineConfigOf(this.#context.options, this.#ports, this.#config.memory) }
-    this.#driver.restart(new Engine(config, incarnation, this.#ports.clock.now(), this.#context.engine.pastLife))
+    const engine = this.#mode.newEngine(config, this.#ports.clock.now(), this.#context.engine)
+    const { incarnation } = engine.self
+    this.#driver.restart(engine)
     // After the restart, so that services see that this member has no view.
     this.#endLife(reason)
     this.#diagnostics.excluded(incarnation, reason)
@@ -595,12 +526,12 @@ export class Group extends Messenger<GroupEvents> {
     const isUnexpected = this.#lifecycle.phase === 'joined'
     this.#lifecycle.close(error)
     this.#sends.close(this.#lifecycle.error)
-    this.#services.close(this.#lifecycle.error)
-    this.#leaseWaiter.end(this.#lifecycle.error)
+    this.#registry.close(this.#lifecycle.error)
+    this.#services.trusting?.leases.end(this.#lifecycle.error)
     // The 'lost' events come one turn later, and before 'left'.
     const { nextTurn } = this.#context
     this.#driver
-      .close(this.#logTransfer?.close() ?? this.#byzantineJournal?.idle)
+      .close(this.#services.close())
       .then(isLogClosed => isLogClosed || this.#lifecycle.close(error ?? logLeftOpen()))
       .then(nextTurn, nextTurn)
       .then(() => {

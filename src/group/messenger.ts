@@ -8,15 +8,13 @@ import type { ReadAhead } from '../runtime/read-ahead.js'
 import type { SendManager } from '../runtime/send-manager.js'
 import { addressee, bytesOf, classOf, classWith, type SendOptions, type TellOptions } from '../runtime/send-options.js'
 import type { Sent } from '../runtime/send-queue.js'
-import type { Calls } from '../services/calls/service.js'
 import type { Answer, AnswerOptions, CallHandler, CallOptions, CallReply } from '../services/calls/types.js'
-import type { Durability } from '../services/durability.js'
 import { type Reply, Request } from '../services/request.js'
-import type { Requests } from '../services/requests.js'
 import type { Member } from '../types.js'
 import { classOfChannel, TAG_BYTES } from '../wire/channel-tags.js'
 import type { Drains } from './drains.js'
 import { type ChannelEvents, type GroupEvents, Listeners } from './listeners.js'
+import { type TrustingServices, trusted } from './mode.js'
 
 /** @internal The parts of a member that its group and all of its channels use. */
 export interface Messaging {
@@ -24,9 +22,8 @@ export interface Messaging {
   readonly sends: SendManager
   readonly readAhead: ReadAhead
   readonly drains: Drains
-  readonly requests: Requests
-  readonly calls: Calls
-  readonly durability: Durability
+  /** Undefined in a Byzantine group. */
+  readonly trusting: TrustingServices | undefined
 }
 
 /** All messages of a logged group have a final index. Total order is also causal and FIFO. */
@@ -77,18 +74,18 @@ export abstract class Messenger<
    * decided. Waits while the window is closed, so do not change `data` before the promise settles.
    */
   async send(data: Uint8Array | string, options?: SendOptions): Promise<Sent> {
-    const { sends, durability } = this.#messaging
+    const { sends, trusting } = this.#messaging
     const messageClass = this.#classOf(options)
     const sent = await sends.toGroup.send(this.#check(data, options?.signal), messageClass, options?.signal)
     // A Byzantine group decides only what a quorum has on disk.
-    if (options?.durable && this.#messaging.context.options.byzantine === undefined) await durability.confirmOwn()
+    if (options?.durable) await trusting?.durability.confirmOwn()
     return sent
   }
 
   /** Sends a message to one member of the view, in the order of the calls. Otherwise like `send`. @param to  its name, or the member */
   async tell(to: string | Member, data: Uint8Array | string, options?: TellOptions): Promise<Sent> {
     const { sends, context } = this.#messaging
-    context.requireTrust('tell')
+    trusted(this.#messaging, 'tell')
     if (options !== undefined) checkSendOptions(options, true)
     const bytes = this.#check(data, options?.signal)
     return sends.to(addressee(to, context.view).incarnation).send(bytes, this.#channelClass, options?.signal)
@@ -99,8 +96,7 @@ export abstract class Messenger<
    * or if one of the two leaves the group first. While 256 requests to a member have no reply, further ones wait.
    */
   async ask(to: string | Member, data: Uint8Array | string, options?: TellOptions): Promise<Reply> {
-    this.#messaging.context.requireTrust('ask')
-    return this.#messaging.requests.ask(this.#tag, to, data, options)
+    return trusted(this.#messaging, 'ask').requests.ask(this.#tag, to, data, options)
   }
 
   /**
@@ -114,16 +110,20 @@ export abstract class Messenger<
   call(data: Uint8Array | string, options: CallOptions & { answer: 'all' }): Promise<Answer[]>
   call(data: Uint8Array | string, options?: CallOptions): Promise<CallReply | Answer[]>
   call(data: Uint8Array | string, options: CallOptions = {}): Promise<CallReply | Answer[]> {
-    return this.#messaging.calls.call(this.#tag, data, options, (answer, reply) =>
-      this.outlet.safely(() => this.#emitter.emit('dissent', answer, reply)),
-    )
+    try {
+      return trusted(this.#messaging, 'call').calls.call(this.#tag, data, options, (answer, reply) =>
+        this.outlet.safely(() => this.#emitter.emit('dissent', answer, reply)),
+      )
+    } catch (error) {
+      return Promise.reject(error)
+    }
   }
 
   /** Sets the handler for `call`, which runs one request at a time. Resolves when later calls count on this member. */
   answer(handler: CallHandler, options: AnswerOptions = {}): Promise<void> {
     // Not async: a wrapping promise would be an unhandled rejection in a program that ignores it and leaves early.
     try {
-      return this.#messaging.calls.answer(this.#tag, this.events, handler, options)
+      return trusted(this.#messaging, 'answer').calls.answer(this.#tag, this.events, handler, options)
     } catch (error) {
       return Promise.reject(error)
     }

@@ -1,13 +1,14 @@
 import { aborted, deferred, onAbort } from '../async.js'
-import type { Membership } from '../byzantine/agreement.js'
 import { TuttiError } from '../errors.js'
 import type { PersistentState } from '../log/persistent-state.js'
 import { readPersistentState } from '../log/read-persistent-state.js'
 import type { Ports } from '../ports.js'
 import type { JoinOptions } from '../runtime/join-options.js'
 import { type CheckedOptions, checkOptions, checkRoomForSeal } from '../runtime/options.js'
-import { openMembership } from './byzantine.js'
+import { openByzantineMode } from './byzantine.js'
+import { CrashTolerantMode } from './crash-tolerant.js'
 import { Group } from './group.js'
+import type { Mode } from './mode.js'
 
 /**
  * Joins a group with the given ports, which the group closes when the member has left. Resolves when the member votes and the group has
@@ -32,20 +33,19 @@ export async function openChecked(
   visited?: PersistentState,
 ): Promise<Group> {
   const { signal } = options
-  let persisted: PersistentState | undefined
-  let membership: Membership | undefined
+  let mode: Mode
   try {
     checkRoomForSeal(options, ports)
-    if (options.byzantine !== undefined) membership = await openMembership(options, ports)
-    else persisted = ports.log && (await readPersistentState(ports.log, visited))
-    if (persisted?.isSalvaged) throw salvaged(options.log?.dir)
+    if (options.byzantine !== undefined) mode = await openByzantineMode(options, ports)
+    else mode = new CrashTolerantMode(ports.log && (await readPersistentState(ports.log, visited)))
+    if (mode.persisted?.isSalvaged) throw salvaged(options.log?.dir)
     if (signal?.aborted) throw aborted(signal)
   } catch (error) {
     await close(ports)
     throw error
   }
   const ready = deferred<Group>()
-  const group = new Group(options, ports, ready, persisted, membership)
+  const group = new Group(options, ports, ready, mode)
   created(group)
   const detach = onAbort(signal, () => {
     ready.reject(aborted(signal!))

@@ -44,8 +44,8 @@ export class SizeWarnings {
 
   #checkStated(): void {
     const view = this.#view
-    const { quorumMin, expect, voter, byzantine } = this.#context.options
-    if (view === undefined || !this.#usesLocksOrMaps || !voter || byzantine !== undefined) return
+    const { quorumMin, expect, voter } = this.#context.options
+    if (view === undefined || !this.#usesLocksOrMaps || !voter) return
     // A group that continues on both sides of a partition has made its choice.
     if (quorumMin !== undefined || expect > 1 || view.quorumMin > 1 || view.servers !== undefined || view.continues)
       return

@@ -3,7 +3,6 @@ import type { TuttiError } from '../errors.js'
 import type { ClockPort } from '../ports.js'
 import type { Member, View } from '../types.js'
 import { hasFeature, PARKING } from '../wire/features.js'
-import { untrusted } from './byzantine-options.js'
 import { CallbackMonitor } from './callback-monitor.js'
 import type { Driver } from './driver.js'
 import type { Journal } from './journal.js'
@@ -94,11 +93,6 @@ export class MemberContext {
       this.view?.members.find(isWanted) ??
       (this.viewTag === undefined ? undefined : this.engine.view.members.find(isWanted))
     )
-  }
-
-  /** Throws ERR_TUTTI_UNSUPPORTED in a Byzantine group. */
-  requireTrust(what: string): void {
-    if (this.options.byzantine !== undefined) throw untrusted(what)
   }
 
   install(view: View): void {

@@ -48,13 +48,7 @@ export class ServiceRegistry {
   }
 
   push(event: ViewEvent | Delivery): void {
-    // The services trust their peers, so in a Byzantine group they stay idle, whatever a faulty member sends to them.
-    if (this.#context.options.byzantine === undefined) this.#events.push(event)
-    else if (event instanceof Delivery) {
-      const { channel } = this.#services.get(event.channel)!
-      channel.countMalformed()
-      channel.consume(event)
-    }
+    this.#events.push(event)
   }
 
   flush(): void {
@@ -76,6 +70,7 @@ export class ServiceRegistry {
   /** Calls `done` when every service is ready for the member to leave. */
   leave(done: () => void): void {
     let remaining = this.#services.size
+    if (remaining === 0) return done()
     const ready = (): void => {
       if (--remaining === 0) done()
     }

@@ -72,7 +72,6 @@ export class Calls implements Service, ResponderHost {
     options: CallOptions,
     onDissent: DissentListener,
   ): Promise<CallReply | Answer[]> {
-    this.context.requireTrust('call')
     const call = new Call(checkCallOptions(options), this.context.clock.now(), onDissent)
     this.context.lifecycle.check(options.signal)
     const ancestors = [...waitingChannels(this)]
@@ -89,7 +88,6 @@ export class Calls implements Service, ResponderHost {
 
   /** See `Group.answer`. Throws if the handler is refused. */
   answer(tag: number, events: EventQueue, handler: CallHandler, options: AnswerOptions): Promise<void> {
-    this.context.requireTrust('answer')
     checkSendOptions(options, true)
     const { signal } = options
     this.context.lifecycle.check(signal)

@@ -58,7 +58,6 @@ export class CommitService implements Service, CommitHost {
   async open(settings: Settings, signal: AbortSignal | undefined): Promise<TransactionManager> {
     const { name } = settings
     const { lifecycle } = this.context
-    this.context.requireTrust('transactions()')
     lifecycle.check(signal)
     if (this.#managers.has(name))
       throw new TuttiError('ERR_TUTTI_OPTION', `this member has opened the transactions ${name} already`)

@@ -1,0 +1,81 @@
+import { Engine, type EngineConfig } from '../engine/engine.js'
+import type { MemberEngine } from '../engine/member-engine.js'
+import type { PersistentState } from '../log/persistent-state.js'
+import { BACKUP_CHANNEL } from '../services/backup/messages.js'
+import { Backups } from '../services/backup/service.js'
+import { CALLS_CHANNEL } from '../services/calls/payload.js'
+import { Calls } from '../services/calls/service.js'
+import { CHECKPOINTS_CHANNEL } from '../services/checkpoint/exchange-messages.js'
+import { DURABILITY_CHANNEL, Durability } from '../services/durability.js'
+import { ReplicaManager } from '../services/replica/manager.js'
+import { REPLICAS_CHANNEL } from '../services/replica/messages.js'
+import { REQUESTS_CHANNEL, Requests } from '../services/requests.js'
+import { COMMIT_CHANNEL, CommitService } from '../services/transactions/service.js'
+import { LOG_CHANNEL } from '../services/transfer/log-messages.js'
+import { LogTransfer } from '../services/transfer/log-transfer.js'
+import { SNAPSHOT_CHANNEL, SnapshotTransfer } from '../services/transfer/snapshot-transfer.js'
+import { randomId } from '../wire/bytes.js'
+import { LeaseWaiter } from './lease-waiter.js'
+import type { Mode, ModeHost, ModeServices } from './mode.js'
+import { SizeWarnings } from './size-warnings.js'
+
+/** The ordinary mode, in which members may crash but do not lie. */
+export class CrashTolerantMode implements Mode {
+  readonly plainTag = undefined
+  readonly persisted: PersistentState | undefined
+  #replicas!: ReplicaManager
+
+  /** @param persisted  read from the log, if there is one */
+  constructor(persisted: PersistentState | undefined) {
+    this.persisted = persisted
+  }
+
+  newEngine(common: EngineConfig, nowMs: number, past?: MemberEngine): MemberEngine {
+    const config: EngineConfig = {
+      ...common,
+      mayVote: incarnation => this.#replicas.mayVote(incarnation),
+      patienceMs: (incarnation, fromMs) => this.#replicas.loads.patienceMs(incarnation, fromMs),
+      hasChanges: () => this.#replicas.hasChanges,
+    }
+    return new Engine(config, randomId(config.random), nowMs, past?.pastLife)
+  }
+
+  start({ context, registry, events, diagnostics, transferListener, request }: ModeHost): ModeServices {
+    const durability = registry.register(DURABILITY_CHANNEL, channel => new Durability(channel, context))
+    const replicas = registry.register(REPLICAS_CHANNEL, channel => new ReplicaManager(channel, context, durability))
+    this.#replicas = replicas
+    const requests = registry.register(REQUESTS_CHANNEL, channel => new Requests(channel, context, request))
+    const hasState = (): boolean => transfer.provider === undefined && replicas.isCurrent
+    const calls = registry.register(CALLS_CHANNEL, channel => new Calls(channel, context, requests, hasState))
+    const commits = registry.register(
+      COMMIT_CHANNEL,
+      channel => new CommitService(channel, context, replicas, names => diagnostics.commitBlocked(names)),
+    )
+    const backupHost = {
+      timeOfDayMs: () => context.clock.timeOfDay(),
+      checkpointsIdle: async () => logTransfer?.checkpoints.idle,
+    }
+    const backups = registry.register(BACKUP_CHANNEL, channel => new Backups(channel, context, backupHost))
+    const logTransfer: LogTransfer | undefined =
+      context.journal &&
+      new LogTransfer(
+        registry.channel(LOG_CHANNEL),
+        context,
+        events,
+        transferListener,
+        replicas,
+        durability,
+        registry.channel(CHECKPOINTS_CHANNEL),
+      )
+    const transfer =
+      logTransfer ?? new SnapshotTransfer(registry.channel(SNAPSHOT_CHANNEL), context, events, transferListener)
+    const leases = new LeaseWaiter(context)
+    const sizeWarnings = new SizeWarnings(context)
+    return {
+      transfer,
+      replicas,
+      trusting: { durability, replicas, requests, calls, commits, backups, leases, sizeWarnings, logTransfer },
+      close: () => logTransfer?.close(),
+    }
+  }
+}

@@ -1,0 +1,76 @@
+import type { EngineConfig } from '../engine/engine.js'
+import type { MemberEngine } from '../engine/member-engine.js'
+import type { TuttiError } from '../errors.js'
+import type { PersistentState } from '../log/persistent-state.js'
+import { untrusted } from '../runtime/byzantine-options.js'
+import type { MemberContext } from '../runtime/context.js'
+import type { DiskWatch } from '../runtime/disk-watch.js'
+import type { EventQueue } from '../runtime/event-queue.js'
+import type { ServiceRegistry } from '../runtime/service-registry.js'
+import type { Transfer, TransferListener } from '../runtime/transfer.js'
+import type { Backups } from '../services/backup/service.js'
+import type { Calls } from '../services/calls/service.js'
+import type { Durability } from '../services/durability.js'
+import type { ReplicaManager } from '../services/replica/manager.js'
+import type { Request } from '../services/request.js'
+import type { Requests } from '../services/requests.js'
+import type { CommitService } from '../services/transactions/service.js'
+import type { LogTransfer } from '../services/transfer/log-transfer.js'
+import type { Diagnostics } from './diagnostics.js'
+import type { LeaseWaiter } from './lease-waiter.js'
+import type { SizeWarnings } from './size-warnings.js'
+
+/** What differs between a crash-tolerant and a Byzantine member. `openChecked` chooses it, and reads the log for it. */
+export interface Mode {
+  /** The group tag of plain packets; undefined: the usual one. */
+  readonly plainTag: number | undefined
+  /** What the driver's journal continues from; undefined: the driver keeps no log. */
+  readonly persisted: PersistentState | undefined
+  /** @param past  the engine of the incarnation that the group has excluded */
+  newEngine(config: EngineConfig, nowMs: number, past?: MemberEngine): MemberEngine
+  /** Called once, before the engine gets its first input. */
+  start(host: ModeHost): ModeServices
+}
+
+/** The parts of a member that both modes have. */
+export interface ModeHost {
+  readonly context: MemberContext
+  readonly registry: ServiceRegistry
+  readonly events: EventQueue
+  readonly diagnostics: Diagnostics
+  readonly disk: DiskWatch
+  readonly transferListener: TransferListener
+  /** Passes a request to the group or channel with that tag. Returns false if nothing listens there. */
+  request(tag: number, request: Request): boolean
+  /** The log cannot be written any more. */
+  logFailed(error: TuttiError): void
+}
+
+export interface ModeServices {
+  readonly transfer: Transfer
+  readonly replicas: Pick<ReplicaManager, 'open'>
+  /** Undefined in a Byzantine group. */
+  readonly trusting: TrustingServices | undefined
+  /** The member has closed. Resolves when no checkpoint is being written. */
+  close(): Promise<unknown> | undefined
+}
+
+/** The services that believe what a single member says. */
+export interface TrustingServices {
+  readonly durability: Durability
+  readonly replicas: ReplicaManager
+  readonly requests: Requests
+  readonly calls: Calls
+  readonly commits: CommitService
+  readonly backups: Backups
+  readonly leases: LeaseWaiter
+  readonly sizeWarnings: SizeWarnings
+  /** Undefined: this member keeps no log. */
+  readonly logTransfer: LogTransfer | undefined
+}
+
+/** @throws TuttiError  ERR_TUTTI_UNSUPPORTED in a Byzantine group, naming `what` */
+export function trusted({ trusting }: Pick<ModeServices, 'trusting'>, what: string): TrustingServices {
+  if (trusting === undefined) throw untrusted(what)
+  return trusting
+}
