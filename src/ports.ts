@@ -25,6 +25,8 @@ export interface CipherPort {
   seal(key: Uint8Array, plain: Uint8Array, plainAt: number, length: number, sealed: Uint8Array, at: number): void
   /** Returns whether the packet is authentic. If it is not, the bytes written to `plain` must be ignored. */
   open(key: Uint8Array, plain: Uint8Array, plainAt: number, length: number, sealed: Uint8Array, at: number): boolean
+  /** Frees native memory and the keys in it, whenever a group or an observer closes. Others may go on using the cipher. */
+  release?(): void
 }
 
 /** Signs with this member's key, and verifies with those of the members. */

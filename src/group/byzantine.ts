@@ -26,6 +26,7 @@ export async function openByzantineMode(options: CheckedOptions, ports: Ports): 
   const membership: Membership = { roster, journal, signatures: ports.signatures!, roundTimeoutMs }
   return {
     plainTag: groupTagOf(options.group),
+    mayLie: true,
     persisted: undefined,
     newEngine: (config, nowMs) => new ByzantineEngine(config, membership, nowMs),
     start: host => startServices(membership, host),

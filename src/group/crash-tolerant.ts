@@ -22,6 +22,7 @@ import { SizeWarnings } from './size-warnings.js'
 /** The ordinary mode, in which members may crash but do not lie. */
 export class CrashTolerantMode implements Mode {
   readonly plainTag = undefined
+  readonly mayLie = false
   readonly persisted: PersistentState | undefined
   #replicas!: ReplicaManager
 

@@ -106,6 +106,7 @@ export class Group extends Messenger<GroupEvents> {
       new SealedNetwork(ports.network, {
         group: options.group,
         plainTag: mode.plainTag,
+        isPerEndpoint: mode.mayLie,
         keyring: options.keyring,
         cipher: ports.cipher,
         clock: ports.clock,

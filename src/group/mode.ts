@@ -24,6 +24,8 @@ import type { SizeWarnings } from './size-warnings.js'
 export interface Mode {
   /** The group tag of plain packets; undefined: the usual one. */
   readonly plainTag: number | undefined
+  /** Whether a member may lie, and so misuse the secret. */
+  readonly mayLie: boolean
   /** What the driver's journal continues from; undefined: the driver keeps no log. */
   readonly persisted: PersistentState | undefined
   /** @param past  the engine of the incarnation that the group has excluded */

@@ -14,6 +14,12 @@ const NAME_AT = 80
 type Koffi = typeof import('koffi').default
 type Call = (...args: number[]) => number
 
+/** One context of OpenSSL, which exists from the first `run` until `release`. */
+interface Direction {
+  readonly run: CipherPort['open']
+  release(): void
+}
+
 let loading: Promise<CipherPort> | undefined
 
 /** The native cipher if it is available and agrees with the portable one, else the portable one. */
@@ -24,11 +30,14 @@ export function loadCipher(): Promise<CipherPort> {
 
 async function load(): Promise<CipherPort> {
   if (process.platform !== 'linux') return portableCipher
+  let cipher: CipherPort | undefined
   try {
-    const cipher = nativeCipher((await import('koffi')).default)
+    cipher = nativeCipher((await import('koffi')).default)
     return agrees(cipher) ? cipher : portableCipher
   } catch {
     return portableCipher // koffi is not installed, this build of Node.js does not export OpenSSL 3, or the CPU is big-endian
+  } finally {
+    cipher?.release?.()
   }
 }
 
@@ -105,40 +114,65 @@ function nativeCipher(koffi: Koffi): CipherPort {
   const aes: Call = lib.func('uintptr_t EVP_aes_128_gcm()')
   const update: Call = lib.func('int EVP_Cipher(uintptr_t, uintptr_t, uintptr_t, unsigned int)')
   const getParameters: Call = lib.func('int EVP_CIPHER_CTX_get_params(uintptr_t, uintptr_t)')
+  const free: Call = lib.func('void EVP_CIPHER_CTX_free(uintptr_t)')
+  const clearErrors: Call = lib.func('void ERR_clear_error()')
   const tag = new TagParameter(koffi)
 
-  const direction = (verb: 'Encrypt' | 'Decrypt'): CipherPort['open'] => {
+  /** Node.js shares this thread's queue of errors. It would take one that is left there for a failure of a TLS connection. */
+  const checked = (isDone: boolean): boolean => {
+    if (!isDone) clearErrors()
+    return isDone
+  }
+
+  const direction = (verb: 'Encrypt' | 'Decrypt'): Direction => {
     const init: Call = lib.func(`int EVP_${verb}Init_ex2(uintptr_t, uintptr_t, uintptr_t, uintptr_t, uintptr_t)`)
     const final: Call = lib.func(`int EVP_${verb}Final_ex(uintptr_t, uintptr_t, uintptr_t)`)
     const encrypts = verb === 'Encrypt'
-    const context = create()
-    invariant(context !== 0 && init(context, aes(), 0, 0, 0) === 1, 'OpenSSL has AES-128-GCM')
-    const [keyPin, plainPin, sealedPin, countPin] = Array.from({ length: 4 }, () => new Pin(koffi))
+    const pins = Array.from({ length: 4 }, () => new Pin(koffi))
+    const [keyPin, plainPin, sealedPin, countPin] = pins
     const countBytes = new Uint8Array(4)
-    return (key, plain, plainAt, length, sealed, at) => {
-      const header = sealedPin.at(sealed, at, length + SEAL_BYTES)
-      const body = header + HEADER_BYTES
-      const text = plainPin.at(plain, plainAt, length)
-      const count = countPin.at(countBytes, 0, 4)
-      const newKey = key === keyPin.bytes ? 0 : keyPin.at(key, 0, 16)
-      const parameters = tag.at(body + length)
-      invariant(
-        init(context, 0, newKey, header, encrypts ? 0 : parameters) === 1,
-        'OpenSSL takes the key and the nonce',
-      )
-      return encrypts
-        ? update(context, body, text, length) === length &&
-            final(context, body, count) === 1 &&
-            getParameters(context, parameters) === 1
-        : update(context, text, body, length) === length && final(context, text, count) === 1
+    let context = 0
+    return {
+      run(key, plain, plainAt, length, sealed, at) {
+        if (context === 0) {
+          context = create()
+          invariant(checked(context !== 0 && init(context, aes(), 0, 0, 0) === 1), 'OpenSSL has AES-128-GCM')
+        }
+        const header = sealedPin.at(sealed, at, length + SEAL_BYTES)
+        const body = header + HEADER_BYTES
+        const text = plainPin.at(plain, plainAt, length)
+        const count = countPin.at(countBytes, 0, 4)
+        const newKey = key === keyPin.bytes ? 0 : keyPin.at(key, 0, 16)
+        const parameters = tag.at(body + length)
+        invariant(
+          checked(init(context, 0, newKey, header, encrypts ? 0 : parameters) === 1),
+          'OpenSSL takes the key and the nonce',
+        )
+        return checked(
+          encrypts
+            ? update(context, body, text, length) === length &&
+                final(context, body, count) === 1 &&
+                getParameters(context, parameters) === 1
+            : update(context, text, body, length) === length && final(context, text, count) === 1,
+        )
+      },
+      release() {
+        free(context)
+        context = 0
+        for (const pin of pins) pin.bytes = undefined
+      },
     }
   }
 
-  const encrypt = direction('Encrypt')
+  const [encrypt, decrypt] = [direction('Encrypt'), direction('Decrypt')]
   return {
     randomBytes: portableCipher.randomBytes,
     seal: (key, plain, plainAt, length, sealed, at) =>
-      invariant(encrypt(key, plain, plainAt, length, sealed, at), 'OpenSSL seals a packet'),
-    open: direction('Decrypt'),
+      invariant(encrypt.run(key, plain, plainAt, length, sealed, at), 'OpenSSL seals a packet'),
+    open: decrypt.run,
+    release() {
+      encrypt.release()
+      decrypt.release()
+    },
   }
 }

@@ -11,6 +11,11 @@ export class ReplayWindow {
     this.#floor = floor
   }
 
+  /** No counter from this one on has arrived. */
+  get end(): number {
+    return Math.max(this.#floor, 32 * this.#topWord + 32 - Math.clz32(this.#seen[this.#topWord % WORDS]))
+  }
+
   isFresh(counter: number): boolean {
     const word = counter >>> 5
     if (counter < this.#floor || word <= this.#topWord - WORDS) return false

@@ -46,6 +46,11 @@ export interface SealOptions {
   readonly cipher?: CipherPort
   readonly clock: Pick<ClockPort, 'now'>
   readonly mismatches: Mismatches
+  /**
+   * For members that do not trust each other. Each of them can seal in another's session, so a packet must affect only the
+   * endpoint that sent it. In return, a copy that another endpoint relays can pass as that endpoint's packet.
+   */
+  readonly isPerEndpoint?: boolean
   dropped?(cause: string, from: Endpoint): void
 }
 
@@ -59,7 +64,7 @@ export class SealedNetwork implements NetworkPort {
   readonly #cipher: CipherPort
   readonly #groupTag: number
   readonly #session: Session
-  readonly #senders = new Senders()
+  readonly #senders: Senders
   readonly #scratch = new Uint8Array(65_536)
   /** Opened packets lie side by side in a slab, up to `#filled`. */
   readonly #pool = new SlabPool(SLAB_BYTES, SLABS_MAX, bytes => new Uint8Array(bytes))
@@ -75,6 +80,7 @@ export class SealedNetwork implements NetworkPort {
     this.#options = options
     this.#cipher = options.cipher ?? portableCipher
     this.#keyring = options.keyring
+    this.#senders = new Senders(options.isPerEndpoint ?? false)
     this.#groupTag = sealedTagOf(options.group)
     this.#notices = new Notices(options.group, HAS_SECRET, network, options.clock)
     this.#session = new Session(this.#cipher, this.#groupTag, options.keyring.secrets[0])
@@ -152,7 +158,7 @@ export class SealedNetwork implements NetworkPort {
 
   close(): Promise<void> {
     this.#handler = undefined
-    return this.#network.close()
+    return this.#network.close().finally(() => this.#cipher.release?.())
   }
 
   /** A train of large packets can outgrow a datagram when it is sealed, and then leaves as two. */
@@ -218,13 +224,13 @@ export class SealedNetwork implements NetworkPort {
     const length = lengthOf(bytes, at) - SEAL_BYTES
     const counter = counterOf(bytes, at)
     const plain = this.#slab.bytes
-    let sender = this.#senders.find(bytes, at)
+    let sender = this.#senders.find(bytes, at, from)
     if (sender === undefined) {
       if (this.#isOwn(bytes, at)) return this.#drop('replayed', from)
       if (!this.#hasSecret(secretIdOf(bytes, at))) return this.#refuse('different', from)
       sender = this.#openFirst(bytes, at, plain, this.#filled)
       if (sender === undefined) return this.#drop('forged', from, STOP)
-      this.#senders.add(sender)
+      this.#senders.add(sender, from)
     } else {
       if (sender.window?.isFresh(counter) === false) return this.#drop('replayed', from)
       if (!this.#cipher.open(sender.key, plain, this.#filled, length, bytes, at)) return this.#drop('forged', from)
@@ -298,12 +304,12 @@ export class SealedNetwork implements NetworkPort {
     if (response.length !== RESPONSE_BYTES) return void this.#drop('malformed', from)
     const released = sender.confirm(
       response.subarray(0, TOKEN_BYTES),
-      readU32(response, TOKEN_BYTES),
+      Math.max(readU32(response, TOKEN_BYTES), this.#senders.floorOf(sender, from)),
       this.#options.clock.now(),
     )
     // A repeated challenge has several responses.
     if (released === undefined) return
-    this.#senders.add(sender)
+    this.#senders.add(sender, from)
     this.#released.push(...released)
   }
 

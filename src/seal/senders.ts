@@ -1,53 +1,80 @@
 import { LRUCache } from 'lru-cache'
+import type { Endpoint } from '../types.js'
+import { isSame, keyOf } from '../wire/endpoints.js'
 import { MEMBERS_MAX } from '../wire/limits.js'
 import { EPOCH_ID_AT, SESSION_BYTES } from '../wire/sealed.js'
 import type { GroupSecret } from './keyring.js'
+import type { ReplayWindow } from './replay-window.js'
 import type { Sender } from './sender.js'
 
 const UNPROVEN_MAX = 512
 /** Packets of an earlier epoch may still be on their way. */
 const EPOCHS_MAX = 3
 
-function sessionAt(bytes: Uint8Array, at: number): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset + at, SESSION_BYTES).toString('latin1')
+interface ProvenSession {
+  senders: Sender[]
+  /** It holds no key, and outlasts its secret, which may be added again. */
+  readonly highest: { readonly epoch: number; readonly secretId: number; readonly window: ReplayWindow }
 }
+
+const withNewest = (sender: Sender, others: readonly Sender[] = []): Sender[] =>
+  [sender, ...others].slice(0, EPOCHS_MAX)
 
 /** The senders of authentic packets, by session. Unproven ones are kept apart, so that recordings cannot displace a member. */
 export class Senders {
-  readonly #proven = new LRUCache<string, Sender[]>({ max: 2 * MEMBERS_MAX })
+  readonly #isPerEndpoint: boolean
+  readonly #proven = new LRUCache<string, ProvenSession>({ max: 2 * MEMBERS_MAX })
   readonly #unproven = new LRUCache<string, Sender[]>({ max: UNPROVEN_MAX })
   /** All packets of a train have the same sender. */
   #last: Sender | undefined
+  #lastFrom: Endpoint = { address: '', port: 0 }
+
+  /** @param isPerEndpoint  whether a session that appears at two endpoints counts as two */
+  constructor(isPerEndpoint: boolean) {
+    this.#isPerEndpoint = isPerEndpoint
+  }
 
   /** The sender that the header at `at` names. */
-  find(bytes: Uint8Array, at: number): Sender | undefined {
-    if (!this.#last?.matches(bytes, at)) this.#last = this.#lookUp(bytes, at)
+  find(bytes: Uint8Array, at: number, from: Endpoint): Sender | undefined {
+    if (this.#last?.matches(bytes, at) && (!this.#isPerEndpoint || isSame(from, this.#lastFrom))) return this.#last
+    const session = this.#sessionAt(bytes, at + EPOCH_ID_AT, from)
+    const matches = (sender: Sender): boolean => sender.matches(bytes, at)
+    this.#last = this.#proven.get(session)?.senders.find(matches) ?? this.#unproven.get(session)?.find(matches)
+    this.#lastFrom = from
     return this.#last
   }
 
   /** Adds a sender that is new, or has just proved itself. */
-  add(sender: Sender): void {
-    const session = sessionAt(sender.epochId, 0)
-    const proven = this.#proven.get(session) ?? []
-    if (proven.includes(sender)) return
-    const isNext = proven.length > 0 && proven.every(({ epoch }) => epoch < sender.epoch)
-    if (isNext && sender.window === undefined) sender.succeed(proven[0])
-    const table = sender.window === undefined ? this.#unproven : this.#proven
-    table.set(session, [sender, ...(table.get(session) ?? [])].slice(0, EPOCHS_MAX))
-    if (table === this.#proven) this.#unproven.delete(session)
+  add(sender: Sender, from: Endpoint): void {
+    const session = this.#sessionAt(sender.epochId, 0, from)
+    const known = this.#proven.get(session)
+    if (known?.senders.includes(sender)) return
+    const isHighest = known === undefined || known.highest.epoch < sender.epoch
+    if (isHighest && sender.window === undefined && known?.senders[0]) sender.succeed(known.senders[0])
+    const { epoch, secret, window } = sender
+    if (window === undefined) return void this.#unproven.set(session, withNewest(sender, this.#unproven.get(session)))
+    const highest = known && known.highest.epoch > epoch ? known.highest : { epoch, secretId: secret.id, window }
+    this.#proven.set(session, { senders: withNewest(sender, known?.senders), highest })
+    this.#unproven.delete(session)
+  }
+
+  /** The lowest counter that the sender cannot have passed before its secret was removed. */
+  floorOf(sender: Sender, from: Endpoint): number {
+    const highest = this.#proven.get(this.#sessionAt(sender.epochId, 0, from))?.highest
+    return highest?.epoch === sender.epoch && highest.secretId === sender.secret.id ? highest.window.end : 0
   }
 
   /** Forgets the keys of all other secrets. */
   retain(secrets: readonly GroupSecret[]): void {
     const isKept = ({ secret }: Sender): boolean => secrets.some(each => each.equals(secret))
     this.#last = undefined
-    for (const table of [this.#proven, this.#unproven])
-      for (const [session, senders] of [...table.entries()].reverse()) table.set(session, senders.filter(isKept))
+    for (const known of this.#proven.values()) known.senders = known.senders.filter(isKept)
+    for (const [session, senders] of [...this.#unproven.entries()].reverse())
+      this.#unproven.set(session, senders.filter(isKept))
   }
 
-  #lookUp(bytes: Uint8Array, at: number): Sender | undefined {
-    const session = sessionAt(bytes, at + EPOCH_ID_AT)
-    const matches = (sender: Sender): boolean => sender.matches(bytes, at)
-    return this.#proven.get(session)?.find(matches) ?? this.#unproven.get(session)?.find(matches)
+  #sessionAt(bytes: Uint8Array, at: number, from: Endpoint): string {
+    const session = Buffer.from(bytes.buffer, bytes.byteOffset + at, SESSION_BYTES).toString('latin1')
+    return this.#isPerEndpoint ? session + keyOf(from) : session
   }
 }

@@ -16,6 +16,28 @@ test.runIf(process.platform === 'linux')('the native cipher is in use', () => {
   expect(native.seal).not.toBe(portableCipher.seal)
 })
 
+test.runIf(process.platform === 'linux')('a wrong tag leaves no error in the queue that Node.js shares', async () => {
+  const lib = (await import('koffi')).default.load(null)
+  // Only some versions of OpenSSL queue an error for a wrong tag. All do for an unknown cipher.
+  lib.func('uintptr_t EVP_CIPHER_fetch(uintptr_t, const char *, uintptr_t)')(0, 'unknown', 0)
+  const queued = lib.func('unsigned long ERR_peek_error()')
+  expect(queued()).not.toBe(0)
+  expect(native.open(new Uint8Array(16), new Uint8Array(1), 0, 1, new Uint8Array(49), 0)).toBe(false)
+  expect(queued()).toBe(0)
+})
+
+test('the cipher keeps working with the same key after another group has released it', () => {
+  const [key, plain] = [new Uint8Array(16).fill(7), Uint8Array.of(1)]
+  const [expected, sealed] = [new Uint8Array(49), new Uint8Array(49)]
+  portableCipher.seal(key, plain, 0, 1, expected, 0)
+  for (let round = 0; round < 2; round++) {
+    native.seal(key, plain, 0, 1, sealed, 0)
+    expect([sealed, native.open(key, new Uint8Array(1), 0, 1, sealed, 0)]).toEqual([expected, true])
+    native.release?.()
+    native.release?.()
+  }
+})
+
 test('a cipher that differs from the reference is not used', () => {
   const credulous: typeof native.open = (...args) => native.open(...args) || true
   expect([native, { ...native, seal() {} }, { ...native, open: credulous }].map(agrees)).toEqual([true, false, false])

@@ -4,7 +4,9 @@ import { type Endpoint, type Group, type JoinOptions, type NetworkHandler, openG
 import { ReplicatedMap } from 'tutti/map'
 import { recoveryWorkload, runCampaign, runWorkload, Simulation, stateWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
-import { isSealed } from '../../src/wire/sealed.js'
+import { portableCipher } from '../../src/seal/cipher.js'
+import { GroupSecret } from '../../src/seal/keyring.js'
+import { epochIdOf, isSealed, PROBE, SEAL_BYTES, sealedTagOf, writeSealedHeader } from '../../src/wire/sealed.js'
 import { control } from '../protocol/hostile/forge.js'
 import { byTier, FULL, SOAK } from '../tier.js'
 
@@ -16,6 +18,7 @@ class World {
   readonly sim = new Simulation()
   readonly captured: [bytes: Uint8Array, from: Endpoint][] = []
   readonly warnings: string[] = []
+  readonly endpoints = new Map<string, Endpoint>()
   readonly #handlers = new Map<string, NetworkHandler>()
 
   async join(name: string, options: JoinOptions = { secret: OLD }): Promise<Group> {
@@ -25,6 +28,7 @@ class World {
     )
     const open: typeof openGroup = (group, options, ports) => {
       const { network } = ports
+      this.endpoints.set(name, network.endpoint)
       const [start, multicast, unicast] = [
         network.start.bind(network),
         network.multicast.bind(network),
@@ -192,6 +196,27 @@ test.each(FULL ? [undefined, { dir: 'log' }] : [undefined])(
     expect(world.warnings).toEqual([])
   },
 )
+
+test('a Byzantine group continues after one member has sealed high counters in the sessions of all', async () => {
+  const world = new World()
+  const members = { a: 'a', b: 'b', c: 'c', d: 'd' }
+  const groups = await Promise.all(
+    Object.keys(members).map(key => world.join(key, { secret: OLD, expect: 4, byzantine: { key, members } })),
+  )
+  const secret = new GroupSecret('test', Buffer.from(OLD))
+  const faulty = world.endpoints.get('d')!
+  const lastOfEach = new Map(world.captured.map(([bytes, from]) => [`${from.address} ${from.port}`, bytes]))
+  const probes = [...lastOfEach.values()].map((bytes): [Uint8Array, Endpoint] => {
+    const probe = bytes.slice(0, SEAL_BYTES + 1)
+    writeSealedHeader(probe, 0, PROBE, sealedTagOf('test'), 2 ** 23 - 1, secret.id, probe.length)
+    portableCipher.seal(secret.keyOf(epochIdOf(probe, 0)), new Uint8Array(1), 0, 1, probe, 0)
+    return [probe, faulty]
+  })
+  world.replay(probes)
+  const others = groups.slice(0, 3)
+  await world.sim.until(Promise.all(others.map(group => group.send('afterwards'))), 3_000)
+  expect(probes).toHaveLength(4)
+})
 
 test('a Byzantine group is closed by rekey', async () => {
   const world = new World()

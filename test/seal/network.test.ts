@@ -1,11 +1,12 @@
 import fc from 'fast-check'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { Mismatches } from '../../src/mismatches.js'
 import { loadCipher } from '../../src/node/native-cipher.js'
 import type { NetworkHandler, NetworkPort } from '../../src/ports.js'
 import { portableCipher } from '../../src/seal/cipher.js'
 import { checkKeyring } from '../../src/seal/keyring.js'
 import { SealedNetwork } from '../../src/seal/sealed-network.js'
+import { EPOCH_ID_AT, SESSION_BYTES } from '../../src/wire/sealed.js'
 import { byTier } from '../tier.js'
 
 const [OLD, NEW] = ['the old secret of a test', 'the new secret of a test']
@@ -20,7 +21,7 @@ class Host {
   readonly port: SealedNetwork
   handler!: NetworkHandler
 
-  constructor(address: string, secrets = [OLD], cipher = native) {
+  constructor(address: string, secrets = [OLD], cipher = native, isPerEndpoint = false) {
     const send = (bytes: Uint8Array, at: number, length: number) => void this.out.push(bytes.slice(at, at + length))
     const below: Partial<NetworkPort> = {
       endpoint: { address, port: 1 },
@@ -28,6 +29,7 @@ class Host {
       start: handler => {
         this.handler = handler
       },
+      close: async () => {},
       multicast: send,
       unicast: (_, bytes, at, length) => send(bytes, at, length),
       probe: (_, bytes) => send(bytes, 0, bytes.length),
@@ -40,6 +42,7 @@ class Host {
       cipher,
       clock,
       mismatches,
+      isPerEndpoint,
     })
     this.port.start({
       datagram: bytes => this.received.push(Buffer.from(bytes).toString()),
@@ -61,8 +64,8 @@ class Host {
   }
 }
 
-function pair(secrets = [OLD], cipher = native): [Host, Host] {
-  const [a, b] = [new Host('a'), new Host('b', secrets, cipher)]
+function pair(secrets = [OLD], cipher = native, isPerEndpoint = false): [Host, Host] {
+  const [a, b] = [new Host('a'), new Host('b', secrets, cipher, isPerEndpoint)]
   expect(b.take(a, a.seal('first'))).toEqual([])
   a.take(b)
   expect(b.take(a)).toEqual(['first'])
@@ -130,6 +133,64 @@ test('a forgotten epoch cannot be replayed', () => {
     return a.seal('x')
   })
   expect([b.take(a, recorded).length, b.take(a, recorded).length]).toEqual([5, 0])
+})
+
+test.each([
+  ['its only epoch', OLD, NEW],
+  ['its latest epoch', NEW, OLD],
+])('a secret that is removed and added again replays nothing of %s', (_, used, other) => {
+  const [a, b] = pair([OLD, NEW])
+  a.port.rekey(keyringOf(used, other))
+  const recorded = [...a.seal('1'), ...a.seal('2')]
+  expect(b.take(a, recorded)).toEqual(['1', '2'])
+  b.port.rekey(keyringOf(other))
+  b.port.rekey(keyringOf(other, used))
+  expect(b.take(a, [...recorded, ...a.seal('3')])).toEqual([])
+  a.take(b)
+  expect([b.take(a), b.take(a, recorded)]).toEqual([['3'], []])
+})
+
+test('a copy does not pass again from an endpoint that relays the challenge', () => {
+  const [a, b] = pair()
+  const [relay, copied, fresh] = [new Host('x'), a.seal('1'), a.seal('2')]
+  b.take(a, copied)
+  b.take(relay, fresh)
+  a.take(b)
+  expect([b.take(relay, a.out), b.take(relay, copied), b.take(a, fresh)]).toEqual([['2'], [], []])
+})
+
+test.each<[string, (d: Host, b: Host) => void]>([
+  ['probes', (d, b) => d.port.probe(b.port.endpoint, Buffer.from('x'))],
+  ['packets', d => d.out.push(...d.seal('x'))],
+  [
+    'later epochs',
+    d => {
+      for (const secret of [NEW, OLD, NEW]) {
+        d.port.rekey(keyringOf(secret))
+        d.out.push(...d.seal('x'))
+      }
+    },
+  ],
+])('per endpoint, a member that seals %s in the session of another displaces nothing', (_, send) => {
+  const [a, b] = pair([OLD, NEW], native, true)
+  const [genuine] = a.seal('genuine')
+  const session = genuine.slice(EPOCH_ID_AT, EPOCH_ID_AT + SESSION_BYTES)
+  const d = new Host('d', [OLD], {
+    ...native,
+    randomBytes: length => (length === SESSION_BYTES ? session : new Uint8Array(length)),
+  })
+  for (let round = 0; round < 5; round++) {
+    send(d, b)
+    b.take(d)
+    d.take(b)
+  }
+  expect([b.take(a, [genuine, genuine]), b.out]).toEqual([['genuine'], []])
+})
+
+test('a port that closes releases its cipher', async () => {
+  const release = vi.fn()
+  await new Host('a', [OLD], { ...native, release }).port.close()
+  expect(release).toHaveBeenCalledOnce()
 })
 
 test('trains stay trains, within the size of a datagram', () => {
