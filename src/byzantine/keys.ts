@@ -1,26 +1,20 @@
-import { createPrivateKey, createPublicKey, KeyObject } from 'node:crypto'
+import { KeyObject } from 'node:crypto'
 import { TuttiError } from '../errors.js'
+import { decodeKey } from './key-formats.js'
 import { digestOf } from './roster.js'
 
-/** A P-256 key: PEM text, the bytes of a PEM file, or a `KeyObject`. */
+/** A P-256 key: PEM text, the bytes of a PEM or DER file, or a `KeyObject`. */
 export type Key = string | Uint8Array | KeyObject
 
 /** @param option  names the key in errors, which never contain the key itself */
 export function parseKey(option: string, key: Key, type: 'private' | 'public'): KeyObject {
   const expected = `${option} must be a ${type} P-256 key, as PEM or KeyObject (\`tutti key\` creates a pair)`
-  let parsed: KeyObject
-  try {
-    parsed = key instanceof KeyObject ? key : parsePem(Buffer.from(key).toString())
-  } catch (cause) {
-    throw new TuttiError('ERR_TUTTI_OPTION', expected, { cause })
-  }
+  const parsed = key instanceof KeyObject ? key : decodeKey(key)
+  if (typeof parsed === 'string') throw new TuttiError('ERR_TUTTI_OPTION', `${expected}, but ${parsed}`)
   const kind = parsed.asymmetricKeyDetails?.namedCurve ?? parsed.asymmetricKeyType ?? 'symmetric'
   if (parsed.type === type && kind === 'prime256v1') return parsed
   throw new TuttiError('ERR_TUTTI_OPTION', `${expected}, but it is a ${parsed.type} ${kind} key`)
 }
-
-const parsePem = (pem: string): KeyObject =>
-  pem.includes('PRIVATE KEY') ? createPrivateKey(pem) : createPublicKey(pem)
 
 /** The JWK thumbprint (RFC 7638) in hexadecimal. Both keys of a pair have the same one. */
 export function fingerprintOf(key: KeyObject): string {

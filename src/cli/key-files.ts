@@ -5,6 +5,8 @@ import { join } from 'node:path'
 import { TuttiError } from 'tutti'
 
 const PUBLIC = '.pub'
+/** macOS puts `._NAME` beside a file in archives and on shares, and Emacs `.#NAME` while it edits one. */
+const COMPANION = /^\.[_#]/
 
 export const keyPaths = (dir: string, name: string): [privateKey: string, publicKey: string] => [
   join(dir, `${name}.key`),
@@ -15,6 +17,8 @@ export const keyPaths = (dir: string, name: string): [privateKey: string, public
 export function writeKeyPairs(dir: string, names: readonly string[]): string[] {
   for (const [i, name] of names.entries()) {
     if (!/^[^/\\\p{Cc}]+$/u.test(name)) throw wrong(`${JSON.stringify(name)} cannot be the name of a file`)
+    if (COMPANION.test(name))
+      throw wrong(`a name cannot begin with ${name.slice(0, 2)}, because such files are ignored`)
     if (names.indexOf(name) < i) throw wrong(`the name ${name} is given twice`)
   }
   const paths = names.flatMap(name => keyPaths(dir, name))
@@ -35,12 +39,12 @@ export function writeKeyPairs(dir: string, names: readonly string[]): string[] {
 }
 
 /** @param flag  that named the path, for the error */
-export const readText = (flag: string, path: string): string => reading(flag, () => readFileSync(path, 'utf8'))
+export const readBytes = (flag: string, path: string): Buffer => reading(flag, () => readFileSync(path))
 
 /** By member name. */
-export function readPublicKeys(flag: string, dir: string): Record<string, string> {
-  const files = reading(flag, () => readdirSync(dir)).filter(file => file.endsWith(PUBLIC))
-  return Object.fromEntries(files.map(file => [file.slice(0, -PUBLIC.length), readText(flag, join(dir, file))]))
+export function readPublicKeys(flag: string, dir: string): Record<string, Buffer> {
+  const files = reading(flag, () => readdirSync(dir)).filter(file => file.endsWith(PUBLIC) && !COMPANION.test(file))
+  return Object.fromEntries(files.map(file => [file.slice(0, -PUBLIC.length), readBytes(flag, join(dir, file))]))
 }
 
 function reading<T>(flag: string, read: () => T): T {

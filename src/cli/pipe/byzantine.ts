@@ -1,5 +1,5 @@
 import { TuttiError } from 'tutti'
-import { readPublicKeys, readText } from '../key-files.js'
+import { readBytes, readPublicKeys } from '../key-files.js'
 import { wholeNumber } from '../member-options.js'
 import type { PipeExtension } from './extension.js'
 
@@ -25,7 +25,7 @@ export const BYZANTINE: PipeExtension<ByzantineFlags> = {
     if ((key ?? members ?? roundTimeoutMs ?? checkpointBytes) === undefined) return {}
     if (key === undefined || members === undefined)
       throw new TuttiError('ERR_TUTTI_OPTION', 'the Byzantine mode needs both --key and --members')
-    const keys = { key: readText('--key', key), members: readPublicKeys('--members', members) }
+    const keys = { key: readBytes('--key', key), members: readPublicKeys('--members', members) }
     return { byzantine: { ...keys, roundTimeoutMs, checkpointBytes } }
   },
 
