@@ -1,6 +1,8 @@
 // Reads secrets as people keep them in files and variables. Any line that is taken for a secret admits whoever can guess it,
 // so a line that may be something else is refused.
 import { TuttiError } from '../errors.js'
+import { damageOf, decoded, linesOf, STRAY } from './damaged-text.js'
+import { ENCODED, mistakeIn } from './mistakes.js'
 
 /**
  * Random text or bytes, 16 bytes or more. A text, or the bytes of a text file, may hold several secrets, one per line, and
@@ -10,13 +12,6 @@ export type Secret = string | Uint8Array
 
 const SECRET_BYTES_MIN = 16
 const SOURCE_BYTES_MAX = 65_536
-
-/** Hexadecimal digits, or either alphabet of Base64. */
-const ENCODED = /^[\w+/-]{16,}={0,2}$/
-/** Base64 can begin with a slash too, but then has capitals within its words. */
-const PATH = /^([A-Za-z]:\\|[.~]{0,2}(\/[A-Z]?[a-z\d_.-]+){2,}$)/
-/** Such as `${SECRET}` or `$(cat file)`, in a place where no shell replaces it. */
-const PLACEHOLDER = /^\$(\{.*\}|\(.*\)|[A-Z_]+)$/
 
 /** @throws TuttiError, whose message never quotes a value */
 export function secretsIn(given: unknown): Uint8Array[] {
@@ -31,24 +26,28 @@ function read(source: unknown): Uint8Array[] {
   if (source.length > SOURCE_BYTES_MAX) throw wrongSecret(`the secret is longer than ${SOURCE_BYTES_MAX} bytes`)
   const text = typeof source === 'string' ? source : textOf(source)
   if (text === undefined) return [source as Uint8Array]
-  const lines = text.split(/\r\n|\r|\n/).map(entriesOf)
+  const lines = linesOf(text).map(entriesOf)
   const entries = lines.flat()
   if (entries.length === 0)
     throw wrongSecret(text.includes('#') ? 'the secret is only a comment' : 'the secret is empty')
-  if (entries.some(entry => PATH.test(entry)))
-    throw wrongSecret("the secret looks like a path: pass the file's contents, or use --secret-file")
-  if (entries.some(entry => PLACEHOLDER.test(entry)))
-    throw wrongSecret('the secret looks like a variable or a command that was not expanded')
+  for (const [i, line] of lines.entries()) {
+    const mistake = line.map(mistakeIn).find(each => each !== undefined)
+    if (mistake !== undefined)
+      throw wrongSecret(`${i > 0 || entries.length > 1 ? `line ${i + 1} of ` : ''}the secret ${mistake}`)
+  }
   const stray = lines.findIndex(line => !line.every(entry => ENCODED.test(entry)))
   if (entries.length > 1 && stray >= 0)
     throw wrongSecret(`line ${stray + 1} of the secrets is neither a # comment nor 16 or more digits of hex or Base64`)
   return entries.map(entry => new TextEncoder().encode(entry))
 }
 
-/** Undefined for binary data. Windows PowerShell redirects output as UTF-16. */
+/** Undefined for binary data. Damaged text is not repaired, because members of 0.2 take all its bytes for the secret. */
 function textOf(bytes: Uint8Array): string | undefined {
-  const text = new TextDecoder(bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf-16le' : 'utf-8').decode(bytes)
-  return /(?![\t\r\n])[\p{Cc}\ufffd]/u.test(text) ? undefined : text
+  const text = decoded(bytes)
+  if (!STRAY.test(text)) return text
+  const damage = damageOf(bytes)
+  if (damage === undefined) return undefined
+  throw wrongSecret(`the secret is text, but ${damage}: save it as plain UTF-8`)
 }
 
 /** The secrets in one line. Only encoded ones can share it with others or with a comment, since a passphrase may contain `,` and `#`. */
