@@ -42,21 +42,15 @@ export function tapLog(log: LogPort, note: (observation: Observation) => void): 
   })
 }
 
-type Seats = readonly { readonly id: string }[] | undefined
-
-function storedView(view: AgreedView & { seats?: Seats; formerSeats?: Seats }): StoredView {
-  const { lineage, era, id, tag, expect, members, seats, formerSeats } = view
+function storedView({ lineage, era, id, tag, expect, members, seats, formerSeats }: AgreedView): StoredView {
   return {
     lineage,
     era,
     id,
     tag,
     isProvisional: expect > 0,
-    members: members.map(member => {
-      const { name, incarnation, voter, seat } = member as typeof member & { seat?: string }
-      return { name, incarnation, voter, seat }
-    }),
-    seats: seats?.length ? seats.map(seat => seat.id) : undefined,
-    formerSeats: formerSeats?.length ? formerSeats.map(seat => seat.id) : undefined,
+    members: members.map(({ name, incarnation, voter, seat }) => ({ name, incarnation, voter, seat })),
+    seats: seats?.map(seat => seat.id),
+    formerSeats: formerSeats?.map(seat => seat.id),
   }
 }

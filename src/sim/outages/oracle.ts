@@ -92,6 +92,13 @@ function ruleWithoutLogs(history: History, voters: Processes): Ruling {
     : ruling('open', 'the dead may have gone on, and too few processes are there')
 }
 
+/** Without logs, a member whose view has a silent voter may wait for it, even beside a group that has begun anew. */
+export function awaitsSilentHost(history: History, process: string): boolean {
+  const view = history.viewAt(process)
+  if (history.scope.hasLogs || view === undefined || hasLivingQuorum(history, view)) return false
+  return votersOf(history, view).some(start => isStopped(history, start) && isSilent(history, start))
+}
+
 const count = <T>(list: readonly T[], isCounted: (each: T) => boolean): number => list.filter(isCounted).length
 
 /** More than half, or half with the most senior one. */

@@ -178,6 +178,23 @@ test.for<[string, Scope, Step[]]>([
 
 const STALE: Step = ['b1', call(2, 'lock'), { type: 'grant', token: 1n, call: 2, writes: [] }, copy(1)]
 
+/** a waits for a silent host, while a majority has begun anew. */
+const besideNewGroup = (...reports: Observation[]): Step[] => [
+  ...kill('b1'),
+  ...cut('c1'),
+  ['a1', call(2, 'write'), ...reports],
+  start('b2'),
+  start('d1'),
+  ...view(1, 'b2 d1', 'Y'),
+  ['b2', copy()],
+  ...recovers('b2 d1', [7_000]),
+]
+
+test('without logs, a member may wait for a silent host beside a new group, if it says so', () => {
+  expect(check(MEMORY, besideNewGroup(waits('no-quorum', 'c'))).violations).toEqual([])
+  expect(check(MEMORY, besideNewGroup()).violations).toMatchObject([{ checker: 'explained-wait' }])
+})
+
 const BROKEN: [checker: string, what: string, Scope, Step[]][] = [
   ['current-holder', 'a stale map with logs', LOGS, [STALE]],
   ['current-holder', 'a stale map without logs', MEMORY, [STALE]],

@@ -6,20 +6,18 @@ const SILENCE_MS_MAX = 6_000
 /** The reasons that say that servers, their states or their disks are missing. */
 const ABSENCES = ['seats', 'no-quorum', 'voters', 'members', 'search', 'state', 'log', 'sync', 'disk']
 
-/** While the group does not write, each member with a pending call has said for what it waits, and what to do. */
+/** Each member that still waits in the end has said for what, and what to do. */
 export function* explainedWait(history: History): Generator<Finding> {
-  for (const { calm, deadline } of history.aftermaths) {
-    const past = history.upTo(deadline)
-    if (past.confirmed('write').some(({ atMs }) => atMs >= calm.atMs)) continue
+  for (const { judged } of history.aftermaths) {
+    const past = history.upTo(judged)
     // An older release cannot be changed, and a process whose disk hangs may not have opened its log.
     for (const { process } of past.running().filter(start => !start.isOld && !past.hasBadDisk(start))) {
       const pending = [...past.calls.values()].find(call => call.process === process && call.outcome === undefined)
-      if (pending === undefined || deadline.atMs - pending.atMs < SILENCE_MS_MAX) continue
+      if (pending === undefined || judged.atMs - pending.atMs < SILENCE_MS_MAX) continue
       const progressMs = past.all('apply', process).at(-1)?.atMs ?? 0
       const report = past.all('waiting', process).at(-1)
       const fault = report === undefined || report.atMs < progressMs ? 'without a report' : faultOf(past, report)
-      if (fault !== undefined)
-        yield { process, what: `waited for ${past.nameOf(pending.call)} ${at(deadline)} ${fault}` }
+      if (fault !== undefined) yield { process, what: `waited for ${past.nameOf(pending.call)} ${at(judged)} ${fault}` }
     }
   }
 }

@@ -1,6 +1,6 @@
 import { type Aftermath, type Entry, type History, type Operation, votes } from '../history.js'
 import { Ledger } from '../ledger.js'
-import { rule } from '../oracle.js'
+import { awaitsSilentHost, rule } from '../oracle.js'
 import { at, type Finding } from './checker.js'
 
 /** How long a group may take to continue, and a new process to get in. */
@@ -61,6 +61,7 @@ export function* everyoneReturns(history: History): Generator<Finding> {
     const past = history.upTo(judged)
     for (const start of past.running().filter(each => each.role !== 'joiner' && !past.hasBadDisk(each))) {
       const { process, role } = start
+      if (awaitsSilentHost(past, process)) continue
       const limitMs = past.all('excluded', process).length > 1 ? RETURN_MS : RECOVERY_MS
       const isLate = (atMs: number) => atMs > Math.max(calm.atMs, start.atMs) + limitMs
       const duties = role === 'witness' ? [] : operationsOf(history)
