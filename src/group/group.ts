@@ -45,7 +45,7 @@ import { Drains } from './drains.js'
 import type { GroupEvents } from './listeners.js'
 import { type Messaging, Messenger } from './messenger.js'
 import { type Mode, type ModeServices, trusted } from './mode.js'
-import { blamingSecrets, pendingCall } from './pending-call.js'
+import { blamingSecrets, expectedBy, pendingCall } from './pending-call.js'
 import { watchStrangers } from './strangers.js'
 
 /** The channels of tutti itself have names that begin like this. */
@@ -85,8 +85,8 @@ export class Group extends Messenger<GroupEvents> {
   /** The open channels, and the event queues of the group (0) and of these channels. By tag. */
   readonly #channels = new Map<number, Channel>()
   readonly #queues = new Map<number, EventQueue>([[0, this.events]])
-  /** Number of members in the view that count for `expect`. */
-  #headcount = 0
+  /** The installed view has too few members for `join` to resolve. */
+  #lacksMembers = true
   /** The installed view gives this member a vote, or makes it a follower. */
   #isEnrolled = false
   #continuesApart = false
@@ -457,7 +457,7 @@ export class Group extends Messenger<GroupEvents> {
     const isHeldUp = !hasRights && this.#services.trusting?.replicas.awaitsReports && !this.#context.hasParking
     if (isHeldUp) this.#messaging.readAhead.setAsideAll(this.events)
     const isMissing = this.#transfer.provider !== undefined || !hasRights
-    if (isMissing || this.#headcount < this.#context.options.expect) return
+    if (isMissing || this.#lacksMembers) return
     this.#lifecycle.joined()
     this.events.begin()
     this.#ready.resolve(this)
@@ -469,7 +469,7 @@ export class Group extends Messenger<GroupEvents> {
   }
 
   #installed({ view, change, agreed }: ViewEvent): void {
-    this.#headcount = headcount(agreed)
+    this.#lacksMembers = headcount(agreed) < expectedBy(this.#context.options, agreed)
     this.#continuesApart = agreed.continues
     if (lacksVoters(agreed) || agreed.expect > 0) this.#context.waits.begin()
     this.#context.install(view)

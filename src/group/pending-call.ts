@@ -1,13 +1,14 @@
 import type { Blocker } from '../engine/engine.js'
 import type { MemberEngine } from '../engine/member-engine.js'
 import type { MemberContext } from '../runtime/context.js'
+import type { CheckedOptions } from '../runtime/options.js'
 import type { SendManager } from '../runtime/send-manager.js'
 import type { ServiceRegistry } from '../runtime/service-registry.js'
 import type { Transfer } from '../runtime/transfer.js'
 import type { Pending, Waiting } from '../runtime/wait-monitor.js'
 import { holdsSeat } from '../wire/seats.js'
 import { awaitsSeat } from '../wire/topology.js'
-import { headcount, lacksVoters } from '../wire/view-codec.js'
+import { type AgreedView, headcount, lacksVoters } from '../wire/view-codec.js'
 
 /** The call of the application that waits now, or null. An excluded member joins again. */
 export function pendingCall(
@@ -27,6 +28,13 @@ export function pendingCall(
     unanswered(call, context, sends)
   )
 }
+
+/**
+ * The number of members for which `join` waits. A founder of 0.2 admits a member without a log to its provisional lineage,
+ * and the first message of that member would make the empty log a second history.
+ */
+export const expectedBy = ({ expect, log }: CheckedOptions, view: AgreedView): number =>
+  view.logged && log === undefined ? Math.max(expect, view.expect) : expect
 
 /** A member with another secret looks like one that is down or behind a firewall, and `reform` would then split the group. */
 const ABSENCES: readonly Waiting['reason'][] = [
@@ -64,7 +72,8 @@ function blocked(
   transfer: Transfer,
 ): Pending | null {
   const { phase } = lifecycle
-  const { port, expect } = options
+  const { port } = options
+  const expect = engine.status.hasView ? expectedBy(options, engine.view) : options.expect
   const engineBlocker = driver.blocker
   if (engineBlocker?.remedy !== undefined) return { call, ...engineBlocker, remedy: engineBlocker.remedy }
   const lacksMembers = phase === 'joining' && (!engine.status.hasView || headcount(engine.view) < expect)

@@ -262,7 +262,8 @@ export class Discovery {
     // A group that has answered earlier may have stopped since.
     const isAlone = !this.#signs.group || nowMs - this.#groupAtMs >= GROUP_MS
     if (members.length > 0 && isAlone) return { reason: 'no-quorum', members }
-    return obstacleOf(this.#signs, this.#fromMs, this.#deafUntilMs, nowMs)
+    const obstacle = obstacleOf(this.#signs, this.#fromMs, this.#deafUntilMs, nowMs)
+    return obstacle.reason === 'answers' && isAlone ? { reason: 'search', members: [] } : obstacle
   }
 
   /** The origin of the lineage to which this member's log belongs, or undefined. */

@@ -85,18 +85,11 @@ class OutagesRun {
     site.note({ type: 'calm' })
     // It has no vote, so it cannot help the group.
     const joiner = site.add('joiner')
-    const startMs = site.sim.nowMs
-    // An older founder admits it to a provisional lineage, where it fails when that ends.
-    if (plan.isMixed && site.history.confirmed('write').length === 0)
-      await this.#until(() => cluster.applications.some(({ proof }) => proof?.has('write')), RECOVERY_MS)
     site.start(joiner, plan.isMixed ? THIS_RELEASE : undefined)
     const isDone = ({ duties }: OutageApplication) =>
       duties.every(op => cluster.applications.some(each => each.duties.includes(op) && each.proof?.has(op)))
     const users = () => cluster.applications.filter(({ role }) => role !== 'witness')
-    const continues = await this.#until(
-      () => users().length > 1 && users().every(isDone),
-      startMs + RECOVERY_MS - site.sim.nowMs,
-    )
+    const continues = await this.#until(() => users().length > 1 && users().every(isDone), RECOVERY_MS)
     site.note({ type: 'deadline' })
     if (continues) {
       if (await this.#until(() => this.#isSettled, RETURN_MS, SETTLED_MS)) await this.#awaitSeats()

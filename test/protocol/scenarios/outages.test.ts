@@ -3,7 +3,7 @@ import { ReplicatedMap } from 'tutti/map'
 import { describe, expect, test } from 'vitest'
 import { precedes } from '../../../src/membership/discovery/precedence.js'
 import { Census } from '../../../src/membership/quorum/census.js'
-import { hasRelease, importRelease, RELEASES } from '../../compat/release.js'
+import { hasRelease, importRelease, RELEASES, V0_2 } from '../../compat/release.js'
 import { FULL } from '../../tier.js'
 import { Cluster } from './cluster.js'
 import { Story, viewsOf } from './story.js'
@@ -274,6 +274,26 @@ describe('a provisional lineage', () => {
     await shop.untilStocked('ct')
   })
 
+  test.runIf(FULL && hasRelease(V0_2))(
+    'of an older empty log does not let a client begin (FULL=1)',
+    { timeout: 120_000 },
+    async () => {
+      const { openGroup } = await importRelease<typeof import('tutti')>('tutti', V0_2)
+      const shop = new Shop(1)
+      const server = { expect: 2, quorumMin: 2, log: { dir: 'log' } }
+      await shop.open('ab', server)
+      await shop.sim.until(shop.maps.a.set('apples', 3))
+      const connect = shop.sim.partition(['c', 't'])
+      await shop.add('c', server, openGroup)
+      await shop.open('t', { voter: false })
+      await shop.sim.run(2_000)
+      expect(shop.waits.t).toMatchObject({ reason: 'members', remedy: expect.stringContaining('fewer than 2') })
+      connect()
+      await shop.untilStocked('t')
+      await shop.sim.runUntil(() => shop.groups.c?.view.lineage === shop.groups.a.view.lineage, 3_000)
+    },
+  )
+
   test('in a log is established by a restart with a lower expect', async () => {
     const shop = new Shop(1, { log: { dir: 'log' } })
     await shop.open('a', { expect: 3 })
@@ -281,6 +301,15 @@ describe('a provisional lineage', () => {
     await shop.open('a')
     await shop.sim.runUntil(() => shop.leaders.includes('a'), 3_000)
   })
+})
+
+test('a client that has heard the group does not blame the firewall when all servers have stopped since', async () => {
+  const shop = await stocked('ab', { servers: 2 })
+  await shop.powerOff('a')
+  await shop.open('t', { voter: false })
+  await shop.powerOff('b')
+  await shop.sim.run(3_000)
+  expect(shop.waits.t.reason).toBe('search')
 })
 
 describe('in a merge', () => {
