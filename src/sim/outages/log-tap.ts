@@ -17,27 +17,28 @@ export function tapLog(log: LogPort, note: (observation: Observation) => void): 
     note({ type: 'store', as: record.type, view: storedView(view), incarnation: toHex(incarnation) })
     if (record.type === 'view') unsynced.push({ number, tag: view.tag })
   }
-  const tapped: Partial<LogPort> = {
-    start: handler =>
-      log.start({
-        written: upTo => handler.written(upTo),
-        synced(upTo) {
-          while (unsynced[0]?.number <= upTo) note({ type: 'synced', tag: unsynced.shift()!.tag })
-          handler.synced(upTo)
-        },
-        full: isFull => handler.full(isFull),
-        failed: error => handler.failed(error),
-      }),
+  return overriding(log, {
+    start(handler) {
+      const synced = (upTo: number): void => {
+        while (unsynced[0]?.number <= upTo) note({ type: 'synced', tag: unsynced.shift()!.tag })
+        handler.synced(upTo)
+      }
+      log.start(overriding(handler, { synced }))
+    },
     append(entries, sync) {
       const last = log.append(entries, sync)
       for (const [i, entry] of entries.entries()) appended(entry, last - entries.length + 1 + i)
       return last
     },
-  }
-  return new Proxy(log, {
-    get(_, key: keyof LogPort) {
-      const value = tapped[key] ?? log[key]
-      return typeof value === 'function' ? value.bind(log) : value
+  })
+}
+
+/** Passes all other properties on, also optional ones, which a wrapper could omit unnoticed. */
+function overriding<T extends object>(target: T, overrides: Partial<T>): T {
+  return new Proxy(target, {
+    get(_, key) {
+      const value = overrides[key as keyof T] ?? target[key as keyof T]
+      return typeof value === 'function' ? value.bind(target) : value
     },
   })
 }
