@@ -6,6 +6,7 @@ import { Census } from '../../../src/membership/quorum/census.js'
 import { hasRelease, importRelease, RELEASES, V0_2 } from '../../compat/release.js'
 import { FULL } from '../../tier.js'
 import { Cluster } from './cluster.js'
+import { total } from './orders.js'
 import { Story, viewsOf } from './story.js'
 
 /** A cluster in which every member opens one map. */
@@ -180,6 +181,8 @@ describe('if the dead voters may have gone on', () => {
   test('the survivor of a later view continues, not the senior', async () => {
     const shop = await stocked('abcde', { quorumMin: 2 })
     const connect = shop.sim.partition(['a'])
+    // The senior is the sequencer, and so delivers more messages than the others.
+    for (let i = 0; i < 100; i++) shop.groups.a.send('plums', { order: 'total' }).catch(() => {})
     await shop.sim.runUntil(() => shop.groups.b.view.members.length === 4)
     await shop.open('f')
     await shop.sim.until(shop.maps.b.set('pears', 4))
@@ -191,16 +194,21 @@ describe('if the dead voters may have gone on', () => {
     expect(shop.reportedLosses).toEqual(['f'])
   })
 
-  test('of two survivors of one view, the one that has delivered more continues', async () => {
-    const shop = await stocked('abcde', { quorumMin: 2 })
-    const connect = shop.sim.partition(['b'])
-    await shop.sim.until(shop.maps.a.set('pears', 4, { safe: false }))
-    await shop.sim.run(20)
-    await shop.powerOff('ade')
+  test('of two survivors of one view, the one that has delivered more continues', () => {
+    const story = new Story()
+    const [a, b] = story.group('a', 'b', 'c', 'd', 'e')
+    story.run(1_000)
+    const connect = story.split('b')
+    a.send('a#0:', null, total)
+    story.run(20)
+    for (const name of 'ade') story.vanishes(name)
+    story.run(3_000)
+    for (const name of 'ade') story.crash(name)
     connect()
-    await shop.open('ade')
-    await shop.sim.runUntil(() => shop.maps.b.get('pears') === 4, 5_000)
-    expect(shop.reportedLosses).toEqual(['c'])
+    story.losing(({ is, to }) => is === 'data' && to === 'b', 1_500)
+    story.start('a', 'd', 'e')
+    story.until(() => viewsOf(b).length > 0)
+    expect(viewsOf(b)[0]).toMatch(/^c /)
   })
 
   test('servers that have founded a lighter lineage count, and get the state', async () => {
@@ -217,7 +225,9 @@ describe('if the dead voters may have gone on', () => {
     const shop = await stocked('abw')
     await shop.leave('b')
     await shop.powerOff('a')
-    const moved = shop.sim.launch('elsewhere', 'shop', { name: 'a' }).then(group => ReplicatedMap.open(group, 'prices'))
+    const moved = shop.sim
+      .launch('elsewhere', 'shop', { name: 'a', quorumMin: 1 })
+      .then(group => ReplicatedMap.open(group, 'prices'))
     expect((await shop.sim.until(moved)).get('apples')).toBe(3)
   })
 
@@ -355,12 +365,15 @@ describe('in a merge', () => {
   test('a side is not heavier for a first change that it has applied alone', async () => {
     const shop = new Shop(1, { partition: 'continue' })
     for (const name of 'abc') await shop.open(name)
+    const sales = await shop.sim.until(
+      shop.groups.a.replicate('sales', { initial: () => 0, apply: (n: number) => n + 1 }),
+    )
     const connect = shop.sim.partition(['a'])
-    void shop.maps.a.set('pears', 4, { safe: false }).catch(() => {})
+    sales.send(1, { safe: false }).catch(() => {})
     await shop.sim.run(4_000)
-    await shop.sim.until(shop.maps.b.set('apples', 3))
     connect()
-    await shop.untilStocked('abc')
+    await shop.untilOne(...'abc')
+    expect(shop.groups.a.view.primary).toBe(true)
   })
 
   test('weight counts only if both sides state it', () => {
