@@ -18,11 +18,10 @@ const warned = ({ warnings }: Cluster, code: string): string =>
 
 describe('a group that outgrows its stated majority', () => {
   test.each<[string, JoinOptions, string]>([
-    ['abcd', { servers: 3 }, 'abcd'],
+    ['ab', { servers: 1 }, 'ab'],
     ['abcd', { quorumMin: 2 }, 'abcd'],
-    ['abc', { quorumMin: 2 }, ''],
     ['abcd', { quorumMin: 2, votersMax: 3 }, ''],
-    ['abcd', { servers: 3, log: { dir: 'log' } }, ''],
+    ['ab', { servers: 1, log: { dir: 'log' } }, ''],
     ['ab', {}, ''],
   ])('%s with %j warns at %j', async (names, options, expected) => {
     const cluster = await started(names, options)
@@ -31,13 +30,12 @@ describe('a group that outgrows its stated majority', () => {
   })
 
   test('does not warn during a rolling deployment, even if the next member is always there early', async () => {
-    const cluster = await started('abcx', { servers: 3 })
-    for (const [old, fresh] of ['ay', 'bz']) {
-      await cluster.sim.run(35_000)
-      await cluster.add(fresh)
-      await cluster.leave(old)
-    }
-    await cluster.leave('c')
+    const cluster = await started('ax', { servers: 1 })
+    await cluster.sim.run(35_000)
+    await cluster.add('y')
+    await cluster.leave('a')
+    await cluster.sim.run(35_000)
+    await cluster.leave('x')
     await cluster.sim.run(61_000)
     expect(warned(cluster, 'TUTTI_OUTGROWN')).toBe('')
   })

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest'
 import { precedes } from '../../../src/membership/discovery/precedence.js'
 import { Census } from '../../../src/membership/quorum/census.js'
 import { hasRelease, importRelease, RELEASES, V0_2 } from '../../compat/release.js'
-import { FULL } from '../../tier.js'
+import { byTier, FULL } from '../../tier.js'
 import { Cluster } from './cluster.js'
 import { total } from './orders.js'
 import { Story, viewsOf } from './story.js'
@@ -50,7 +50,7 @@ async function stocked(names: string, common: JoinOptions = {}): Promise<Shop> {
 }
 
 describe('if the dead voters cannot have decided anything', () => {
-  test.each([1, 2, 3])('all survivors continue, and deliver the same messages (%i)', seed => {
+  test.each(byTier([1], [1, 2, 3]))('all survivors continue, and deliver the same messages (%i)', seed => {
     const story = new Story({ seed })
     const [a, b] = story.group('a', 'b', 'c', 'd', 'e')
     story.run(1_000)
