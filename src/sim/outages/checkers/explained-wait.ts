@@ -12,7 +12,10 @@ export function* explainedWait(history: History): Generator<Finding> {
     const past = history.upTo(judged)
     // An older release cannot be changed, and a process whose disk hangs may not have opened its log.
     for (const { process } of past.running().filter(start => !start.isOld && !past.hasBadDisk(start))) {
-      const pending = [...past.calls.values()].find(call => call.process === process && call.outcome === undefined)
+      // A call that has been granted its lock is at work.
+      const granted = past.all('grant', process).map(({ call }) => call)
+      const open = [...past.calls.values()].filter(call => call.process === process && call.outcome === undefined)
+      const pending = open.find(({ call }) => !granted.includes(call))
       if (pending === undefined || judged.atMs - pending.atMs < SILENCE_MS_MAX) continue
       const progressMs = past.all('apply', process).at(-1)?.atMs ?? 0
       const report = past.all('waiting', process).at(-1)
