@@ -14,6 +14,7 @@ import { digestOf, type Roster } from './roster.js'
 import { Spacing, type Traffic } from './spacing.js'
 import { Notary, votesOf } from './statements.js'
 import type { FaultSink, Tally } from './tally.js'
+import type { Upgrade } from './upgrade.js'
 import { blankRecord } from './voter.js'
 
 const EARLY_FRAMES_MAX = 12
@@ -26,7 +27,12 @@ export interface Membership {
   readonly roster: Roster
   readonly signatures: SignaturePort
   readonly journal: ByzantineJournal | undefined
+  readonly upgrade: Upgrade
   readonly roundTimeoutMs: number
+  /** The operator says that this member has never run in the group. */
+  readonly isFirstStart: boolean
+  /** This process runs its key beside another one on purpose. */
+  readonly isTwin: boolean
 }
 
 export interface AgreementHost extends FaultSink {
@@ -36,7 +42,8 @@ export interface AgreementHost extends FaultSink {
   readonly content: ContentStore
   /** @param to  null: all members */
   send(to: Peer | null, frame: Frame): void
-  isConvicted(rank: number): boolean
+  /** This member does not wait for that primary. */
+  skips(rank: number): boolean
   /** How much data a member requests at once. */
   windowBytes(): number
   /** How much of its block a sender multicasts. */
@@ -223,8 +230,7 @@ export class Agreement {
     // The timeout comes first, or a primary that censors would get this member's vote at every new height.
     for (let round = -1; round !== consensus.round; ) {
       round = consensus.round
-      if (this.#pacemaker.isDue(consensus, sinceMs, this.#host.isConvicted(consensus.primary), nowMs))
-        consensus.timeOut()
+      if (this.#pacemaker.isDue(consensus, sinceMs, this.#host.skips(consensus.primary), nowMs)) consensus.timeOut()
       else consensus.vote()
     }
   }

@@ -25,7 +25,7 @@ export function blockerOf({ roster, reachable, self, expect, primary }: Situatio
   const voters = present.filter(({ isVoter }) => isVoter)
   if (voters.length < quorum) {
     const members = lacking(voters)
-    const remedy = `${members.join(', ')} cannot vote, and a member that starts without its log needs ${quorum} voters to admit it: reconnect them, or stop all members and start a new group`
+    const remedy = `${members.join(', ')} cannot vote, and a member that starts without its log needs ${quorum} voters to admit it: reconnect them. Pass byzantine.firstStart to a member that has never run. If more logs are lost than the group tolerates, keep the others, and start a group with a new name`
     return { reason: 'no-quorum', members, remedy }
   }
   if (self.isStalled || voters.filter(({ isStalled }) => !isStalled).length < quorum) {

@@ -12,6 +12,7 @@ import { Outbox, type Progress, type SendBlockReason } from '../view/outbox.js'
 import { REFUSED, TAKEN } from '../view/send-stream.js'
 import { randomId } from '../wire/bytes.js'
 import { tagOfClass } from '../wire/channel-tags.js'
+import { isSame } from '../wire/endpoints.js'
 import {
   ARRIVAL_REQUEST,
   CONTROL,
@@ -25,6 +26,7 @@ import {
   OK,
 } from '../wire/header.js'
 import type { AgreedView } from '../wire/view-codec.js'
+import { Admission } from './admission.js'
 import { Agreement, type Membership } from './agreement.js'
 import { BLOCK_BYTES } from './block.js'
 import { BLOCK_BYTES_MIN } from './block-sizer.js'
@@ -32,20 +34,20 @@ import { blockerOf } from './blockers.js'
 import { Claimant } from './claimant.js'
 import { ContentStore } from './content-store.js'
 import { type Ledger, type ParsedEntry, writeCheckpoint } from './ledger.js'
-import type { Accusation, Claim, Frame, Position, SignedStatus } from './messages.js'
+import type { Accusation, Claim, Frame, Position, SignedStatus, Status } from './messages.js'
+import { skippedPrimaries } from './pacemaker.js'
 import { FrameReader, groupTagOf, numberOf, PacketWriter, streamOf, UNIT_BYTES } from './packets.js'
 import type { Surroundings } from './pauses.js'
-import { nextAfter, type Peer, Peers, signStatus } from './peers.js'
+import { nextAfter, type Peer, Peers, SILENCE_MS, signStatus } from './peers.js'
 import { Publisher } from './publisher.js'
 import { proofOf } from './statements.js'
 import { Supplier } from './supplier.js'
 import { Transmitter } from './transmitter.js'
+import { LEVEL } from './upgrade.js'
 
 const STATUS_MS = 250
 /** News is announced sooner, but at most this often. */
 const STATUS_MS_MIN = 10
-/** How long a quorum waits for the other members before it founds the group without them. */
-const FOUNDING_MS = 500
 /** How long a member that leaves stays for others that lack its last decisions. */
 const LINGER_MS = 500
 /** A block that waits longer for its decision is reported. */
@@ -86,6 +88,7 @@ export class ByzantineEngine implements MemberEngine {
   readonly #peers: Peers
   readonly #content = new ContentStore(this.counters)
   readonly #agreement: Agreement
+  readonly #admission: Admission
   readonly #ledger: Ledger
   readonly #claimant: Claimant
   readonly #transmitter: Transmitter
@@ -97,12 +100,12 @@ export class ByzantineEngine implements MemberEngine {
   readonly #convictions = new Map<number, Accusation>()
   /** The position that this member has read from its log. */
   readonly #recovered: Position
+  readonly #startedMs: number
   #nowMs: number
   #windowBytes: number
   #blockBytes: number
   #statusSentMs = Number.NEGATIVE_INFINITY
   #statusDueMs: number
-  #foundingMs = Number.POSITIVE_INFINITY
   #hasQuorum = false
   #isRefusing = false
   /** The next block waits for other members; infinite: it does not. */
@@ -121,7 +124,7 @@ export class ByzantineEngine implements MemberEngine {
     this.#membership = membership
     this.#rank = rank
     this.#session = randomId(config.random)
-    this.#nowMs = this.#statusDueMs = nowMs
+    this.#nowMs = this.#startedMs = this.#statusDueMs = nowMs
     this.#groupTag = groupTagOf(group)
     this.#writer = new PacketWriter(this.outbox, config)
     this.#meter = new SendMeter(config, this.counters, this.outbox.tally, nowMs)
@@ -140,13 +143,15 @@ export class ByzantineEngine implements MemberEngine {
         send: (to, frame) => this.#send(to, frame),
         reject: signer => this.#reject(signer),
         accuse: accusation => this.#convict(accusation, accusation.member),
-        isConvicted: member => this.#convictions.has(member),
+        skips: primary => this.#skips(primary),
         windowBytes: () => this.#windowBytes,
         pushedBytes: claim => this.#pushedBytes(claim),
         traffic: () => ({ carriedBytes: this.#transmitter.carriedBytes, isLinkFull: this.#isLinkFull }),
       },
       nowMs,
     )
+    const candidate = { rank, session: this.#session, hasRecord: this.#agreement.isVoter, expect: config.expect ?? 1 }
+    this.#admission = new Admission(membership, candidate, nowMs)
     this.#ledger = this.#agreement.ledger
     this.#recovered = this.#ledger.position
     this.#supplier = new Supplier(this.#ledger, this.#content, this.#transmitter, this.counters)
@@ -230,6 +235,7 @@ export class ByzantineEngine implements MemberEngine {
     this.#nowMs = nowMs
     const reachable = this.#peers.inReach(nowMs)
     this.#reportArrivals(reachable)
+    if (this.#admission.takeOver(reachable, nowMs)) this.#announce()
     this.#skip(reachable)
     do {
       this.#advance(reachable)
@@ -292,24 +298,40 @@ export class ByzantineEngine implements MemberEngine {
     else if (frame.fetch) this.#supplier.data(frame.fetch, peer, from, this.#nowMs)
     else if (frame.sync) this.#supplier.decisions(frame.sync.height, peer, from, this.#nowMs)
     else if (frame.accusation) this.#convict(frame.accusation, peer.rank)
-    else this.#agreement.receive(frame, peer)
+    else if (frame.decision && this.#ledger.height === 1 && frame.decision.batch.height > 1) {
+      if (!this.#admission.hearHistory(frame.decision, peer)) this.#reject(peer.rank)
+    } else this.#agreement.receive(frame, peer)
   }
 
   #hear(status: SignedStatus, from: Endpoint): void {
     const heard = this.#peers.hear(status, from, this.#ledger.position.lineage, this.#nowMs)
-    const cause = heard === 'key' ? heard : heard?.peer.mismatch
+    const cause = heard === 'key' ? heard : heard?.peer?.mismatch
     if (cause === 'key' || cause === 'roster') {
       const name = this.#membership.roster.names.find(each => each === status.name)
       this.outbox.events.push({ type: 'mismatch', cause, at: from, name })
     }
     if (heard === undefined || heard === 'key') return countDrop(this.counters, 'signature')
-    if (heard.peer.mismatch !== undefined) this.#checkDissent()
+    const { peer } = heard
+    if (peer === undefined) return this.#hearOwnKey(heard.status, from)
+    if (peer.mismatch !== undefined) this.#checkDissent()
+    else this.#membership.upgrade.add(peer.rank, heard.status.levelSignature)
+    if (this.#ledger.height === 1 && this.#admission.wantsHistory(peer))
+      this.#send(peer, { sync: { height: peer.status!.height - 1 } })
     if (!heard.isNew) return
     this.#windowBytes = this.#window()
     this.#transmitter.refit()
     this.#writer.fit(this.#peers.packetBytes)
     this.outbox.events.push({ type: 'reach', endpoints: this.#peers.all.flatMap(({ endpoints }) => endpoints) })
     this.#announce()
+  }
+
+  #hearOwnKey(status: Status, from: Endpoint): void {
+    const isRival = status.session !== this.#session && !isSame(from, this.self.endpoint)
+    if (!isRival || status.roster !== this.#membership.roster.digest) return
+    const error = this.#admission.hearRival(status, { address: from.address, port: from.port }, this.#nowMs)
+    if (error !== undefined) this.#close(error)
+    // With `peers`, this member's multicasts may not reach the new process.
+    else if (status.isStandingBy && !this.#admission.isStandingBy) this.#writer.frame(from, this.#statusFrame())
   }
 
   #checkDissent(): void {
@@ -322,7 +344,9 @@ export class ByzantineEngine implements MemberEngine {
         new TuttiError('ERR_TUTTI_MEMBERS', `${strangers.join(', ')} have other options: ${shared} must be equal`),
       )
     } else if (refounders !== undefined) {
-      const remedy = this.isLogged ? 'join with an empty log directory' : 'join again'
+      const remedy = this.isLogged
+        ? "keep this log, which may be the last copy of the old one. If they have started with the wrong directories, restart them with the right ones. To follow them instead, move this member's log aside"
+        : 'join again'
       this.#close(new TuttiError('ERR_TUTTI_LINEAGE', `${refounders.join(', ')} have begun another history: ${remedy}`))
     }
   }
@@ -340,6 +364,15 @@ export class ByzantineEngine implements MemberEngine {
     const member = this.#publisher.members[accusation.member]
     this.outbox.events.push({ type: 'faulty', fault: { member, proof: proofOf(member.name, accusation) } })
     this.#send(null, { accusation })
+  }
+
+  #skips(primary: number): boolean {
+    const nowMs = this.#nowMs
+    const isSilent = (peer: Peer | undefined): boolean =>
+      peer?.isSilent(nowMs) === true && (peer.status !== undefined || nowMs - this.#startedMs >= SILENCE_MS)
+    if (!this.#convictions.has(primary) && !isSilent(this.#peers.ofRank(primary))) return false
+    const silent = this.#peers.all.filter(isSilent).map(({ rank }) => rank)
+    return skippedPrimaries(silent, [...this.#convictions.keys()], this.#membership.roster.faultsMax).includes(primary)
   }
 
   /** The application or the disk is behind, so this member takes no further batch. */
@@ -392,22 +425,12 @@ export class ByzantineEngine implements MemberEngine {
     }
   }
 
-  /**
-   * B17: a member without a record of its votes must not vote where an earlier session may have. A batch with a claim of
-   * this session was decided after that one ended, so later heights are safe. Before there is a quorum to decide such a
-   * batch, 2k others vouch that they heard this session while nothing was decided.
-   */
   #mayVote(reachable: readonly Peer[]): boolean {
-    if (this.#claimant.decided > 0) return true
-    const { quorum, size } = this.#membership.roster
-    const founders = 1 + reachable.filter(({ status }) => status!.founders.includes(this.#session)).length
-    if (founders < quorum) return false
-    this.#foundingMs = Math.min(this.#foundingMs, this.#nowMs + FOUNDING_MS)
-    const hasWaited = this.#nowMs >= this.#foundingMs && 1 + reachable.length >= (this.#config.expect ?? 1)
-    return founders === size || hasWaited || this.#ledger.height > 1
+    return this.#admission.mayVote(this.#claimant.decided > 0, this.#ledger.position, reachable, this.#nowMs)
   }
 
   #claim(reachable: readonly Peer[]): void {
+    if (this.#admission.isStandingBy) return
     const { height, position } = this.#ledger
     const claimant = this.#claimant
     const isLarge = claimant.open === null && claimant.writer.length > this.#blockBytes / 8
@@ -459,6 +482,8 @@ export class ByzantineEngine implements MemberEngine {
     const checkpoint = ledger.checkpoints.at(-1)
     const index = checkpoint?.position.index ?? 0
     this.status.hasView = true
+    if (this.#membership.isFirstStart && ledger.position.numbers[this.#rank] > this.#claimant.decided)
+      this.outbox.events.push({ type: 'started-before' })
     this.#publisher.begin(ledger.position.lineage, checkpoint?.state, index)
     for (let height = (checkpoint?.height ?? 0) + 1; height < ledger.height; height++) {
       const entry = ledger.at(height)!
@@ -501,8 +526,8 @@ export class ByzantineEngine implements MemberEngine {
     this.#statusDueMs = Math.max(this.#nowMs, this.#statusSentMs + STATUS_MS_MIN)
   }
 
-  #sendStatus(reachable: readonly Peer[]): void {
-    const { roster, signatures } = this.#membership
+  #statusFrame(): Frame {
+    const { roster, signatures, upgrade } = this.#membership
     const { position, height, oldest, checkpoints } = this.#ledger
     const status = {
       ...this.self.endpoint,
@@ -520,8 +545,17 @@ export class ByzantineEngine implements MemberEngine {
       packetBytes: this.#config.packetBytes,
       reportsArrivals: true,
       fillsLink: this.#transmitter.fillsLink,
+      level: LEVEL,
+      levelSignature: upgrade.own,
+      isStandingBy: this.#admission.isStandingBy,
+      incumbents: this.#peers.incumbents,
+      hasLeft: this.#isClosed,
     }
-    this.#send(null, { status: signStatus(this.self.name, status, signatures) })
+    return { status: signStatus(this.self.name, status, signatures) }
+  }
+
+  #sendStatus(reachable: readonly Peer[]): void {
+    this.#send(null, this.#statusFrame())
     this.#statusSentMs = this.#nowMs
     this.#statusDueMs = this.#nowMs + STATUS_MS
     for (const [member, accusation] of this.#convictions)
@@ -562,9 +596,12 @@ export class ByzantineEngine implements MemberEngine {
     const sinceMs = Math.max(this.#claimant.open?.sinceMs ?? nowMs, this.#transmitter.pushedAtMs)
     if (this.#hasQuorum && nowMs - sinceMs < OVERDUE_MS) return null
     const { isVoter, primary } = this.#agreement
+    const reachable = this.#peers.inReach(nowMs)
+    const unadmitted = isVoter ? null : this.#admission.blocker(this.#ledger.position, reachable, nowMs)
+    if (unadmitted !== null) return unadmitted
     return blockerOf({
       roster: this.#membership.roster,
-      reachable: this.#peers.inReach(nowMs),
+      reachable,
       self: { name: this.self.name, isVoter, isStalled: this.#isBusy },
       expect: this.status.hasView ? 0 : (this.#config.expect ?? 1),
       primary,

@@ -63,6 +63,11 @@ const status = struct({
   packetBytes: count,
   reportsArrivals: flag,
   fillsLink: flag,
+  level: count,
+  levelSignature: bytes,
+  isStandingBy: flag,
+  incumbents: list(id),
+  hasLeft: flag,
 })
 const claim = struct({ sender: count, session: id, number: count, digest, length: count, signature })
 const batch = struct({ height: count, previous: digest, author: count, claims: list(claim) })

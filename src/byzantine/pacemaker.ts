@@ -2,6 +2,16 @@ import type { Consensus } from './consensus.js'
 
 const DOUBLINGS_MAX = 7
 
+/**
+ * The primaries for which a member does not wait: silent ones first, then convicted ones. They are at most k, because a
+ * convicted member may run correctly again, and if every round ended at once, none would decide.
+ */
+export function skippedPrimaries(silent: readonly number[], convicted: readonly number[], faultsMax: number): number[] {
+  // With more, there is no quorum, or this member has itself been deaf.
+  const absent = silent.length > faultsMax ? [] : silent
+  return [...new Set([...absent, ...convicted.toSorted((a, b) => a - b)])].slice(0, faultsMax)
+}
+
 /** Decides when a member gives up a round. */
 export class Pacemaker {
   deadlineMs = Number.POSITIVE_INFINITY
@@ -19,12 +29,12 @@ export class Pacemaker {
   /**
    * @param waitingSinceMs  of the oldest ready claim. It spans heights, so a primary that keeps deciding batches
    *   without that claim is replaced like a silent one
-   * @param isConvicted  there is a proof against the primary
+   * @param isSkipped  see `skippedPrimaries`
    */
-  isDue(consensus: Consensus, waitingSinceMs: number, isConvicted: boolean, nowMs: number): boolean {
+  isDue(consensus: Consensus, waitingSinceMs: number, isSkipped: boolean, nowMs: number): boolean {
     const { round } = consensus
     const sinceMs = round === 0 ? waitingSinceMs : this.#attendedSinceMs(consensus, nowMs)
-    this.deadlineMs = sinceMs + (isConvicted ? 0 : this.#timeoutMs * 2 ** Math.min(round, DOUBLINGS_MAX))
+    this.deadlineMs = sinceMs + (isSkipped ? 0 : this.#timeoutMs * 2 ** Math.min(round, DOUBLINGS_MAX))
     return nowMs >= this.deadlineMs
   }
 

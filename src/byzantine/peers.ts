@@ -7,7 +7,9 @@ import { FrameReader } from './packets.js'
 import { digestOf, type Roster } from './roster.js'
 import { PURPOSE } from './statements.js'
 
-const SILENCE_MS = 1_500
+export const SILENCE_MS = 1_500
+/** A process that has sent no status for so long gives way to a new one with its key. */
+export const LAPSE_MS = 1_000
 /** For this long, a member that has sent an invalid signature or proposal costs the others no CPU time. */
 const PENALTY_MS = 1_000
 /** Two processes with one key are both heard, so that their contradictions are found. */
@@ -33,6 +35,7 @@ export class Peer {
   /** The latest first. */
   endpoints: Endpoint[] = []
   status: Status | undefined
+  statusAtMs = Number.NEGATIVE_INFINITY
   height = 0
   heardAtMs = Number.NEGATIVE_INFINITY
   ignoredUntilMs = Number.NEGATIVE_INFINITY
@@ -53,6 +56,18 @@ export class Peer {
   /** Congestion control leaves it out: its release does not report, or no link leads to it. */
   get isExempt(): boolean {
     return this.status?.reportsArrivals === false || this.#isOnLoopback
+  }
+
+  /** It has left, or nothing of this group has come from it for some time. */
+  isSilent(nowMs: number): boolean {
+    return this.mismatch !== undefined || this.status?.hasLeft === true || nowMs - this.heardAtMs >= SILENCE_MS
+  }
+
+  /** Whether the status is that of a process that stands by, while the previous one still runs. */
+  isTakenFor(next: Status, nowMs: number): boolean {
+    const { status } = this
+    if (!next.isStandingBy || status === undefined || status.hasLeft || this.mismatch !== undefined) return false
+    return status.session !== next.session && !isSame(status, next) && nowMs - this.statusAtMs < LAPSE_MS
   }
 
   /** @param endpoint  from which it has sent its latest status */
@@ -115,30 +130,44 @@ export class Peers {
     return Math.min(...this.all.flatMap(({ status }) => status?.packetBytes ?? []))
   }
 
-  /** Takes a status. Returns 'key' unless its member has signed it, and undefined if it is malformed or replayed from another endpoint. */
+  /** The sessions that stand by, and beside which this member hears no other one. */
+  get incumbents(): string[] {
+    return this.all.flatMap(({ status }) => (status?.isStandingBy ? status.session : []))
+  }
+
+  /**
+   * Takes a status. Returns 'key' unless its member has signed it, and undefined if it is malformed or replayed from
+   * another endpoint. The result has no `peer` if this member's own key has signed it.
+   */
   hear(
     signed: SignedStatus,
     from: Endpoint,
     lineage: string,
     nowMs: number,
-  ): { peer: Peer; isNew: boolean } | 'key' | undefined {
+  ): { status: Status; peer: Peer | undefined; isNew: boolean } | 'key' | undefined {
     const peer = this.all.find(({ name }) => name === signed.name)
     const status = STATUS.decode(signed.status)
     if (status === null || !isSame(status, from)) return undefined
     if (!this.#roster.names.includes(signed.name)) return 'key'
     if (!this.#signatures.verify(signed.name, statusText(signed.status), signed.signature)) return 'key'
-    if (peer === undefined) return undefined
-    const isNew = status.session !== peer.status?.session || this.at(from) !== peer
+    if (peer === undefined) return { status, peer, isNew: false }
+    const isBound = this.at(from) === peer
+    const isNew = status.session !== peer.status?.session || !isBound
     for (const each of this.all) each.endpoints = each.endpoints.filter(endpoint => !isSame(endpoint, from))
+    if (peer.isTakenFor(status, nowMs)) {
+      // The process gets this member's status and can catch up, but the previous one stands for the member.
+      peer.endpoints = [...peer.endpoints.slice(0, 1), { address: from.address, port: from.port }]
+      return { status, peer, isNew: !isBound }
+    }
     peer.bind(from)
     peer.status = status
     peer.height = status.height
-    peer.heardAtMs = nowMs
+    peer.heardAtMs = peer.statusAtMs = nowMs
     peer.mismatch = undefined
     if (status.roster !== this.#roster.digest) peer.mismatch = 'roster'
     else if (lineage === '') peer.founder = status.session
     else if (status.lineage !== '' && status.lineage !== lineage) peer.mismatch = 'lineage'
-    return { peer, isNew }
+    return { status, peer, isNew }
   }
 }
 

@@ -3,6 +3,7 @@ import { ByzantineEngine } from '../byzantine/engine.js'
 import { ByzantineJournal } from '../byzantine/journal.js'
 import { groupTagOf } from '../byzantine/packets.js'
 import { Roster } from '../byzantine/roster.js'
+import { Upgrade } from '../byzantine/upgrade.js'
 import { TuttiError } from '../errors.js'
 import type { Ports } from '../ports.js'
 import type { CheckedOptions } from '../runtime/options.js'
@@ -22,8 +23,10 @@ export function rosterOf(options: CheckedOptions, { signatures, log }: Ports): R
 export async function openByzantineMode(options: CheckedOptions, ports: Ports): Promise<Mode> {
   const roster = rosterOf(options, ports)
   const journal = ports.log && (await ByzantineJournal.open(ports.log, roster, options.name))
-  const { roundTimeoutMs } = options.byzantine!
-  const membership: Membership = { roster, journal, signatures: ports.signatures!, roundTimeoutMs }
+  const signatures = ports.signatures!
+  const upgrade = new Upgrade(roster, options.name, signatures)
+  const { roundTimeoutMs, firstStart: isFirstStart, twin: isTwin } = options.byzantine!
+  const membership: Membership = { roster, journal, signatures, upgrade, roundTimeoutMs, isFirstStart, isTwin }
   return {
     plainTag: groupTagOf(options.group),
     mayLie: true,
@@ -33,9 +36,9 @@ export async function openByzantineMode(options: CheckedOptions, ports: Ports): 
   }
 }
 
-function startServices({ roster, journal }: Membership, host: ModeHost): ModeServices {
+function startServices({ roster, journal, upgrade }: Membership, host: ModeHost): ModeServices {
   const { context, registry, events, diagnostics, disk, transferListener, logFailed } = host
-  const replicas = new ByzantineReplicas(registry.channel(BYZANTINE_STATES_CHANNEL), context, roster)
+  const replicas = new ByzantineReplicas(registry.channel(BYZANTINE_STATES_CHANNEL), context, roster, upgrade)
   const transfer = new CheckpointTransfer(replicas, context, events, transferListener)
   journal?.start({
     progressed: () => context.driver.poke(),

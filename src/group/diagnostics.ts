@@ -26,6 +26,9 @@ const excludedChannel = channel('tutti:excluded')
 const TOO_SLOW =
   'this member was excluded because it reads too slowly (`slowMember`), and misses messages until it has rejoined: read faster, or in another process'
 
+const STARTED_BEFORE =
+  'this member has run in the group before: remove byzantine.firstStart (--first-start), because with it a member that has lost its disk could contradict its votes'
+
 const DISK_PROBLEMS: Record<DiskFault, string> = {
   hung: 'does not answer: repair it, or raise log.timeoutMs if it is only slow. The member continues by itself afterwards',
   full: 'is full: free space there. The member continues by itself afterwards',
@@ -100,6 +103,7 @@ export class Diagnostics implements Reporter {
     else if (event.type === 'conflict') this.#conflict(event.at)
     else if (event.type === 'faulty') this.#faulty(event.fault)
     else if (event.type === 'diverged') this.#diverged(event.index, event.members)
+    else if (event.type === 'started-before') this.warn('TUTTI_FIRST_START', STARTED_BEFORE)
     else if (event.type === 'outdated') this.#outdated(event.at)
     else if (event.type === 'presumed') this.#presumed(event.dead)
     else if (event.type === 'report') this.#listeners.safely(() => group.emit('report', event.report))

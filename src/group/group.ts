@@ -298,6 +298,16 @@ export class Group extends Messenger<GroupEvents> {
     return this.#services.trusting?.replicas.refreshing
   }
 
+  /** @internal For recipes: false in a Byzantine group. */
+  get hasLocks(): boolean {
+    return this.#services.trusting !== undefined
+  }
+
+  /** @internal For recipes: see `Driver.after`. */
+  after(ms: number, fire: () => void): void {
+    this.#driver.after(ms, fire)
+  }
+
   /** @internal For recipes: see `ReadAhead.during`. */
   readAheadDuring(call: AwaitedCall): () => void {
     return this.#messaging.readAhead.during(call)

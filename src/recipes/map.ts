@@ -210,7 +210,7 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     if (change.id !== undefined) {
       const isOwn = from.incarnation === this.#group.self.incarnation
       if (isOwn && this.#results.has(change.id)) this.#results.set(change.id, isWritten)
-      if (!isOwn && !isWritten) this.#turns.conflict()
+      this.#turns.decided(change, from, isWritten)
     }
     if (isWritten && this.listenerCount('change') > 0) this.emit('change', change.set, expose<V>(entry), from)
   }

@@ -1,6 +1,7 @@
-import type { Group } from 'tutti'
+import type { Group, Member } from 'tutti'
 import { abortable, deferred } from '../async.js'
 import { type Locks, locksOf } from './locks.js'
+import { LoserQueues } from './loser-queues.js'
 import { report } from './shared-state.js'
 
 /** Attempts that an update may lose before it asks for a turn. */
@@ -11,19 +12,21 @@ const OPTIMISTIC_ATTEMPTS = 3
  *
  * At one member, the updates of a key run one after the other. Between members they race, and the member nearest to the sequencer could win every time. So an
  * update that keeps losing claims a lock for its key, and while that lock is claimed, all updates of the key queue for it. The lock only provides fairness:
- * every write remains conditional.
+ * every write remains conditional. A Byzantine group has no locks, and uses `LoserQueues`.
  */
 export class UpdateTurns {
   readonly #group: Group
   readonly #state: string
   /** By key: the calls in their order, each as the function that starts it. The first one is running. */
   readonly #queues = new Map<string, Set<() => void>>()
+  readonly #losers: LoserQueues | undefined
   #locks: Locks | undefined
   #hasSeenConflict = false
 
   constructor(group: Group, state: string) {
     this.#group = group
     this.#state = state
+    this.#losers = group.hasLocks ? undefined : new LoserQueues(group)
   }
 
   /** Repeats `attempt` until it returns true. Without competition, the first attempt begins within this call. */
@@ -33,7 +36,7 @@ export class UpdateTurns {
     this.#queues.set(key, queue.add(turn.resolve))
     try {
       if (queue.size > 1) await abortable(turn.promise, signal)
-      await this.#compete(`tutti/${this.#state}/${key}`, attempt, signal)
+      await (this.#losers?.run(key, attempt, signal) ?? this.#compete(`tutti/${this.#state}/${key}`, attempt, signal))
     } finally {
       queue.delete(turn.resolve)
       const [next] = queue
@@ -42,9 +45,13 @@ export class UpdateTurns {
     }
   }
 
-  /** A conditional write of another member has failed, so that member may ask for a turn. */
-  conflict(): void {
-    this.#hasSeenConflict = true
+  /** A conditional write has arrived. If it has failed, its member may ask for a turn. */
+  decided({ set: key, ifIndex }: { set: string; ifIndex?: number }, from: Member, isWritten: boolean): void {
+    const losers = this.#losers
+    if (losers === undefined) this.#hasSeenConflict ||= !isWritten && from.incarnation !== this.#group.self.incarnation
+    else if (isWritten) losers.won(key, from.name)
+    // An `add` does not try again.
+    else if (ifIndex !== 0 && (this.#queues.has(key) || losers.has(key))) losers.lost(key, from.name)
   }
 
   async #compete(lock: string, attempt: () => Promise<boolean>, signal: AbortSignal | undefined): Promise<void> {

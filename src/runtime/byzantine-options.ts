@@ -11,6 +11,13 @@ export interface ByzantineOptions {
   roundTimeoutMs?: number | undefined
   /** Bytes of messages between two checkpoints. The same at every member. Default 32 MiB. */
   checkpointBytes?: number | undefined
+  /**
+   * This member has never run in the group, so it may vote although too few others are left to admit it. Pass it once,
+   * and never after the loss of a disk. Default false.
+   */
+  firstStart?: boolean | undefined
+  /** For tests and demonstrations: joins although another process runs this key, which makes the member faulty. Default false. */
+  twin?: boolean | undefined
 }
 
 export type CheckedByzantineOptions = {

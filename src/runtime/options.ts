@@ -397,7 +397,11 @@ const BYZANTINE_MESSAGE_BYTES_MIN = 1_024
 function byzantineOf(options: JoinOptions): CheckedByzantineOptions | undefined {
   const { byzantine, name, expect = 1, limits } = options
   if (byzantine === undefined) return undefined
-  checkKeys('byzantine', byzantine, new Set(['key', 'members', 'roundTimeoutMs', 'checkpointBytes']))
+  checkKeys(
+    'byzantine',
+    byzantine,
+    new Set(['key', 'members', 'roundTimeoutMs', 'checkpointBytes', 'firstStart', 'twin']),
+  )
   const { key, members, roundTimeoutMs = 250, checkpointBytes = 32 * MIB } = byzantine
   if (typeof members !== 'object' || members === null || Symbol.iterator in members)
     throw wrong('byzantine.members must be a plain object with the public keys by name')
@@ -417,6 +421,8 @@ function byzantineOf(options: JoinOptions): CheckedByzantineOptions | undefined 
     members,
     roundTimeoutMs: whole('byzantine.roundTimeoutMs', roundTimeoutMs, 50, 60_000),
     checkpointBytes: whole('byzantine.checkpointBytes', checkpointBytes, 65_536, 4_096 * MIB),
+    firstStart: checkFlag('byzantine.firstStart', byzantine.firstStart ?? false),
+    twin: checkFlag('byzantine.twin', byzantine.twin ?? false),
   }
 }
 

@@ -145,7 +145,8 @@ export class Simulation {
     if (original.options.state !== undefined && options.state === undefined)
       throw new RangeError(`the twin of ${name} needs a \`state\` of its own`)
     this.auditor.faulty.add(original.options.name)
-    return this.until(this.launch(`${name}'`, original.group, { ...original.options, ...options }))
+    const byzantine = { ...original.options.byzantine!, twin: true }
+    return this.until(this.launch(`${name}'`, original.group, { ...original.options, ...options, byzantine }))
   }
 
   /** @internal Like `join`, on any host, and it lets no time pass. */

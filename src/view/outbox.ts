@@ -59,6 +59,8 @@ export type EngineEvent =
   | { readonly type: 'faulty'; readonly fault: FaultyEvent }
   /** In a Byzantine group: the checkpoint of these members at that index differs from this member's. */
   | { readonly type: 'diverged'; readonly index: number; readonly members: readonly string[] }
+  /** A member with `byzantine.firstStart` has run in its group before. */
+  | { readonly type: 'started-before' }
   /** The status of another process does not fit this member's Byzantine options. */
   | { readonly type: 'mismatch'; readonly cause: 'key' | 'roster'; readonly at: Endpoint; readonly name?: string }
   /** The endpoints of the new view. */

@@ -1,6 +1,6 @@
 import { byzantineWorkload, runWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
-import { checkByzantine, type HonestLife } from '../../src/sim/byzantine/checkers.js'
+import { checkByzantine, checkProgress, type HonestLife } from '../../src/sim/byzantine/checkers.js'
 import { byTier } from '../tier.js'
 import { batchOf, Council } from './council.js'
 
@@ -51,4 +51,9 @@ test.each<[string[], Partial<HonestLife>]>([
   const lives = [good, { ...good, process: 'a#2', sent: [], ...change }]
   const violations = checkByzantine({ lives, faulty: new Set('d'), mustProgress: true })
   expect([...new Set(violations.map(({ checker }) => checker))]).toEqual(expected)
+})
+
+test('a send that takes longer than the replacement of k primaries is a violation', () => {
+  const sends = [900, 2_000].map(ms => ({ process: `after ${ms}`, ms }))
+  expect(checkProgress(sends, 1)).toMatchObject([{ checker: 'progress', process: 'after 2000' }])
 })

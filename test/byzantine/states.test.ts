@@ -141,6 +141,87 @@ describe('replicated states', () => {
     expect([map.get('k'), world.waits]).toEqual([1, []])
   })
 
+  test('contended updates all succeed, and the members take turns', async () => {
+    const world = new World()
+    const apps = await world.join()
+    const maps = await Promise.all(apps.map(open))
+    await world.sim.until(maps[0].set('n', 0))
+    const winners: string[] = []
+    maps[0].on('change', (_, __, from) => winners.push(from.name))
+    const count = async (map: ReplicatedMap<unknown>) => {
+      for (let i = 0; i < 5; i++) await map.update('n', n => Number(n) + 1)
+    }
+    await world.sim.until(Promise.all(maps.map(count)), 240)
+    await world.sim.run(20)
+    expect([maps[0].get('n'), apps.flatMap(({ errors }) => errors)]).toEqual([20, []])
+    expect(new Set(winners.slice(0, 7)).size).toBe(4)
+  })
+
+  test('a member that loses a race and never tries again delays an update only once', async () => {
+    const world = new World()
+    const [a, b] = await world.join()
+    const map = await open(b)
+    await world.sim.until(map.set('n', 0))
+    inject(a, 'tutti:byzantine-states', pack(['change', 'map m', 1, pack({ set: 'n', value: 9, ifIndex: 99, id: 1 })]))
+    const count = async () => {
+      for (let i = 0; i < 5; i++) await map.update('n', n => Number(n) + 1)
+    }
+    await world.sim.until(count(), 400)
+    expect(map.get('n')).toBe(5)
+  })
+
+  test('B21: the new rules start with the signatures of all members, and with no fewer', async () => {
+    const upgrade = vi.spyOn(StateTable.prototype, 'upgrade')
+    const world = new World()
+    const [a, b] = await world.join('abc')
+    const map = await open(b)
+    const signed = a.liar.notary.sign(`tutti-byzantine-1 ${a.liar.notary.roster.digest} level 1`)
+    inject(a, 'tutti:byzantine-states', pack(['upgrade', Buffer.concat([signed, signed, signed, signed])]))
+    await world.sim.until(map.set('k', 1))
+    await world.sim.run(50)
+    expect(upgrade).not.toHaveBeenCalled()
+    await world.join('d')
+    await world.sim.until(map.set('k', 2))
+    await world.sim.run(50)
+    expect(new Set(upgrade.mock.contexts).size).toBe(4)
+    upgrade.mockRestore()
+  })
+
+  test('small states get snapshots before they fill a quota, and after the upgrade if they have filled it', () => {
+    const change = new Uint8Array(60_000)
+    const base = Uint8Array.of(1)
+    const compact = (table: StateTable) => {
+      for (const name of table.takeSwept()) {
+        const { target } = table.get(name)!
+        for (const member of [0, 1]) table.attest(name, member, target, digestOf(base), 1)
+        table.part(name, 1, target, 0, base)
+      }
+    }
+    const fill = (table: StateTable, prefix: string) =>
+      Array.from({ length: 600 }, (_, i) => {
+        compact(table)
+        return table.change(prefix + i, 0, i, change)
+      })
+    const [table, restored] = [0, 1].map(() => new StateTable({ size: 4, faultsMax: 1 }))
+    expect(fill(table, 'old')).toContain(false)
+    table.upgrade()
+    expect(table.change('old0', 0, 1, change)).toBe(false)
+    compact(table)
+    restored.restore(table.encode())
+    expect(fill(restored, 'new')).not.toContain(false)
+  })
+
+  test('a target without a snapshot moves on, and a certified one stays', () => {
+    const table = new StateTable({ size: 4, faultsMax: 1 })
+    table.upgrade()
+    const change = new Uint8Array(3_000_000)
+    const targets = (count: number) =>
+      Array.from({ length: count }, () => table.change('s', 0, 1, change) && table.get('s')!.target)
+    expect(targets(4)).toEqual([1, 1, 3, 3])
+    for (const member of [0, 1]) table.attest('s', member, 3, digestOf('s'), 1)
+    expect(targets(3)).toEqual([3, 3, 3])
+  })
+
   test('a sender fills only its own quota, which only the attested snapshot frees', () => {
     const table = new StateTable({ size: 4, faultsMax: 1 })
     const change = new Uint8Array(2 ** 24)

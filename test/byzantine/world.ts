@@ -20,6 +20,9 @@ export interface App {
 
 interface Setup extends JoinOptions {
   readonly checkpointBytes?: number
+  readonly firstStart?: boolean
+  /** Default: the member's name. */
+  readonly host?: string
   /** The list of texts is the `state`. */
   readonly hasState?: boolean
   readonly reads?: boolean
@@ -41,7 +44,7 @@ export class World {
   }
 
   async start(name: string, setup: Setup = {}): Promise<App> {
-    const { checkpointBytes, hasState, reads = true, ...rest } = { ...this.#setup, ...setup }
+    const { checkpointBytes, firstStart, host = name, hasState, reads = true, ...rest } = { ...this.#setup, ...setup }
     const app = { texts: [], faults: [], errors: [], warnings: [] } as unknown as App
     const state = {
       snapshot: () => JSON.stringify(app.texts),
@@ -51,13 +54,13 @@ export class World {
     }
     const options = {
       name,
-      byzantine: { key: name, members, checkpointBytes },
+      byzantine: { key: name, members, checkpointBytes, firstStart },
       state: hasState ? state : undefined,
       waiting: (waiting: Waiting) => this.waits.push(waiting),
       logger: pino({ level: 'warn' }, { write: line => app.warnings.push(JSON.parse(line).code) }),
       ...rest,
     }
-    app.group = await this.sim.launch(name, 'g', options, (group, _, ports) => {
+    app.group = await this.sim.launch(host, 'g', options, (group, _, ports) => {
       app.liar = new Liar(this.sim, ports, rosterOf(checkOptions(group, options), ports), name, new SeededRandom(1))
       return openGroup(group, options, { ...ports, network: app.liar })
     })

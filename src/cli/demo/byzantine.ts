@@ -32,7 +32,7 @@ async function perform(stage: Stage, isJson: boolean): Promise<boolean> {
 
   say(style('bold', `\nThe primary ${FAULTY} cheats`))
   say('  It runs its key in two processes, which propose different payments for the\n  same place in the ledger.')
-  const proof = await equivocate(stage, [faulty, await start(stage, FAULTY)], honest)
+  const proof = await equivocate(stage, [faulty, await start(stage, FAULTY, '--twin')], honest)
   const isProven = verifyProof(proof, readPublicKeys('the keys', stage.dir)[FAULTY])
 
   say(style('bold', `\nThe others replace the primary, and send ${MESSAGES} messages each`))
@@ -54,10 +54,11 @@ async function perform(stage: Stage, isJson: boolean): Promise<boolean> {
   return held
 }
 
-async function start(stage: Stage, name: string): Promise<Player> {
+async function start(stage: Stage, name: string, ...flags: string[]): Promise<Player> {
   const keys = ['--key', keyPaths(stage.dir, name)[0], '--members', stage.dir]
   const member = stage.start(name, [
     ...keys,
+    ...flags,
     '--expect',
     `${MEMBERS.length}`,
     '--round-timeout-ms',

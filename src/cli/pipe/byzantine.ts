@@ -8,6 +8,8 @@ interface ByzantineFlags {
   readonly members?: string
   readonly roundTimeoutMs?: number
   readonly checkpointBytes?: number
+  readonly firstStart?: boolean
+  readonly twin?: boolean
 }
 
 export const BYZANTINE: PipeExtension<ByzantineFlags> = {
@@ -19,14 +21,16 @@ export const BYZANTINE: PipeExtension<ByzantineFlags> = {
       .option('--members <dir>', 'with --key: a directory with NAME.pub for each member')
       .option('--round-timeout-ms <ms>', 'with --key: when the primary is replaced (default: 250)', wholeNumber)
       .option('--checkpoint-bytes <n>', 'with --key: bytes between checkpoints (default: 32 MiB)', wholeNumber)
+      .option('--first-start', 'with --key: this member has never run in the group')
+      .option('--twin', 'with --key, for tests: join beside a process with this key')
   },
 
-  joinOptions({ key, members, roundTimeoutMs, checkpointBytes }) {
-    if ((key ?? members ?? roundTimeoutMs ?? checkpointBytes) === undefined) return {}
+  joinOptions({ key, members, roundTimeoutMs, checkpointBytes, firstStart, twin }) {
+    if ((key ?? members ?? roundTimeoutMs ?? checkpointBytes ?? firstStart ?? twin) === undefined) return {}
     if (key === undefined || members === undefined)
       throw new TuttiError('ERR_TUTTI_OPTION', 'the Byzantine mode needs both --key and --members')
     const keys = { key: readBytes('--key', key), members: readPublicKeys('--members', members) }
-    return { byzantine: { ...keys, roundTimeoutMs, checkpointBytes } }
+    return { byzantine: { ...keys, roundTimeoutMs, checkpointBytes, firstStart, twin } }
   },
 
   open(pipe) {

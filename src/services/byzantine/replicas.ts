@@ -1,5 +1,6 @@
 import { abortable, checkSignal } from '../../async.js'
 import type { Roster } from '../../byzantine/roster.js'
+import type { Upgrade } from '../../byzantine/upgrade.js'
 import type { Delivery } from '../../delivery.js'
 import { TuttiError } from '../../errors.js'
 import { untrusted } from '../../runtime/byzantine-options.js'
@@ -31,17 +32,22 @@ export class ByzantineReplicas {
   readonly channel: ServiceChannel
   readonly #context: MemberContext
   readonly #roster: Roster
+  readonly #upgrade: Upgrade
   readonly #rank: number
   readonly #open = new Map<string, LocalCopy>()
   /** By id: whether this member's change was accepted; undefined: it has not been delivered. */
   readonly #writes = new Map<number, boolean | undefined>()
+  /** Only the first certificate of a block is verified, or a faulty member could send thousands. */
+  readonly #judgedBlocks = new WeakSet<Uint8Array>()
+  #hasProposedUpgrade = false
   #lastId = 0
 
-  constructor(channel: ServiceChannel, context: MemberContext, roster: Roster) {
+  constructor(channel: ServiceChannel, context: MemberContext, roster: Roster, upgrade: Upgrade) {
     this.table = new StateTable(roster)
     this.channel = channel
     this.#context = context
     this.#roster = roster
+    this.#upgrade = upgrade
     this.#rank = roster.names.indexOf(context.options.name)
   }
 
@@ -67,10 +73,12 @@ export class ByzantineReplicas {
     delivery.forEach((bytes, offset, length) => {
       const message = STATE_MESSAGE.read(bytes.subarray(offset, offset + length))
       if (message === null) this.channel.countMalformed()
+      else if (message[0] === 'upgrade') this.#takeUpgrade(message[1], bytes)
       else this.#take(message, delivery.rank, index)
       index++
     })
     this.channel.consume(delivery)
+    this.#proposeUpgrade()
   }
 
   /** Continues from the table of a checkpoint. */
@@ -87,7 +95,23 @@ export class ByzantineReplicas {
     }
   }
 
-  #take(message: StateMessage, sender: number, index: number): void {
+  /** The new rules concern only the table, so a group that uses no states never starts them. */
+  #proposeUpgrade(): void {
+    if (this.table.isUpgraded || this.#hasProposedUpgrade || !this.#context.lifecycle.hasJoined) return
+    const { certificate } = this.#upgrade
+    if (certificate === undefined || certificate.length + ENVELOPE_BYTES > this.channel.payloadBytesMax) return
+    this.#hasProposedUpgrade = true
+    this.#send(['upgrade', certificate])
+  }
+
+  #takeUpgrade(certificate: Uint8Array, block: Uint8Array): void {
+    if (this.table.isUpgraded || this.#judgedBlocks.has(block)) return
+    this.#judgedBlocks.add(block)
+    if (this.#upgrade.certifies(certificate)) this.table.upgrade()
+    else this.channel.countMalformed()
+  }
+
+  #take(message: Exclude<StateMessage, readonly ['upgrade', Uint8Array]>, sender: number, index: number): void {
     const [kind, name] = message
     if (kind === 'attest') this.table.attest(name, sender, message[2], message[3], message[4])
     else if (kind === 'part') this.table.part(name, sender, message[2], message[3], message[4])
@@ -96,6 +120,7 @@ export class ByzantineReplicas {
       if (sender === this.#rank && this.#writes.has(message[2])) this.#writes.set(message[2], isAccepted)
     }
     this.#update(name)
+    for (const swept of this.table.takeSwept()) this.#update(swept)
   }
 
   async #write(copy: LocalCopy, change: unknown, { safe = true, signal }: ChangeOptions): Promise<void> {

@@ -4,6 +4,9 @@
 //
 // When the changes outweigh the base, the table asks for a snapshot at that version. Members that have the state open
 // attest its digest, and one of them publishes the bytes. With k + 1 equal attestations they become the new base.
+//
+// From level 1 on (byzantine/upgrade.ts), a sender whose quota fills causes snapshots of small states too, and a target
+// for which no snapshot comes moves on to a later version.
 import { digestOf, type Roster } from '../../byzantine/roster.js'
 import { NAME_BYTES_MAX } from '../../wire/limits.js'
 import { bytes, MessageFormat, number } from '../formats.js'
@@ -15,11 +18,16 @@ const STATE_BYTES = 2_048
 const COMPACT_BYTES_MIN = 65_536
 /** How many bytes of one sender's changes can await a snapshot, plus four times the size of all bases. */
 const QUOTA_BYTES = 33_554_432
+/** Above half of its quota, a sender causes a search for states to compact whenever it has sent this much more. */
+const SWEEP_BYTES = 4_194_304
+/** An uncertified target moves on when the changes have doubled, and have grown by this much. */
+const RETARGET_BYTES = 4_194_304
 
 export type StateMessage =
   | readonly ['change', name: string, id: number, change: Uint8Array]
   | readonly ['attest', name: string, version: number, digest: string, length: number]
   | readonly ['part', name: string, version: number, offset: number, part: Uint8Array]
+  | readonly ['upgrade', certificate: Uint8Array]
 
 const short = (value: unknown): boolean =>
   typeof value === 'string' && value.length <= NAME_BYTES_MAX && !/\p{Surrogate}/u.test(value)
@@ -28,6 +36,7 @@ export const STATE_MESSAGE = new MessageFormat<StateMessage>({
   change: [short, number, bytes],
   attest: [short, number, short, Number.isSafeInteger],
   part: [short, number, number, bytes],
+  upgrade: [bytes],
 })
 
 export type StoredChange = readonly [sender: number, index: number, bytes: Uint8Array]
@@ -49,6 +58,8 @@ export interface StoredState {
   changeBytes: number
   /** The version of the next base; 0: none is due. */
   target: number
+  /** `changeBytes` when the target was set. Absent at level 0. */
+  targetBytes?: number
   attestations: Attestation[]
 }
 
@@ -63,6 +74,10 @@ export class StateTable {
   /** By sender: the cost of its changes in the table. */
   #used: number[]
   #baseBytes = 0
+  /** By sender: how much more it can send before the next sweep. Null at level 0. */
+  #sweepAfter: number[] | null = null
+  /** The states that a sweep has given a target. This is not part of the table. */
+  #swept: string[] = []
 
   constructor({ size, faultsMax }: Pick<Roster, 'size' | 'faultsMax'>) {
     this.#faultsMax = faultsMax
@@ -73,17 +88,46 @@ export class StateTable {
     return this.#states.get(name)
   }
 
+  get isUpgraded(): boolean {
+    return this.#sweepAfter !== null
+  }
+
+  upgrade(): void {
+    this.#sweepAfter ??= this.#used.map(() => 0)
+  }
+
+  /** At level 0, the bytes are those of an older member. */
   encode(): Uint8Array {
-    return packState([this.#states, this.#used, this.#baseBytes])
+    return packState([this.#states, this.#used, this.#baseBytes, ...(this.isUpgraded ? [this.#sweepAfter] : [])])
   }
 
   restore(encoded: Uint8Array): void {
-    ;[this.#states, this.#used, this.#baseBytes] = unpackState<[Map<string, StoredState>, number[], number]>(encoded)
+    ;[this.#states, this.#used, this.#baseBytes, this.#sweepAfter = null] =
+      unpackState<[Map<string, StoredState>, number[], number, number[]?]>(encoded)
+  }
+
+  /** Returns the names of the states that sweeps have given a target since the last call. */
+  takeSwept(): string[] {
+    return this.#swept.splice(0)
   }
 
   /** Returns false if the sender has used up its quota. The change is then void. */
   change(name: string, sender: number, index: number, encoded: Uint8Array): boolean {
-    if (this.#used[sender] >= QUOTA_BYTES + 4 * this.#baseBytes) return false
+    const quota = QUOTA_BYTES + 4 * this.#baseBytes
+    const isAccepted = this.#used[sender] < quota
+    if (isAccepted) this.#add(name, sender, index, encoded)
+    if (this.#sweepAfter !== null && this.#used[sender] >= quota / 2) {
+      // A void change counts more, so that a sender soon recovers with small ones too.
+      this.#sweepAfter[sender] -= encoded.length + (isAccepted ? CHANGE_BYTES : COMPACT_BYTES_MIN)
+      if (this.#sweepAfter[sender] <= 0) {
+        this.#sweepAfter[sender] = SWEEP_BYTES
+        this.#sweep()
+      }
+    }
+    return isAccepted
+  }
+
+  #add(name: string, sender: number, index: number, encoded: Uint8Array): void {
     const state = this.get(name) ?? {
       base: null,
       baseVersion: 0,
@@ -97,7 +141,6 @@ export class StateTable {
     state.changes.push(change)
     this.#account(state, sender, costOf(change, versionOf(state)))
     this.#plan(state)
-    return true
   }
 
   attest(name: string, member: number, version: number, digest: string, length: number): void {
@@ -142,7 +185,34 @@ export class StateTable {
   }
 
   #plan(state: StoredState): void {
-    const isDue = state.changeBytes >= Math.max(COMPACT_BYTES_MIN, 2 * (state.base?.length ?? 0))
-    if (isDue && state.target === 0) state.target = versionOf(state)
+    const { target, changeBytes, base } = state
+    const isDue =
+      target === 0 ? changeBytes >= Math.max(COMPACT_BYTES_MIN, 2 * (base?.length ?? 0)) : this.#isStale(state)
+    if (isDue) this.#aim(state)
+  }
+
+  /** The target's version may have no snapshot. Since the changes must double, no sender can keep a target moving. */
+  #isStale(state: StoredState): boolean {
+    const { changeBytes, targetBytes = 0, attestations } = state
+    if (!this.isUpgraded || changeBytes < targetBytes + Math.max(targetBytes, RETARGET_BYTES)) return false
+    return attestations.every(({ member }) => this.certifiers(state, member).length === 0)
+  }
+
+  /**
+   * A snapshot is never much larger than the changes that it replaces, so a faulty sender gains nothing by sweeps. The
+   * changes that remain are smaller than their bases, and so than a quarter of a quota.
+   */
+  #sweep(): void {
+    for (const [name, state] of this.#states) {
+      if (state.target !== 0 || state.changeBytes <= (state.base?.length ?? 0)) continue
+      this.#aim(state)
+      this.#swept.push(name)
+    }
+  }
+
+  #aim(state: StoredState): void {
+    state.target = versionOf(state)
+    state.attestations = []
+    if (this.isUpgraded) state.targetBytes = state.changeBytes
   }
 }

@@ -129,7 +129,19 @@ const CHECKERS = {
   termination,
 }
 
-export const BYZANTINE_GUARANTEES: readonly string[] = Object.keys(CHECKERS)
+/** With the default round timeout: enough to replace k primaries, and for the next one to be slow on purpose. */
+const sendMsMax = (faultsMax: number): number => 500 * 2 ** faultsMax + 500
+
+/** @param sends  of honest members, on a healed network on which the faulty ones go on */
+export const checkProgress = (
+  sends: readonly { readonly process: string; readonly ms: number }[],
+  faultsMax: number,
+): Violation[] =>
+  sends
+    .filter(({ ms }) => ms > sendMsMax(faultsMax))
+    .map(({ process, ms }) => ({ checker: 'progress', process, what: `took ${Math.round(ms)} ms for a send` }))
+
+export const BYZANTINE_GUARANTEES: readonly string[] = [...Object.keys(CHECKERS), 'progress']
 
 export const checkByzantine = (history: ByzantineHistory): Violation[] =>
   Object.entries(CHECKERS).flatMap(([checker, check]) =>

@@ -36,13 +36,15 @@ export class Host implements Application {
   readonly errors: string[] = []
   readonly #stage: Stage
   readonly #isLiar: boolean
+  readonly #isTwin: boolean
   #isOpening = false
   #sends = 0
 
-  /** @param isLiar  it has a `liar`, and its snapshots are wrong */
-  constructor(stage: Stage, name: string, isLiar = false, host = name) {
+  /** @param role  a liar has a `liar`, and its snapshots are wrong. A twin runs beside another process of the member */
+  constructor(stage: Stage, name: string, role: 'plain' | 'liar' | 'twin', host = name) {
     this.#stage = stage
-    this.#isLiar = isLiar
+    this.#isLiar = role === 'liar'
+    this.#isTwin = role === 'twin'
     this.name = name
     this.host = host
   }
@@ -50,9 +52,12 @@ export class Host implements Application {
   run(process: Process): this {
     const { names, checkpointBytes } = this.#stage
     const { name } = this
+    const members = Object.fromEntries(names.map(each => [each, each]))
+    // An older release does not know the option, and joins anyway.
+    const twin = this.#isTwin && !process.isOld ? { twin: true } : {}
     const options = {
       name,
-      byzantine: { key: name, members: Object.fromEntries(names.map(each => [each, each])), checkpointBytes },
+      byzantine: { key: name, members, checkpointBytes, ...twin },
       state: {
         snapshot: () => (this.#isLiar ? PLANTED : this.chain),
         restore: async (chunks: AsyncIterable<Buffer>) => {

@@ -1,5 +1,5 @@
-import { type Frame, STATUS, type Status } from '../../byzantine/messages.js'
-import { FrameReader, PacketWriter } from '../../byzantine/packets.js'
+import { type Claim, type Frame, STATUS, type Status } from '../../byzantine/messages.js'
+import { FrameReader, PacketWriter, UNIT_BYTES } from '../../byzantine/packets.js'
 import { signStatus } from '../../byzantine/peers.js'
 import { digestOf, type Roster } from '../../byzantine/roster.js'
 import { batchDigest, Notary } from '../../byzantine/statements.js'
@@ -21,6 +21,7 @@ export const LIES = [
   'forge',
   'replay',
   'false-status',
+  'greedy',
 ] as const
 
 export type Lie = (typeof LIES)[number]
@@ -28,6 +29,8 @@ export type Lie = (typeof LIES)[number]
 /** Just under the default round timeout. */
 const SLOW_MS = 230
 const CAPTURED_MAX = 64
+/** A greedy member requests all of a block so often in one request. */
+const GREEDY_COPIES = 8
 
 /** The network port of a faulty member. An ordinary engine runs behind it; the port changes and signs what that sends. */
 export class Liar implements NetworkPort {
@@ -49,7 +52,10 @@ export class Liar implements NetworkPort {
   /** By port number. */
   readonly #others = new Map<number, Endpoint>()
   readonly #captured: Frame[] = []
+  /** The largest block that it has heard of. */
+  #largest: Claim | undefined
   #lineage = ''
+  #height = 1
   #oldCheckpoints: Status['checkpoints'] = []
 
   constructor(sim: Simulation, ports: Ports, roster: Roster, name: string, random: SeededRandom) {
@@ -119,6 +125,7 @@ export class Liar implements NetworkPort {
   }
 
   #capture(frame: Frame): void {
+    if (frame.claim && frame.claim.length > (this.#largest?.length ?? 0)) this.#largest = frame.claim
     this.#captured[Math.min(this.#captured.length, this.#random.below(CAPTURED_MAX))] = frame
   }
 
@@ -137,7 +144,17 @@ export class Liar implements NetworkPort {
     else if (to === null && this.#tells('equivocate'))
       for (const each of this.#others.values()) this.send(each, each.port % 2 === 0 ? frame : this.#rival(frame))
     else this.send(to, this.#tells('forge', 0.3) ? this.#forge(frame) : frame)
+    if ((frame.status || frame.vote) && this.#tells('greedy', frame.status ? 1 : 0.1)) this.#requestAgain()
     if (this.#tells('replay', 0.1)) this.send(null, this.#random.pick(this.#captured))
+  }
+
+  /** Asks all members for decisions and a block that it has. */
+  #requestAgain(): void {
+    this.send(null, { sync: { height: 1 + this.#random.below(this.#height) } })
+    if (this.#largest === undefined) return
+    const { digest, length } = this.#largest
+    const ranges = Array.from({ length: GREEDY_COPIES }, () => [0, Math.ceil(length / UNIT_BYTES)]).flat()
+    this.send(null, { fetch: { digest, ranges } })
   }
 
   #transmit(to: Endpoint | null, bytes: Uint8Array, packetBytes?: number): void {
@@ -149,6 +166,7 @@ export class Liar implements NetworkPort {
 
   #status(truth: Status): Frame {
     this.#lineage = truth.lineage
+    this.#height = truth.height
     if (this.#oldCheckpoints.length === 0) this.#oldCheckpoints = truth.checkpoints
     const invented = [{ height: truth.height + 9, digest: digestOf('planted'), length: 2 ** 31 }]
     const lie = this.#tells('false-status') && {
@@ -157,6 +175,8 @@ export class Liar implements NetworkPort {
       checkpoints: this.#random.pick([this.#oldCheckpoints, invented]),
       receiveBufferBytes: 1,
       packetBytes: 1,
+      incumbents: [],
+      hasLeft: this.#random.chance(0.5),
     }
     return { status: signStatus(this.#name, { ...truth, ...lie }, this.#ports.signatures!) }
   }

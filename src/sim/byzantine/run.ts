@@ -3,10 +3,11 @@ import type { Violation } from '../checkers/index.js'
 import { SimCluster } from '../cluster/cluster.js'
 import { type ClusterOptions, checkClusterOptions } from '../cluster/options.js'
 import { SeededRandom } from '../random.js'
+import { THIS_RELEASE } from '../release.js'
 import type { Simulation } from '../simulation.js'
 import { traceText } from '../trace.js'
 import type { Verdict, Workload } from '../workload.js'
-import { BYZANTINE_GUARANTEES } from './checkers.js'
+import { BYZANTINE_GUARANTEES, checkProgress } from './checkers.js'
 import { Host, type Stage } from './host.js'
 import { LIES } from './liar.js'
 
@@ -20,9 +21,11 @@ export interface ByzantineWorkloadOptions extends ClusterOptions {
 
 const PHASES = 3
 const CALLS_PER_PHASE = 6
+/** Sends of each honest member whose time `checkProgress` judges. */
+const TIMED_SENDS = 2
 const SETTLE_MS = 30_000
 
-/** Members of a Byzantine group send and write while twins, liars, partitions, loss and restarts disturb them. */
+/** Members of a Byzantine group send and write while twins, liars, partitions, loss, restarts and deployments disturb them. */
 export function byzantineWorkload(options: ByzantineWorkloadOptions = {}): Workload {
   const { members = 4, twins = 0 } = options
   for (const option of ['votersMax', 'servers'] as const)
@@ -45,8 +48,13 @@ class Run implements Stage {
   readonly #twins: Host[]
   /** Without logs, a member that restarts counts as one of the k. */
   readonly #restartable: Host[]
+  /** A member that moves to another host has no log there, so it counts as one of the k too. */
+  readonly #movable: Host[]
   readonly #cluster: SimCluster<Host>
+  /** The process that a deployment has started beside the old one. */
+  #successor: Host | undefined
   #restarts = 0
+  #overlaps = 0
 
   constructor(seed: number, options: ByzantineWorkloadOptions) {
     const { members, twins, sealed } = options
@@ -62,20 +70,25 @@ class Run implements Stage {
       {
         group: 'ledger',
         hosts: this.names,
-        run: process => [...this.#hosts, ...this.#twins].find(({ host }) => host === process.host)!.run(process),
+        run: process =>
+          ([...this.#hosts, ...this.#twins].find(({ host }) => host === process.host) ?? this.#successor!).run(process),
       },
     )
     this.sim = this.#cluster.sim
     this.checkpointBytes = random.pick([65_536, 131_072, 1_048_576])
     const { faulty } = this.sim.auditor
-    const faults = twins ?? faultsMax - (random.chance(0.2) ? 1 : 0)
+    const faults = twins ?? faultsMax - (random.chance(0.3) ? 1 : 0)
     // The first ranks are the first primaries.
     while (faulty.size < faults) faulty.add(random.chance(0.6) ? this.names[faulty.size] : random.pick(this.names))
     const twinned = [...faulty].filter(() => twins !== undefined || sealed || random.chance(0.4))
-    this.#hosts = this.names.map(name => new Host(this, name, faulty.has(name) && !twinned.includes(name)))
-    this.#twins = twinned.map(name => new Host(this, name, false, `${name}'`))
+    this.#hosts = this.names.map(
+      name => new Host(this, name, faulty.has(name) && !twinned.includes(name) ? 'liar' : 'plain'),
+    )
+    this.#twins = twinned.map(name => new Host(this, name, 'twin', `${name}'`))
     this.#honest = this.#hosts.filter(({ name }) => !faulty.has(name))
-    this.#restartable = logs ? this.#honest : this.#honest.slice(0, Math.max(0, faultsMax - faults))
+    const spare = this.#honest.slice(0, Math.max(0, faultsMax - faults))
+    this.#restartable = logs ? this.#honest : spare
+    this.#movable = options.upgrade === false ? [] : spare
   }
 
   async play(): Promise<Verdict> {
@@ -86,7 +99,10 @@ class Run implements Stage {
       await this.#start(this.#twins)
       for (let phase = 0; phase < PHASES; phase++) await this.#phase()
       // Members that have diverged never settle.
-      if (!sim.check().some(({ checker }) => checker === 'total-order')) await this.#settle()
+      if (!sim.check().some(({ checker }) => checker === 'total-order')) {
+        await this.#settle()
+        violations.push(...checkProgress(await this.#timeSends(), (this.names.length - 1) / 3))
+      }
     } catch (error) {
       violations.push({ checker: 'termination', process: 'the run', what: `failed: ${(error as Error).message}` })
     }
@@ -104,6 +120,7 @@ class Run implements Stage {
 
   async #phase(): Promise<void> {
     const { sim, random } = this
+    if (this.#movable.length > 0 && random.chance(0.4)) await this.#deploy(random.pick(this.#movable))
     this.#disturb()
     for (let call = 0; call < CALLS_PER_PHASE; call++) {
       const host = random.pick([...this.#hosts, ...this.#twins])
@@ -139,6 +156,42 @@ class Run implements Stage {
     this.#restarts += hosts.length
   }
 
+  /** Starts a member on a new host, and kills its old process only later. Both are honest, and send if they can. */
+  async #deploy(old: Host): Promise<void> {
+    const { sim, random } = this
+    // Behind a partition, the old process cannot be told from a dead one.
+    sim.heal()
+    await sim.runUntil(() => old.group !== undefined, SETTLE_MS)
+    await sim.run(300)
+    const next = new Host(this, old.name, 'plain', `${old.name}.${++this.#overlaps}`)
+    this.#successor = next
+    this.#cluster.start([next.host], THIS_RELEASE)
+    for (let step = 0; step < 3; step++) {
+      await sim.run(random.between(0, 700))
+      for (const host of [old, next]) host.send()
+    }
+    this.#cluster.crash([old.host])
+    this.#cluster.remove(old.host)
+    next.errors.push(...old.errors)
+    for (const hosts of [this.#hosts, this.#honest, this.#restartable, this.#movable])
+      if (hosts.includes(old)) hosts[hosts.indexOf(old)] = next
+  }
+
+  async #timeSends(): Promise<{ process: string; ms: number }[]> {
+    const { sim } = this
+    const times: { process: string; ms: number }[] = []
+    const time = async ({ host, group }: Host): Promise<void> => {
+      for (let i = 0; i < TIMED_SENDS; i++) {
+        const beginMs = sim.nowMs
+        await group!.send(`${host} timed ${i}`)
+        times.push({ process: host, ms: sim.nowMs - beginMs })
+      }
+    }
+    await sim.until(Promise.all(this.#honest.map(time)), SETTLE_MS)
+    await sim.runUntil(() => this.#honest.every(({ chain }) => chain === this.#honest[0].chain), SETTLE_MS)
+    return times
+  }
+
   /** The network heals, but the faulty members go on. */
   async #settle(): Promise<void> {
     const { sim } = this
@@ -166,6 +219,7 @@ class Run implements Stage {
       twins: this.#twins.length,
       liars: faulty.size - this.#twins.length,
       restarts: this.#restarts,
+      overlappingRestarts: this.#overlaps,
       roundChanges: rounds(changes),
       lockedRoundChanges: rounds(changes.filter(({ lock }) => lock !== null)),
       skipsToCheckpoints: this.#honest.reduce((sum, { group }) => sum + (group?.stats().exclusions ?? 0), 0),

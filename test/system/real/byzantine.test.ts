@@ -67,7 +67,7 @@ describe.runIf(FULL)('real processes (FULL=1)', () => {
       const [primary, ...successors] = honest.splice(0, (size - 1) / 3)
       const texts = await send(honest, 5)
       if (fault === 'equivocating') {
-        const twin = await start('a', args)
+        const twin = await start('a', [...args, '--twin'])
         while (honest.some(member => member.of('faulty').length === 0)) texts.push(...(await send([primary, twin], 1)))
         const { proof } = honest[0].of('faulty')[0]
         expect(verifyProof(proof, readFileSync(join(dir, 'a.pub')))).toBe(true)

@@ -1,0 +1,141 @@
+// A process without a record of its votes passes two gates. First it stands by until no other process runs its key,
+// because two of them would contradict each other. Then it stays silent until it cannot repeat a vote (B17).
+import type { Blocker } from '../engine/member-status.js'
+import { TuttiError } from '../errors.js'
+import type { Endpoint } from '../types.js'
+import { textOf } from '../wire/endpoints.js'
+import type { Membership } from './agreement.js'
+import type { Certified, Position, Status } from './messages.js'
+import { LAPSE_MS, type Peer } from './peers.js'
+import { Notary } from './statements.js'
+
+/** How long a quorum waits for the other members before it founds the group without them. */
+const FOUNDING_MS = 500
+/** Members before 0.3.0 name no incumbents. Beside them, a process listens for two statuses of another one. */
+const LISTEN_MS = 600
+/** How long a process waits for another one with its key to end. */
+const OVERLAP_MS_MAX = 5_000
+
+export interface Candidate {
+  readonly rank: number
+  readonly session: string
+  /** Its log shows that it may vote. That log is locked, so no other process has it. */
+  readonly hasRecord: boolean
+  readonly expect: number
+}
+
+/** Decides when a process may begin to claim blocks, and to vote. */
+export class Admission {
+  /** The process signs nothing but its status. */
+  isStandingBy: boolean
+  readonly #membership: Membership
+  readonly #self: Candidate
+  readonly #startedMs: number
+  /** Another process with this key. */
+  #rival: { readonly at: Endpoint; readonly sinceMs: number; readonly heardAtMs: number } | undefined
+  /** The member that has shown a decision of a history whose beginning it no longer has. */
+  #historian: string | undefined
+  #foundingMs = Number.POSITIVE_INFINITY
+
+  constructor(membership: Membership, self: Candidate, nowMs: number) {
+    this.isStandingBy = !self.hasRecord && !membership.isTwin
+    this.#membership = membership
+    this.#self = self
+    this.#startedMs = nowMs
+  }
+
+  /** Takes the status of another process with this key. Returns the error that ends this one, if it has waited enough. */
+  hearRival(status: Status, at: Endpoint, nowMs: number): TuttiError | undefined {
+    if (!this.isStandingBy || status.isStandingBy) return undefined
+    const sinceMs = this.#liveRival(nowMs)?.sinceMs ?? nowMs
+    this.#rival = status.hasLeft ? undefined : { at, sinceMs, heardAtMs: nowMs }
+    if (status.hasLeft || nowMs - sinceMs < OVERLAP_MS_MAX) return undefined
+    return new TuttiError('ERR_TUTTI_NAME', this.#overlap(at))
+  }
+
+  /** B18: ends the standby once 2k others hear no other process with this key. Returns whether it did. */
+  takeOver(reachable: readonly Peer[], nowMs: number): boolean {
+    if (!this.isStandingBy || this.#liveRival(nowMs) !== undefined) return false
+    const hasListened = nowMs - this.#startedMs >= LISTEN_MS
+    const agrees = ({ level, incumbents }: Status): boolean =>
+      level === 0 ? hasListened : incumbents.includes(this.#self.session)
+    this.isStandingBy = 1 + reachable.filter(({ status }) => agrees(status!)).length < this.#membership.roster.quorum
+    return !this.isStandingBy
+  }
+
+  /** Whether a member at height 1 should ask that peer for its last decision. */
+  wantsHistory({ status, mismatch }: Peer): boolean {
+    const isOpen = this.#membership.journal !== undefined && this.#historian === undefined
+    return isOpen && mismatch === undefined && status!.oldest > 1
+  }
+
+  /** Takes the answer. Returns false if it is forged. */
+  hearHistory(decision: Certified, peer: Peer): boolean {
+    if (!this.wantsHistory(peer)) return true
+    const { roster, signatures } = this.#membership
+    if (!new Notary(roster, this.#self.rank, signatures, peer.status!.lineage).certifies(decision, true)) return false
+    this.#historian = peer.name
+    return true
+  }
+
+  /**
+   * B17: a member without a record of its votes must not vote where an earlier session may have. A batch with a claim of
+   * this session was decided after that one ended, so later heights are safe. Before there is a quorum to decide such a
+   * batch, 2k others vouch that they heard this session while nothing was decided.
+   */
+  mayVote(hasDecidedClaim: boolean, position: Position, reachable: readonly Peer[], nowMs: number): boolean {
+    if (hasDecidedClaim) return true
+    if (this.isStandingBy || this.#lacksHistory(position, reachable)) return false
+    if (this.#isFirstStart(position, reachable)) return true
+    const { quorum, size } = this.#membership.roster
+    const founders = 1 + reachable.filter(({ status }) => status!.founders.includes(this.#self.session)).length
+    if (founders < quorum) return false
+    this.#foundingMs = Math.min(this.#foundingMs, nowMs + FOUNDING_MS)
+    const hasWaited = nowMs >= this.#foundingMs && 1 + reachable.length >= this.#self.expect
+    return founders === size || hasWaited || position.height > 0
+  }
+
+  /** Why a process that does not vote yet waits; null: for the usual reasons. */
+  blocker(position: Position, reachable: readonly Peer[], nowMs: number): Blocker | null {
+    const { names, quorum } = this.#membership.roster
+    const name = names[this.#self.rank]
+    const rival = this.isStandingBy ? this.#liveRival(nowMs) : undefined
+    if (rival !== undefined) return { reason: 'name', members: [name], remedy: this.#overlap(rival.at) }
+    if (1 + reachable.length < quorum) return null
+    if (this.isStandingBy) {
+      const remedy = `the others do not hear this process, or hear another one with the key of ${name}: check the network, and stop the other process`
+      return { reason: 'name', members: [name], remedy }
+    }
+    if (!this.#lacksHistory(position, reachable)) return null
+    const voters = reachable.filter(({ status }) => status!.isVoter).map(({ name }) => name)
+    const holders = voters.join(', ') || (this.#historian ?? 'another member')
+    const remedy = `the log of ${holders} has the group's history, and too few other logs have it to continue: keep that log, and check that log.dir is the right directory at the others. To begin again instead, use a new group name`
+    return { reason: 'no-quorum', members: names.filter(each => !voters.includes(each)), remedy }
+  }
+
+  /**
+   * B19: members that have lost their logs vouch for each other just as founders do. But a history that they have founded
+   * has k + 1 honest voters, and one that they have lost has at most k voters left.
+   */
+  #lacksHistory({ height }: Position, reachable: readonly Peer[]): boolean {
+    const { journal, roster } = this.#membership
+    if (journal === undefined || (height === 0 && this.#historian === undefined)) return false
+    return reachable.filter(({ status }) => status!.isVoter).length <= roster.faultsMax
+  }
+
+  /** B20: the operator's word that there was no earlier session counts only while the history shows none. */
+  #isFirstStart({ height, numbers }: Position, reachable: readonly Peer[]): boolean {
+    const { isFirstStart, roster } = this.#membership
+    if (!isFirstStart || height === 0 || numbers[this.#self.rank] > 0) return false
+    return 1 + reachable.filter(peer => peer.status!.isVoter && peer.height <= height + 1).length >= roster.quorum
+  }
+
+  #liveRival(nowMs: number): { readonly at: Endpoint; readonly sinceMs: number } | undefined {
+    return this.#rival !== undefined && nowMs - this.#rival.heardAtMs < LAPSE_MS ? this.#rival : undefined
+  }
+
+  #overlap(at: Endpoint): string {
+    const name = this.#membership.roster.names[this.#self.rank]
+    return `the process at ${textOf(at)} runs with the key of ${name}, and two would contradict each other: stop the old process before you start the new one`
+  }
+}

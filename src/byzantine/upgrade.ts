@@ -1,0 +1,49 @@
+import type { SignaturePort } from '../ports.js'
+import { SIGNATURE_BYTES } from './messages.js'
+import type { Roster } from './roster.js'
+import { PURPOSE } from './statements.js'
+
+/** The rules that this release knows. Members before 0.3.0 have level 0. */
+export const LEVEL = 1
+
+/**
+ * Collects each member's signed statement that it knows the rules of LEVEL. All of them together are a certificate, and
+ * the rules apply from its place in the total order. So no faulty member can start them beside an older honest one.
+ */
+export class Upgrade {
+  /** This member's signature. */
+  readonly own: Uint8Array
+  readonly #names: readonly string[]
+  readonly #text: string
+  readonly #port: SignaturePort
+  /** By rank. */
+  readonly #signatures: (Uint8Array | undefined)[]
+
+  constructor({ names, digest }: Roster, name: string, port: SignaturePort) {
+    this.#names = names
+    this.#text = `${PURPOSE} ${digest} level ${LEVEL}`
+    this.#port = port
+    this.own = port.sign(this.#text)
+    this.#signatures = names.map(each => (each === name ? this.own : undefined))
+  }
+
+  /** The signatures by rank; undefined while one is missing. */
+  get certificate(): Uint8Array | undefined {
+    return this.#signatures.every(each => each !== undefined) ? Buffer.concat(this.#signatures) : undefined
+  }
+
+  add(rank: number, signature: Uint8Array): void {
+    if (this.#signatures[rank] === undefined && this.#isValid(rank, signature)) this.#signatures[rank] = signature
+  }
+
+  /** B21 */
+  certifies(certificate: Uint8Array): boolean {
+    const signatureOf = (rank: number): Uint8Array =>
+      certificate.subarray(rank * SIGNATURE_BYTES, (rank + 1) * SIGNATURE_BYTES)
+    return this.#names.every((_, rank) => this.#isValid(rank, signatureOf(rank)))
+  }
+
+  #isValid(rank: number, signature: Uint8Array): boolean {
+    return signature.length === SIGNATURE_BYTES && this.#port.verify(this.#names[rank], this.#text, signature)
+  }
+}

@@ -1,0 +1,68 @@
+import type { Group } from 'tutti'
+import { abortable, type Deferred, deferred, onAbort } from '../async.js'
+
+/** How long a member that has lost keeps its turn. It may have given up, or be faulty. */
+const TURN_MS = 250
+
+interface Queue {
+  /** Names of the members whose last write has lost, in the order of their first loss. */
+  readonly losers: string[]
+  /** Resolves when the first of them has had its turn. */
+  readonly turn: Deferred<void>
+}
+
+/**
+ * Fair updates without locks. A batch of a Byzantine group is delivered by rank, so the same member would win every race.
+ * But all members see each conditional write that loses, and let those members go first, in the order of their losses.
+ */
+export class LoserQueues {
+  readonly #group: Group
+  /** By key. */
+  readonly #queues = new Map<string, Queue>()
+
+  constructor(group: Group) {
+    this.#group = group
+  }
+
+  has(key: string): boolean {
+    return this.#queues.has(key)
+  }
+
+  lost(key: string, member: string): void {
+    const queue = this.#queues.get(key)
+    if (queue === undefined) this.#begin(key, [member])
+    else if (!queue.losers.includes(member)) queue.losers.push(member)
+  }
+
+  won(key: string, member: string): void {
+    const losers = this.#queues.get(key)?.losers ?? []
+    if (losers[0] === member) this.#pass(key)
+    else if (losers.includes(member)) losers.splice(losers.indexOf(member), 1)
+  }
+
+  /** Repeats `attempt` until it returns true. Each attempt waits once for every member that has lost before it. */
+  async run(key: string, attempt: () => Promise<boolean>, signal: AbortSignal | undefined): Promise<void> {
+    do {
+      for (let turns = this.#queues.get(key)?.losers.length ?? 0; turns > 0; turns--) {
+        const queue = this.#queues.get(key)
+        if (queue === undefined || queue.losers[0] === this.#group.self.name || this.#group.signal.aborted) break
+        // No timer fires after this member has left. The attempt then fails.
+        const detach = onAbort(this.#group.signal, () => queue.turn.resolve())
+        await abortable(queue.turn.promise, signal).finally(detach)
+      }
+    } while (!(await attempt()))
+  }
+
+  #begin(key: string, losers: string[]): void {
+    const queue: Queue = { losers, turn: deferred<void>() }
+    this.#queues.set(key, queue)
+    this.#group.after(TURN_MS, () => this.#queues.get(key) === queue && this.#pass(key))
+  }
+
+  #pass(key: string): void {
+    const { losers, turn } = this.#queues.get(key)!
+    if (losers.length > 1) this.#begin(key, losers.slice(1))
+    else this.#queues.delete(key)
+    turn.resolve()
+  }
+}
