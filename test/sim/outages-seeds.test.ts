@@ -1,0 +1,37 @@
+import { loadRelease, outagesWorkload, runWorkload } from 'tutti/sim'
+import { describe, expect, test } from 'vitest'
+import { buildRelease, hasRelease, V0_2 } from '../compat/release.js'
+import { byTier, FULL } from '../tier.js'
+
+const SEEDS = byTier(1, 1, 20)
+
+test.each([true, false])('groups recover; logs: %s', { timeout: SEEDS * 60_000 }, async logs => {
+  const { failed, figures } = await runWorkload(outagesWorkload({ logs, servers: 3, congested: false }), 2, SEEDS)
+  expect(failed).toEqual([])
+  expect(figures['the group must continue']).toBeGreaterThanOrEqual(2 * SEEDS)
+})
+
+describe.runIf(FULL && hasRelease(V0_2))('with members of 0.2', () => {
+  test('groups recover during an upgrade, and when an older joiner switches seats off', {
+    timeout: 120_000,
+  }, async () => {
+    const release = await loadRelease(buildRelease(V0_2))
+    const workload = outagesWorkload({ release, logs: true })
+    let switches = 0
+    for (let seed = 10; seed <= 30 && switches === 0; seed++) {
+      const { violations, figures } = await workload.run(seed)
+      expect(violations).toEqual([])
+      switches += figures['runs that switch seats off']
+    }
+    expect(switches).toBe(1)
+  })
+
+  test('the checker finds that this release alone does not recover', { timeout: 120_000 }, async () => {
+    const release = await loadRelease(buildRelease(V0_2))
+    const workload = outagesWorkload({ release, upgrade: false, logs: false })
+    const broken = new Set<string>()
+    for (let seed = 6; seed <= 40 && !broken.has('recovery'); seed++)
+      for (const { checker } of (await workload.run(seed)).violations) broken.add(checker)
+    expect(broken).toContain('recovery')
+  })
+})
