@@ -195,6 +195,16 @@ test('without logs, a member may wait for a silent host beside a new group, if i
   expect(check(MEMORY, besideNewGroup()).violations).toMatchObject([{ checker: 'explained-wait' }])
 })
 
+test('a lone server may confirm a durable message only without seats', () => {
+  const sends = (seats?: string): Step[] => [
+    ...kill('b1', 'c1'),
+    ...stored(2, 'a1', seats),
+    ...stalls(['a1', ...done(2, 'send')]),
+  ]
+  expect(check({ ...LOGS, size: 'quorumMin' }, sends()).violations).toEqual([])
+  expect(check(LOGS, sends('abc')).violations).toMatchObject([{ checker: 'restraint' }])
+})
+
 const BROKEN: [checker: string, what: string, Scope, Step[]][] = [
   ['current-holder', 'a stale map with logs', LOGS, [STALE]],
   ['current-holder', 'a stale map without logs', MEMORY, [STALE]],

@@ -115,9 +115,14 @@ export function vacancyIn(history: History): string | undefined {
 export function* restraint(history: History): Generator<Finding> {
   for (const aftermath of history.aftermaths) {
     const { calm, judged } = aftermath
-    const { demand, because } = rule(history.upTo(calm))
+    const past = history.upTo(calm)
+    const { demand, because } = rule(past)
     if (demand !== 'wait') continue
-    for (const op of operationsOf(history))
+    const ledger = new Ledger(past)
+    // Without seats, `quorumMin` does not apply to durable messages.
+    const hasSeats = ledger.newest === undefined || ledger.seatsOf(ledger.newest) !== undefined
+    const maySend = !hasSeats && past.running().filter(votes).length < history.quorumMin
+    for (const op of operationsOf(history).filter(each => each !== 'send' || !maySend))
       if (successMs(history, aftermath, op) <= judged.atMs)
         yield { process: 'the group', what: `could ${op} after the faults ended ${at(calm)}, although ${because}` }
   }
