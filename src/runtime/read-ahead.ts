@@ -8,7 +8,7 @@ import { type AwaitedCall, LoopCalls } from './loop-calls.js'
 import { DELIVERY_BYTES, type Parking } from './parking.js'
 import type { SendManager } from './send-manager.js'
 
-/** Number of this member's largest windows that may count as consumed in the end; those that a call waits for may fill as many again. */
+/** Number of this member's largest windows that may count as consumed in the end; its own ones, and those that a call waits for, may each fill as many again. */
 const WINDOWS_MAX = 4
 /** After how long without progress more bytes may count. Progress is an event that was read, or a message that was accepted. */
 const STALL_MS = 100
@@ -46,6 +46,9 @@ export class ReadAhead {
   /** Those that count only because they were in the way. They have an allowance of their own, which no large message of another sender uses up. */
   readonly #extra = new Set<Delivery>()
   #extraBytes = 0
+  /** Likewise for this member's own messages. They hold up its sends, whatever an earlier call has needed. */
+  readonly #own = new Set<Delivery>()
+  #ownBytes = 0
   #allowedBytes = 0
   /** Up to here, a delivery that shares its packet counts with its messages alone. */
   #sharedBytesMax = 0
@@ -119,6 +122,7 @@ export class ReadAhead {
     this.#ahead.delete(delivery)
     this.#bytes -= bytes
     if (this.#extra.delete(delivery)) this.#extraBytes -= bytes
+    else if (this.#own.delete(delivery)) this.#ownBytes -= bytes
     if (this.#isFull && this.#bytes < this.#allowedBytes / 2) this.#countAll()
   }
 
@@ -209,17 +213,21 @@ export class ReadAhead {
     if (isOver && !this.#parking.has(delivery)) return
     const allowed = this.#allowedBytes
     const hasExtraRoom = this.#extraBytes < allowed || this.#bytes < 2 * allowed
+    const isOwn = delivery.from.incarnation === engine.self.incarnation
     if (this.#bytes < allowed) this.setAside(delivery)
-    else if (hasExtraRoom && this.#isInTheWay(delivery)) {
+    else if (isOwn && (this.#ownBytes < allowed || this.#bytes < 2 * allowed)) {
+      this.#own.add(delivery)
+      this.#ownBytes += this.setAside(delivery)
+    } else if (!isOwn && hasExtraRoom && this.#isInTheWay(delivery)) {
       this.#extra.add(delivery)
       this.#extraBytes += this.setAside(delivery)
     } else this.#isFull = true
   }
 
-  /** Whether these messages hold up what this member waits for, so that others must not take their place. */
+  /** Whether these messages of another member hold up what this member waits for, so that others must not take their place. */
   #isInTheWay(delivery: Delivery): boolean {
     const { incarnation } = delivery.from
-    if (incarnation === this.#context.engine.self.incarnation || this.#parking.holdsAllWindows(delivery)) return true
+    if (this.#parking.holdsAllWindows(delivery)) return true
     return this.#calls.stalled.some(call => call.behind === delivery.type && call.awaits(incarnation))
   }
 

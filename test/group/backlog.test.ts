@@ -234,6 +234,19 @@ describe('a loop that awaits a call', () => {
     expect(await sim.until(result, 7_000)).toBe('sent')
   })
 
+  test('so do the messages that an earlier call has read past', async () => {
+    const [a, b] = await membersOf(sim, ['a', 'b'], QUIET)
+    a.on('message', () => {}).on('request', request => request.reply('30 cents'))
+    const result = inLoop(b, async () => {
+      for (let i = 0; i < 2; i++) void a.tell('b', Buffer.alloc(300_000))
+      await b.ask('a', 'price')
+      for (let i = 0; i < 10; i++) await b.send(Buffer.alloc(3_000))
+      return 'sent'
+    })
+    await sim.until(a.send('begin'))
+    expect(await sim.until(result, 7_000)).toBe('sent')
+  })
+
   test.each([
     [1_000, 'held'],
     [5_000, 'ERR_TUTTI_UNREAD'],

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { BLOCK_HEADER_BYTES, encodeBlock, RECORD_HEADER_BYTES, validBlocks } from '../../src/log/block.js'
 import {
-  BYZANTINE_LOG_VERSION,
+  SEATS_LOG_VERSION,
   decodeFileHeader,
   encodeFileHeader,
   FILE_HEADER_BYTES,
@@ -166,7 +166,7 @@ describe('a corrupt log', () => {
 })
 
 it('a log of a later release is refused', async () => {
-  const header = { kind: 'segment', version: BYZANTINE_LOG_VERSION + 1, group: 'orders', salt: SALT, first: 1 } as const
+  const header = { kind: 'segment', version: SEATS_LOG_VERSION + 1, group: 'orders', salt: SALT, first: 1 } as const
   await writeFile(join(host.dir, FIRST), encodeFileHeader(header))
   await expect(host.open()).rejects.toMatchObject({ code: 'ERR_TUTTI_UNSUPPORTED' })
 })

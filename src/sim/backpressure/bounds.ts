@@ -17,8 +17,8 @@ export function unreadBytesMax(plan: Plan, name: string, members: number): numbe
   const directBytes = floods.filter(({ to }) => to === name).length * DIRECT_WINDOW_BYTES
   const sharedBytes = plan.votersMax === undefined ? windowsBytes : SHARED_WINDOW_BYTES
   const readsAhead = readers.some(reader => reader.name === name) && !passive.includes(name)
-  // The messages that are in the way of a call may fill the allowance once more.
-  const aheadBytes = readsAhead ? 2 * Math.max(readAheadBytes(plan), 2 * sharedBytes) + excessBytes : 0
+  // Its own messages, and those that are in the way of a call, may each fill the allowance once more.
+  const aheadBytes = readsAhead ? 3 * Math.max(readAheadBytes(plan), 2 * sharedBytes) + excessBytes : 0
   // Two windows of each sender: of this view, and of earlier ones. `heldBytesMax` is for a joiner, and for former members.
   return 2 * (windowsBytes + excessBytes) + directBytes + aheadBytes + limits.heldBytesMax
 }

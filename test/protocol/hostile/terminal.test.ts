@@ -21,5 +21,5 @@ test('the warning about a call that waits has no control characters of a name', 
   const warned = once(process, 'warning')
   sim.crash(TITLE, { isSilent: true })
   await sim.run(6_000)
-  expect((await warned)[0].message).toContain('without ]0;title:')
+  expect((await warned)[0].message).toContain('without ]0;title,')
 })

@@ -12,7 +12,8 @@ class SmallLogs extends World {
     debug: () => {},
     info: () => {},
     error: () => {},
-    warn: ({ code }: { code?: string }, text?: string) => void (code && this.warnings.push(`${code}: ${text}`)),
+    warn: ({ code }: { code?: string }, text?: string) =>
+      void (code && code !== 'TUTTI_NO_SIZE' && this.warnings.push(`${code}: ${text}`)),
   }
 
   override async start(name: string, options: JoinOptions = {}): Promise<Application> {

@@ -68,7 +68,7 @@ export const backlogMutants = [
   {
     name: 'backlog: does not read ahead past the messages of former members',
     file: 'src/runtime/read-ahead.ts',
-    find: ' || this.#parking.holdsAllWindows(delivery)',
+    find: 'if (this.#parking.holdsAllWindows(delivery)) return true',
     replace: '',
     tests,
   },
