@@ -70,7 +70,7 @@ const LAYERS = {
   cli: {
     layers: [
       'commit',
-      'services/transactions/forget',
+      'services/transactions/operator',
       'services/machines',
       'wire/instruction',
       'node/backup-files',

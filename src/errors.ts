@@ -55,6 +55,8 @@ export const ERROR_CODES = [
   'ERR_TUTTI_NESTED',
   /** The transaction has aborted; `reason` and `by` tell why. */
   'ERR_TUTTI_TRANSACTION',
+  /** A participant cannot carry out the outcome of a transaction, so the resources disagree. */
+  'ERR_TUTTI_HEURISTIC',
   /** The message log cannot be read or written; `cause` has the system's error. */
   'ERR_TUTTI_LOG',
   /** Records of the message log that were on disk are damaged or missing. */

@@ -6,7 +6,7 @@ import { describe, type PendingTransaction } from '../commit/entry.js'
 import { LOCK_MACHINE, LOCK_STATE, spellingsOf } from '../services/machines/lock.js'
 import { MAP_PREFIX } from '../services/machines/map.js'
 import { TRANSACTIONS_MACHINE, TRANSACTIONS_PREFIX } from '../services/machines/transactions.js'
-import { forget } from '../services/transactions/forget.js'
+import { dismiss, forget, hasHeuristic, withoutHeuristic } from '../services/transactions/operator.js'
 import { table, wrapped } from './columns.js'
 import { endWithReader, FAILED } from './exit.js'
 import { addNetworkOptions, type NetworkFlags, networkOptionsOf, positiveNumber } from './member-options.js'
@@ -23,6 +23,7 @@ interface StateFlags extends NetworkFlags {
   readonly drop?: string
   readonly acceptLoss?: string
   readonly forget?: string
+  readonly dismiss?: string
   readonly timeout: number
 }
 
@@ -50,7 +51,19 @@ export function stateCommand(): Command {
       ]),
     )
     .addOption(
-      new Option('--seats', 'list only the seats, without joining').conflicts(['drop', 'acceptLoss', 'forget']),
+      new Option('--dismiss <transaction>', 'finish a transaction with a heuristic outcome').conflicts([
+        'drop',
+        'acceptLoss',
+        'forget',
+      ]),
+    )
+    .addOption(
+      new Option('--seats', 'list only the seats, without joining').conflicts([
+        'drop',
+        'acceptLoss',
+        'forget',
+        'dismiss',
+      ]),
     )
     .option('--timeout <seconds>', 'give up after this time', positiveNumber, 30)
     .addHelpText(
@@ -69,8 +82,12 @@ Examples:
 }
 
 async function runState(name: string, map: string | undefined, flags: StateFlags): Promise<void> {
-  if (map !== undefined && (flags.drop ?? flags.acceptLoss ?? flags.forget) !== undefined)
-    throw new TuttiError('ERR_TUTTI_OPTION', 'pass either a map to print, or --drop, --accept-loss or --forget')
+  const target = flags.drop ?? flags.acceptLoss ?? flags.forget ?? flags.dismiss
+  if (map !== undefined && target !== undefined)
+    throw new TuttiError(
+      'ERR_TUTTI_OPTION',
+      'pass either a map to print, or --drop, --accept-loss, --forget or --dismiss',
+    )
   const signal = AbortSignal.timeout(Math.min(Math.ceil(flags.timeout * 1_000), 2 ** 31 - 1))
   const timedOut = (error: unknown): never => {
     throw signal.aborted
@@ -78,7 +95,7 @@ async function runState(name: string, map: string | undefined, flags: StateFlags
       : error
   }
   if (flags.seats) return showSeats(name, map, flags)
-  const isOverview = (map ?? flags.drop ?? flags.acceptLoss ?? flags.forget) === undefined
+  const isOverview = (map ?? target) === undefined
   const reports = isOverview ? await surveyed(name, flags, signal) : []
   if (reports.length > 0 && !reports.some(hasQuorum)) return showStranded(name, reports, flags.json === true)
   const group = await join(name, {
@@ -130,7 +147,7 @@ function showStranded(name: string, members: readonly MemberReport[], isJson: bo
 async function query(
   group: Group,
   map: string | undefined,
-  { json, drop, acceptLoss, forget: member }: StateFlags,
+  { json, drop, acceptLoss, forget: member, dismiss: id }: StateFlags,
   seats: readonly SeatInfo[],
   signal: AbortSignal,
 ): Promise<Iterable<string>> {
@@ -166,6 +183,13 @@ async function query(
         : printable(`forgot ${member} in ${count} transaction${count === 1 ? '' : 's'}`),
     ]
   }
+  if (id !== undefined) {
+    const replicas = await Promise.all(readable.map(({ name }) => openTable(name)))
+    const affected = replicas.filter(({ state }) => hasHeuristic(state, id))
+    if (affected.length === 0) throw withoutHeuristic(id)
+    for (const replica of affected) await dismiss(replica, id, signal)
+    return [json ? toJson({ dismissed: id }) : printable(`dismissed ${id}`)]
+  }
   if (map !== undefined) {
     const name = [MAP_PREFIX + map, map].find(name => name.startsWith(MAP_PREFIX) && has(name))
     if (name === undefined)
@@ -195,7 +219,17 @@ function transactionLines(transactions: readonly TransactionInfo[]): string[] {
     caller,
     waitsFor.join(', '),
   ])
-  return ['', ...table([['TRANSACTION', 'NAME', 'PROTOCOL', 'STATUS', 'CALLER', 'WAITS FOR'], ...rows])]
+  const notes = transactions.flatMap(
+    ({ id, heuristic }) =>
+      heuristic?.deviations.map(({ by, detail }) =>
+        printable(`${id} ${heuristic.outcome}, but not at ${by}: ${detail}`),
+      ) ?? [],
+  )
+  return [
+    '',
+    ...table([['TRANSACTION', 'NAME', 'PROTOCOL', 'STATUS', 'CALLER', 'WAITS FOR'], ...rows]),
+    ...(notes.length === 0 ? [] : ['', ...notes, 'Repair the data, then pass each id to --dismiss.']),
+  ]
 }
 
 async function locksOf(group: Group, signal: AbortSignal): Promise<LockInfo[]> {

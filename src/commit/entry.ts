@@ -9,6 +9,8 @@ export interface Site {
   isDone: boolean
   /** The session in which the transaction began has ended. */
   isGone: boolean
+  /** Why its resource cannot carry out the outcome. It is not done until an operator dismisses this. */
+  heuristic?: string
 }
 
 /** A transaction from its *begin* to its last *done*. */
@@ -30,9 +32,26 @@ export interface PendingTransaction {
   readonly protocol: Protocol
   readonly caller: string
   readonly participants: readonly string[]
-  readonly status: Outcome | 'in-doubt'
+  readonly status: Outcome | 'in-doubt' | 'heuristic'
   /** Names of the members that must vote, decide or finish. */
   readonly waitsFor: readonly string[]
+  /** Only with the status 'heuristic': the group's outcome, and the participants that cannot carry it out. */
+  readonly heuristic?: Heuristic
+}
+
+export interface Heuristic {
+  readonly outcome: Outcome
+  readonly deviations: readonly { readonly by: string; readonly detail: string }[]
+}
+
+/** Whether the site has a handler to run. */
+export const isBusy = (site: Site | undefined): boolean => site?.isDone === false && site.heuristic === undefined
+
+export function heuristicOf({ sites, decision }: Entry): Heuristic | undefined {
+  const deviations = sites.flatMap(({ name, heuristic }) =>
+    heuristic === undefined ? [] : { by: name, detail: heuristic },
+  )
+  return deviations.length === 0 ? undefined : { outcome: outcomeOf(decision!), deviations }
 }
 
 export function siteOf({ sites }: Entry, name: string): Site | undefined {
@@ -50,6 +69,7 @@ export function awaitedSites({ sites, decision, protocol, isOrphan }: Entry): Si
 
 export function describe(entry: Entry): PendingTransaction {
   const { id, protocol, sites, decision } = entry
+  const heuristic = heuristicOf(entry)
   return {
     id,
     protocol,
@@ -57,5 +77,6 @@ export function describe(entry: Entry): PendingTransaction {
     participants: namesOf(sites.filter(({ hasPart }) => hasPart)),
     status: decision === null ? 'in-doubt' : outcomeOf(decision),
     waitsFor: namesOf(awaitedSites(entry)),
+    ...(heuristic && { status: 'heuristic', heuristic }),
   }
 }

@@ -1,6 +1,6 @@
 import { type Decision, departureOf, type Outcome, outcomeOf, type Protocol } from './decision.js'
-import { type Entry, type Site, siteOf } from './entry.js'
-import { RecentOutcomes, type SavedOutcomes } from './recent-outcomes.js'
+import { type Entry, isBusy, type Site, siteOf } from './entry.js'
+import { OUTCOMES_KEPT, RecentOutcomes, type SavedOutcomes } from './recent-outcomes.js'
 
 /** proto/payloads.md specifies the effect of each. */
 export type Operation =
@@ -11,6 +11,9 @@ export type Operation =
   | [kind: 'yes', ids: string[]]
   | [kind: 'decide', id: string, decision: Decision]
   | [kind: 'done', ids: string[]]
+  | [kind: 'heuristic', id: string, detail: string]
+  | [kind: 'dismiss', id: string]
+  | [kind: 'lost', id: string]
   | [kind: 'forget', name: string]
   | [kind: 'restore', id: string, protocol: Protocol, caller: string, participants: string[], decision: Decision | null]
 
@@ -31,15 +34,28 @@ export interface Registration {
 export interface TableObserver {
   begun(entry: Entry, begin: OperationOf<'begin'>): void
   /** The transaction never began, because these members are not participants. */
-  rejected(id: string, missing: string[]): void
+  rejected(id: string, caller: string, missing: string[]): void
+  /** The table knows the id of a *begin* already. */
+  repeated(id: string, caller: string): void
   decided(entry: Entry): void
+  deviated(entry: Entry, site: Site): void
+  /** The outcome of an orphan cannot be found out. */
+  lost(id: string): void
   /** A site of an undecided transaction is gone. */
   departed(entry: Entry, name: string): void
   orphaned(entry: Entry): void
   malformed(): void
 }
 
-export type SavedTable = [members: Map<string, Registration>, entries: Entry[], outcomes?: SavedOutcomes]
+export type SavedTable = [
+  members: Map<string, Registration>,
+  entries: Entry[],
+  outcomes?: SavedOutcomes,
+  losses?: Losses,
+]
+
+/** How often the table has lost changes, and the latest ids whose outcomes may have been in them. */
+type Losses = [count: number, ids: string[]]
 
 /**
  * The transactions of one name, as a function of the operations in total order. With the protocol `group` the table
@@ -51,18 +67,31 @@ export class TransactionTable {
   /** By id, oldest first. */
   readonly entries: Map<string, Entry>
   readonly finished: RecentOutcomes
+  /** Ids that may have been decided either way. Only a *restore* with a decision brings one back. */
+  readonly lost: Set<string>
+  lossCount: number
   /** Local to this copy. */
   observer: TableObserver | undefined
   #token = 0n
 
-  constructor([members, entries, outcomes]: SavedTable = [new Map(), []]) {
+  constructor([members, entries, outcomes, [lossCount, lost] = [0, []]]: SavedTable = [new Map(), []]) {
     this.members = members
     this.entries = new Map(entries.map(entry => [entry.id, entry]))
     this.finished = new RecentOutcomes(outcomes)
+    this.lost = new Set(lost)
+    this.lossCount = lossCount
   }
 
   save(): SavedTable {
-    return [this.members, [...this.entries.values()], this.finished.save()]
+    const saved: SavedTable = [this.members, [...this.entries.values()], this.finished.save()]
+    if (this.lossCount + this.lost.size > 0) saved[3] = [this.lossCount, [...this.lost]]
+    return saved
+  }
+
+  /** T13: the changes that this copy lacks may have decided whatever it holds as undecided. */
+  noteLoss(): void {
+    this.lossCount++
+    for (const { id, decision } of this.entries.values()) if (decision === null) this.#lose(id)
   }
 
   /** Undefined: undecided or unknown. */
@@ -89,6 +118,8 @@ export class TransactionTable {
         return this.members.get(operation[1])?.session === operation[2] ? this.#depart(operation[1]) : undefined
       case 'forget':
         return this.#forget(operation[1])
+      case 'dismiss':
+        return this.#dismiss(operation[1])
       case 'restore':
         return this.#restore(operation, name)
     }
@@ -106,6 +137,12 @@ export class TransactionTable {
       case 'done':
         for (const id of operation[1]) this.#done(id, name)
         return
+      case 'heuristic':
+        return this.#deviate(operation, name)
+      case 'lost':
+        if (!this.entries.get(operation[1])?.isOrphan || this.outcome(operation[1]) !== undefined) return
+        this.#lose(operation[1])
+        return this.observer?.lost(operation[1])
       case 'decide': {
         const entry = this.entries.get(operation[1])
         if (entry?.isOrphan === false && siteOf(entry, name) !== undefined) this.#decide(entry, operation[2])
@@ -115,9 +152,10 @@ export class TransactionTable {
 
   #begin(begin: OperationOf<'begin'>, caller: string): void {
     const [, id, protocol, participants] = begin
+    // T14: an id runs once.
+    if (this.entries.has(id) || this.finished.get(id) || this.lost.has(id)) return this.observer?.repeated(id, caller)
     const missing = participants.filter(name => !this.members.get(name)?.isParticipant)
-    if (missing.length > 0) return this.observer?.rejected(id, missing)
-    if (this.entries.has(id)) return
+    if (missing.length > 0) return this.observer?.rejected(id, caller, missing)
     // The most senior participant leads the termination.
     const ranked =
       protocol === 'group' ? participants : [...this.members.keys()].filter(name => participants.includes(name))
@@ -147,7 +185,32 @@ export class TransactionTable {
     if (!entry?.decision) return
     const site = siteOf(entry, name)
     if (site !== undefined) site.isDone = true
+    // The resource has found its part again.
+    if (site?.heuristic !== undefined) delete site.heuristic
     this.#finish(entry)
+  }
+
+  #deviate([, id, detail]: OperationOf<'heuristic'>, name: string): void {
+    const entry = this.entries.get(id)
+    const site = entry?.decision ? siteOf(entry, name) : undefined
+    if (!isBusy(site)) return
+    site!.heuristic = detail
+    this.observer?.deviated(entry!, site!)
+  }
+
+  #dismiss(id: string): void {
+    const entry = this.entries.get(id)
+    if (entry === undefined) return
+    for (const site of entry.sites) {
+      site.isDone ||= site.heuristic !== undefined
+      delete site.heuristic
+    }
+    this.#finish(entry)
+  }
+
+  #lose(id: string): void {
+    this.entries.delete(id)
+    if (this.lost.add(id).size > OUTCOMES_KEPT) this.lost.delete(this.lost.values().next().value!)
   }
 
   #decide(entry: Entry, decision: Decision): void {
@@ -191,7 +254,8 @@ export class TransactionTable {
   }
 
   #restore([, id, protocol, caller, participants, decision]: OperationOf<'restore'>, name: string): void {
-    if (this.finished.get(id) !== undefined) return
+    if (this.finished.get(id) !== undefined || (decision === null && this.lost.has(id))) return
+    this.lost.delete(id)
     const known = this.entries.get(id)
     const entry = known ?? this.#add(id, protocol, caller, participants, true)
     if (decision !== null) return this.#decide(entry, decision)

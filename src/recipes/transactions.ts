@@ -4,16 +4,24 @@ import { abortable, checkSignal } from '../async.js'
 import { type Outcome, PROTOCOLS } from '../commit/decision.js'
 import { describe, type PendingTransaction } from '../commit/entry.js'
 import type { TransactionManager } from '../services/transactions/manager.js'
-import type { Committed, Participant, TransactionsOptions, WaitOptions } from '../services/transactions/types.js'
+import type {
+  Committed,
+  Participant,
+  TransactionOptions,
+  TransactionsOptions,
+  WaitOptions,
+} from '../services/transactions/types.js'
 import { checkFunction } from './arguments.js'
 
 export type { AbortReason, Outcome, Protocol } from '../commit/decision.js'
-export type { PendingTransaction } from '../commit/entry.js'
+export type { Heuristic, PendingTransaction } from '../commit/entry.js'
 export {
   type Committed,
+  HeuristicError,
   type Participant,
   type Transaction,
   TransactionError,
+  type TransactionOptions,
   type TransactionsOptions,
   type WaitOptions,
 } from '../services/transactions/types.js'
@@ -41,6 +49,7 @@ export async function transactions<Part = unknown>(
     for (const handler of ['prepare', 'commit', 'abort'] as const)
       checkFunction(participant[handler], `participant.${handler}`)
     if (participant.recover !== undefined) checkFunction(participant.recover, 'participant.recover')
+    if (participant.resource !== undefined) checkText('participant.resource', participant.resource)
   }
   const member = await abortable(group, signal)
   if (member?.commitService === undefined) throw wrong('transactions need a group from join()', member)
@@ -67,21 +76,25 @@ export class Transactions {
 
   /**
    * Resolves when the transaction is committed; the participants' `commit` handlers may still be running. The signal
-   * requests an abort, and the call still waits for the outcome.
+   * requests an abort, and the call waits up to two more seconds for the outcome.
    * @param parts  by the participant's name
    */
-  transaction(parts: Readonly<Record<string, unknown>>, options?: WaitOptions): Promise<Committed> {
+  transaction(parts: Readonly<Record<string, unknown>>, options?: TransactionOptions): Promise<Committed> {
     try {
       const isRecord = typeof parts === 'object' && parts !== null && !(Symbol.iterator in parts)
       const names = isRecord ? Object.keys(parts) : []
       if (names.length === 0) throw wrong('parts must be an object with a part for each participant', parts)
-      return this.#manager.transaction(names, Object.values(parts), signalOf(options))
+      const signal = signalOf(options, 'id')
+      return this.#manager.transaction(names, Object.values(parts), idOf(options), signal)
     } catch (error) {
       return Promise.reject(error)
     }
   }
 
-  /** Resolves when that transaction is decided. Rejects with ERR_TUTTI_FATE_UNKNOWN if the group has no record of it. */
+  /**
+   * Resolves when that transaction is decided. Rejects with ERR_TUTTI_FATE_UNKNOWN if the group has no record of it,
+   * and with ERR_TUTTI_HEURISTIC if a participant has reported that it cannot carry out the outcome.
+   */
   async outcome(id: string, options?: WaitOptions): Promise<Outcome> {
     checkText('the id of a transaction', id)
     return this.#manager.outcome(id, signalOf(options))
@@ -105,6 +118,12 @@ export class Transactions {
     return this.#manager.forget(name, signalOf(options))
   }
 
+  /** Finishes a transaction with a heuristic outcome, after its data has been repaired. */
+  async dismiss(id: string, options?: WaitOptions): Promise<void> {
+    checkText('the id of a transaction', id)
+    return this.#manager.dismiss(id, signalOf(options))
+  }
+
   /** Stops taking part. Waits up to `prepareMsMax` for this member's running transactions. */
   close(): Promise<void> {
     const error = new TuttiError('ERR_TUTTI_LEFT', `this member has closed the transactions ${this.name}`)
@@ -123,10 +142,19 @@ function checkText(what: string, value: unknown): void {
   if (typeof value !== 'string' || value === '') throw wrong(`${what} must be a string that is not empty`, value)
 }
 
-function signalOf(options: WaitOptions = {}): AbortSignal | undefined {
+function idOf(options: TransactionOptions | undefined): string | undefined {
+  const id = options?.id
+  if (id === undefined || (typeof id === 'string' && /^[ -~]{1,128}$/.test(id))) return id
+  throw wrong('id must be a string of 1 to 128 printable ASCII characters', id)
+}
+
+/** @param other  the one option that the call has besides the signal */
+function signalOf(options: WaitOptions = {}, other?: string): AbortSignal | undefined {
   if (typeof options !== 'object' || options === null || options instanceof AbortSignal)
     throw wrong('the options must be an object such as { signal }', options)
-  for (const key in options) if (key !== 'signal') throw wrong('the only option of this call is signal', key)
+  for (const key in options)
+    if (key !== 'signal' && key !== other)
+      throw wrong(`this call has only the option${other ? `s ${other} and` : ''} signal`, key)
   checkSignal(options.signal)
   return options.signal
 }

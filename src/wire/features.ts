@@ -33,9 +33,21 @@ export const WEIGHT = 1 << 8
 /** A witness fetches the checkpoints of the servers, and a joiner learns where its log departs from the group's. */
 export const LOG_UPKEEP = 1 << 9
 
+/** Transactions with chosen ids, heuristic outcomes and lost outcomes. Every voter keeps their tables. */
+export const OUTCOMES = 1 << 12
+
 /** The features of this release. */
 export const FEATURES =
-  SHARED_STATE | SYNC_ON_DELIVERY | FOLLOWERS | CONGESTION | CHANNEL_SWITCHES | PARKING | SEATS | WEIGHT | LOG_UPKEEP
+  SHARED_STATE |
+  SYNC_ON_DELIVERY |
+  FOLLOWERS |
+  CONGESTION |
+  CHANNEL_SWITCHES |
+  PARKING |
+  SEATS |
+  WEIGHT |
+  LOG_UPKEEP |
+  OUTCOMES
 
 export const hasFeature = ({ features }: { readonly features: number }, feature: number): boolean =>
   (features & feature) === feature

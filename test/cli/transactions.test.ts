@@ -40,6 +40,16 @@ full('a pipe calls and votes; tutti state lists what it leaves in doubt, and for
   expect(await exchange(no, 'error')).toMatchObject({ code: 'ERR_TUTTI_TRANSACTION', reason: 'refused', by: 'p' })
   await expect(orders.transaction({ p: new Map() })).rejects.toThrow('JSON cannot represent')
 
+  const lost = await exchange({ op: 'transaction', tx: 'order-7', parts: { p: 1 } }, 'prepare')
+  await exchange({ op: 'vote', tx: lost.tx, yes: true }, 'commit')
+  group.on('error', () => {})
+  pipe.command({ op: 'done', tx: 'order-7', heuristic: 'the part is gone' })
+  await expect.poll(() => orders.pending().at(-1)?.status).toBe('heuristic')
+  expect((await runTutti(['state', ...where])).stdout).toMatch(
+    /^order-7 +orders +two-phase +heuristic +p +p\n\norder-7 committed, but not at p: the part is gone$/m,
+  )
+  expect((await runTutti(['state', ...where, '--dismiss', 'order-7'])).stdout).toBe('dismissed order-7\n')
+
   const doubtful = await begin({ a: 1, p: 1 })
   await expect.poll(() => participant.prepare).toHaveBeenCalled()
   pipe.kill()

@@ -164,7 +164,9 @@ describe('what users can observe keeps its order', () => {
   test('a transaction begins after the sends before it', async () => {
     const [a, b] = await membersOf(sim, ['a', 'b'], QUIET)
     const readAtPrepare: number[] = []
-    const participant = { prepare: () => void readAtPrepare.push(jobs.read.length), commit() {}, abort() {} }
+    // Of the messages that arrive in one turn, those of services are handled before those of channels.
+    const prepare = () => queueMicrotask(() => readAtPrepare.push(jobs.read.length))
+    const participant = { prepare, commit() {}, abort() {} }
     const [orders] = await sim.until(Promise.all([a, b].map(group => transactions(group, 'orders', participant))))
     await sim.until(orders.waitFor(['b']))
     const jobs = queueJobs(a, b)

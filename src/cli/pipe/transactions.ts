@@ -1,6 +1,7 @@
 import { Option } from 'commander'
 import { TuttiError } from 'tutti'
 import {
+  HeuristicError,
   type Participant,
   type Protocol,
   type Transaction,
@@ -57,8 +58,11 @@ export const transactionsExtension: PipeExtension<TransactionFlags> = {
     // The API checks the values.
     return {
       operations: {
-        transaction: operation(async (opened, { parts }, signal) => {
-          const { id, index, token } = await opened.transaction(parts as Fields, { signal })
+        transaction: operation(async (opened, { parts, tx }, signal) => {
+          const { id, index, token } = await opened.transaction(parts as Fields, {
+            id: tx as string | undefined,
+            signal,
+          })
           return { event: 'committed', tx: id, index, token: String(token) }
         }),
         outcome: operation(async (opened, { tx }, signal) => ({
@@ -82,8 +86,8 @@ function errorEvent(error: unknown): Outcome {
   return { event: 'error', code, message, tx: id, reason, by }
 }
 
-/** By transaction: settles the handler, with an error text if it has failed. */
-type Prompts = Map<unknown, (error?: string) => void>
+/** By transaction: settles the handler, with an error if it has failed. */
+type Prompts = Map<unknown, (error?: Error) => void>
 
 /** Turns the handlers into events, and settles them with the program's responses. */
 class ProgramParticipant implements Participant {
@@ -94,7 +98,7 @@ class ProgramParticipant implements Participant {
   constructor(pipe: Pipe) {
     this.#pipe = pipe
     pipe.leaving.addEventListener('abort', () => {
-      for (const settle of this.#votes.values()) settle('the program is leaving')
+      for (const settle of this.#votes.values()) settle(new Error('the program is leaving'))
     })
   }
 
@@ -125,14 +129,17 @@ class ProgramParticipant implements Participant {
     if (typeof reason !== 'string') throw badCommand('`reason` must be a string')
     const settle = this.#votes.get(tx)
     if (settle === undefined) throw badCommand('`tx` must be that of a `prepare` event that still awaits its vote')
-    settle(yes ? undefined : reason)
+    settle(yes ? undefined : new Error(reason))
   }
 
-  done({ tx, error }: Fields): void {
+  done({ tx, error, heuristic }: Fields): void {
+    if (heuristic !== undefined && (typeof heuristic !== 'string' || error !== undefined))
+      throw badCommand('`heuristic` must be a string, and excludes `error`')
     if (error !== undefined && typeof error !== 'string') throw badCommand('`error` must be a string')
     const settle = this.#outcomes.get(tx)
     if (settle === undefined) throw badCommand('`tx` must be that of an open `commit` or `abort` event')
-    settle(error)
+    if (heuristic !== undefined) settle(new HeuristicError(heuristic))
+    else settle(error === undefined ? undefined : new Error(error))
   }
 
   #prompt(prompts: Prompts, event: string, fields: Fields): Promise<void> {
@@ -141,7 +148,7 @@ class ProgramParticipant implements Participant {
       prompts.set(fields.tx, error => {
         prompts.delete(fields.tx)
         if (error === undefined) resolve()
-        else reject(new Error(error))
+        else reject(error)
       })
     })
   }

@@ -18,6 +18,9 @@ const FORMATS = new Map<Operation[0], (value: unknown) => boolean>([
   ['yes', tupleOf(text, listOf(text))],
   ['decide', tupleOf(text, text, isDecision)],
   ['done', tupleOf(text, listOf(text))],
+  ['heuristic', tupleOf(text, text, text)],
+  ['dismiss', tupleOf(text, text)],
+  ['lost', tupleOf(text, text)],
   ['forget', tupleOf(text, text)],
   ['restore', tupleOf(text, text, protocol, text, listOf(text), orNull(isDecision))],
 ])
@@ -31,6 +34,7 @@ export const TRANSACTIONS_MACHINE: ReplicaOptions<TransactionTable, Operation[]>
       else table.observer?.malformed()
     }
   },
+  noteLoss: table => table.noteLoss(),
   snapshot: table => [packState(table.save())],
   restore: parts => new TransactionTable(unpackState(Buffer.concat(parts))),
 }

@@ -85,8 +85,10 @@ export class StateAdministration {
       begin: ({ id }) => this.#notices.send(['list', id]),
       hear: (_notice, directory) => {
         const { view, announcing } = this.#locator.round!
-        const isUser = (member: Member): boolean =>
-          !directory.isWitness(member) && directory.statusOf(name, member.incarnation) !== undefined
+        const isUser = (member: Member): boolean => {
+          const status = directory.statusOf(name, member.incarnation)
+          return !directory.isWitness(member) && status !== undefined && !status.isUnused
+        }
         if (!announcing.has(name)) resolve(view.members.filter(isUser))
       },
     }))

@@ -1,3 +1,4 @@
+import { hasFeature, OUTCOMES } from '../../wire/features.js'
 import { LOCK_MACHINE, LOCK_STATE } from '../machines/lock.js'
 import { MAP_MACHINE, MAP_PREFIX } from '../machines/map.js'
 import { RUN_ONCE_MACHINE, RUN_ONCE_STATE } from '../machines/run-once.js'
@@ -15,6 +16,10 @@ export function builtInMachine(name: string): Machine | undefined {
   return name.startsWith(MAP_PREFIX) ? (MAP_MACHINE as Machine) : undefined
 }
 
+/** The tables that a joiner loads before it votes. Voters of 0.2 keep no transactions. */
+export const isTable = (name: string, view: { readonly features: number }): boolean =>
+  TABLES.includes(name) || (name.startsWith(TRANSACTIONS_PREFIX) && hasFeature(view, OUTCOMES))
+
 /** Whether a voter keeps that state even if its application does not open it. */
-export const isKept = (name: string, isWitness: boolean): boolean =>
-  TABLES.includes(name) || (isWitness && builtInMachine(name) !== undefined)
+export const isKept = (name: string, isWitness: boolean, view: { readonly features: number }): boolean =>
+  isTable(name, view) || (isWitness && builtInMachine(name) !== undefined)

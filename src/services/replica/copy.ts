@@ -1,7 +1,7 @@
 import { TuttiError } from '../../errors.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { Member } from '../../types.js'
-import { hasFeature, SHARED_STATE } from '../../wire/features.js'
+import { hasFeature, OUTCOMES, SHARED_STATE } from '../../wire/features.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import { messageOf } from '../chunks.js'
 import { pack, packState } from '../msgpack/index.js'
@@ -195,6 +195,11 @@ export class Copy {
       return this.fail('initial failed', error)
     }
     this.#install(data)
+  }
+
+  /** The group continues without the latest changes. Every other member will load this copy or discard its own. */
+  noteLoss(): void {
+    if (this.version !== null && hasFeature(this.#position.view, OUTCOMES)) this.machine.noteLoss?.(this.state)
   }
 
   /** Continues with the state in this member's log. @param upTo  index at which the backlog begins */

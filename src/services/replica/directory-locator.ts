@@ -1,7 +1,9 @@
 import type { Member, View } from '../../types.js'
 import { Topology } from '../../wire/topology.js'
+import type { AgreedView } from '../../wire/view-codec.js'
+import { TRANSACTIONS_PREFIX } from '../machines/transactions.js'
 import { ABSENCE_MS, Absences } from './absences.js'
-import { builtInMachine, isKept, TABLES } from './built-in.js'
+import { builtInMachine, isKept, isTable } from './built-in.js'
 import type { Copy } from './copy.js'
 import { Directory, type Entry } from './directory.js'
 import { type LocalStates, type Locator, needsLog, type StateBlocker } from './locator.js'
@@ -112,7 +114,7 @@ export class DirectoryLocator implements Locator {
     const { round } = this
     if (round === undefined || round.hasReported) return
     round.hasReported = true
-    const statuses = this.#states.copies().map(statusOf)
+    const statuses = this.#states.copies().map(copy => this.#statusOf(copy))
     const isWitness = this.#states.context.options.witness
     const isRepresented = this.#isRepresented(round)
     const known = this.#last.known.map(state => ({
@@ -171,8 +173,8 @@ export class DirectoryLocator implements Locator {
     if (copy === undefined) {
       if (status !== undefined) this.#announce(name, ['close', round.id, name])
     } else if (copy.isCurrent) {
-      if (status?.role !== 'holding' || status.copy !== copy.id)
-        this.#announce(name, ['status', round.id, statusOf(copy)])
+      if (status?.role !== 'holding' || status.copy !== copy.id || status.isUnused !== this.#statusOf(copy).isUnused)
+        this.#announce(name, ['status', round.id, this.#statusOf(copy)])
     } else if (!copy.isLoading) this.#seek(round, round.directory, copy, status)
   }
 
@@ -189,7 +191,10 @@ export class DirectoryLocator implements Locator {
     const isFirstChange = !this.#states.position.view.logged && directory.entries.get(name)!.version.count === 0
     if (!isFirstChange || this.#states.copy(name)?.machine.apply !== builtInMachine(name)?.apply) return true
     // Otherwise the members that keep this state would lack a confirmed change if this host failed now.
-    return view.members.every(member => !keeps(directory, member, name) || directory.holds(name, member.incarnation))
+    return view.members.every(
+      member =>
+        !keeps(directory, member, name, this.#states.position.view) || directory.holds(name, member.incarnation),
+    )
   }
 
   stateBlocker(name: string): StateBlocker | undefined {
@@ -246,7 +251,8 @@ export class DirectoryLocator implements Locator {
     if (directory === undefined) return copies.length > 0 && view.members.length > 1
     return copies.some(({ name }) => {
       const wants = (member: Member): boolean =>
-        keeps(directory, member, name) || directory.statusOf(name, member.incarnation) !== undefined
+        keeps(directory, member, name, this.#states.position.view) ||
+        directory.statusOf(name, member.incarnation) !== undefined
       // Other holders do not count: they may be leaving too.
       return (
         directory.holds(name, self) &&
@@ -312,6 +318,12 @@ export class DirectoryLocator implements Locator {
     copy.receive()
   }
 
+  #statusOf({ name, id, version, isCurrent, isLoading }: Copy): Status {
+    const role = isCurrent ? 'holding' : isLoading ? 'receiving' : 'seeking'
+    const isUnused = name.startsWith(TRANSACTIONS_PREFIX) && !this.#states.isUsed(name)
+    return { name, copy: id, version, role, ...(isUnused && { isUnused }) }
+  }
+
   #announce(name: string, notice: Notice): void {
     this.round!.announcing.add(name)
     // The changes that this member has made before would be void after it.
@@ -333,7 +345,9 @@ export class DirectoryLocator implements Locator {
       this.#giveUp(name)
       if (directory!.entries.has(name)) this.#states.noticed(name)
     }
-    const tables = TABLES.filter(name => directory!.holdersOf(name).length > 0)
+    const tables = [...directory!.entries.keys()].filter(
+      name => isTable(name, this.#states.position.view) && directory!.holdersOf(name).length > 0,
+    )
     for (const { incarnation, voter } of view.members) {
       if (this.#briefed.has(incarnation) || !tables.every(name => directory!.holds(name, incarnation))) continue
       this.#briefed.add(incarnation)
@@ -356,21 +370,24 @@ export class DirectoryLocator implements Locator {
     const { position, context } = this.#states
     const { name } = copy
     const role = status?.copy === copy.id && isSameVersion(status.version, copy.version) ? status.role : undefined
+    const entry = directory.entries.get(name)
+    const loss = entry === undefined || copy.machine.expendable ? undefined : lossOf(entry)
     if (role === 'holding' && !position.view.logged) {
-      const entry = directory.entries.get(name)!
-      const loss = copy.machine.expendable ? undefined : lossOf(entry)
       if (loss !== undefined) context.reporter.warn('TUTTI_STATE_LOST', `replicated state ${name} continues ${loss}`)
-      copy.beginBacklog(entry.version)
-      return copy.resume()
+      copy.beginBacklog(entry!.version)
+      copy.resume()
+      return loss === undefined ? undefined : copy.noteLoss()
     }
+    // This copy is elected next if the holder fails before it has sent its own.
+    if (loss !== undefined) copy.noteLoss()
     const holders = directory.holdersOf(name).filter(({ incarnation }) => incarnation !== self)
     if (holders.length > 0) {
       // Joiners that come together choose different providers.
       const provider = holders[view.members.findIndex(({ incarnation }) => incarnation === self) % holders.length]
       const transfer = this.#states.nextId()
       copy.expect(provider, transfer)
-      this.#announce(name, ['fetch', id, statusOf(copy), provider.incarnation, transfer])
-    } else if (role !== 'seeking') this.#announce(name, ['status', id, statusOf(copy)])
+      this.#announce(name, ['fetch', id, this.#statusOf(copy), provider.incarnation, transfer])
+    } else if (role !== 'seeking') this.#announce(name, ['status', id, this.#statusOf(copy)])
     else if (copy.machine.expendable && directory.awaited(name).length > 0) this.#notices.send(['accept', id, name])
     else if (!position.view.logged) this.#probe()
     else if (context.journal !== undefined) {
@@ -397,10 +414,6 @@ export class DirectoryLocator implements Locator {
   }
 }
 
-function statusOf({ name, id, version, isCurrent, isLoading }: Copy): Status {
-  return { name, copy: id, version, role: isCurrent ? 'holding' : isLoading ? 'receiving' : 'seeking' }
-}
-
 /** What the elected copy of a state lacks; undefined: nothing. */
 function lossOf({ lostCount, isRevived }: Entry): string | undefined {
   if (lostCount > 0) return `without its last ${lostCount} changes, because no member that had them is left`
@@ -408,7 +421,7 @@ function lossOf({ lostCount, isRevived }: Entry): string | undefined {
 }
 
 /** Whether that member opens the state by itself. */
-function keeps(directory: Directory, member: Member, name: string): boolean {
+function keeps(directory: Directory, member: Member, name: string, view: AgreedView): boolean {
   const isWitness = directory.isWitness(member)
-  return (member.voter || isWitness) && isKept(name, isWitness)
+  return (member.voter || isWitness) && isKept(name, isWitness, view)
 }

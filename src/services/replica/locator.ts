@@ -34,6 +34,8 @@ export interface LocalStates {
   readonly position: Position
   copies(): Copy[]
   copy(name: string): Copy | undefined
+  /** Whether the application has that state open. */
+  isUsed(name: string): boolean
   /** A number that this member has not used for a search or a transfer. */
   nextId(): number
   /** The group has this state, or its holders have changed. */

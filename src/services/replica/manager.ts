@@ -253,6 +253,10 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     return this.#open.get(name)?.copy
   }
 
+  isUsed(name: string): boolean {
+    return this.#open.get(name)?.isUsed === true
+  }
+
   nextId(): number {
     return ++this.#lastId
   }
@@ -299,7 +303,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
 
   #isKept(name: string): boolean {
     const { voter, witness } = this.context.options
-    return voter && isKept(name, witness)
+    return voter && this.position.view !== undefined && isKept(name, witness, this.position.view)
   }
 
   #add(name: string, machine: Machine): OpenState {

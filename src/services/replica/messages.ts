@@ -46,6 +46,8 @@ export interface Status {
   readonly role: (typeof ROLES)[number]
   /** The version of the member's own copy when it sent this; null: it had none. */
   readonly version: Version | null
+  /** Only for transactions: the member keeps the table, and its application does not have it open. */
+  readonly isUnused?: true | undefined
 }
 
 /** A process that has a copy. */

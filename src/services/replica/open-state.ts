@@ -203,8 +203,9 @@ export class OpenState implements CopyListener, WriteTarget {
 
   #release(handle: Handle, error: TuttiError): void {
     if (handle !== this.#handle) return
-    if (this.#registry.keeps(this.copy)) this.#detach(error)
-    else this.close(error)
+    if (!this.#registry.keeps(this.copy)) return this.close(error)
+    this.#detach(error)
+    this.#registry.locator?.reconcile(this.copy.name)
   }
 
   #detach(error: TuttiError): void {

@@ -29,6 +29,8 @@ export interface ReplicaOptions<State, Change> {
   decoder?: (() => SnapshotDecoder<State>) | undefined
   /** True for a cache or another state that is cheaper to lose than to wait for: no waiting for absent holders, and no warning of a loss. */
   expendable?: boolean | undefined
+  /** @internal Called on the copies of a state that continues without its latest changes. It changes `state` in place. */
+  noteLoss?(state: State): void
   /** Ends the wait for the state. It has no effect once the state is open. */
   signal?: AbortSignal | undefined
 }

@@ -3,8 +3,14 @@ import type { ClockPort } from '../../ports.js'
 import { packState } from '../msgpack/index.js'
 
 /** Few enough to fit a small message limit. */
-const IDS_PER_OPERATION_MAX = 32
+const ID_BYTES_PER_OPERATION_MAX = 1_024
+const ID_ENVELOPE_BYTES = 2
 const OPERATIONS_PER_CHANGE_MAX = 256
+
+interface IdList {
+  readonly ids: string[]
+  bytes: number
+}
 
 export interface BatchSink {
   bytesMax(): number
@@ -17,7 +23,7 @@ export class Batcher {
   readonly #sink: BatchSink
   #operations: Operation[] = []
   /** The id lists of this turn that can still grow. */
-  #lists: { yes?: string[]; done?: string[] } = {}
+  #lists: { yes?: IdList; done?: IdList } = {}
 
   constructor(clock: ClockPort, sink: BatchSink) {
     this.#clock = clock
@@ -29,11 +35,14 @@ export class Batcher {
   }
 
   addId(kind: 'yes' | 'done', id: string): void {
-    const list = this.#lists[kind]
-    if (list !== undefined && list.length < IDS_PER_OPERATION_MAX) return void list.push(id)
-    const ids = [id]
-    this.#lists[kind] = ids
-    this.add([kind, ids])
+    let list = this.#lists[kind]
+    if (list === undefined || list.bytes >= ID_BYTES_PER_OPERATION_MAX) {
+      list = { ids: [], bytes: 0 }
+      this.#lists[kind] = list
+      this.add([kind, list.ids])
+    }
+    list.ids.push(id)
+    list.bytes += id.length + ID_ENVELOPE_BYTES
   }
 
   flush(): void {

@@ -1,4 +1,4 @@
-import { onAbort } from '../../async.js'
+import { abortable, aborted, deferred, onAbort } from '../../async.js'
 import type { Abort, Decision } from '../../commit/decision.js'
 import type { OperationOf } from '../../commit/table.js'
 import { TuttiError } from '../../errors.js'
@@ -9,10 +9,14 @@ import { type Committed, TransactionError } from './types.js'
 /** Later transactions wait while so many bytes of parts are on their way, because this member's votes follow in the same lane. */
 const WINDOW_BYTES = 1_048_576
 
+/** How long a cancelled call waits for its outcome, which needs a quorum. */
+const CANCEL_MS_MAX = 2_000
+
 export interface CallerOutput {
   /** Returns false if there is no open session. */
   begin(operation: OperationOf<'begin'>): boolean
   cancel(id: string): void
+  after(ms: number, act: () => void): void
   /** See ServiceChannel. */
   afterQueued(act: () => void): void
   readAheadDuring(call: AwaitedCall): () => void
@@ -22,7 +26,10 @@ interface Call {
   /** Undefined once it is sent. */
   unsent: OperationOf<'begin'> | undefined
   readonly signal: AbortSignal | undefined
+  /** The application has chosen the id, so other calls may have it too. */
+  readonly isChosen: boolean
   readonly detach: () => void
+  readonly promise: Promise<Committed>
   readonly resolve: (committed: Committed) => void
   readonly reject: (error: TuttiError) => void
 }
@@ -47,24 +54,31 @@ export class Caller {
     return this.#calls.size
   }
 
-  call(begin: OperationOf<'begin'>, signal: AbortSignal | undefined): Promise<Committed> {
+  has(id: string): boolean {
+    return this.#calls.has(id)
+  }
+
+  call(begin: OperationOf<'begin'>, isChosen: boolean, signal: AbortSignal | undefined): Promise<Committed> {
     const id = begin[1]
-    return new Promise((resolve, reject) => {
-      const forget = onAbort(signal, () => this.#cancel(id))
-      // A participant may await a send of its own.
-      const end = this.#output.readAheadDuring({ behind: 'messages', awaits: () => false })
-      const detach = (): void => {
-        forget()
-        end()
-      }
-      const call: Call = { unsent: begin, signal, detach, resolve, reject }
-      this.#calls.set(id, call)
-      if (signal?.aborted) return this.#cancel(id)
+    const running = isChosen ? this.#calls.get(id) : undefined
+    if (running !== undefined) return abortable(running.promise, signal)
+    const { promise, resolve, reject } = deferred<Committed>()
+    const forget = onAbort(signal, () => this.#cancel(id))
+    // A participant may await a send of its own.
+    const end = this.#output.readAheadDuring({ behind: 'messages', awaits: () => false })
+    const detach = (): void => {
+      forget()
+      end()
+    }
+    const call: Call = { unsent: begin, signal, isChosen, detach, promise, resolve, reject }
+    this.#calls.set(id, call)
+    if (signal?.aborted) this.#cancel(id)
+    else
       this.#output.afterQueued(() => {
-        if (this.#calls.has(id)) this.#ready.add(call)
+        if (this.#calls.get(id) === call) this.#ready.add(call)
         this.resume()
       })
-    })
+    return promise
   }
 
   /** The table has the transaction. */
@@ -90,6 +104,10 @@ export class Caller {
     this.resume()
   }
 
+  fail(error: TransactionError): void {
+    this.#take(error.id)?.reject(error)
+  }
+
   /** Sends the calls that wait, as far as the session and the window allow. */
   resume(): void {
     for (const call of this.#ready) {
@@ -102,12 +120,12 @@ export class Caller {
     }
   }
 
-  /** The session has ended. Rejects the calls that it had sent, and returns their ids. */
+  /** The session has ended. Rejects the calls that it had sent, and returns the ids that no call can use again. */
   abandon(): string[] {
-    const ids = [...this.#calls].filter(([, { unsent }]) => unsent === undefined).map(([id]) => id)
+    const sent = [...this.#calls].filter(([, { unsent }]) => unsent === undefined)
     const problem = 'had no outcome when this member was separated from the group: call outcome(error.id)'
-    for (const id of ids) this.#take(id)!.reject(new TransactionError('ERR_TUTTI_FATE_UNKNOWN', id, problem))
-    return ids
+    for (const [id] of sent) this.fail(new TransactionError('ERR_TUTTI_FATE_UNKNOWN', id, problem))
+    return sent.flatMap(([id, { isChosen }]) => (isChosen ? [] : id))
   }
 
   close(error: TuttiError): void {
@@ -121,9 +139,22 @@ export class Caller {
   }
 
   #cancel(id: string): void {
+    const call = this.#calls.get(id)!
     // T2: the last yes may be on its way, so only the table can tell the outcome.
-    if (this.#calls.get(id)!.unsent === undefined) this.#output.cancel(id)
+    if (call.unsent === undefined) this.#requestAbort(id, call)
+    // An earlier call with this id may have committed.
+    else if (call.isChosen) this.#take(id)!.reject(aborted(call.signal!))
     else this.#abort(id, ['cancelled', this.#self, ''])
+  }
+
+  #requestAbort(id: string, call: Call): void {
+    this.#output.cancel(id)
+    this.#output.after(CANCEL_MS_MAX, () => {
+      if (this.#calls.get(id) !== call) return
+      const problem = `had no outcome ${CANCEL_MS_MAX} ms after its AbortSignal: call outcome(error.id)`
+      this.fail(new TransactionError('ERR_TUTTI_FATE_UNKNOWN', id, problem, undefined, call.signal!.reason))
+      this.resume()
+    })
   }
 
   #abort(id: string, abort: Abort): void {
@@ -136,7 +167,7 @@ export class Caller {
       cancelled: 'was cancelled by its AbortSignal',
     }[reason]
     const cause = reason === 'refused' ? new Error(detail) : reason === 'cancelled' ? call.signal?.reason : undefined
-    call.reject(new TransactionError('ERR_TUTTI_TRANSACTION', id, problem, abort, cause))
+    call.reject(new TransactionError('ERR_TUTTI_TRANSACTION', id, problem, { reason, by }, cause))
   }
 
   #take(id: string): Call | undefined {

@@ -3,6 +3,7 @@ import type { ServiceChannel } from '../../runtime/service-channel.js'
 import type { Member } from '../../types.js'
 import type { Durability } from '../durability.js'
 import type { ReplicaManager } from '../replica/manager.js'
+import type { HandlerOrder } from './handler-order.js'
 
 /** What the transactions of all names share at one member. */
 export interface CommitHost {
@@ -12,6 +13,10 @@ export interface CommitHost {
   readonly replicas: ReplicaManager
   /** The view at this place of the total order. */
   readonly members: readonly Member[]
+  /** Whether all members know chosen ids, heuristic outcomes and lost transactions. */
+  readonly isExtended: boolean
+  /** The order of handlers that the participants with this resource share. */
+  orderOf(resource: string | undefined): HandlerOrder
   /** Returns an id that no member has used. */
   nextId(): string
   /** A transaction or a call may have to wait. */

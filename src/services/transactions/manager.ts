@@ -1,6 +1,6 @@
 import { abortable, deferred } from '../../async.js'
 import type { Outcome, Protocol } from '../../commit/decision.js'
-import { awaitedSites, type Entry, namesOf, siteOf } from '../../commit/entry.js'
+import { awaitedSites, type Entry, isBusy, namesOf, siteOf } from '../../commit/entry.js'
 import { merge } from '../../commit/merge.js'
 import { OUTCOMES_KEPT, RecentOutcomes } from '../../commit/recent-outcomes.js'
 import type { Operation, TransactionTable } from '../../commit/table.js'
@@ -11,8 +11,9 @@ import { isGone, messageOf } from '../chunks.js'
 import { packState } from '../msgpack/index.js'
 import type { Replica } from '../replica/replica.js'
 import { Caller } from './caller.js'
-import { forget } from './forget.js'
+import { Heuristics } from './heuristics.js'
 import type { CommitHost, Stall } from './host.js'
+import { dismiss, forget } from './operator.js'
 import { ResourceManager } from './resource-manager.js'
 import { Session, type SessionOwner } from './session.js'
 import { type Committed, type Participant, TransactionError } from './types.js'
@@ -20,6 +21,8 @@ import { type Committed, type Participant, TransactionError } from './types.js'
 const PENDING_MAX = 100_000
 const REOPEN_MS = 20
 const DRAIN_POLL_MS = 5
+/** `close` waits no longer for the group to note it, which needs a quorum. */
+const DEREGISTER_MS_MAX = 2_000
 /** Upper bounds for the bytes around a change, and around the names and parts of a *begin*. */
 const CHANGE_ENVELOPE_BYTES = 20
 const BEGIN_ENVELOPE_BYTES = 64
@@ -48,8 +51,11 @@ export class TransactionManager implements SessionOwner {
   readonly settings: Settings
   readonly caller: Caller
   readonly resource: ResourceManager | undefined
+  readonly heuristics: Heuristics
   table: TransactionTable
   session: Session
+  /** Once closed: resolves when the name can be opened again. */
+  released: Promise<void> | undefined
   readonly #host: CommitHost
   readonly #replica: Replica<TransactionTable, Operation[]>
   readonly #self: string
@@ -58,8 +64,8 @@ export class TransactionManager implements SessionOwner {
   /** Own calls whose *begin* was lost with a session. */
   readonly #neverBegun = new RecentOutcomes()
   readonly #closed = deferred<void>()
-  /** The calls of the last session, and the number of finished transactions at its end. */
-  #abandoned: { readonly ids: string[]; readonly finished: number } | undefined
+  /** The calls of the last session, and the table's counts at its end. */
+  #abandoned: { readonly ids: string[]; readonly finished: number; readonly lossCount: number } | undefined
   /** From discarded tables, until a session has carried them over. */
   #restores: Operation[] = []
   /** What the resource held at the start. */
@@ -90,14 +96,17 @@ export class TransactionManager implements SessionOwner {
         protocol === 'group'
           ? this.session.batcher.add(['decide', id, ['cancelled', this.#self, '']])
           : this.session.coordination.machines.get(id)?.cancel(),
+      after: (ms, act) => host.context.driver.after(ms, act),
       afterQueued: act => host.channel.afterQueued(act),
       readAheadDuring: call => host.channel.readAheadDuring(call),
     })
+    this.heuristics = new Heuristics(host, this)
     this.resource =
       participant &&
-      new ResourceManager(participant, scope, prepareMsMax, host.context, {
+      new ResourceManager(participant, scope, prepareMsMax, host.orderOf(participant.resource), host.context, {
         voted: (id, refusal) => this.session.vote(id, refusal),
         done: id => this.session.batcher.addId('done', id),
+        deviated: (id, outcome, detail) => this.heuristics.detected(id, outcome, detail),
       })
     replica.on('change', (_operations, origin) => {
       this.session.changed(origin)
@@ -119,7 +128,7 @@ export class TransactionManager implements SessionOwner {
     let oldest: Stall | undefined
     for (const entry of this.table.entries.values()) {
       const site = siteOf(entry, this.#self)
-      if (site === undefined || (entry.decision !== null && site.isDone)) continue
+      if (site === undefined || (entry.decision !== null && !this.#isBusy(entry))) continue
       if (oldest !== undefined && !entry.sites[0].isGone) continue
       const stall = this.#stallOf(entry)
       if (stall.isBlocked) return stall
@@ -132,27 +141,38 @@ export class TransactionManager implements SessionOwner {
     return oldest
   }
 
-  transaction(participants: string[], parts: unknown[], signal: AbortSignal | undefined): Promise<Committed> {
+  transaction(
+    participants: string[],
+    parts: unknown[],
+    id: string | undefined,
+    signal: AbortSignal | undefined,
+  ): Promise<Committed> {
     if (this.#refusal !== undefined) throw this.#refusal
+    if (id !== undefined) this.#requireExtension('the option id')
     if (Math.max(this.caller.size, this.table.entries.size) >= PENDING_MAX)
       throw new TuttiError('ERR_TUTTI_OVERFLOW', `${PENDING_MAX} transactions are unfinished: see pending()`)
     const bytes = packState(parts)
-    let size = bytes.length + BEGIN_ENVELOPE_BYTES
+    let size = bytes.length + (id?.length ?? 0) + BEGIN_ENVELOPE_BYTES
     for (const name of participants) size += 3 * name.length + 3
     if (size > this.changeBytesMax) throw tooLarge(size, this.changeBytesMax)
-    return this.caller.call(['begin', this.#host.nextId(), this.settings.protocol, participants, bytes], signal)
+    return this.caller.call(
+      ['begin', id ?? this.#host.nextId(), this.settings.protocol, participants, bytes],
+      id !== undefined,
+      signal,
+    )
   }
 
   async outcome(id: string, signal: AbortSignal | undefined): Promise<Outcome> {
-    const known = (): Outcome | undefined => this.table.outcome(id) ?? this.#neverBegun.get(id)
     const find = (): Promise<Outcome | null> =>
       this.#query(
         signal,
-        () => known() ?? (this.table.entries.has(id) ? undefined : null),
+        () => this.table.outcome(id) ?? (this.table.entries.has(id) ? undefined : (this.#neverBegun.get(id) ?? null)),
         () => (this.table.entries.has(id) ? this.#stallOf(this.table.entries.get(id)!) : undefined),
       )
     // The id may come from a member that is ahead of this one. An empty change lets this one catch up.
     const outcome = (await find()) ?? (await this.#replica.send([], { signal }).then(find))
+    const heuristic = this.heuristics.errorOf(id)
+    if (heuristic !== undefined) throw heuristic
     if (outcome !== null) return outcome
     const problem = `is unknown: it never began, ${OUTCOMES_KEPT} others have finished since, or the table was lost`
     throw new TransactionError('ERR_TUTTI_FATE_UNKNOWN', id, problem)
@@ -180,6 +200,13 @@ export class TransactionManager implements SessionOwner {
     return forget(this.#replica, this.#host.members, name, signal)
   }
 
+  async dismiss(id: string, signal: AbortSignal | undefined): Promise<void> {
+    this.#requireExtension('dismiss()')
+    // This member may be behind the one that has shown the outcome.
+    await this.#replica.send([], { signal })
+    return dismiss(this.#replica, id, signal)
+  }
+
   /** Accepts no further transactions, and closes when this member's share of the others is done or the time is up. */
   drain(error: TuttiError, msMax: number): Promise<void> {
     const { clock, driver } = this.#host.context
@@ -191,8 +218,7 @@ export class TransactionManager implements SessionOwner {
       const isIdle =
         this.caller.size === 0 &&
         !this.table.members.get(this.#self)?.isParticipant &&
-        (this.resource === undefined ||
-          [...this.table.entries.values()].every(entry => siteOf(entry, this.#self)?.isDone !== false))
+        (this.resource === undefined || ![...this.table.entries.values()].some(entry => this.#isBusy(entry)))
       if (isIdle || clock.now() >= deadlineMs) this.close(error)
       else driver.after(DRAIN_POLL_MS, poll)
     }
@@ -210,22 +236,37 @@ export class TransactionManager implements SessionOwner {
     this.caller.close(error)
     for (const query of this.#queries) query.fail(error)
     // The view that lacks this member ends its session too, and until then other members may need its copy.
-    if (this.#host.context.lifecycle.isLeaving) this.#closed.resolve()
-    else void this.#deregister().then(this.#closed.resolve)
+    if (this.#host.context.lifecycle.isLeaving) return this.#closed.resolve()
+    this.released = this.#deregister().then(this.#closed.resolve)
+    this.#host.context.driver.after(DEREGISTER_MS_MAX, this.#closed.resolve)
   }
 
   write(change: Uint8Array): Promise<void> {
     return this.#host.replicas.write(this.#replica.name, change, { safe: true, traffic: CONTROL })
   }
 
+  holds(id: string): boolean {
+    const branch = this.resource?.branches.get(id)
+    return branch === undefined ? this.#recovered.includes(id) : branch.outcome === undefined
+  }
+
+  lost(ids: readonly string[]): void {
+    const held = ids.filter(id => this.holds(id))
+    this.#alert(
+      held,
+      'the group has lost the outcomes of transactions that the resource holds; commit or abort them by hand',
+    )
+  }
+
   registered(): void {
     const { table } = this
     const { lineage } = this.#host.context.view!
-    const { ids = [], finished = 0 } = this.#abandoned ?? {}
+    const { ids = [], finished = 0, lossCount = 0 } = this.#abandoned ?? {}
     const isUnknown = (id: string): boolean => !table.entries.has(id) && table.outcome(id) === undefined
     // The table would still have these calls if they had begun, and now they no longer can.
     if (
       lineage === this.#lineage &&
+      table.lossCount === lossCount &&
       table.finished.count >= finished &&
       table.finished.count - finished < OUTCOMES_KEPT
     )
@@ -243,7 +284,9 @@ export class TransactionManager implements SessionOwner {
         unknown,
         'the resource holds transactions that the group has no record of; commit or abort them by hand',
       )
+      this.lost(held.filter(isUnknown))
     })
+    this.heuristics.publish()
     this.caller.resume()
   }
 
@@ -264,10 +307,24 @@ export class TransactionManager implements SessionOwner {
     const { session } = this
     if (session.phase === 'ended') return
     session.end()
-    this.#abandoned ??= { ids: this.caller.abandon(), finished: this.table.finished.count }
+    this.#abandoned ??= {
+      ids: this.caller.abandon(),
+      finished: this.table.finished.count,
+      lossCount: this.table.lossCount,
+    }
     context.driver.after(REOPEN_MS, () => {
       if (!this.#isClosed) this.session = this.#open()
     })
+  }
+
+  /** Whether this member has a handler to run for that transaction. */
+  #isBusy(entry: Entry): boolean {
+    return isBusy(siteOf(entry, this.#self)) && !this.heuristics.has(entry.id)
+  }
+
+  #requireExtension(subject: string): void {
+    if (!this.#host.isExtended)
+      throw new TuttiError('ERR_TUTTI_UNSUPPORTED', `${subject} needs tutti 0.3 at all members: upgrade them first`)
   }
 
   async #deregister(): Promise<void> {

@@ -3,16 +3,19 @@ import type { Outcome } from '../../commit/decision.js'
 import { TuttiError } from '../../errors.js'
 import type { MemberContext } from '../../runtime/context.js'
 import { unpackState } from '../msgpack/index.js'
-import type { Participant, Transaction } from './types.js'
+import type { HandlerOrder } from './handler-order.js'
+import { HeuristicError, type Participant, type Transaction } from './types.js'
 
 const RETRY_MS_MIN = 50
 const RETRY_MS_MAX = 5_000
-const REFUSAL_LENGTH_MAX = 200
+const DETAIL_LENGTH_MAX = 200
 
 export interface ResourceListener {
   /** Yes, unless there is a refusal. */
   voted(id: string, refusal: string | undefined): void
   done(id: string): void
+  /** The resource has ended the part against the outcome. */
+  deviated(id: string, outcome: Outcome, detail: string): void
 }
 
 /** Creates its signal on demand, because that costs more than the rest of a transaction. */
@@ -58,6 +61,7 @@ export class ResourceManager {
   readonly #participant: Participant
   readonly #scope: string
   readonly #prepareMsMax: number
+  readonly #order: HandlerOrder
   readonly #context: MemberContext
   readonly #listener: ResourceListener
   #isTimerArmed = false
@@ -67,31 +71,24 @@ export class ResourceManager {
     participant: Participant,
     scope: string,
     prepareMsMax: number,
+    order: HandlerOrder,
     context: MemberContext,
     listener: ResourceListener,
   ) {
     this.#participant = participant
     this.#scope = scope
     this.#prepareMsMax = prepareMsMax
+    this.#order = order
     this.#context = context
     this.#listener = listener
   }
 
   /** @param parts  the packed list in which this member's part has that rank */
-  async prepare(id: string, parts: Uint8Array, rank: number): Promise<void> {
+  prepare(id: string, parts: Uint8Array, rank: number): void {
     const branch = this.#add(id)
     branch.deadlineMs = this.#context.clock.now() + this.#prepareMsMax
     this.#arm(this.#prepareMsMax)
-    let refusal: string | undefined
-    try {
-      // T7: the vote follows the handler.
-      await this.#participant.prepare(unpackState<unknown[]>(parts)[rank], branch.tx)
-    } catch (error) {
-      refusal = textOf(error).slice(0, REFUSAL_LENGTH_MAX)
-    }
-    if (branch.deadlineMs !== undefined) this.#prepared(branch, refusal)
-    // It has overrun its limit, and may have taken the part after `abort`.
-    else if (branch.outcome !== undefined || this.#isClosed) void this.#run(branch, 'abort')
+    this.#order.addPrepare(branch.tx, () => this.#prepare(branch, parts, rank))
   }
 
   finish(id: string, outcome: Outcome): void {
@@ -100,6 +97,8 @@ export class ResourceManager {
     if (branch.outcome !== undefined) return
     branch.outcome = outcome
     if (outcome === 'aborted') branch.tx.end('the transaction has aborted')
+    if (this.#order.withdraw(branch.tx)) branch.deadlineMs = undefined
+    if (outcome === 'committed' && !this.#isClosed) this.#order.addCommit(branch.tx)
     // T10: `abort` must not overtake a running `prepare`.
     if (branch.deadlineMs === undefined) void this.#run(branch, outcome === 'committed' ? 'commit' : 'abort')
   }
@@ -108,12 +107,26 @@ export class ResourceManager {
   close(): void {
     this.#isClosed = true
     for (const [id, { deadlineMs }] of this.branches) if (deadlineMs !== undefined) this.finish(id, 'aborted')
+    for (const { tx } of this.branches.values()) this.#order.endCommit(tx)
   }
 
   #add(id: string): Branch {
     const branch: Branch = { tx: new Handle(id, this.#scope), deadlineMs: undefined, outcome: undefined }
     this.branches.set(id, branch)
     return branch
+  }
+
+  async #prepare(branch: Branch, parts: Uint8Array, rank: number): Promise<void> {
+    let refusal: string | undefined
+    try {
+      // T7: the vote follows the handler.
+      await this.#participant.prepare(unpackState<unknown[]>(parts)[rank], branch.tx)
+    } catch (error) {
+      refusal = textOf(error).slice(0, DETAIL_LENGTH_MAX)
+    }
+    if (branch.deadlineMs !== undefined) this.#prepared(branch, refusal)
+    // It has overrun its limit, and may have taken the part after `abort`.
+    else if (branch.outcome !== undefined || this.#isClosed) void this.#run(branch, 'abort')
   }
 
   #prepared(branch: Branch, refusal: string | undefined): void {
@@ -130,6 +143,10 @@ export class ResourceManager {
     } catch (cause) {
       // The text may quote a part, and end up in a terminal.
       const text = textOf(cause).replace(/\p{Cc}/gu, ' ')
+      if (cause instanceof HeuristicError) {
+        this.#end(branch)
+        return this.#listener.deviated(id, branch.outcome ?? 'aborted', text.slice(0, DETAIL_LENGTH_MAX))
+      }
       const problem = `${handler} of transaction ${id} threw, and is repeated until it succeeds: ${text}`
       if (retryMs === RETRY_MS_MIN)
         this.#context.reporter.alert(new TuttiError('ERR_TUTTI_LISTENER', problem, { cause }))
@@ -137,8 +154,13 @@ export class ResourceManager {
         if (!this.#isClosed) void this.#run(branch, handler, Math.min(2 * retryMs, RETRY_MS_MAX))
       })
     }
-    this.branches.delete(id)
+    this.#end(branch)
     this.#listener.done(id)
+  }
+
+  #end({ tx }: Branch): void {
+    this.branches.delete(tx.id)
+    this.#order.endCommit(tx)
   }
 
   /** T11. Deadlines are in the order of the branches, so one timer serves all. */
@@ -151,10 +173,13 @@ export class ResourceManager {
   #expire(): void {
     this.#isTimerArmed = false
     const nowMs = this.#context.clock.now()
-    const why = `prepare took more than ${this.#prepareMsMax} ms (prepareMsMax)`
+    const limit = `more than ${this.#prepareMsMax} ms (prepareMsMax)`
     for (const branch of this.branches.values()) {
       if (branch.deadlineMs === undefined) continue
       if (branch.deadlineMs > nowMs) return this.#arm(Math.ceil(branch.deadlineMs - nowMs))
+      const why = this.#order.withdraw(branch.tx)
+        ? `prepare waited ${limit} for the commit of transaction ${this.#order.first!.id}`
+        : `prepare took ${limit}`
       branch.tx.end(why)
       this.#prepared(branch, why)
     }

@@ -7,10 +7,12 @@ import type { Service } from '../../runtime/service.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
 import type { Pending } from '../../runtime/wait-monitor.js'
 import type { Member, ViewEvent } from '../../types.js'
+import { hasFeature, OUTCOMES } from '../../wire/features.js'
 import type { Durability } from '../durability.js'
 import { TRANSACTIONS_MACHINE, TRANSACTIONS_PREFIX } from '../machines/transactions.js'
 import type { ReplicaManager } from '../replica/manager.js'
 import { STEP_FORMAT } from './coordination.js'
+import { HandlerOrder } from './handler-order.js'
 import type { CommitHost, Stall } from './host.js'
 import { type Settings, TransactionManager } from './manager.js'
 
@@ -29,11 +31,14 @@ export class CommitService implements Service, CommitHost {
   readonly durability: Durability
   readonly replicas: ReplicaManager
   members: readonly Member[] = []
+  isExtended = false
   pending: Pending | null = null
   readonly #blocked: (members: readonly string[]) => void
   readonly #managers = new Map<string, TransactionManager>()
-  /** The running `recover` handlers, each with the function that ends the wait for it. */
-  readonly #recovering = new Map<Stall, (error: TuttiError) => void>()
+  /** By the name of a resource. */
+  readonly #orders = new Map<string, HandlerOrder>()
+  /** What calls of `open` wait for, each with the function that ends the wait. */
+  readonly #openings = new Map<Stall, (error: TuttiError) => void>()
   /** As of the last poll. */
   #stalls: Stall[] = []
   #blockers: readonly string[] = []
@@ -59,6 +64,8 @@ export class CommitService implements Service, CommitHost {
     const { name } = settings
     const { lifecycle } = this.context
     lifecycle.check(signal)
+    const released = this.#managers.get(name)?.released
+    if (released !== undefined) await this.#await(released, name, 'this member is still closing them', signal)
     if (this.#managers.has(name))
       throw new TuttiError('ERR_TUTTI_OPTION', `this member has opened the transactions ${name} already`)
     if (this.channel.payloadBytesMax < MESSAGE_BYTES_MIN)
@@ -75,6 +82,12 @@ export class CommitService implements Service, CommitHost {
     return manager
   }
 
+  orderOf(resource: string | undefined): HandlerOrder {
+    if (resource === undefined) return new HandlerOrder()
+    if (!this.#orders.has(resource)) this.#orders.set(resource, new HandlerOrder())
+    return this.#orders.get(resource)!
+  }
+
   nextId(): string {
     return `${this.context.engine.self.incarnation}-${(++this.#lastId).toString(36)}`
   }
@@ -89,9 +102,13 @@ export class CommitService implements Service, CommitHost {
     this.#managers.delete(name)
   }
 
-  onView({ view }: ViewEvent): void {
+  onView({ view, agreed }: ViewEvent): void {
     this.members = view.members
-    for (const { session } of this.#managers.values()) session.reportDepartures()
+    this.isExtended = hasFeature(agreed, OUTCOMES)
+    for (const manager of this.#managers.values()) {
+      manager.session.reportDepartures()
+      manager.heuristics.publish()
+    }
   }
 
   onTold({ from, data }: Message<'told'>): void {
@@ -116,21 +133,27 @@ export class CommitService implements Service, CommitHost {
 
   close(error: TuttiError): void {
     for (const manager of this.#managers.values()) manager.close(error)
-    for (const fail of this.#recovering.values()) fail(error)
+    for (const fail of this.#openings.values()) fail(error)
   }
 
   /** Resolves to the ids of the transactions that the resource holds. */
   async #recover({ name, participant, scope }: Settings, signal: AbortSignal | undefined): Promise<string[]> {
     if (participant?.recover === undefined) return []
+    const held = await this.#await(participant.recover(scope), name, 'the `recover` handler has not finished', signal)
+    return idsOf(held ?? [])
+  }
+
+  /** Waits for a step of `open`, and reports that. */
+  async #await<T>(step: T | Promise<T>, name: string, obstacle: string, signal: AbortSignal | undefined): Promise<T> {
     const closed = deferred<never>()
-    const remedy = `the transactions ${name} cannot open: the \`recover\` handler has not finished`
+    const remedy = `the transactions ${name} cannot open: ${obstacle}`
     const stall = { subject: closed, members: [this.context.self.name], remedy, isBlocked: false }
-    this.#recovering.set(stall, closed.reject)
+    this.#openings.set(stall, closed.reject)
     this.watch()
     try {
-      return idsOf((await abortable(Promise.race([participant.recover(scope), closed.promise]), signal)) ?? [])
+      return await abortable(Promise.race([step, closed.promise]), signal)
     } finally {
-      this.#recovering.delete(stall)
+      this.#openings.delete(stall)
     }
   }
 
@@ -138,7 +161,7 @@ export class CommitService implements Service, CommitHost {
   #poll(): void {
     this.#isWatching = false
     const stalls = [...this.#managers.values()].flatMap(({ stall }) => stall ?? [])
-    stalls.push(...this.#recovering.keys())
+    stalls.push(...this.#openings.keys())
     const lasting = stalls.filter(({ subject }) => this.#stalls.some(former => former.subject === subject))
     const blockers = [...new Set(lasting.flatMap(({ isBlocked, members }) => (isBlocked ? members : [])))]
     if (blockers.join() !== this.#blockers.join()) this.#blocked(blockers)

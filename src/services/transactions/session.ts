@@ -1,5 +1,5 @@
 import { type Abort, departureOf, outcomeOf } from '../../commit/decision.js'
-import { type Entry, siteOf } from '../../commit/entry.js'
+import { type Entry, isBusy, type Site, siteOf } from '../../commit/entry.js'
 import { restoreOf } from '../../commit/merge.js'
 import type { OperationOf, TableObserver, TransactionTable } from '../../commit/table.js'
 import type { Step } from '../../commit/two-phase.js'
@@ -10,8 +10,10 @@ import type { ChangeOrigin } from '../replica/options.js'
 import { Batcher } from './batcher.js'
 import type { Caller } from './caller.js'
 import { Coordination, type StepMessage } from './coordination.js'
+import type { Heuristics } from './heuristics.js'
 import type { CommitHost } from './host.js'
 import type { ResourceManager } from './resource-manager.js'
+import { TransactionError } from './types.js'
 
 /** What outlives a session. */
 export interface SessionOwner {
@@ -19,8 +21,13 @@ export interface SessionOwner {
   readonly table: TransactionTable
   readonly caller: Caller
   readonly resource: ResourceManager | undefined
+  readonly heuristics: Heuristics
   readonly changeBytesMax: number
   write(change: Uint8Array): Promise<void>
+  /** Whether the resource has that part, and no outcome for it. */
+  holds(id: string): boolean
+  /** The group has lost the outcomes of these transactions. */
+  lost(ids: readonly string[]): void
   /** The table has the session's *open*. */
   registered(): void
   /** The table is stable up to the change with that token. */
@@ -113,22 +120,48 @@ export class Session implements TableObserver {
     if (site.hasPart) this.#effects.push(() => resource?.prepare(id, parts, participants.indexOf(this.#self)))
   }
 
-  rejected(id: string, missing: string[]): void {
-    this.#owner.caller.rejected(id, missing)
+  rejected(id: string, caller: string, missing: string[]): void {
+    if (caller === this.#self) this.#owner.caller.rejected(id, missing)
+  }
+
+  repeated(id: string, name: string): void {
+    if (name !== this.#self) return
+    const { caller, table, heuristics } = this.#owner
+    caller.begun(id)
+    if (table.lost.has(id)) return this.lost(id)
+    const decision = table.entries.get(id)?.decision ?? table.finished.get(id)
+    const heuristic = heuristics.errorOf(id)
+    if (decision === undefined) return
+    this.#effects.push(origin => {
+      if (heuristic !== undefined) caller.fail(heuristic)
+      else if (decision !== 'aborted') caller.decided(id, decision, origin)
+      else caller.fail(new TransactionError('ERR_TUTTI_TRANSACTION', id, 'has aborted before: retry with another id'))
+    })
   }
 
   decided(entry: Entry): void {
     const { id } = entry
     const decision = entry.decision!
-    const { caller, resource } = this.#owner
+    const { caller, resource, heuristics } = this.#owner
     const site = siteOf(entry, this.#self)
-    if (site === undefined) return
+    if (site === undefined && !caller.has(id)) return
     if (entry.protocol !== 'group') this.coordination.machines.delete(id)
     this.#effects.push(origin => {
       // T6: a participant without a vote may hold its part too.
-      if (!site.isDone) resource?.finish(id, outcomeOf(decision))
-      if (site === entry.sites[0]) caller.decided(id, decision, origin)
+      if (isBusy(site) && !heuristics.has(id)) resource?.finish(id, outcomeOf(decision))
+      if (caller.has(id)) caller.decided(id, decision, origin)
     })
+  }
+
+  deviated(entry: Entry, site: Site): void {
+    this.#owner.heuristics.recorded(entry, site)
+  }
+
+  lost(id: string): void {
+    this.#owner.caller.fail(
+      new TransactionError('ERR_TUTTI_FATE_UNKNOWN', id, 'has an outcome that the group has lost'),
+    )
+    this.#owner.lost([id])
   }
 
   departed({ id }: Entry, name: string): void {
@@ -137,7 +170,10 @@ export class Session implements TableObserver {
 
   orphaned(entry: Entry): void {
     this.#host.watch()
-    if (siteOf(entry, this.#self)?.hasVoted === false) this.batcher.add(restoreOf(entry, null))
+    if (siteOf(entry, this.#self)?.hasVoted !== false) return
+    // T13: without logs, a member that lacks the part may have committed it and forgotten that.
+    const isSure = this.#host.context.engine.isLogged || this.#owner.holds(entry.id)
+    this.batcher.add(isSure || !this.#host.isExtended ? restoreOf(entry, null) : ['lost', entry.id])
   }
 
   malformed(): void {

@@ -1,4 +1,4 @@
-import type { Abort, AbortReason, Protocol } from '../../commit/decision.js'
+import type { AbortReason, Outcome, Protocol } from '../../commit/decision.js'
 import { type ErrorCode, TuttiError } from '../../errors.js'
 
 /** A transaction as a participant's handlers see it. */
@@ -13,7 +13,12 @@ export interface Transaction {
 
 /** A resource that takes part in transactions. `commit` and `abort` are repeated, and must be idempotent. */
 export interface Participant<Part = unknown> {
-  /** Holds the part so that `commit` cannot fail, even after a crash. Returning votes yes, and throwing votes no. */
+  /** Participants of one member that name the same resource share one order of handlers. Read after `recover`. */
+  readonly resource?: string | undefined
+  /**
+   * Holds the part so that `commit` cannot fail, even after a crash. Returning votes yes, and throwing votes no.
+   * It starts after `commit` has succeeded for every transaction that was decided before this one began.
+   */
   prepare(part: Part, tx: Transaction): unknown
   commit(tx: Transaction): unknown
   /** Also called for a transaction that this member never prepared. */
@@ -24,6 +29,11 @@ export interface Participant<Part = unknown> {
 
 export interface WaitOptions {
   readonly signal?: AbortSignal | undefined
+}
+
+export interface TransactionOptions extends WaitOptions {
+  /** Up to 128 printable ASCII characters. The same id runs once: a repeated call gets the first one's outcome. */
+  readonly id?: string | undefined
 }
 
 export interface TransactionsOptions extends WaitOptions {
@@ -40,19 +50,40 @@ export interface Committed {
   readonly token: bigint
 }
 
-/** A transaction has aborted (ERR_TUTTI_TRANSACTION), or its outcome is unknown here (ERR_TUTTI_FATE_UNKNOWN). */
+/**
+ * A transaction has aborted (ERR_TUTTI_TRANSACTION), its outcome is unknown here (ERR_TUTTI_FATE_UNKNOWN), or a
+ * participant cannot carry it out (ERR_TUTTI_HEURISTIC).
+ */
 export class TransactionError extends TuttiError {
   readonly id: string
   readonly reason: AbortReason | undefined
-  /** Name of the member that refused, left or cancelled. */
+  /** Name of the member that refused, left or cancelled, or that cannot carry out the outcome. */
   readonly by: string | undefined
 
   /** @internal */
-  constructor(code: ErrorCode, id: string, problem: string, abort?: Abort, cause?: unknown) {
+  constructor(code: ErrorCode, id: string, problem: string, blame?: Blame, cause?: unknown) {
     super(code, `transaction ${id} ${problem}`, cause === undefined ? undefined : { cause })
     this.id = id
-    this.reason = abort?.[0]
-    this.by = abort?.[1]
+    this.reason = blame?.reason
+    this.by = blame?.by
     if (this.reason === 'cancelled') this.name = 'AbortError'
   }
+}
+
+interface Blame {
+  readonly by: string
+  readonly reason?: AbortReason
+}
+
+/** Thrown by `commit` or `abort` if the resource has ended the part the other way, so that no repetition can help. */
+export class HeuristicError extends TuttiError {
+  constructor(message: string, options?: { cause?: unknown }) {
+    super('ERR_TUTTI_HEURISTIC', message, options)
+  }
+}
+
+export function heuristicOutcome(id: string, outcome: Outcome, by: string, detail: string): TransactionError {
+  const remedy = 'repair the data, then call dismiss() or run `tutti state --dismiss`'
+  const problem = `has a heuristic outcome: it ${outcome}, but not at ${by} (${detail}); ${remedy}`
+  return new TransactionError('ERR_TUTTI_HEURISTIC', id, problem, { by })
 }

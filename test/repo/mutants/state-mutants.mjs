@@ -94,7 +94,7 @@ export const stateMutants = [
   {
     name: 'replicas: keeps the tables only where they are used',
     file: 'src/services/replica/built-in.ts',
-    find: 'TABLES.includes(name) || ',
+    find: 'isTable(name, view) || ',
     replace: '',
     tests: ['test/services/state-directory.test.ts'],
   },

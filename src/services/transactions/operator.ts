@@ -1,4 +1,4 @@
-import { siteOf } from '../../commit/entry.js'
+import { heuristicOf, siteOf } from '../../commit/entry.js'
 import type { Operation, TransactionTable } from '../../commit/table.js'
 import { TuttiError } from '../../errors.js'
 import type { Member } from '../../types.js'
@@ -21,4 +21,20 @@ export async function forget(
   await replica.send([...state.departures(view), ['forget', name]], { signal })
   if (replica.state.members.has(name)) throw present()
   return length
+}
+
+export const hasHeuristic = ({ entries }: TransactionTable, id: string): boolean =>
+  entries.has(id) && heuristicOf(entries.get(id)!) !== undefined
+
+export const withoutHeuristic = (id: string): TuttiError =>
+  new TuttiError('ERR_TUTTI_OPTION', `no transaction with the id '${id}' has a heuristic outcome`)
+
+/** Counts the participants that cannot carry out a transaction's outcome as done. */
+export async function dismiss(
+  replica: Replica<TransactionTable, Operation[]>,
+  id: string,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  if (!hasHeuristic(replica.state, id)) throw withoutHeuristic(id)
+  await replica.send([['dismiss', id]], { signal })
 }

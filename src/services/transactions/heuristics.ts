@@ -1,0 +1,69 @@
+import { type Outcome, outcomeOf } from '../../commit/decision.js'
+import { type Entry, heuristicOf, isBusy, type Site, siteOf } from '../../commit/entry.js'
+import type { TransactionTable } from '../../commit/table.js'
+import type { Batcher } from './batcher.js'
+import type { CommitHost } from './host.js'
+import { heuristicOutcome, type TransactionError } from './types.js'
+
+interface HeuristicsOwner {
+  readonly table: TransactionTable
+  readonly session: { readonly phase: string; readonly batcher: Batcher }
+}
+
+/**
+ * Reports the heuristic outcomes of one name. T15: the participant sends no *done* for one, so the transaction stays
+ * in the table, even beside members that lack the operation *heuristic*.
+ */
+export class Heuristics {
+  readonly #host: CommitHost
+  readonly #owner: HeuristicsOwner
+  readonly #self: string
+  /** By id: those of this member's resource that the table does not have yet. */
+  readonly #unrecorded = new Map<string, { readonly outcome: Outcome; readonly detail: string }>()
+
+  constructor(host: CommitHost, owner: HeuristicsOwner) {
+    this.#host = host
+    this.#owner = owner
+    this.#self = host.context.self.name
+  }
+
+  has(id: string): boolean {
+    return this.#unrecorded.has(id)
+  }
+
+  errorOf(id: string): TransactionError | undefined {
+    const own = this.#unrecorded.get(id)
+    if (own !== undefined) return heuristicOutcome(id, own.outcome, this.#self, own.detail)
+    const entry = this.#owner.table.entries.get(id)
+    const heuristic = entry && heuristicOf(entry)
+    if (heuristic === undefined) return undefined
+    const [{ by, detail }] = heuristic.deviations
+    return heuristicOutcome(id, heuristic.outcome, by, detail)
+  }
+
+  /** This member's resource cannot carry out the outcome. */
+  detected(id: string, outcome: Outcome, detail: string): void {
+    this.#unrecorded.set(id, { outcome, detail })
+    this.#send(id, detail)
+    this.#host.context.reporter.alert(heuristicOutcome(id, outcome, this.#self, detail))
+  }
+
+  /** Sends what a lost session or an older member has kept out of the table. */
+  publish(): void {
+    for (const [id, { detail }] of this.#unrecorded) this.#send(id, detail)
+  }
+
+  /** The table has a site's report. */
+  recorded({ id, decision }: Entry, { name, heuristic }: Site): void {
+    if (name === this.#self) this.#unrecorded.delete(id)
+    else this.#host.context.reporter.alert(heuristicOutcome(id, outcomeOf(decision!), name, heuristic!))
+  }
+
+  #send(id: string, detail: string): void {
+    const { table, session } = this.#owner
+    if (session.phase !== 'open') return
+    const entry = table.entries.get(id)
+    if (!isBusy(entry && siteOf(entry, this.#self))) this.#unrecorded.delete(id)
+    else if (this.#host.isExtended) session.batcher.add(['heuristic', id, detail])
+  }
+}
