@@ -1,7 +1,9 @@
 const SERVICE = 'src/services/transactions'
-const [FAULTS, TABLE, API, MACHINES] = ['faults', 'table', 'transactions', 'machines'].map(name => [
-  `test/commit/${name}.test.ts`,
-])
+const POSTGRESQL = 'src/integrations/postgresql'
+const SERVER = ['test/system/real/postgresql.test.ts']
+const [FAULTS, TABLE, API, MACHINES, OUTCOMES] = ['faults', 'table', 'transactions', 'machines', 'outcomes'].map(
+  name => [`test/commit/${name}.test.ts`],
+)
 
 /** Edits that break the rules of docs/internals/commit.md; see mutants.mjs. */
 export const commitMutants = [
@@ -50,9 +52,9 @@ export const commitMutants = [
   {
     name: 'commit: aborts only where there was a vote (T6)',
     file: `${SERVICE}/session.ts`,
-    find: 'if (!site.isDone) resource',
+    find: 'if (isBusy(site) &&',
     replace:
-      "if (!site.hasVoted && site.isGone && decision !== 'committed') this.batcher.addId('done', id)\nelse if (!site.isDone) resource",
+      "if (site?.isGone && !site.hasVoted && decision !== 'committed') this.batcher.addId('done', id)\nelse if (isBusy(site) &&",
     tests: FAULTS,
   },
   {
@@ -64,10 +66,10 @@ export const commitMutants = [
   },
   {
     name: 'commit: PostgreSQL ignores the tombstone (T8)',
-    file: 'src/integrations/postgresql.ts',
-    find: '; DELETE FROM tutti_aborted WHERE gid',
-    replace: ' ON CONFLICT DO NOTHING; DELETE FROM tutti_aborted WHERE gid',
-    tests: ['test/system/real/postgresql.test.ts'],
+    file: `${POSTGRESQL}/database.ts`,
+    find: '; ROLLBACK TO tutti',
+    replace: ' ON CONFLICT DO NOTHING; ROLLBACK TO tutti',
+    tests: SERVER,
   },
   {
     name: 'commit: sends done before the handler has resolved (T9)',
@@ -89,6 +91,69 @@ export const commitMutants = [
     find: 'this.#arm(this.#prepareMsMax)',
     replace: '',
     tests: API,
+  },
+  {
+    name: 'commit: prepares before an earlier commit has succeeded (T12)',
+    file: `${SERVICE}/handler-order.ts`,
+    find: 'this.#queue.set(tx, null)',
+    replace: '',
+    tests: OUTCOMES,
+  },
+  {
+    name: 'commit: orders the handlers of each name separately (T12)',
+    file: `${SERVICE}/service.ts`,
+    find: 'resource === undefined',
+    replace: 'true',
+    tests: OUTCOMES,
+  },
+  {
+    name: 'commit: trusts a table that has lost changes (T13)',
+    file: 'src/commit/table.ts',
+    find: 'if (decision === null) this.#lose(id)',
+    replace: ';',
+    tests: OUTCOMES,
+  },
+  {
+    name: 'commit: trusts a member that may have forgotten its commit (T13)',
+    file: `${SERVICE}/session.ts`,
+    find: 'this.#owner.holds(entry.id)',
+    replace: 'true',
+    tests: OUTCOMES,
+  },
+  {
+    name: 'commit: leaves the table to the members that open it (T13)',
+    file: 'src/services/replica/built-in.ts',
+    find: 'hasFeature(view, OUTCOMES)',
+    replace: 'false',
+    tests: OUTCOMES,
+  },
+  {
+    name: 'commit: runs a finished id again (T14)',
+    file: 'src/commit/table.ts',
+    find: ' || this.finished.get(id) || ',
+    replace: ' || ',
+    tests: OUTCOMES,
+  },
+  {
+    name: 'commit: finishes a transaction with a heuristic outcome (T15)',
+    file: `${SERVICE}/resource-manager.ts`,
+    find: 'if (cause instanceof HeuristicError) {',
+    replace: 'if (cause instanceof HeuristicError) {\nthis.#listener.done(id)',
+    tests: OUTCOMES,
+  },
+  {
+    name: 'commit: PostgreSQL takes a lost part for a committed one (T15)',
+    file: `${POSTGRESQL}/database.ts`,
+    find: '(await this.#hasCommitted(gid)) === false',
+    replace: 'false',
+    tests: SERVER,
+  },
+  {
+    name: 'commit: PostgreSQL lets a part commit by itself (T16)',
+    file: `${POSTGRESQL}/part-client.ts`,
+    find: 'keyword !== undefined',
+    replace: 'false',
+    tests: SERVER,
   },
   {
     name: 'commit: accepts the precommit of a replaced leader (P1)',

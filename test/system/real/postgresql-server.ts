@@ -20,7 +20,7 @@ export class PostgresServer {
   /** PostgreSQL does not run as root. */
   readonly #user = process.getuid!() === 0 ? { uid: idOf('-u'), gid: idOf('-g') } : undefined
   #port = 0
-  #stop = async (): Promise<void> => {}
+  #stop = async (_signal: NodeJS.Signals): Promise<void> => {}
 
   constructor() {
     if (this.#user !== undefined) chownSync(this.#dir, this.#user.uid, this.#user.gid)
@@ -28,13 +28,17 @@ export class PostgresServer {
     execFileSync(join(bin!, 'initdb'), args, { ...this.#user, cwd: this.#dir })
   }
 
-  url(database: string): string {
-    return `postgres://test@127.0.0.1:${this.#port}/${database}`
+  get port(): number {
+    return this.#port
   }
 
-  /** Starts the server, or restarts it. */
-  async start(preparedMax: number): Promise<void> {
-    await this.#stop()
+  url(database: string, user = 'test', port = this.#port): string {
+    return `postgres://${user}@127.0.0.1:${port}/${database}`
+  }
+
+  /** Starts the server, or restarts it. SIGQUIT stops it like a crash. */
+  async start(preparedMax: number, stopSignal: NodeJS.Signals = 'SIGINT'): Promise<void> {
+    await this.#stop(stopSignal)
     this.#port ||= freePort()
     const args = [
       '-D',
@@ -50,8 +54,8 @@ export class PostgresServer {
     ]
     const server = spawn(join(bin!, 'postgres'), args, { ...this.#user, cwd: this.#dir, stdio: 'ignore' })
     const exited = once(server, 'exit')
-    this.#stop = async () => {
-      server.kill('SIGINT')
+    this.#stop = async signal => {
+      server.kill(signal)
       await exited
     }
     await vi.waitFor(() => this.query('postgres', 'SELECT'), { timeout: 30_000 })
@@ -64,7 +68,7 @@ export class PostgresServer {
   }
 
   async remove(): Promise<void> {
-    await this.#stop()
+    await this.#stop('SIGQUIT')
     rmSync(this.#dir, { recursive: true })
   }
 }

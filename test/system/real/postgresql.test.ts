@@ -5,13 +5,15 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { PoolConfig } from 'pg'
 import { postgres, type Work } from 'tutti/postgresql'
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { deferred } from '../../../src/async.js'
 import { PROTOCOLS } from '../../../src/commit/decision.js'
 import { freePort } from '../../ports.js'
 import { FULL, SOAK } from '../../tier.js'
 import { examples, killExamples } from '../examples/example.js'
+import { Link } from './postgresql-link.js'
 import { hasPostgres, PostgresServer } from './postgresql-server.js'
 
 const ROUNDS = SOAK ? 30 : 3
@@ -41,8 +43,8 @@ describe.runIf(hasPostgres && (FULL || process.env.MUTANT === '1'))('with a Post
   const prepared = () => server.query('east', 'SELECT gid FROM pg_prepared_xacts')
   const sumOf = async (bank: string) => Number((await server.query(bank, 'SELECT sum(cents) FROM accounts'))[0].sum)
   const total = async () => (await sumOf('east')) + (await sumOf('west'))
-  const open = async (work = deposit) => {
-    const database = postgres(server.url('east'), work)
+  const open = async (work = deposit, config: PoolConfig = {}) => {
+    const database = postgres({ connectionString: server.url('east'), ...config }, work)
     onTestFinished(() => database.close())
     await database.recover(scope)
     return database
@@ -111,6 +113,145 @@ describe.runIf(hasPostgres && (FULL || process.env.MUTANT === '1'))('with a Post
     await expect(database.prepare(1, waiter)).rejects.toMatchObject({ name: 'AbortError' })
     for (const tx of [waiter, holder, holder]) await database.abort(tx)
     expect(await prepared()).toEqual([])
+  })
+
+  test('a part that was finished by hand the other way has a heuristic outcome (T15)', async () => {
+    const database = await open()
+    for (const [verb, same, other] of [
+      ['ROLLBACK', 'abort', 'commit'],
+      ['COMMIT', 'commit', 'abort'],
+    ] as const) {
+      const tx = { ...newTx(), id: randomUUID() }
+      await database.prepare(1, tx)
+      await server.query('east', `${verb} PREPARED '${(await prepared())[0].gid}'`)
+      await expect(database[other](tx)).rejects.toMatchObject({ code: 'ERR_TUTTI_HEURISTIC' })
+      await database[same](tx)
+    }
+  })
+
+  test('a part cannot end its transaction, or use the client afterwards (T16)', async () => {
+    const before = await total()
+    let kept: Parameters<Work<number>>[0]
+    const works: Work<number>[] = [
+      async (client, ...rest) => {
+        await client.query('begin').catch(() => {})
+        await Promise.resolve(deposit(client, ...rest)).catch(() => {})
+      },
+      client => client.query({ text: 'UPDATE accounts SET cents = cents + 1; /* done */ COMMIT' }),
+      client => new Promise(resolve => client.query('END', resolve)),
+    ]
+    for (const work of works) await expect((await open(work)).prepare(1, newTx())).rejects.toThrow('must not send')
+    const [nested, tx] = [
+      await open(client => {
+        kept = client
+        return client.query("SAVEPOINT s; UPDATE accounts SET cents = 0; ROLLBACK TO s; SELECT '; COMMIT'")
+      }),
+      newTx(),
+    ]
+    await nested.prepare(1, tx)
+    await expect(kept!.query('DELETE FROM accounts')).rejects.toThrow('the part has ended')
+    await nested.commit(tx)
+    expect([await total(), await prepared()]).toEqual([before, []])
+  })
+
+  test('a part chooses its isolation level, role and settings, and the next one starts afresh', async () => {
+    await server.query(
+      'east',
+      `CREATE ROLE customer; CREATE ROLE app LOGIN IN ROLE customer; GRANT ALL ON tutti_aborted, tutti_committed TO app`,
+    )
+    const seen: unknown[] = []
+    const show = `SELECT concat_ws(' ', current_setting('transaction_isolation'), current_user,
+      current_setting('search_path'), current_setting('work_mem')) AS all`
+    const statements = [
+      'SET TRANSACTION ISOLATION LEVEL SERIALIZABLE; SET LOCAL ROLE customer',
+      "SET ROLE customer; SET search_path = nowhere; SET work_mem = '1MB'",
+      'SELECT',
+    ]
+    const database = await open(
+      async (client, i) => {
+        await client.query(statements[i])
+        seen.push((await client.query(show)).rows[0].all)
+      },
+      {
+        connectionString: server.url('east', 'app'),
+        options: '-c search_path=public',
+        onConnect: client => client.query("SET work_mem = '7MB'"),
+      },
+    )
+    for (const i of statements.keys()) {
+      const tx = newTx()
+      await database.prepare(i, tx)
+      await database.commit(tx)
+    }
+    expect(seen).toEqual([
+      'serializable customer public 7MB',
+      'read committed customer nowhere 1MB',
+      'read committed app public 7MB',
+    ])
+  })
+
+  test('opening names a missing table or privilege, and the table of 0.2 is enough', async () => {
+    const config = { connectionString: server.url('west', 'guest') }
+    await server.query('west', 'CREATE ROLE guest LOGIN; REVOKE CREATE ON SCHEMA public FROM PUBLIC')
+    await expect(open(deposit, config)).rejects.toThrow('run CREATE TABLE tutti_aborted')
+    await server.query(
+      'west',
+      `CREATE TABLE tutti_aborted (gid text PRIMARY KEY, at timestamptz NOT NULL DEFAULT now());
+       GRANT SELECT, INSERT ON tutti_aborted TO guest`,
+    )
+    await expect(open(deposit, config)).rejects.toThrow('run GRANT UPDATE, DELETE ON public.tutti_aborted TO guest')
+    await server.query('west', 'GRANT ALL ON tutti_aborted TO guest')
+    const warning = once(process, 'warning')
+    const [database, tx] = [await open(() => {}, config), newTx()]
+    expect(await warning).toMatchObject([{ code: 'TUTTI_NO_MARKERS' }])
+    await database.prepare(1, tx)
+    await database.commit(tx)
+    await database.commit(tx)
+  })
+
+  test('unrelated serializable parts do not conflict', async () => {
+    const options = '-c default_transaction_isolation=serializable'
+    const database = await open((client, n) => client.query('INSERT INTO bookings VALUES ($1)', [n]), { options })
+    const txs = Array.from({ length: 8 }, () => newTx())
+    await Promise.all(txs.map((tx, i) => database.prepare(i, tx)))
+    for (const tx of txs) await database.abort(tx)
+  })
+
+  test('a commit on a connection that has died in silence fails, and its repetition succeeds', async () => {
+    const link = await Link.to(server.port)
+    onTestFinished(() => link.close())
+    const config = { connectionString: server.url('east', 'test', link.port), query_timeout: 1_000, max: 2 }
+    const [database, tx, before] = [await open(deposit, config), newTx(), await total()]
+    await database.prepare(5, tx)
+    link.silence()
+    await expect(database.commit(tx)).rejects.toThrow('timeout')
+    await expect.poll(() => Promise.resolve(database.commit(tx)).then(total)).toBe(before + 5)
+  })
+
+  test('pruning keeps recent markers, and those of other participants', async () => {
+    const [database, held] = [await open(() => {}), newTx()]
+    const now = vi.spyOn(performance, 'now')
+    onTestFinished(() => now.mockRestore())
+    await database.prepare(1, held)
+    const prefix = String((await prepared())[0].gid).slice(0, 23)
+    await server.query(
+      'east',
+      `INSERT INTO tutti_committed VALUES ('${prefix}old', now() - interval '2 hours'), ('other', now() - interval '1 year')`,
+    )
+    await database.commit(held)
+    const old = () => server.query('east', "SELECT gid FROM tutti_committed WHERE at < now() - interval '1 hour'")
+    let nowMs = performance.now()
+    await expect
+      .poll(async () => {
+        const tx = newTx()
+        nowMs += 61_000
+        now.mockReturnValue(nowMs)
+        await database.prepare(1, tx)
+        await database.commit(tx)
+        return old()
+      })
+      .toEqual([{ gid: 'other' }])
+    await database.commit(held)
   })
 
   test.runIf(FULL)('the example of the guide transfers money, and refuses an overdraft', async () => {

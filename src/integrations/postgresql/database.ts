@@ -1,0 +1,179 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import pg, { type ClientBase, type PoolClient } from 'pg'
+import { HeuristicError, type Participant, type Transaction } from 'tutti/transactions'
+import { abortable } from '../../async.js'
+import { type Connections, codeOf } from './connections.js'
+import { gidOf, lockOf } from './identifiers.js'
+import { PartClient } from './part-client.js'
+import { Pruner } from './pruner.js'
+import { inspect, type Schema } from './schema.js'
+import { Turns } from './turns.js'
+
+/** Runs the statements of a part in a database transaction, which it cannot end. Throwing votes no. */
+export type Work<Part> = (client: ClientBase, part: Part, tx: Transaction) => unknown
+
+export interface PostgresParticipant<Part> extends Participant<Part> {
+  recover(scope: string): Iterable<string> | Promise<Iterable<string>>
+  /** Closes the connections. Call it after the transactions are closed, or the member has left. */
+  close(): Promise<void>
+}
+
+const UNDEFINED_OBJECT = '42704'
+/** Another session is still preparing or finishing the transaction. */
+const BUSY = '55000'
+const UNIQUE_VIOLATION = '23505'
+const IN_FAILED_TRANSACTION = '25P02'
+const ATTEMPTS_MAX = 50
+const RETRY_MS = 20
+
+/**
+ * T8: the PREPARE TRANSACTION of a crashed or paused process can reach the server after its successor's `abort`. So each
+ * transaction holds an advisory lock from its first statement to its outcome, and `abort` writes a tombstone under that
+ * lock. Whatever began earlier has ended by then, and whatever begins later collides with the tombstone.
+ *
+ * T15: a part that is no longer prepared was finished by an earlier attempt, or else by an operator or a failover. Each
+ * part inserts a marker, which exists exactly if the part has committed.
+ */
+export class Database<Part> implements PostgresParticipant<Part> {
+  readonly #connections: Connections
+  readonly #work: Work<Part>
+  readonly #pruner: Pruner
+  #schema: Schema | undefined
+  #turns: Turns | undefined
+
+  constructor(connections: Connections, work: Work<Part>) {
+    this.#connections = connections
+    this.#work = work
+    this.#pruner = new Pruner(connections)
+  }
+
+  get resource(): string | undefined {
+    return this.#schema?.identity
+  }
+
+  async recover(scope: string): Promise<string[]> {
+    this.#schema = await inspect(this.#connections)
+    const prefix = gidOf({ scope, id: '' })
+    const rows = await this.#connections.transaction<{ gid: string }>(
+      `SELECT gid FROM pg_prepared_xacts
+       WHERE database = current_database() AND starts_with(gid, ${pg.escapeLiteral(prefix)}) ORDER BY prepared`,
+    )
+    return rows.map(({ gid }) => gid.slice(prefix.length))
+  }
+
+  async prepare(part: Part, tx: Transaction): Promise<void> {
+    const turns = this.#turnsOf(tx)
+    const turn = turns.take()
+    let connection: PoolClient | undefined
+    let client: PartClient | undefined
+    let isReusable = false
+    try {
+      await abortable(
+        turn.begun.then(() => turns.rolledBack),
+        tx.signal,
+      )
+      const schema = await this.#inspected()
+      const own = await this.#connections.connect()
+      connection = own
+      client = new PartClient(own, isolation => this.#begin(own, schema, tx, isolation))
+      await abortable(this.#lock(own, client, part, tx), tx.signal)
+      turn.end()
+      // Only the role that has prepared a transaction may finish it, and a plain SET outlasts the transaction.
+      const text = `${schema.restore}; PREPARE TRANSACTION ${pg.escapeLiteral(gidOf(tx))}`
+      await abortable(this.#connections.send(own, text), tx.signal)
+      isReusable = true
+      // A pruning that fails is made up for by the next one.
+      this.#pruner.prune(schema, tx.scope).catch(() => {})
+    } finally {
+      turn.end()
+      client?.end()
+      // After a failure a statement may still be running. Closing the connection rolls back.
+      connection?.release(!isReusable)
+    }
+  }
+
+  async commit(tx: Transaction): Promise<void> {
+    const gid = gidOf(tx)
+    if (await this.#connections.run(`COMMIT PREPARED ${pg.escapeLiteral(gid)}`, [UNDEFINED_OBJECT])) return
+    if ((await this.#hasCommitted(gid)) === false)
+      throw new HeuristicError('PostgreSQL has lost the prepared part, in a failover or by a ROLLBACK PREPARED')
+  }
+
+  abort(tx: Transaction): Promise<void> {
+    return this.#turnsOf(tx).addAbort(this.#rollBack(gidOf(tx)))
+  }
+
+  close(): Promise<void> {
+    return this.#connections.close()
+  }
+
+  #turnsOf({ scope }: Transaction): Turns {
+    this.#turns ??= this.#schema === undefined ? new Turns() : Turns.of(scope, this.#schema.identity)
+    return this.#turns
+  }
+
+  async #inspected(): Promise<Schema> {
+    this.#schema ??= await inspect(this.#connections)
+    return this.#schema
+  }
+
+  async #begin(connection: ClientBase, schema: Schema, tx: Transaction, isolation: string): Promise<void> {
+    const gid = gidOf(tx)
+    const insert = (table: string): string => `INSERT INTO ${table} (gid) VALUES (${pg.escapeLiteral(gid)})`
+    // Unlike a SELECT or a DELETE, the unique index finds a tombstone at every isolation level, and takes no predicate lock.
+    const text = `BEGIN ${isolation}; SELECT pg_advisory_xact_lock(${lockOf(gid)});
+      SAVEPOINT tutti; ${insert(schema.aborted)}; ROLLBACK TO tutti; RELEASE tutti;
+      ${schema.committed === undefined ? '' : insert(schema.committed)}`
+    await this.#connections.send(connection, text).catch(error => {
+      if (codeOf(error) !== UNIQUE_VIOLATION) throw error
+      throw new Error(`transaction ${tx.id} has ${error.table === 'tutti_committed' ? 'committed' : 'aborted'} already`)
+    })
+  }
+
+  /** Resolves when the part has all its locks. */
+  async #lock(connection: ClientBase, client: PartClient, part: Part, tx: Transaction): Promise<void> {
+    tx.signal.throwIfAborted()
+    await this.#work(client.client, part, tx)
+    await client.finish()
+    // Deferred checks would otherwise wait for other parts inside PREPARE, out of turn and each with a connection.
+    await connection.query('SET CONSTRAINTS ALL IMMEDIATE').catch(error => {
+      throw codeOf(error) === IN_FAILED_TRANSACTION ? new Error('a statement of the part failed') : error
+    })
+  }
+
+  async #rollBack(gid: string): Promise<void> {
+    const { aborted } = await this.#inspected()
+    const [literal, lock] = [pg.escapeLiteral(gid), lockOf(gid)]
+    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+      // If it is busy, the lock is taken, and another attempt follows.
+      const wasPrepared = await this.#connections.run(`ROLLBACK PREPARED ${literal}`, [UNDEFINED_OBJECT, BUSY])
+      const tombstones = await this.#connections.transaction(
+        `INSERT INTO ${aborted} (gid) SELECT ${literal} WHERE pg_try_advisory_xact_lock(${lock})
+         ON CONFLICT (gid) DO UPDATE SET at = now() RETURNING gid`,
+      )
+      if (tombstones.length === 1) {
+        if (wasPrepared || !(await this.#hasCommitted(gid))) return
+        throw new HeuristicError(
+          'PostgreSQL has committed the part, by a COMMIT PREPARED or in an earlier use of this id',
+        )
+      }
+      // The session of a dead host would keep its locks until TCP gives up.
+      await this.#connections.run(
+        `SELECT pg_terminate_backend(pid) FROM pg_locks
+         WHERE locktype = 'advisory' AND objsubid = 1 AND (classid::bigint << 32 | objid::bigint) = ${lock}
+           AND database = (SELECT oid FROM pg_database WHERE datname = current_database())`,
+      )
+      await sleep(RETRY_MS)
+    }
+    throw new Error(`a PostgreSQL session still runs ${gid}`)
+  }
+
+  /** Undefined: the database has no markers. */
+  async #hasCommitted(gid: string): Promise<boolean | undefined> {
+    const { committed } = await this.#inspected()
+    if (committed === undefined) return undefined
+    return (
+      (await this.#connections.transaction(`SELECT FROM ${committed} WHERE gid = ${pg.escapeLiteral(gid)}`)).length > 0
+    )
+  }
+}

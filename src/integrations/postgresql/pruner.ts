@@ -1,0 +1,43 @@
+import pg from 'pg'
+import type { Connections } from './connections.js'
+import { gidOf } from './identifiers.js'
+import type { Schema } from './schema.js'
+
+const INTERVAL_MS = 60_000
+const ROWS_PER_STATEMENT_MAX = 50_000
+
+/** Deletes the tombstones and commit markers that nobody will ask for. */
+export class Pruner {
+  readonly #connections: Connections
+  #dueMs = 0
+  /** At the last pruning, all of this participant's parts that began before this time had ended. */
+  #horizon = '-infinity'
+
+  constructor(connections: Connections) {
+    this.#connections = connections
+  }
+
+  /**
+   * A marker is needed until the group has this member's *done*, however long the member was away. So only its own
+   * participant deletes it, while new parts arrive, and at least an interval after the commit.
+   */
+  async prune({ aborted, committed }: Schema, scope: string): Promise<void> {
+    if (performance.now() < this.#dueMs) return
+    this.#dueMs = performance.now() + INTERVAL_MS
+    const isOwn = `starts_with(gid, ${pg.escapeLiteral(gidOf({ scope, id: '' }))})`
+    await this.#delete(aborted, "at < now() - interval '7 days'")
+    if (committed === undefined) return
+    await this.#delete(committed, `${isOwn} AND at < ${pg.escapeLiteral(this.#horizon)}`)
+    const [{ horizon }] = await this.#connections.transaction<{ horizon: string }>(
+      `SELECT to_json(least(now(), min(prepared)) - interval '1 hour') #>> '{}' AS horizon FROM pg_prepared_xacts WHERE ${isOwn}`,
+    )
+    this.#horizon = horizon
+  }
+
+  async #delete(table: string, condition: string): Promise<void> {
+    const statement = `WITH deleted AS (DELETE FROM ${table} WHERE ctid = ANY(ARRAY(
+      SELECT ctid FROM ${table} WHERE ${condition} LIMIT ${ROWS_PER_STATEMENT_MAX})) RETURNING 1)
+      SELECT FROM deleted HAVING count(*) = ${ROWS_PER_STATEMENT_MAX}`
+    while ((await this.#connections.transaction(statement)).length > 0);
+  }
+}
