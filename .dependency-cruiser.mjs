@@ -1,7 +1,7 @@
 // The import rules of the architecture. `npm run lint` checks them. Imports of types count like all others.
 import { commands, entryPoints, manifest } from './scripts/entry-points.mjs'
 
-const BASICS = ['types', 'errors', 'inspect', 'slab', 'delivery', 'wire']
+const BASICS = ['types', 'health', 'errors', 'inspect', 'slab', 'delivery', 'wire']
 const BELOW_RUNTIME = [...BASICS, 'async', 'ports', 'log', 'view']
 
 /**
@@ -18,11 +18,12 @@ const LAYERS = {
   async: { layers: ['errors'], node: true },
   slab: { layers: ['errors'] },
   types: { layers: ['wire'] },
+  health: { layers: ['types'] },
   message: { layers: ['types', 'inspect', 'copies'] },
   delivery: { layers: ['types', 'message', 'inspect', 'slab', 'wire'] },
   ports: { layers: ['types', 'errors', 'slab'] },
   mismatches: { layers: ['types', 'ports', 'wire'] },
-  wire: { layers: ['types', 'slab'], packages: ['lru-cache', 'protobufjs'] },
+  wire: { layers: ['types', 'health', 'slab'], packages: ['lru-cache', 'protobufjs'] },
 
   multicast: { layers: ['types', 'slab', 'wire'], packages: ['lru-cache'] },
   congestion: { layers: ['wire', 'multicast'] },
@@ -62,13 +63,14 @@ const LAYERS = {
   'log-directory': { layers: ['errors', 'ports', 'log', 'node', 'runtime/restore-options'] },
   recipes: { layers: ['async', 'runtime/traffic', 'services', 'commit'], api: true, node: true },
   integrations: {
-    layers: ['async'],
+    layers: ['health', 'async'],
     api: true,
     node: true,
     packages: ['@msgpack/msgpack', ...Object.keys(manifest.peerDependencies)],
   },
   cli: {
     layers: [
+      'health',
       'commit',
       'services/transactions/operator',
       'services/machines',

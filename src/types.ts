@@ -88,6 +88,33 @@ export interface FaultyEvent {
   readonly proof: FaultProof
 }
 
+/**
+ * How a member of a Byzantine group does. 'joining': it runs, but may not vote yet. 'behind': it lacks a batch that was
+ * decided two seconds ago, or its application or disk does not keep up. 'down': it has left, or is silent for 1.5 s.
+ */
+export type MemberCondition = 'up' | 'joining' | 'behind' | 'down'
+
+export interface MemberHealth {
+  readonly name: string
+  readonly condition: MemberCondition
+  /** There is a proof against it. */
+  readonly isConvicted: boolean
+  /** The number of batches that it has decided, by its own word; null: it was not heard. */
+  readonly height: number | null
+}
+
+/** A Byzantine group as one member sees it. A faulty member that pretends to work counts as up. */
+export interface Health {
+  /** Name of the member that proposes the next batch. */
+  readonly primary: string
+  /** k: how many faulty members the group tolerates. */
+  readonly faultsMax: number
+  /** k, less the members that are convicted or not up. 0: one more fault would stop the group. */
+  readonly faultsLeft: number
+  /** In the order of the view. */
+  readonly members: readonly MemberHealth[]
+}
+
 /** The steps from an open group to a closed one. In both, the member accepts plain packets; with 'send' it also sends them. */
 export type Plaintext = 'send' | 'accept'
 
@@ -134,6 +161,8 @@ export interface MemberReport {
   readonly seats?: readonly ReportedSeat[]
   /** The id that a seat of its log would have. Absent with `seats`, or without a log. */
   readonly seat?: string
+  /** Present in a Byzantine group. */
+  readonly health?: Health
   readonly counters: Pick<Stats, ReportedCounter>
 }
 
@@ -196,6 +225,8 @@ export interface Stats extends Sending {
   diskFault: DiskFault | null
   /** Names of the members that stay although their disks hang or are full, because no quorum would remain. The group waits for them. */
   awaitedDisks: string[]
+  /** Null outside of a Byzantine group. */
+  health: Health | null
   datagramsIn: number
   datagramsOut: number
   packetsIn: number

@@ -5,7 +5,7 @@ import type { MemberEngine } from '../engine/member-engine.js'
 import type { Blocker } from '../engine/member-status.js'
 import { SendMeter } from '../engine/send-meter.js'
 import { TuttiError } from '../errors.js'
-import type { Endpoint, Sending, SendLimit } from '../types.js'
+import type { Endpoint, Health, Sending, SendLimit } from '../types.js'
 import { countDrop, newCounters, noteSource } from '../view/counters.js'
 import type { EngineConfig } from '../view/environment.js'
 import { Outbox, type Progress, type SendBlockReason } from '../view/outbox.js'
@@ -33,6 +33,7 @@ import { BLOCK_BYTES_MIN } from './block-sizer.js'
 import { blockerOf } from './blockers.js'
 import { Claimant } from './claimant.js'
 import { ContentStore } from './content-store.js'
+import { HealthWatch, type OwnState } from './health-watch.js'
 import { type Ledger, type ParsedEntry, writeCheckpoint } from './ledger.js'
 import type { Accusation, Claim, Frame, Position, SignedStatus, Status } from './messages.js'
 import { skippedPrimaries } from './pacemaker.js'
@@ -42,6 +43,7 @@ import { nextAfter, type Peer, Peers, SILENCE_MS, signStatus } from './peers.js'
 import { Publisher } from './publisher.js'
 import { proofOf } from './statements.js'
 import { Supplier } from './supplier.js'
+import { ByzantineSurveys } from './surveys.js'
 import { Transmitter } from './transmitter.js'
 import { LEVEL } from './upgrade.js'
 
@@ -73,6 +75,7 @@ export class ByzantineEngine implements MemberEngine {
     unanswered: () => [],
     blocker: (nowMs: number) => this.#blocker(nowMs),
   }
+  readonly surveys: ByzantineSurveys
   readonly messageBytesMax: number
   readonly isLogged: boolean
   /** Votes wait for a block that has just arrived. */
@@ -95,6 +98,7 @@ export class ByzantineEngine implements MemberEngine {
   readonly #supplier: Supplier
   readonly #publisher: Publisher
   readonly #meter: SendMeter
+  readonly #health: HealthWatch
   readonly #blocks = new BlockWatch()
   /** By rank. */
   readonly #convictions = new Map<number, Accusation>()
@@ -159,10 +163,16 @@ export class ByzantineEngine implements MemberEngine {
       member === rank ? this.self.endpoint : this.#peers.ofRank(member)!.endpoints[0],
     )
     this.self = { name, endpoint, incarnation: this.#publisher.members[rank].incarnation }
+    this.#health = new HealthWatch(roster, this.#peers, nowMs)
+    this.surveys = new ByzantineSurveys(this, config)
   }
 
   get view(): AgreedView {
     return this.#publisher.view!
+  }
+
+  get position(): Position {
+    return this.#ledger.position
   }
 
   get isStranded(): boolean {
@@ -243,7 +253,10 @@ export class ByzantineEngine implements MemberEngine {
     } while (this.#submitPushed())
     this.#join(reachable)
     this.#repair(reachable)
-    if (nowMs >= this.#statusDueMs) this.#sendStatus(reachable)
+    if (nowMs >= this.#statusDueMs) {
+      this.#sendStatus(reachable)
+      this.outbox.events.push(...this.#health.look(this.#ownState, this.status.hasView, nowMs))
+    }
     if (this.status.hasView) this.#report(reachable)
     this.#depart(reachable)
     this.#meter.endTurn(this.#sendLimit(reachable), this.#membership.roster.size, nowMs)
@@ -251,6 +264,16 @@ export class ByzantineEngine implements MemberEngine {
 
   sending(nowMs: number): Sending {
     return { ...this.#meter.read(nowMs), roundTripMs: this.#transmitter.roundTripMs }
+  }
+
+  health(nowMs: number): Health {
+    return this.#health.read(this.#ownState, nowMs)
+  }
+
+  get #ownState(): OwnState {
+    const { isVoter, primary } = this.#agreement
+    const convicted = [...this.#convictions.keys()]
+    return { height: this.#ledger.height, isVoter, isStalled: this.#isBusy, primary, convicted }
   }
 
   #read(bytes: Uint8Array, from: Endpoint): void {
@@ -261,6 +284,7 @@ export class ByzantineEngine implements MemberEngine {
     for (let at = 0; at < bytes.length; at += lengthOf(bytes, at)) {
       if (peer !== undefined && this.#nowMs < peer.ignoredUntilMs) return countDrop(counters, 'source')
       const verdict = judge(bytes, at, bytes.length, this.#groupTag)
+      if (verdict !== OK && at === 0 && this.surveys.take(bytes, from, this.#nowMs)) return
       if (verdict !== OK) return countDrop(counters, DROP_CAUSES[verdict])
       counters.packetsIn++
       const kind = kindOf(bytes, at)

@@ -1,14 +1,16 @@
 import { once } from 'node:events'
 import { Command, Option } from 'commander'
-import { type Group, join, type MemberReport, type StateInfo, TuttiError } from 'tutti'
+import { type Group, type Health, join, type MemberReport, type StateInfo, TuttiError } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 import { describe, type PendingTransaction } from '../commit/entry.js'
+import { commonHealth } from '../health.js'
 import { LOCK_MACHINE, LOCK_STATE, spellingsOf } from '../services/machines/lock.js'
 import { MAP_PREFIX } from '../services/machines/map.js'
 import { TRANSACTIONS_MACHINE, TRANSACTIONS_PREFIX } from '../services/machines/transactions.js'
 import { dismiss, forget, hasHeuristic, withoutHeuristic } from '../services/transactions/operator.js'
 import { table, wrapped } from './columns.js'
 import { endWithReader, FAILED } from './exit.js'
+import { healthTable } from './health-table.js'
 import { addNetworkOptions, type NetworkFlags, networkOptionsOf, positiveNumber } from './member-options.js'
 import { memberTable } from './operator/member-table.js'
 import { withOperator } from './operator/open.js'
@@ -71,6 +73,7 @@ export function stateCommand(): Command {
       `
 The command joins the group for a moment, without a vote. If the group has no
 quorum, it lists the members and what each has instead, and exits with 1.
+Of a Byzantine group, it lists only the members and their condition.
 
 Examples:
   tutti state shop
@@ -97,6 +100,9 @@ async function runState(name: string, map: string | undefined, flags: StateFlags
   if (flags.seats) return showSeats(name, map, flags)
   const isOverview = (map ?? target) === undefined
   const reports = isOverview ? await surveyed(name, flags, signal) : []
+  const health = commonHealth(reports.flatMap(({ health }) => health ?? []))
+  if (health !== undefined && reports.every(({ health }) => health))
+    return showHealth(health, reports.some(hasQuorum), flags.json === true)
   if (reports.length > 0 && !reports.some(hasQuorum)) return showStranded(name, reports, flags.json === true)
   const group = await join(name, {
     ...networkOptionsOf(flags),
@@ -132,6 +138,13 @@ const seatLines = (seats: readonly SeatInfo[]): string[] => (seats.length === 0 
 
 const seatsField = (seats: readonly SeatInfo[]): { seats?: readonly SeatInfo[] } =>
   seats.length === 0 ? {} : { seats }
+
+/** Only its members can read the states of a Byzantine group. */
+function showHealth(health: Health, hasQuorum: boolean, isJson: boolean): void {
+  endWithReader()
+  print(isJson ? [toJson({ hasQuorum, health })] : healthTable(health))
+  if (!hasQuorum) process.exitCode = FAILED
+}
 
 function showStranded(name: string, members: readonly MemberReport[], isJson: boolean): void {
   const seats = seatsIn(members)

@@ -1,6 +1,8 @@
+import type { Health } from '../types.js'
 import type { Peer } from '../wire/view-codec.js'
 import type { Engine } from './engine.js'
 import type { MemberStatus } from './member-status.js'
+import type { SurveyProtocol } from './survey-protocol.js'
 
 type State =
   | 'sending'
@@ -22,7 +24,6 @@ type ViewChanges =
   | 'reform'
   | 'stateReceived'
   | 'reviewVotes'
-  | 'surveys'
   | 'pastLife'
   | 'holdOf'
   | 'slowTold'
@@ -33,6 +34,9 @@ type ViewChanges =
 /** What the runtime drives: the crash-tolerant `Engine`, which documents each part, or the Byzantine one. */
 export interface MemberEngine extends Pick<Engine, State | Inputs>, Partial<Pick<Engine, ViewChanges>> {
   readonly self: Pick<Peer, 'name' | 'incarnation' | 'endpoint' | 'role'>
+  readonly surveys: SurveyProtocol
+  /** Only in a Byzantine group. */
+  health?(nowMs: number): Health
   readonly status: Pick<
     MemberStatus,
     'hasView' | 'hasQuorum' | 'leader' | 'blocker' | 'unanswered' | 'formerLeasesEndMs'

@@ -1,13 +1,12 @@
-import type { DiskFault, Endpoint, MemberReport, Sealing, Sending, Standing, View } from '../types.js'
+import type { DiskFault, MemberReport, Sealing, Sending, Standing, View } from '../types.js'
 import type { Counters } from '../view/counters.js'
 import type { Outbox } from '../view/outbox.js'
-import type { tutti } from '../wire/generated/control.js'
-import { NO_RANK } from '../wire/header.js'
-import { encodeReport, PACKAGE_VERSION, reportedCounters, Surveyor } from '../wire/survey.js'
+import { PACKAGE_VERSION, reportedCounters } from '../wire/survey.js'
 import type { Peer } from '../wire/view-codec.js'
 import type { BlockWatch } from './block-watch.js'
 import type { ControlSender } from './control-sender.js'
 import type { Blocker, MemberStatus } from './member-status.js'
+import { SurveyProtocol } from './survey-protocol.js'
 
 /** The parts of the engine that surveys use. */
 interface SurveyedEngine {
@@ -24,45 +23,17 @@ interface SurveyedEngine {
   sending(nowMs: number): Sending
 }
 
-/** Shortest time between two answers to one endpoint. */
-const ANSWER_MS = 1_000
-/** Number of endpoints that a member answers in that time. */
-const OBSERVERS_MAX = 8
-
-/** Reports the state of this member to observers, and requests that of the others. */
-export class Surveys {
+/** The surveys of a crash-tolerant member. */
+export class Surveys extends SurveyProtocol {
   readonly #engine: SurveyedEngine
   readonly #blocks: BlockWatch
-  readonly #sender: ControlSender
-  readonly #surveyor: Surveyor
-  /** By endpoint. */
-  readonly #answeredAtMs = new Map<string, number>()
 
   constructor(engine: SurveyedEngine, blocks: BlockWatch, sender: ControlSender, random: () => number) {
+    super(engine.outbox, sender, random)
     this.#engine = engine
     this.#blocks = blocks
-    this.#sender = sender
-    this.#surveyor = new Surveyor(random)
   }
 
-  /** Requests the reports of all other members. */
-  begin(): void {
-    this.#sender.send(null, 0, NO_RANK, this.#surveyor.request(this.#sender.controlBytes))
-  }
-
-  /** A request arrived in a packet of `bytes`. */
-  answer({ nonce }: tutti.Survey.$Properties, bytes: number, from: Endpoint, nowMs: number): void {
-    if (!this.#isDue(from, nowMs)) return
-    const bytesMax = Math.min(bytes, this.#sender.controlBytes)
-    this.#sender.reply(from, bytesMax, encodeReport(this.report(nowMs), nonce ?? 0, bytesMax))
-  }
-
-  received(surveyed: tutti.Surveyed.$Properties, from: Endpoint): void {
-    const report = this.#surveyor.read(surveyed, from)
-    if (report !== undefined) this.#engine.outbox.events.push({ type: 'report', report })
-  }
-
-  /** The report of this member itself. */
   report(nowMs: number): MemberReport {
     const { self, counters, diskFault } = this.#engine
     const { name, incarnation, endpoint } = self
@@ -106,16 +77,6 @@ export class Surveys {
     const blocker = reported && status.blockerFor(reported, nowMs)
     if (slowReaders.length === 0 || (blocker !== null && blocker.reason !== 'window')) return withoutRemedy(blocker)
     return { reason: 'window', members: slowReaders }
-  }
-
-  #isDue({ address, port }: Endpoint, nowMs: number): boolean {
-    for (const [endpoint, atMs] of this.#answeredAtMs) {
-      if (nowMs - atMs >= ANSWER_MS) this.#answeredAtMs.delete(endpoint)
-    }
-    const endpoint = `${address} ${port}`
-    if (this.#answeredAtMs.size === OBSERVERS_MAX || this.#answeredAtMs.has(endpoint)) return false
-    this.#answeredAtMs.set(endpoint, nowMs)
-    return true
   }
 }
 

@@ -3,12 +3,13 @@ import type { EventEmitter } from 'node:events'
 import { emitWarning } from 'node:process'
 import type { EngineEvent } from '../engine/engine.js'
 import { TuttiError } from '../errors.js'
+import { healthText } from '../health.js'
 import type { ClockPort } from '../ports.js'
 import type { Reporter } from '../runtime/context.js'
 import type { Lost } from '../runtime/in-flight.js'
 import type { CheckedOptions } from '../runtime/options.js'
 import type { Waiting } from '../runtime/wait-monitor.js'
-import type { DiskFault, Endpoint, ExclusionReason, FaultyEvent, Member, View, ViewChange } from '../types.js'
+import type { DiskFault, Endpoint, ExclusionReason, FaultyEvent, Health, Member, View, ViewChange } from '../types.js'
 import { textOf } from '../wire/endpoints.js'
 import type { AgreedView } from '../wire/view-codec.js'
 import { type GroupEvents, type Listeners, listenerError } from './listeners.js'
@@ -102,6 +103,8 @@ export class Diagnostics implements Reporter {
     else if (event.type === 'leader') this.#listeners.safely(() => group.emit('leader', event.leader))
     else if (event.type === 'conflict') this.#conflict(event.at)
     else if (event.type === 'faulty') this.#faulty(event.fault)
+    else if (event.type === 'health') this.#health(event.health)
+    else if (event.type === 'degraded') this.#degraded(event.health)
     else if (event.type === 'diverged') this.#diverged(event.index, event.members)
     else if (event.type === 'started-before') this.warn('TUTTI_FIRST_START', STARTED_BEFORE)
     else if (event.type === 'outdated') this.#outdated(event.at)
@@ -126,6 +129,16 @@ export class Diagnostics implements Reporter {
     if (this.#earlyFaults !== null) this.#earlyFaults.push(fault)
     else if (this.#group.listenerCount('faulty') > 0) this.#listeners.safely(() => this.#group.emit('faulty', fault))
     else this.warn('TUTTI_FAULTY', `${fault.member.name} is faulty; proof: ${JSON.stringify(fault.proof)}`)
+  }
+
+  #health(health: Health): void {
+    this.#options.logger?.info({ faultsLeft: health.faultsLeft }, healthText(health))
+    this.#listeners.safely(() => this.#group.emit('health', health))
+  }
+
+  #degraded(health: Health): void {
+    if (this.#options.logger !== undefined || this.#group.listenerCount('health') === 0)
+      this.warn('TUTTI_DEGRADED', `${healthText(health)}: restart no other member until that is repaired`)
   }
 
   #diverged(index: number, members: readonly string[]): void {

@@ -389,7 +389,6 @@ export class Group extends Messenger<GroupEvents> {
    * without a quorum.
    */
   survey(): MemberReport {
-    trusted(this.#services, 'survey')
     return this.#driver.survey()
   }
 

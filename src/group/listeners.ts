@@ -12,6 +12,7 @@ import type {
   DiskFault,
   ExclusionReason,
   FaultyEvent,
+  Health,
   Member,
   MemberReport,
   RecoveredEvent,
@@ -70,6 +71,8 @@ export interface GroupEvents extends ChannelEvents {
   waiting: [waiting: Waiting]
   /** In a Byzantine group: a member has signed two statements that contradict each other. Once for each member. */
   faulty: [fault: FaultyEvent]
+  /** In a Byzantine group: a member has another condition, or was convicted. */
+  health: [health: Health]
   /** The last event. */
   left: []
 }

@@ -199,13 +199,14 @@ export class Driver {
     const { clock, network } = this.#ports
     const sending = { ...this.#engine.sending(clock.now()), slowReaders: [...slowReaders] }
     const disks = { diskFault: this.#sink.disk?.fault ?? null, awaitedDisks: status.awaitedDisks?.(clock.now()) ?? [] }
+    const health = this.#engine.health?.(clock.now()) ?? null
     const drops = { dropped: { ...dropped }, droppedFrom: { ...droppedFrom } }
-    return { ...counters, ...sending, ...disks, ...drops, path: network.path }
+    return { ...counters, ...sending, ...disks, ...drops, health, path: network.path }
   }
 
   /** Returns this member's report, and requests those of the others. */
   survey(): MemberReport {
-    const surveys = this.#engine.surveys!
+    const { surveys } = this.#engine
     surveys.begin()
     this.#wake()
     return surveys.report(this.#ports.clock.now())

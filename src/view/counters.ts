@@ -1,7 +1,10 @@
 import type { Endpoint, Sending, Stats } from '../types.js'
 
 /** The counters of the engine. Only the ports know `path` and `sealed`. */
-export type Counters = Omit<Stats, 'path' | 'sealed' | 'slowReaders' | 'diskFault' | 'awaitedDisks' | keyof Sending>
+export type Counters = Omit<
+  Stats,
+  'path' | 'sealed' | 'slowReaders' | 'diskFault' | 'awaitedDisks' | 'health' | keyof Sending
+>
 
 export function newCounters(): Counters {
   return {

@@ -1,6 +1,6 @@
 import type { DeliveredEvent, StateEvent } from '../delivery.js'
 import type { TuttiError } from '../errors.js'
-import type { Endpoint, ExclusionReason, FaultyEvent, Member, MemberReport } from '../types.js'
+import type { Endpoint, ExclusionReason, FaultyEvent, Health, Member, MemberReport } from '../types.js'
 import type { AgreedView } from '../wire/view-codec.js'
 import { DataTally } from './data-tally.js'
 
@@ -59,6 +59,8 @@ export type EngineEvent =
   | { readonly type: 'faulty'; readonly fault: FaultyEvent }
   /** In a Byzantine group: the checkpoint of these members at that index differs from this member's. */
   | { readonly type: 'diverged'; readonly index: number; readonly members: readonly string[] }
+  /** In a Byzantine group. 'health': a member's condition has changed. 'degraded': it has long tolerated no further fault. */
+  | { readonly type: 'health' | 'degraded'; readonly health: Health }
   /** A member with `byzantine.firstStart` has run in its group before. */
   | { readonly type: 'started-before' }
   /** The status of another process does not fit this member's Byzantine options. */

@@ -1,4 +1,14 @@
-import type { Endpoint, MemberReport, ReportedCounter, ReportedSeat, SendLimit, Standing } from '../types.js'
+import { healthOf } from '../health.js'
+import type {
+  Endpoint,
+  Health,
+  MemberCondition,
+  MemberReport,
+  ReportedCounter,
+  ReportedSeat,
+  SendLimit,
+  Standing,
+} from '../types.js'
 import { fromHex, toHex } from './bytes.js'
 import type { ControlBody } from './control-codec.js'
 import { tutti } from './generated/control.js'
@@ -77,12 +87,14 @@ export function encodeReport(report: MemberReport, nonce: number, bytesMax: numb
     Object.assign(surveyed, { lineage: fromHex(lineage), view, size, rank, leader })
   }
   surveyed.seat = encodeSeatId(report.seat)
+  if (report.health) surveyed.health = encodeHealth(report.health)
   let room = bytesMax - HEADER_BYTES - WRAPPER_BYTES - tutti.Surveyed.encode(surveyed).finish().length
   const fitting = (names: readonly string[] = []) =>
     names.filter(name => {
       room -= NAME_OVERHEAD_BYTES + utf8.encode(name).length
       return room >= 0
     })
+  if (surveyed.health) surveyed.health.names = fitting(report.health!.members.map(({ name }) => name))
   surveyed.waiting = fitting(waiting?.members)
   surveyed.seats = report.seats?.map(encodeSeat).filter(seat => {
     room -= SEAT_OVERHEAD_BYTES + tutti.ReportedSeat.encode(seat).finish().length
@@ -116,8 +128,33 @@ function decodeReport(surveyed: tutti.Surveyed.$Properties, endpoint: Endpoint):
     sending: sendingOf(surveyed),
     standing: surveyed.standing ? decodeStanding(surveyed.standing) : null,
     ...seatsOf(surveyed),
+    ...(surveyed.health && decodeHealth(surveyed.health)),
     counters,
   }
+}
+
+/** By number on the wire. */
+const CONDITIONS: readonly MemberCondition[] = ['up', 'joining', 'behind', 'down']
+
+const encodeHealth = ({ members, primary }: Health): tutti.ReportedHealth.$Properties => ({
+  conditions: members.map(({ condition }) => CONDITIONS.indexOf(condition)),
+  convicted: members.map(({ isConvicted }) => isConvicted),
+  heights: members.map(({ height }) => height ?? -1),
+  primary: members.findIndex(({ name }) => name === primary),
+})
+
+function decodeHealth(reported: tutti.ReportedHealth.$Properties): Pick<MemberReport, 'health'> {
+  const { conditions, convicted, heights, primary, names } = reported
+  const members = (conditions ?? []).slice(0, MEMBERS_MAX).map((condition, rank) => {
+    const height = heights?.[rank] ?? -1
+    return {
+      name: names?.[rank] ?? `rank ${rank}`,
+      condition: CONDITIONS[condition] ?? 'down',
+      isConvicted: convicted?.[rank] === true,
+      height: Number.isSafeInteger(height) && height >= 0 ? height : null,
+    }
+  })
+  return (primary ?? 0) < members.length ? { health: healthOf(members, members[primary ?? 0].name) } : {}
 }
 
 /** By number on the wire. */

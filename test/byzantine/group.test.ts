@@ -276,7 +276,6 @@ describe('errors', () => {
       () => group.send('x', { order: 'causal' }),
       () => group.offer('x', { order: 'fifo' }),
       () => group.reform(),
-      () => group.survey(),
       () => group.gone(group.self),
       () => group.checkpoint(),
       () => group.states(),

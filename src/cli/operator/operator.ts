@@ -43,11 +43,17 @@ export class Operator {
     return [...byEndpoint.values()].sort((a, b) => a.name.localeCompare(b.name, 'en'))
   }
 
-  /** Like `survey`. @throws TuttiError if no member answers */
+  /** Like `survey`. @throws TuttiError if no member answers, or only Byzantine ones */
   async find(isEnough?: (reports: readonly MemberReport[]) => boolean): Promise<MemberReport[]> {
-    const reports = await this.survey(isEnough)
+    const all = await this.survey(isEnough)
+    const reports = all.filter(({ health }) => health === undefined)
     if (reports.length > 0) return reports
-    const remedy = 'check the name, the network options and the secret. Members of a Byzantine group never answer'
+    if (all.length > 0)
+      throw new TuttiError(
+        'ERR_TUTTI_UNSUPPORTED',
+        `${this.group} is a Byzantine group, which takes no orders from outside`,
+      )
+    const remedy = 'check the name, the network options and the secret'
     throw new TuttiError('ERR_TUTTI_NETWORK', `no member of ${this.group} answers: ${remedy}`)
   }
 

@@ -1,6 +1,7 @@
 import type { MemberReport, ReportedCounter, Sending } from 'tutti'
 import type { MemberOverview, Overview, Wait } from 'tutti/observe'
 import { columns, LINE_CHARS_MAX, shortened, thousands, wrapped } from '../columns.js'
+import { healthTable } from '../health-table.js'
 import { rateText } from '../rates.js'
 import { printable, styler } from '../terminal.js'
 
@@ -41,7 +42,7 @@ const VERSION_CHARS_MAX = 16
 const list = (names: readonly string[]): string => names.map(printable).join(', ')
 
 /** An overview as lines for a terminal of that width. */
-export function linesOf({ group, views, outside, waits }: Overview, lineChars = LINE_CHARS_MAX): string[] {
+export function linesOf({ group, views, outside, waits, health }: Overview, lineChars = LINE_CHARS_MAX): string[] {
   if (views.length + outside.length === 0) {
     return wrapped(`No member of ${printable(group)} answers. \`tutti probe\` tests the network.`)
   }
@@ -51,9 +52,17 @@ export function linesOf({ group, views, outside, waits }: Overview, lineChars = 
   return [
     heading,
     ...waits.flatMap(noticeOf),
-    ...tables.flatMap(members => [...ratesOf(members, lineChars), '', ...identitiesOf(members)]),
+    ...(health === undefined ? [] : ['', ...healthTable(health)]),
+    ...tables.flatMap(members => [
+      ...ratesOf(health ? members.map(withoutRank) : members, lineChars),
+      '',
+      ...identitiesOf(members),
+    ]),
   ]
 }
+
+/** In a Byzantine group, rank 0 is no sequencer. */
+const withoutRank = (member: MemberOverview): MemberOverview => ({ ...member, rank: null })
 
 function sealingOf(members: readonly MemberOverview[]): string[] {
   const steps = members.flatMap(({ report }) => (report === undefined ? [] : stepOf(report)))

@@ -1,4 +1,5 @@
 import type { Group } from 'tutti'
+import { healthText } from '../../health.js'
 import { LivePage } from './live-page.js'
 import { metricsText, watchBlocks } from './metrics.js'
 import { type Listener, listener, type Responses, respond, respondJson, respondText } from './responses.js'
@@ -56,17 +57,26 @@ function responsesOf(group: Group): Responses {
     '/stats': response => respondJson(response, group.stats()),
     '/healthz': response => {
       const problem = problemOf(group)
-      respondText(response, problem === undefined ? 200 : 503, problem ?? 'ok')
+      respondText(response, problem === undefined ? 200 : 503, problem ?? okText(group))
     },
     '/metrics': response => respond(response, 200, 'text/plain; version=0.0.4; charset=utf-8', metricsText(group)),
   }
 }
 
+/** A Byzantine group that lacks members still serves, and a restart would only make it worse. */
+function okText(group: Group): string {
+  const { health } = group.stats()
+  return health === null || health.faultsLeft === health.faultsMax ? 'ok' : `ok, but ${healthText(health)}`
+}
+
 /** Why this member cannot serve its application. */
 function problemOf(group: Group): string | undefined {
-  const { diskFault, awaitedDisks } = group.stats()
+  const { diskFault, awaitedDisks, health } = group.stats()
   if (diskFault !== null) return `the disk of this member's log is ${diskFault}`
-  if (!group.hasQuorum) return 'this member has no quorum'
+  if (!group.hasQuorum) return `this member has no quorum${health === null ? '' : `: ${healthText(health)}`}`
+  // A convicted member may still vote.
+  const voters = health?.members.filter(({ condition }) => condition === 'up' || condition === 'behind')
+  if (health !== null && voters!.length <= 2 * health.faultsMax) return `too few members vote: ${healthText(health)}`
   return awaitedDisks.length > 0 ? `the group waits for the disk of ${awaitedDisks.join(', ')}` : undefined
 }
 

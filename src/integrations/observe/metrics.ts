@@ -31,6 +31,7 @@ const COUNTERS: Record<
     | 'slowReaders'
     | 'diskFault'
     | 'awaitedDisks'
+    | 'health'
     | keyof Sending
   >,
   [string, string]
@@ -162,6 +163,16 @@ export const METRICS: readonly Metric[] = [
     },
   },
   gauge('awaited_disks', 'max', 'Failed disks for which the group waits', group => group.stats().awaitedDisks.length),
+  {
+    name: 'tutti_faults_left',
+    help: 'Further faulty members that a Byzantine group tolerates',
+    type: 'gauge',
+    aggregator: 'min',
+    read: group => {
+      const { health } = group.stats()
+      return health === null ? [] : [{ labels: { group: group.name }, value: health.faultsLeft }]
+    },
+  },
   ...Object.entries(COUNTERS).map(
     ([counter, [name, help]]): Metric => ({
       name: `tutti_${name}_total`,

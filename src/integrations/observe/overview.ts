@@ -1,4 +1,5 @@
-import type { MemberReport, ReportedCounter } from 'tutti'
+import type { Health, MemberReport, ReportedCounter } from 'tutti'
+import { commonHealth } from '../../health.js'
 
 /** A group as its members report it. */
 export interface Overview {
@@ -9,6 +10,8 @@ export interface Overview {
   readonly outside: readonly MemberOverview[]
   /** The members for which others wait. */
   readonly waits: readonly Wait[]
+  /** Present for a Byzantine group: what most of its members see. */
+  readonly health?: Health
 }
 
 export interface ViewOverview {
@@ -103,7 +106,9 @@ export class Reports {
     const outside = answers
       .filter(({ survey, report }) => survey === this.#survey && !known.has(report.incarnation))
       .map(answer => rowOf(answer.report.name, null, null, answer))
-    return { group: this.#group, views: views.sort((a, b) => b.members.length - a.members.length), outside, waits }
+    views.sort((a, b) => b.members.length - a.members.length)
+    const health = commonHealth(recent.flatMap(({ health }) => health ?? []))
+    return { group: this.#group, views, outside, waits, ...(health && { health }) }
   }
 }
 
@@ -164,10 +169,25 @@ const REASONS: Readonly<Record<string, readonly [one: string, several: string, r
   ],
 }
 
+const BYZANTINE_REASONS: typeof REASONS = {
+  window: REASONS.window,
+  'no-quorum': [
+    'cannot vote, and the others are too few',
+    'cannot vote, and the others are too few',
+    'The group continues when they are back with their logs.',
+  ],
+  'view-change': [
+    'has not led the group to a decision',
+    'have not led the group to a decision',
+    'The members replace their primary. If this lasts, check the network.',
+  ],
+  name: ['runs twice', 'run twice', 'Stop the old process.'],
+}
+
 function waitsOf(reports: readonly MemberReport[]): Wait[] {
   const waits = new Map<string, Wait & { waiting: string[] }>()
-  for (const { name, waiting } of reports) {
-    const reason = REASONS[waiting?.reason ?? '']
+  for (const { name, waiting, health } of reports) {
+    const reason = (health ? BYZANTINE_REASONS : REASONS)[waiting?.reason ?? '']
     if (waiting === null || reason === undefined || waiting.members.length === 0) continue
     const members = [...waiting.members].sort()
     const key = JSON.stringify([waiting.reason, members])

@@ -131,7 +131,8 @@ export const HTML: string = `<!doctype html>
     const isAwaited = waitedForBy.length > 0
     const notes = [
       isLeader && 'leader',
-      rank === 0 && 'sequencer',
+      rank === 0 && !health && 'sequencer',
+      ...healthNotes(name),
       rank === null && 'not in a view',
       report?.diskFault && 'disk ' + report.diskFault,
       report ? isAwaited && 'holds up the group' : 'does not answer',
@@ -175,7 +176,18 @@ export const HTML: string = `<!doctype html>
     }
   }
 
-  function show({ group, views, outside, waits }) {
+  /** Of a Byzantine group. */
+  let health
+
+  function healthNotes(name) {
+    const member = health?.members.find(each => each.name === name)
+    if (!member) return []
+    return [name === health.primary && 'primary', member.condition !== 'up' && member.condition, member.isConvicted && 'convicted']
+  }
+
+  function show(overview) {
+    const { group, views, outside, waits } = overview
+    health = overview.health
     const all = [...views.flatMap(({ members }) => members), ...outside]
     remember(all)
     const max = Math.max(1, ...[...history.values()].flat())
@@ -184,6 +196,8 @@ export const HTML: string = `<!doctype html>
     if (reports.length > 0 && reports.every(({ sealed }) => sealed)) sizes.push('sealed')
     const notices = waits.map(notice)
     if (views.length > 1) notices.push(element('p', {}, 'The members are parted. Their groups merge when they receive each other.'))
+    if (health?.faultsLeft === 0) notices.push(element('p', {}, 'One more fault would stop the group.'))
+    if (health?.faultsLeft < 0) notices.push(element('p', {}, 'The group has more faults than it tolerates.'))
     if (notices.length === 0 && all.length > 0) notices.push(element('small', {}, 'No member holds up the group.'))
     const tables = [...views.map(({ members }) => members), outside].filter(({ length }) => length > 0)
     document.title = waits.length > 0 ? \`\${group} waits for \${list.format(waits[0].members)}\` : group

@@ -1,12 +1,12 @@
 import { type Claim, type Frame, STATUS, type Status } from '../../byzantine/messages.js'
-import { FrameReader, PacketWriter, UNIT_BYTES } from '../../byzantine/packets.js'
+import { FrameReader, groupTagOf, PacketWriter, UNIT_BYTES } from '../../byzantine/packets.js'
 import { signStatus } from '../../byzantine/peers.js'
 import { digestOf, type Roster } from '../../byzantine/roster.js'
 import { batchDigest, Notary } from '../../byzantine/statements.js'
 import type { NetworkHandler, NetworkPort, Ports } from '../../ports.js'
 import type { Endpoint } from '../../types.js'
 import { Outbox } from '../../view/outbox.js'
-import { CONTROL, HEADER_BYTES, kindOf } from '../../wire/header.js'
+import { CONTROL, HEADER_BYTES, judge, kindOf, OK } from '../../wire/header.js'
 import type { SeededRandom } from '../random.js'
 import type { Simulation } from '../simulation.js'
 
@@ -131,6 +131,9 @@ export class Liar implements NetworkPort {
 
   #intercept(to: Endpoint | null, bytes: Uint8Array, packetBytes: number | undefined): void {
     if (this.#tells('silent')) return
+    // Surveys have another group tag.
+    if (judge(bytes, 0, bytes.length, groupTagOf(this.#roster.settings.group)) !== OK)
+      return this.#transmit(to, bytes, packetBytes)
     if (kindOf(bytes, 0) !== CONTROL) {
       if (this.#tells('poison', to === null ? 0.3 : 1)) bytes[HEADER_BYTES] ^= 1
       if (!this.#tells('withhold')) this.#transmit(to, bytes, packetBytes)

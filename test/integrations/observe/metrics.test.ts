@@ -36,6 +36,7 @@ const counted = (): number[] => {
     slowReaders,
     diskFault,
     awaitedDisks,
+    health,
     ...counters
   } = group.stats()
   return Object.values(counters).sort()

@@ -77,6 +77,7 @@ expectTypeOf<Exclude<keyof GroupEvents, keyof ChannelEvents>>().toEqualTypeOf<
   | 'leader'
   | 'report'
   | 'faulty'
+  | 'health'
   | 'left'
 >()
 expectTypeOf<ReturnType<Group[typeof Symbol.asyncIterator]>>().toEqualTypeOf<AsyncIterableIterator<GroupEvent>>()

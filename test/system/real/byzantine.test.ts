@@ -83,6 +83,15 @@ describe.runIf(FULL)('real processes (FULL=1)', () => {
     },
   )
 
+  test('tutti state and tutti top show a member that is down, and tutti reform refuses the group', async () => {
+    writeKeyPairs(dir, [...'abcd'])
+    const args = ownGroup()
+    await Promise.all([...'abc'].map(name => start(name, args)))
+    const [state, top, reform] = await Promise.all(['state', 'top', 'reform'].map(name => runTutti([name, ...args])))
+    for (const { stdout } of [state, top]) expect(stdout).toContain('d is down; one more fault would stop the group')
+    expect(reform.stderr).toContain('is a Byzantine group')
+  })
+
   test('members with logs and without multicast recover from kill -9 of all', async () => {
     const names = [...'abcd']
     writeKeyPairs(dir, names)

@@ -1,0 +1,67 @@
+import { ControlSender } from '../engine/control-sender.js'
+import type { MemberEngine } from '../engine/member-engine.js'
+import { SurveyProtocol } from '../engine/survey-protocol.js'
+import type { Endpoint, Health, MemberReport } from '../types.js'
+import type { EngineConfig } from '../view/environment.js'
+import { hash32 } from '../wire/checksum.js'
+import { ControlReader } from '../wire/control-codec.js'
+import { CONTROL, judge, kindOf, lengthOf, OK, stableOf } from '../wire/header.js'
+import { PACKAGE_VERSION, reportedCounters } from '../wire/survey.js'
+import type { Position } from './messages.js'
+
+interface SurveyedEngine extends Pick<MemberEngine, 'self' | 'status' | 'counters' | 'outbox' | 'sending'> {
+  readonly position: Position
+  health(nowMs: number): Health
+}
+
+/** Surveys have the group tag of an ordinary group, so an observer needs neither the keys nor the mode. Nothing is signed. */
+export class ByzantineSurveys extends SurveyProtocol {
+  readonly #engine: SurveyedEngine
+  readonly #config: EngineConfig
+  readonly #groupTag: number
+  readonly #reader = new ControlReader()
+
+  constructor(engine: SurveyedEngine, config: EngineConfig) {
+    const groupTag = hash32(Buffer.from(config.group)) | 0
+    super(engine.outbox, new ControlSender(groupTag, config, engine.outbox), config.random)
+    this.#engine = engine
+    this.#config = config
+    this.#groupTag = groupTag
+  }
+
+  /** Returns whether the datagram is a survey, or an answer to one. */
+  take(bytes: Uint8Array, from: Endpoint, nowMs: number): boolean {
+    const isControl = judge(bytes, 0, bytes.length, this.#groupTag) === OK && kindOf(bytes, 0) === CONTROL
+    // Both fit into one fragment.
+    const { survey, surveyed } = (isControl && stableOf(bytes, 0) === 1 && this.#reader.read(bytes, 0, from)) || {}
+    if (survey) this.answer(survey, lengthOf(bytes, 0), from, nowMs)
+    else if (surveyed) this.received(surveyed, from)
+    return Boolean(survey ?? surveyed)
+  }
+
+  report(nowMs: number): MemberReport {
+    const { self, status, counters, position } = this.#engine
+    const { lineage, index } = position
+    const health = this.#engine.health(nowMs)
+    const names = health.members.map(({ name }) => name)
+    const rank = names.indexOf(self.name)
+    const next = [...names.slice(rank + 1), ...names.slice(0, rank)]
+    const blocker = status.blocker(nowMs)
+    const diskFault = this.#config.disk?.fault
+    const history = lineage === '' ? null : { lineage, era: 0, view: 1, index, isLogged: this.#config.hasLog }
+    return {
+      ...self,
+      version: PACKAGE_VERSION,
+      voter: health.members[rank].condition !== 'joining',
+      ...this.#config.sealing?.(),
+      ...(diskFault && { diskFault }),
+      atMs: nowMs,
+      place: status.hasView ? { lineage, view: 1, size: names.length, rank, next, leader: null } : null,
+      waiting: blocker && { reason: blocker.reason, members: blocker.members },
+      sending: this.#engine.sending(nowMs),
+      standing: { hasQuorum: status.hasQuorum(nowMs), isWitness: false, history },
+      health,
+      counters: reportedCounters(counters),
+    }
+  }
+}

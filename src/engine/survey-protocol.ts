@@ -1,0 +1,56 @@
+import type { Endpoint, MemberReport } from '../types.js'
+import type { Outbox } from '../view/outbox.js'
+import type { tutti } from '../wire/generated/control.js'
+import { NO_RANK } from '../wire/header.js'
+import { encodeReport, Surveyor } from '../wire/survey.js'
+import type { ControlSender } from './control-sender.js'
+
+/** Shortest time between two answers to one endpoint. */
+const ANSWER_MS = 1_000
+/** Number of endpoints that a member answers in that time. */
+const OBSERVERS_MAX = 8
+
+/** Reports the state of this member to observers, and requests that of the others. Each engine has its own `report`. */
+export abstract class SurveyProtocol {
+  readonly #outbox: Outbox
+  readonly #sender: ControlSender
+  readonly #surveyor: Surveyor
+  /** By endpoint. */
+  readonly #answeredAtMs = new Map<string, number>()
+
+  constructor(outbox: Outbox, sender: ControlSender, random: () => number) {
+    this.#outbox = outbox
+    this.#sender = sender
+    this.#surveyor = new Surveyor(random)
+  }
+
+  /** The report of this member itself. */
+  abstract report(nowMs: number): MemberReport
+
+  /** Requests the reports of all other members. */
+  begin(): void {
+    this.#sender.send(null, 0, NO_RANK, this.#surveyor.request(this.#sender.controlBytes))
+  }
+
+  /** A request arrived in a packet of `bytes`. */
+  answer({ nonce }: tutti.Survey.$Properties, bytes: number, from: Endpoint, nowMs: number): void {
+    if (!this.#isDue(from, nowMs)) return
+    const bytesMax = Math.min(bytes, this.#sender.controlBytes)
+    this.#sender.reply(from, bytesMax, encodeReport(this.report(nowMs), nonce ?? 0, bytesMax))
+  }
+
+  received(surveyed: tutti.Surveyed.$Properties, from: Endpoint): void {
+    const report = this.#surveyor.read(surveyed, from)
+    if (report !== undefined) this.#outbox.events.push({ type: 'report', report })
+  }
+
+  #isDue({ address, port }: Endpoint, nowMs: number): boolean {
+    for (const [endpoint, atMs] of this.#answeredAtMs) {
+      if (nowMs - atMs >= ANSWER_MS) this.#answeredAtMs.delete(endpoint)
+    }
+    const endpoint = `${address} ${port}`
+    if (this.#answeredAtMs.size === OBSERVERS_MAX || this.#answeredAtMs.has(endpoint)) return false
+    this.#answeredAtMs.set(endpoint, nowMs)
+    return true
+  }
+}
