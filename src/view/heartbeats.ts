@@ -4,6 +4,12 @@ import type { FeedbackOptions } from './feedback.js'
 
 /** A measured round trip counts as at most this many times the known one. */
 const OUTLIER = 4
+/**
+ * The interval, as a share of STATUS_MS. A heartbeat, its echo and the refusal of a dead member's port must fit into the failure timeout,
+ * or the survivors cannot be certain that the member has decided nothing (membership/quorum/survivor.ts).
+ */
+const SHARE_MIN = 0.75
+const SHARE_MAX = 0.93
 
 /**
  * Times the periodic status. Each one has a stamp, which the other members of the core echo in theirs. The echoes measure
@@ -24,10 +30,10 @@ export class Heartbeats {
     this.#stampedAtMs = new Float64Array(options.topology.coreSize)
   }
 
-  /** Whether one is due. The next one is due after about STATUS_MS. */
+  /** Whether one is due. The next one is due within STATUS_MS. */
   isDue(nowMs: number): boolean {
     if (nowMs < this.atMs) return false
-    this.atMs = nowMs + STATUS_MS * (0.75 + this.#options.random() / 2 ** 33)
+    this.atMs = nowMs + STATUS_MS * (SHARE_MIN + ((SHARE_MAX - SHARE_MIN) * this.#options.random()) / 2 ** 32)
     return true
   }
 

@@ -2,7 +2,7 @@ import type { Electorate } from '../../paxos/quorum.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import { NEVER } from '../failure/failure-detector.js'
 
-/** How long a lease lasts after the last sign that a quorum follows its holder. A status message and its echo take up to 0.65 s. */
+/** How long a lease lasts after the last sign that a quorum follows its holder. A status message and its echo take up to 0.5 s. */
 export const LEASE_MS = 1_000
 /** The part of a lease that the other members wait longer, because the clocks of two hosts may differ in speed. */
 export const CLOCK_MARGIN = 0.1
