@@ -3,12 +3,12 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { BLOCK_HEADER_BYTES, encodeBlock, RECORD_HEADER_BYTES, validBlocks } from '../../src/log/block.js'
 import {
-  SEATS_LOG_VERSION,
   decodeFileHeader,
   encodeFileHeader,
   FILE_HEADER_BYTES,
   fileName,
   LOG_VERSION,
+  SEATS_LOG_VERSION,
 } from '../../src/log/segment.js'
 import type { LogPort } from '../../src/ports.js'
 import { type FileHost, fileHost } from './hosts.js'
