@@ -5,6 +5,7 @@ import { decodeProfile, type Role } from '../../wire/profile.js'
 import { decodeSeatId, holdsSeat } from '../../wire/seats.js'
 import { isEnrolled } from '../../wire/topology.js'
 import { type AgreedView, headcount, type Peer } from '../../wire/view-codec.js'
+import { PROVISIONAL_FORKS } from '../discovery/precedence.js'
 import type { ClosableStreams } from '../effects.js'
 import type { FailureDetector } from '../failure/failure-detector.js'
 import { Census, PRESENT_MS } from './census.js'
@@ -55,6 +56,8 @@ export class QuorumLoss {
   /** Since when nothing but a newer survivor would keep this member from continuing. */
   #readyFromMs = Number.POSITIVE_INFINITY
   #countAtMs = 0
+  /** Until when a lighter lineage is known to run, and to confirm writes. */
+  #lighterRunsUntilMs = 0
 
   constructor(situation: Situation, nowMs: number) {
     this.#situation = situation
@@ -153,6 +156,8 @@ export class QuorumLoss {
       const size = survivor || isOurs ? 1 : Math.max(1, substance?.voters ?? 1)
       this.#counted.add(from, { size, isOutsider: !isOurs }, nowMs)
     }
+    if (!isOurs && lead > 0 && beacon.canDecide && beacon.forks !== PROVISIONAL_FORKS)
+      this.#lighterRunsUntilMs = nowMs + PRESENT_MS
     const id = beacon.view ?? 0
     // The dead may have continued in another lineage, and left a survivor there.
     const isHeir = survivor && lead <= 0 && beacon.origin && toHex(beacon.origin) === view.origin
@@ -208,6 +213,8 @@ export class QuorumLoss {
   #areEnough(nowMs: number): boolean {
     const { view, self, streams, detector } = this.#situation
     if (this.#areOnlyWitnessesLeft && this.#counted.outsiders(nowMs).length > 0) return true
+    // Waiting prevents no second group then, and each write that the lighter one confirms meanwhile is lost in the merge.
+    if (view.quorumMin === 1 && nowMs < this.#lighterRunsUntilMs) return true
     // Nobody watches all followers. They count by their beacons.
     const isThere = (rank: number) =>
       rank === self ||

@@ -429,3 +429,17 @@ describe.runIf(FULL && hasRelease()).each(RELEASES)('a survivor of the release %
     },
   )
 })
+
+test('a survivor does not wait for more processes beside a lighter group that runs', async () => {
+  const shop = await stocked('abc')
+  await shop.powerOff('ab')
+  const heal = shop.sim.partition(['c'])
+  await shop.open('a')
+  await shop.sim.until(shop.maps.a.set('pears', 4))
+  await shop.open('b')
+  shop.crash('b')
+  await shop.sim.run(2_000)
+  heal()
+  await shop.untilStocked('ac')
+  expect(shop.reportedLosses).toEqual(['c'])
+})

@@ -17,6 +17,7 @@ export const outageMutants = [
   ),
   mutant('takes a silent voter for dead', QUORUM_LOSS, 'this.#silent(nowMs).length === 0 && ', ''),
   mutant('continues with too few processes', QUORUM_LOSS, ' && this.#areEnough(nowMs)', ''),
+  mutant('waits beside a lighter group that runs', QUORUM_LOSS, 'nowMs < this.#lighterRunsUntilMs', 'false'),
   mutant('counts joiners that never vote', QUORUM_LOSS, " || decodeProfile(join.profile).role === 'non-voter'", ''),
   mutant('ignores a survivor of a later view', QUORUM_LOSS, 'a.id - b.id || ', ''),
   mutant('ignores a survivor that has delivered more', QUORUM_LOSS, 'a.index - b.index || ', ''),
