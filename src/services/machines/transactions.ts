@@ -9,12 +9,14 @@ export const TRANSACTIONS_PREFIX = 'tutti/tx '
 const protocol = (value: unknown): boolean => PROTOCOLS.some(known => known === value)
 const abort = tupleOf(value => ABORT_REASONS.some(known => known === value), text, text)
 export const isDecision = (value: unknown): boolean => value === 'committed' || abort(value)
+const begin = tupleOf(text, text, protocol, listOf(text), bytes)
+const chosenBegin = tupleOf(text, text, protocol, listOf(text), bytes, value => value === true)
 
 const FORMATS = new Map<Operation[0], (value: unknown) => boolean>([
   ['open', tupleOf(text, text, flag)],
   ['retire', tupleOf(text)],
   ['left', tupleOf(text, text, text)],
-  ['begin', tupleOf(text, text, protocol, listOf(text), bytes)],
+  ['begin', value => begin(value) || chosenBegin(value)],
   ['yes', tupleOf(text, listOf(text))],
   ['decide', tupleOf(text, text, isDecision)],
   ['done', tupleOf(text, listOf(text))],

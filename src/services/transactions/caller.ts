@@ -58,8 +58,9 @@ export class Caller {
     return this.#calls.has(id)
   }
 
-  call(begin: OperationOf<'begin'>, isChosen: boolean, signal: AbortSignal | undefined): Promise<Committed> {
+  call(begin: OperationOf<'begin'>, signal: AbortSignal | undefined): Promise<Committed> {
     const id = begin[1]
+    const isChosen = begin[5] === true
     const running = isChosen ? this.#calls.get(id) : undefined
     if (running !== undefined) return abortable(running.promise, signal)
     const { promise, resolve, reject } = deferred<Committed>()

@@ -1,38 +1,39 @@
-import type { Transaction } from './types.js'
+/** The place of a waiting `prepare`, or of an unfinished commit. */
+export interface Place {
+  readonly id: string
+  /** Starts the `prepare`. Undefined for a commit. */
+  readonly start: (() => void) | undefined
+  isOver: boolean
+  next: Place | undefined
+}
 
 /**
  * T12: the `prepare` handlers of one resource start in the total order, each after the commits decided before it have
  * succeeded. Commits start at once, and no `prepare` waits for another one to end.
  */
 export class HandlerOrder {
-  /** Oldest first: a waiting `prepare` with the function that starts it, or null for an unfinished commit. */
-  readonly #queue = new Map<Transaction, (() => void) | null>()
+  /** The commit that holds up the others. Undefined: a `prepare` can start. */
+  first: Place | undefined
+  #last: Place | undefined
 
-  /** The transaction whose commit holds up the others. */
-  get first(): Transaction | undefined {
-    return this.#queue.keys().next().value
+  add(id: string, start?: () => void): Place {
+    const place: Place = { id, start, isOver: false, next: undefined }
+    if (this.first === undefined) this.first = place
+    else this.#last!.next = place
+    this.#last = place
+    return place
   }
 
-  addPrepare(tx: Transaction, start: () => void): void {
-    if (this.#queue.size === 0) start()
-    else this.#queue.set(tx, start)
-  }
-
-  addCommit(tx: Transaction): void {
-    this.#queue.set(tx, null)
-  }
-
-  /** Takes back a `prepare`. Returns false if it has started. */
-  withdraw(tx: Transaction): boolean {
-    return this.#queue.get(tx) !== null && this.#queue.delete(tx)
-  }
-
-  endCommit(tx: Transaction): void {
-    if (!this.#queue.delete(tx)) return
-    for (const [next, start] of this.#queue) {
-      if (start === null) return
-      this.#queue.delete(next)
-      start()
+  /** The commit has ended, or the `prepare` is withdrawn. */
+  remove(place: Place): void {
+    place.isOver = true
+    while (this.first !== undefined && (this.first.isOver || this.first.start !== undefined)) {
+      const first = this.first
+      this.first = first.next
+      first.next = undefined
+      if (first.isOver) continue
+      first.isOver = true
+      first.start!()
     }
   }
 }

@@ -3,7 +3,7 @@ import type { Outcome, Protocol } from '../../commit/decision.js'
 import { awaitedSites, type Entry, isBusy, namesOf, siteOf } from '../../commit/entry.js'
 import { merge } from '../../commit/merge.js'
 import { OUTCOMES_KEPT, RecentOutcomes } from '../../commit/recent-outcomes.js'
-import type { Operation, TransactionTable } from '../../commit/table.js'
+import type { Operation, OperationOf, TransactionTable } from '../../commit/table.js'
 import { TuttiError } from '../../errors.js'
 import { tooLarge } from '../../runtime/send-options.js'
 import { CONTROL } from '../../runtime/traffic.js'
@@ -155,11 +155,15 @@ export class TransactionManager implements SessionOwner {
     let size = bytes.length + (id?.length ?? 0) + BEGIN_ENVELOPE_BYTES
     for (const name of participants) size += 3 * name.length + 3
     if (size > this.changeBytesMax) throw tooLarge(size, this.changeBytesMax)
-    return this.caller.call(
-      ['begin', id ?? this.#host.nextId(), this.settings.protocol, participants, bytes],
-      id !== undefined,
-      signal,
-    )
+    const begin: OperationOf<'begin'> = [
+      'begin',
+      id ?? this.#host.nextId(),
+      this.settings.protocol,
+      participants,
+      bytes,
+    ]
+    if (id !== undefined) begin[5] = true
+    return this.caller.call(begin, signal)
   }
 
   async outcome(id: string, signal: AbortSignal | undefined): Promise<Outcome> {
@@ -274,7 +278,9 @@ export class TransactionManager implements SessionOwner {
     this.#abandoned = undefined
     this.#lineage = lineage
     const held = [...this.#recovered, ...(this.resource?.branches.keys() ?? [])]
-    const outcomes = held.map(id => [id, table.outcome(id)] as const)
+    // The session runs the handlers that the table still waits for.
+    const isAwaited = (id: string): boolean => table.entries.has(id) && this.#isBusy(table.entries.get(id)!)
+    const outcomes = held.filter(id => !isAwaited(id)).map(id => [id, table.outcome(id)] as const)
     const unknown = this.#recovered.filter(isUnknown)
     this.session.whenStable(() => {
       this.#recovered = []

@@ -3,7 +3,7 @@ import type { Outcome } from '../../commit/decision.js'
 import { TuttiError } from '../../errors.js'
 import type { MemberContext } from '../../runtime/context.js'
 import { unpackState } from '../msgpack/index.js'
-import type { HandlerOrder } from './handler-order.js'
+import type { HandlerOrder, Place } from './handler-order.js'
 import { HeuristicError, type Participant, type Transaction } from './types.js'
 
 const RETRY_MS_MIN = 50
@@ -50,6 +50,8 @@ interface Branch {
   /** When `prepare` times out; undefined if none is awaited. */
   deadlineMs: number | undefined
   outcome: Outcome | undefined
+  /** Its latest one in the order of handlers. */
+  place: Place | undefined
 }
 
 /** Runs a participant's handlers. It outlives exclusions, because the resource keeps its parts meanwhile (T4). */
@@ -88,7 +90,8 @@ export class ResourceManager {
     const branch = this.#add(id)
     branch.deadlineMs = this.#context.clock.now() + this.#prepareMsMax
     this.#arm(this.#prepareMsMax)
-    this.#order.addPrepare(branch.tx, () => this.#prepare(branch, parts, rank))
+    if (this.#order.first === undefined) void this.#prepare(branch, parts, rank)
+    else branch.place = this.#order.add(id, () => this.#prepare(branch, parts, rank))
   }
 
   finish(id: string, outcome: Outcome): void {
@@ -97,8 +100,7 @@ export class ResourceManager {
     if (branch.outcome !== undefined) return
     branch.outcome = outcome
     if (outcome === 'aborted') branch.tx.end('the transaction has aborted')
-    if (this.#order.withdraw(branch.tx)) branch.deadlineMs = undefined
-    if (outcome === 'committed' && !this.#isClosed) this.#order.addCommit(branch.tx)
+    if (branch.deadlineMs !== undefined && this.#leaveOrder(branch)) branch.deadlineMs = undefined
     // T10: `abort` must not overtake a running `prepare`.
     if (branch.deadlineMs === undefined) void this.#run(branch, outcome === 'committed' ? 'commit' : 'abort')
   }
@@ -107,11 +109,16 @@ export class ResourceManager {
   close(): void {
     this.#isClosed = true
     for (const [id, { deadlineMs }] of this.branches) if (deadlineMs !== undefined) this.finish(id, 'aborted')
-    for (const { tx } of this.branches.values()) this.#order.endCommit(tx)
+    for (const branch of this.branches.values()) this.#leaveOrder(branch)
   }
 
   #add(id: string): Branch {
-    const branch: Branch = { tx: new Handle(id, this.#scope), deadlineMs: undefined, outcome: undefined }
+    const branch: Branch = {
+      tx: new Handle(id, this.#scope),
+      deadlineMs: undefined,
+      outcome: undefined,
+      place: undefined,
+    }
     this.branches.set(id, branch)
     return branch
   }
@@ -120,7 +127,8 @@ export class ResourceManager {
     let refusal: string | undefined
     try {
       // T7: the vote follows the handler.
-      await this.#participant.prepare(unpackState<unknown[]>(parts)[rank], branch.tx)
+      const result = this.#participant.prepare(unpackState<unknown[]>(parts)[rank], branch.tx)
+      if (isPending(result)) await result
     } catch (error) {
       refusal = textOf(error).slice(0, DETAIL_LENGTH_MAX)
     }
@@ -139,7 +147,11 @@ export class ResourceManager {
     const { id } = branch.tx
     try {
       // T9: *done* follows the handler.
-      await this.#participant[handler](branch.tx)
+      const result = this.#participant[handler](branch.tx)
+      if (isPending(result)) {
+        this.#holdUp(branch, handler)
+        await result
+      }
     } catch (cause) {
       // The text may quote a part, and end up in a terminal.
       const text = textOf(cause).replace(/\p{Cc}/gu, ' ')
@@ -147,6 +159,7 @@ export class ResourceManager {
         this.#end(branch)
         return this.#listener.deviated(id, branch.outcome ?? 'aborted', text.slice(0, DETAIL_LENGTH_MAX))
       }
+      this.#holdUp(branch, handler)
       const problem = `${handler} of transaction ${id} threw, and is repeated until it succeeds: ${text}`
       if (retryMs === RETRY_MS_MIN)
         this.#context.reporter.alert(new TuttiError('ERR_TUTTI_LISTENER', problem, { cause }))
@@ -158,9 +171,21 @@ export class ResourceManager {
     this.#listener.done(id)
   }
 
-  #end({ tx }: Branch): void {
-    this.branches.delete(tx.id)
-    this.#order.endCommit(tx)
+  #holdUp(branch: Branch, handler: 'commit' | 'abort'): void {
+    if (handler === 'commit' && !this.#isClosed && branch.place?.isOver !== false)
+      branch.place = this.#order.add(branch.tx.id)
+  }
+
+  /** Returns whether the branch had a waiting `prepare` or an unfinished commit. */
+  #leaveOrder({ place }: Branch): boolean {
+    if (place === undefined || place.isOver) return false
+    this.#order.remove(place)
+    return true
+  }
+
+  #end(branch: Branch): void {
+    this.branches.delete(branch.tx.id)
+    this.#leaveOrder(branch)
   }
 
   /** T11. Deadlines are in the order of the branches, so one timer serves all. */
@@ -177,14 +202,18 @@ export class ResourceManager {
     for (const branch of this.branches.values()) {
       if (branch.deadlineMs === undefined) continue
       if (branch.deadlineMs > nowMs) return this.#arm(Math.ceil(branch.deadlineMs - nowMs))
-      const why = this.#order.withdraw(branch.tx)
-        ? `prepare waited ${limit} for the commit of transaction ${this.#order.first!.id}`
+      const awaited = this.#order.first?.id
+      const why = this.#leaveOrder(branch)
+        ? `prepare waited ${limit} for the commit of transaction ${awaited}`
         : `prepare took ${limit}`
       branch.tx.end(why)
       this.#prepared(branch, why)
     }
   }
 }
+
+/** A handler that returns no promise has finished, and so never makes a `prepare` wait. */
+const isPending = (result: unknown): boolean => typeof (result as PromiseLike<unknown> | undefined)?.then === 'function'
 
 /** A handler can throw any value, including one that `String` rejects. */
 function textOf(error: unknown): string {

@@ -94,9 +94,9 @@ export const commitMutants = [
   },
   {
     name: 'commit: prepares before an earlier commit has succeeded (T12)',
-    file: `${SERVICE}/handler-order.ts`,
-    find: 'this.#queue.set(tx, null)',
-    replace: '',
+    file: `${SERVICE}/resource-manager.ts`,
+    find: 'this.#order.first === undefined',
+    replace: 'true',
     tests: OUTCOMES,
   },
   {
@@ -130,8 +130,8 @@ export const commitMutants = [
   {
     name: 'commit: runs a finished id again (T14)',
     file: 'src/commit/table.ts',
-    find: ' || this.finished.get(id) || ',
-    replace: ' || ',
+    find: 'isPast || ',
+    replace: '',
     tests: OUTCOMES,
   },
   {
