@@ -129,7 +129,7 @@ Examples:
   tutti sim --seeds 100                        a hundred runs
   tutti sim --seed 7 --faults loss,partition   one run with these two faults
   tutti sim --congested --seeds 100            congested links in each run
-  tutti sim --logs --servers 3 --sealed        three servers with logs and a secret
+  tutti sim --logs --servers 3 --sealed        seats and a secret
   tutti sim --workload state --seeds 100       maps, locks, leaders and runOnce
   tutti sim --workload recovery --seeds 100    logs, power cuts, failing disks
   tutti sim --workload outages --seeds 100     recovery without an operator

@@ -205,6 +205,18 @@ test('a lone server may confirm a durable message only without seats', () => {
   expect(check(LOGS, sends('abc')).violations).toMatchObject([{ checker: 'restraint' }])
 })
 
+/** a waits for the silent b, and the restarted c founds a group of its own. */
+const besideWaiting = (before: Step[]): Step[] => [
+  ...cut('b1'),
+  ...kill('c1'),
+  ['a1', waits('no-quorum', 'b')],
+  ...before,
+  start('c2'),
+  ...view(1, 'c2', 'Y'),
+  network(true),
+  ...reads('c2', read([])),
+]
+
 const BROKEN: [checker: string, what: string, Scope, Step[]][] = [
   ['current-holder', 'a stale map with logs', LOGS, [STALE]],
   ['current-holder', 'a stale map without logs', MEMORY, [STALE]],
@@ -259,6 +271,7 @@ const BROKEN: [checker: string, what: string, Scope, Step[]][] = [
     [...cut('a1', 'b1', 'c1'), start('a2'), ...reads('a2', read([]))],
   ],
   ['no-lost-write', 'a lost durable message', LOGS, [['a1', ...done(2, 'send')], ...reads('b1', read([1], []))]],
+  ['no-lost-write', 'a second group beside a waiting holder on a healthy network', UNSIZED, besideWaiting([])],
   ['no-lost-write', 'a merge on a healthy network', MEMORY, replaced([])],
   ['no-lost-write', 'a lone server that replaces the map of three', UNSIZED, replaced([network(false)], 'b2')],
   [
@@ -309,6 +322,7 @@ const EXCUSED: Record<Exception, [Scope, Step[]]> = {
     replaced([['b2', { type: 'warning', code: 'TUTTI_POSSIBLE_LOSS', text: '' }]]),
   ],
   'write lost to a group that wrote behind a partition': [MEMORY, replaced([network(false)])],
+  'write kept by a member that waits for a silent host': [UNSIZED, besideWaiting([network(false)])],
   'write lost beside an older release': [{ ...MEMORY, isMixed: true }, replaced([start('d1', { isOld: true })])],
   'lease in another lineage': [UNSIZED, [...view(1, 'c1', 'Y'), ['a1', grant(1n)], ['c1', grant(2n)]]],
 }

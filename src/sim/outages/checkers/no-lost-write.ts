@@ -1,8 +1,11 @@
 import { type Call, type Entry, type History, votes } from '../history.js'
+import { awaitsSilentHost } from '../oracle.js'
 import { at, type Exception, type Finding } from './checker.js'
 
 /** The warning of a survivor that continues although the dead may have gone on without it. */
 const POSSIBLE_LOSS = 'TUTTI_POSSIBLE_LOSS'
+/** The write is not lost yet, so later reads are judged again. */
+const KEPT = 'write kept by a member that waits for a silent host'
 /** How long two lineages may need to meet on a healed network. */
 const MEETING_MS = 1_500
 /** A witness that has been in the group for this long has fetched the map. */
@@ -18,8 +21,9 @@ export function* noLostWrite(history: History): Generator<Finding> {
       for (const confirmed of history.confirmed(op)) {
         const { call, outcome } = confirmed
         if (outcome.atMs >= calm.atMs || kept[op]?.includes(call) !== false || lost.has(call)) continue
-        lost.add(call)
-        yield (!history.scope.hasLogs && excuseOf(history.upTo(read), confirmed, read)) || {
+        const excuse = history.scope.hasLogs ? undefined : excuseOf(history.upTo(read), confirmed, read)
+        if (excuse !== KEPT) lost.add(call)
+        yield excuse ?? {
           process: read.process,
           what: `lacks ${history.nameOf(call)} ${at(read)}, which ${outcome.process} had confirmed ${at(outcome)}`,
         }
@@ -45,7 +49,20 @@ function excuseOf(history: History, write: Confirmed, read: Entry<'read'>): Exce
     history.all('start').some(({ process, isOld }) => isOld && history.stopMs(process) > write.atMs)
   )
     return 'write lost beside an older release'
-  return undefined
+  const keeps = (process: string): boolean =>
+    history.stopMs(process) === Infinity &&
+    awaitsSilentHost(history, process) &&
+    history
+      .all('copy', process)
+      .every(({ atMs, writes }) => atMs < holders.get(process)! || writes.includes(write.call))
+  return [...holders.keys()].some(keeps) && wasFoundedApart(history, read) ? KEPT : undefined
+}
+
+/** Whether the reader's lineage began while the network was disturbed. Without logs and a stated size, nothing prevents that. */
+function wasFoundedApart(history: History, { process }: Entry<'read'>): boolean {
+  const { lineage } = history.viewAt(process)!
+  const { atMs } = history.all('view').find(view => view.lineage === lineage)!
+  return history.scope.size === 'none' && history.wasDisturbed(atMs - MEETING_MS, atMs)
 }
 
 /** The voters that got the write, and when. A member without a vote cannot keep a group alive. */
