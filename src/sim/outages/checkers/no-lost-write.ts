@@ -54,7 +54,7 @@ function excuseOf(history: History, write: Confirmed, read: Entry<'read'>): Exce
     awaitsSilentHost(history, process) &&
     history
       .all('copy', process)
-      .every(({ atMs, writes }) => atMs < holders.get(process)! || writes.includes(write.call))
+      .every(({ atMs, writes }) => atMs <= holders.get(process)! || writes.includes(write.call))
   return [...holders.keys()].some(keeps) && wasFoundedApart(history, read) ? KEPT : undefined
 }
 
