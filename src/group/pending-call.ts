@@ -103,7 +103,7 @@ function blocked(
     return { call, reason: 'no-quorum', members, remedy: `${remedyFor('no-quorum', members, port, expect)}; ${last}` }
   }
   const remedy = remedyFor(blocker.reason, blocker.members, port, expect)
-  const mayBeDisk = blocker.reason === 'window' && engine.isLogged
+  const mayBeDisk = (blocker.reason === 'window' || blocker.reason === 'view-change') && engine.isLogged
   return { call, ...blocker, remedy: mayBeDisk ? `${remedy}; or the disk of the log there is full or slow` : remedy }
 }
 

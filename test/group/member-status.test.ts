@@ -110,6 +110,16 @@ describe('a call that does not finish for two seconds', () => {
     await joining
   })
 
+  test('an excluded member does not blame multicast once its group has ended', async () => {
+    const [, , c] = await membersOf(sim, ['a', 'b', 'c'])
+    c.on('waiting', waiting)
+    for (const name of ['a', 'b']) sim.cut(name, 'c', { multicastOnly: true })
+    await sim.run(12_000)
+    for (const name of ['a', 'b']) sim.crash(name)
+    await sim.run(6_000)
+    expect(seen.map(({ reason }) => reason)).toEqual(['multicast', 'search'])
+  })
+
   test('an excluded member: multicast does not arrive', async () => {
     const [, , c] = await membersOf(sim, ['a', 'b', 'c'])
     c.on('waiting', waiting)

@@ -64,7 +64,8 @@ const PROVISIONAL =
 /** @param fromMs  when the member begins to request  @param deafUntilMs  until when it waits for multicast */
 export function obstacleOf(signs: Signs, fromMs: number, deafUntilMs: number, nowMs: number): JoinBlocker {
   const { group, answerAtMs, invitedAtMs, refusedAtMs, wait } = signs
-  if (nowMs < deafUntilMs && !group) return { reason: 'multicast', members: [] }
+  // Without any answer, the group may have ended.
+  if (nowMs < deafUntilMs && !group && nowMs - answerAtMs < ANSWER_MS) return { reason: 'multicast', members: [] }
   if (nowMs < fromMs) return { reason: 'excluded', members: [] }
   if (nowMs - refusedAtMs < ANSWER_MS) return { reason: 'refused', members: [] }
   if (wait !== null && nowMs - wait.atMs < ANSWER_MS) {

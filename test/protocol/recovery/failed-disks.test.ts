@@ -258,3 +258,16 @@ test('`leave` ends although the disk hangs', async () => {
   expect(world.members('a')).toBe('ab')
   expect(world.reports.c).toEqual(['left'])
 })
+
+test('a joiner is told whose disks its view waits for', async () => {
+  const servers = await new Servers().open('abcd', { servers: 4 })
+  for (const name of 'ab') servers.disk(name, 'log').hang()
+  void servers.groups.c.send('one', { durable: true })
+  await servers.run(7_000)
+  const reports: (readonly string[])[] = []
+  const joining = servers.join('orders', { name: 'e', waiting: ({ members }) => reports.push(members) })
+  await servers.run(5_000)
+  expect(reports.at(-1)).toEqual(['a', 'b'])
+  for (const name of 'ab') servers.disk(name, 'log').resume()
+  await joining
+})
