@@ -570,7 +570,7 @@ export class ByzantineEngine implements MemberEngine {
       reportsArrivals: true,
       fillsLink: this.#transmitter.fillsLink,
       level: LEVEL,
-      levelSignature: upgrade.own,
+      levelSignature: upgrade.announce(this.#nowMs),
       isStandingBy: this.#admission.isStandingBy,
       incumbents: this.#peers.incumbents,
       hasLeft: this.#isClosed,

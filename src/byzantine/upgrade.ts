@@ -5,6 +5,9 @@ import { PURPOSE } from './statements.js'
 
 /** The rules that this release knows. Members before 0.3.0 have level 0. */
 export const LEVEL = 1
+/** Shortest time between two statuses with this member's signature. */
+const ANNOUNCE_MS = 200
+const NO_BYTES = new Uint8Array(0)
 
 /**
  * Collects each member's signed statement that it knows the rules of LEVEL. All of them together are a certificate, and
@@ -13,6 +16,7 @@ export const LEVEL = 1
 export class Upgrade {
   /** This member's signature. */
   readonly own: Uint8Array
+  #announceAtMs = Number.NEGATIVE_INFINITY
   readonly #names: readonly string[]
   readonly #text: string
   readonly #port: SignaturePort
@@ -30,6 +34,13 @@ export class Upgrade {
   /** The signatures by rank; undefined while one is missing. */
   get certificate(): Uint8Array | undefined {
     return this.#signatures.every(each => each !== undefined) ? Buffer.concat(this.#signatures) : undefined
+  }
+
+  /** The signature for the next status, or no bytes. A busy member sends up to a hundred a second. */
+  announce(nowMs: number): Uint8Array {
+    if (nowMs < this.#announceAtMs) return NO_BYTES
+    this.#announceAtMs = nowMs + ANNOUNCE_MS
+    return this.own
   }
 
   add(rank: number, signature: Uint8Array): void {

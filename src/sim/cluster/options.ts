@@ -53,7 +53,8 @@ export function sizeOf({ votersMax, servers }: ClusterOptions, random: SeededRan
 }
 
 /** Combines the options of the cluster with an application's own, and translates them for the release that it runs. */
-export function joinOptionsOf(cluster: ClusterOptions, own: JoinOptions, { lacks }: Release): JoinOptions {
+export function joinOptionsOf(cluster: ClusterOptions, own: JoinOptions, release: Release): JoinOptions {
+  const { lacks } = release
   const { logs, votersMax, servers } = cluster
   const options = { ...(logs && { log: { dir: 'log' } }), votersMax, servers, ...own }
   if (options.servers !== undefined) {
