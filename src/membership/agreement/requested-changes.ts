@@ -2,7 +2,7 @@ import { hasFeature, SHARED_STATE } from '../../wire/features.js'
 import type { Profile } from '../../wire/profile.js'
 import { FIRST_SEQ, plus } from '../../wire/seqno.js'
 import { Topology } from '../../wire/topology.js'
-import type { AgreedView, Peer, ViewDecision } from '../../wire/view-codec.js'
+import { type AgreedView, lacksVoters, type Peer, type ViewDecision } from '../../wire/view-codec.js'
 import type { Joiner } from '../discovery/invitations.js'
 import type { MembershipOptions } from '../effects.js'
 import { wouldReseat } from '../quorum/seating.js'
@@ -89,7 +89,9 @@ export class RequestedChanges {
   /** The member has the group's state, and wants to vote. */
   vote(rank: number, nowMs: number): void {
     this.#received.add(this.#view.members[rank].incarnation)
-    if (this.#isPromotable(this.#view.members[rank])) this.#request(nowMs + PROMOTE_MS)
+    // After a restart with seats, writes wait for this vote.
+    const isUrgent = this.#view.seats !== undefined && lacksVoters(this.#view)
+    if (this.#isPromotable(this.#view.members[rank])) this.#request(isUrgent ? nowMs : nowMs + PROMOTE_MS)
   }
 
   giveUpSeat(id: string): void {

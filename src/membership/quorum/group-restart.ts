@@ -5,6 +5,7 @@ import { fromHex } from '../../wire/bytes.js'
 import type { ControlBody } from '../../wire/control-codec.js'
 import { tutti } from '../../wire/generated/control.js'
 import { encodeProfile, type Profile } from '../../wire/profile.js'
+import { holdsSeat } from '../../wire/seats.js'
 import { type AgreedView, compareViews, decodeView, encodeView, identityOf, type Peer } from '../../wire/view-codec.js'
 import { best, foundingView, highestBallot, isEnough, missing, newest, type Returned } from './restart-rules.js'
 import { FRESH_MS, ReturnedLogs, returnedOf } from './returned-logs.js'
@@ -14,9 +15,11 @@ const ANNOUNCE_MS = 100
 /** How long a quorum waits for the other members, which would otherwise need the messages that they miss from it. */
 const GATHER_MS = 1_000
 /** The same with seats, where a majority has every confirmed message, and the group may be waiting for this restart. */
-const SEATS_GATHER_MS = 150
+const SEATS_GATHER_MS = 30
 /** With seats: how long after the beacon of a group with a quorum this member begins no ballot. */
 const SEATS_REST_MS = 700
+/** How soon this member answers a seat that has just returned. */
+const ANSWER_MS = 5
 /** How long a ballot may take. */
 const BALLOT_MS = 1_500
 /** Rounds of others may be ahead of this member's log by this number, and by one more each ROUND_MS. So forged ballots cannot use them up. */
@@ -124,7 +127,10 @@ export class GroupRestart {
     const proposed = decodeView(message.proposed)
     const isPlausible = (each: Ballot) => Number.isInteger(each) && roundOf(each) <= this.#roundBase + nowMs / ROUND_MS
     if (![ballot, highestBallot(sender), proposed?.era ?? 0].every(isPlausible)) return
+    const isNew = !this.#heard.has(sender.incarnation)
     if (!this.#heard.add(sender, nowMs)) return
+    // It may complete the majority, and has yet to hear of this member.
+    if (isNew && holdsSeat(this.#self.view, sender)) this.deadlineMs = Math.min(this.deadlineMs, nowMs + ANSWER_MS)
     const { Step } = tutti.Revive
     if (message.step === Step.PREPARE) this.#prepare(ballot, sender, from)
     else if (message.step === Step.ACCEPT) this.#accept(ballot, sender, proposed, from)
@@ -177,7 +183,8 @@ export class GroupRestart {
     this.#gatheredAtMs = Math.min(this.#gatheredAtMs, nowMs)
     const isComplete = this.missing(nowMs).length === 0
     const gatherMs = newest(present).seats === undefined ? GATHER_MS : SEATS_GATHER_MS
-    if (isComplete || nowMs - this.#gatheredAtMs >= gatherMs) this.#begin(present, nowMs)
+    if (isComplete || nowMs >= this.#gatheredAtMs + gatherMs) this.#begin(present, nowMs)
+    else if (gatherMs < ANNOUNCE_MS) this.deadlineMs = this.#gatheredAtMs + gatherMs
     return null
   }
 

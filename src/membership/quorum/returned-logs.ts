@@ -21,6 +21,10 @@ export class ReturnedLogs {
     return hasRoom
   }
 
+  has(incarnation: string): boolean {
+    return this.#heard.has(incarnation)
+  }
+
   present(nowMs: number): Returned[] {
     for (const [incarnation, { atMs }] of this.#heard) if (nowMs - atMs > FRESH_MS) this.#heard.delete(incarnation)
     return [...this.#heard.values()].map(({ returned }) => returned)
