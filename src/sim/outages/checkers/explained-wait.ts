@@ -17,7 +17,8 @@ export function* explainedWait(history: History): Generator<Finding> {
       const open = [...past.calls.values()].filter(call => call.process === process && call.outcome === undefined)
       const pending = open.find(({ call }) => !granted.includes(call))
       if (pending === undefined || judged.atMs - pending.atMs < SILENCE_MS_MAX) continue
-      const progressMs = past.all('apply', process).at(-1)?.atMs ?? 0
+      // A report from before the call still explains it, unless the group has moved on in between.
+      const progressMs = Math.min(past.all('apply', process).at(-1)?.atMs ?? 0, pending.atMs)
       const report = past.all('waiting', process).at(-1)
       const fault = report === undefined || report.atMs < progressMs ? 'without a report' : faultOf(past, report)
       if (fault !== undefined) yield { process, what: `waited for ${past.nameOf(pending.call)} ${at(judged)} ${fault}` }
