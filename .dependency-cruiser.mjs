@@ -2,7 +2,7 @@
 import { commands, entryPoints, manifest } from './scripts/entry-points.mjs'
 
 const BASICS = ['types', 'health', 'errors', 'inspect', 'slab', 'delivery', 'wire']
-const BELOW_RUNTIME = [...BASICS, 'async', 'ports', 'log', 'view']
+const BELOW_RUNTIME = [...BASICS, 'async', 'unknown-options', 'ports', 'log', 'view']
 
 /**
  * A layer is a folder of src/, or a file beside the folders. Besides its own files it may import:
@@ -16,6 +16,7 @@ const LAYERS = {
   inspect: {},
   copies: { node: true },
   async: { layers: ['errors'], node: true },
+  'unknown-options': { layers: ['errors'], node: true },
   slab: { layers: ['errors'] },
   types: { layers: ['wire'] },
   health: { layers: ['types'] },
@@ -50,7 +51,7 @@ const LAYERS = {
   group: { layers: [...BELOW_RUNTIME, 'mismatches', 'seal', 'engine', 'byzantine', 'runtime', 'services'], node: true },
 
   node: {
-    layers: ['types', 'errors', 'async', 'slab', 'ports', 'wire', 'seal', 'log', 'byzantine'],
+    layers: ['types', 'errors', 'async', 'unknown-options', 'slab', 'ports', 'wire', 'seal', 'log', 'byzantine'],
     node: true,
     packages: ['dgram-as-promised', 'koffi'],
   },
@@ -60,10 +61,10 @@ const LAYERS = {
     packages: ['pino'],
   },
   index: { layers: [...BELOW_RUNTIME, 'seal', 'byzantine', 'runtime', 'services', 'group', 'node'], node: true },
-  'log-directory': { layers: ['errors', 'ports', 'log', 'node', 'runtime/restore-options'] },
-  recipes: { layers: ['async', 'runtime/traffic', 'services', 'commit'], api: true, node: true },
+  'log-directory': { layers: ['errors', 'unknown-options', 'ports', 'log', 'node', 'runtime/restore-options'] },
+  recipes: { layers: ['async', 'unknown-options', 'runtime/traffic', 'services', 'commit'], api: true, node: true },
   integrations: {
-    layers: ['health', 'async'],
+    layers: ['health', 'async', 'unknown-options'],
     api: true,
     node: true,
     packages: ['@msgpack/msgpack', ...Object.keys(manifest.peerDependencies)],

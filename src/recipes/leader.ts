@@ -1,11 +1,14 @@
 import { once } from 'node:events'
 import { type Group, TuttiError } from 'tutti'
 import { abortable, checkSignal } from '../async.js'
+import { warnOfUnknownOptions } from '../unknown-options.js'
 import { checkFunction, checkKey } from './arguments.js'
 import { type Lease, type LockOptions, lock } from './lock.js'
 import { checkPrimaryOnly, warnOfBothSides } from './primary-side.js'
 
 export type { Lease }
+
+const OPTIONS = new Set(['signal', 'primaryOnly'])
 
 /**
  * Calls `work` at one member of the group: the first one that has called `leader` with this name. When that member is gone, the next one follows. The leader
@@ -22,8 +25,10 @@ export async function leader(
   joining: Group | Promise<Group>,
   name: string,
   work: (lease: Lease) => unknown,
-  { signal, primaryOnly }: LockOptions = {},
+  options: LockOptions = {},
 ): Promise<void> {
+  warnOfUnknownOptions('leader', options, OPTIONS)
+  const { signal, primaryOnly } = options
   checkKey(name, 'the name of a leader')
   checkFunction(work, 'leader')
   checkSignal(signal)

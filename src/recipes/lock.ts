@@ -1,5 +1,6 @@
 import type { Group } from 'tutti'
 import { abortable, checkSignal } from '../async.js'
+import { warnOfUnknownOptions } from '../unknown-options.js'
 import { checkFunction, checkKey } from './arguments.js'
 import { type Lease, locksOf } from './locks.js'
 import { checkPrimaryOnly, type PartitionOptions, warnOfBothSides } from './primary-side.js'
@@ -10,6 +11,8 @@ export interface LockOptions extends PartitionOptions {
   /** Ends the wait. While the function runs, it aborts the signal of the lease. */
   signal?: AbortSignal | undefined
 }
+
+const OPTIONS = new Set(['signal', 'primaryOnly'])
 
 /**
  * Calls `work` while no other member holds the lock with that name. Members get the lock in the total order of their calls. It is free when `work` has
@@ -22,8 +25,10 @@ export async function lock<T>(
   group: Group | Promise<Group>,
   name: string,
   work: (lease: Lease) => T | Promise<T>,
-  { signal, primaryOnly }: LockOptions = {},
+  options: LockOptions = {},
 ): Promise<T> {
+  warnOfUnknownOptions('lock', options, OPTIONS)
+  const { signal, primaryOnly } = options
   checkKey(name, 'the name of a lock')
   checkFunction(work, 'lock')
   checkSignal(signal)

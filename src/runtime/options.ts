@@ -6,6 +6,7 @@ import { TuttiError } from '../errors.js'
 import type { Ports } from '../ports.js'
 import { checkKeyring, type Keyring } from '../seal/keyring.js'
 import type { Endpoint, GroupState, Order } from '../types.js'
+import { unknownOption } from '../unknown-options.js'
 import { hash32 } from '../wire/checksum.js'
 import { FEATURES } from '../wire/features.js'
 import {
@@ -302,7 +303,7 @@ export function checkKeys(what: string, given: unknown, known: ReadonlySet<strin
   const prefix = what === 'options' ? '' : `${what}.`
   // Without `Object.keys`, which would allocate an array for each message.
   for (const key in given) {
-    if (!known.has(key)) throw wrong(`unknown option ${prefix}${key}; known are ${[...known].join(', ')}`)
+    if (!known.has(key)) throw wrong(unknownOption(key, known, prefix))
   }
 }
 

@@ -1,0 +1,101 @@
+// Options that a call does not know. A new call rejects them. A call that a release has let ignore them must keep
+// working, so it warns. Neither allocates anything if the options are right.
+import { emitWarning } from 'node:process'
+import { TuttiError } from './errors.js'
+
+/** A program that passes its data in place of the options has any number of keys. */
+const WARNINGS_PER_CALL_MAX = 16
+
+/** For each call, the mistakes that this process has been told about. */
+const warned = new Map<string, Set<string>>()
+
+/**
+ * Emits TUTTI_UNKNOWN_OPTION once for each call and option, and once if `options` is not an object of options.
+ *
+ * @param call  as the user writes it, such as `map.set`
+ * @param known  empty for a call that takes no options
+ */
+export function warnOfUnknownOptions(call: string, options: unknown, known: ReadonlySet<string>): void {
+  if (options === undefined || options === null) return
+  if (!isOptions(options)) {
+    const advice = options instanceof AbortSignal && known.has('signal') ? 'pass { signal }' : listOf(known)
+    warnOnce(call, '', () => `${call} ignores ${kindOf(options)} in place of its options; ${advice}`)
+    return
+  }
+  // An instance of a class has fields of its own besides the options that it implements.
+  if (!isPlain(options)) return
+  for (const key in options)
+    if (!known.has(key)) warnOnce(call, `.${key}`, () => `${call} ignores the ${unknownOption(key, known)}`)
+}
+
+/** @throws TuttiError ERR_TUTTI_OPTION unless `options` is undefined or an object with known keys */
+export function rejectUnknownOptions(call: string, options: unknown, known: ReadonlySet<string>): void {
+  if (options === undefined) return
+  if (!isOptions(options))
+    throw new TuttiError('ERR_TUTTI_OPTION', `${call}: options must be an object, not ${kindOf(options)}`)
+  for (const key in options)
+    if (!known.has(key)) throw new TuttiError('ERR_TUTTI_OPTION', `${call}: ${unknownOption(key, known)}`)
+}
+
+/** Names the option, the known one that it resembles, and all known ones. @param prefix  of a nested option: `log.` */
+export function unknownOption(key: string, known: ReadonlySet<string>, prefix = ''): string {
+  const similar = mostSimilar(key, known)
+  const guess = similar === undefined ? '' : ` (did you mean ${prefix}${similar}?)`
+  return `unknown option ${prefix}${key}${guess}; ${listOf(known)}`
+}
+
+function warnOnce(call: string, mistake: string, text: () => string): void {
+  const mistakes = warned.get(call) ?? new Set()
+  if (mistakes.has(mistake) || mistakes.size >= WARNINGS_PER_CALL_MAX) return
+  warned.set(call, mistakes.add(mistake))
+  emitWarning(text().replace(/\p{Cc}/gu, ''), { type: 'TuttiWarning', code: 'TUTTI_UNKNOWN_OPTION' })
+}
+
+const listOf = (known: ReadonlySet<string>): string =>
+  known.size === 0 ? 'it has no options' : `known are ${[...known].join(', ')}`
+
+const isOptions = (value: unknown): value is object =>
+  typeof value === 'object' && value !== null && !Array.isArray(value) && !(value instanceof AbortSignal)
+
+/** Also true for an object literal of another realm, as under Jest. */
+function isPlain(value: object): boolean {
+  const prototype = Object.getPrototypeOf(value)
+  return prototype === null || Object.getPrototypeOf(prototype) === null
+}
+
+/** Not the value, which may be a secret. */
+function kindOf(value: unknown): string {
+  if (value === null) return 'null'
+  if (value instanceof AbortSignal) return 'an AbortSignal'
+  return Array.isArray(value) ? 'an array' : `a ${typeof value}`
+}
+
+/** The name that differs by a slip of the keyboard, or else by a word at its end, as `timeout` from `timeoutMs`. */
+function mostSimilar(key: string, known: ReadonlySet<string>): string | undefined {
+  const given = key.toLowerCase().replace(/[-_]/g, '')
+  const ranked = [...known].flatMap(name => {
+    const meant = name.toLowerCase()
+    const shorter = Math.min(given.length, meant.length)
+    const edits = editDistance(given.slice(0, 64), meant)
+    const isSlip = edits <= (shorter < 7 ? 1 : 2)
+    const isPart = shorter >= 3 && (given.startsWith(meant) || meant.startsWith(given))
+    return isSlip || isPart ? [{ name, edits }] : []
+  })
+  return ranked.sort((a, b) => a.edits - b.edits)[0]?.name
+}
+
+/** Insertions, deletions, substitutions and swaps of neighbours (optimal string alignment). */
+function editDistance(a: string, b: string): number {
+  const rows = [Array.from({ length: b.length + 1 }, (_, j) => j)]
+  for (let i = 1; i <= a.length; i++) {
+    const above = rows[i - 1]
+    const row = [i]
+    for (let j = 1; j <= b.length; j++) {
+      row[j] = Math.min(above[j] + 1, row[j - 1] + 1, above[j - 1] + (a[i - 1] === b[j - 1] ? 0 : 1))
+      if (i > 1 && j > 1 && a[i - 1] === b[j - 2] && a[i - 2] === b[j - 1])
+        row[j] = Math.min(row[j], rows[i - 2][j - 2] + 1)
+    }
+    rows.push(row)
+  }
+  return rows[a.length][b.length]
+}
