@@ -134,6 +134,8 @@ export { Replica } from './services/replica/replica.js'
 export type { Reply, Request } from './services/request.js'
 export { Slab, SlabPool } from './slab.js'
 export type {
+  Departure,
+  DepartureReason,
   DiskFault,
   Endpoint,
   ExcludedEvent,
@@ -145,6 +147,7 @@ export type {
   Member,
   MemberCondition,
   MemberHealth,
+  MemberMeta,
   MemberReport,
   MergedEvent,
   Order,

@@ -3,13 +3,26 @@
 import type { Endpoint, Member, View } from './wire/members.js'
 import type { AgreedView } from './wire/view-codec.js'
 
-export type { Endpoint, Member, View } from './wire/members.js'
+export type { Endpoint, Member, MemberMeta, View } from './wire/members.js'
 export type { Order } from './wire/order.js'
+
+/**
+ * Why a member is no longer in the view. 'graceful': it has called `leave`, and the others have all its messages. 'excluded': it has crashed, was cut off
+ * or was too slow, and may return. 'unknown': this member has changed to another lineage without it, or the group has a member of 0.2 or older.
+ */
+export type DepartureReason = 'graceful' | 'excluded' | 'unknown'
+
+export interface Departure {
+  readonly member: Member
+  readonly reason: DepartureReason
+}
 
 /** The difference between a view and this member's last one. */
 export interface ViewChange {
   readonly joined: readonly Member[]
   readonly left: readonly Member[]
+  /** The members in `left`, each with its reason. All members in `stayed` get the same reasons. */
+  readonly departures: readonly Departure[]
   /**
    * The members that came from the last view together with this one. All of them have delivered the same messages there. Empty in a member's
    * first view.

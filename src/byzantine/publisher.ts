@@ -62,7 +62,7 @@ export class Publisher {
     const joined = this.view === null ? members : []
     this.view = this.#agreed(view)
     if (restore !== undefined) this.checkpoint({ restore }, index)
-    const change = { joined, left: [], stayed: [], promoted: [], isFounder: false }
+    const change = { joined, left: [], departures: [], stayed: [], promoted: [], isFounder: false }
     this.#outbox.deliveries.push(viewEvent(view, change, this.view, []))
     this.#outbox.hasView = true
     this.#counters.views++

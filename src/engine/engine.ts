@@ -2,6 +2,7 @@ import type { BulkStreams } from '../congestion/bulk-streams.js'
 import type { Delivery } from '../delivery.js'
 import { type ErrorCode, TuttiError } from '../errors.js'
 import { DecisionLog } from '../membership/agreement/decision-log.js'
+import type { Departures } from '../membership/agreement/departures.js'
 import { Exclusions } from '../membership/discovery/exclusions.js'
 import type { MembershipEffects } from '../membership/effects.js'
 import { SOUND_DISK } from '../membership/failure/disk-reports.js'
@@ -146,7 +147,7 @@ export class Engine {
       {
         send: (to, viewTag, rank, body) => sender.send(to, viewTag, viewTag === 0 ? NO_RANK : rank, body),
         probe: (to, viewTag, body) => sender.probe(to, viewTag, body),
-        install: (view, index, gone) => this.#install(view, index, gone),
+        install: (view, index, departures) => this.#install(view, index, departures),
         merged: (lineage, won) => {
           counters.merges++
           outbox.deliveries.push({ type: 'merged', lineage, won })
@@ -393,8 +394,8 @@ export class Engine {
     this.#sender.probe(endpoint, 0, { probe: {} })
   }
 
-  #install(view: AgreedView, index: number | null, gone: readonly string[]): ViewStreams {
-    const streams = this.#views.install(view, index, gone, this.#nowMs)
+  #install(view: AgreedView, index: number | null, departures: Departures): ViewStreams {
+    const streams = this.#views.install(view, index, departures, this.#nowMs)
     if (view.members[streams.rank].state === 'held') this.self.state = 'held'
     this.#tokens.entered(view.tokenBase, streams)
     return streams

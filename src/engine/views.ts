@@ -1,4 +1,5 @@
 import type { DecisionLog } from '../membership/agreement/decision-log.js'
+import type { Departures } from '../membership/agreement/departures.js'
 import type { Exclusions } from '../membership/discovery/exclusions.js'
 import type { Tokens } from '../membership/leases/tokens.js'
 import { PROTOCOL } from '../multicast/lane.js'
@@ -66,7 +67,7 @@ export class Views {
   }
 
   /** @param index  of the last total-order message before the view; null: this member has closed the view before it */
-  install(view: AgreedView, index: number | null, gone: readonly string[], nowMs: number): ViewStreams {
+  install(view: AgreedView, index: number | null, { gone, reasons }: Departures, nowMs: number): ViewStreams {
     const { counters, outbox } = this.#environment
     const before = this.current
     const last = before ?? this.#last
@@ -83,7 +84,7 @@ export class Views {
     this.isLogged = view.logged
     counters.views++
     this.#exchangeState(streams, before === null)
-    const change = changeOf(last, streams.published, this.#isFirst, index === null && view.members.length > 1)
+    const change = changeOf(last, streams.published, this.#isFirst, reasons, index === null && view.members.length > 1)
     this.#isFirst = false
     outbox.deliveries.push(viewEvent(streams.published, change, view, gone))
     outbox.hasView = true

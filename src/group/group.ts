@@ -44,6 +44,7 @@ import { Diagnostics } from './diagnostics.js'
 import { Drains } from './drains.js'
 import type { GroupEvents } from './listeners.js'
 import { type Messaging, Messenger } from './messenger.js'
+import { MetaSupport } from './meta-support.js'
 import { type Mode, type ModeServices, trusted } from './mode.js'
 import { blamingSecrets, expectedBy, pendingCall } from './pending-call.js'
 import { watchStrangers } from './strangers.js'
@@ -82,6 +83,7 @@ export class Group extends Messenger<GroupEvents> {
   readonly #transfer: Transfer
   readonly #dispatcher: Dispatcher
   readonly #messaging: Messaging
+  readonly #meta: MetaSupport
   /** The open channels, and the event queues of the group (0) and of these channels. By tag. */
   readonly #channels = new Map<number, Channel>()
   readonly #queues = new Map<number, EventQueue>([[0, this.events]])
@@ -160,6 +162,7 @@ export class Group extends Messenger<GroupEvents> {
     this.#lifecycle = context.lifecycle
     this.#sends = sends
     this.#parking = parking
+    this.#meta = new MetaSupport(context, error => this.#leaveBecause(error))
     this.#registry = registry
     this.#services = mode.start({
       context,
@@ -467,6 +470,7 @@ export class Group extends Messenger<GroupEvents> {
     if (isHeldUp) this.#messaging.readAhead.setAsideAll(this.events)
     const isMissing = this.#transfer.provider !== undefined || !hasRights
     if (isMissing || this.#lacksMembers) return
+    if (this.#meta.isMissing) return
     this.#lifecycle.joined()
     this.events.begin()
     this.#ready.resolve(this)
@@ -485,6 +489,7 @@ export class Group extends Messenger<GroupEvents> {
     const { rank } = this.#context
     this.#isEnrolled = rank >= 0 && isEnrolled(agreed, rank) && !awaitsSeat(agreed, rank)
     this.#diagnostics.view(view, change)
+    this.#meta.installed(agreed)
     const { trusting } = this.#services
     if (trusting !== undefined) {
       this.#diagnostics.compareOptions(agreed)
@@ -499,6 +504,7 @@ export class Group extends Messenger<GroupEvents> {
     this.#diagnostics.handle(event)
     if (event.type === 'blocked') this.#context.waits.begin()
     else if (event.type === 'mismatch') this.#mismatches.report(event.cause, event.at, event.name)
+    else if (event.type === 'report') this.#meta.reported(event.report)
     else if (event.type === 'lapsed') this.#lapsed()
     else if (event.type === 'abandoned') this.#endLife()
     else if (event.type === 'excluded') this.#rejoin(event.reason)

@@ -6,6 +6,7 @@ import type { Profile } from '../wire/profile.js'
 import type { Topology } from '../wire/topology.js'
 import type { AgreedView, GroupRules, Peer } from '../wire/view-codec.js'
 import type { DecisionLog } from './agreement/decision-log.js'
+import type { Departures } from './agreement/departures.js'
 import type { Exclusions } from './discovery/exclusions.js'
 import type { DiskHealth } from './failure/disk-reports.js'
 import type { SignsOfLife } from './failure/failure-detector.js'
@@ -49,9 +50,8 @@ export interface MembershipEffects {
   /**
    * Installs a view.
    * @param index  index of the last total-order message before it; null: this member has closed the view before it
-   * @param gone  incarnations of the view before it that left gracefully or are known to be dead
    */
-  install(view: AgreedView, index: number | null, gone: readonly string[]): ClosableStreams
+  install(view: AgreedView, index: number | null, departures: Departures): ClosableStreams
   /**
    * Stores a vote on the next view, and calls `act` when it is on disk; without a log, at once.
    * @param promised  the ballot of a restart that this member promises (revival.ts); 0: none

@@ -47,7 +47,9 @@ function summaryOf<T extends Held>(run: readonly T[]): readonly (T | ViewEvent)[
   const { view, agreed } = views.at(-1)!
   // The first view of a new incarnation lists all of its members as joined.
   const hasRejoined = views.slice(1).some(each => each.change.joined.length === each.view.members.length)
-  const change = changeOf(hasRejoined ? null : { published: views[0].view, isOver: true }, view, false)
+  const departures = views.flatMap(({ change }) => change.departures)
+  const reasons = new Map(departures.map(({ member, reason }) => [member.incarnation, reason]))
+  const change = changeOf(hasRejoined ? null : { published: views[0].view, isOver: true }, view, false, reasons)
   let { stayed } = change
   for (const each of views.slice(1)) {
     const together = new Set(each.change.stayed.map(({ incarnation }) => incarnation))

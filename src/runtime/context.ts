@@ -72,7 +72,8 @@ export class MemberContext {
   /** This member as `view` has it. */
   get self(): Member {
     const { name, endpoint } = this.engine.self
-    return { name, incarnation: this.#incarnation, endpoint, voter: this.view?.members[this.rank]?.voter ?? false }
+    const { voter = false, meta } = this.view?.members[this.rank] ?? {}
+    return { name, incarnation: this.#incarnation, endpoint, voter, ...(meta && { meta }) }
   }
 
   /** Tag of the engine's view; undefined while the member has none. */

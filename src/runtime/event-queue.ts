@@ -151,7 +151,14 @@ export class EventQueue {
     const first = this.#held[at]
     if (first?.type === 'view') {
       const { view, agreed } = first
-      const change = { joined: view.members, left: [], stayed: [], promoted: [], isFounder: this.#isFounder }
+      const change = {
+        joined: view.members,
+        left: [],
+        departures: [],
+        stayed: [],
+        promoted: [],
+        isFounder: this.#isFounder,
+      }
       this.#held[at] = viewEvent(view, change, agreed, [])
     }
     this.flush()

@@ -44,6 +44,8 @@ export type PeersFunction = (call: { readonly signal: AbortSignal }) => PeerList
 export interface JoinOptions {
   /** Name of this member, unique in the group; 1 to 255 bytes of UTF-8. Default: host name and a random number. */
   name?: string | undefined
+  /** What the others see as `member.meta`, such as a port or a zone: a JSON object of at most 512 bytes. It never changes. Default: none. */
+  meta?: object | undefined
   /**
    * Network interface, by name or address. Default: the interface of the default route, or another one that carries multicast, or loopback. A
    * member that is alone moves to the interface from which it receives its group.

@@ -5,7 +5,7 @@ import type { EngineConfig, Memory } from '../engine/engine.js'
 import { TuttiError } from '../errors.js'
 import type { Ports } from '../ports.js'
 import { checkKeyring, type Keyring } from '../seal/keyring.js'
-import type { Endpoint, GroupState, Order } from '../types.js'
+import type { Endpoint, GroupState, MemberMeta, Order } from '../types.js'
 import { unknownOption } from '../unknown-options.js'
 import { hash32 } from '../wire/checksum.js'
 import { FEATURES } from '../wire/features.js'
@@ -26,6 +26,7 @@ import { SEAL_BYTES } from '../wire/sealed.js'
 import type { GroupRules } from '../wire/view-codec.js'
 import { type CheckedByzantineOptions, untrusted } from './byzantine-options.js'
 import type { JoinOptions, LogOptions, PeersFunction } from './join-options.js'
+import { checkMeta } from './meta-option.js'
 import type { Waiting } from './wait-monitor.js'
 
 type CheckedLogOptions = LogOptions & Required<Pick<LogOptions, 'sync'>> & { readonly timeoutMs: number }
@@ -39,6 +40,7 @@ type GroupWideOption = 'failureTimeoutMs' | 'partition' | 'slowMember' | 'limits
 export interface CheckedOptions {
   readonly group: string
   readonly name: string
+  readonly meta: MemberMeta | undefined
   readonly interface: string | undefined
   readonly address: string
   readonly port: number
@@ -98,6 +100,7 @@ const KNOWN = new Set([
     'byzantine',
     'secret',
     'plaintext',
+    'meta',
   ],
   ...['bytesPerSecondMax', 'payloadChecksum', 'trains', 'faults', 'seed', 'limits', 'logger', 'signal'],
 ])
@@ -134,6 +137,7 @@ export function checkOptions(
   return {
     group,
     name,
+    meta: checkMeta(options.meta),
     interface: text('interface', options.interface),
     address: text('address', options.address) ?? defaultAddress(group),
     port,
@@ -211,6 +215,7 @@ export function engineConfigOf(
       votersMax: options.votersMax,
       servers: options.servers,
       expect: roleOf(options) === undefined ? options.expect : undefined,
+      meta: options.meta,
     },
     expect: options.expect,
     hasState: options.state !== undefined || log !== undefined,
@@ -431,6 +436,7 @@ function refuseInByzantineGroup(options: JoinOptions): void {
   const { order = 'total', slowMember = 'wait', log, state } = options
   if (order !== 'total') throw untrusted(`order: '${order}'`)
   if (options.partition === 'continue') throw untrusted("partition: 'continue'")
+  if (options.meta !== undefined) throw untrusted('meta')
   const fixed = 'its members are fixed, and all of them vote'
   const common = 'all members make their checkpoints together; see byzantine.checkpointBytes'
   const refusals = {

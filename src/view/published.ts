@@ -1,11 +1,11 @@
 import { INSPECT, type Inspect, print } from '../inspect.js'
-import type { Member, View, ViewChange, ViewEvent } from '../types.js'
+import type { DepartureReason, Member, View, ViewChange, ViewEvent } from '../types.js'
 import type { AgreedView } from '../wire/view-codec.js'
 
 /** A view as the application receives it. */
 export function publish({ lineage, id, members, primary }: AgreedView): View {
-  const published = members.map(({ name, incarnation, endpoint, voter }) =>
-    Object.freeze({ name, incarnation, endpoint: Object.freeze({ ...endpoint }), voter }),
+  const published = members.map(({ name, incarnation, endpoint, voter, meta }) =>
+    Object.freeze({ name, incarnation, endpoint: Object.freeze({ ...endpoint }), voter, ...(meta && { meta }) }),
   )
   // Frozen, because the engine finds members by their position in it.
   const view: View = { lineage, id, members: Object.freeze(published), primary }
@@ -26,12 +26,14 @@ function byIncarnation(members: readonly Member[]): Map<string, Member> {
 /**
  * The changes in `view` for a member whose last view was `last`.
  * @param isFirst  this process had no view before
+ * @param reasons  by incarnation: why members have left, as far as this member knows
  * @param isCompany  it enters the view with others, by the decision about the last one
  */
 export function changeOf(
   last: { readonly published: View; readonly isOver: boolean } | null,
   view: View,
   isFirst: boolean,
+  reasons: ReadonlyMap<string, DepartureReason>,
   isCompany = false,
 ): ViewChange {
   const old = last?.published.members ?? []
@@ -39,9 +41,11 @@ export function changeOf(
   const [before, now] = [byIncarnation(old), byIncarnation(members)]
   // After the end of a lineage each member joins another one by itself, and does not know which others were there until the end.
   const isShared = last?.isOver === true && (isCompany || last.published.lineage === view.lineage)
+  const left = old.filter(({ incarnation }) => !now.has(incarnation))
   return {
     joined: members.filter(({ incarnation }) => !before.has(incarnation)),
-    left: old.filter(({ incarnation }) => !now.has(incarnation)),
+    left,
+    departures: left.map(member => ({ member, reason: reasons.get(member.incarnation) ?? 'unknown' })),
     stayed: isShared ? members.filter(({ incarnation }) => before.has(incarnation)) : [],
     promoted: members.filter(({ voter, incarnation }) => voter && before.get(incarnation)?.voter === false),
     isFounder: isFirst && view.id === 1,

@@ -63,8 +63,8 @@ const DEPTH_MAX = 4
 const LENGTH_DELIMITED = 2
 
 /**
- * The most fragments of a message for a view of that size: twice as many as the next view can need. That view has at most twice the
- * members, or 64 more, and each of them fits into the smallest fragment.
+ * The most fragments of a message for a view of that size: as many as the next view can need. That view has at most twice the
+ * members, or 64 more, and each of them fits into two of the smallest fragments, with its metadata.
  */
 const fragmentsMax = (members: number): number => Math.min(CONTROL_FRAGMENTS_MAX, 128 + 4 * members)
 

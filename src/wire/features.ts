@@ -36,6 +36,9 @@ export const LOG_UPKEEP = 1 << 9
 /** Transactions with chosen ids, heuristic outcomes and lost outcomes. Every voter keeps their tables. */
 export const OUTCOMES = 1 << 12
 
+/** Views carry the members' metadata, and a decision says which members leave gracefully. */
+export const PRESENCE = 1 << 16
+
 /** The features of this release. */
 export const FEATURES =
   SHARED_STATE |
@@ -47,7 +50,8 @@ export const FEATURES =
   SEATS |
   WEIGHT |
   LOG_UPKEEP |
-  OUTCOMES
+  OUTCOMES |
+  PRESENCE
 
 export const hasFeature = ({ features }: { readonly features: number }, feature: number): boolean =>
   (features & feature) === feature

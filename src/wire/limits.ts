@@ -1,6 +1,9 @@
 /** Bounds that all members of all releases keep, so that one hostile or broken datagram cannot cost much. */
 
 export const NAME_BYTES_MAX = 255
+/** The metadata of one member as JSON, and that of all members of a view. Every view change sends it to everybody. */
+export const META_BYTES_MAX = 512
+export const VIEW_META_BYTES_MAX = 131_072
 /** A shorter silence is normal between two status messages. */
 export const FAILURE_TIMEOUT_MS_MIN = 400
 export const FAILURE_TIMEOUT_MS_MAX = 60_000

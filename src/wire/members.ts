@@ -4,6 +4,11 @@ export interface Endpoint {
   readonly port: number
 }
 
+/** What a member tells the others about itself: a frozen JSON object. Augment this interface to declare your own fields. */
+export interface MemberMeta {
+  readonly [field: string]: unknown
+}
+
 /** One incarnation of a process in a group. After a restart or an exclusion the name can be the same; the incarnation is always new. */
 export interface Member {
   readonly name: string
@@ -11,6 +16,8 @@ export interface Member {
   readonly incarnation: string
   readonly endpoint: Endpoint
   readonly voter: boolean
+  /** Its option `meta`. Absent if it has passed none. */
+  readonly meta?: MemberMeta
 }
 
 /** An agreed list of members, in order of seniority. */

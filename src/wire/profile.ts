@@ -1,5 +1,7 @@
 import type { tutti } from './generated/control.js'
 import { MEMBERS_MAX, SERVERS_MAX, VOTERS_MAX_MIN } from './limits.js'
+import type { MemberMeta } from './members.js'
+import { decodeMeta, encodeMeta } from './meta.js'
 import { decodeSeatId, encodeSeatId } from './seats.js'
 
 /** A witness votes, but neither founds a group nor leads. A non-voter does none of the three. Ordinary members have no role. */
@@ -29,6 +31,8 @@ export interface Profile {
   readonly expect?: number | undefined
   /** See ParkedBytes. */
   readonly isBacklogged?: true | undefined
+  /** It is not repeated in a view that has it. */
+  readonly meta?: MemberMeta | undefined
 }
 
 export function encodeProfile(profile: Profile): tutti.Profile.$Properties {
@@ -44,6 +48,7 @@ export function encodeProfile(profile: Profile): tutti.Profile.$Properties {
     seat,
     promised,
     backlogged: isBacklogged,
+    meta: encodeMeta(profile.meta),
   }
 }
 
@@ -60,6 +65,7 @@ export function decodeProfile(profile: tutti.Profile.$Properties | null | undefi
     promised: Number.isSafeInteger(promised) && promised! > 0 ? promised! : undefined,
     expect: expect || undefined,
     isBacklogged: backlogged || undefined,
+    meta: decodeMeta(profile?.meta),
   }
 }
 

@@ -10,6 +10,7 @@ import {
   TRAIN_BYTES_MAX,
 } from './limits.js'
 import type { Member, View } from './members.js'
+import { decodeMeta, encodeMeta } from './meta.js'
 import { decodeRole, decodeServers, decodeVotersMax, encodeRole, type Role } from './profile.js'
 import { decodeSeatId, decodeSeating, encodeSeatId, encodeSeating, isSeatMajority, type Seating } from './seats.js'
 import { serial } from './seqno.js'
@@ -108,6 +109,8 @@ export interface ViewDecision {
   readonly merged: readonly string[]
   /** Ranks in the closing view of the members that leave as requested, or whose processes are known to be dead. */
   readonly gone: readonly number[]
+  /** Those of `gone` that leave as requested, and take part in the decision. Known if `next` has the feature PRESENCE. */
+  readonly graceful?: readonly number[] | undefined
 }
 
 const utf8 = new TextEncoder()
@@ -128,6 +131,7 @@ export function identityOf(peer: Peer): tutti.Identity.$Properties {
     hasLog: peer.hasLog,
     role: encodeRole(peer.role),
     seat: encodeSeatId(peer.seat),
+    meta: encodeMeta(peer.meta),
   }
 }
 
@@ -136,6 +140,8 @@ export function peerOf(identity: tutti.Identity.$Properties | null | undefined):
   const { name, incarnation, address, port, receiveBufferBytes, voter, packetBytes, state, provider } = identity ?? {}
   if (!name || isTooLong(name) || incarnation?.length !== 8) return undefined
   if (!address || !port || port > 0xffff || !isPacketSize(packetBytes)) return undefined
+  const meta = decodeMeta(identity?.meta)
+  if (identity?.meta && meta === undefined) return undefined
   return {
     name,
     incarnation: toHex(incarnation),
@@ -148,6 +154,7 @@ export function peerOf(identity: tutti.Identity.$Properties | null | undefined):
     hasLog: identity?.hasLog ?? false,
     role: decodeRole(identity?.role),
     seat: decodeSeatId(identity?.seat),
+    ...(meta && { meta }),
   }
 }
 
@@ -250,13 +257,14 @@ interface ViewVote {
 /** Orders votes by the view that they are for, and then by ballot. */
 export const compareVotes = (a: ViewVote, b: ViewVote): number => compareViews(a.value, b.value) || a.ballot - b.ballot
 
-export function encodeDecision({ next, cut, into, merged, gone }: ViewDecision): tutti.Value.$Properties {
+export function encodeDecision({ next, cut, into, merged, gone, graceful }: ViewDecision): tutti.Value.$Properties {
   return {
     next: next === null ? undefined : encodeView(next),
     cut: [...cut],
     into: into === null ? undefined : fromHex(into),
     merged: merged.map(fromHex),
     gone: [...gone],
+    graceful: graceful && [...graceful],
   }
 }
 
@@ -274,7 +282,15 @@ export function decodeDecision(
   if ((value.next == null) !== (lineage !== null) || merged?.some(({ length }) => length !== 8)) return undefined
   const next = value.next == null ? null : decodeView(value.next)
   if (next === undefined) return undefined
-  return { next, cut: (cut ?? []).map(serial), into: lineage, merged: (merged ?? []).map(toHex), gone: gone ?? [] }
+  const graceful = value.graceful?.length ? value.graceful : undefined
+  return {
+    next,
+    cut: (cut ?? []).map(serial),
+    into: lineage,
+    merged: (merged ?? []).map(toHex),
+    gone: gone ?? [],
+    graceful,
+  }
 }
 
 /** Whether `value` is exactly this decision. */

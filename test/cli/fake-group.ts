@@ -90,7 +90,7 @@ export class FakeGroup extends EventEmitter<GroupEvents> {
       agreed: viewOf(id),
       gone: [],
       view: this.view,
-      change: { joined: [], left: [], stayed: [], promoted: [], isFounder: false },
+      change: { joined: [], left: [], departures: [], stayed: [], promoted: [], isFounder: false },
     })
   }
 

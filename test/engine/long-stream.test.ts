@@ -148,7 +148,7 @@ describe('after 2^31 packets more', () => {
   const progress = (seq: number) => ({ lineage: 'x', view: 1, takenUpTo: seq, stable: plus(seq, -CAPACITY) })
   const own = (seq: number, safe: boolean) =>
     ({ type: 'messages', order: 'fifo', safe, last: seq, from: view.members[0] }) as never
-  const change = { joined: [], left: [], stayed: [], promoted: [], isFounder: false }
+  const change = { joined: [], left: [], departures: [], stayed: [], promoted: [], isFounder: false }
 
   test('a safe send waits until it is safe, and earlier messages are not reported lost', () => {
     const unconfirmed = new InFlight()

@@ -37,7 +37,7 @@ function view(id: number, lineage = 'x', stayed: Member[] = [self]): DeliveredEv
     view,
     agreed: viewOf(id),
     gone: [],
-    change: { joined: [], left: [], promoted: [], isFounder: false, stayed },
+    change: { joined: [], left: [], departures: [], promoted: [], isFounder: false, stayed },
   }
 }
 

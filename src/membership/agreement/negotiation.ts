@@ -1,4 +1,5 @@
-import { FOLLOWERS, hasFeature, PARKING, SEATS, SHARED_STATE } from '../../wire/features.js'
+import { FOLLOWERS, hasFeature, PARKING, PRESENCE, SEATS, SHARED_STATE } from '../../wire/features.js'
+import { withMeta } from '../../wire/meta.js'
 import type { Profile } from '../../wire/profile.js'
 import { Topology } from '../../wire/topology.js'
 import { type AgreedView, headcount, type Peer } from '../../wire/view-codec.js'
@@ -98,8 +99,9 @@ export function announced(
 /** The terms of a view with one member. @param before  the view that it continues, if any */
 export function soleTerms(member: Peer, profile: Profile, before?: AgreedView): Terms {
   const { features, role, quorumMin, votersMax, servers } = profile
+  const seat = (servers ?? before?.servers) === undefined ? undefined : profile.seat
   return {
-    members: [{ ...member, role, seat: (servers ?? before?.servers) === undefined ? undefined : profile.seat }],
+    members: [withMeta({ ...member, role, seat }, profile.meta)],
     features,
     quorumMin: quorumMin ?? before?.quorumMin ?? 1,
     votersMax: votersMax ?? before?.votersMax,
@@ -120,5 +122,8 @@ export function missingFeature(
   if (view.expect > 0 && lineage !== null) return null
   if (view.quorumMin > 1 && !hasFeature(profile, SHARED_STATE))
     return 'the group uses `quorumMin`, which this release of tutti does not have: upgrade this member'
+  // A member of another lineage may have ended it for this one, and a refusal would end that member.
+  if (lineage === null && !hasFeature(profile, PRESENCE) && view.members.some(({ meta }) => meta !== undefined))
+    return 'the group uses `meta`, which this release of tutti does not have: upgrade this member'
   return null
 }

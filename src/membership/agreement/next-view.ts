@@ -1,7 +1,8 @@
 import { randomId } from '../../wire/bytes.js'
 import { isSame } from '../../wire/endpoints.js'
-import { hasFeature, SHARED_STATE, WEIGHT } from '../../wire/features.js'
-import { MEMBERS_MAX } from '../../wire/limits.js'
+import { hasFeature, PRESENCE, SHARED_STATE, WEIGHT } from '../../wire/features.js'
+import { MEMBERS_MAX, VIEW_META_BYTES_MAX } from '../../wire/limits.js'
+import { metaBytes, totalMetaBytes, withMeta } from '../../wire/meta.js'
 import type { Profile } from '../../wire/profile.js'
 import { allSeats } from '../../wire/seats.js'
 import type { AgreedView, Peer, ViewDecision } from '../../wire/view-codec.js'
@@ -66,16 +67,22 @@ export function nextView(
   const joining = admissible(view, remaining, joiners)
   const servers = nextServers(view, remaining, profiles, joining)
   const seatIn = (profile: Profile | undefined) => (view.logged && servers !== undefined ? profile?.seat : undefined)
+  const features = nextFeatures(view, profiles, joining)
+  const described = (peer: Peer, profile: Profile | undefined): Peer =>
+    withMeta(
+      { ...peer, seat: seatIn(profile) },
+      hasFeature({ features }, PRESENCE) ? (peer.meta ?? profile?.meta) : undefined,
+    )
   const withRole = (peer: Peer): Peer => {
     const profile = profiles.get(peer.incarnation)
-    return { ...peer, role: profile?.role, seat: seatIn(profile) }
+    return described({ ...peer, role: profile?.role }, profile)
   }
   const known = view.members.length === 1 ? remaining.map(peer => asSeenBy(joining, peer)) : remaining
   const entering = assignState(
-    [...known.map(withRole), ...joining.map(({ peer, profile }) => ({ ...peer, seat: seatIn(profile) }))],
+    [...known.map(withRole), ...joining.map(({ peer, profile }) => described(peer, profile))],
     received,
   )
-  const isShared = hasFeature({ features: nextFeatures(view, profiles, joining) }, SHARED_STATE)
+  const isShared = hasFeature({ features }, SHARED_STATE)
   const seating = nextSeating(view, entering, servers, knowledge.givenUp)
   const isSeated = seating.seats !== undefined
   const limit = nextVotersMax(view, remaining, profiles, joining)
@@ -165,11 +172,17 @@ function admissible(view: AgreedView, staying: readonly Peer[], joiners: readonl
   // Two members never speak for one log.
   const seats = new Set(staying.map(({ seat }) => seat))
   const isNew = ({ incarnation }: Peer) => !present.has(incarnation)
+  let metaRoom = VIEW_META_BYTES_MAX - totalMetaBytes(staying)
+  const hasRoom = ({ profile: { meta } }: Joiner) => {
+    metaRoom -= metaBytes(meta)
+    return meta === undefined || metaRoom >= 0
+  }
   // Of two joiners with one name the first enters; the other one repeats its request, and is refused then.
   return joiners
     .filter(joiner => missingFeature(view, joiner) === null)
     .filter(({ profile: { seat } }) => seat === undefined || (!seats.has(seat) && seats.add(seat)))
     .filter(({ peer }) => isNew(peer) && !names.has(peer.name) && names.add(peer.name))
+    .filter(hasRoom)
     .slice(0, Math.min(MEMBERS_MAX - staying.length, Math.max(JOINERS_MAX_MIN, staying.length)))
 }
 
@@ -218,7 +231,7 @@ export function moved({ view, streams }: Closed, options: MembershipOptions): Ag
     hasMessages: streams.hasMessages || undefined,
     id: view.id + 1,
     tag: options.random() || 1,
-    members: [alone(options)],
+    members: [withMeta(alone(options), hasFeature(view, PRESENCE) ? options.profile.meta : undefined)],
   }
 }
 

@@ -1,4 +1,4 @@
-import { hasFeature, SHARED_STATE } from '../../wire/features.js'
+import { hasFeature, PRESENCE, SHARED_STATE } from '../../wire/features.js'
 import type { Profile } from '../../wire/profile.js'
 import { FIRST_SEQ, plus } from '../../wire/seqno.js'
 import { Topology } from '../../wire/topology.js'
@@ -162,7 +162,9 @@ export class RequestedChanges {
       token: tokens.base,
     }
     const next = nextView(this.#view, staying, members[promised[0]], joiners, knowledge, random() || 1)
-    return { ...next, cut, into: null, gone: [...this.#leaving] }
+    // A member that has asked to leave, but has not promised, may have crashed with messages that nobody has.
+    const graceful = hasFeature(next.next!, PRESENCE) ? promised.filter(rank => this.#leaving.has(rank)) : undefined
+    return { ...next, cut, into: null, gone: [...this.#leaving], graceful }
   }
 
   #request(atMs: number): void {

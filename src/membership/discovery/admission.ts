@@ -5,7 +5,8 @@ import type { ControlBody } from '../../wire/control-codec.js'
 import { isSame } from '../../wire/endpoints.js'
 import type { tutti } from '../../wire/generated/control.js'
 import { HEADER_BYTES } from '../../wire/header.js'
-import { MEMBERS_MAX } from '../../wire/limits.js'
+import { MEMBERS_MAX, VIEW_META_BYTES_MAX } from '../../wire/limits.js'
+import { metaBytes, totalMetaBytes } from '../../wire/meta.js'
 import { decodeProfile, encodeProfile, type Profile } from '../../wire/profile.js'
 import { Shares } from '../../wire/shares.js'
 import { type AgreedView, identityOf, lacksVoters, type Peer, peerOf } from '../../wire/view-codec.js'
@@ -96,7 +97,7 @@ export class Admission {
     // A follower answers only to keep the joiner from founding a second group.
     if (watch.isFollower && watch.hasQuorum) return
     const claimed = peerOf(join.member)
-    if (claimed === undefined) return
+    if (claimed === undefined || claimed.meta !== undefined) return
     const { name, incarnation } = claimed
     const { view } = watch
     const isCoordinator = watch.isCoordinator(nowMs)
@@ -123,7 +124,7 @@ export class Admission {
     const lineage = join.lineage?.length === 8 ? toHex(join.lineage) : null
     const missing = missingFeature(view, { profile, lineage })
     if (missing !== null) return this.#refuse(incarnation, from, 'ERR_TUTTI_VERSION', missing)
-    const misfit = misfitOf(claimed, view)
+    const misfit = misfitOf(claimed, view) ?? excessOfMeta(claimed, profile, view)
     if (misfit !== null) return this.#refuse(incarnation, from, 'ERR_TUTTI_OPTION', misfit)
     if (isProvisional(watch) && isClient(claimed, profile, view)) return this.#wait(incarnation, from, 'members', [])
     if (namesake === watch.rank) return this.#refuseName(name, view.members[namesake], incarnation, from)
@@ -246,6 +247,14 @@ function misfitOf({ hasLog, state, role }: Peer, { logged }: AgreedView): string
   if (logged && !hasLog && (state !== 'none' || role === 'witness'))
     return 'the members of the group keep logs: pass the option `log` too (--log DIR)'
   return null
+}
+
+/** Why the view has no room for the metadata of a joiner, or null. */
+function excessOfMeta({ name }: Peer, { meta }: Profile, { members }: AgreedView): string | null {
+  if (meta === undefined) return null
+  const bytes = metaBytes(meta) + totalMetaBytes(members.filter(member => member.name !== name))
+  if (bytes <= VIEW_META_BYTES_MAX) return null
+  return `the \`meta\` of all members would have ${bytes} bytes, and the limit is ${VIEW_META_BYTES_MAX}: keep larger data in a shared map`
 }
 
 const PROBES_MAX = 64

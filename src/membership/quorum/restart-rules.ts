@@ -2,6 +2,8 @@ import type { Vote } from '../../paxos/acceptor.js'
 import type { Ballot } from '../../paxos/ballot.js'
 import { isQuorum } from '../../paxos/quorum.js'
 import type { Endpoint } from '../../types.js'
+import { hasFeature, PRESENCE } from '../../wire/features.js'
+import { withMeta } from '../../wire/meta.js'
 import type { Profile } from '../../wire/profile.js'
 import { absentSeats, allSeats, holdsSeat, isSeatMajority } from '../../wire/seats.js'
 import { type AgreedView, compareViews, compareVotes, type Peer } from '../../wire/view-codec.js'
@@ -94,7 +96,11 @@ export function foundingView(founder: Returned, promised: readonly Returned[], e
   const { view } = founder
   const lastId = Math.max(...promised.flatMap(({ view, vote }) => [view.id, vote?.value.id ?? 0]))
   const self: Peer = { ...founder.peer!, voter: true, state: 'held', provider: null }
-  const replaced = concerned(promised).map(each => ({ ...each, replaced: [] }))
+  const replaced = concerned(promised).map(each => ({
+    ...each,
+    members: each.members.map(peer => withMeta(peer, undefined)),
+    replaced: [],
+  }))
   const alone = { ...view, id: lastId + 1, tag, ...soleTerms(self, founder.profile!, view), era, replaced }
   if (!hasSeats(view)) return { ...alone, packetBytes: self.packetBytes }
   const others = seatHolders(founder, promised)
@@ -102,13 +108,15 @@ export function foundingView(founder: Returned, promised: readonly Returned[], e
   const joiners = others.map(({ peer, profile, seat }): Peer => {
     return { ...peer!, role: profile!.role, seat, voter: false, state: 'awaited', provider: self.incarnation }
   })
-  const members = [{ ...alone.members[0], endpoint }, ...joiners]
+  const features = others.reduce((features, { profile }) => features & profile!.features, alone.features) >>> 0
+  const metas = hasFeature({ features }, PRESENCE) ? [founder, ...others].map(({ profile }) => profile!.meta) : []
+  const members = [{ ...alone.members[0], endpoint }, ...joiners].map((peer, rank) => withMeta(peer, metas[rank]))
   return {
     ...alone,
     // A member enters no view that directly follows its last one (DecisionLog).
     id: lastId + 2,
     members,
-    features: others.reduce((features, { profile }) => features & profile!.features, alone.features) >>> 0,
+    features,
     votersMax: alone.votersMax && Math.max(alone.votersMax, members.length),
     isBacklogged: [founder, ...others].some(({ profile }) => profile!.isBacklogged) || undefined,
     packetBytes: Math.min(...members.map(({ packetBytes }) => packetBytes)),

@@ -247,7 +247,7 @@ export class LogTransfer implements Transfer {
       this.#isLive = true
       const view = this.#view!
       const { members } = view.view
-      const change = { joined: members, left: [], stayed: [], promoted: [], isFounder: this.#isFounder }
+      const change = { joined: members, left: [], departures: [], stayed: [], promoted: [], isFounder: this.#isFounder }
       return [viewEvent(view.view, change, view.agreed, []), ...this.#pending.splice(0)]
     })
   }

@@ -1,0 +1,124 @@
+import type { Group, JoinOptions } from 'tutti'
+import { describe, expect, test } from 'vitest'
+import { checkOptions } from '../../src/runtime/options.js'
+import { loadRelease } from '../../src/sim/release.js'
+import { decodeMeta } from '../../src/wire/meta.js'
+import { buildRelease, hasRelease, V0_2 } from '../compat/release.js'
+import { newWorld } from './world.js'
+
+const metasAt = ({ view }: Group) => Object.fromEntries(view.members.map(({ name, meta }) => [name, meta]))
+/** Metadata with so many bytes as JSON. */
+const sized = (bytes: number) => ({ x: 'x'.repeat(bytes - 8) })
+
+test('every member has the metadata in views, messages and departures, also after an exclusion', async () => {
+  const sim = newWorld()
+  const own = { port: 1, zones: ['eu'], unset: undefined }
+  const a = await sim.join('api', { name: 'a', meta: own })
+  own.port = 9
+  const b = await sim.join('api', { name: 'b', meta: sized(512) })
+  const c = await sim.join('api', { name: 'c' })
+  const expected = { a: { port: 1, zones: ['eu'] }, b: sized(512), c: undefined }
+  const seen: unknown[] = []
+  c.on('message', ({ from }) => seen.push(from.meta))
+  c.on('told', ({ from }) => seen.push(from.meta))
+  c.on('view', (_, { left }) => seen.push(...left.map(({ meta }) => meta)))
+  await sim.until(Promise.all([a.send('hello'), a.tell(c.self, 'hello')]))
+  await sim.run(100)
+  sim.pause('a', 3_000)
+  await sim.run(6_000)
+  for (const group of [a, b, c]) expect(metasAt(group)).toEqual(expected)
+  expect([...seen, a.self.meta, a.leader?.meta]).toEqual([...Array(4).fill(expected.a), expected.b])
+  expect(Object.isFrozen(a.self.meta!.zones)).toBe(true)
+  expect(c.self).not.toHaveProperty('meta')
+})
+
+test.each([{}, { servers: 2 }])('a restart from logs has new metadata, and replays the old: %o', async more => {
+  const sim = newWorld()
+  const start = (run: number) =>
+    sim.until(
+      Promise.all(
+        ['a', 'b'].map(name =>
+          sim.launch(name, 'api', { name, meta: { run }, log: { dir: 'log' }, expect: 2, ...more }),
+        ),
+      ),
+    )
+  const [a] = await start(1)
+  await sim.until(a.send('hello', { durable: true }))
+  await sim.run(1_000)
+  for (const name of 'ab') sim.crash(name)
+  const groups = await start(2)
+  const replayed: unknown[] = []
+  groups[1].on('message', ({ from }) => replayed.push(from.meta))
+  await sim.run(1_000)
+  for (const group of groups) expect(metasAt(group)).toEqual({ a: { run: 2 }, b: { run: 2 } })
+  expect(replayed).toEqual([{ run: 1 }])
+})
+
+const cycle: Record<string, unknown> = {}
+cycle.self = cycle
+test.each([
+  [[1], 'meta must be a plain object'],
+  [null, 'meta must be a plain object'],
+  [{ at: new Date() }, 'meta.at must be a string, a finite number'],
+  [{ ports: [1, Number.NaN] }, 'meta.ports[1] must be'],
+  [{ id: 1n }, 'meta.id must be'],
+  [cycle, 'meta.self contains itself'],
+  [sized(513), 'meta has 513 bytes as JSON, and the limit is 512'],
+  [{ x: 'ä'.repeat(253) }, 'meta has 514 bytes'],
+])('join refuses metadata that would not arrive as it is: %#', (meta, message) => {
+  expect(() => checkOptions('api', { meta } as JoinOptions)).toThrow(message)
+})
+
+test('a Byzantine group refuses metadata', () => {
+  const byzantine = { key: '', members: { a: '', b: '', c: '', d: '' } }
+  expect(() => checkOptions('api', { name: 'a', byzantine, meta: {} })).toThrow('does not support meta')
+})
+
+test.each(['[1]', '{', '{"a":1e20}', '{"a": 1}', JSON.stringify(sized(513))])('malformed metadata: %#', text => {
+  expect(decodeMeta(text)).toBeUndefined()
+})
+
+describe.runIf(hasRelease(V0_2))('with a member of 0.2', () => {
+  async function world() {
+    const { openGroup } = await loadRelease(buildRelease(V0_2))
+    const sim = newWorld()
+    return { sim, joinOld: () => sim.until(sim.launch('old', 'api', { name: 'old' }, openGroup)) }
+  }
+
+  test('join names the member to upgrade, and succeeds once that one has left', async () => {
+    const { sim, joinOld } = await world()
+    await sim.join('api', { name: 'a' })
+    const old = await joinOld()
+    const join = () => sim.join('api', { name: 'b', meta: { port: 1 } })
+    await expect(join()).rejects.toMatchObject({
+      code: 'ERR_TUTTI_VERSION',
+      message: expect.stringContaining('old runs tutti 0.2.0'),
+    })
+    await sim.run(1_000)
+    await sim.until(old.leave())
+    expect(metasAt(await join())).toEqual({ a: undefined, b: { port: 1 } })
+  })
+
+  test('a group with metadata refuses it', async () => {
+    const { sim, joinOld } = await world()
+    await sim.join('api', { name: 'a', meta: { port: 1 } })
+    await expect(joinOld()).rejects.toThrow('the group uses `meta`')
+  })
+
+  test('a merge hides the metadata with a warning, until that member has left', async () => {
+    const { sim, joinOld } = await world()
+    const warnings: string[] = []
+    const logger = { info() {}, warn: (_: object, text: string) => warnings.push(text) } as never
+    const a = await sim.join('api', { name: 'a', meta: { port: 1 }, logger })
+    const b = await sim.join('api', { name: 'b' })
+    sim.partition(['old'])
+    const old = await joinOld()
+    sim.heal()
+    await sim.run(8_000)
+    expect(metasAt(a)).toEqual({ a: undefined, b: undefined, old: undefined })
+    expect(warnings).toEqual([expect.stringContaining('old runs tutti 0.2.0')])
+    await sim.until(old.leave())
+    await sim.run(1_000)
+    expect(metasAt(b)).toEqual({ a: { port: 1 }, b: undefined })
+  })
+})
