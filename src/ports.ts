@@ -190,8 +190,9 @@ export interface LogPort {
   /**
    * Writes a checkpoint: state that covers every record up to `upTo`. Resolves when it is on disk. After a crash a checkpoint is
    * complete or absent. One call at a time.
+   * @param isNeeded  While it returns true, the checkpoint waits for room on a full disk, as records do. Otherwise it rejects.
    */
-  save(upTo: number, chunks: AsyncIterable<Uint8Array>): Promise<void>
+  save(upTo: number, chunks: AsyncIterable<Uint8Array>, isNeeded?: () => boolean): Promise<void>
   /**
    * Stores a backup with messages that the member is about to remove, unless one with that key exists. Resolves with its path when it is on
    * disk. Only the newest few stay. One call at a time.

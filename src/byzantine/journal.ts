@@ -36,6 +36,7 @@ export class ByzantineJournal {
   #unsynced: { readonly number: number; readonly stored: () => void }[] = []
   #written: number
   #isFull = false
+  #isClosed = false
   #isInstalling = false
   #saves = 0
   #saving = Promise.resolve()
@@ -66,7 +67,8 @@ export class ByzantineJournal {
   }
 
   /** Resolves when no checkpoint is being written. */
-  get idle(): Promise<void> {
+  close(): Promise<void> {
+    this.#isClosed = true
     return this.#saving
   }
 
@@ -122,8 +124,9 @@ export class ByzantineJournal {
     // The voter's last record may be among those that the checkpoint replaces.
     this.#port.append([this.#record(this.voter, null)], false)
     this.#saves++
+    const isNeeded = this.#isInstalling ? () => !this.#isClosed : undefined
     this.#saving = this.#saving
-      .then(() => this.#port.save(upTo, chunksOf(bytes)))
+      .then(() => this.#port.save(upTo, chunksOf(bytes), isNeeded))
       .then(() => this.#port.release(this.#port.checkpoints.at(-2) ?? 0), failed)
       .then(() => {
         if (--this.#saves === 0) this.#isInstalling = false

@@ -47,5 +47,5 @@ function startServices({ roster, journal, upgrade }: Membership, host: ModeHost)
     checkpointFailed: error => diagnostics.alert(error),
     failed: logFailed,
   })
-  return { transfer, replicas, trusting: undefined, close: () => journal?.idle }
+  return { transfer, replicas, trusting: undefined, close: () => journal?.close() }
 }

@@ -1,7 +1,7 @@
 import { invariant, TuttiError } from '../errors.js'
 import type { LogEntry, LogHandler, LogPort, LogRecord } from '../ports.js'
 import { blocksIn } from './block-reader.js'
-import { loadCheckpoint, saveCheckpoint } from './checkpoint.js'
+import { type InRoom, loadCheckpoint, saveCheckpoint } from './checkpoint.js'
 import { type Disk, type DiskFile, damageRemedy, naming, type Timer } from './disk.js'
 import { LogWriter, type WriterSettings } from './log-writer.js'
 import { saveRemoved } from './removed-files.js'
@@ -144,13 +144,14 @@ class DiskLog implements LogPort {
     }
   }
 
-  async save(upTo: number, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+  async save(upTo: number, chunks: AsyncIterable<Uint8Array>, isNeeded?: () => boolean): Promise<void> {
     invariant(upTo <= this.last, 'a checkpoint covers records of the log')
     this.#files.endSegment()
     // Otherwise a power cut could leave a checkpoint of records that the log has lost, and their numbers would be used again. The state may also contain later
     // messages, up to the last record.
     await this.#writer.syncTo(this.last)
-    await saveCheckpoint(this.#disk, this.#identity, upTo, chunks)
+    const inRoom: InRoom | undefined = isNeeded && (write => this.#writer.room.fit(write, isNeeded))
+    await saveCheckpoint(this.#disk, this.#identity, upTo, chunks, inRoom)
     this.#checkpoints = [...new Set([...this.#checkpoints, upTo])].sort((a, b) => a - b)
   }
 

@@ -17,8 +17,8 @@ export class DiskReserve {
   readonly #onChange: (isFull: boolean) => void
   #isFull = false
   #hasReserve = false
-  /** A write waits for room, which must not go to the reserve. */
-  #isWaiting = false
+  /** Number of writes that wait for room, which must not go to the reserve. */
+  #waiting = 0
   #isClosed = false
   /** Cancels the next attempt to recreate the reserve. */
   #cancel = () => {}
@@ -40,12 +40,16 @@ export class DiskReserve {
     if (!this.#hasReserve) this.#becomeFull()
   }
 
-  /** Repeats `write` until it finds room. Rejects with its error if that takes too long, and at once with any other error. */
-  async fit(write: () => Promise<void>): Promise<void> {
+  /**
+   * Repeats `write` until it finds room. Rejects with its error if that takes too long, and at once with any other error.
+   * @param isNeeded  false ends the wait
+   */
+  async fit<T>(write: () => Promise<T>, isNeeded = (): boolean => true): Promise<T> {
     try {
-      await write()
+      return await write()
     } catch (error) {
-      await this.#disk.time(this.#retry(write, error))
+      this.#waiting++
+      return await this.#disk.time(this.#retry(write, error, isNeeded)).finally(() => this.#waiting--)
     }
   }
 
@@ -56,21 +60,18 @@ export class DiskReserve {
   }
 
   /** @param failure  of the first attempt */
-  async #retry(write: () => Promise<void>, failure: unknown): Promise<void> {
+  async #retry<T>(write: () => Promise<T>, failure: unknown, isNeeded: () => boolean): Promise<T> {
     for (let attempts = 0, error = failure; ; ) {
       if (!isFullError(error)) throw error
-      this.#isWaiting = true
       this.#becomeFull()
       await this.#refilling
       if (this.#hasReserve) {
         this.#hasReserve = false
         await this.#disk.remove(RESERVE_NAME)
-      } else if (this.#isClosed || (!this.isPatient && ++attempts > ATTEMPTS_MAX)) throw error
+      } else if (this.#isClosed || !isNeeded() || (!this.isPatient && ++attempts > ATTEMPTS_MAX)) throw error
       else await new Promise<void>(resolve => void this.#timer(RETRY_MS, resolve))
       try {
-        await write()
-        this.#isWaiting = false
-        return
+        return await write()
       } catch (next) {
         error = next
       }
@@ -86,7 +87,7 @@ export class DiskReserve {
 
   #refillLater(): void {
     this.#cancel = this.#timer(RETRY_MS, () => {
-      this.#refilling = this.#isWaiting ? Promise.resolve() : this.#refill()
+      this.#refilling = this.#waiting > 0 ? Promise.resolve() : this.#refill()
       void this.#refilling.then(() => {
         if (this.#isClosed) return
         if (!this.#hasReserve) return this.#refillLater()

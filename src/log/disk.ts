@@ -41,7 +41,11 @@ export type Timer = (ms: number, fire: () => void) => () => void
 const SYNC_BYTES = 16 << 20
 
 /** Writes the chunks from offset `from` on, and syncs them. Returns the offset behind them. */
-export async function writeStream(file: DiskFile, chunks: AsyncIterable<Uint8Array>, from: number): Promise<number> {
+export async function writeStream(
+  file: Pick<DiskFile, 'write' | 'sync'>,
+  chunks: AsyncIterable<Uint8Array>,
+  from: number,
+): Promise<number> {
   let at = from
   let syncedTo = from
   for await (const chunk of chunks) {

@@ -35,9 +35,9 @@ interface Append {
  * everything that was written before it (group commit).
  */
 export class LogWriter {
+  readonly room: DiskReserve
   readonly #disk: TimedDisk
   readonly #files: SegmentFiles
-  readonly #room: DiskReserve
   readonly #timer: Timer
   readonly #level: SyncLevel
   readonly #salt: number
@@ -78,7 +78,7 @@ export class LogWriter {
     this.#last = last
     this.#written = last
     this.#synced = last
-    this.#room = new DiskReserve(disk, timer, reserveBytes ?? RESERVE_BYTES, isFull => this.#handler?.full(isFull))
+    this.room = new DiskReserve(disk, timer, reserveBytes ?? RESERVE_BYTES, isFull => this.#handler?.full(isFull))
   }
 
   get last(): number {
@@ -92,8 +92,8 @@ export class LogWriter {
   start(handler: LogHandler): void {
     this.#handler = handler
     this.#disk.onStall = ms => handler.stalled?.(ms)
-    this.#room.isPatient = handler.stalled !== undefined
-    this.#room.start().catch(error => this.#fail(error))
+    this.room.isPatient = handler.stalled !== undefined
+    this.room.start().catch(error => this.#fail(error))
     // With this block behind it, a damaged last block does not look torn at the next start.
     this.#markSoon()
   }
@@ -118,7 +118,7 @@ export class LogWriter {
   async close(): Promise<void> {
     this.#isClosed = true
     this.#cancelInterval?.()
-    await this.#room.close()
+    await this.room.close()
     while (this.#isWriting) await this.#writing
     this.#sync()
     while (this.#isSyncing) await this.#syncing
@@ -155,7 +155,7 @@ export class LogWriter {
     const marked = this.#synced
     const block = encodeBlock(entries, first, marked, this.#salt)
     this.#isMarkDue = false
-    await this.#room.fit(() => this.#files.write(block, first))
+    await this.room.fit(() => this.#files.write(block, first))
     this.#marked = marked
     this.#written += entries.length
     if (entries.length > 0) this.#handler?.written(this.#written)

@@ -178,12 +178,12 @@ export class Checkpointer {
     })
   }
 
-  /** Writes the states of another member, which replace all records of this log. */
+  /** Writes the states of another member, which replace all records of this log. The member is useless without them, so this waits for room. */
   receive(states: SavedStates, chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const { persisted, last } = this.#journal
     const { state, witness } = this.#options
     return this.#inTurn(async () => {
-      await this.#store(states, last, chunks)
+      await this.#store(states, last, chunks, () => !this.isClosed)
       if (persisted.isUndone(last)) return
       persisted.saved = lastIndexIn(states)
       persisted.from = states.index - states.lag
@@ -281,7 +281,12 @@ export class Checkpointer {
     if (before?.states.lag === 0) this.#journal.trim(before.number, before.states.index)
   }
 
-  async #store(states: SavedStates, upTo: number, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+  async #store(
+    states: SavedStates,
+    upTo: number,
+    chunks: AsyncIterable<Uint8Array>,
+    isNeeded?: () => boolean,
+  ): Promise<void> {
     let bytes = 0
     async function* counted(): AsyncGenerator<Uint8Array> {
       for await (const chunk of chunks) {
@@ -289,7 +294,7 @@ export class Checkpointer {
         yield chunk
       }
     }
-    await this.#journal.port.save(upTo, withHeader(this.#headerOf(states, upTo), counted()))
+    await this.#journal.port.save(upTo, withHeader(this.#headerOf(states, upTo), counted()), isNeeded)
     this.#lastBytes = bytes
   }
 

@@ -228,6 +228,38 @@ describe('a slow disk under load', () => {
   })
 })
 
+describe('a member whose disk has no room for the checkpoint of the others', () => {
+  /** c returns to a group that has trimmed its log. */
+  async function returned(): Promise<Servers> {
+    const world = await new Servers().open('abc', { servers: 3 })
+    world.pause('c', 6_000)
+    world.break('c', 'full')
+    // Its own records still fit.
+    world.disk('c', 'log').bytesMax += 100_000
+    for (let i = 0; i < 3; i++) {
+      await world.until(world.write('a'))
+      await world.until(Promise.all([...'ab'].map(name => world.groups[name].checkpoint())))
+    }
+    await world.run(15_000)
+    return world
+  }
+
+  test('steps out, and returns when it has', async () => {
+    const world = await returned()
+    expect([world.members('a'), world.groups.c.stats().diskFault]).toEqual(['ab', 'full'])
+    world.repair('c')
+    await world.runUntil(() => world.members('a') === 'abc', 5_000)
+    await world.expectAllMessages('abc')
+    expect(world.reports.c).not.toContain('left')
+  })
+
+  test('can leave', async () => {
+    const world = await returned()
+    await world.until(world.groups.c.leave(), 5_000)
+    expect([...world.disk('c', 'log').files.keys()].filter(name => name.endsWith('.tmp'))).toEqual([])
+  })
+})
+
 test('a follower with a hung disk steps out', async () => {
   const world = await new Servers().open('abcd', { votersMax: 3 })
   expect(world.groups.d.self.voter).toBe(false)

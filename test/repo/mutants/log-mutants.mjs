@@ -72,6 +72,13 @@ export const logMutants = [
     'protocol/recovery/failed-disks',
   ),
   mutant(
+    'ends a member that has no room for a received checkpoint',
+    'services/checkpoint/checkpointer.ts',
+    ', () => !this.isClosed)',
+    ')',
+    'protocol/recovery/failed-disks',
+  ),
+  mutant(
     'lets a restart wait for a log whose disk hangs',
     'membership/discovery/discovery.ts',
     'if (!this.#options.disk.isHung) this.#effects.send(',
