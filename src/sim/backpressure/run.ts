@@ -219,10 +219,15 @@ class BackpressureRun {
         const due = history.messages.filter(({ to = member, acceptedMs }) => to === member && acceptedMs !== undefined)
         return !isPermanent || reads.length >= due.length
       })
+    const isApplied = (): boolean =>
+      history.receptions.every(({ isPermanent, applied }) => {
+        const ids = new Set(applied)
+        return !isPermanent || history.writes.every(({ isConfirmed }, id) => !isConfirmed || ids.has(id))
+      })
     const finish = async (): Promise<void> => {
       const endMs = sim.nowMs + SETTLING_MS_MAX
       do await sim.run(100)
-      while (sim.nowMs < endMs && !(operations.areSettled && isRead()))
+      while (sim.nowMs < endMs && !(operations.areSettled && isRead() && isApplied()))
     }
     await finish()
     // Every lock is free again, and its next holder has the last writes.
