@@ -67,9 +67,10 @@ export class AgreementTap {
       ]
     }
     if (accepted) return [{ event: 'accepted', tag, ballot: accepted.ballot ?? 0, rank }]
-    return decide
-      ? [{ event: 'decided', tag, value: this.#value(decide.value), ...this.#founds(tag, decide.value) }]
-      : []
+    if (!decide) return []
+    const survivors = decide.value?.next?.members?.filter(({ voter }) => voter).length
+    const founding = this.#founds(tag, decide.value) && { survivors }
+    return [{ event: 'decided', tag, value: this.#value(decide.value), ...founding }]
   }
 
   #founds(tag: number, value: tutti.Value.$Properties | null | undefined): { founds: true } | undefined {

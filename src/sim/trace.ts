@@ -129,7 +129,13 @@ export type AgreementEvent =
       readonly founds?: boolean
     }
   | { readonly event: 'accepted'; readonly tag: number; readonly ballot: number; readonly rank: number }
-  | { readonly event: 'decided'; readonly tag: number; readonly value: string; readonly founds?: boolean }
+  | {
+      readonly event: 'decided'
+      readonly tag: number
+      readonly value: string
+      /** Only if the value founds a lineage: the number of its voters. */
+      readonly survivors?: number
+    }
 
 /** One line of a trace file, without the newline. */
 export const traceText = (line: TraceLine): string => JSON.stringify(line)
@@ -220,7 +226,7 @@ const EVENTS: Record<string, Record<string, Check>> = {
     founds: optional(flag),
   },
   accepted: { tag: count, ballot: count, rank: count },
-  decided: { tag: count, value: string, founds: optional(flag) },
+  decided: { tag: count, value: string, survivors: optional(count) },
 }
 
 const known = (line: Fields): boolean => String(line.op) in COMMANDS || String(line.event) in EVENTS

@@ -24,6 +24,8 @@ export interface Stated {
   readonly ballot: number
   readonly value: string
   readonly founds?: boolean | undefined
+  /** Of a decision that founds a lineage: the number of its voters. */
+  readonly survivors?: number | undefined
 }
 
 export interface Promised {
@@ -72,7 +74,7 @@ export function noteAgreement(decrees: Map<number, Decree>, line: Extract<TraceL
       state(decree.proposals, { process, ballot: line.ballot, value: line.value, founds: line.founds })
       break
     case 'decided':
-      state(decree.decisions, { process, ballot: 0, value: line.value, founds: line.founds })
+      state(decree.decisions, { process, ballot: 0, value: line.value, survivors: line.survivors })
       break
     case 'promised':
       promise(decree, process, line)

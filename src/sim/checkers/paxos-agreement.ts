@@ -58,5 +58,5 @@ function choices(decree: Decree): Choice[] {
 
 function isPassedOver({ decisions, answers }: Decree, proposer: string, ballot: number): boolean {
   const hasAbandoned = answers.get(proposer)?.some(answer => answer.ballot > ballot)
-  return decisions.some(({ process, founds }) => founds && (process === proposer || hasAbandoned))
+  return decisions.some(({ process, survivors }) => survivors !== undefined && (process === proposer || hasAbandoned))
 }

@@ -55,11 +55,9 @@ function judgeReports(decree: Decree, report: Report): void {
 }
 
 function judgeDecisions({ decisions, proposals, voters }: Decree, report: Report): void {
-  // With one or two voters one vote can be a quorum, and its owner decides without a proposal.
-  if (voters === undefined || voters.length <= 2) return
-  for (const { process, value, founds } of decisions) {
-    // One vote can be a quorum of the survivors too.
-    if (!founds && !proposals.some(proposal => proposal.value === value))
+  for (const { process, value, survivors = voters?.length ?? 0 } of decisions) {
+    // With one or two voters one vote can be a quorum, and its owner decides without a proposal.
+    if (survivors > 2 && !proposals.some(proposal => proposal.value === value))
       report(process, `decided ${value}, which no member proposed`)
   }
 }

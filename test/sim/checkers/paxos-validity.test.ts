@@ -72,6 +72,11 @@ it('lets survivors found a lineage, unless their proposer has promised a member 
   ])
 })
 
+it('catches three survivors that decide without a proposal', () => {
+  expect(whatIsWrong('a decides X for 2 survivors')).toEqual([])
+  expect(whatIsWrong('a decides X for 3 survivors')).toEqual(['a decided X, which no member proposed (view tag 7)'])
+})
+
 it('catches a proposal that differs from the value in the promises', () => {
   expect(
     whatIsWrong(`${first}

@@ -27,7 +27,7 @@ import type { Order } from '../../../src/types.js'
  * Agreement on the successor of a view. A ballot is round.rank, and `as` gives the rank of the acceptor:
  *
  *   a promises 2.0 as 1 | a promises 2.0 as 1 with X in 1.2 | a proposes X in 2.0 to 0 1 2 | a votes in 2.0 as 1 | a decides X
- *   a proposes X in 2.0 to 0 1, 3 seats of 0 1 2
+ *   a proposes X in 2.0 to 0 1, 3 seats of 0 1 2 | a decides X for 3 survivors
  */
 export function transcript(text: string): TraceLine[] {
   return text
@@ -154,7 +154,10 @@ function lineOf(text: string): TraceLine {
       /^votes in (\S+) as (\d+)$/,
       (ballot, rank) => ({ process, event: 'accepted', tag: TAG, ballot: ballotOf(ballot), rank: Number(rank) }),
     ],
-    [/^decides (\S+)$/, value => ({ process, event: 'decided', tag: TAG, value })],
+    [
+      /^decides (\S+)(?: for (\d+) survivors)?$/,
+      (value, count) => ({ process, event: 'decided', tag: TAG, value, ...(count && { survivors: Number(count) }) }),
+    ],
   ]
   for (const [form, make] of forms) {
     const match = form.exec(rest)
