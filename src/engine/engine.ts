@@ -297,6 +297,10 @@ export class Engine {
     return this.#membership.seats
   }
 
+  get formerMembers(): readonly string[] {
+    return this.#membership.formerMembers
+  }
+
   get standing(): Standing {
     return this.#membership.standing
   }

@@ -25,6 +25,7 @@ type ViewChanges =
   | 'stateReceived'
   | 'reviewVotes'
   | 'pastLife'
+  | 'formerMembers'
   | 'holdOf'
   | 'slowTold'
   | 'parked'

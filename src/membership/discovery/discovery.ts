@@ -1,3 +1,4 @@
+import { LRUCache } from 'lru-cache'
 import type { Endpoint } from '../../types.js'
 import { toHex } from '../../wire/bytes.js'
 import type { ControlBody } from '../../wire/control-codec.js'
@@ -26,10 +27,13 @@ const DEAF_MS_MAX = 60_000
 const GROUP_MS = 2_000
 const JOIN_MS_MIN = 30
 const JOIN_MS_MAX = 400
+/** A former member answers a new process within this time, so that the latter knows of it when it founds a group. */
+const REMINDER_MS = LISTEN_MS / 3
 /** How long a joiner that has accepted an invitation refuses those of other lineages. */
 const INVITATION_MS = 1_000
 /** A joiner that has heard from so many joiners with precedence since its last request does not multicast the next. */
 const CROWD = 32
+const LINEAGE_BYTES = 8
 /** What an endpoint adds to a frame besides the text of its address: two tags, a length and the port. */
 const ENDPOINT_FIELDS_BYTES = 6
 
@@ -72,6 +76,8 @@ export class Discovery {
   #answeredAtMs = Number.NEGATIVE_INFINITY
   /** Their incarnations. */
   readonly #crowd = new Set<string>()
+  /** By incarnation: when a joiner without a log that has been in a group was last heard. */
+  readonly #formerAtMs = new LRUCache<string, number>({ max: CROWD })
   /** The last member that has invited this one or sent a beacon. */
   #coordinator: Endpoint | undefined
   readonly #signs: Signs = {
@@ -191,8 +197,9 @@ export class Discovery {
   #found(canDecide: boolean, nowMs: number): void {
     this.#defer(nowMs)
     this.#groupRestart?.groupReceived(nowMs, canDecide)
+    const isNews = nowMs - this.#groupAtMs >= GROUP_MS
     this.#groupAtMs = nowMs
-    if (this.#signs.group) return
+    if (!isNews) return
     this.#signs.group = true
     this.#intervalMs = JOIN_MS_MIN
     this.#deadlineMs = Math.max(nowMs, this.#fromMs)
@@ -223,10 +230,22 @@ export class Discovery {
   }
 
   /** Another process requests to join. */
-  joinerReceived(incarnation: string, nowMs: number): void {
+  joinerReceived(incarnation: string, { lineage, origin }: tutti.Join.$Properties, nowMs: number): void {
+    // A joiner that knows a lineage founds a group late or never, so this member must not wait for it.
+    if (lineage?.length) {
+      if (lineage.length === LINEAGE_BYTES && !origin?.length) this.#formerAtMs.set(incarnation, nowMs)
+      return
+    }
+    if (this.#lineage !== null && nowMs - this.#groupAtMs >= GROUP_MS)
+      this.#deadlineMs = Math.min(this.#deadlineMs, Math.max(this.#fromMs, nowMs + REMINDER_MS))
     if (incarnation >= this.#options.self.incarnation) return
     this.#defer(nowMs)
     if (this.#crowd.size < CROWD) this.#crowd.add(incarnation)
+  }
+
+  /** Incarnations of the joiners that have been in a group, and so may hold replicated states that a founder lacks. */
+  formerMembers(nowMs: number): string[] {
+    return [...this.#formerAtMs].filter(([, atMs]) => nowMs - atMs < DEFER_MS).map(([incarnation]) => incarnation)
   }
 
   /** Whether a decided view has this member. Without an invitation it may only be listed in a lineage that it has left. */

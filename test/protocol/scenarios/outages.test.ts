@@ -248,6 +248,39 @@ test('a joiner that has entered another lineage counts once', () => {
   expect([census.count([], 200), census.count([], 2_000)]).toEqual([2, 0])
 })
 
+describe('a server that restarts beside an excluded member, with no stated size,', () => {
+  /** c is excluded, and the others stop before it is back. */
+  async function orphaned(seed: number): Promise<Shop> {
+    const shop = await stocked('abc')
+    shop.groups.c.once('rejoining', () => {
+      for (const name of 'ab') shop.crash(name)
+    })
+    shop.sim.pause('c', 2_000)
+    await shop.sim.run(6_000 + 97 * seed)
+    return shop
+  }
+
+  test.each(byTier([1, 2], [1, 2, 3, 4, 5, 6]))('gets its map, although it writes at once (%i)', async seed => {
+    const shop = await orphaned(seed)
+    const write = async () => {
+      const map = await ReplicatedMap.open<number>(await shop.start('a'), 'prices')
+      await map.set('pears', 4)
+      return map
+    }
+    const map = await shop.sim.until(write(), 1_000)
+    await shop.sim.run(1_000)
+    for (const copy of [map, shop.maps.c]) expect(Object.fromEntries(copy)).toEqual({ apples: 3, pears: 4 })
+  })
+
+  test('goes on alone if that member stops meanwhile', async () => {
+    const shop = await orphaned(1)
+    const joining = shop.start('a')
+    await shop.sim.run(250)
+    shop.crash('c', true)
+    expect((await shop.sim.until(joining, 1_500)).view.members.map(({ name }) => name)).toEqual(['a'])
+  })
+})
+
 describe('a provisional lineage', () => {
   test('grants no lease and confirms no write for an excluded member, which can re-form it', async () => {
     const shop = await stocked('abcde', { expect: 3 })

@@ -35,6 +35,8 @@ export const outageMutants = [
     'if (this.#view.expect > 0) return',
     'if (false) return',
   ),
+  mutant('writes before a former member is back', 'src/group/group.ts', ' || this.#formerMembers.areAwaited', ''),
+  mutant('waits for a former member for ever', 'src/group/former-members.ts', 'formerMembers.length > 0', 'false'),
   mutant('confirms writes in a provisional lineage', 'src/services/replica/manager.ts', ' && agreed.expect === 0', ''),
   mutant('admits a client to a provisional lineage', ADMISSION, 'if (isProvisional(watch) &&', 'if (false &&'),
   mutant('forgets its expect after an exclusion', ADMISSION, '      expect,\n', 'expect: lineage ? 0 : expect,\n'),

@@ -326,9 +326,9 @@ export const viewMutants = [
   },
   {
     name: 'lets a joiner that cannot found a group delay one that can',
-    file: 'src/membership/membership.ts',
-    find: 'if (claimed && !join.lineage?.length)',
-    replace: 'if (claimed)',
+    file: 'src/membership/discovery/discovery.ts',
+    find: 'if (lineage?.length) {',
+    replace: 'if (false) {',
     tests: ['test/protocol/scenarios/lineages.test.ts'],
   },
   {
