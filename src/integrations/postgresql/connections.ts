@@ -16,6 +16,10 @@ export class Connections {
     this.#pool.on('connect', client => client.on('error', () => {}))
   }
 
+  get isClosed(): boolean {
+    return this.#closing !== undefined
+  }
+
   connect(): Promise<PoolClient> {
     return this.#pool.connect()
   }

@@ -40,6 +40,8 @@ export class Database<Part> implements PostgresParticipant<Part> {
   readonly #pruner: Pruner
   #schema: Schema | undefined
   #turns: Turns | undefined
+  /** Only in a participant's first run with markers: the ids of its own open parts. Others may come from 0.2, and lack a marker. */
+  #marked: Set<string> | undefined
 
   constructor(connections: Connections, work: Work<Part>) {
     this.#connections = connections
@@ -54,6 +56,7 @@ export class Database<Part> implements PostgresParticipant<Part> {
   async recover(scope: string): Promise<string[]> {
     this.#schema = await inspect(this.#connections)
     const prefix = gidOf({ scope, id: '' })
+    if (await this.#isFirstRun(this.#schema, prefix)) this.#marked = new Set()
     const rows = await this.#connections.transaction<{ gid: string }>(
       `SELECT gid FROM pg_prepared_xacts
        WHERE database = current_database() AND starts_with(gid, ${pg.escapeLiteral(prefix)}) ORDER BY prepared`,
@@ -82,8 +85,8 @@ export class Database<Part> implements PostgresParticipant<Part> {
       const text = `${schema.restore}; PREPARE TRANSACTION ${pg.escapeLiteral(gidOf(tx))}`
       await abortable(this.#connections.send(own, text), tx.signal)
       isReusable = true
-      // A pruning that fails is made up for by the next one.
-      this.#pruner.prune(schema, tx.scope).catch(() => {})
+      this.#marked?.add(tx.id)
+      this.#pruner.prune(schema, tx.scope)
     } finally {
       turn.end()
       client?.end()
@@ -94,17 +97,29 @@ export class Database<Part> implements PostgresParticipant<Part> {
 
   async commit(tx: Transaction): Promise<void> {
     const gid = gidOf(tx)
-    if (await this.#connections.run(`COMMIT PREPARED ${pg.escapeLiteral(gid)}`, [UNDEFINED_OBJECT])) return
-    if ((await this.#hasCommitted(gid)) === false)
+    const wasPrepared = await this.#connections.run(`COMMIT PREPARED ${pg.escapeLiteral(gid)}`, [UNDEFINED_OBJECT])
+    const hasMarker = this.#marked?.has(tx.id) ?? true
+    if (!wasPrepared && hasMarker && (await this.#hasCommitted(gid)) === false)
       throw new HeuristicError('PostgreSQL has lost the prepared part, in a failover or by a ROLLBACK PREPARED')
+    this.#marked?.delete(tx.id)
   }
 
   abort(tx: Transaction): Promise<void> {
+    this.#marked?.delete(tx.id)
     return this.#turnsOf(tx).addAbort(this.#rollBack(gidOf(tx)))
   }
 
   close(): Promise<void> {
     return this.#connections.close()
+  }
+
+  /** Records that this participant writes markers, in a row that is never pruned. Resolves with whether that is new. */
+  async #isFirstRun({ committed }: Schema, prefix: string): Promise<boolean> {
+    if (committed === undefined) return false
+    const rows = await this.#connections.transaction(
+      `INSERT INTO ${committed} (gid) VALUES (${pg.escapeLiteral(`since ${prefix}`)}) ON CONFLICT DO NOTHING RETURNING gid`,
+    )
+    return rows.length > 0
   }
 
   #turnsOf({ scope }: Transaction): Turns {

@@ -4,12 +4,16 @@ import { gidOf } from './identifiers.js'
 import type { Schema } from './schema.js'
 
 const INTERVAL_MS = 60_000
+/** A single failure is made up for by the next pruning. */
+const FAILURES_MAX = 3
 const ROWS_PER_STATEMENT_MAX = 50_000
 
 /** Deletes the tombstones and commit markers that nobody will ask for. */
 export class Pruner {
   readonly #connections: Connections
   #dueMs = 0
+  /** In a row. */
+  #failures = 0
   /** At the last pruning, all of this participant's parts that began before this time had ended. */
   #horizon = '-infinity'
 
@@ -17,13 +21,27 @@ export class Pruner {
     this.#connections = connections
   }
 
+  /** Prunes in the background, if that is due. */
+  prune(schema: Schema, scope: string): void {
+    if (performance.now() < this.#dueMs) return
+    this.#dueMs = performance.now() + INTERVAL_MS
+    this.#prune(schema, scope).then(
+      () => {
+        this.#failures = 0
+      },
+      (error: Error) => {
+        if (this.#connections.isClosed || ++this.#failures !== FAILURES_MAX) return
+        const problem = `tutti_aborted and tutti_committed grow, because their old rows cannot be deleted: ${error.message}`
+        process.emitWarning(problem, { code: 'TUTTI_PRUNING' })
+      },
+    )
+  }
+
   /**
    * A marker is needed until the group has this member's *done*, however long the member was away. So only its own
    * participant deletes it, while new parts arrive, and at least an interval after the commit.
    */
-  async prune({ aborted, committed }: Schema, scope: string): Promise<void> {
-    if (performance.now() < this.#dueMs) return
-    this.#dueMs = performance.now() + INTERVAL_MS
+  async #prune({ aborted, committed }: Schema, scope: string): Promise<void> {
     const isOwn = `starts_with(gid, ${pg.escapeLiteral(gidOf({ scope, id: '' }))})`
     await this.#delete(aborted, "at < now() - interval '7 days'")
     if (committed === undefined) return

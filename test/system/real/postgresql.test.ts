@@ -129,6 +129,17 @@ describe.runIf(hasPostgres && (FULL || process.env.MUTANT === '1'))('with a Post
     }
   })
 
+  test('a commit that 0.2 has finished without a marker is not lost, but one of a later run is', async () => {
+    const tx = { ...newTx(), scope: 'upgraded' }
+    const restart = async () => {
+      const database = await open()
+      await database.recover(tx.scope)
+      return database
+    }
+    await (await restart()).commit(tx)
+    await expect((await restart()).commit(tx)).rejects.toMatchObject({ code: 'ERR_TUTTI_HEURISTIC' })
+  })
+
   test('a part cannot end its transaction, or use the client afterwards (T16)', async () => {
     const before = await total()
     let kept: Parameters<Work<number>>[0]
@@ -252,6 +263,34 @@ describe.runIf(hasPostgres && (FULL || process.env.MUTANT === '1'))('with a Post
       })
       .toEqual([{ gid: 'other' }])
     await database.commit(held)
+  })
+
+  test('pruning that fails again and again is reported', async () => {
+    const database = await open(() => {})
+    await server.query(
+      'east',
+      `CREATE FUNCTION refuse() RETURNS trigger AS $$ BEGIN RAISE 'append only'; END $$ LANGUAGE plpgsql;
+       CREATE TRIGGER refuse BEFORE DELETE ON tutti_committed EXECUTE FUNCTION refuse()`,
+    )
+    const [now, warn] = [vi.spyOn(performance, 'now'), vi.spyOn(process, 'emitWarning').mockImplementation(() => {})]
+    onTestFinished(async () => {
+      vi.restoreAllMocks()
+      await server.query('east', 'DROP FUNCTION refuse CASCADE')
+    })
+    let nowMs = performance.now()
+    await expect
+      .poll(
+        async () => {
+          const tx = newTx()
+          nowMs += 61_000
+          now.mockReturnValue(nowMs)
+          await database.prepare(1, tx)
+          await database.commit(tx)
+          return warn.mock.calls
+        },
+        { timeout: 10_000 },
+      )
+      .toEqual([[expect.stringContaining('append only'), { code: 'TUTTI_PRUNING' }]])
   })
 
   test.runIf(FULL)('the example of the guide transfers money, and refuses an overdraft', async () => {
