@@ -53,6 +53,8 @@ export const ERROR_CODES = [
   'ERR_TUTTI_ANSWER',
   /** A handler made a call that would wait for this handler. */
   'ERR_TUTTI_NESTED',
+  /** A stream has ended early: its sender has aborted it or left the view, or this member has lost its place there. */
+  'ERR_TUTTI_STREAM',
   /** The transaction has aborted; `reason` and `by` tell why. */
   'ERR_TUTTI_TRANSACTION',
   /** A participant cannot carry out the outcome of a transaction, so the resources disagree. */

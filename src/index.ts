@@ -132,6 +132,10 @@ export type { StateCallOptions, StateInfo } from './services/replica/administrat
 export type { ChangeOptions, ChangeOrigin, ReplicaOptions, SnapshotDecoder } from './services/replica/options.js'
 export { Replica } from './services/replica/replica.js'
 export type { Reply, Request } from './services/request.js'
+export type { StreamMeta } from './services/streams/meta.js'
+export type { GroupReadStream } from './services/streams/read-stream.js'
+export type { StreamReceiver } from './services/streams/receivers.js'
+export type { GroupWriteStream, StreamOptions } from './services/streams/write-stream.js'
 export { Slab, SlabPool } from './slab.js'
 export type {
   Departure,

@@ -23,6 +23,7 @@ import {
   runWorkload,
   type ScheduleOptions,
   stateWorkload,
+  streamsWorkload,
   transactionsWorkload,
   type Verdict,
   type Verdicts,
@@ -40,6 +41,7 @@ const WORKLOAD_OF = {
   recovery: recoveryWorkload,
   outages: outagesWorkload,
   calls: callsWorkload,
+  streams: streamsWorkload,
   transactions: transactionsWorkload,
   backpressure: backpressureWorkload,
   byzantine: byzantineWorkload,
@@ -135,6 +137,7 @@ Examples:
   tutti sim --workload outages --seeds 100     recovery without an operator
   tutti sim --workload byzantine --seeds 100   twins, liars and restarts
   tutti sim --workload calls --seeds 100       votes with wrong replicas
+  tutti sim --workload streams --seeds 100     streams that are cut short
   tutti sim --workload backpressure            backlogs and slow readers
   tutti sim --check trace.jsonl                check a recorded trace
 

@@ -10,6 +10,8 @@ import { DURABILITY_CHANNEL, Durability } from '../services/durability.js'
 import { ReplicaManager } from '../services/replica/manager.js'
 import { REPLICAS_CHANNEL } from '../services/replica/messages.js'
 import { REQUESTS_CHANNEL, Requests } from '../services/requests.js'
+import { STREAMS_CHANNEL } from '../services/streams/messages.js'
+import { Streams } from '../services/streams/service.js'
 import { COMMIT_CHANNEL, CommitService } from '../services/transactions/service.js'
 import { LOG_CHANNEL } from '../services/transfer/log-messages.js'
 import { LogTransfer } from '../services/transfer/log-transfer.js'
@@ -41,13 +43,14 @@ export class CrashTolerantMode implements Mode {
     return new Engine(config, randomId(config.random), nowMs, past?.pastLife)
   }
 
-  start({ context, registry, events, diagnostics, transferListener, request }: ModeHost): ModeServices {
+  start({ context, registry, events, diagnostics, transferListener, request, stream }: ModeHost): ModeServices {
     const durability = registry.register(DURABILITY_CHANNEL, channel => new Durability(channel, context))
     const replicas = registry.register(REPLICAS_CHANNEL, channel => new ReplicaManager(channel, context, durability))
     this.#replicas = replicas
     const requests = registry.register(REQUESTS_CHANNEL, channel => new Requests(channel, context, request))
     const hasState = (): boolean => transfer.provider === undefined && replicas.isCurrent
     const calls = registry.register(CALLS_CHANNEL, channel => new Calls(channel, context, requests, hasState))
+    const streams = registry.register(STREAMS_CHANNEL, channel => new Streams(channel, context, requests, stream))
     const commits = registry.register(
       COMMIT_CHANNEL,
       channel => new CommitService(channel, context, replicas, names => diagnostics.commitBlocked(names)),
@@ -75,7 +78,7 @@ export class CrashTolerantMode implements Mode {
     return {
       transfer,
       replicas,
-      trusting: { durability, replicas, requests, calls, commits, backups, leases, sizeWarnings, logTransfer },
+      trusting: { durability, replicas, requests, calls, streams, commits, backups, leases, sizeWarnings, logTransfer },
       close: () => logTransfer?.close(),
     }
   }

@@ -175,6 +175,7 @@ export class Group extends Messenger<GroupEvents> {
       disk: this.#disk,
       transferListener: this.#transferListener(),
       request: (tag, request) => this.#messenger(tag)?.outlet.emitRequest(request) ?? false,
+      stream: (tag, stream) => this.#messenger(tag)?.outlet.emitStream(stream) ?? false,
       logFailed: error => this.#close(error),
     })
     this.#transfer = this.#services.transfer
@@ -242,10 +243,9 @@ export class Group extends Messenger<GroupEvents> {
       this.#channels.delete(tag)
       this.#queues.delete(tag)
       this.#messaging.drains.closed(channel.outlet)
-      this.#services.trusting?.calls.stopAnswering(
-        tag,
-        new TuttiError('ERR_TUTTI_LEFT', `the channel ${name} is closed`),
-      )
+      const error = new TuttiError('ERR_TUTTI_LEFT', `the channel ${name} is closed`)
+      this.#services.trusting?.calls.stopAnswering(tag, error)
+      this.#services.trusting?.streams.closeChannel(tag, error)
     })
     this.#channels.set(tag, channel)
     this.#queues.set(tag, channel.events)
@@ -477,11 +477,13 @@ export class Group extends Messenger<GroupEvents> {
     this.#lifecycle.joined()
     this.events.begin()
     this.#ready.resolve(this)
-    // One turn later, the application has added its listeners.
-    this.#ports.clock.defer(() => {
-      this.#registry.joined()
-      this.#diagnostics.joined()
-    })
+    // One turn later, the application has added its listeners. The simulator would run the callback in this turn, before any promise.
+    queueMicrotask(() =>
+      this.#ports.clock.defer(() => {
+        this.#registry.joined()
+        this.#diagnostics.joined()
+      }),
+    )
   }
 
   #installed({ view, change, agreed }: ViewEvent): void {

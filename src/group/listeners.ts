@@ -8,6 +8,7 @@ import type { Sent } from '../runtime/send-queue.js'
 import type { Waiting } from '../runtime/wait-monitor.js'
 import type { Answer, CallReply } from '../services/calls/types.js'
 import type { Request } from '../services/request.js'
+import type { GroupReadStream } from '../services/streams/read-stream.js'
 import type {
   DiskFault,
   ExclusionReason,
@@ -32,6 +33,8 @@ export interface ChannelEvents {
   told: [message: Message<'told'>]
   /** A request of another member, which waits for `request.reply`. It has no place among the messages. */
   request: [request: Request]
+  /** Another member has called `createWriteStream`, and waits until this one reads the stream or destroys it. It has no place among the messages. */
+  stream: [stream: GroupReadStream]
   /** A replica was outvoted in a call of this member. Its answer may have arrived after the majority. */
   dissent: [answer: Answer, reply: CallReply]
   /** The group has excluded this member, which rejoins as a new incarnation. */
@@ -153,6 +156,17 @@ export class Listeners implements EventQueueOutlet {
       return this.#emitter.emit('request', request)
     } catch (error) {
       request.fail(error)
+      this.failed(error)
+      return true
+    }
+  }
+
+  /** Returns false if there is no listener for streams. */
+  emitStream(stream: GroupReadStream): boolean {
+    try {
+      return this.#emitter.emit('stream', stream)
+    } catch (error) {
+      stream.refuse(error)
       this.failed(error)
       return true
     }

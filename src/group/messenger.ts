@@ -10,6 +10,9 @@ import { addressee, bytesOf, classOf, classWith, type SendOptions, type TellOpti
 import type { Sent } from '../runtime/send-queue.js'
 import type { Answer, AnswerOptions, CallHandler, CallOptions, CallReply } from '../services/calls/types.js'
 import { type Reply, Request } from '../services/request.js'
+import type { StreamMeta } from '../services/streams/meta.js'
+import { GroupReadStream } from '../services/streams/read-stream.js'
+import type { GroupWriteStream, StreamOptions } from '../services/streams/write-stream.js'
 import type { Member } from '../types.js'
 import { classOfChannel, TAG_BYTES } from '../wire/channel-tags.js'
 import type { Drains } from './drains.js'
@@ -130,6 +133,14 @@ export abstract class Messenger<
   }
 
   /**
+   * Starts a stream of bytes to the other members of the view, which get the event 'stream'. It finishes when all of them that remain have read it.
+   * @param meta  for the receivers, as `stream.meta`: an object that `pack` encodes in at most 64 KiB
+   */
+  createWriteStream(meta: StreamMeta = {}, options: StreamOptions = {}): GroupWriteStream {
+    return trusted(this.#messaging, 'createWriteStream').streams.outbound.create(this.#tag, meta, options)
+  }
+
+  /**
    * Iterates over views and messages, beginning with those that wait. Listeners receive none meanwhile. There is one iterator at a time. It ends when the
    * member has left.
    */
@@ -149,6 +160,7 @@ export abstract class Messenger<
 
   override [EventEmitter.captureRejectionSymbol](...[error, event, subject]: [Error, ...unknown[]]): void {
     if (subject instanceof Request) subject.fail(error)
+    if (subject instanceof GroupReadStream) subject.refuse(error)
     if (event !== 'error') return this.outlet.failed(error)
     // An error of the 'error' listener itself stays uncaught, as with any emitter. Another event would call the same listener again.
     queueMicrotask(() => {

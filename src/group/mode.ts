@@ -14,6 +14,8 @@ import type { Durability } from '../services/durability.js'
 import type { ReplicaManager } from '../services/replica/manager.js'
 import type { Request } from '../services/request.js'
 import type { Requests } from '../services/requests.js'
+import type { EmitStream } from '../services/streams/inbound.js'
+import type { Streams } from '../services/streams/service.js'
 import type { CommitService } from '../services/transactions/service.js'
 import type { LogTransfer } from '../services/transfer/log-transfer.js'
 import type { Diagnostics } from './diagnostics.js'
@@ -44,6 +46,7 @@ export interface ModeHost {
   readonly transferListener: TransferListener
   /** Passes a request to the group or channel with that tag. Returns false if nothing listens there. */
   request(tag: number, request: Request): boolean
+  readonly stream: EmitStream
   /** The log cannot be written any more. */
   logFailed(error: TuttiError): void
 }
@@ -63,6 +66,7 @@ export interface TrustingServices {
   readonly replicas: ReplicaManager
   readonly requests: Requests
   readonly calls: Calls
+  readonly streams: Streams
   readonly commits: CommitService
   readonly backups: Backups
   readonly leases: LeaseWaiter

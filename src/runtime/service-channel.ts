@@ -1,8 +1,10 @@
 import { aborted } from '../async.js'
 import type { Delivery } from '../delivery.js'
 import { TuttiError } from '../errors.js'
+import { windowOf } from '../multicast/flow-control.js'
 import { countDrop } from '../view/counters.js'
 import { channelTag, classOfChannel, TAG_BYTES, tagOfClass } from '../wire/channel-tags.js'
+import type { AgreedView } from '../wire/view-codec.js'
 import type { MemberContext } from './context.js'
 import type { AwaitedCall } from './loop-calls.js'
 import type { ReadAhead } from './read-ahead.js'
@@ -38,6 +40,11 @@ export class ServiceChannel {
     return this.#context.engine.messageBytesMax - TAG_BYTES
   }
 
+  /** How many bytes this member may be ahead of the others in that view. */
+  windowBytesIn(view: AgreedView): number {
+    return windowOf(view, this.#context.options.windowBytesMax).windowBytes
+  }
+
   /** Sends to all members in total order. Settles as `group.send` does. */
   multicast(data: Uint8Array, { safe, signal, traffic }: MulticastOptions): Promise<unknown> {
     const { engine, lifecycle } = this.#context
@@ -52,6 +59,13 @@ export class ServiceChannel {
     } catch (error) {
       return Promise.reject(error)
     }
+  }
+
+  /** Sends to all members in FIFO order. The message has no index, so no log keeps it. */
+  async multicastFifo(data: Uint8Array, traffic: Traffic, signal?: AbortSignal): Promise<unknown> {
+    this.#context.lifecycle.checkOpen()
+    const messageClass = this.#class + classOf('fifo', false)
+    return this.#sends.toGroup.send(bytesOf(data, this.payloadBytesMax), messageClass, signal, traffic)
   }
 
   async tell(incarnation: string, data: Uint8Array, traffic: Traffic, signal?: AbortSignal): Promise<unknown> {

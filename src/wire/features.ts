@@ -36,6 +36,9 @@ export const LOG_UPKEEP = 1 << 9
 /** Transactions with chosen ids, heuristic outcomes and lost outcomes. Every voter keeps their tables. */
 export const OUTCOMES = 1 << 12
 
+/** Members read or discard streams, and report that to their senders (services/streams). */
+export const STREAMS = 1 << 14
+
 /** Views carry the members' metadata, and a decision says which members leave gracefully. */
 export const PRESENCE = 1 << 16
 
@@ -51,6 +54,7 @@ export const FEATURES =
   WEIGHT |
   LOG_UPKEEP |
   OUTCOMES |
+  STREAMS |
   PRESENCE
 
 export const hasFeature = ({ features }: { readonly features: number }, feature: number): boolean =>

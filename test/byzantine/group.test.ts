@@ -275,6 +275,7 @@ describe('errors', () => {
       () => group.channel('c').ask('b', 'x'),
       () => group.send('x', { order: 'causal' }),
       () => group.offer('x', { order: 'fifo' }),
+      () => group.createWriteStream(),
       () => group.reform(),
       () => group.gone(group.self),
       () => group.checkpoint(),

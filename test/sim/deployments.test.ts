@@ -9,6 +9,7 @@ import {
   replayOf,
   runWorkload,
   stateWorkload,
+  streamsWorkload,
   transactionsWorkload,
 } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
@@ -24,6 +25,7 @@ const WORKLOADS = Object.entries({
   ...(FULL && {
     messages: (options: ClusterOptions) => messageWorkload({ ...options, members: 4, seconds: 10, messages: 20 }),
     recovery: recoveryWorkload,
+    streams: streamsWorkload,
   }),
   ...(SOAK && { state: stateWorkload, backpressure: backpressureWorkload }),
 })

@@ -13,6 +13,7 @@ import { outageMutants } from './outage-mutants.mjs'
 import { sealMutants } from './seal-mutants.mjs'
 import { seatMutants } from './seat-mutants.mjs'
 import { stateMutants } from './state-mutants.mjs'
+import { streamMutants } from './stream-mutants.mjs'
 import { viewMutants } from './view-mutants.mjs'
 
 /**
@@ -28,6 +29,7 @@ export const mutants = [
   ...orderMutants,
   ...outageMutants,
   ...logMutants,
+  ...streamMutants,
   ...seatMutants,
   ...stateMutants,
   ...callMutants,

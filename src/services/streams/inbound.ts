@@ -1,0 +1,99 @@
+import { TuttiError } from '../../errors.js'
+import type { MemberContext } from '../../runtime/context.js'
+import type { ServiceChannel } from '../../runtime/service-channel.js'
+import { CONTROL } from '../../runtime/traffic.js'
+import type { Member } from '../../types.js'
+import { isGone } from '../chunks.js'
+import { encode, type StreamPart, type StreamReport } from './messages.js'
+import { unpackMeta } from './meta.js'
+import { GroupReadStream } from './read-stream.js'
+
+/** Passes a stream to the listeners of the group (0) or of the channel with that tag. Returns false if there is none. */
+export type EmitStream = (tag: number, stream: GroupReadStream) => boolean
+
+/** The streams that other members send to this one. */
+export class InboundStreams {
+  readonly #channel: ServiceChannel
+  readonly #context: MemberContext
+  readonly #emit: EmitStream
+  /** Those whose end has not arrived, by the sender's incarnation and their id. */
+  readonly #open = new Map<string, GroupReadStream>()
+  /** Those that have begun before `join` has resolved; null: it has. */
+  #early: Set<GroupReadStream> | null = new Set()
+
+  constructor(channel: ServiceChannel, context: MemberContext, emit: EmitStream) {
+    this.#channel = channel
+    this.#context = context
+    this.#emit = emit
+  }
+
+  received(from: Member, part: StreamPart): void {
+    const key = `${from.incarnation} ${part[1]}`
+    const stream = this.#open.get(key)
+    if (part[0] === 'open') return stream ? this.#channel.countMalformed() : this.#begin(key, from, part)
+    // This member has joined later, or has discarded the stream.
+    if (stream === undefined) return
+    if (part[0] !== 'data') this.#open.delete(key)
+    if (part[0] === 'abort') return this.#fail(stream, aborted(from, part[2]))
+    const isValid = part[0] === 'data' ? stream.arrived(part[2], part[3]) : stream.ended(part[2])
+    if (!isValid) this.#channel.countMalformed()
+  }
+
+  /** See `Receivers.keep`. */
+  keep(stayed: ReadonlySet<string>): void {
+    for (const stream of this.#open.values()) {
+      const { name, incarnation } = stream.from
+      if (stayed.has(incarnation)) continue
+      this.#fail(stream, new TuttiError('ERR_TUTTI_STREAM', `${name} has left the view before the end of its stream`))
+    }
+  }
+
+  joined(): void {
+    const early = this.#early ?? []
+    this.#early = null
+    for (const stream of early) this.#offer(stream)
+  }
+
+  /** Fails the streams that are not whole. @param tag  only those of this channel */
+  fail(error: TuttiError, tag?: number): void {
+    for (const stream of this.#open.values()) if (tag === undefined || stream.tag === tag) this.#fail(stream, error)
+  }
+
+  #begin(key: string, from: Member, [, id, tag, windowBytes, metaBytes]: StreamPart & ['open', ...unknown[]]): void {
+    const report = (report: StreamReport): void => {
+      if (report[0] !== 'read') this.#open.delete(key)
+      this.#report(from, report)
+    }
+    const meta = unpackMeta(metaBytes)
+    if (meta === null) {
+      this.#channel.countMalformed()
+      return report(['failed', id, 'the meta is malformed'])
+    }
+    const unheard = (error: TuttiError) => this.#context.reporter.alert(error)
+    const stream = new GroupReadStream(from, meta, { id, tag, windowBytes, report, unheard })
+    this.#open.set(key, stream)
+    if (this.#early === null) this.#offer(stream)
+    else this.#early.add(stream)
+  }
+
+  #offer(stream: GroupReadStream): void {
+    if (!stream.destroyed && !this.#emit(stream.tag, stream)) stream.destroy()
+  }
+
+  #fail(stream: GroupReadStream, error: TuttiError): void {
+    // The application has not seen an early stream, and so needs no error.
+    if (this.#early?.delete(stream)) stream.refuse(error)
+    else stream.fail(error)
+  }
+
+  #report({ incarnation }: Member, report: StreamReport): void {
+    // The next view tells the sender more exactly what has happened.
+    if (report[0] === 'failed' && this.#context.lifecycle.isLeaving) return
+    this.#channel.tell(incarnation, encode(report, this.#channel.payloadBytesMax), CONTROL).catch(error => {
+      if (!isGone(error)) this.#context.reporter.alert(error)
+    })
+  }
+}
+
+const aborted = ({ name }: Member, why: string): TuttiError =>
+  new TuttiError('ERR_TUTTI_STREAM', `${name} has aborted its stream${why && `: ${why}`}`)

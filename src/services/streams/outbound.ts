@@ -1,0 +1,162 @@
+import { aborted } from '../../async.js'
+import { TuttiError } from '../../errors.js'
+import type { MemberContext } from '../../runtime/context.js'
+import { checkSendOptions } from '../../runtime/options.js'
+import type { ServiceChannel } from '../../runtime/service-channel.js'
+import { IN_ORDER } from '../../runtime/traffic.js'
+import type { Pending } from '../../runtime/wait-monitor.js'
+import type { Member, ViewEvent } from '../../types.js'
+import type { Progress } from '../../view/outbox.js'
+import { hasFeature, STREAMS } from '../../wire/features.js'
+import { distance } from '../../wire/seqno.js'
+import type { Requests } from '../requests.js'
+import { ENVELOPE_BYTES_MAX, encode, type StreamPart, type StreamReport } from './messages.js'
+import { packMeta, type StreamMeta } from './meta.js'
+import { GroupWriteStream, type StreamOptions, type WriterLink } from './write-stream.js'
+
+interface Outbound {
+  readonly stream: GroupWriteStream
+  readonly open: StreamPart
+  /** Withdraws the beginning, which would otherwise leave even after an exclusion. */
+  readonly closed: AbortController
+  /** 'due': its beginning waits for a view in which all members have streams. 'sent': for its delivery here. */
+  phase: 'due' | 'sent' | 'started'
+  /** The position of this member's messages when the writer began to wait. */
+  waitsSince?: Progress | undefined
+}
+
+/** The streams that this member sends. */
+export class OutboundStreams {
+  readonly #channel: ServiceChannel
+  readonly #context: MemberContext
+  readonly #requests: Requests
+  /** By id. */
+  readonly #open = new Map<number, Outbound>()
+  #lastId = 0
+  #view: ViewEvent | null = null
+
+  constructor(channel: ServiceChannel, context: MemberContext, requests: Requests) {
+    this.#channel = channel
+    this.#context = context
+    this.#requests = requests
+    requests.acknowledged.add(channel.tag)
+  }
+
+  /** See `Group.createWriteStream`. @param tag  of the channel; 0: none */
+  create(tag: number, meta: StreamMeta, options: StreamOptions): GroupWriteStream {
+    checkSendOptions(options, true)
+    const { signal } = options
+    const { lifecycle } = this.#context
+    const id = ++this.#lastId
+    const link = this.#linkOf(id, tag)
+    const open: StreamPart = ['open', id, tag, link.windowBytes, packMeta(meta, link.chunkBytesMax)]
+    const stream = new GroupWriteStream(meta, link, signal)
+    if (lifecycle.isLeaving) return stream.destroy(lifecycle.error)
+    if (signal?.aborted) return stream.destroy(aborted(signal))
+    const outbound: Outbound = { stream, open, closed: new AbortController(), phase: 'due' }
+    this.#open.set(id, outbound)
+    this.#begin([outbound])
+    return stream
+  }
+
+  installed(view: ViewEvent, stayed: ReadonlySet<string>): void {
+    this.#view = view
+    for (const { stream } of this.#open.values()) stream.keep(stayed)
+    this.#begin([...this.#open.values()].filter(({ phase }) => phase === 'due'))
+  }
+
+  /** This member has delivered the beginning of its own stream, in the same view as all others. */
+  delivered(id: number): void {
+    const outbound = this.#open.get(id)
+    if (outbound?.phase !== 'sent') return
+    if (!hasFeature(this.#view!.agreed, STREAMS)) {
+      // An older member has joined meanwhile, so all members ignore this beginning.
+      outbound.phase = 'due'
+      return this.#begin([outbound])
+    }
+    outbound.phase = 'started'
+    outbound.stream.started(this.#others)
+  }
+
+  reported(from: Member, report: StreamReport): void {
+    this.#open.get(report[1])?.stream.reported(from, report)
+  }
+
+  /** @param tag  only the streams of this channel */
+  fail(error: TuttiError, tag?: number): void {
+    for (const { stream } of this.#open.values()) if (tag === undefined || stream.tag === tag) stream.destroy(error)
+  }
+
+  get pending(): Pending | null {
+    for (const { stream, waitsSince } of this.#open.values()) {
+      const members = stream.awaited.map(({ member }) => member.name)
+      if (members.length === 0 || !this.#hasArrived(waitsSince)) continue
+      const problem = `${members.join(', ')} ${members.length === 1 ? 'has' : 'have'} not read a stream`
+      const remedy = `${problem}: read it there, or call destroy() on it`
+      return { call: 'send', reason: 'window', members, remedy, subject: waitsSince }
+    }
+    return null
+  }
+
+  /** Whether all members hold this one's messages up to there. Until then it is the network that a writer waits for. */
+  #hasArrived(position: Progress | undefined): boolean {
+    const now = this.#context.engine.progress(null)
+    if (position === undefined || now === undefined) return true
+    return now.view !== position.view || distance(position.takenUpTo, now.stable) <= 0
+  }
+
+  get #others(): Member[] {
+    const { incarnation } = this.#context.self
+    return this.#view!.view.members.filter(member => member.incarnation !== incarnation)
+  }
+
+  #begin(due: readonly Outbound[]): void {
+    if (this.#view === null || due.length === 0) return
+    if (!hasFeature(this.#view.agreed, STREAMS)) return void this.#refuse(due)
+    for (const outbound of due) {
+      outbound.phase = 'sent'
+      this.#send(outbound.open, outbound.closed.signal).catch(error => outbound.stream.destroy(error))
+    }
+  }
+
+  /** Fails the streams if an older member is in the view. If none is, the last one has just left, and a view with the feature follows. */
+  async #refuse(due: readonly Outbound[]): Promise<void> {
+    const isOlder = (member: Member): Promise<boolean> =>
+      this.#requests.ask(this.#channel.tag, member, '').then(
+        () => false,
+        // Any other error means that one of the two has left, unless this member's loop has not read.
+        ({ code }: TuttiError) => (code === 'ERR_TUTTI_UNREAD' ? isOlder(member) : code === 'ERR_TUTTI_NO_LISTENER'),
+      )
+    const others = this.#others
+    const verdicts = await Promise.all(others.map(isOlder))
+    const names = others.filter((_, i) => verdicts[i]).map(({ name }) => name)
+    if (names.length === 0) return
+    const error = new TuttiError('ERR_TUTTI_UNSUPPORTED', `streams need tutti 0.3: upgrade ${names.join(', ')}`)
+    for (const { stream, phase } of due) if (phase === 'due') stream.destroy(error)
+  }
+
+  #linkOf(id: number, tag: number): WriterLink {
+    const context = this.#context
+    return {
+      id,
+      tag,
+      windowBytes: this.#view ? this.#channel.windowBytesIn(this.#view.agreed) : context.options.windowBytesMax,
+      chunkBytesMax: this.#channel.payloadBytesMax - ENVELOPE_BYTES_MAX,
+      send: part => this.#send(part),
+      nextTurn: context.nextTurn,
+      waits: () => {
+        const outbound = this.#open.get(id)
+        if (outbound !== undefined) outbound.waitsSince = context.engine.progress(null)
+        context.waits.begin()
+      },
+      closed: () => {
+        this.#open.get(id)?.closed.abort()
+        this.#open.delete(id)
+      },
+    }
+  }
+
+  #send(part: StreamPart, signal?: AbortSignal): Promise<unknown> {
+    return this.#channel.multicastFifo(encode(part, this.#channel.payloadBytesMax), IN_ORDER, signal)
+  }
+}

@@ -1,0 +1,58 @@
+import type { Member } from '../../types.js'
+import type { StreamReport } from './messages.js'
+
+/** What the sender of a stream knows about one receiver. */
+export interface StreamReceiver {
+  readonly member: Member
+  /**
+   * 'done': it has read everything. 'discarded': it has no listener, or has destroyed its reader without an error.
+   * 'failed': with an error. 'left': it left the view while it was reading.
+   */
+  readonly state: 'reading' | 'done' | 'discarded' | 'failed' | 'left'
+  /** How much it has read, in steps of a quarter of the window. */
+  readonly bytesRead: number
+  /** With 'failed': the message of its error. */
+  readonly reason?: string
+}
+
+/** The receivers of one stream, as their reports and the views describe them. */
+export class Receivers {
+  /** By incarnation, in the order of the view. */
+  readonly #all = new Map<string, StreamReceiver>()
+
+  constructor(members: readonly Member[]) {
+    for (const member of members) this.#all.set(member.incarnation, { member, state: 'reading', bytesRead: 0 })
+  }
+
+  get all(): StreamReceiver[] {
+    return [...this.#all.values()]
+  }
+
+  /** Those that still read, and have read less than `bytes`. */
+  behind(bytes: number): StreamReceiver[] {
+    return this.all.filter(({ state, bytesRead }) => state === 'reading' && bytesRead < bytes)
+  }
+
+  isAnyBehind(bytes: number): boolean {
+    for (const { state, bytesRead } of this.#all.values()) if (state === 'reading' && bytesRead < bytes) return true
+    return false
+  }
+
+  /** @param sentBytes  nobody can have read more */
+  reported({ incarnation }: Member, report: StreamReport, sentBytes: number): void {
+    const receiver = this.#all.get(incarnation)
+    if (receiver?.state !== 'reading') return
+    const change = (fields: Partial<StreamReceiver>) => void this.#all.set(incarnation, { ...receiver, ...fields })
+    if (report[0] === 'read') change({ bytesRead: Math.min(report[2], sentBytes) })
+    else if (report[0] === 'done') change({ state: 'done', bytesRead: sentBytes })
+    else if (report[0] === 'failed') change({ state: 'failed', reason: report[2] })
+    else change({ state: 'discarded' })
+  }
+
+  /** @param stayed  incarnations of the members that have come to a new view together with the sender */
+  keep(stayed: ReadonlySet<string>): void {
+    for (const [incarnation, receiver] of this.#all)
+      if (receiver.state === 'reading' && !stayed.has(incarnation))
+        this.#all.set(incarnation, { ...receiver, state: 'left' })
+  }
+}

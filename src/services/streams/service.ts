@@ -1,0 +1,82 @@
+import type { Message } from '../../delivery.js'
+import { TuttiError } from '../../errors.js'
+import type { MemberContext } from '../../runtime/context.js'
+import type { Service } from '../../runtime/service.js'
+import type { ServiceChannel } from '../../runtime/service-channel.js'
+import type { Pending } from '../../runtime/wait-monitor.js'
+import type { ViewEvent } from '../../types.js'
+import { hasFeature, STREAMS } from '../../wire/features.js'
+import type { Requests } from '../requests.js'
+import { type EmitStream, InboundStreams } from './inbound.js'
+import { PARTS, REPORTS } from './messages.js'
+import { OutboundStreams } from './outbound.js'
+
+/**
+ * Streams of bytes to the other members of a view. The sender multicasts chunks in FIFO order, which no log keeps. Each
+ * receiver reports how much its application has read, and the sender stays within one window of the slowest. The chunks
+ * count as consumed when they arrive, so a slow reader holds up its stream and nothing else.
+ */
+export class Streams implements Service {
+  readonly outbound: OutboundStreams
+  readonly #inbound: InboundStreams
+  readonly #channel: ServiceChannel
+  readonly #context: MemberContext
+  #isSupported = false
+
+  constructor(channel: ServiceChannel, context: MemberContext, requests: Requests, emit: EmitStream) {
+    this.outbound = new OutboundStreams(channel, context, requests)
+    this.#inbound = new InboundStreams(channel, context, emit)
+    this.#channel = channel
+    this.#context = context
+  }
+
+  get pending(): Pending | null {
+    return this.outbound.pending
+  }
+
+  onView(event: ViewEvent): void {
+    this.#isSupported = hasFeature(event.agreed, STREAMS)
+    // A member that is in both views, but was elsewhere in between, has missed messages.
+    const stayed = new Set(event.change.stayed.map(({ incarnation }) => incarnation))
+    this.#inbound.keep(stayed)
+    this.outbound.installed(event, stayed)
+  }
+
+  onMessage({ from, data }: Message<'message'>): void {
+    const part = PARTS.read(data)
+    if (part === null) return this.#channel.countMalformed()
+    const isOpen = part[0] === 'open'
+    if (from.incarnation === this.#context.self.incarnation) {
+      if (isOpen) this.outbound.delivered(part[1])
+    } else if (this.#isSupported || !isOpen) this.#inbound.received(from, part)
+  }
+
+  onTold({ from, data }: Message<'told'>): void {
+    const report = REPORTS.read(data)
+    if (report === null) this.#channel.countMalformed()
+    else this.outbound.reported(from, report)
+  }
+
+  onJoined(): void {
+    this.#inbound.joined()
+  }
+
+  /** The application has closed the channel with that tag. */
+  closeChannel(tag: number, error: TuttiError): void {
+    this.#inbound.fail(error, tag)
+    this.outbound.fail(error, tag)
+  }
+
+  abandon(): void {
+    const { lifecycle } = this.#context
+    const why = 'this member has lost its place in the group before the end of the stream'
+    const error = lifecycle.isLeaving ? lifecycle.error : new TuttiError('ERR_TUTTI_STREAM', why)
+    this.#inbound.fail(error)
+    this.outbound.fail(error)
+  }
+
+  leave(done: () => void): void {
+    this.abandon()
+    done()
+  }
+}

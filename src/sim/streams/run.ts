@@ -1,0 +1,151 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import type { Group } from '../../group/group.js'
+import type { Member } from '../../types.js'
+import { checkers, type Violation } from '../checkers/index.js'
+import { SimCluster } from '../cluster/cluster.js'
+import { type ClusterOptions, checkClusterOptions, sizeOf } from '../cluster/options.js'
+import { SeededRandom } from '../random.js'
+import { THIS_RELEASE } from '../release.js'
+import { namesOf } from '../schedule.js'
+import type { Simulation } from '../simulation.js'
+import { traceLine, type Verdict, type Workload } from '../workload.js'
+import { type Stage, Streamer, type Written } from './application.js'
+import { checkStreams, STREAM_CHECKERS } from './checkers.js'
+
+const FAULTS = ['crash', 'graceful restart', 'partition', 'pause', 'packet loss', 'join', 'power cut'] as const
+type Fault = (typeof FAULTS)[number]
+
+/** Members write and read streams, and abort some of them, while processes and the network fail. */
+export function streamsWorkload(options: ClusterOptions = {}): Workload {
+  checkClusterOptions(options)
+  const guarantees = [...Object.keys(STREAM_CHECKERS), ...checkers.map(({ name }) => name)]
+  return { guarantees, run: seed => new StreamsRun(seed, options).play() }
+}
+
+class StreamsRun implements Stage {
+  readonly random: SeededRandom
+  readonly streams: Written[] = []
+  readonly #sim: Simulation
+  readonly #cluster: SimCluster<Streamer>
+  readonly #applications: Streamer[] = []
+  readonly #viewWatchers = new Map<() => void, Group>()
+  readonly #figures: Record<string, number> = {}
+  readonly #lines: string[] = []
+  readonly #errors: Violation[] = []
+
+  constructor(seed: number, options: ClusterOptions) {
+    const random = new SeededRandom(seed).fork().fork()
+    const logs = options.logs ?? random.chance(0.3)
+    const mayContinue = !logs && options.servers === undefined
+    const partition = mayContinue ? random.pick(['majority', 'continue'] as const) : 'majority'
+    this.random = random
+    this.#cluster = new SimCluster(
+      seed,
+      { ...options, logs },
+      {
+        group: 'streams',
+        hosts: namesOf(sizeOf(options, random, [3, 3, 4])),
+        run: process => {
+          this.#applications.push(new Streamer(process, this, { partition, failureTimeoutMs: 400 }))
+          return this.#applications.at(-1)!
+        },
+        note: text => this.#lines.push(traceLine(this.#sim.nowMs, 'sim', text)),
+      },
+    )
+    this.#sim = this.#cluster.sim
+  }
+
+  async play(): Promise<Verdict> {
+    const sim = this.#sim
+    subscribe('tutti:view', this.#installed)
+    try {
+      await this.#cluster.mustSettle()
+      await this.#inflict(this.random.pick(FAULTS))
+      if (this.#cluster.options.upgrade !== false) await this.#upgrade()
+      await this.#inflict(this.random.pick(FAULTS))
+      if (this.#cluster.isCongested) await this.#congest()
+      await this.#cluster.mustSettle({ calmMs: 200 })
+      for (const application of this.#cluster.applications.slice(0, 2)) application.act(true)
+      await this.#cluster.mustSettle()
+    } catch (error) {
+      this.failed('sim', error)
+    }
+    unsubscribe('tutti:view', this.#installed)
+    const violations = [...this.#errors, ...checkStreams(this.streams.map(({ record }) => record)), ...sim.check()]
+    const figures = { ...this.#figures, ...this.#cluster.figures }
+    return { seed: sim.seed, hash: sim.hash, violations, figures, lines: () => this.#lines }
+  }
+
+  applicationOf({ name, incarnation }: Member): Streamer | undefined {
+    const ofHost = this.#applications.filter(({ process }) => process.host === name)
+    // An application learns its incarnation only when `join` resolves.
+    return ofHost.find(({ lives }) => lives.has(incarnation)) ?? ofHost.at(-1)
+  }
+
+  onView(group: Group, look: () => void): () => void {
+    this.#viewWatchers.set(look, group)
+    return () => this.#viewWatchers.delete(look)
+  }
+
+  note(who: string, figure: string, details = ''): void {
+    this.#figures[figure] = (this.#figures[figure] ?? 0) + 1
+    this.#lines.push(traceLine(this.#sim.nowMs, who, `${figure} ${details}`))
+  }
+
+  failed(process: string, error: unknown): void {
+    this.#errors.push({ checker: 'stream-termination', process, what: `failed: ${error}` })
+  }
+
+  readonly #installed = (message: unknown): void => {
+    for (const [look, group] of this.#viewWatchers) if (group === (message as { group: Group }).group) look()
+  }
+
+  async #inflict(drawn: Fault): Promise<void> {
+    const cluster = this.#cluster
+    const { random } = this
+    const { logs, servers, release } = cluster.options
+    // Two servers have no quorum without one of them, unless its log returns.
+    const fault = !logs && (drawn === 'power cut' || (drawn === 'crash' && servers === 2)) ? 'partition' : drawn
+    const victim = random.pick(cluster.hosts)
+    cluster.application(victim)!.act(false)
+    await this.#work(random.pick([0.5, 5, 40]))
+    this.note(victim, `fault: ${fault}`)
+    if (fault === 'crash') cluster.crash([victim], { isSilent: random.chance(0.3) })
+    else if (fault === 'power cut') cluster.crash(cluster.hosts, { losesPower: true })
+    else if (fault === 'partition') cluster.partition(cluster.some(random))
+    else if (fault === 'pause') cluster.process(victim)!.pause(random.pick([100, 800]))
+    else if (fault === 'packet loss') this.#sim.impair({ loss: 0.1 })
+    else if (fault === 'join') cluster.start([namesOf(cluster.hosts.length + 1).at(-1)!], release)
+    else await this.#sim.until(cluster.process(victim)!.leave())
+    await this.#work(fault === 'partition' || fault === 'pause' ? random.pick([450, 900]) : random.pick([5, 200]))
+    cluster.heal()
+    cluster.start()
+    await this.#work(random.pick([5, 300]))
+    await cluster.mustSettle()
+  }
+
+  /** Replaces the members of the older release one by one. Streams begin just when the last one has left. */
+  async #upgrade(): Promise<void> {
+    for (const process of this.#cluster.processes.filter(({ isOld }) => isOld)) {
+      await this.#sim.until(process.leave())
+      await this.#work(2)
+      this.#cluster.start([process.host], THIS_RELEASE)
+      await this.#cluster.mustSettle()
+    }
+  }
+
+  /** Congestion can exclude members. So it strikes alone: together with a crash, the quorum could be lost for good. */
+  async #congest(): Promise<void> {
+    this.#cluster.congest()
+    await this.#work(600)
+    this.#cluster.heal()
+  }
+
+  async #work(ms: number): Promise<void> {
+    for (let i = 0; i < 2; i++) {
+      const { applications } = this.#cluster
+      if (applications.length > 0) this.random.pick(applications).act(false)
+      await this.#sim.run(ms / 2)
+    }
+  }
+}

@@ -1,0 +1,27 @@
+const tests = ['test/services/streams.test.ts']
+const mutant = (name, file, find, replace) => ({
+  name: `streams: ${name}`,
+  file: `src/services/streams/${file}.ts`,
+  find,
+  replace,
+  tests,
+})
+
+/** Edits that break streams; see mutants.mjs. */
+export const streamMutants = [
+  mutant('a reader accepts a gap', 'read-stream', 'offset !== this.#arrivedBytes', 'offset < this.#arrivedBytes'),
+  mutant(
+    'a reader ends without its tail',
+    'read-stream',
+    'length !== this.#arrivedBytes',
+    'length < this.#arrivedBytes',
+  ),
+  mutant('a reader is done before its work', 'read-stream', ' && this.#unsettled === 0', ''),
+  mutant('a reader waits for a sender that is gone', 'service', 'this.#inbound.keep(stayed)', ''),
+  mutant('a writer waits for a receiver that is gone', 'outbound', 'stream.keep(stayed)', 'void stream'),
+  mutant('a writer ignores the window', 'write-stream', 'this.#sentBytes + chunk.length - windowBytes', '0'),
+  mutant('a writer finishes before its readers', 'write-stream', 'await this.#untilRead(ALL)', ''),
+  mutant('a writer aborts in silence', 'write-stream', 'if (!this.writableFinished)', 'if (this.writableEnded)'),
+  mutant('a failed stream begins in the next life', 'outbound', 'this.#open.get(id)?.closed.abort()', ''),
+  mutant('a joiner discards a stream before it can listen', 'inbound', 'if (this.#early === null)', 'if (stream)'),
+]

@@ -1,0 +1,79 @@
+import { runWorkload, streamsWorkload } from 'tutti/sim'
+import { expect, test } from 'vitest'
+import { checkStreams } from '../../src/sim/streams/checkers.js'
+import type { Reading, Receipt, StreamRecord } from '../../src/sim/streams/history.js'
+import { byTier } from '../tier.js'
+
+const reading: Reading = {
+  member: 'b',
+  from: 'a',
+  channel: '',
+  bytes: 100,
+  isIntact: true,
+  leadBytesMax: 50,
+  leadBytesAllowed: 50,
+  outcome: 'ended',
+  isStored: true,
+}
+const receipt: Receipt = { member: 'b', state: 'done', hasRemained: true, listens: true, reading }
+const good: StreamRecord = {
+  name: 'stream 0',
+  sender: 'a',
+  channel: '',
+  isCalm: true,
+  writtenBytes: 100,
+  isEnded: true,
+  views: [
+    ['b', 'c'],
+    ['b', 'c', 'd'],
+  ],
+  older: [],
+  receivers: ['b', 'c'],
+  receipts: [receipt, { member: 'c', state: 'discarded', hasRemained: true, listens: false }],
+  outcome: 'finished',
+  readings: [reading],
+}
+const read = (fault: Partial<Reading>) => ({ readings: [{ ...reading, ...fault }] })
+const received = (fault: Partial<Receipt>) => ({ receipts: [{ ...receipt, ...fault }] })
+const refused = { outcome: 'ERR_TUTTI_UNSUPPORTED', older: ['c'], problem: 'upgrade c' }
+
+test('a correct history passes', () => {
+  expect(
+    checkStreams([good, { ...good, ...refused, receivers: undefined, receipts: undefined, readings: [] }]),
+  ).toEqual([])
+})
+
+test.each<[string, string, Partial<StreamRecord>]>([
+  ['stream-integrity', 'bytes that it has not written', read({ isIntact: false })],
+  ['stream-integrity', 'bytes that it has not written', read({ bytes: 101 })],
+  ['stream-integrity', 'as one of c', read({ from: 'c' })],
+  ['stream-integrity', 'on "files"', read({ channel: 'files' })],
+  ['stream-integrity', 'truncated', read({ bytes: 99 })],
+  ['stream-integrity', 'truncated', { isEnded: false }],
+  ['stream-audience', 'not the other members', { receivers: ['b'] }],
+  ['stream-audience', 'twice', { readings: [reading, reading] }],
+  ['stream-audience', 'reached d', read({ member: 'd' })],
+  ['stream-completion', 'has read it all', received({ reading: { outcome: 'ended', isStored: false } })],
+  ['stream-completion', 'still reading', received({ state: 'left', reading: { isStored: true } })],
+  ['stream-completion', 'still reading', received({ state: 'discarded', reading: undefined })],
+  ['stream-completion', "is 'failed'", received({ state: 'failed' })],
+  ['stream-memory', '51 bytes ahead', read({ leadBytesMax: 51 })],
+  ['stream-upgrade', 'without naming', { ...refused, problem: 'upgrade b' }],
+  ['stream-upgrade', 'without naming', { ...refused, problem: 'unsupported' }],
+  ['stream-upgrade', 'after it had started', refused],
+  ['stream-termination', 'outcome finished', { older: ['c'] }],
+  ['stream-termination', 'still waits', { outcome: undefined }],
+  ['stream-termination', 'outcome ERR_TUTTI_STREAM', { outcome: 'ERR_TUTTI_STREAM' }],
+  ['stream-termination', 'has not ended or failed at b', read({ outcome: undefined })],
+  ['stream-termination', "is 'left' at b", received({ state: 'left', hasRemained: false })],
+])('%s catches: %s', (checker, what, fault) => {
+  const violations = checkStreams([good, { ...good, ...fault }])
+  expect(violations).toContainEqual({ checker, process: 'a', what: expect.stringContaining(what) })
+})
+
+test('streams keep their guarantees through faults', { timeout: 600_000 }, async () => {
+  const { failed, figures } = await runWorkload(streamsWorkload(), 1, byTier(3, 15, 100))
+  expect(failed).toEqual([])
+  expect(figures['readers: ended']).toBeGreaterThan(0)
+  expect(figures['readers: ERR_TUTTI_STREAM']).toBeGreaterThan(0)
+})
