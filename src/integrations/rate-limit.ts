@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import { emitWarning } from 'node:process'
 import { inspect } from 'node:util'
 import { type Group, type Replica, TuttiError } from 'tutti'
+import { warnOfUnknownOptions } from '../unknown-options.js'
 import { hasCode, isLost, type Report, reporter } from './reporter.js'
 
 /** How long a server collects hits before it sends them to the others. */
@@ -47,11 +48,14 @@ export class TuttiStore {
   readonly #own: Windows = new Map()
   /** Resets on their way. The common hits of their keys already count no longer at this server. */
   readonly #resets = new Set<{ readonly reset?: Key }>()
+  /** When this server first saw each window, by its monotonic clock. */
+  readonly #seenAtMs = new WeakMap<Window, number>()
   readonly #report: Report
   #isSharing = false
 
   /** @param name  of the limit. Each limit of an application has a store and a name of its own */
   constructor(group: Group | Promise<Group>, name = 'default') {
+    if (typeof name === 'object') warnOfUnknownOptions('TuttiStore', name, new Set())
     this.prefix = name
     this.#report = reporter(group)
     this.#opening = this.#open(group)
@@ -122,27 +126,71 @@ export class TuttiStore {
     return sent
   }
 
-  #count(key: Key, nowMs: number): Count | undefined {
+  /** The common window of a key and this server's own, unless they are over. */
+  #windowsOf(key: Key, nowMs: number): Window[] {
     const isReset = [...this.#resets].some(({ reset = key }) => reset === key)
-    const windows = [isReset ? undefined : this.#common?.state.get(key), this.#own.get(key)].filter(
-      window => window !== undefined && window.startMs + this.#windowMs > nowMs,
+    return [isReset ? undefined : this.#common?.state.get(key), this.#own.get(key)].filter(
+      window => window !== undefined && this.#endOf(window) > nowMs,
     ) as Window[]
+  }
+
+  #count(key: Key, nowMs: number): Count | undefined {
+    const windows = this.#windowsOf(key, nowMs)
     if (windows.length === 0) return undefined
     const totalHits = windows.reduce((sum, { hits }) => sum + hits, 0)
-    return { totalHits, resetTime: new Date(windows[0].startMs + this.#windowMs) }
+    return { totalHits, resetTime: new Date(this.#endOf(windows[0])) }
+  }
+
+  /**
+   * A window seems to begin in the future if a clock was ahead, or has been set back since. If that would more than double
+   * its length, it runs from when this server first saw it. Smaller differences are left alone, so that the servers agree.
+   */
+  #endOf(window: Window): number {
+    const monotonicMs = performance.now()
+    if (!this.#seenAtMs.has(window)) this.#seenAtMs.set(window, monotonicMs)
+    const seenMs = Date.now() - Math.floor(monotonicMs - this.#seenAtMs.get(window)!)
+    return (window.startMs > seenMs + this.#windowMs ? seenMs : window.startMs) + this.#windowMs
   }
 
   #add(key: Key, hits: number, nowMs: number): Count {
-    const present = this.#count(key, nowMs)
-    const startMs = present === undefined ? nowMs : present.resetTime.getTime() - this.#windowMs
-    add(this.#own, [key, startMs, hits], this.#windowMs)
+    const [present] = this.#windowsOf(key, nowMs)
+    this.#addTo(this.#own, [key, present?.startMs ?? nowMs, hits])
     if (this.#common !== undefined) this.#share(this.#common)
-    return this.#count(key, nowMs)!
+    // The window may have ended within this call.
+    return this.#count(key, nowMs) ?? { totalHits: hits, resetTime: new Date(nowMs) }
+  }
+
+  /** Adds hits to the window of a key. The hits of a later window replace it, and those of an earlier one do not count. */
+  #addTo(windows: Windows, [key, startMs, hits]: Hits): void {
+    const windowMs = this.#windowMs
+    // Hits from a clock that is ahead must not end the windows of other keys.
+    const beganMs = Math.min(startMs, Date.now())
+    const window = windows.get(key)
+    if (window !== undefined && startMs < window.startMs + windowMs && !this.#isCutShort(window, startMs)) {
+      if (startMs > window.startMs - windowMs) window.hits += hits
+      return
+    }
+    // The map is in the order of the windows, so those that are over come first.
+    for (const [old, window] of windows) {
+      if (this.#endOf(window) > beganMs) break
+      windows.delete(old)
+    }
+    const next = { startMs, hits }
+    this.#seenAtMs.set(next, performance.now())
+    windows.delete(key)
+    windows.set(key, next)
+  }
+
+  /** Whether a window with a start in the future has run its length, and hits with another start are of its successor. */
+  #isCutShort(window: Window, startMs: number): boolean {
+    if (startMs === window.startMs) return false
+    const endMs = this.#endOf(window)
+    return endMs < window.startMs + this.#windowMs && endMs <= Date.now()
   }
 
   #apply(windows: Windows, change: Change): undefined {
     if ('hits' in change) {
-      for (const hits of change.hits) add(windows, hits, this.#windowMs)
+      for (const hits of change.hits) this.#addTo(windows, hits)
     } else if (change.reset === undefined) windows.clear()
     else windows.delete(change.reset)
   }
@@ -184,20 +232,4 @@ function keyOf(key: unknown): Key {
   const text = typeof key === 'string' ? key : `\0${inspect(key)}`
   if (text.length <= KEY_CHARS_MAX && !/^\ufeff|\p{Surrogate}/u.test(text)) return text
   return `\0${createHash('sha256').update(text, 'utf16le').digest('base64')}`
-}
-
-/** Adds hits to the window of a key. The hits of a later window replace it, and those of an earlier one do not count. */
-function add(windows: Windows, [key, startMs, hits]: Hits, windowMs: number): void {
-  const window = windows.get(key)
-  if (window !== undefined && startMs < window.startMs + windowMs) {
-    if (startMs > window.startMs - windowMs) window.hits += hits
-    return
-  }
-  // The map is in the order of the windows, so those that are over come first.
-  for (const [old, window] of windows) {
-    if (window.startMs + windowMs > startMs) break
-    windows.delete(old)
-  }
-  windows.delete(key)
-  windows.set(key, { startMs, hits })
 }

@@ -25,7 +25,7 @@ const SEEDS = Array.from({ length: byTier(5, 50, 500) }, (_, i) => i + 1)
 afterEach(() => void vi.useRealTimers())
 
 test.each(SEEDS)('three stores count like one memory store, seed %i', async seed => {
-  vi.useFakeTimers({ toFake: ['Date', 'setTimeout', 'setInterval', 'clearInterval'], now: 1_000_000 })
+  vi.useFakeTimers({ toFake: ['Date', 'performance', 'setTimeout', 'setInterval', 'clearInterval'], now: 1_000_000 })
   const random = new SeededRandom(seed)
   const pick = <const T>(items: readonly T[]): T => items[random.next() % items.length]
   const sim = new Simulation({ seed })

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { rateLimit } from 'express-rate-limit'
+import type { Group } from 'tutti'
 import { TuttiStore } from 'tutti/rate-limit'
 import type { Simulation } from 'tutti/sim'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
@@ -71,6 +72,54 @@ describe('the store', () => {
     await until(() => hitsOf(store) === 2)
     const windows = c.replicate('rate limit default', { initial: () => new Map(), apply: () => undefined })
     expect([...(await sim.until(windows)).state.keys()]).toEqual(['ann'])
+  })
+
+  describe('after a clock was an hour ahead', () => {
+    const HOUR_MS = 3_600_000
+    let stores: TuttiStore[]
+    let groups: Group[]
+    const hitsAt = (key: string) => stores.map(store => store.get(key)?.totalHits)
+    const everywhere = (key: string, hits: number) => until(() => hitsAt(key).every(each => each === hits))
+
+    beforeEach(async () => {
+      vi.useFakeTimers({ toFake: ['Date', 'performance'], now: 1_000_000 })
+      groups = await membersOf(sim, ['a', 'b', 'c'])
+      stores = groups.slice(1).map(group => new TuttiStore(group))
+      for (const store of stores) store.init({ windowMs: 1_000 })
+      stores[0].increment('bob')
+      await everywhere('bob', 1)
+      vi.setSystemTime(1_000_000 + HOUR_MS)
+      stores[0].increment('ann')
+      vi.setSystemTime(1_000_000)
+      await everywhere('ann', 1)
+    })
+
+    test('its window counts for its length, and then the servers share the next one', async () => {
+      vi.advanceTimersByTime(999)
+      expect(stores[1].increment('ann')).toEqual({ totalHits: 2, resetTime: new Date(1_001_000) })
+      await everywhere('ann', 2)
+      vi.advanceTimersByTime(1)
+      expect(hitsAt('ann')).toEqual([undefined, undefined])
+      hit(stores[0], 3)
+      hit(stores[1], 4)
+      await everywhere('ann', 7)
+    })
+
+    test('the windows of other keys go on, and all are forgotten in time', async () => {
+      expect(hitsAt('bob')).toEqual([1, 1])
+      vi.advanceTimersByTime(1_000)
+      stores[1].increment('eve')
+      await everywhere('eve', 1)
+      const windows = groups[0].replicate('rate limit default', { initial: () => new Map(), apply() {} })
+      expect([...(await sim.until(windows)).state.keys()]).toEqual(['eve'])
+    })
+
+    test('a window also ends in time if the clock is set back while it runs', () => {
+      vi.setSystemTime(1_000_000 - HOUR_MS)
+      expect(hitsAt('bob')).toEqual([1, 1])
+      vi.advanceTimersByTime(1_000)
+      expect(stores[1].increment('bob').totalHits).toBe(1)
+    })
   })
 
   test('takes a window as text, and refuses one that is no duration', async () => {

@@ -10,6 +10,7 @@ import { logMutants } from './log-mutants.mjs'
 import { operatorMutants } from './operator-mutants.mjs'
 import { orderMutants } from './order-mutants.mjs'
 import { outageMutants } from './outage-mutants.mjs'
+import { rateLimitMutants } from './rate-limit-mutants.mjs'
 import { sealMutants } from './seal-mutants.mjs'
 import { seatMutants } from './seat-mutants.mjs'
 import { stateMutants } from './state-mutants.mjs'
@@ -38,6 +39,7 @@ export const mutants = [
   ...congestionMutants,
   ...commitMutants,
   ...sealMutants,
+  ...rateLimitMutants,
   {
     name: 'forgets which packets it has received',
     file: 'src/multicast/receive-window.ts',
