@@ -42,7 +42,7 @@ const LAYERS = {
   engine: { layers: [...BASICS, 'multicast', 'congestion', 'membership', 'view'] },
   byzantine: { layers: [...BASICS, 'message', 'ports', 'log', 'congestion', 'view', 'engine'], node: ['crypto'] },
 
-  runtime: { layers: [...BELOW_RUNTIME, 'seal', 'multicast', 'engine', 'byzantine'], node: true, packages: ['pino'] },
+  runtime: { layers: [...BELOW_RUNTIME, 'seal', 'multicast', 'engine', 'byzantine'], node: true },
   services: {
     layers: [...BELOW_RUNTIME, 'copies', 'runtime', 'paxos', 'membership/quorum/voters', 'commit', 'byzantine'],
     node: true,

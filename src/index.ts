@@ -18,6 +18,7 @@ import { openSignatures } from './node/signatures.js'
 import type { NetworkPort } from './ports.js'
 import type { JoinOptions } from './runtime/join-options.js'
 import { address6Of, addressOf, type CheckedOptions, checkOptions } from './runtime/options.js'
+import { warnOfUnknownOptions } from './unknown-options.js'
 
 /**
  * Joins the group with the name `group`, or founds it if there is none. Resolves when this member is in a view that has
@@ -38,7 +39,8 @@ export async function join(group: string, options: JoinOptions = {}): Promise<Gr
   const opening =
     checked.log &&
     openFileLog({
-      ...checked.log,
+      dir: checked.log.dir,
+      sync: checked.log.sync,
       group,
       isByzantine: signatures !== undefined,
       visit: records => visited.takeAll(records),
@@ -61,9 +63,12 @@ export type ObserverOptions = Pick<
   'interface' | 'address' | 'port' | 'ttl' | 'peers' | 'secret' | 'plaintext'
 >
 
+const OBSERVER_OPTIONS = new Set(['interface', 'address', 'port', 'ttl', 'peers', 'secret', 'plaintext'])
+
 /** Opens an observer of the group with the name `group`. The options are those of `join`. */
 export async function openObserver(group: string, options: ObserverOptions = {}): Promise<Observer> {
   const checked = checkOptions(group, options, 'observer', defaultAddress)
+  warnOfUnknownOptions('openObserver', options, OBSERVER_OPTIONS)
   const cipher = checked.keyring && (await loadCipher())
   const port = checked.peers ? 0 : checked.port
   const network = await openMovingNetwork({
@@ -113,6 +118,7 @@ export { verifyProof } from './node/signatures.js'
 export type { CipherPort, ClockPort, NetworkHandler, NetworkPort, Ports, RandomPort, SignaturePort } from './ports.js'
 export type { ByzantineOptions } from './runtime/byzantine-options.js'
 export type { JoinOptions, Limits, LogOptions, PeerList, PeersFunction } from './runtime/join-options.js'
+export type { Logger } from './runtime/logger.js'
 export type { SendOptions, TellOptions } from './runtime/send-options.js'
 export type { Sent } from './runtime/send-queue.js'
 export type { Waiting } from './runtime/wait-monitor.js'

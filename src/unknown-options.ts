@@ -19,13 +19,29 @@ export function warnOfUnknownOptions(call: string, options: unknown, known: Read
   if (options === undefined || options === null) return
   if (!isOptions(options)) {
     const advice = options instanceof AbortSignal && known.has('signal') ? 'pass { signal }' : listOf(known)
-    warnOnce(call, '', () => `${call} ignores ${kindOf(options)} in place of its options; ${advice}`)
+    if (isFirst(call, '')) warn(`${call} ignores ${kindOf(options)} in place of its options; ${advice}`)
     return
   }
-  // An instance of a class has fields of its own besides the options that it implements.
-  if (!isPlain(options)) return
-  for (const key in options)
-    if (!known.has(key)) warnOnce(call, `.${key}`, () => `${call} ignores the ${unknownOption(key, known)}`)
+  for (const key in options) {
+    // An instance of a class has fields of its own besides the options that it implements.
+    if (known.has(key) || Reflect.get(options, key) === undefined || !isPlain(options)) continue
+    if (isFirst(call, `.${key}`)) warn(`${call} ignores the ${unknownOption(key, known)}`)
+  }
+}
+
+/** For an object that may have fields of its own, such as a participant: warns only of a near miss of an absent option. */
+export function warnOfMisspeltOptions(call: string, object: object, optional: readonly string[]): void {
+  const absent = optional.filter(name => !(name in object))
+  for (const key of Object.keys(object)) {
+    const meant = absent.find(name => isSlip(key, name))
+    if (meant !== undefined && isFirst(call, `.${key}`))
+      warn(`${call} ignores the unknown option ${key} (did you mean ${meant}?)`)
+  }
+}
+
+/** For a known option that cannot have its effect here. */
+export function warnOfIgnoredOption(call: string, option: string, advice: string): void {
+  if (isFirst(call, `.${option}`)) warn(`${call} ignores the option ${option}: ${advice}`)
 }
 
 /** @throws TuttiError ERR_TUTTI_OPTION unless `options` is undefined or an object with known keys */
@@ -44,12 +60,15 @@ export function unknownOption(key: string, known: ReadonlySet<string>, prefix = 
   return `unknown option ${prefix}${key}${guess}; ${listOf(known)}`
 }
 
-function warnOnce(call: string, mistake: string, text: () => string): void {
+function isFirst(call: string, mistake: string): boolean {
   const mistakes = warned.get(call) ?? new Set()
-  if (mistakes.has(mistake) || mistakes.size >= WARNINGS_PER_CALL_MAX) return
+  if (mistakes.has(mistake) || mistakes.size >= WARNINGS_PER_CALL_MAX) return false
   warned.set(call, mistakes.add(mistake))
-  emitWarning(text().replace(/\p{Cc}/gu, ''), { type: 'TuttiWarning', code: 'TUTTI_UNKNOWN_OPTION' })
+  return true
 }
+
+const warn = (text: string): void =>
+  emitWarning(text.replace(/\p{Cc}/gu, ''), { type: 'TuttiWarning', code: 'TUTTI_UNKNOWN_OPTION' })
 
 const listOf = (known: ReadonlySet<string>): string =>
   known.size === 0 ? 'it has no options' : `known are ${[...known].join(', ')}`
@@ -72,17 +91,19 @@ function kindOf(value: unknown): string {
 
 /** The name that differs by a slip of the keyboard, or else by a word at its end, as `timeout` from `timeoutMs`. */
 function mostSimilar(key: string, known: ReadonlySet<string>): string | undefined {
-  const given = key.toLowerCase().replace(/[-_]/g, '')
-  const ranked = [...known].flatMap(name => {
-    const meant = name.toLowerCase()
-    const shorter = Math.min(given.length, meant.length)
-    const edits = editDistance(given.slice(0, 64), meant)
-    const isSlip = edits <= (shorter < 7 ? 1 : 2)
-    const isPart = shorter >= 3 && (given.startsWith(meant) || meant.startsWith(given))
-    return isSlip || isPart ? [{ name, edits }] : []
-  })
-  return ranked.sort((a, b) => a.edits - b.edits)[0]?.name
+  const similar = [...known].filter(name => isSlip(key, name) || isPart(key, name) || isPart(name, key))
+  return similar.sort((a, b) => distance(key, a) - distance(key, b))[0]
 }
+
+const folded = (name: string): string => name.slice(0, 64).toLowerCase().replace(/[-_]/g, '')
+
+const distance = (a: string, b: string): number => editDistance(folded(a), folded(b))
+
+const isSlip = (key: string, name: string): boolean =>
+  distance(key, name) <= (Math.min(key.length, name.length) < 8 ? 1 : 2)
+
+const isPart = (part: string, whole: string): boolean =>
+  folded(part).length >= 3 && folded(whole).startsWith(folded(part))
 
 /** Insertions, deletions, substitutions and swaps of neighbours (optimal string alignment). */
 function editDistance(a: string, b: string): number {

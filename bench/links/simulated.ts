@@ -4,6 +4,7 @@ import { openGroup } from '../../src/group/open-group.js'
 import { SeededRandom } from '../../src/sim/random.js'
 import type { Release } from '../../src/sim/release.js'
 import { Simulation } from '../../src/sim/simulation.js'
+import { warnOfUnknownOptions } from '../../src/unknown-options.js'
 import { Application, joinOptionsOf, type LinkClock, memberName } from './application.js'
 import { figuresOf, type LinkFigures } from './figures.js'
 import { bytesPerMsOf, type LinkScenario } from './scenarios.js'
@@ -21,6 +22,7 @@ const QUIET = pino({ enabled: false }, { write() {} })
 
 /** Runs one scenario in the simulator. The figures depend on the seed, and not on the machine. */
 export async function simulateLinks(scenario: LinkScenario, options: SimulatedLinkOptions = {}): Promise<LinkFigures> {
+  warnOfUnknownOptions('simulateLinks', options, new Set(['seed', 'release']))
   const names = Array.from({ length: scenario.members }, (_, rank) => memberName(rank))
   const sim = simulationOf(scenario, options.seed)
   const groups = await sim.until(Promise.all(names.map((_, rank) => join(sim, scenario, names, rank, options))))

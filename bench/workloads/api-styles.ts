@@ -1,3 +1,4 @@
+import { warnOfUnknownOptions } from '../../src/unknown-options.js'
 import { type Figures, mediansOf } from '../harness/figures.js'
 import type { Program, Shape } from '../harness/settings.js'
 import { figuresOf, type Periods, runTutti } from '../harness/throughput.js'
@@ -32,6 +33,11 @@ export const PROGRAM_NAMES: Readonly<Record<Program, string>> = {
 
 /** The ordinary ways to receive and send, in FIFO order, beside the fastest one. */
 export async function runW0(options: W0Options): Promise<ProgramResult[]> {
+  warnOfUnknownOptions(
+    'runW0',
+    options,
+    new Set(['bytes', 'members', 'seconds', 'warmUpSeconds', 'repetitions', 'onRun']),
+  )
   const { bytes, members = 4, repetitions = 3, onRun } = options
   const shape = { members, senders: members, bytes, trains: true }
   const runs: Record<Program, Figures[]> = { batch: [], message: [], iterator: [], awaited: [] }

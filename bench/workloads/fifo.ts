@@ -1,3 +1,4 @@
+import { warnOfUnknownOptions } from '../../src/unknown-options.js'
 import type { ApiOption, Way } from '../harness/settings.js'
 import { runInTurn, type ThroughputOptions, type WorkloadResult } from '../harness/throughput.js'
 
@@ -8,12 +9,22 @@ export interface W1Options extends ThroughputOptions, ApiOption {
 
 /** FIFO order. All members send as fast as flow control permits. */
 export function runW1(options: W1Options & { readonly members?: number }): Promise<WorkloadResult[]> {
+  warnOfUnknownOptions(
+    'runW1',
+    options,
+    new Set(['bytes', 'members', 'trains', 'api', 'seconds', 'warmUpSeconds', 'repetitions', 'onRun']),
+  )
   const { members = 4, bytes } = options
   return runInTurn('W1', { members, senders: members, bytes }, waysOf(options), options)
 }
 
 /** One sender and one receiver. The figures are those of the receiver. */
 export function runOneToOne(options: W1Options): Promise<WorkloadResult[]> {
+  warnOfUnknownOptions(
+    'runOneToOne',
+    options,
+    new Set(['bytes', 'trains', 'api', 'seconds', 'warmUpSeconds', 'repetitions', 'onRun']),
+  )
   const shape = { members: 2, senders: 1, bytes: options.bytes }
   return runInTurn('one to one', shape, waysOf(options), options)
 }

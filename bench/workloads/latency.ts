@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import { warnOfUnknownOptions } from '../../src/unknown-options.js'
 import { runEcho } from '../harness/echo.js'
 import { type Latency, latencyOf, median } from '../harness/figures.js'
 import { Forked } from '../harness/forked.js'
@@ -53,6 +54,11 @@ type Run = Latency & { readonly offeredPerSecond: number; readonly deliveredPerS
  * timed message at a time, and is not the sequencer.
  */
 export async function runW3(options: LatencyOptions = {}): Promise<LatencyResult> {
+  warnOfUnknownOptions(
+    'runW3',
+    options,
+    new Set(['members', 'bytes', 'samples', 'api', 'seconds', 'warmUpSeconds', 'repetitions', 'onRun']),
+  )
   const { members = 4, bytes = 1000, samples = 5000, repetitions = 3, onRun } = options
   const shape = { members, senders: members, bytes, trains: true }
   const way = { order: 'total', safe: false, api: options.api } as const

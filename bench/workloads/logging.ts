@@ -2,6 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { LogOptions } from 'tutti'
+import { warnOfUnknownOptions } from '../../src/unknown-options.js'
 import { type Figures, mediansOf } from '../harness/figures.js'
 import { figuresOf, type Periods, runTutti } from '../harness/throughput.js'
 
@@ -31,6 +32,11 @@ export interface LogResult {
 
 /** Safe messages in total order, with message logs in the directory for temporary files, and without. */
 export async function runW6(options: W6Options): Promise<LogResult[]> {
+  warnOfUnknownOptions(
+    'runW6',
+    options,
+    new Set(['bytes', 'members', 'seconds', 'warmUpSeconds', 'repetitions', 'onRun']),
+  )
   const { bytes, members = 4, repetitions = 3, onRun } = options
   const shape = { members, senders: members, bytes, trains: true }
   const runs: Record<LogResult['sync'], Figures[]> = { none: [], never: [], interval: [], always: [] }

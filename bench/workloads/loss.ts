@@ -1,3 +1,4 @@
+import { warnOfUnknownOptions } from '../../src/unknown-options.js'
 import { type Figures, mediansOf } from '../harness/figures.js'
 import { whyNoNamespaces } from '../harness/namespaces/availability.js'
 import { Lan } from '../harness/namespaces/lan.js'
@@ -43,6 +44,11 @@ const PACKET_BYTES_MAX = 1500
  * Returns the reason where network namespaces are not available.
  */
 export async function runW5(options: LossOptions = {}): Promise<LossResult | { readonly skipped: string }> {
+  warnOfUnknownOptions(
+    'runW5',
+    options,
+    new Set(['members', 'bytes', 'lossPercents', 'api', 'seconds', 'warmUpSeconds', 'repetitions', 'onRun']),
+  )
   const skipped = whyNoNamespaces()
   if (skipped !== undefined) return { skipped }
   const { members = 4, bytes = 1000, lossPercents = [0, 1, 5, 10] } = options

@@ -1,3 +1,4 @@
+import { warnOfUnknownOptions } from '../../src/unknown-options.js'
 import type { ApiOption, Way } from '../harness/settings.js'
 import { runInTurn, type ThroughputOptions, type WorkloadResult } from '../harness/throughput.js'
 
@@ -16,6 +17,11 @@ const WAYS: readonly Way[] = [
 
 /** As W1 in FIFO, causal, total and safe total order. */
 export function runW2(options: W2Options): Promise<WorkloadResult[]> {
+  warnOfUnknownOptions(
+    'runW2',
+    options,
+    new Set(['bytes', 'members', 'trains', 'api', 'seconds', 'warmUpSeconds', 'repetitions', 'onRun']),
+  )
   const { members = 4, bytes, api } = options
   const ways = WAYS.map(way => ({ ...way, api }))
   return runInTurn('W2', { members, senders: members, bytes }, ways, options)

@@ -1,4 +1,5 @@
 import { Worker } from 'node:worker_threads'
+import { warnOfUnknownOptions } from '../../src/unknown-options.js'
 import type { ScaleOptions, ScalePoint, ScaleStep } from '../scale/experiment.js'
 
 export const SCALE_SIZES = [10, 30, 100, 300, 1_000] as const
@@ -23,6 +24,7 @@ export const scaleRuns = ({ sizes, votersMax }: ScaleBenchOptions): ScaleOptions
 
 /** Simulates a group of each size, with `votersMax` and without it. The results do not depend on the machine. */
 export async function runScale(options: ScaleBenchOptions): Promise<ScalePoint[]> {
+  warnOfUnknownOptions('runScale', options, new Set(['sizes', 'votersMax', 'onStep']))
   const points: ScalePoint[] = []
   for (const run of scaleRuns(options)) points.push(await inWorker(run, step => options.onStep?.(run, step)))
   return points

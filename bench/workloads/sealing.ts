@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto'
+import { warnOfUnknownOptions } from '../../src/unknown-options.js'
 import { type Compared, Contest } from '../harness/contest.js'
 import { type Figures, median, mediansOf } from '../harness/figures.js'
 import { figuresOf, type Periods } from '../harness/throughput.js'
@@ -24,6 +25,11 @@ export interface SealingResult extends Figures {
 
 /** FIFO order in an open and a sealed group, with and without koffi. */
 export async function runW9(options: W9Options): Promise<SealingResult[]> {
+  warnOfUnknownOptions(
+    'runW9',
+    options,
+    new Set(['bytes', 'members', 'seconds', 'warmUpSeconds', 'repetitions', 'onRun']),
+  )
   const { bytes, members = 4, repetitions = 3, seconds = 5, warmUpSeconds = 3, onRun } = options
   const results: SealingResult[] = []
   for (const addons of [true, false]) {

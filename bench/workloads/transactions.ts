@@ -1,5 +1,6 @@
 import { randomInt } from 'node:crypto'
 import type { Protocol } from 'tutti/transactions'
+import { warnOfUnknownOptions } from '../../src/unknown-options.js'
 import { median } from '../harness/figures.js'
 import { Forked } from '../harness/forked.js'
 import type { TransactionSettings, Usage } from '../harness/transaction-member.js'
@@ -35,7 +36,9 @@ interface Run extends Usage {
 }
 
 /** W7: one of three participants keeps 100 transactions in flight. The runs are interleaved with runs of `map.set`. */
-export async function runW7({ seconds, warmUpSeconds, repetitions, onRun }: W7Options): Promise<TransactionResult[]> {
+export async function runW7(options: W7Options): Promise<TransactionResult[]> {
+  warnOfUnknownOptions('runW7', options, new Set(['seconds', 'warmUpSeconds', 'repetitions', 'onRun']))
+  const { seconds, warmUpSeconds, repetitions, onRun } = options
   const shared = {
     group: `bench-${randomInt(2 ** 32)}`,
     port: randomInt(20_000, 30_000),

@@ -32,10 +32,12 @@ import type { Secret } from '../seal/secrets.js'
 import { outsideHandlers } from '../services/calls/nesting.js'
 import type { Checkpoint } from '../services/checkpoint/checkpointer.js'
 import type { StateCallOptions, StateInfo } from '../services/replica/administration.js'
+import { warnOfUnknownReplicaOptions } from '../services/replica/option-warnings.js'
 import type { ReplicaOptions } from '../services/replica/options.js'
 import type { Replica } from '../services/replica/replica.js'
 import type { CommitService } from '../services/transactions/service.js'
 import type { ExclusionReason, Member, MemberReport, Stats, View, ViewEvent } from '../types.js'
+import { warnOfUnknownOptions } from '../unknown-options.js'
 import { channelTag } from '../wire/channel-tags.js'
 import { awaitsSeat, isEnrolled } from '../wire/topology.js'
 import { headcount, lacksVoters } from '../wire/view-codec.js'
@@ -53,6 +55,7 @@ import { watchStrangers } from './strangers.js'
 /** The channels of tutti itself have names that begin like this. */
 const RESERVED = 'tutti:'
 const CHANNEL_OPTIONS = new Set(['receive'])
+const STATE_CALL_OPTIONS = new Set(['signal'])
 
 const logLeftOpen = (): TuttiError =>
   new TuttiError('ERR_TUTTI_LOG', 'this member has left, but its log stays locked until the disk answers again')
@@ -257,12 +260,14 @@ export class Group extends Messenger<GroupEvents> {
    * replicate it, or the initial one if there is none.
    */
   replicate<State, Change>(name: string, options: ReplicaOptions<State, Change>): Promise<Replica<State, Change>> {
+    warnOfUnknownReplicaOptions(name, options)
     this.#services.trusting?.sizeWarnings.opened(name)
     return this.#services.replicas.open(name, options)
   }
 
   /** Lists the replicated states of the group, whether this member has opened them or not. */
   async states(options: StateCallOptions = {}): Promise<StateInfo[]> {
+    warnOfUnknownOptions('group.states', options, STATE_CALL_OPTIONS)
     return trusted(this.#services, 'states').replicas.administration.list(options)
   }
 
@@ -271,11 +276,13 @@ export class Group extends Messenger<GroupEvents> {
    * copy in the group, or from `initial()`. Changes that only those holders have are lost.
    */
   async acceptLoss(name: string, options: StateCallOptions = {}): Promise<void> {
+    warnOfUnknownOptions('group.acceptLoss', options, STATE_CALL_OPTIONS)
     return trusted(this.#services, 'acceptLoss').replicas.administration.acceptLoss(name, options)
   }
 
   /** Deletes a replicated state from the logs and the witnesses. Rejects while an application has it open. */
   async dropState(name: string, options: StateCallOptions = {}): Promise<void> {
+    warnOfUnknownOptions('group.dropState', options, STATE_CALL_OPTIONS)
     return trusted(this.#services, 'dropState').replicas.administration.drop(name, options)
   }
 

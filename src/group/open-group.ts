@@ -5,6 +5,7 @@ import { readPersistentState } from '../log/read-persistent-state.js'
 import type { Ports } from '../ports.js'
 import type { JoinOptions } from '../runtime/join-options.js'
 import { type CheckedOptions, checkOptions, checkRoomForSeal } from '../runtime/options.js'
+import { warnOfIgnoredOption } from '../unknown-options.js'
 import { openByzantineMode } from './byzantine.js'
 import { CrashTolerantMode } from './crash-tolerant.js'
 import { Group } from './group.js'
@@ -22,6 +23,8 @@ export async function openGroup(name: string, options: JoinOptions, ports: Ports
     await close(ports)
     throw error
   }
+  if (options.leaveOn?.length) warnOfIgnoredOption('openGroup', 'leaveOn', 'call group.leave() on these signals')
+  if (options.faults !== undefined) warnOfIgnoredOption('openGroup', 'faults', 'inject them in the network port')
   return openChecked(checked, ports)
 }
 

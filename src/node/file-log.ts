@@ -3,7 +3,10 @@ import { naming } from '../log/disk.js'
 import { type LogSettings, openLog } from '../log/disk-log.js'
 import type { SyncLevel } from '../log/log-writer.js'
 import type { LogPort } from '../ports.js'
+import { warnOfUnknownOptions } from '../unknown-options.js'
 import { openDirectory } from './file-disk.js'
+
+const OPTIONS = new Set(['dir', 'group', 'isByzantine', 'sync', 'segmentBytes', 'visit'])
 
 export interface FileLogOptions extends Pick<LogSettings, 'segmentBytes' | 'visit'> {
   /** The directory of the log, used by one member alone. It is created if necessary. */
@@ -21,10 +24,12 @@ export interface FileLogOptions extends Pick<LogSettings, 'segmentBytes' | 'visi
  * @throws TuttiError  ERR_TUTTI_LOG_LOCKED, ERR_TUTTI_LOG_CORRUPT, ERR_TUTTI_OPTION for the log of another group, ERR_TUTTI_UNSUPPORTED for one
  *   of a later release, or ERR_TUTTI_LOG
  */
-export async function openFileLog({ dir, sync = 'interval', ...options }: FileLogOptions): Promise<LogPort> {
+export async function openFileLog(options: FileLogOptions): Promise<LogPort> {
+  warnOfUnknownOptions('openFileLog', options, OPTIONS)
+  const { dir, sync = 'interval', ...settings } = options
   const disk = await naming({ path: dir }, '', () => openDirectory(dir))
   try {
-    return await openLog(disk, timer, { ...options, sync, salt: randomBytes(4).readUInt32BE() })
+    return await openLog(disk, timer, { ...settings, sync, salt: randomBytes(4).readUInt32BE() })
   } catch (error) {
     await disk.release()
     throw error

@@ -1,5 +1,7 @@
 import { constants } from 'node:os'
+import { isMainThread } from 'node:worker_threads'
 import { TuttiError } from '../errors.js'
+import { warnOfIgnoredOption } from '../unknown-options.js'
 
 /** The part of a group that leaves. */
 interface Leaver {
@@ -10,11 +12,16 @@ interface Leaver {
 /** Signals after which a process can still leave its groups. */
 const SIGNALS: readonly string[] = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGBREAK', 'SIGUSR2', 'SIGQUIT']
 
+const IN_WORKER =
+  'a worker thread receives no signals. Handle them in the main thread, and tell the worker to call group.leave()'
+
 /** @throws TuttiError if `signals` is not a list of such signals */
 export function checkSignals(signals: unknown): readonly NodeJS.Signals[] {
   if (signals === undefined) return []
-  if (Array.isArray(signals) && signals.every(signal => SIGNALS.includes(signal))) return signals
-  throw new TuttiError('ERR_TUTTI_OPTION', `leaveOn must be an array of ${SIGNALS.join(', ')}`)
+  if (!Array.isArray(signals) || !signals.every(signal => SIGNALS.includes(signal)))
+    throw new TuttiError('ERR_TUTTI_OPTION', `leaveOn must be an array of ${SIGNALS.join(', ')}`)
+  if (!isMainThread && signals.length > 0) warnOfIgnoredOption('join', 'leaveOn', IN_WORKER)
+  return signals
 }
 
 /** Marks the listeners of all groups, also those of another copy of tutti. */

@@ -5,6 +5,7 @@ import { promisify } from 'node:util'
 import { TuttiError } from '../errors.js'
 import type { NetworkPort } from '../ports.js'
 import type { Endpoint } from '../types.js'
+import { unknownOption } from '../unknown-options.js'
 import {
   chooseInterface,
   defaultRouteInterface,
@@ -88,12 +89,12 @@ export async function probe(options: ProbeOptions = {}): Promise<ProbeReport> {
   return { platform: `${process.platform} ${process.arch}, Node ${process.version}`, native, interfaces: reports }
 }
 
-const KNOWN = ['interfaces', 'address', 'port', 'listenMs']
+const KNOWN = new Set(['interfaces', 'address', 'port', 'listenMs'])
 
 function checkProbeOptions(options: ProbeOptions): void {
   const { interfaces = [], address = GROUP, port = PORT, listenMs = LISTEN_MS } = options
-  const unknown = Object.keys(options).find(key => !KNOWN.includes(key))
-  if (unknown !== undefined) throw optionError(`unknown option ${unknown}; known are ${KNOWN.join(', ')}`)
+  const unknown = Object.keys(options).find(key => !KNOWN.has(key))
+  if (unknown !== undefined) throw optionError(unknownOption(unknown, KNOWN))
   if (!Array.isArray(interfaces) || interfaces.some(each => typeof each !== 'string'))
     throw optionError('`interfaces` must be an array of names or addresses')
   if (!(listenMs >= 0 && listenMs < 2 ** 31))

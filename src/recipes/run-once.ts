@@ -1,9 +1,13 @@
 import { type Group, TuttiError } from 'tutti'
 import { abortable, checkSignal, type Deferred, deferred, throwIfAborted } from '../async.js'
 import { RUN_ONCE_MACHINE, RUN_ONCE_STATE } from '../services/machines/run-once.js'
+import { warnOfUnknownOptions } from '../unknown-options.js'
 import { checkKey } from './arguments.js'
 import { checkPrimaryOnly, type PartitionOptions, untilPrimary, warnOfBothSides } from './primary-side.js'
 import { isConfirmed, oncePerGroup } from './shared-state.js'
+
+const OPTIONS = new Set(['signal', 'primaryOnly'])
+const COORDINATOR_OPTIONS = new Set(['primaryOnly'])
 
 export interface RunOnceOptions extends PartitionOptions {
   /** Ends the wait for the group. */
@@ -57,8 +61,10 @@ const claimsOf = oncePerGroup(async group => {
 export async function runOnce(
   group: Group | Promise<Group>,
   key: string,
-  { signal, primaryOnly }: RunOnceOptions = {},
+  options: RunOnceOptions = {},
 ): Promise<boolean> {
+  warnOfUnknownOptions('runOnce', options, OPTIONS)
+  const { signal, primaryOnly } = options
   checkKey(key, 'the key of runOnce')
   checkSignal(signal)
   checkPrimaryOnly(primaryOnly)
@@ -71,7 +77,9 @@ export async function runOnce(
  * Lets one member of the group run each fire of a task: `cron.schedule('0 3 * * *', backup, { name: 'backup', distributed: true, runCoordinator:
  * runCoordinator(group) })`. If the group has no quorum for `distributedLease` milliseconds (30 s), node-cron skips the fire and reports that.
  */
-export function runCoordinator(group: Group | Promise<Group>, { primaryOnly }: PartitionOptions = {}): RunCoordinator {
+export function runCoordinator(group: Group | Promise<Group>, options: PartitionOptions = {}): RunCoordinator {
+  warnOfUnknownOptions('runCoordinator', options, COORDINATOR_OPTIONS)
+  const { primaryOnly } = options
   checkPrimaryOnly(primaryOnly)
   // From now on this member remembers the keys of the others. If this fails, so does `shouldRun`.
   claimsOf(group).then(

@@ -11,6 +11,7 @@ import type {
   TransactionsOptions,
   WaitOptions,
 } from '../services/transactions/types.js'
+import { warnOfMisspeltOptions } from '../unknown-options.js'
 import { checkFunction } from './arguments.js'
 
 export type { AbortReason, Outcome, Protocol } from '../commit/decision.js'
@@ -50,6 +51,7 @@ export async function transactions<Part = unknown>(
       checkFunction(participant[handler], `participant.${handler}`)
     if (participant.recover !== undefined) checkFunction(participant.recover, 'participant.recover')
     if (participant.resource !== undefined) checkText('participant.resource', participant.resource)
+    warnOfMisspeltOptions('a participant', participant, ['recover', 'resource'])
   }
   const member = await abortable(group, signal)
   if (member?.commitService === undefined) throw wrong('transactions need a group from join()', member)

@@ -1,7 +1,7 @@
-import type { Logger } from 'pino'
 import type { Secret } from '../seal/secrets.js'
 import type { Endpoint, GroupState, Order, Plaintext } from '../types.js'
 import type { ByzantineOptions } from './byzantine-options.js'
+import type { Logger } from './logger.js'
 import type { Waiting } from './wait-monitor.js'
 
 /** Bounds on what one member holds in memory. */
@@ -145,9 +145,9 @@ export interface JoinOptions {
   byzantine?: ByzantineOptions | undefined
   /** The state of the application, which joiners receive before their first view. Default: none. */
   state?: GroupState | undefined
-  /** Signals after which this member leaves gracefully; then the signal ends the process, unless the application handles it too. Default: none. */
+  /** Signals after which this member leaves gracefully; then the signal ends the process, unless the application handles it too. Not in a worker thread. Default: none. */
   leaveOn?: readonly ('SIGINT' | 'SIGTERM' | 'SIGHUP' | 'SIGBREAK' | 'SIGUSR2' | 'SIGQUIT')[] | undefined
-  /** A pino logger. Default: no log. */
+  /** `console`, a pino logger, or another object with their `info` and `warn`. Default: no log. */
   logger?: Logger | undefined
   /** Cancels `join`. */
   signal?: AbortSignal | undefined

@@ -1,12 +1,11 @@
 import { isIPv6 } from 'node:net'
-import type { Logger } from 'pino'
 import { MEMBERS_MAX as BYZANTINE_MEMBERS_MAX } from '../byzantine/roster.js'
 import type { EngineConfig, Memory } from '../engine/engine.js'
 import { TuttiError } from '../errors.js'
 import type { Ports } from '../ports.js'
 import { checkKeyring, type Keyring } from '../seal/keyring.js'
 import type { Endpoint, GroupState, MemberMeta, Order } from '../types.js'
-import { unknownOption } from '../unknown-options.js'
+import { unknownOption, warnOfMisspeltOptions, warnOfUnknownOptions } from '../unknown-options.js'
 import { hash32 } from '../wire/checksum.js'
 import { FEATURES } from '../wire/features.js'
 import {
@@ -26,6 +25,7 @@ import { SEAL_BYTES } from '../wire/sealed.js'
 import type { GroupRules } from '../wire/view-codec.js'
 import { type CheckedByzantineOptions, untrusted } from './byzantine-options.js'
 import type { JoinOptions, LogOptions, PeersFunction } from './join-options.js'
+import { type Logger, withoutControls } from './logger.js'
 import { checkMeta } from './meta-option.js'
 import type { Waiting } from './wait-monitor.js'
 
@@ -105,6 +105,7 @@ const KNOWN = new Set([
   ...['bytesPerSecondMax', 'payloadChecksum', 'trains', 'faults', 'seed', 'limits', 'logger', 'signal'],
 ])
 const KNOWN_LIMITS = new Set(['messageBytesMax', 'windowBytesMax', 'waitingSendsMax', 'heldBytesMax'])
+const KNOWN_OF_LOG = new Set(['dir', 'sync', 'checkpointBytes', 'timeoutMs'])
 
 /**
  * Checks the options, and reads each one once.
@@ -120,6 +121,7 @@ export function checkOptions(
   defaultAddress = addressOf,
 ): CheckedOptions {
   checkName('the group name', group)
+  checkPlaces(options)
   checkKeys('options', options, KNOWN)
   const {
     name = defaultName,
@@ -286,8 +288,9 @@ function capOf(rate: unknown): number | undefined {
 function slowMsOf(slowMember: unknown): number {
   if (slowMember === 'wait') return 0
   const { afterMs, then } = (slowMember ?? {}) as { afterMs?: unknown; then?: unknown }
-  if (then === 'exclude') return whole('slowMember.afterMs', afterMs, 100, 3_600_000)
-  throw wrong(`slowMember is 'wait' or { afterMs, then: 'exclude' }, not ${show(slowMember)}`)
+  if (then !== 'exclude') throw wrong(`slowMember is 'wait' or { afterMs, then: 'exclude' }, not ${show(slowMember)}`)
+  warnOfUnknownOptions('slowMember', slowMember, new Set(['afterMs', 'then']))
+  return whole('slowMember.afterMs', afterMs, 100, 3_600_000)
 }
 
 /** An address in the organization-local scope (RFC 2365). Groups with different names rarely have the same one. */
@@ -310,6 +313,14 @@ export function checkKeys(what: string, given: unknown, known: ReadonlySet<strin
   for (const key in given) {
     if (!known.has(key)) throw wrong(unknownOption(key, known, prefix))
   }
+}
+
+/** @throws TuttiError if an option that belongs into `limits` or `log` is beside them */
+function checkPlaces(options: JoinOptions): void {
+  for (const [parent, known] of Object.entries({ limits: KNOWN_LIMITS, log: KNOWN_OF_LOG }))
+    for (const key in options)
+      if (known.has(key))
+        throw wrong(`unknown option ${key} (did you mean ${parent}.${key}?); known are ${[...KNOWN].join(', ')}`)
 }
 
 export function checkName(what: string, name: unknown): void {
@@ -383,7 +394,7 @@ function logOf({
   failureTimeoutMs = 0,
 }: JoinOptions): CheckedLogOptions | undefined {
   if (log === undefined) return undefined
-  checkKeys('log', log, new Set(['dir', 'sync', 'checkpointBytes', 'timeoutMs']))
+  checkKeys('log', log, KNOWN_OF_LOG)
   const { dir, sync = 'interval', checkpointBytes, timeoutMs = Math.max(LOG_TIMEOUT_MS, failureTimeoutMs) } = log
   if (typeof dir !== 'string' || dir === '') throw wrong(`log.dir must be the path of a directory, not ${show(dir)}`)
   if (!SYNC_LEVELS.includes(sync)) throw wrong(`log.sync is 'always', 'interval' or 'never', not ${show(sync)}`)
@@ -459,12 +470,14 @@ function stateOf({ state, receive }: JoinOptions): GroupState | undefined {
   if (typeof state?.snapshot !== 'function' || typeof state.restore !== 'function')
     throw wrong(`state must be an object with the functions snapshot and restore, not ${show(state)}`)
   if (receive === false) throw wrong('a member with receive: false cannot have the state of the group')
+  warnOfMisspeltOptions('state', state, ['manualCheckpoints'])
   return state
 }
 
 function logger(value: Logger | undefined): Logger | undefined {
-  if (value === undefined || (typeof value?.info === 'function' && typeof value.warn === 'function')) return value
-  throw wrong(`logger must be a pino logger, not ${show(value)}`)
+  if (value === undefined) return undefined
+  if (typeof value?.info === 'function' && typeof value.warn === 'function') return withoutControls(value)
+  throw wrong(`logger must have the methods info and warn, like console or a pino logger, not ${show(value)}`)
 }
 
 function listener<T>(what: string, value: T): T {

@@ -1,5 +1,5 @@
 import type { Order } from '../types.js'
-import { type ClusterOptions, checkClusterOptions, majorityOf } from './cluster/options.js'
+import { type ClusterOptions, checkClusterOptions, majorityOf, warnOfWorkloadOptions } from './cluster/options.js'
 import { congestionRandom } from './congestion.js'
 import { FAULTS_FROM_MS, type Fault, type FaultKind, faultsOf, inStorms, linkFaultsOf } from './faults.js'
 import { OrderMix } from './order-mix.js'
@@ -71,6 +71,7 @@ const SECONDS_MIN = 10
 /** @throws RangeError if the options make no sense together */
 export function checkScheduleOptions(options: ScheduleOptions): void {
   const { members, seconds, messages, servers } = options
+  warnOfWorkloadOptions('messages', options, ['members', 'seconds', 'messages', 'faults', 'orders'])
   checkClusterOptions(options)
   atLeast('members', members ?? MEMBERS_MIN, MEMBERS_MIN)
   atLeast('seconds', seconds ?? SECONDS_MIN, SECONDS_MIN)

@@ -2,6 +2,7 @@ import { TuttiError } from '../errors.js'
 import type { Disk, DiskEntry, DiskFile, Timer } from '../log/disk.js'
 import { type LogSettings, openLog } from '../log/disk-log.js'
 import type { LogPort } from '../ports.js'
+import { warnOfUnknownOptions } from '../unknown-options.js'
 import type { SeededRandom } from './random.js'
 import { SimFile } from './sim-file.js'
 
@@ -13,6 +14,9 @@ export interface SimDiskOptions {
   readonly callMs?: readonly [min: number, max: number]
   readonly syncMs?: readonly [min: number, max: number]
 }
+
+const OPTIONS = new Set(['timer', 'random', 'callMs', 'syncMs'])
+const LOG_SETTINGS = new Set(['group', 'isByzantine', 'salt', 'segmentBytes', 'visit', 'sync', 'reserveBytes'])
 
 const RESERVE_BYTES = 65_536
 /** Small segments, so that a checkpoint makes some of them unnecessary. */
@@ -43,6 +47,7 @@ export class SimDisk {
   #isHung = false
 
   constructor(options: SimDiskOptions) {
+    warnOfUnknownOptions('SimDisk', options, OPTIONS)
     this.#options = options
   }
 
@@ -63,6 +68,7 @@ export class SimDisk {
 
   /** Opens the log, as `openFileLog` does for a real directory. Its reserve has only 64 KiB, which saves time, and its segments 4 KiB. */
   async open(settings: LogSettings): Promise<LogPort> {
+    warnOfUnknownOptions('disk.open', settings, LOG_SETTINGS)
     if (this.#mount !== undefined) throw new TuttiError('ERR_TUTTI_LOG_LOCKED', 'Another member uses the log.')
     const mount = new Mount(this, this.#options)
     this.#mount = mount

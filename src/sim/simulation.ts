@@ -3,6 +3,7 @@ import { openGroup } from '../group/open-group.js'
 import type { Ports } from '../ports.js'
 import type { JoinOptions } from '../runtime/join-options.js'
 import { checkOptions } from '../runtime/options.js'
+import { warnOfIgnoredOption, warnOfUnknownOptions } from '../unknown-options.js'
 import { AgreementTap, type Voters } from './agreement-tap.js'
 import { type AuditedLife, Auditor } from './byzantine/auditor.js'
 import { SimSignatures } from './byzantine/signatures.js'
@@ -56,6 +57,10 @@ interface Life {
   readonly options: JoinOptions & { name: string }
   readonly audit: AuditedLife | undefined
 }
+
+const SCOPE = new Set(['from', 'to'])
+const CUT_OPTIONS = new Set(['multicastOnly', 'unicastOnly'])
+const CRASH_OPTIONS = new Set(['isSilent', 'losesPower'])
 
 /** Default limit of a wait, in simulated milliseconds. */
 const LIMIT_MS = 60_000
@@ -130,7 +135,7 @@ export class Simulation {
   async join(group: string, options: JoinOptions & { name: string }): Promise<Group> {
     const { ports, attach } = this.#spawn(group, options)
     const log = options.log && (await this.until(this.#disks.open(options.name, group, options.log)))
-    return this.until(openGroup(group, options, { ...ports, log }).then(attach))
+    return this.until(openGroup(group, simulated(options), { ...ports, log }).then(attach))
   }
 
   /**
@@ -153,7 +158,7 @@ export class Simulation {
   async launch(host: string, group: string, options: JoinOptions & { name: string }, open = openGroup): Promise<Group> {
     const { ports, attach } = this.#spawn(group, options, host)
     const log = options.log && (await this.#disks.open(host, group, options.log))
-    return attach(await open(group, options, { ...ports, log }))
+    return attach(await open(group, simulated(options), { ...ports, log }))
   }
 
   /** @internal Like `join`, for a member of any release. It lets no time pass, and does not record the member's calls and events. */
@@ -233,11 +238,13 @@ export class Simulation {
 
   /** Impairs packets between some members, or between all. Returns a function that ends the impairment. */
   impair(impairment: Impairment, scope: Scope = {}): () => void {
+    warnOfUnknownOptions('sim.impair', scope, SCOPE)
     return this.#conditions.impair(impairment, scope)
   }
 
   /** Loses all packets from `from` to `to`, but none in the other direction. Returns a function that ends the cut. */
   cut(from: string, to: string, options: CutOptions = {}): () => void {
+    warnOfUnknownOptions('sim.cut', options, CUT_OPTIONS)
     return this.#conditions.cut(from, to, options)
   }
 
@@ -329,7 +336,9 @@ export class Simulation {
    * refuses datagrams to the process; with `isSilent` the host is down too, until the name joins again. With `losesPower`, its disk keeps only what
    * was synced, and any part of the rest.
    */
-  crash(name: string, { isSilent = false, losesPower = false }: CrashOptions = {}): void {
+  crash(name: string, options: CrashOptions = {}): void {
+    warnOfUnknownOptions('sim.crash', options, CRASH_OPTIONS)
+    const { isSilent = false, losesPower = false } = options
     if (isSilent || losesPower) this.#network.switchOff(name)
     this.#disks.crash(name, losesPower)
     for (const { process, port, recorder } of this.#livesOf(name)) {
@@ -381,4 +390,10 @@ export class Simulation {
     this.#digest.number(this.nowMs)
     this.#digest.number(ordinal)
   }
+}
+
+/** A simulated process receives no signals, so it needs no warning about `leaveOn`. A test without its faults would pass for no reason. */
+function simulated({ leaveOn: _, faults, ...options }: JoinOptions): JoinOptions {
+  if (faults !== undefined) warnOfIgnoredOption('sim.join', 'faults', 'use sim.impair')
+  return options
 }

@@ -77,6 +77,19 @@ posix('a member that is still joining leaves too', async () => {
   expect(await run(joining, process.execPath)).toEqual({ output: 'ERR_TUTTI_LEFT\n', code: 0, signal: null })
 })
 
+test('join warns in a worker thread, which receives no signals', async () => {
+  const inWorker = `
+    const { parentPort } = require('node:worker_threads')
+    process.on('warning', ({ message }) => parentPort.postMessage(message))
+    require('tutti').join('${group}', { interface: '127.0.0.1', port: ${port}, leaveOn: ['SIGTERM'] }).then(group => group.leave())
+  `
+  const main = `
+    import { Worker } from 'node:worker_threads'
+    new Worker(${JSON.stringify(inWorker)}, { eval: true, execArgv: [] }).on('message', console.log)
+  `
+  expect((await run(main, process.execPath)).output).toMatch(/^join ignores the option leaveOn: a worker thread/m)
+})
+
 test.skipIf(process.getuid?.() !== 0)('the same for the first process of a container (root)', async () => {
   const ended = await run(program, 'unshare', '--pid', '--fork', '--kill-child', process.execPath)
   expect(ended).toEqual({ output: 'left as process 1\n', code: 143, signal: null })

@@ -81,14 +81,21 @@ export async function runWorkloads(workloads: readonly Workload[], flags: BenchF
   if (workloads.includes('w5')) report.loss = await loss(flags)
   if (workloads.includes('w6')) report.logs = await logs(flags)
   if (workloads.includes('w7')) report.transactions = await transactions(flags)
-  if (workloads.includes('w8'))
-    report.byzantine = await byzantine({ repetitions: REPETITIONS, ...flags, warmUpSeconds: warmUpOf(flags) })
+  if (workloads.includes('w8')) report.byzantine = await byzantine({ ...lengthOf(flags), members: flags.members })
   if (workloads.includes('w9')) report.sealing = await sealing(flags)
   if (workloads.includes('scale')) report.scale = await scale(flags.groups, flags.votersMax)
   return report
 }
 
 const warmUpOf = ({ seconds }: BenchFlags) => Math.min(WARM_UP_SECONDS_MAX, seconds)
+
+const lengthOf = (flags: BenchFlags) => ({
+  seconds: flags.seconds,
+  warmUpSeconds: warmUpOf(flags),
+  repetitions: flags.repetitions ?? REPETITIONS,
+})
+
+const waysOf = ({ trains, api }: BenchFlags) => ({ trains, api })
 
 const secondsOf = (runs: number, flags: BenchFlags) => runs * (flags.seconds + warmUpOf(flags) + START_SECONDS)
 
@@ -107,8 +114,11 @@ async function throughput(flags: BenchFlags): Promise<WorkloadResult[]> {
   const runs = (sizes.length + 1) * repetitions * (W1_RUNS + (flags.api === 'batch' ? 1 : 0))
   const progress = new Progress('W1', runs, secondsOf(runs, flags))
   const results: WorkloadResult[] = []
-  for (const bytes of sizes) results.push(...(await runW1({ ...optionsOf(flags, 'W1', bytes, progress), members })))
-  results.push(...(await runOneToOne(optionsOf(flags, 'one to one', ONE_TO_ONE_BYTES, progress))))
+  for (const bytes of sizes)
+    results.push(...(await runW1({ ...optionsOf(flags, 'W1', bytes, progress), ...waysOf(flags), members })))
+  results.push(
+    ...(await runOneToOne({ ...optionsOf(flags, 'one to one', ONE_TO_ONE_BYTES, progress), ...waysOf(flags) })),
+  )
   progress.end()
   return results
 }
@@ -118,20 +128,21 @@ async function orders(flags: BenchFlags): Promise<WorkloadResult[]> {
   const runs = sizes.length * repetitions * W2_RUNS
   const progress = new Progress('W2', runs, secondsOf(runs, flags))
   const results: WorkloadResult[] = []
-  for (const bytes of sizes) results.push(...(await runW2({ ...optionsOf(flags, 'W2', bytes, progress), members })))
+  for (const bytes of sizes)
+    results.push(...(await runW2({ ...optionsOf(flags, 'W2', bytes, progress), ...waysOf(flags), members })))
   progress.end()
   return results
 }
 
-function optionsOf(flags: BenchFlags, label: string, bytes: number, progress: Progress): W1Options {
-  const { seconds, repetitions = REPETITIONS, trains } = flags
+function optionsOf(
+  flags: BenchFlags,
+  label: string,
+  bytes: number,
+  progress: Progress,
+): Omit<W1Options, 'trains' | 'api'> {
   return {
+    ...lengthOf(flags),
     bytes,
-    seconds,
-    warmUpSeconds: warmUpOf(flags),
-    repetitions,
-    trains,
-    api: flags.api,
     onRun: (program, figures) => progress.step(`${label}, ${bytes} B: ${program} ${rate(figures)}`),
   }
 }

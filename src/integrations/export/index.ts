@@ -2,8 +2,12 @@ import { EventEmitter, once } from 'node:events'
 import { emitWarning } from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Channel, type Group, type Message, type Replica, TuttiError } from 'tutti'
+import { warnOfUnknownOptions } from '../../unknown-options.js'
 import { Backlog, type Exported } from './backlog.js'
 import type { ExportStream } from './stream.js'
+
+const OPTIONS = new Set(['backlogBytesMax'])
+const FLUSH_OPTIONS = new Set(['signal'])
 
 export { type JetStreamClient, jetStream } from './jet-stream.js'
 export { type RedisClient, redisStream } from './redis-stream.js'
@@ -37,6 +41,7 @@ export function exportTo(
   stream: ExportStream,
   options: ExportOptions = {},
 ): Export {
+  warnOfUnknownOptions('exportTo', options, OPTIONS)
   return new Export(source, stream, options)
 }
 
@@ -78,7 +83,8 @@ export class Export extends EventEmitter<ExportEvents> {
   }
 
   /** Resolves when the stream has every message that this member has received so far. Rejects if `signal` is aborted, the export is closed or the member leaves first. */
-  async flush(options: { readonly signal?: AbortSignal } = {}): Promise<void> {
+  async flush(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
+    warnOfUnknownOptions('export.flush', options, FLUSH_OPTIONS)
     await this.ready
     const { newest } = this.#backlog
     while (this.#backlog.stored < newest) {

@@ -1,5 +1,6 @@
 import type { Adapter } from 'socket.io-adapter'
 import { type Group, TuttiError } from 'tutti'
+import { warnOfUnknownOptions } from '../../unknown-options.js'
 import { TuttiAdapter } from './adapter.js'
 import { Cluster } from './cluster.js'
 import type { SocketNamespace } from './sessions.js'
@@ -20,6 +21,8 @@ export interface AdapterOptions {
   readonly whenBlocked?: 'wait' | 'local' | undefined
 }
 
+const OPTIONS = new Set(['name', 'order', 'whenBlocked'])
+
 /** How long a server can be separated from the others without a loss for its clients. */
 const ABSENCE_MS = 10_000
 /** How long a server may take to notice that a client has lost its connection: `pingInterval` and `pingTimeout` of Socket.IO, and some more. */
@@ -30,6 +33,7 @@ const UNNOTICED_MS = 60_000
  * By default, all clients of all servers receive broadcasts in one order. Clients connect once this server has joined the group; if it cannot join, they receive the error.
  */
 export function createAdapter(group: Group | Promise<Group>, options: AdapterOptions = {}): (nsp: object) => Adapter {
+  warnOfUnknownOptions('createAdapter', options, OPTIONS)
   const { name = 'main', order = 'total', whenBlocked = 'wait' } = options
   if (order !== 'total' && order !== 'fifo')
     throw new TuttiError('ERR_TUTTI_OPTION', `order is 'total' or 'fifo', not ${order}`)

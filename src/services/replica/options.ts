@@ -20,7 +20,7 @@ export interface ReplicaOptions<State, Change> {
    * Applies a change, at every member in the same order. It changes `state` in place and returns undefined, or it returns the new state. The result must depend
    * on the arguments alone: not on a clock or on random numbers.
    */
-  apply(state: State, change: Change, origin: ChangeOrigin): State | undefined
+  apply(state: State, change: Change, origin: ChangeOrigin): State | undefined | void
   /** Returns the state as bytes, in parts, for a member that has none. They must not change with later changes. Default: MessagePack. */
   snapshot?: ((state: State) => Iterable<Uint8Array>) | undefined
   /** The reverse of `snapshot`. */

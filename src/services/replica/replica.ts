@@ -1,4 +1,5 @@
 import { EventEmitter } from 'node:events'
+import { warnOfUnknownChangeOptions } from './option-warnings.js'
 import type { ChangeOptions, ChangeOrigin } from './options.js'
 
 interface ReplicaEvents<State, Change> {
@@ -37,6 +38,7 @@ export class Replica<State, Change> extends EventEmitter<ReplicaEvents<State, Ch
   /** Changes the state at every member. Resolves when this member has applied the change and every member has received it. */
   send(change: Change, options: ChangeOptions = {}): Promise<void> {
     try {
+      warnOfUnknownChangeOptions(this.name, options)
       return this.#backend.send(change, options)
     } catch (error) {
       return Promise.reject(error)

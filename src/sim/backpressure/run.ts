@@ -1,6 +1,6 @@
 import { deferred } from '../../async.js'
 import { SimCluster } from '../cluster/cluster.js'
-import { type ClusterOptions, checkClusterOptions } from '../cluster/options.js'
+import { type ClusterOptions, checkClusterOptions, warnOfWorkloadOptions } from '../cluster/options.js'
 import { SeededRandom } from '../random.js'
 import { traceLine, type Verdict, type Workload } from '../workload.js'
 import { Shop, type Stage } from './application.js'
@@ -22,6 +22,7 @@ const MIXED_GUARANTEES = ['write-order', 'handover', 'delivery']
 
 /** Members use locks, maps, calls and transactions, join and leave, while readers keep other members' windows closed. */
 export function backpressureWorkload(options: ClusterOptions = {}): Workload {
+  warnOfWorkloadOptions('backpressure', options)
   checkClusterOptions(options, ['group.call', 'transactions'])
   const guarantees = options.release === undefined ? Object.keys(BACKPRESSURE_CHECKERS) : MIXED_GUARANTEES
   return { guarantees, run: seed => new BackpressureRun(seed, options).play(guarantees) }

@@ -1,7 +1,7 @@
 import { MEMBERS_MAX } from '../../byzantine/roster.js'
 import type { Violation } from '../checkers/index.js'
 import { SimCluster } from '../cluster/cluster.js'
-import { type ClusterOptions, checkClusterOptions } from '../cluster/options.js'
+import { type ClusterOptions, checkClusterOptions, warnOfWorkloadOptions } from '../cluster/options.js'
 import { SeededRandom } from '../random.js'
 import { THIS_RELEASE } from '../release.js'
 import type { Simulation } from '../simulation.js'
@@ -31,6 +31,7 @@ export function byzantineWorkload(options: ByzantineWorkloadOptions = {}): Workl
   for (const option of ['votersMax', 'servers'] as const)
     if (options[option] !== undefined)
       throw new RangeError(`a Byzantine group has no ${option}: its members are fixed, and all of them vote`)
+  warnOfWorkloadOptions('byzantine', options, ['members', 'twins'])
   checkClusterOptions(options, ['byzantine'])
   if (members < 4 || members > MEMBERS_MAX || members % 3 !== 1)
     throw new RangeError(`a Byzantine group has 4, 7, 10 … ${MEMBERS_MAX} members, not ${members}`)

@@ -3,7 +3,7 @@ import type { Group } from '../../group/group.js'
 import type { GroupState, Member } from '../../types.js'
 import { checkers, type Violation } from '../checkers/index.js'
 import { SimCluster } from '../cluster/cluster.js'
-import { type ClusterOptions, checkClusterOptions } from '../cluster/options.js'
+import { type ClusterOptions, checkClusterOptions, warnOfWorkloadOptions } from '../cluster/options.js'
 import type { Application, Process } from '../cluster/process.js'
 import { SeededRandom } from '../random.js'
 import { namesOf } from '../schedule.js'
@@ -36,6 +36,7 @@ interface Registration {
 
 /** 2k + 1 replicas answer calls, k of them with the same wrong answer, while processes and the network fail. */
 export function callsWorkload(options: CallsOptions = {}): Workload {
+  warnOfWorkloadOptions('calls', options, ['tooManyWrong'])
   checkClusterOptions(options, ['group.call'])
   if (options.servers === 2) throw new RangeError('the workload calls needs at least 3 servers, to outvote a wrong one')
   const guarantees = [...Object.keys(CALL_CHECKERS), ...checkers.map(({ name }) => name)]

@@ -1,4 +1,5 @@
 import type { JoinOptions } from '../../runtime/join-options.js'
+import { warnOfUnknownOptions } from '../../unknown-options.js'
 import { MEMBERS_MAX, SERVERS_MAX, VOTERS_MAX_MIN } from '../../wire/limits.js'
 import type { CongestionOptions } from '../congestion.js'
 import type { SeededRandom } from '../random.js'
@@ -19,6 +20,12 @@ export interface ClusterOptions extends CongestionOptions {
   /** False: all hosts keep the older build. Default: true. */
   readonly upgrade?: boolean | undefined
 }
+
+const CLUSTER_OPTIONS = ['logs', 'sealed', 'votersMax', 'servers', 'release', 'upgrade', 'congested']
+
+/** @param own  the options that the workload has besides those of the cluster */
+export const warnOfWorkloadOptions = (workload: string, options: ClusterOptions, own: readonly string[] = []): void =>
+  warnOfUnknownOptions(`the workload ${workload}`, options, new Set([...own, ...CLUSTER_OPTIONS]))
 
 export const majorityOf = (count: number): number => (count >> 1) + 1
 

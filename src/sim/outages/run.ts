@@ -1,4 +1,4 @@
-import { type ClusterOptions, checkClusterOptions } from '../cluster/options.js'
+import { type ClusterOptions, checkClusterOptions, warnOfWorkloadOptions } from '../cluster/options.js'
 import { SeededRandom } from '../random.js'
 import { THIS_RELEASE } from '../release.js'
 import type { Verdict, Workload } from '../workload.js'
@@ -20,6 +20,7 @@ const SETTLED_MS = 300
  * each outage an oracle says whether the group has to continue.
  */
 export function outagesWorkload(options: ClusterOptions = {}): Workload {
+  warnOfWorkloadOptions('outages', options)
   checkClusterOptions(options, ['quorumMin'])
   return { guarantees: Object.keys(OUTAGE_CHECKERS), run: seed => new OutagesRun(seed, options).play() }
 }

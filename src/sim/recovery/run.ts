@@ -2,7 +2,7 @@ import { PACKET_BYTES_MIN } from '../../wire/limits.js'
 import { SEAL_BYTES } from '../../wire/sealed.js'
 import { checkers, type Violation } from '../checkers/index.js'
 import { SimCluster } from '../cluster/cluster.js'
-import { type ClusterOptions, checkClusterOptions, sizeOf } from '../cluster/options.js'
+import { type ClusterOptions, checkClusterOptions, sizeOf, warnOfWorkloadOptions } from '../cluster/options.js'
 import { SeededRandom } from '../random.js'
 import { namesOf } from '../schedule.js'
 import type { SimDisk } from '../sim-disk.js'
@@ -24,6 +24,7 @@ export interface RecoveryOptions extends ClusterOptions {}
  * seeds they also write checkpoints, or change a replicated map.
  */
 export function recoveryWorkload(options: RecoveryOptions = {}): Workload {
+  warnOfWorkloadOptions('recovery', options)
   checkClusterOptions(options)
   if (options.logs === false) throw new RangeError('the workload recovery is about logs, and cannot run without them')
   const guarantees = [...Object.keys(RECOVERY_CHECKERS), 'no-errors', ...checkers.map(({ name }) => name)]

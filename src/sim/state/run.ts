@@ -1,6 +1,6 @@
 import { checkers } from '../checkers/index.js'
 import { SimCluster } from '../cluster/cluster.js'
-import { checkClusterOptions } from '../cluster/options.js'
+import { checkClusterOptions, warnOfWorkloadOptions } from '../cluster/options.js'
 import { ORDERS } from '../order-mix.js'
 import { SeededRandom } from '../random.js'
 import type { Simulation } from '../simulation.js'
@@ -35,6 +35,7 @@ const MIXED_FAULTS: readonly Fault[] = ['restart', 'graceful restart', 'pause', 
 
 /** Applications use a map, a custom replicated state, a lock, a leader and `runOnce`, while hosts and the network fail. */
 export function stateWorkload(options: StateOptions = {}): Workload {
+  warnOfWorkloadOptions('state', options)
   checkClusterOptions(options)
   const guarantees = [...Object.keys(STATE_CHECKERS), ...checkers.map(({ name }) => name)]
   return { guarantees, run: seed => new StateRun(seed, options).play() }

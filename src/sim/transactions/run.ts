@@ -1,7 +1,13 @@
 import { PROTOCOLS, type Protocol } from '../../commit/decision.js'
 import type { JoinOptions } from '../../runtime/join-options.js'
 import { checkers } from '../checkers/index.js'
-import { type ClusterOptions, checkClusterOptions, majorityOf, sizeOf } from '../cluster/options.js'
+import {
+  type ClusterOptions,
+  checkClusterOptions,
+  majorityOf,
+  sizeOf,
+  warnOfWorkloadOptions,
+} from '../cluster/options.js'
 import { ORDERS } from '../order-mix.js'
 import { SeededRandom } from '../random.js'
 import { namesOf } from '../schedule.js'
@@ -20,6 +26,7 @@ const PREPARE_MS_MAX = 100
 
 /** Members run transactions over resources that are slow, refuse and fail, while hosts and the network fail too. */
 export function transactionsWorkload(options: ClusterOptions = {}): Workload {
+  warnOfWorkloadOptions('transactions', options)
   checkClusterOptions(options, ['transactions'])
   const guarantees = [...Object.keys(TRANSACTION_CHECKERS), ...checkers.map(({ name }) => name)]
   return { guarantees, run: seed => new TransactionRun(seed, options).play() }

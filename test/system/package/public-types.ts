@@ -1,4 +1,5 @@
 import type { EventEmitter } from 'node:events'
+import { pino } from 'pino'
 import type {
   Channel,
   ChannelEvents,
@@ -8,6 +9,7 @@ import type {
   GroupEvents,
   JoinOptions,
   Message,
+  ReplicaOptions,
   View,
 } from 'tutti'
 import { expectTypeOf } from 'vitest'
@@ -88,3 +90,15 @@ expectTypeOf<Group>().toExtend<EventEmitter<GroupEvents>>()
 expectTypeOf<{ receive: undefined }>().toExtend<ChannelOptions>()
 expectTypeOf<Extract<GroupEvent, { type: 'message' }>>().toEqualTypeOf<Message<'message'>>()
 expectTypeOf<{ name: undefined; limits: { windowBytesMax: undefined } }>().toExtend<JoinOptions>()
+
+export const loggers: JoinOptions[] = [{ logger: console }, { logger: pino() }]
+
+export async function applyInPlace(group: Group): Promise<void> {
+  function apply(state: { count: number }, by: number) {
+    state.count += by
+  }
+  const { state } = await group.replicate('counter', { initial: () => ({ count: 0 }), apply })
+  expectTypeOf(state).toEqualTypeOf<{ count: number }>()
+  // The result of `list.push` would replace the state.
+  expectTypeOf<() => number>().not.toExtend<ReplicaOptions<string[], string>['apply']>()
+}

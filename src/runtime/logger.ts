@@ -1,0 +1,20 @@
+/** What tutti needs of a logger. `console` and the loggers of pino and bunyan have it. */
+export interface Logger {
+  info(fields: object, message?: string): void
+  info(message: string): void
+  warn(fields: object, message?: string): void
+  warn(message: string): void
+}
+
+/** Messages contain the names of other members, and `console` would pass their escape sequences on to the terminal. */
+export function withoutControls(logger: Logger): Logger {
+  const method =
+    (level: keyof Logger) =>
+    (...parts: unknown[]): void =>
+      Reflect.apply(
+        logger[level],
+        logger,
+        parts.map(part => (typeof part === 'string' ? part.replace(/\p{Cc}/gu, '') : part)),
+      )
+  return { info: method('info'), warn: method('warn') }
+}
