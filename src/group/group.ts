@@ -51,6 +51,7 @@ import { MetaSupport } from './meta-support.js'
 import { type Mode, type ModeServices, trusted } from './mode.js'
 import { blamingSecrets, expectedBy, pendingCall } from './pending-call.js'
 import { watchStrangers } from './strangers.js'
+import { WindDown } from './wind-down.js'
 
 /** The channels of tutti itself have names that begin like this. */
 const RESERVED = 'tutti:'
@@ -89,6 +90,7 @@ export class Group extends Messenger<GroupEvents> {
   readonly #dispatcher: Dispatcher
   readonly #messaging: Messaging
   readonly #meta: MetaSupport
+  readonly #windDown = new WindDown()
   /** The open channels, and the event queues of the group (0) and of these channels. By tag. */
   readonly #channels = new Map<number, Channel>()
   readonly #queues = new Map<number, EventQueue>([[0, this.events]])
@@ -331,6 +333,11 @@ export class Group extends Messenger<GroupEvents> {
     this.#lapsed = lapsed
   }
 
+  /** @internal For recipes: `stop` is called when this member leaves or closes. See `WindDown`. */
+  beforeLeaving(stop: () => Promise<void>): () => void {
+    return this.#windDown.add(stop)
+  }
+
   /** @internal For recipes: gives a warning to the logger, or prints it. */
   warn(code: string, text: string): void {
     this.#diagnostics.warn(code, text)
@@ -360,8 +367,10 @@ export class Group extends Messenger<GroupEvents> {
   leave(): Promise<void> {
     if (!this.#lifecycle.isLeaving) {
       this.#lifecycle.leave()
-      this.#context.waits.begin()
-      this.#registry.leave(() => this.#depart())
+      this.#windDown.run(
+        (ms, fire) => this.#driver.after(ms, fire),
+        () => this.#handOver(),
+      )
     }
     return this.#lifecycle.left
   }
@@ -547,6 +556,12 @@ export class Group extends Messenger<GroupEvents> {
     this.#deliver([{ type: 'excluded', incarnation, reason }], false)
   }
 
+  #handOver(): void {
+    if (this.#lifecycle.isClosed) return
+    this.#context.waits.begin()
+    this.#registry.leave(() => this.#depart())
+  }
+
   #depart(): void {
     this.#sends.leave(() => this.#transfer.isGiving)
   }
@@ -554,6 +569,7 @@ export class Group extends Messenger<GroupEvents> {
   #close(error: TuttiError | undefined): void {
     const isUnexpected = this.#lifecycle.phase === 'joined'
     this.#lifecycle.close(error)
+    void this.#windDown.stop()
     this.#sends.close(this.#lifecycle.error)
     this.#registry.close(this.#lifecycle.error)
     this.#services.trusting?.leases.end(this.#lifecycle.error)

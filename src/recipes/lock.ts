@@ -1,4 +1,4 @@
-import type { Group } from 'tutti'
+import { type Group, TuttiError } from 'tutti'
 import { abortable, checkSignal } from '../async.js'
 import { warnOfUnknownOptions } from '../unknown-options.js'
 import { checkFunction, checkKey } from './arguments.js'
@@ -12,7 +12,12 @@ export interface LockOptions extends PartitionOptions {
   signal?: AbortSignal | undefined
 }
 
-const OPTIONS = new Set(['signal', 'primaryOnly'])
+export interface TryLockOptions extends LockOptions {
+  /** True: if another call holds the lock or waits for it, the function gets null instead of a lease. Default false. */
+  ifAvailable?: boolean | undefined
+}
+
+const OPTIONS = new Set(['signal', 'primaryOnly', 'ifAvailable'])
 
 /**
  * Calls `work` while no other member holds the lock with that name. Members get the lock in the total order of their calls. It is free when `work` has
@@ -21,19 +26,35 @@ const OPTIONS = new Set(['signal', 'primaryOnly'])
  * @returns the result of `work`
  * @throws the error of `work`; before that, ERR_TUTTI_ABORTED if `signal` aborts, and ERR_TUTTI_LEFT if this member leaves
  */
+export function lock<T>(
+  group: Group | Promise<Group>,
+  name: string,
+  work: (lease: Lease) => T | Promise<T>,
+  options?: LockOptions & { ifAvailable?: false | undefined },
+): Promise<T>
+/** With `ifAvailable`, calls `work` with null if the lock is taken, as Web Locks do. */
+export function lock<T>(
+  group: Group | Promise<Group>,
+  name: string,
+  work: (lease: Lease | null) => T | Promise<T>,
+  options: TryLockOptions,
+): Promise<T>
 export async function lock<T>(
   group: Group | Promise<Group>,
   name: string,
   work: (lease: Lease) => T | Promise<T>,
-  options: LockOptions = {},
+  options: TryLockOptions = {},
 ): Promise<T> {
   warnOfUnknownOptions('lock', options, OPTIONS)
-  const { signal, primaryOnly } = options
+  const { signal, primaryOnly, ifAvailable = false } = options
   checkKey(name, 'the name of a lock')
   checkFunction(work, 'lock')
   checkSignal(signal)
   checkPrimaryOnly(primaryOnly)
+  if (typeof ifAvailable !== 'boolean')
+    throw new TuttiError('ERR_TUTTI_OPTION', `ifAvailable must be true or false, but its type is ${typeof ifAvailable}`)
   const locks = await abortable(locksOf(group), signal)
   warnOfBothSides(await group, 'lock', primaryOnly)
+  if (ifAvailable) return locks.callIfAvailable(name, work as (lease: Lease | null) => T, signal, primaryOnly)
   return locks.call(name, work, signal, primaryOnly)
 }

@@ -1,15 +1,17 @@
 import { type Group, type Replica, TuttiError } from 'tutti'
-import { onAbort } from '../async.js'
+import { abortable, onAbort } from '../async.js'
 import { CONTROL, IN_ORDER, type Traffic } from '../runtime/traffic.js'
 import {
   LOCK_MACHINE,
   LOCK_STATE,
   type LockChange,
   type LockClaim,
+  type LockQueue,
   type LockQueues,
   spellingsOf,
 } from '../services/machines/lock.js'
 import { warnOfWait } from './primary-side.js'
+import { Reaper } from './reaper.js'
 import { isConfirmed, oncePerGroup, report } from './shared-state.js'
 
 /** The right to do some work alone in the group. */
@@ -31,6 +33,8 @@ interface Waiting {
   hasProbed?: boolean
   start(token: bigint): void
   fail(error: unknown): void
+  /** Ends a call that does not wait for other calls. */
+  readonly turnAway: (() => void) | undefined
 }
 
 export const locksOf = oncePerGroup(async group => new Locks(group, await group.replicate(LOCK_STATE, LOCK_MACHINE)))
@@ -43,14 +47,16 @@ export class Locks {
   readonly #waiting = new Map<string, Waiting>()
   readonly #held = new Map<string, { readonly name: string; readonly lease: AbortController }>()
   readonly #releasing = new Set<string>()
-  /** Incarnations of the members with claims. */
-  readonly #watched = new Set<string>()
+  readonly #reaper: Reaper
   #life: AbortSignal | undefined
   #calls = 0
 
   constructor(group: Group, replica: Replica<LockQueues, LockChange>) {
     this.#group = group
     this.#replica = replica
+    this.#reaper = new Reaper(group, replica, 'cannot release the locks of a former member', incarnation =>
+      [...replica.state.values()].some(({ claims }) => claims.some(({ by }) => by === incarnation)),
+    )
     replica.on('change', change => {
       if ('gone' in change) this.#review()
       else for (const name of spellingsOf(change.name)) this.#grant(name)
@@ -67,11 +73,30 @@ export class Locks {
     return this.#replica.state.has(name)
   }
 
+  /**
+   * Like `call`, but `work` gets null if another call holds the lock or waits for it. It enters the queue only if that seems empty: its
+   * claim would turn later calls away until it is withdrawn, and with steady calls the queue might never be empty again.
+   */
+  async callIfAvailable<T>(
+    name: string,
+    work: (lease: Lease | null) => T | Promise<T>,
+    signal: AbortSignal | undefined,
+    primaryOnly = false,
+  ): Promise<T> {
+    const isTaken = () => this.#queuesOf(name).some(({ claims }) => claims.some(claim => this.#isLive(claim)))
+    // This copy may lack a release. It has all earlier ones when a change that has no effect has come back.
+    const sync = () => this.#replica.send({ name, id: '', isFree: true }, { traffic: IN_ORDER, signal })
+    while (isTaken()) if ((await isConfirmed(sync())) && isTaken()) return work(null)
+    return this.call(name, work, signal, primaryOnly, () => work(null))
+  }
+
+  /** @param otherwise  runs in place of `work` if another call is ahead in the queue */
   call<T>(
     name: string,
     work: (lease: Lease) => T | Promise<T>,
     signal: AbortSignal | undefined,
     primaryOnly = false,
+    otherwise?: () => T | Promise<T>,
   ): Promise<T> {
     const id = `${this.#group.self.incarnation} ${++this.#calls}`
     return new Promise((resolve, reject) => {
@@ -104,7 +129,12 @@ export class Locks {
         // Without a delay: the lease may end before the next turn, and a signal that has aborted before emits no event.
         resolve(this.#hold(name, id, token, work, signal))
       }
-      const waiting = { name, primaryOnly, start, fail }
+      const turnAway = () => {
+        this.#waiting.delete(id)
+        forget()
+        resolve(abortable(this.#release(name, id, CONTROL), signal).then(otherwise))
+      }
+      const waiting = { name, primaryOnly, start, fail, turnAway: otherwise && turnAway }
       this.#waiting.set(id, waiting)
       void this.#claim(id, waiting)
     })
@@ -182,12 +212,32 @@ export class Locks {
     return by === this.#group.self.incarnation
   }
 
+  /** The claim of a former member is about to be removed. */
+  #isLive({ by }: LockClaim): boolean {
+    return this.#group.view.members.some(({ incarnation }) => incarnation === by)
+  }
+
+  #queuesOf(name: string): LockQueue[] {
+    return spellingsOf(name).flatMap(spelling => this.#replica.state.get(spelling) ?? [])
+  }
+
+  /** Ends this member's calls with `ifAvailable` that have another call ahead of them. */
+  #turnAway(name: string, queue: LockQueue): void {
+    for (const [place, { id }] of queue.claims.entries()) {
+      const waiting = this.#waiting.get(id)
+      if (waiting?.turnAway === undefined || waiting.isClaiming || waiting.confirmedIn !== this.#group.signal) continue
+      const rivals = this.#queuesOf(name).filter(({ token }) => token < queue.token)
+      const ahead = [...queue.claims.slice(0, place), ...rivals.flatMap(({ claims }) => claims)]
+      if (ahead.some(claim => this.#isLive(claim))) waiting.turnAway()
+    }
+  }
+
   /** Starts the first call in the queue if it belongs to this member and may run now. */
   #grant(name: string): void {
-    const queues = this.#replica.state
-    const queue = queues.get(name)
+    const queue = this.#replica.state.get(name)
     if (queue === undefined) return
-    for (const { by } of queue.claims) if (!this.#watched.has(by)) void this.#watch(by)
+    for (const { by } of queue.claims) this.#reaper.watch(by)
+    this.#turnAway(name, queue)
     const [first] = queue.claims
     if (!this.#isOwn(first) || this.#group.signal.aborted || this.#held.has(first.id)) return
     const waiting = this.#waiting.get(first.id)
@@ -197,9 +247,7 @@ export class Locks {
     if (this.#group.refreshingStates !== undefined) return void this.#stepBack(first.id, waiting)
     // The merge with the primary side ends this life, and the call claims the lock again.
     if (waiting.primaryOnly && !this.#group.view.primary) return warnOfWait(this.#group)
-    const rivals = spellingsOf(name)
-      .flatMap(other => queues.get(other) ?? [])
-      .filter(other => other !== queue)
+    const rivals = this.#queuesOf(name).filter(other => other !== queue)
     if (rivals.some(({ token }) => token < queue.token)) return
     // The end of one member can advance two queues. Another claim brings a new token.
     const isTied = rivals.some(({ token }) => token === queue.token)
@@ -246,24 +294,6 @@ export class Locks {
       void Promise.resolve().then(() => this.#review())
     })
     return life
-  }
-
-  /** Frees the locks of a member once it can no longer act for the group. */
-  async #watch(incarnation: string): Promise<void> {
-    const hasClaims = () =>
-      [...this.#replica.state.values()].some(({ claims }) => claims.some(({ by }) => by === incarnation))
-    this.#watched.add(incarnation)
-    try {
-      do {
-        await this.#group.gone({ incarnation })
-        // Conditional: in the lineage that this member moves to, the other one may be alive.
-        if (hasClaims())
-          await isConfirmed(this.#replica.send({ gone: incarnation }, { conditional: true, traffic: CONTROL }))
-      } while (hasClaims() && !this.#group.signal.aborted)
-    } catch (error) {
-      report(this.#group, 'cannot release the locks of a former member', error)
-    }
-    this.#watched.delete(incarnation)
   }
 
   #endLeases(): void {

@@ -1,7 +1,8 @@
-import { hasFeature, OUTCOMES } from '../../wire/features.js'
+import { hasFeature, OUTCOMES, PRESENCE } from '../../wire/features.js'
 import { LOCK_MACHINE, LOCK_STATE } from '../machines/lock.js'
 import { MAP_MACHINE, MAP_PREFIX } from '../machines/map.js'
 import { RUN_ONCE_MACHINE, RUN_ONCE_STATE } from '../machines/run-once.js'
+import { SHARDS_MACHINE, SHARDS_STATE } from '../machines/shards.js'
 import { TRANSACTIONS_MACHINE, TRANSACTIONS_PREFIX } from '../machines/transactions.js'
 import type { Machine } from './machine.js'
 
@@ -12,13 +13,16 @@ export const TABLES: readonly string[] = [LOCK_STATE, RUN_ONCE_STATE]
 export function builtInMachine(name: string): Machine | undefined {
   if (name === LOCK_STATE) return LOCK_MACHINE as Machine
   if (name === RUN_ONCE_STATE) return RUN_ONCE_MACHINE as Machine
+  if (name === SHARDS_STATE) return SHARDS_MACHINE as Machine
   if (name.startsWith(TRANSACTIONS_PREFIX)) return TRANSACTIONS_MACHINE as Machine
   return name.startsWith(MAP_PREFIX) ? (MAP_MACHINE as Machine) : undefined
 }
 
-/** The tables that a joiner loads before it votes. Voters of 0.2 keep no transactions. */
+/** The tables that a joiner loads before it votes. Voters of 0.2 keep neither transactions nor shards. */
 export const isTable = (name: string, view: { readonly features: number }): boolean =>
-  TABLES.includes(name) || (name.startsWith(TRANSACTIONS_PREFIX) && hasFeature(view, OUTCOMES))
+  TABLES.includes(name) ||
+  (name === SHARDS_STATE && hasFeature(view, PRESENCE)) ||
+  (name.startsWith(TRANSACTIONS_PREFIX) && hasFeature(view, OUTCOMES))
 
 /** Whether a voter keeps that state even if its application does not open it. */
 export const isKept = (name: string, isWitness: boolean, view: { readonly features: number }): boolean =>

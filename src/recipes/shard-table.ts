@@ -1,0 +1,128 @@
+import { type Group, type Replica, TuttiError } from 'tutti'
+import { onAbort } from '../async.js'
+import { IN_ORDER } from '../runtime/traffic.js'
+import {
+  areSame,
+  countOf,
+  SHARDS_MACHINE,
+  SHARDS_STATE,
+  type ShardChange,
+  type ShardList,
+  type ShardSet,
+  type ShardSets,
+} from '../services/machines/shards.js'
+import { Reaper } from './reaper.js'
+import { isConfirmed, oncePerGroup, report } from './shared-state.js'
+
+/** A call of `shards`. */
+export interface Worker {
+  readonly shards: ShardList
+  /** These positions, and no others, are assigned to this member now. */
+  assign(positions: readonly number[]): void
+  fail(error: unknown): void
+}
+
+interface Enrolment {
+  readonly worker: Worker
+  /** The life of this member in which the group confirmed it. In a later life, the copy may be stale. */
+  confirmedIn?: AbortSignal | undefined
+}
+
+export const shardTableOf = oncePerGroup(
+  async group => new ShardTable(group, await group.replicate(SHARDS_STATE, SHARDS_MACHINE)),
+)
+
+/** Keeps the workers of this member in the group's table, removes those of former members, and passes the assignments on. */
+export class ShardTable {
+  readonly #group: Group
+  readonly #replica: Replica<ShardSets, ShardChange>
+  /** By name of the shards. */
+  readonly #enrolments = new Map<string, Enrolment>()
+  /** The names for which a change of this member is under way. */
+  readonly #sending = new Set<string>()
+  readonly #reaper: Reaper
+
+  constructor(group: Group, replica: Replica<ShardSets, ShardChange>) {
+    this.#group = group
+    this.#replica = replica
+    this.#reaper = new Reaper(group, replica, 'cannot reassign the shards of a former member', incarnation =>
+      [...replica.state.values()].some(({ workers }) => workers.has(incarnation)),
+    )
+    replica.on('change', change => ('gone' in change ? this.#reviewAll() : this.#review(change.name)))
+    replica.on('replaced', () => this.#reviewAll())
+    this.#watchLife()
+  }
+
+  /** @returns a function that removes the worker */
+  enrol(name: string, worker: Worker): () => void {
+    if (this.#enrolments.has(name))
+      throw new TuttiError('ERR_TUTTI_OPTION', `this member already works on the shards ${name}: end that call first`)
+    this.#enrolments.set(name, { worker })
+    this.#review(name)
+    return () => {
+      this.#enrolments.delete(name)
+      this.#review(name)
+    }
+  }
+
+  #watchLife(): void {
+    if (this.#group.signal.aborted) return
+    onAbort(this.#group.signal, () => {
+      // The next life begins after this event.
+      void Promise.resolve().then(() => {
+        this.#watchLife()
+        this.#reviewAll()
+      })
+    })
+  }
+
+  #reviewAll(): void {
+    for (const name of new Set([...this.#enrolments.keys(), ...this.#replica.state.keys()])) this.#review(name)
+  }
+
+  #review(name: string): void {
+    const { signal: life, self } = this.#group
+    if (life.aborted) return
+    const set = this.#replica.state.get(name)
+    for (const incarnation of set?.workers.keys() ?? []) this.#reaper.watch(incarnation)
+    const positions = set?.workers.get(self.incarnation)
+    const enrolment = this.#enrolments.get(name)
+    if (enrolment === undefined) return void (positions && this.#send(name, undefined))
+    const { worker, confirmedIn } = enrolment
+    const isCurrent = confirmedIn === life
+    const isOther = set !== undefined && !areSame(set.shards, worker.shards)
+    worker.assign(isCurrent && !isOther ? (positions ?? []) : [])
+    if (isCurrent && isOther) this.#refuse(name, set, worker)
+    else if (!isCurrent || positions === undefined) void this.#send(name, enrolment)
+  }
+
+  /** Former members do not count. Once they are removed, the worker enrols again. */
+  #refuse(name: string, { shards, workers }: ShardSet, worker: Worker): void {
+    const other = this.#group.view.members.find(({ incarnation }) => workers.has(incarnation))
+    if (other === undefined) return
+    const problem = `${other.name} works on another list of the shards ${name} (${countOf(shards)}, and ${countOf(worker.shards)} here)`
+    worker.fail(
+      new TuttiError('ERR_TUTTI_OPTION', `${problem}: pass the same list, or end all calls before you change it`),
+    )
+  }
+
+  /** @param enrolment  undefined: this member has no worker for that name any longer */
+  async #send(name: string, enrolment: Enrolment | undefined): Promise<void> {
+    if (this.#sending.has(name)) return
+    this.#sending.add(name)
+    const life = this.#group.signal
+    try {
+      const sent = this.#replica.send({ name, shards: enrolment?.worker.shards ?? null }, { traffic: IN_ORDER })
+      if ((await isConfirmed(sent)) && enrolment !== undefined) enrolment.confirmedIn = life
+    } catch (error) {
+      this.#sending.delete(name)
+      if (enrolment === undefined) report(this.#group, `cannot give up the shards ${name}`, error)
+      else if (!this.#group.signal.aborted) enrolment.worker.fail(error)
+      // Only a later call has a reason to try again.
+      if ((this.#enrolments.get(name) ?? enrolment) !== enrolment) this.#review(name)
+      return
+    }
+    this.#sending.delete(name)
+    this.#review(name)
+  }
+}

@@ -1,0 +1,109 @@
+import type { Group } from 'tutti'
+import { deferred, onAbort } from '../async.js'
+import { lockOf, type ShardList, shardAt } from '../services/machines/shards.js'
+import { leader } from './leader.js'
+import type { Lease } from './locks.js'
+import type { ShardTable, Worker } from './shard-table.js'
+
+export interface ShardCall {
+  readonly name: string
+  readonly shards: ShardList
+  readonly primaryOnly: boolean
+  work(shard: number | string, lease: Lease): unknown
+}
+
+/**
+ * One call of `shards`. It stands for the leadership of each shard that is assigned to its member. An assignment may be stale, so
+ * exclusion rests on the locks alone: the next owner gets the lock when the work of the last one has settled.
+ */
+export class ShardWorker implements Worker {
+  readonly shards: ShardList
+  readonly #group: Group
+  readonly #call: ShardCall
+  /** By position: ends the claim to an assigned shard. */
+  readonly #assigned = new Map<number, AbortController>()
+  /** Also those of shards that this member is giving up. They never reject. */
+  readonly #terms = new Set<Promise<void>>()
+  readonly #stopped = deferred<void>()
+  #isStopped = false
+  readonly #errors: unknown[] = []
+
+  constructor(group: Group, call: ShardCall) {
+    this.shards = call.shards
+    this.#group = group
+    this.#call = call
+  }
+
+  /** Settles when the worker has stopped, and all its work has settled. */
+  async run(table: ShardTable, signal: AbortSignal | undefined): Promise<void> {
+    const { name } = this.#call
+    const remove = table.enrol(name, this)
+    const stop = () => this.#stop(signal?.reason)
+    const ended = deferred<void>()
+    const forgetSignal = onAbort(signal, stop)
+    const forgetLeaving = this.#group.beforeLeaving(() => {
+      stop()
+      return ended.promise
+    })
+    await this.#stopped.promise
+    forgetSignal()
+    remove()
+    await Promise.all(this.#terms)
+    forgetLeaving()
+    ended.resolve()
+    if (this.#errors.length > 1)
+      throw new AggregateError(this.#errors, `the work on ${this.#errors.length} of the shards ${name} has failed`)
+    if (this.#errors.length === 1) throw this.#errors[0]
+  }
+
+  assign(positions: readonly number[]): void {
+    if (this.#isStopped) return
+    const kept = new Set(positions)
+    for (const position of this.#assigned.keys()) if (!kept.has(position)) this.#giveUp(position)
+    // A listener for the end of a lease may have stopped this worker.
+    for (const position of positions) if (!this.#isStopped && !this.#assigned.has(position)) this.#claim(position)
+  }
+
+  fail(error: unknown): void {
+    if (!this.#errors.includes(error)) this.#errors.push(error)
+    this.#stop()
+  }
+
+  #stop(reason?: unknown): void {
+    this.#isStopped = true
+    for (const position of this.#assigned.keys()) this.#giveUp(position, reason)
+    this.#stopped.resolve()
+  }
+
+  #giveUp(position: number, reason?: unknown): void {
+    const claim = this.#assigned.get(position)!
+    this.#assigned.delete(position)
+    claim.abort(reason)
+  }
+
+  #claim(position: number): void {
+    const { name, primaryOnly } = this.#call
+    const shard = shardAt(this.shards, position)
+    const claim = new AbortController()
+    this.#assigned.set(position, claim)
+    const options = { signal: claim.signal, primaryOnly }
+    const term: Promise<void> = leader(this.#group, lockOf(name, shard), lease => this.#work(shard, lease), options)
+      .catch(error => this.fail(error))
+      .then(() => void this.#terms.delete(term))
+    this.#terms.add(term)
+  }
+
+  async #work(shard: number | string, lease: Lease): Promise<void> {
+    const settled = deferred<void>()
+    const forget = onAbort(lease.signal, () => {
+      const remedy = `the work on shard ${shard} of ${this.#call.name} goes on although its signal has aborted, and the next owner waits for it: pass the signal to all that it awaits`
+      void this.#group.watchCallback(settled.promise, remedy)
+    })
+    try {
+      await this.#call.work(shard, lease)
+    } finally {
+      forget()
+      settled.resolve()
+    }
+  }
+}
