@@ -22,6 +22,7 @@ import {
   replayOf,
   runWorkload,
   type ScheduleOptions,
+  shardsWorkload,
   stateWorkload,
   streamsWorkload,
   transactionsWorkload,
@@ -43,6 +44,7 @@ const WORKLOAD_OF = {
   calls: callsWorkload,
   streams: streamsWorkload,
   transactions: transactionsWorkload,
+  shards: shardsWorkload,
   backpressure: backpressureWorkload,
   byzantine: byzantineWorkload,
 } satisfies Record<string, (options: ScheduleOptions & ByzantineWorkloadOptions) => Workload>
@@ -138,6 +140,7 @@ Examples:
   tutti sim --workload byzantine --seeds 100   twins, liars and restarts
   tutti sim --workload calls --seeds 100       votes with wrong replicas
   tutti sim --workload streams --seeds 100     streams that are cut short
+  tutti sim --workload shards --seeds 100      shards, ifAvailable and metadata
   tutti sim --workload backpressure            backlogs and slow readers
   tutti sim --check trace.jsonl                check a recorded trace
 

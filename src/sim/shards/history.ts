@@ -1,0 +1,141 @@
+import type { DepartureReason, MemberMeta } from '../../types.js'
+import { traceLine } from '../workload.js'
+
+/** The name of the lock that the members contend for. Shards have numbers or other names. */
+export const LOCK = 'lock'
+
+export interface SeenMember {
+  readonly name: string
+  readonly incarnation: string
+  readonly meta?: MemberMeta | undefined
+}
+
+/** The one change that leads from one calm state to the next. */
+export type Step = 'join' | 'leave' | 'crash' | 'start of work' | 'end of work' | 'contest'
+
+/** What an application does or sees. */
+export type Observation =
+  | { type: 'start'; isOld: boolean; meta: MemberMeta | undefined }
+  | { type: 'leave' }
+  | { type: 'stop'; how: string }
+  | { type: 'pause'; ms: number }
+  /** It is excluded, or its lineage has ended. */
+  | { type: 'separated' }
+  | {
+      type: 'view'
+      lineage: string
+      id: number
+      self: string
+      members: readonly SeenMember[]
+      departures: readonly (SeenMember & { reason: DepartureReason })[]
+      /** It comes from its last view by the decision about that one. */
+      hasStayed: boolean
+    }
+  /** It calls `shards`, or aborts that call. */
+  | { type: 'work'; isOn: boolean }
+  /** `term` identifies the lease. `members`: incarnations in its view. */
+  | {
+      type: 'grant'
+      term: number
+      name: string
+      token: bigint
+      lineage: string
+      self: string
+      members: readonly string[]
+    }
+  /** The signal of the lease has aborted, or the lock is released. */
+  | { type: 'revoke'; term: number }
+  /** The work under that lease has stopped. */
+  | { type: 'finish'; term: number }
+  | { type: 'call'; call: number; ifAvailable: boolean }
+  | { type: 'return'; call: number; outcome: 'held' | 'taken' | 'failed' }
+  /** One change follows, on a healthy network. `process` is the one that changes. */
+  | { type: 'step'; step: Step }
+  /** All hosts have run on a healthy network for long enough. */
+  | { type: 'calm' }
+  | { type: 'error'; message: string }
+  /** For readers only. */
+  | { type: 'note'; text: string }
+
+/** `process` is the name of a host and the number of its start, such as `b#2`. */
+export type Entry<T extends Observation['type'] = Observation['type']> = Readonly<
+  Extract<Observation, { type: T }> & { atMs: number; process: string }
+>
+
+/** The observations of all processes of a run, in the order of simulated time. */
+export interface History {
+  readonly shards: readonly string[]
+  /** Logs or `servers` make leases exclusive across lineages. */
+  readonly isExclusive: boolean
+  readonly entries: readonly Entry[]
+}
+
+export const all = <T extends Entry['type']>({ entries }: Pick<History, 'entries'>, type: T): Entry<T>[] =>
+  entries.filter(entry => entry.type === type) as unknown as Entry<T>[]
+
+/** Who works and who holds which lease, at one point of a history. */
+export class Ownership {
+  readonly workers = new Set<string>()
+  /** By term: the leases whose signals have not aborted, and those whose work has not stopped. */
+  readonly held = new Map<number, Entry<'grant'>>()
+  readonly running = new Map<number, Entry<'grant'>>()
+
+  /** Yields each entry with the state just before it. */
+  static *along({ entries }: Pick<History, 'entries'>): Generator<[Entry, Ownership]> {
+    const ownership = new Ownership()
+    for (const entry of entries) {
+      yield [entry, ownership]
+      ownership.apply(entry)
+    }
+  }
+
+  apply(entry: Entry): void {
+    const { type, process } = entry
+    if (type === 'work' && entry.isOn) this.workers.add(process)
+    else if (type === 'work' || type === 'leave' || type === 'stop') this.workers.delete(process)
+    if (type === 'grant') for (const leases of [this.held, this.running]) leases.set(entry.term, entry)
+    else if (type === 'revoke') this.held.delete(entry.term)
+    else if (type === 'finish') this.running.delete(entry.term)
+    else if (type === 'stop')
+      for (const leases of [this.held, this.running])
+        for (const [term, grant] of leases) if (grant.process === process) leases.delete(term)
+  }
+
+  /** By shard. */
+  get owners(): Map<string, string> {
+    return new Map(
+      [...this.held.values()].filter(({ name }) => name !== LOCK).map(({ name, process }) => [name, process]),
+    )
+  }
+
+  /** By process: the number of shards of each worker. */
+  get counts(): Map<string, number> {
+    const owners = [...this.owners.values()]
+    return new Map([...this.workers].map(worker => [worker, owners.filter(owner => owner === worker).length]))
+  }
+
+  get isBalanced(): boolean {
+    const counts = [...this.counts.values()]
+    return Math.max(...counts) - Math.min(...counts) <= 1
+  }
+
+  /** The shards that no worker owns, although there is one. */
+  orphans(shards: readonly string[]): string[] {
+    const { owners, workers } = this
+    return workers.size === 0 ? [] : shards.filter(shard => !workers.has(owners.get(shard) ?? ''))
+  }
+}
+
+export const linesOf = ({ entries }: History): string[] =>
+  entries.map(entry => traceLine(entry.atMs, entry.process, describe(entry)))
+
+function describe(entry: Entry): string {
+  if (entry.type === 'note') return entry.text
+  if (entry.type === 'grant') return `grant ${entry.term}: ${entry.name}, token ${entry.token}`
+  if (entry.type === 'view') {
+    const departures = entry.departures.map(({ name, reason }) => `; ${name}: ${reason}`).join('')
+    return `view ${entry.id} of ${entry.lineage.slice(0, 4)}: ${entry.members.map(({ name }) => name).join(' ')}${departures}`
+  }
+  const { type, atMs: _, process: __, ...fields } = entry
+  return Object.keys(fields).length === 0 ? type : `${type} ${JSON.stringify(fields)}`
+}

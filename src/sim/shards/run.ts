@@ -1,0 +1,243 @@
+import { countOf, shardAt } from '../../services/machines/shards.js'
+import { checkers } from '../checkers/index.js'
+import { SimCluster } from '../cluster/cluster.js'
+import { type ClusterOptions, checkClusterOptions, majorityOf, sizeOf } from '../cluster/options.js'
+import type { Process } from '../cluster/process.js'
+import { SeededRandom } from '../random.js'
+import { namesOf } from '../schedule.js'
+import type { Verdict, Workload } from '../workload.js'
+import { ShardUser, type Stage } from './application.js'
+import { checkShards, SHARD_CHECKERS } from './checkers.js'
+import { all, type Entry, type History, LOCK, linesOf, type Observation, Ownership, type Step } from './history.js'
+
+const FAULTS = ['restart', 'graceful restart', 'restart of all', 'partition', 'pause', 'packet loss'] as const
+type Fault = (typeof FAULTS)[number]
+
+const STEPS: readonly Step[] = ['leave', 'crash', 'end of work', 'contest']
+/** Longer than the slowest cleanup. */
+const CALM_MS = 350
+/** Long enough for a call with `ifAvailable` to end meanwhile. */
+const CONTEST_MS = 600
+
+/** Members with metadata work on shards and contend for a lock, while they come and go, and hosts and the network fail. */
+export function shardsWorkload(options: ClusterOptions = {}): Workload {
+  checkClusterOptions(options)
+  const guarantees = [...Object.keys(SHARD_CHECKERS), ...checkers.map(({ name }) => name)]
+  return { guarantees, run: seed => new ShardsRun(seed, options).play() }
+}
+
+/** The group has not settled, so the run cannot go on. */
+class Unsettled extends Error {}
+
+class ShardsRun {
+  readonly #random: SeededRandom
+  readonly #cluster: SimCluster<ShardUser>
+  readonly #stage: Stage
+  readonly #entries: Entry[] = []
+  readonly #history: History
+  readonly #ownership = new Ownership()
+  readonly #hasLogs: boolean
+  readonly #faults: Fault[] = []
+
+  constructor(seed: number, options: ClusterOptions) {
+    const random = new SeededRandom(seed).fork().fork()
+    const hosts = namesOf(sizeOf(options, random, [3, 3, 3, 4, 5]))
+    const count = hosts.length + random.below(10)
+    const shards = random.chance(0.5) ? count : Array.from({ length: count }, (_, i) => `box-${i}`)
+    let ids = 0
+    this.#random = random
+    this.#hasLogs = options.logs ?? random.chance(0.35)
+    this.#stage = {
+      random: random.fork(),
+      shards,
+      options: {
+        expect: majorityOf(hosts.length),
+        ...(this.#hasLogs && { log: { dir: 'log', checkpointBytes: 4_096 } }),
+      },
+      isMixed: options.release !== undefined,
+      nextId: () => ++ids,
+      record: (process, observation) => this.#record(process, observation),
+    }
+    this.#history = {
+      shards: Array.from({ length: countOf(shards) }, (_, position) => String(shardAt(shards, position))),
+      isExclusive: this.#hasLogs || (options.servers ?? 0) >= hosts.length,
+      entries: this.#entries,
+    }
+    this.#cluster = new SimCluster(seed, options, {
+      group: 'app',
+      hosts,
+      network: { latencyMs: random.chance(0.3) ? [2, 10] : [0.05, 0.5] },
+      run: process => this.#run(process),
+      note: text => this.#record('sim', { type: 'note', text }),
+    })
+  }
+
+  async play(): Promise<Verdict> {
+    const { sim } = this.#cluster
+    try {
+      await this.#schedule()
+    } catch (error) {
+      const { message, stack } = error as Error
+      this.#record('sim', { type: 'error', message: error instanceof Unsettled ? message : String(stack) })
+    }
+    const history = { ...this.#history, entries: [...this.#entries] }
+    const { violations, exceptions } = checkShards(history)
+    violations.push(...sim.check())
+    this.#cluster.crash(this.#cluster.hosts)
+    const figures = { ...this.#figures(history), ...this.#cluster.figures, ...exceptions }
+    return { seed: sim.seed, hash: sim.hash, violations, figures, lines: () => linesOf(history) }
+  }
+
+  #run(process: Process): ShardUser {
+    const random = this.#random
+    // A few processes pass metadata before the upgrade is complete, and must be refused.
+    const isEarly =
+      this.#stage.isMixed && (this.#cluster.processes.some(({ isOld }) => isOld) || this.#faults.length === 0)
+    const hasMeta = !process.isOld && random.chance(isEarly ? 0.1 : 0.8)
+    const meta = hasMeta ? { process: process.id, filler: '.'.repeat(random.pick([0, 400])) } : undefined
+    return new ShardUser(process, this.#stage, meta, random.chance(0.85))
+  }
+
+  async #schedule(): Promise<void> {
+    const random = this.#random
+    await this.#calm()
+    for (let rounds = random.pick([1, 1, 2]); rounds > 0; rounds--) {
+      // Without logs, a group with an older release survives only one fault at a time.
+      for (let faults = this.#isFragile ? 1 : random.pick([1, 1, 2]); faults > 0; faults--) {
+        this.#cluster.congest()
+        await this.#inflict(random.pick(FAULTS.filter(fault => fault !== 'restart of all' || !this.#isFragile)))
+      }
+      this.#cluster.heal()
+      await this.#calm()
+      await this.#step(random.pick(STEPS))
+    }
+  }
+
+  get #isFragile(): boolean {
+    return this.#stage.isMixed && !this.#hasLogs
+  }
+
+  async #inflict(fault: Fault): Promise<void> {
+    const [random, cluster] = [this.#random, this.#cluster]
+    const host = random.pick(cluster.hosts)
+    const durationMs = random.pick([300, 1_200, 2_500, 4_000])
+    this.#faults.push(fault)
+    this.#record('sim', { type: 'note', text: `FAULT ${fault}` })
+    // The fault strikes while shards move and calls are under way.
+    await this.#work(random.pick([0.3, 2, 20]))
+    if (fault === 'restart' || fault === 'restart of all') {
+      const hosts = fault === 'restart' ? [host] : cluster.shuffled(random)
+      for (const each of hosts) {
+        cluster.crash([each], { losesPower: random.chance(0.4) })
+        await this.#work(random.pick([1, 1, 100, 1_200]))
+      }
+      return cluster.start(hosts)
+    }
+    if (fault === 'graceful restart') {
+      cluster.application(host)?.leave()
+      await this.#work(random.pick([10, 400]))
+      cluster.crash([host])
+      return cluster.start([host])
+    }
+    if (fault === 'partition') cluster.partition(cluster.some(random))
+    else if (fault === 'pause') cluster.application(host)?.pause(durationMs)
+    else cluster.sim.impair({ loss: 0.1 })
+    await this.#work(durationMs)
+  }
+
+  /** Lets time pass, with a few calls at random moments. */
+  async #work(ms: number): Promise<void> {
+    const random = this.#random
+    const { sim } = this.#cluster
+    const startMs = sim.nowMs
+    const moments = Array.from({ length: random.pick([1, 2, 4]) }, () => startMs + random.between(0, ms))
+    for (const atMs of moments.sort((a, b) => a - b)) {
+      await sim.run(atMs - sim.nowMs)
+      for (const user of this.#users) {
+        if (random.chance(0.4)) user.lock(random.pick([1, 20, 200]), random.chance(0.7))
+        else if (!user.isWorking) user.startWork()
+        else if (random.chance(0.2)) user.endWork()
+      }
+    }
+    await sim.run(startMs + ms - sim.nowMs)
+  }
+
+  /** Makes one change in a calm group, and then undoes it. */
+  async #step(step: Step): Promise<void> {
+    const cluster = this.#cluster
+    const user = this.#random.pick(this.#users)
+    const { id, host } = user.process
+    // The others must remain a quorum, and as many as their `join` has waited for.
+    if ((step === 'leave' || step === 'crash') && cluster.hosts.length < 3) return
+    this.#record(id, { type: 'step', step })
+    if (step === 'contest') await this.#contest(user)
+    else if (step === 'end of work') user.endWork()
+    else {
+      if (step === 'leave') user.leave()
+      else cluster.crash([host], { losesPower: this.#random.chance(0.4) })
+      await cluster.sim.runUntil(() => !user.process.isRunning)
+      cluster.remove(host)
+    }
+    await this.#calm()
+    if (step === 'contest') return
+    if (step === 'end of work') {
+      this.#record(id, { type: 'step', step: 'start of work' })
+      user.startWork()
+    } else {
+      this.#record(host, { type: 'step', step: 'join' })
+      cluster.start([host])
+    }
+    await this.#calm()
+  }
+
+  /** All members try for the lock, either while it is free or while one holds it. */
+  async #contest(holder: ShardUser): Promise<void> {
+    if (this.#random.chance(0.5)) {
+      holder.lock(CONTEST_MS, false)
+      await this.#cluster.sim.run(this.#random.pick([0, 1, 100]))
+    }
+    for (const user of this.#users) if (!user.process.isOld) user.lock(CONTEST_MS, true)
+  }
+
+  /** Waits until the hosts are in one view and the shards are spread, or for as long as that may take. */
+  async #calm(): Promise<void> {
+    const ownership = this.#ownership
+    const also = () =>
+      ownership.running.size === ownership.held.size &&
+      ownership.isBalanced &&
+      ownership.orphans(this.#history.shards).length === 0
+    const hasSettled = await this.#cluster.settle({ calmMs: CALM_MS, also })
+    const reasons = this.#cluster.unsettled.map(({ process, what }) => `${process} ${what}`)
+    if (reasons.length === 0) this.#record('sim', { type: 'calm' })
+    if (!hasSettled) throw new Unsettled(`has not settled: ${reasons.join('; ') || 'the shards are not spread'}`)
+  }
+
+  /** The processes that can make a call now. */
+  get #users(): ShardUser[] {
+    return this.#cluster.applications.filter(({ process }) => process.isActive)
+  }
+
+  #record(process: string, observation: Observation): void {
+    const entry = { ...observation, atMs: this.#cluster.sim.nowMs, process }
+    this.#entries.push(entry)
+    this.#ownership.apply(entry)
+  }
+
+  #figures(history: History): Record<string, number> {
+    const reasons = all(history, 'view').flatMap(({ departures }) => departures.map(({ reason }) => reason))
+    const counts = (prefix: string, kinds: readonly string[], seen: readonly string[]) =>
+      Object.fromEntries(kinds.map(kind => [`${prefix}: ${kind}`, seen.filter(each => each === kind).length]))
+    return {
+      'leases of shards': all(history, 'grant').filter(({ name }) => name !== LOCK).length,
+      'calls that found the lock taken': all(history, 'return').filter(({ outcome }) => outcome === 'taken').length,
+      'joins refused beside an older release': all(history, 'stop').filter(({ how }) => how.includes('`meta`')).length,
+      ...counts('departure', ['graceful', 'excluded', 'unknown'], reasons),
+      ...counts(
+        'step',
+        [...STEPS, 'join', 'start of work'],
+        all(history, 'step').map(({ step }) => step),
+      ),
+      ...counts('fault', FAULTS, this.#faults),
+    }
+  }
+}
