@@ -1,6 +1,6 @@
 /** Values that cross layers: members, views, events and counters. */
 
-import type { Endpoint, Member, View } from './wire/members.js'
+import type { Endpoint, Member, MemberMeta, View } from './wire/members.js'
 import type { AgreedView } from './wire/view-codec.js'
 
 export type { Endpoint, Member, MemberMeta, View } from './wire/members.js'
@@ -139,6 +139,8 @@ export interface MemberReport {
   readonly name: string
   readonly incarnation: string
   readonly endpoint: Endpoint
+  /** Its metadata, as its view has it. Absent if it has none, or the report has no room for it. */
+  readonly meta?: MemberMeta
   /** Version of the member's tutti package. */
   readonly version: string
   /** Whether the member votes in its view; null: its release does not report that. */

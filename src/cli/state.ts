@@ -1,11 +1,12 @@
 import { once } from 'node:events'
 import { Command, Option } from 'commander'
-import { type Group, type Health, join, type MemberReport, type StateInfo, TuttiError } from 'tutti'
+import { type Group, type Health, join, type Member, type MemberReport, type StateInfo, TuttiError } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 import { describe, type PendingTransaction } from '../commit/entry.js'
 import { commonHealth } from '../health.js'
-import { LOCK_MACHINE, LOCK_STATE, spellingsOf } from '../services/machines/lock.js'
+import { LOCK_MACHINE, LOCK_STATE, type LockQueues, spellingsOf } from '../services/machines/lock.js'
 import { MAP_PREFIX } from '../services/machines/map.js'
+import { SHARD_LOCK_PREFIX, SHARDS_MACHINE, SHARDS_STATE } from '../services/machines/shards.js'
 import { TRANSACTIONS_MACHINE, TRANSACTIONS_PREFIX } from '../services/machines/transactions.js'
 import { dismiss, forget, hasHeuristic, withoutHeuristic } from '../services/transactions/operator.js'
 import { table, wrapped } from './columns.js'
@@ -16,6 +17,7 @@ import { memberTable } from './operator/member-table.js'
 import { withOperator } from './operator/open.js'
 import { hasQuorum, silentIn } from './operator/reports.js'
 import { type SeatInfo, seatsIn, seatTable, withoutSeats } from './operator/seats.js'
+import { shardLines, shardsIn } from './shard-lines.js'
 import { print, printable } from './terminal.js'
 import { toJson, valueText } from './values.js'
 
@@ -40,7 +42,7 @@ type TransactionInfo = PendingTransaction & { readonly name: string }
 
 export function stateCommand(): Command {
   const command = new Command('state')
-    .description("list the seats, states, locks and transactions of a group, or print a map's entries")
+    .description('list the seats, states, locks, shards and transactions of a group, or print a map')
     .argument('<group>', 'name of the group')
     .argument('[map]', 'name of a map whose entries to print')
     .option('--json', 'print JSON: one object, or one line for each entry')
@@ -212,14 +214,41 @@ async function query(
       )
     return entryLines(await ReplicatedMap.open(group, name.slice(MAP_PREFIX.length), { signal }), json === true)
   }
-  const isHeld = states.some(({ name, holders }) => name === LOCK_STATE && holders.length > 0)
-  const locks = isHeld ? await locksOf(group, signal) : []
+  const isHeld = (table: string) => states.some(({ name, holders }) => name === table && holders.length > 0)
+  const queues = isHeld(LOCK_STATE) ? (await group.replicate(LOCK_STATE, { ...LOCK_MACHINE, signal })).state : new Map()
+  const sets = isHeld(SHARDS_STATE)
+    ? (await group.replicate(SHARDS_STATE, { ...SHARDS_MACHINE, signal })).state
+    : new Map()
+  const locks = locksIn(queues, group.view.members)
+  const shards = shardsIn(sets, queues, group.view.members)
+  const members = group.view.members.flatMap(({ name, meta }) => (meta ? { name, meta } : []))
   const transactions: TransactionInfo[] = []
   for (const { name } of readable)
     for (const entry of (await openTable(name)).state.entries.values())
       transactions.push({ name: name.slice(TRANSACTIONS_PREFIX.length), ...describe(entry) })
-  if (json) return [toJson({ states, locks, transactions, ...seatsField(seats) })]
-  return [...seatLines(seats), ...overviewLines(states, locks), ...transactionLines(transactions)]
+  if (json)
+    return [
+      toJson({
+        states,
+        locks,
+        transactions,
+        ...seatsField(seats),
+        ...(members.length > 0 && { members }),
+        ...(shards.length > 0 && { shards }),
+      }),
+    ]
+  return [
+    ...seatLines(seats),
+    ...metaLines(members),
+    ...overviewLines(states, locks),
+    ...shardLines(shards),
+    ...transactionLines(transactions),
+  ]
+}
+
+function metaLines(members: readonly Pick<Member, 'name' | 'meta'>[]): string[] {
+  const rows = members.map(({ name, meta }) => [name, JSON.stringify(meta)])
+  return rows.length === 0 ? [] : [...table([['MEMBER', 'META'], ...rows]), '']
 }
 
 function transactionLines(transactions: readonly TransactionInfo[]): string[] {
@@ -245,14 +274,13 @@ function transactionLines(transactions: readonly TransactionInfo[]): string[] {
   ]
 }
 
-async function locksOf(group: Group, signal: AbortSignal): Promise<LockInfo[]> {
-  const { state } = await group.replicate(LOCK_STATE, { ...LOCK_MACHINE, signal })
-  const names = new Map(group.view.members.map(({ incarnation, name }) => [incarnation, name]))
+function locksIn(state: LockQueues, members: readonly Member[]): LockInfo[] {
+  const names = new Map(members.map(({ incarnation, name }) => [incarnation, name]))
   return [...state].flatMap(([name, queue]) => {
     const queues = spellingsOf(name)
       .flatMap(spelling => state.get(spelling) ?? [])
       .sort((a, b) => Number(a.token - b.token))
-    if (queues[0] !== queue) return []
+    if (queues[0] !== queue || String(name).startsWith(SHARD_LOCK_PREFIX)) return []
     const [holder, ...waiting] = queues.flatMap(({ claims }) =>
       claims.map(({ by }) => names.get(by) ?? '(former member)'),
     )

@@ -38,11 +38,12 @@ export class Surveys extends SurveyProtocol {
     const { self, counters, diskFault } = this.#engine
     const { name, incarnation, endpoint } = self
     const [place, waiting] = [this.#place(nowMs), this.#waiting(nowMs)]
-    const voter = place !== null && this.#engine.view.members[place.rank]?.voter === true
+    const { voter = false, meta } = (place && this.#engine.view.members[place.rank]) ?? {}
     return {
       name,
       incarnation,
       endpoint,
+      ...(meta && { meta }),
       version: PACKAGE_VERSION,
       voter,
       ...this.#engine.sealing,

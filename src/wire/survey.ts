@@ -14,6 +14,7 @@ import type { ControlBody } from './control-codec.js'
 import { tutti } from './generated/control.js'
 import { HEADER_BYTES } from './header.js'
 import { CONTROL_BYTES_MAX, MEMBERS_MAX, NAME_BYTES_MAX } from './limits.js'
+import { decodeMeta, encodeMeta, metaBytes } from './meta.js'
 import { decodeSeatId, encodeSeatId } from './seats.js'
 
 /** The version in package.json, which a bundle cannot read. */
@@ -32,6 +33,9 @@ const REQUEST_BYTES = HEADER_BYTES + 15
 const WRAPPER_BYTES = 5
 /** Tag and length of a name. */
 const NAME_OVERHEAD_BYTES = 3
+const META_OVERHEAD_BYTES = 4
+/** So many names of the next members come before the metadata, because an operator learns from them who is silent. */
+const NAMES_BEFORE_META = 8
 
 const utf8 = new TextEncoder()
 
@@ -100,7 +104,13 @@ export function encodeReport(report: MemberReport, nonce: number, bytesMax: numb
     room -= SEAT_OVERHEAD_BYTES + tutti.ReportedSeat.encode(seat).finish().length
     return room >= 0
   })
-  surveyed.members = fitting(place?.next)
+  surveyed.members = fitting(place?.next.slice(0, NAMES_BEFORE_META))
+  const needed = META_OVERHEAD_BYTES + metaBytes(report.meta)
+  if (report.meta !== undefined && needed <= room) {
+    surveyed.meta = encodeMeta(report.meta)
+    room -= needed
+  }
+  surveyed.members.push(...fitting(place?.next.slice(NAMES_BEFORE_META)))
   return { surveyed }
 }
 
@@ -113,10 +123,12 @@ function decodeReport(surveyed: tutti.Surveyed.$Properties, endpoint: Endpoint):
   if (!numbers.every(number => number >= 0 && number <= Number.MAX_SAFE_INTEGER)) return undefined
   const place = surveyed.lineage?.length ? placeOf(surveyed) : null
   if (place === undefined) return undefined
+  const meta = decodeMeta(surveyed.meta)
   return {
     name,
     incarnation: toHex(incarnation),
     endpoint: { address: endpoint.address, port: endpoint.port },
+    ...(meta && { meta }),
     version: surveyed.version || UNREPORTED_VERSION,
     voter: surveyed.voter ?? null,
     ...(surveyed.sealed && { sealed: true }),

@@ -1,9 +1,14 @@
+import { once } from 'node:events'
 import type { Group, JoinOptions } from 'tutti'
+import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
+import { nextView } from '../../src/membership/agreement/next-view.js'
 import { checkOptions } from '../../src/runtime/options.js'
 import { loadRelease } from '../../src/sim/release.js'
+import { FEATURES } from '../../src/wire/features.js'
 import { decodeMeta } from '../../src/wire/meta.js'
 import { buildRelease, hasRelease, V0_2 } from '../compat/release.js'
+import { peerOf, viewOf } from '../protocol/recovery/views.js'
 import { newWorld } from './world.js'
 
 const metasAt = ({ view }: Group) => Object.fromEntries(view.members.map(({ name, meta }) => [name, meta]))
@@ -67,6 +72,38 @@ test.each([
   [{ x: 'ä'.repeat(253) }, 'meta has 514 bytes'],
 ])('join refuses metadata that would not arrive as it is: %#', (meta, message) => {
   expect(() => checkOptions('api', { meta } as JoinOptions)).toThrow(message)
+})
+
+test('a view admits only the joiners whose metadata it has room for', () => {
+  const peers = Array.from({ length: 255 }, (_, i) => ({
+    ...peerOf('a1'),
+    name: `${i}`,
+    incarnation: `${i}`,
+    meta: sized(512),
+  }))
+  const view = { ...viewOf(1, 'a1'), members: peers, features: FEATURES, logged: false }
+  const joiners = [sized(512), sized(9), undefined].map((meta, i) => ({
+    ...{ peer: peerOf(`${'xyz'[i]}1`), profile: { features: FEATURES, meta } },
+    ...{ expect: 0, checkBodies: false, lineage: null, token: 0 },
+  }))
+  const knowledge = { received: new Set<string>(), profiles: new Map(), index: 0, isEmpty: true, token: 0 }
+  const { next } = nextView(
+    view,
+    peers,
+    peers[0],
+    joiners,
+    { ...knowledge, mayVote: () => true, hasChanges: () => false },
+    1,
+  )
+  expect(next!.members.slice(255).map(({ name }) => name)).toEqual([joiners[0].peer.name, joiners[2].peer.name])
+})
+
+test('a survey reports metadata', async () => {
+  const sim = new Simulation()
+  await sim.join('api', { name: 'a', meta: sized(512) })
+  const b = await sim.join('api', { name: 'b' })
+  b.survey()
+  expect(await sim.until(once(b, 'report'))).toMatchObject([{ meta: sized(512), place: { next: ['b'] } }])
 })
 
 test('a Byzantine group refuses metadata', () => {

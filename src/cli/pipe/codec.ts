@@ -1,4 +1,4 @@
-import type { ErrorCode, Member, Message, Order, View } from 'tutti'
+import type { Departure, ErrorCode, Member, Message, Order, View } from 'tutti'
 import type { Fields } from './extension.js'
 import { EXTENSIONS } from './extensions.js'
 import { DATA_EXPECTED, dataJson, parseData } from './fields.js'
@@ -193,7 +193,26 @@ export function toldLine(n: number, t: number, sender: string, data: Uint8Array)
 }
 
 /** @param reset  true if this member came from another lineage, so that its earlier messages may not be the group's */
-export function viewFields(view: View, transfer: readonly string[], reset: boolean): object {
-  const members = view.members.map(({ name, incarnation, voter }) => ({ name, incarnation, voter }))
-  return { lineage: view.lineage, id: view.id, members, primary: view.primary, transfer, reset }
+export function viewFields(
+  view: View,
+  transfer: readonly string[],
+  reset: boolean,
+  departures: readonly Departure[] = [],
+): object {
+  const members = view.members.map(({ name, incarnation, voter, meta }) => ({ name, incarnation, voter, meta }))
+  const left = departures.map(({ member: { name, incarnation, meta }, reason }) => ({
+    name,
+    incarnation,
+    meta,
+    reason,
+  }))
+  return {
+    lineage: view.lineage,
+    id: view.id,
+    members,
+    primary: view.primary,
+    transfer,
+    reset,
+    ...(left.length > 0 && { departures: left }),
+  }
 }

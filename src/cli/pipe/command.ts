@@ -1,4 +1,4 @@
-import { Command } from 'commander'
+import { Command, InvalidArgumentError } from 'commander'
 import pino from 'pino'
 import { type JoinOptions, type LogOptions, type Order, TuttiError, type Waiting } from 'tutti'
 import { report } from '../exit.js'
@@ -9,6 +9,7 @@ import { PipeMember } from './member.js'
 import { PipeState } from './state.js'
 
 interface PipeFlags extends MemberFlags {
+  readonly meta?: object
   readonly order?: Order
   readonly expect?: number
   readonly partition?: 'majority' | 'continue'
@@ -39,6 +40,7 @@ The member also leaves at the end of its standard input, unless --stay is given.
 docs/reference/pipe.md describes every field.`,
     )
   addMemberOptions(command)
+    .option('--meta <json>', 'metadata that all members see in their views, such as {"port":3000}', json)
     .option('--order <order>', 'default order of messages: fifo (the default), causal or total')
     .option('--expect <n>', 'wait with the first view until the group has n members', wholeNumber)
     .option('--partition <choice>', 'which sides of a partition continue: majority or continue')
@@ -73,18 +75,27 @@ async function runPipe(group: string, flags: PipeFlags): Promise<never> {
   }
 }
 
+/** `join` checks the value. */
+function json(text: string): unknown {
+  try {
+    return JSON.parse(text)
+  } catch {
+    throw new InvalidArgumentError('It must be a JSON object, such as {"port":3000}.')
+  }
+}
+
 function unwritten(error: NodeJS.ErrnoException): TuttiError {
   const reason = error.code === 'EPIPE' ? 'its reader has closed it' : error.message
   return new TuttiError('ERR_TUTTI_LEFT', `this member stops, because it cannot write to standard output: ${reason}`)
 }
 
 function pipeOptionsOf(flags: PipeFlags, output: EventOutput): JoinOptions {
-  const { order, expect, partition, faults, seed, log: dir, sync } = flags
+  const { meta, order, expect, partition, faults, seed, log: dir, sync } = flags
   if (sync !== undefined && dir === undefined) throw new TuttiError('ERR_TUTTI_OPTION', '--sync needs --log')
   // `join` checks the level.
   const log = dir === undefined ? undefined : ({ dir, sync } as LogOptions)
   const logger = pino({ level: 'warn' }, pino.destination({ fd: 2, sync: true }))
   const waiting = (event: Waiting) => output.event('waiting', event)
-  const options = { ...joinOptionsOf(flags), order, expect, partition, faults, seed, log, logger, waiting }
+  const options = { ...joinOptionsOf(flags), meta, order, expect, partition, faults, seed, log, logger, waiting }
   return Object.assign(options, ...EXTENSIONS.map(extension => extension.joinOptions?.(flags)))
 }

@@ -309,7 +309,7 @@ export class PipeSession {
     this.#pump()
   }
 
-  #install(view: View, { stayed }: ViewChange): void {
+  #install(view: View, { stayed, departures }: ViewChange): void {
     // This member came from another lineage to an existing group, so its earlier messages may not be the group's.
     const isReset = this.#hasView && stayed.length === 0 && view.members.length > 1 && !this.#state?.hasRestored
     if (this.#state !== undefined) this.#state.hasRestored = false
@@ -322,6 +322,7 @@ export class PipeSession {
         view,
         stayed.map(({ name }) => name),
         isReset,
+        departures,
       ),
     )
     if (isFirst && this.#leader !== undefined) this.#writeLeader(this.#leader)

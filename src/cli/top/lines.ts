@@ -57,6 +57,7 @@ export function linesOf({ group, views, outside, waits, health }: Overview, line
       ...ratesOf(health ? members.map(withoutRank) : members, lineChars),
       '',
       ...identitiesOf(members),
+      ...metadataOf(members, lineChars),
     ]),
   ]
 }
@@ -113,6 +114,18 @@ function identitiesOf(members: readonly MemberOverview[]): string[] {
   })
   const [head, ...lines] = columns([['  member', 'address', 'vote', 'version'], ...rows])
   return [styler(process.stdout)('dim', head), ...lines]
+}
+
+function metadataOf(members: readonly MemberOverview[], lineChars: number): string[] {
+  const described = members.filter(({ report }) => report?.meta !== undefined)
+  if (described.length === 0) return []
+  const names = columns([
+    ['  member'],
+    ...described.map(({ name }) => [`  ${shortened(printable(name), NAME_CHARS_MAX)}`]),
+  ])
+  const texts = ['meta', ...described.map(({ report }) => printable(JSON.stringify(report!.meta)))]
+  const [head, ...lines] = names.map((name, i) => shortened(`${name}  ${texts[i]}`, lineChars))
+  return ['', styler(process.stdout)('dim', head), ...lines]
 }
 
 /** The name of a member, marked if others wait for it, and its part in the group. */

@@ -12,6 +12,7 @@ export const SETUPS: Record<string, Setup> = {
     work: async () => {},
     takeOver: () => {},
   }),
+  'docs/guides/shared-jobs.md': () => ({ poll: async () => {} }),
   'docs/integrations/caches.md': group => ({ bus: new TopicBus(group) }),
   'docs/integrations/cron.md': () => ({ backup: async () => {} }),
   'docs/integrations/socket-io.md': () => ({ http: createServer() }),

@@ -13,6 +13,7 @@ import { outageMutants } from './outage-mutants.mjs'
 import { rateLimitMutants } from './rate-limit-mutants.mjs'
 import { sealMutants } from './seal-mutants.mjs'
 import { seatMutants } from './seat-mutants.mjs'
+import { shardMutants } from './shard-mutants.mjs'
 import { stateMutants } from './state-mutants.mjs'
 import { streamMutants } from './stream-mutants.mjs'
 import { viewMutants } from './view-mutants.mjs'
@@ -33,6 +34,7 @@ export const mutants = [
   ...streamMutants,
   ...seatMutants,
   ...stateMutants,
+  ...shardMutants,
   ...callMutants,
   ...channelMutants,
   ...backlogMutants,

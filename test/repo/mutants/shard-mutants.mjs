@@ -1,0 +1,78 @@
+const mutant = (name, file, find, replace, test) => ({ name, file, find, replace, tests: [test] })
+
+const [MACHINE, TABLE] = ['src/services/machines/shards.ts', 'src/recipes/shard-table.ts']
+const SHARDS = 'test/recipes/shards.test.ts'
+const shards = (name, file, find, replace) => mutant(`shards: ${name}`, file, find, replace, SHARDS)
+const ifAvailable = (name, find, replace) =>
+  mutant(`ifAvailable: ${name}`, 'src/recipes/locks.ts', find, replace, 'test/recipes/if-available.test.ts')
+const meta = (name, file, find, replace) => mutant(`presence: ${name}`, file, find, replace, 'test/group/meta.test.ts')
+const departure = (name, file, find, replace) =>
+  mutant(`presence: ${name}`, file, find, replace, 'test/group/departures.test.ts')
+
+/** Mutants of shards, `ifAvailable`, metadata and the reasons for departures. */
+export const shardMutants = [
+  shards(
+    'gives the larger shares to the workers that have least',
+    MACHINE,
+    'b.length - a.length',
+    'a.length - b.length',
+  ),
+  shards(
+    'lets a worker keep more than its share',
+    MACHINE,
+    'list.splice(shareOf(place))',
+    'list.splice(shareOf(0) + 1)',
+  ),
+  shards(
+    'starts a shard without its lock',
+    'src/recipes/shard-worker.ts',
+    'lockOf(name, shard)',
+    'lockOf(this.#group.self.name, shard)',
+  ),
+  shards(
+    'leaves before the work has stopped',
+    'src/recipes/shard-worker.ts',
+    'return ended.promise',
+    'return Promise.resolve()',
+  ),
+  shards('keeps the shards of former members', TABLE, 'this.#reaper.watch(incarnation)', 'void incarnation'),
+  shards('accepts another list in silence', TABLE, 'if (other === undefined) return', 'return'),
+  ifAvailable('waits for the winner of a race', '    this.#turnAway(name, queue)\n', ''),
+  ifAvailable('trusts a copy that lacks a release', '(await isConfirmed(sync())) && isTaken()', 'isTaken()'),
+  ifAvailable(
+    'counts the claims of former members',
+    'return this.#group.view.members.some(',
+    'return true || [].some(',
+  ),
+  departure(
+    'calls a leaver graceful that has crashed',
+    'src/membership/agreement/requested-changes.ts',
+    'promised.filter(rank => this.#leaving.has(rank))',
+    '[...this.#leaving]',
+  ),
+  departure(
+    'calls a leaver excluded beside an older member',
+    'src/membership/agreement/departures.ts',
+    ' && !hasFeature(next, PRESENCE)',
+    ' && false',
+  ),
+  meta(
+    'puts metadata into views that an older member passes on',
+    'src/membership/agreement/next-view.ts',
+    'hasFeature({ features }, PRESENCE)',
+    'true',
+  ),
+  meta(
+    'joins although the view lacks its metadata',
+    'src/group/group.ts',
+    '    if (this.#meta.isMissing) return\n',
+    '',
+  ),
+  meta('accepts metadata that changes when it is passed on', 'src/wire/meta.ts', 'encodeMeta(meta) === text && ', ''),
+  meta(
+    'admits metadata beyond the limit of a view',
+    'src/membership/agreement/next-view.ts',
+    '    .filter(hasRoom)\n',
+    '',
+  ),
+]
