@@ -36,6 +36,18 @@ export interface SignaturePort {
   /** Returns 64 bytes. */
   sign(text: string): Uint8Array
   verify(member: string, text: string, signature: Uint8Array): boolean
+  /** Without it, the member cannot follow a change of members. */
+  readonly publicKeys?: PublicKeys
+}
+
+/** Public keys as members pass them on: up to 64 bytes, which are the same for every form of a key. */
+export interface PublicKeys {
+  /** By member name. */
+  readonly encoded: ReadonlyMap<string, Uint8Array>
+  /** @param option  names the key in the error, if it is invalid */
+  encode(option: string, key: unknown): Uint8Array
+  /** A port that signs with the same key, and verifies with these. Throws if one is invalid. */
+  open(keys: ReadonlyMap<string, Uint8Array>): SignaturePort
 }
 
 /** Receives the input of a network port. Its methods never throw. */

@@ -9,8 +9,9 @@ export type { Order } from './wire/order.js'
 /**
  * Why a member is no longer in the view. 'graceful': it has called `leave`, and the others have all its messages. 'excluded': it has crashed, was cut off
  * or was too slow, and may return. 'unknown': this member has changed to another lineage without it, or the group has a member of 0.2 or older.
+ * 'removed': the members of a Byzantine group have removed it, or replaced its key.
  */
-export type DepartureReason = 'graceful' | 'excluded' | 'unknown'
+export type DepartureReason = 'graceful' | 'excluded' | 'removed' | 'unknown'
 
 export interface Departure {
   readonly member: Member

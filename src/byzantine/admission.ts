@@ -7,6 +7,7 @@ import { textOf } from '../wire/endpoints.js'
 import type { Membership } from './agreement.js'
 import type { Certified, Position, Status } from './messages.js'
 import { LAPSE_MS, type Peer } from './peers.js'
+import { epochOf } from './roster.js'
 import { Notary } from './statements.js'
 
 /** How long a quorum waits for the other members before it founds the group without them. */
@@ -66,29 +67,36 @@ export class Admission {
   /** Whether a member at height 1 should ask that peer for its last decision. */
   wantsHistory({ status, mismatch }: Peer): boolean {
     const isOpen = this.#membership.journal !== undefined && this.#historian === undefined
-    return isOpen && mismatch === undefined && status!.oldest > 1
+    return isOpen && mismatch === undefined && status!.oldest > 1 && status!.roster === this.#membership.roster.digest
   }
 
   /** Takes the answer. Returns false if it is forged. */
   hearHistory(decision: Certified, peer: Peer): boolean {
     if (!this.wantsHistory(peer)) return true
     const { roster, signatures } = this.#membership
-    if (!new Notary(roster, this.#self.rank, signatures, peer.status!.lineage).certifies(decision, true)) return false
+    const notary = new Notary(roster.at(epochOf(peer.status!)), this.#self.rank, signatures, peer.status!.lineage)
+    if (!notary.certifies(decision, true)) return false
     this.#historian = peer.name
     return true
+  }
+
+  /** A succession that 2k + 1 members have signed shows a history too. */
+  noteSuccession(): void {
+    this.#historian ??= 'another member'
   }
 
   /**
    * B17: a member without a record of its votes must not vote where an earlier session may have. A batch with a claim of
    * this session was decided after that one ended, so later heights are safe. Before there is a quorum to decide such a
-   * batch, 2k others vouch that they heard this session while nothing was decided.
+   * batch, 2k others vouch that they heard this session while their epoch had decided nothing.
    */
   mayVote(hasDecidedClaim: boolean, position: Position, reachable: readonly Peer[], nowMs: number): boolean {
     if (hasDecidedClaim) return true
     if (this.isStandingBy || this.#lacksHistory(position, reachable)) return false
     if (this.#isFirstStart(position, reachable)) return true
     const { quorum, size } = this.#membership.roster
-    const founders = 1 + reachable.filter(({ status }) => status!.founders.includes(this.#self.session)).length
+    const founders =
+      1 + this.#inEpoch(reachable).filter(({ status }) => status!.founders.includes(this.#self.session)).length
     if (founders < quorum) return false
     this.#foundingMs = Math.min(this.#foundingMs, nowMs + FOUNDING_MS)
     const hasWaited = nowMs >= this.#foundingMs && 1 + reachable.length >= this.#self.expect
@@ -127,7 +135,16 @@ export class Admission {
   #isFirstStart({ height, numbers }: Position, reachable: readonly Peer[]): boolean {
     const { isFirstStart, roster } = this.#membership
     if (!isFirstStart || height === 0 || numbers[this.#self.rank] > 0) return false
-    return 1 + reachable.filter(peer => peer.status!.isVoter && peer.height <= height + 1).length >= roster.quorum
+    // A group that has grown can have fewer than 2k voters, so there the other newcomers count too.
+    const counts = (peer: Peer): boolean =>
+      peer.status!.isVoter || (roster.epoch.number > 0 && peer.height > roster.epoch.base)
+    return (
+      1 + this.#inEpoch(reachable).filter(peer => counts(peer) && peer.height <= height + 1).length >= roster.quorum
+    )
+  }
+
+  #inEpoch(peers: readonly Peer[]): Peer[] {
+    return peers.filter(({ status }) => epochOf(status!).number === this.#membership.roster.epoch.number)
   }
 
   #liveRival(nowMs: number): { readonly at: Endpoint; readonly sinceMs: number } | undefined {

@@ -1,4 +1,5 @@
 import type { SignaturePort } from '../ports.js'
+import type { Approvals } from './approvals.js'
 import { Backoff } from './backoff.js'
 import { CatchUp, certifiedCheckpoints, type Offered } from './catch-up.js'
 import { ClaimPool } from './claim-pool.js'
@@ -6,7 +7,7 @@ import { Consensus, type ConsensusHost } from './consensus.js'
 import type { ContentStore } from './content-store.js'
 import type { ContentId } from './download.js'
 import type { ByzantineJournal } from './journal.js'
-import { type Checkpoint, Ledger, type ParsedEntry, readCheckpoint, weightOf } from './ledger.js'
+import { type Checkpoint, type Ledger, type ParsedEntry, readCheckpoint, weightOf } from './ledger.js'
 import type { Batch, CheckpointId, Claim, Frame, VoterRecord } from './messages.js'
 import { Pacemaker } from './pacemaker.js'
 import type { Peer, Peers } from './peers.js'
@@ -24,7 +25,10 @@ const PAST_TALLIES = 4
 const RELAY_SHARE = 0.2
 
 export interface Membership {
+  /** Of this member's epoch. `signatures` and `upgrade` belong to it. */
   readonly roster: Roster
+  /** The roster in the options. */
+  readonly listed: Roster
   readonly signatures: SignaturePort
   readonly journal: ByzantineJournal | undefined
   readonly upgrade: Upgrade
@@ -40,6 +44,8 @@ export interface AgreementHost extends FaultSink {
   readonly session: string
   readonly peers: Peers
   readonly content: ContentStore
+  readonly ledger: Ledger
+  readonly approvals: Approvals
   /** @param to  null: all members */
   send(to: Peer | null, frame: Frame): void
   /** This member does not wait for that primary. */
@@ -51,7 +57,7 @@ export interface AgreementHost extends FaultSink {
   traffic(): Traffic
 }
 
-/** Extends the ledger height by height: by consensus, by the decisions of others, or by their checkpoint. */
+/** Extends the ledger height by height to the end of one epoch: by consensus, by the decisions of others, or by their checkpoint. */
 export class Agreement {
   readonly ledger: Ledger
   notary: Notary
@@ -81,7 +87,7 @@ export class Agreement {
     this.#pacemaker = new Pacemaker(roundTimeoutMs)
     this.#spacing = new Spacing(roster.size, RELAY_SHARE * roundTimeoutMs)
     this.#voterSinceMs = this.#nowMs = nowMs
-    this.ledger = journal?.ledger ?? new Ledger(roster)
+    this.ledger = host.ledger
     this.isVoter = journal?.voter != null && journal.voter.height <= this.ledger.height
     for (const [digest, block] of journal?.blocks ?? []) {
       host.content.put(digest, block)
@@ -101,6 +107,7 @@ export class Agreement {
   }
 
   get deadlineMs(): number {
+    if (!this.isOpen) return Number.POSITIVE_INFINITY
     return Math.min(
       this.#pacemaker.deadlineMs,
       this.#spacing.deadlineMs,
@@ -108,6 +115,11 @@ export class Agreement {
       this.#relay.deadlineMs,
       this.#catchUp.timer.deadlineMs,
     )
+  }
+
+  /** The ledger is in this epoch. Before, only a checkpoint helps; afterwards, nothing more is signed (B24). */
+  get isOpen(): boolean {
+    return this.ledger.roster.epoch.number === this.#membership.roster.epoch.number
   }
 
   get primary(): number {
@@ -133,6 +145,7 @@ export class Agreement {
   }
 
   claim(claim: Claim, from: number): void {
+    if (!this.isOpen) return
     if (this.ledger.height === 1 || !this.#pool.add(claim, from, this.ledger.position, this.notary)) return
     const { content } = this.#host
     if (from === claim.sender) content.expect(claim, from, this.#host.pushedBytes(claim))
@@ -144,6 +157,7 @@ export class Agreement {
   /** Takes a proposal, a vote, a round change or a decision. */
   receive(frame: Frame, peer: Peer): void {
     const { height } = this.ledger
+    if (!this.isOpen) return
     if (frame.decision) {
       if (!this.#catchUp.add(frame.decision, peer.rank, height, this.notary)) this.#host.reject(peer.rank)
       return
@@ -161,6 +175,7 @@ export class Agreement {
   step(nowMs: number): ParsedEntry | null {
     const { height, position } = this.ledger
     const { decisions } = this.#catchUp
+    if (!this.isOpen) return null
     this.#pool.update(position, this.#host.content, nowMs)
     this.#nowMs = nowMs
     this.pause()
@@ -185,10 +200,12 @@ export class Agreement {
    */
   skip(reachable: readonly Peer[], isForced: boolean, nowMs: number): Checkpoint | null {
     const { height } = this.ledger
-    const { faultsMax } = this.#membership.roster
+    const { faultsMax, epoch } = this.#membership.roster
     const { content } = this.#host
-    const isNeeded = isForced || this.#catchUp.needsCheckpoint(height, reachable, faultsMax, nowMs)
-    const offers = isNeeded ? certifiedCheckpoints(reachable, height, faultsMax) : []
+    const isNeeded = isForced || !this.isOpen || this.#catchUp.needsCheckpoint(height, reachable, faultsMax, nowMs)
+    // Without a history, a member cannot tell whether the earlier checkpoints of a later epoch are those of its roster.
+    const signers = height === 1 && this.isOpen ? reachable.filter(({ status }) => !status!.epoch) : reachable
+    const offers = isNeeded ? certifiedCheckpoints(signers, Math.max(height, epoch.base), faultsMax) : []
     const before = this.#checkpoint?.value.digest
     const listed = offers.find(({ value }) => value.digest === before)
     const offer = listed ?? (isNeeded && this.#isLent(nowMs) ? this.#checkpoint : offers.at(0))
@@ -208,11 +225,13 @@ export class Agreement {
     const { height } = this.ledger
     const { isActive } = this.#consensus
     const { oldest } = this.#pool
+    if (!this.isOpen) return
     if (this.#resend.poll(isActive, nowMs)) this.#consensus.resend()
     const isRelayDue = this.#relay.poll(oldest !== undefined, nowMs)
     if (isRelayDue && nowMs - oldest!.sinceMs >= RELAY_SHARE * roundTimeoutMs)
       this.#host.send(null, { claim: oldest!.claim })
-    const source = this.#catchUp.poll(height, isActive || oldest !== undefined, reachable, roster.faultsMax, nowMs)
+    const isWaiting = isActive || oldest !== undefined || this.#host.approvals.certified !== undefined
+    const source = this.#catchUp.poll(height, isWaiting, reachable, roster.faultsMax, nowMs)
     if (source !== undefined) this.#host.send(source, { sync: { height } })
   }
 
@@ -226,7 +245,8 @@ export class Agreement {
   #vote(nowMs: number): void {
     const consensus = this.#consensus
     const claimedMs = consensus.height === 1 ? this.#voterSinceMs : this.#pool.oldest?.sinceMs
-    const sinceMs = Math.max(claimedMs ?? Number.POSITIVE_INFINITY, this.#voterSinceMs)
+    const approvedMs = this.#host.approvals.certified?.sinceMs ?? Number.POSITIVE_INFINITY
+    const sinceMs = Math.max(Math.min(claimedMs ?? Number.POSITIVE_INFINITY, approvedMs), this.#voterSinceMs)
     // The timeout comes first, or a primary that censors would get this member's vote at every new height.
     for (let round = -1; round !== consensus.round; ) {
       round = consensus.round
@@ -251,6 +271,8 @@ export class Agreement {
   #compose(isRequired: boolean): Batch | null {
     const { height, position } = this.ledger
     const { rank, session } = this.#host
+    const succession = this.#host.approvals.certified?.succession
+    if (succession !== undefined) return { height, previous: position.digest, author: rank, claims: [], succession }
     const claims = this.#pool.ready.sort((a, b) => a.sender - b.sender)
     const isDue =
       height === 1 ||
@@ -274,6 +296,7 @@ export class Agreement {
 
   #enter(nowMs: number): void {
     const { height, position } = this.ledger
+    if (this.ledger.roster.epoch.number > this.#membership.roster.epoch.number) return
     this.#tallies.set(this.#consensus.height, this.#consensus.tally)
     for (const past of this.#tallies.keys()) if (past < height - PAST_TALLIES) this.#tallies.delete(past)
     if (this.#consensus.height === 1) this.notary = this.#newNotary()
@@ -301,6 +324,7 @@ export class Agreement {
 
   #newConsensus(): Consensus {
     const { height, primary } = this.ledger
-    return new Consensus(height, primary, this.notary, this.#consensusHost, this.#membership.journal?.voter ?? null)
+    const record = this.isOpen ? (this.#membership.journal?.voter ?? null) : null
+    return new Consensus(height, primary % this.notary.roster.size, this.notary, this.#consensusHost, record)
   }
 }

@@ -2,6 +2,7 @@ import { BLOCK_BYTES, blockBytesMax } from './block.js'
 import type { ContentStore } from './content-store.js'
 import type { Batch, Claim, Position } from './messages.js'
 import type { Notary } from './statements.js'
+import { approvedBy, concerns } from './succession.js'
 import type { FaultSink } from './tally.js'
 
 /** A sender has one open claim, but this member may be behind it. It keeps a few claims, and more if they are small. */
@@ -81,7 +82,11 @@ export class ClaimPool {
   }
 
   /** Whether the batch can follow that position. */
-  isValid({ previous, claims }: Batch, position: Position, notary: Notary): boolean {
+  isValid({ previous, claims, succession }: Batch, position: Position, notary: Notary): boolean {
+    if (succession !== undefined) {
+      const isNext = previous === position.digest && concerns(succession, notary.roster, position.lineage)
+      return isNext && claims.length === 0 && approvedBy(notary.roster, succession) !== undefined
+    }
     if (position.height === 0) return claims.length === 0
     const follows = (claim: Claim, i: number): boolean =>
       claim.sender > (claims[i - 1]?.sender ?? -1) && claim.number === position.numbers[claim.sender] + 1

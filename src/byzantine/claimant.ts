@@ -12,6 +12,8 @@ interface OpenBlock {
   readonly sinceMs: number
   /** When its last packet left. */
   sentAtMs?: number
+  /** Its epoch has ended, so it needs a new claim. */
+  readonly isVoid?: boolean
 }
 
 /**
@@ -54,10 +56,17 @@ export class Claimant {
     return true
   }
 
-  /** Claims the next block, or the open one again if an earlier session has taken its number. Null: nothing is due. */
+  /** This member has that rank in a new epoch. Its numbers go on, so the open block is decided once. */
+  reopen(sender: number): void {
+    if (this.open !== null) this.open = { ...this.open, claim: { ...this.open.claim, sender }, isVoid: true }
+  }
+
+  /** Claims the next block, or the open one again if it is void or an earlier session has taken its number. Null: nothing is due. */
   claim({ numbers }: Position, notary: Notary, nowMs: number): OpenBlock | null {
     const number = numbers[notary.rank] + 1
-    const isDue = this.open === null ? this.writer.length > 0 || this.decided === 0 : this.open.claim.number < number
+    const { open } = this
+    const isDue =
+      open === null ? this.writer.length > 0 || this.decided === 0 : open.isVoid || open.claim.number < number
     if (!isDue) return null
     const bytes = this.open?.bytes ?? this.writer.take()
     const claim = { sender: notary.rank, session: this.#session, number, digest: digestOf(bytes), length: bytes.length }

@@ -5,7 +5,7 @@ import type { MemberEngine } from '../engine/member-engine.js'
 import type { Blocker } from '../engine/member-status.js'
 import { SendMeter } from '../engine/send-meter.js'
 import { TuttiError } from '../errors.js'
-import type { Endpoint, Health, Sending, SendLimit } from '../types.js'
+import type { Endpoint, Health, Member, Sending, SendLimit } from '../types.js'
 import { countDrop, newCounters, noteSource } from '../view/counters.js'
 import type { EngineConfig } from '../view/environment.js'
 import { Outbox, type Progress, type SendBlockReason } from '../view/outbox.js'
@@ -31,21 +31,34 @@ import { Agreement, type Membership } from './agreement.js'
 import { BLOCK_BYTES } from './block.js'
 import { BLOCK_BYTES_MIN } from './block-sizer.js'
 import { blockerOf } from './blockers.js'
+import { type Call, ChangeCalls } from './change-calls.js'
 import { Claimant } from './claimant.js'
 import { ContentStore } from './content-store.js'
+import { Handover, removal } from './handover.js'
 import { HealthWatch, type OwnState } from './health-watch.js'
-import { type Ledger, type ParsedEntry, writeCheckpoint } from './ledger.js'
-import type { Accusation, Claim, Frame, Position, SignedStatus, Status } from './messages.js'
+import { Ledger, type ParsedEntry, writeCheckpoint } from './ledger.js'
+import {
+  type Accusation,
+  type Claim,
+  type Frame,
+  type ListedMember,
+  type Position,
+  type SignedStatus,
+  STATUS,
+  type Status,
+  type Succession,
+} from './messages.js'
 import { skippedPrimaries } from './pacemaker.js'
 import { FrameReader, groupTagOf, numberOf, PacketWriter, streamOf, UNIT_BYTES } from './packets.js'
 import type { Surroundings } from './pauses.js'
 import { nextAfter, type Peer, Peers, SILENCE_MS, signStatus } from './peers.js'
 import { Publisher } from './publisher.js'
+import { epochOf, isSameList, type Roster } from './roster.js'
 import { proofOf } from './statements.js'
 import { Supplier } from './supplier.js'
 import { ByzantineSurveys } from './surveys.js'
 import { Transmitter } from './transmitter.js'
-import { LEVEL } from './upgrade.js'
+import { LEVEL, Upgrade } from './upgrade.js'
 
 const STATUS_MS = 250
 /** News is announced sooner, but at most this often. */
@@ -58,6 +71,8 @@ const OVERDUE_MS = 500
 const LAG_HEIGHTS_MAX = 64
 /** A joiner makes no checkpoints. With this much more history than the others keep, it takes one of theirs. */
 const BACKLOG_BYTES_MAX = 67_108_864
+/** How long a joiner waits for the successions that lead to a later epoch, or for a quorum in a new one. */
+const HANDOVER_MS = 1_500
 
 /**
  * A member of a Byzantine group, as a function of its inputs, like the crash-tolerant `Engine`. This file has the
@@ -66,7 +81,7 @@ const BACKLOG_BYTES_MAX = 67_108_864
 export class ByzantineEngine implements MemberEngine {
   readonly outbox = new Outbox()
   readonly counters = newCounters()
-  readonly self: { readonly name: string; readonly incarnation: string; endpoint: Endpoint }
+  readonly self: { readonly name: string; incarnation: string; endpoint: Endpoint }
   readonly status = {
     hasView: false,
     formerLeasesEndMs: Number.POSITIVE_INFINITY,
@@ -76,38 +91,42 @@ export class ByzantineEngine implements MemberEngine {
     blocker: (nowMs: number) => this.#blocker(nowMs),
   }
   readonly surveys: ByzantineSurveys
+  readonly changes = new ChangeCalls()
   readonly messageBytesMax: number
   readonly isLogged: boolean
   /** Votes wait for a block that has just arrived. */
   isTurnDue = false
   readonly #config: EngineConfig
-  readonly #membership: Membership
-  readonly #rank: number
   readonly #session: string
   readonly #groupTag: number
   readonly #writer: PacketWriter
   /** For endpoints that no status has bound to a member yet. */
   readonly #reader = new FrameReader()
-  readonly #peers: Peers
   readonly #content = new ContentStore(this.counters)
-  readonly #agreement: Agreement
-  readonly #admission: Admission
   readonly #ledger: Ledger
   readonly #claimant: Claimant
-  readonly #transmitter: Transmitter
-  readonly #supplier: Supplier
   readonly #publisher: Publisher
   readonly #meter: SendMeter
   readonly #health: HealthWatch
   readonly #blocks = new BlockWatch()
-  /** By rank. */
-  readonly #convictions = new Map<number, Accusation>()
   /** The position that this member has read from its log. */
   readonly #recovered: Position
   readonly #startedMs: number
+  // Each epoch has its own.
+  #membership!: Membership
+  #rank!: number
+  #peers!: Peers
+  #handover!: Handover
+  #agreement!: Agreement
+  #admission!: Admission
+  #transmitter!: Transmitter
+  #supplier!: Supplier
+  /** By rank. */
+  #convictions!: Map<number, Accusation>
+  #windowBytes!: number
+  #blockBytes!: number
+
   #nowMs: number
-  #windowBytes: number
-  #blockBytes: number
   #statusSentMs = Number.NEGATIVE_INFINITY
   #statusDueMs: number
   #hasQuorum = false
@@ -120,49 +139,26 @@ export class ByzantineEngine implements MemberEngine {
 
   constructor(config: EngineConfig, membership: Membership, nowMs: number) {
     const { group, name, endpoint } = config
-    const { roster, signatures } = membership
-    const rank = roster.names.indexOf(name)
+    const { roster, listed, journal } = membership
     this.messageBytesMax = config.messageBytesMax
     this.isLogged = config.hasLog
     this.#config = config
-    this.#membership = membership
-    this.#rank = rank
     this.#session = randomId(config.random)
     this.#nowMs = this.#startedMs = this.#statusDueMs = nowMs
     this.#groupTag = groupTagOf(group)
     this.#writer = new PacketWriter(this.outbox, config)
     this.#meter = new SendMeter(config, this.counters, this.outbox.tally, nowMs)
-    this.#peers = new Peers(roster, rank, signatures)
-    this.#windowBytes = this.#window()
-    this.#transmitter = new Transmitter(config, roster, this.#peers, this.#writer, peer => this.#isFarBehind(peer))
     this.#claimant = new Claimant(this.#session, roster.size)
-    this.#blockBytes = this.#blockSize([])
-    this.#agreement = new Agreement(
-      membership,
-      {
-        rank,
-        session: this.#session,
-        peers: this.#peers,
-        content: this.#content,
-        send: (to, frame) => this.#send(to, frame),
-        reject: signer => this.#reject(signer),
-        accuse: accusation => this.#convict(accusation, accusation.member),
-        skips: primary => this.#skips(primary),
-        windowBytes: () => this.#windowBytes,
-        pushedBytes: claim => this.#pushedBytes(claim),
-        traffic: () => ({ carriedBytes: this.#transmitter.carriedBytes, isLinkFull: this.#isLinkFull }),
-      },
-      nowMs,
-    )
-    const candidate = { rank, session: this.#session, hasRecord: this.#agreement.isVoter, expect: config.expect ?? 1 }
-    this.#admission = new Admission(membership, candidate, nowMs)
-    this.#ledger = this.#agreement.ledger
+    this.#ledger = journal?.ledger ?? new Ledger(roster)
     this.#recovered = this.#ledger.position
-    this.#supplier = new Supplier(this.#ledger, this.#content, this.#transmitter, this.counters)
-    this.#publisher = new Publisher(roster, config, this.outbox, this.counters, member =>
-      member === rank ? this.self.endpoint : this.#peers.ofRank(member)!.endpoints[0],
+    this.self = { name, endpoint, incarnation: '' }
+    this.#publisher = new Publisher(this.#ledger, config, this.outbox, this.counters, member =>
+      this.#endpointOf(member),
     )
-    this.self = { name, endpoint, incarnation: this.#publisher.members[rank].incarnation }
+    // B27: once the group has left the list in the options, its keys may leak.
+    const isPast = this.#recovered.successions.some(({ roster }) => roster === listed.digest)
+    this.#assemble(membership, isPast ? undefined : listed)
+    this.#identify()
     this.#health = new HealthWatch(roster, this.#peers, nowMs)
     this.surveys = new ByzantineSurveys(this, config)
   }
@@ -218,7 +214,8 @@ export class ByzantineEngine implements MemberEngine {
 
   progress(): Progress {
     const { filling, decided } = this.#claimant
-    return { lineage: this.view.lineage, view: this.view.id, takenUpTo: filling | 0, stable: decided | 0 }
+    const { lineage, id } = this.view
+    return { lineage, view: id, takenUpTo: filling | 0, stable: decided | 0, spansViews: true }
   }
 
   consume(delivery: Delivery): void {
@@ -239,18 +236,33 @@ export class ByzantineEngine implements MemberEngine {
     this.#announce()
   }
 
+  /** Approves these members until the call is settled or removed from `changes`. @throws TuttiError if they cannot follow */
+  reconfigure(members: readonly ListedMember[], call: Call): void {
+    const { roster } = this.#membership
+    if (isSameList(members, this.#ledger.roster.members) && !this.#handover.isBetween) return call.resolve()
+    if (this.#handover.isRetired) throw removal(this.#config.group)
+    if (!isSameList(members, roster.members)) this.#handover.check(members)
+    this.changes.add(members, roster.epoch.number, call)
+    this.#announce()
+  }
+
+  /** Undefined unless a call of `reconfigure` waits for approvals. */
+  missingApprovals(nowMs: number): { count: number; members: string[] } | undefined {
+    return this.changes.wish && this.#handover.missingFor(this.changes.wish.members, nowMs)
+  }
+
   endTurn(nowMs: number): void {
     this.isTurnDue = false
     if (this.#isClosed) return
     this.#nowMs = nowMs
-    const reachable = this.#peers.inReach(nowMs)
-    this.#reportArrivals(reachable)
-    if (this.#admission.takeOver(reachable, nowMs)) this.#announce()
-    this.#skip(reachable)
+    let reachable: readonly Peer[]
+    let membership: Membership
     do {
-      this.#advance(reachable)
-      this.#transmitter.transmit(nowMs)
-    } while (this.#submitPushed())
+      membership = this.#membership
+      reachable = this.#peers.inReach(nowMs)
+      this.#order(reachable)
+      if (this.#isClosed) return
+    } while (this.#membership !== membership)
     this.#join(reachable)
     this.#repair(reachable)
     if (nowMs >= this.#statusDueMs) {
@@ -270,10 +282,135 @@ export class ByzantineEngine implements MemberEngine {
     return this.#health.read(this.#ownState, nowMs)
   }
 
+  /** Builds the parts that depend on the members. @param listed  see `Lookout` */
+  #assemble(membership: Membership, listed?: Roster): void {
+    const { roster, signatures } = membership
+    const config = this.#config
+    const rank = roster.names.indexOf(config.name)
+    const before = this.#peers && { peers: this.#peers, isVoter: this.#agreement.isVoter }
+    this.#membership = membership
+    this.#rank = rank
+    this.#convictions = new Map()
+    this.#peers = new Peers(roster, rank, signatures)
+    if (before) this.#peers.succeed(before.peers)
+    this.#handover = new Handover(roster, rank, this.#ledger, this.#peers, listed)
+    this.#windowBytes = this.#window()
+    this.#transmitter = new Transmitter(config, roster, this.#peers, this.#writer, peer => this.#isFarBehind(peer))
+    this.#supplier = new Supplier(this.#ledger, this.#content, this.#transmitter, this.counters)
+    this.#blockBytes = this.#blockSize([])
+    this.#agreement = new Agreement(
+      membership,
+      {
+        rank,
+        session: this.#session,
+        peers: this.#peers,
+        content: this.#content,
+        ledger: this.#ledger,
+        approvals: this.#handover.approvals,
+        send: (to, frame) => this.#send(to, frame),
+        reject: signer => this.#reject(signer),
+        accuse: accusation => this.#convict(accusation, accusation.member),
+        skips: primary => this.#skips(primary),
+        windowBytes: () => this.#windowBytes,
+        pushedBytes: claim => this.#pushedBytes(claim),
+        traffic: () => ({ carriedBytes: this.#transmitter.carriedBytes, isLinkFull: this.#isLinkFull }),
+      },
+      this.#nowMs,
+    )
+    if (before?.isVoter) this.#agreement.isVoter = true
+    const hasRecord = before ? !this.#admission.isStandingBy : this.#agreement.isVoter
+    const candidate = { rank, session: this.#session, hasRecord, expect: this.#expect }
+    this.#admission = new Admission(membership, candidate, this.#nowMs)
+  }
+
+  /** Moves on to a later epoch, which has this member. */
+  #enter(roster: Roster): void {
+    const { signatures } = roster
+    const upgrade = new Upgrade(roster, this.self.name, signatures)
+    this.#content.retain([])
+    this.#assemble({ ...this.#membership, roster, signatures, upgrade })
+    this.#transmitter.refit()
+    this.#claimant.reopen(this.#rank)
+    this.#pauseEndMs = Number.POSITIVE_INFINITY
+    this.#health.enter(roster, this.#peers)
+    this.#announce()
+  }
+
+  #isIn(roster: Roster): boolean {
+    return roster.keeps(this.#membership.roster, this.self.name)
+  }
+
+  /** Takes the incarnation that the ledger has for this member. Returns false if an earlier one has had a view. */
+  #identify(): boolean {
+    const own = this.#ledger.membersAfter(this.#ledger.position).find(({ name }) => name === this.self.name)
+    if (this.status.hasView) return own?.incarnation === this.self.incarnation
+    this.self.incarnation = own?.incarnation ?? this.#session
+    return true
+  }
+
+  #endpointOf({ name, incarnation }: Pick<Member, 'name' | 'incarnation'>): Endpoint | undefined {
+    if (incarnation === this.self.incarnation) return this.self.endpoint
+    return this.#peers.all.find(peer => peer.name === name)?.endpoints[0]
+  }
+
+  get #expect(): number {
+    return Math.min(this.#config.expect ?? 1, this.#membership.roster.size)
+  }
+
+  /** Extends the ledger as far as it can within one epoch. */
+  #order(reachable: readonly Peer[]): void {
+    const membership = this.#membership
+    this.#reportArrivals(reachable)
+    if (this.#admission.takeOver(reachable, this.#nowMs)) this.#announce()
+    if (!this.#follow()) this.#skip(reachable)
+    do {
+      if (this.#membership !== membership || this.#isClosed) return
+      this.#advance(reachable)
+      this.#transmitter.transmit(this.#nowMs)
+    } while (this.#submitPushed())
+  }
+
+  /** Goes to the later epoch that the others report, if batches do not lead there. Returns whether it did. */
+  #follow(): boolean {
+    const roster = this.#handover.destination(this.#isBusy, this.#nowMs)
+    if (roster === undefined) return false
+    if (this.#isIn(roster)) this.#enter(roster)
+    else {
+      this.changes.reached(roster.epoch.number, [roster.members])
+      this.#closeRemoved()
+    }
+    return true
+  }
+
+  /** The ledger has moved, perhaps into another epoch. */
+  #noteEpoch(): void {
+    const { roster, position } = this.#ledger
+    const { wish } = this.changes
+    if (wish !== undefined) {
+      const lists = position.successions.slice(wish.epoch).map(({ members }) => members)
+      this.changes.reached(roster.epoch.number, [...lists, roster.members])
+    }
+    if (roster.epoch.number === this.#membership.roster.epoch.number) return
+    if (this.#isIn(roster)) return this.#enter(roster)
+    this.#handover.retire()
+    this.#announce()
+  }
+
+  #closeRemoved(): void {
+    if (!this.status.hasView) return this.#close(removal(this.#config.group))
+    this.outbox.events.push({ type: 'removed' })
+    this.#close()
+  }
+
   get #ownState(): OwnState {
-    const { isVoter, primary } = this.#agreement
+    const { primary } = this.#agreement
+    const isVoter = this.#isVoting
     const convicted = [...this.#convictions.keys()]
     return { height: this.#ledger.height, isVoter, isStalled: this.#isBusy, primary, convicted }
+  }
+
+  get #isVoting(): boolean {
+    return this.#agreement.isVoter && this.#agreement.isOpen
   }
 
   #read(bytes: Uint8Array, from: Endpoint): void {
@@ -316,29 +453,51 @@ export class ByzantineEngine implements MemberEngine {
     if (frame === undefined) return
     if (frame === null) countDrop(this.counters, 'control')
     else if (frame.status) this.#hear(frame.status, from)
+    else if (frame.succession) this.#hearSuccession(frame.succession, peer)
     else if (peer === undefined) countDrop(this.counters, 'source')
     else if (frame.report) this.#transmitter.reported(peer, frame.report, this.#nowMs)
-    else if (frame.claim) this.#agreement.claim(frame.claim, peer.rank)
     else if (frame.fetch) this.#supplier.data(frame.fetch, peer, from, this.#nowMs)
     else if (frame.sync) this.#supplier.decisions(frame.sync.height, peer, from, this.#nowMs)
+    // Ranks differ between epochs. A decision is sent only to a member of its epoch.
+    else if (!frame.decision && frame.epoch !== this.#membership.roster.epoch.number) this.counters.duplicates++
+    else if (frame.claim) this.#agreement.claim(frame.claim, peer.rank)
     else if (frame.accusation) this.#convict(frame.accusation, peer.rank)
     else if (frame.decision && this.#ledger.height === 1 && frame.decision.batch.height > 1) {
       if (!this.#admission.hearHistory(frame.decision, peer)) this.#reject(peer.rank)
     } else this.#agreement.receive(frame, peer)
   }
 
-  #hear(status: SignedStatus, from: Endpoint): void {
-    const heard = this.#peers.hear(status, from, this.#ledger.position.lineage, this.#nowMs)
-    const cause = heard === 'key' ? heard : heard?.peer?.mismatch
-    if (cause === 'key' || cause === 'roster') {
-      const name = this.#membership.roster.names.find(each => each === status.name)
+  #hearSuccession(succession: Succession, peer: Peer | undefined): void {
+    const handover = this.#handover
+    if (peer !== undefined && handover.isOpenFor(succession)) {
+      const wasCertified = handover.approvals.certified !== undefined
+      if (!handover.add(succession, this.#nowMs)) this.#reject(peer.rank)
+      else if (!wasCertified && handover.approvals.certified !== undefined) this.#announce()
+    } else if (handover.lookout.learn(succession, this.#ledger.position.lineage)) this.#admission.noteSuccession()
+  }
+
+  #hear(signed: SignedStatus, from: Endpoint): void {
+    const status = STATUS.decode(signed.status)
+    if (status === null || !isSame(status, from)) return countDrop(this.counters, 'signature')
+    const { position } = this.#ledger
+    const { roster, upgrade } = this.#membership
+    const mismatch = this.#handover.judge(status)
+    const heard = this.#peers.hear(signed, status, mismatch, position, this.#nowMs)
+    const peer = heard === 'key' ? undefined : heard.peer
+    const isOtherEpoch = epochOf(status).number !== roster.epoch.number
+    this.#handover.lookout.hear(signed, status, position.lineage)
+    this.#sendMissed(status, peer, from)
+    const cause = heard === 'key' ? heard : peer?.mismatch
+    // Another epoch has other keys.
+    const isExplained = status.hasLeft || (isOtherEpoch && mismatch !== 'roster')
+    if ((cause === 'key' || cause === 'roster') && !isExplained) {
+      const name = roster.names.find(each => each === signed.name)
       this.outbox.events.push({ type: 'mismatch', cause, at: from, name })
     }
-    if (heard === undefined || heard === 'key') return countDrop(this.counters, 'signature')
-    const { peer } = heard
-    if (peer === undefined) return this.#hearOwnKey(heard.status, from)
+    if (heard === 'key') return countDrop(this.counters, 'signature')
+    if (peer === undefined) return this.#hearOwnKey(status, from)
     if (peer.mismatch !== undefined) this.#checkDissent()
-    else this.#membership.upgrade.add(peer.rank, heard.status.levelSignature)
+    else if (!isOtherEpoch) upgrade.add(peer.rank, status.levelSignature)
     if (this.#ledger.height === 1 && this.#admission.wantsHistory(peer))
       this.#send(peer, { sync: { height: peer.status!.height - 1 } })
     if (!heard.isNew) return
@@ -347,6 +506,14 @@ export class ByzantineEngine implements MemberEngine {
     this.#writer.fit(this.#peers.packetBytes)
     this.outbox.events.push({ type: 'reach', endpoints: this.#peers.all.flatMap(({ endpoints }) => endpoints) })
     this.#announce()
+  }
+
+  /** Shows a process of an earlier epoch the way to this one. */
+  #sendMissed(status: Status, peer: Peer | undefined, from: Endpoint): void {
+    const successions = this.#handover.missedBy(status, peer, from, this.#nowMs)
+    for (const succession of successions) this.#writer.frame(from, { succession })
+    // With `peers`, this member's multicasts may not reach it.
+    if (successions.length > 0) this.#writer.frame(from, this.#statusFrame())
   }
 
   #hearOwnKey(status: Status, from: Endpoint): void {
@@ -358,14 +525,28 @@ export class ByzantineEngine implements MemberEngine {
     else if (status.isStandingBy && !this.#admission.isStandingBy) this.#writer.frame(from, this.#statusFrame())
   }
 
+  /** The members that keep this one from joining, because they have another roster. */
+  get #strangers(): string[] | undefined {
+    const nowMs = this.#nowMs
+    // Some members may have begun this one's epoch, and the others not yet.
+    const isBeginning =
+      this.#membership.roster.epoch.number > 0 || this.#peers.inReach(nowMs).some(({ status }) => status!.epoch)
+    if (this.status.hasView || isBeginning) return undefined
+    const isOverdue = nowMs - this.#startedMs >= 2 * HANDOVER_MS
+    return this.#peers.dissenters('roster', nowMs) ?? (isOverdue ? this.#peers.dissenters('epoch', nowMs) : undefined)
+  }
+
   #checkDissent(): void {
-    const strangers = this.status.hasView ? undefined : this.#peers.dissenters('roster', this.#nowMs)
+    const strangers = this.#membership.isFirstStart ? undefined : this.#strangers
     const refounders = this.#peers.dissenters('lineage', this.#nowMs)
     if (strangers !== undefined) {
       const shared =
         'byzantine.members, byzantine.checkpointBytes, limits.messageBytesMax, and the use of `state` and `log`'
       this.#close(
-        new TuttiError('ERR_TUTTI_MEMBERS', `${strangers.join(', ')} have other options: ${shared} must be equal`),
+        new TuttiError(
+          'ERR_TUTTI_MEMBERS',
+          `${strangers.join(', ')} have other options: ${shared} must be equal. A new member that starts before reconfigure needs byzantine.firstStart`,
+        ),
       )
     } else if (refounders !== undefined) {
       const remedy = this.isLogged
@@ -382,10 +563,10 @@ export class ByzantineEngine implements MemberEngine {
 
   /** @param source  the member that is at fault if the accusation proves nothing */
   #convict(accusation: Accusation, source: number): void {
-    if (this.#convictions.has(accusation.member) || this.#ledger.height === 1) return
+    if (this.#convictions.has(accusation.member) || this.#ledger.height === 1 || !this.#agreement.isOpen) return
     if (!this.#agreement.notary.proves(accusation)) return this.#reject(source)
     this.#convictions.set(accusation.member, accusation)
-    const member = this.#publisher.members[accusation.member]
+    const member = this.#publisher.membersAfter(this.#ledger.position)[accusation.member]
     this.outbox.events.push({ type: 'faulty', fault: { member, proof: proofOf(member.name, accusation) } })
     this.#send(null, { accusation })
   }
@@ -425,15 +606,19 @@ export class ByzantineEngine implements MemberEngine {
   }
 
   #skip(reachable: readonly Peer[]): void {
-    const checkpoint = this.#isBusy ? null : this.#agreement.skip(reachable, this.#isBacklogFull, this.#nowMs)
+    const checkpoint =
+      this.#isBusy || this.#handover.isRetired
+        ? null
+        : this.#agreement.skip(reachable, this.#isBacklogFull, this.#nowMs)
     if (checkpoint === null) return
-    const { position, state } = checkpoint
-    this.#claimant.settle(position, this.#nowMs)
-    if (this.status.hasView) this.#publisher.skip(this.#rank, this.#claimant.decided | 0, state, position.index)
+    this.#noteEpoch()
+    if (this.#handover.isRetired || !this.#identify()) return this.#closeRemoved()
+    this.#claimant.settle(checkpoint.position, this.#nowMs)
+    if (this.status.hasView) this.#publisher.skip(this.self.incarnation, this.#claimant.decided | 0, checkpoint)
   }
 
   #advance(reachable: readonly Peer[]): void {
-    for (;;) {
+    while (this.#agreement.isOpen) {
       if (!this.#agreement.isVoter && this.#mayVote(reachable)) {
         this.#agreement.admit(this.#nowMs)
         this.#announce()
@@ -443,10 +628,18 @@ export class ByzantineEngine implements MemberEngine {
       const entry = isStalled ? null : this.#agreement.step(this.#nowMs)
       if (isStalled) this.#agreement.pause()
       if (entry === null) return
+      if (entry.decision.batch.succession !== undefined) return this.#endEpoch(entry)
       this.#claimant.settle(entry.position, this.#nowMs)
       this.#claimant.pauses.advanced(this.#surroundings(reachable), this.#nowMs)
       if (this.status.hasView) this.#deliver(entry, 'live')
     }
+  }
+
+  #endEpoch(entry: ParsedEntry): void {
+    this.#noteEpoch()
+    if (this.#handover.isRetired) return
+    this.#identify()
+    if (this.status.hasView) this.#deliver(entry, 'live')
   }
 
   #mayVote(reachable: readonly Peer[]): boolean {
@@ -491,7 +684,8 @@ export class ByzantineEngine implements MemberEngine {
    */
   #submitPushed(): boolean {
     const { open } = this.#claimant
-    if (open === null || open.sentAtMs !== undefined || this.#transmitter.isPushing(open.claim.digest)) return false
+    if (open === null || open.isVoid || open.sentAtMs !== undefined || this.#transmitter.isPushing(open.claim.digest))
+      return false
     open.sentAtMs = this.#nowMs
     this.#content.put(open.claim.digest, open.bytes)
     this.#agreement.claim(open.claim, this.#rank)
@@ -500,15 +694,18 @@ export class ByzantineEngine implements MemberEngine {
 
   /** Once this member has caught up, gives the application the last checkpoint and all messages since. */
   #join(reachable: readonly Peer[]): void {
-    if (this.status.hasView || this.#claimant.decided === 0 || 1 + reachable.length < (this.#config.expect ?? 1)) return
-    const { journal } = this.#membership
+    if (this.status.hasView || !this.#agreement.isOpen) return
+    const hasCaughtUp = this.#claimant.decided > 0 && 1 + reachable.length >= this.#expect
+    if (!hasCaughtUp && !this.#owesCheckpoint(reachable)) return
+    const { journal, roster, listed } = this.#membership
     const ledger = this.#ledger
     const checkpoint = ledger.checkpoints.at(-1)
     const index = checkpoint?.position.index ?? 0
     this.status.hasView = true
     if (this.#membership.isFirstStart && ledger.position.numbers[this.#rank] > this.#claimant.decided)
       this.outbox.events.push({ type: 'started-before' })
-    this.#publisher.begin(ledger.position.lineage, checkpoint?.state, index)
+    if (roster.digest !== listed.digest) this.outbox.events.push({ type: 'relisted', names: roster.names })
+    this.#publisher.begin(ledger.position.lineage, checkpoint?.position ?? ledger.origin, checkpoint?.state)
     for (let height = (checkpoint?.height ?? 0) + 1; height < ledger.height; height++) {
       const entry = ledger.at(height)!
       this.#deliver(
@@ -521,9 +718,23 @@ export class ByzantineEngine implements MemberEngine {
     this.outbox.deliveries.push({ type: 'recovered', replayed, orphans: 0, cutBytes: journal.cutBytes })
   }
 
+  /**
+   * The epoch lacks its first checkpoint, which newcomers need and only an application that has joined can fill. A
+   * quorum may need the newcomers, so this member joins without one.
+   */
+  #owesCheckpoint(reachable: readonly Peer[]): boolean {
+    const { epoch, faultsMax } = this.#membership.roster
+    const { checkpoints, height } = this.#ledger
+    if ((checkpoints.at(-1)?.height ?? 0) >= epoch.base || this.#admission.isStandingBy) return false
+    const passed = reachable.filter(peer => peer.height > epoch.base)
+    const isBehind = passed.filter(peer => peer.height > height).length > faultsMax
+    return this.#nowMs - this.#startedMs >= HANDOVER_MS && passed.length >= faultsMax && !isBehind
+  }
+
   #deliver(entry: ParsedEntry, source: 'live' | 'backlog' | 'log'): void {
     const { position } = entry
     this.#publisher.deliver(entry, this.#claimant.decided | 0, source)
+    if (entry.decision.batch.succession !== undefined) this.#publisher.succeed(position)
     if (position.weight === 0)
       this.#publisher.checkpoint({ save: state => this.#save(position, state) }, position.index)
   }
@@ -537,7 +748,8 @@ export class ByzantineEngine implements MemberEngine {
 
   #repair(reachable: readonly Peer[]): void {
     const { open, timer } = this.#claimant
-    if (timer.poll(open !== null, this.#nowMs)) this.#send(null, { claim: open!.claim })
+    if (timer.poll(open !== null && !open.isVoid && this.#agreement.isOpen, this.#nowMs))
+      this.#send(null, { claim: open!.claim })
     this.#supplier.expire(this.#nowMs)
     this.#agreement.repair(reachable, this.#nowMs)
     this.#content.poll(this.#nowMs, this.#windowBytes, {
@@ -551,7 +763,7 @@ export class ByzantineEngine implements MemberEngine {
   }
 
   #statusFrame(): Frame {
-    const { roster, signatures, upgrade } = this.#membership
+    const { roster, signatures, upgrade, journal } = this.#membership
     const { position, height, oldest, checkpoints } = this.#ledger
     const status = {
       ...this.self.endpoint,
@@ -562,9 +774,9 @@ export class ByzantineEngine implements MemberEngine {
       height,
       oldest,
       founders: this.#peers.all.flatMap(({ founder }) => founder ?? []),
-      checkpoints,
+      checkpoints: journal?.isEndingEpoch ? [] : checkpoints,
       convicted: [...this.#convictions.keys()],
-      isVoter: this.#agreement.isVoter,
+      isVoter: this.#isVoting,
       isStalled: this.#isBusy,
       packetBytes: this.#config.packetBytes,
       reportsArrivals: true,
@@ -573,7 +785,8 @@ export class ByzantineEngine implements MemberEngine {
       levelSignature: upgrade.announce(this.#nowMs),
       isStandingBy: this.#admission.isStandingBy,
       incumbents: this.#peers.incumbents,
-      hasLeft: this.#isClosed,
+      hasLeft: this.#isClosed || this.#handover.isRetired,
+      epoch: roster.epoch.number > 0 ? roster.epoch : undefined,
     }
     return { status: signStatus(this.self.name, status, signatures) }
   }
@@ -581,10 +794,22 @@ export class ByzantineEngine implements MemberEngine {
   #sendStatus(reachable: readonly Peer[]): void {
     this.#send(null, this.#statusFrame())
     this.#statusSentMs = this.#nowMs
-    this.#statusDueMs = this.#nowMs + STATUS_MS
+    this.#statusDueMs = this.#nowMs + (this.#membership.journal?.isEndingEpoch ? STATUS_MS_MIN : STATUS_MS)
     for (const [member, accusation] of this.#convictions)
       if (reachable.some(peer => !peer.status!.convicted.includes(member))) this.#send(null, { accusation })
     this.#compareCheckpoints(reachable)
+    this.#sendApprovals(reachable)
+  }
+
+  #sendApprovals(reachable: readonly Peer[]): void {
+    try {
+      this.#handover.wish(this.changes.wish?.members)
+    } catch (error) {
+      if (!(error instanceof TuttiError)) throw error
+      this.changes.fail(error)
+    }
+    for (const succession of this.#handover.news(this.#nowMs))
+      for (const peer of reachable) if (peer.status!.level > 0) this.#send(peer, { succession })
   }
 
   #compareCheckpoints(reachable: readonly Peer[]): void {
@@ -617,6 +842,13 @@ export class ByzantineEngine implements MemberEngine {
   }
 
   #blocker(nowMs: number): Blocker | null {
+    const between = this.#handover.blocker
+    if (between !== null) return between
+    const strangers = this.#strangers
+    if (strangers !== undefined) {
+      const remedy = `${strangers.join(', ')} have other members or options: call reconfigure there to add this member, or compare byzantine.members`
+      return { reason: 'refused', members: strangers, remedy }
+    }
     const sinceMs = Math.max(this.#claimant.open?.sinceMs ?? nowMs, this.#transmitter.pushedAtMs)
     if (this.#hasQuorum && nowMs - sinceMs < OVERDUE_MS) return null
     const { isVoter, primary } = this.#agreement
@@ -627,15 +859,19 @@ export class ByzantineEngine implements MemberEngine {
       roster: this.#membership.roster,
       reachable,
       self: { name: this.self.name, isVoter, isStalled: this.#isBusy },
-      expect: this.status.hasView ? 0 : (this.#config.expect ?? 1),
+      expect: this.status.hasView ? 0 : this.#expect,
       primary,
     })
   }
 
   #depart(reachable: readonly Peer[]): void {
     const departure = this.#departure
+    const waitedMs = this.#nowMs - (departure?.sinceMs ?? this.#nowMs)
+    if (this.#handover.isRetired) {
+      if (this.#handover.isRelieved || waitedMs >= LEAVE_MS_MAX) this.#closeRemoved()
+      return
+    }
     if (departure === undefined) return
-    const waitedMs = this.#nowMs - departure.sinceMs
     if (this.#claimant.hasMessages || departure.doSendsWait()) {
       const reason = `the group did not decide this member's last messages in ${LEAVE_MS_MAX} ms; it has left anyway`
       if (waitedMs >= LEAVE_MS_MAX) this.#close(new TuttiError('ERR_TUTTI_LEAVE_TIMEOUT', reason))
@@ -679,6 +915,7 @@ export class ByzantineEngine implements MemberEngine {
   /** @param to  null: all members */
   #send(to: Peer | null | undefined, frame: Frame): void {
     const endpoint = to === null ? null : to?.endpoints[0]
-    if (endpoint !== undefined) this.#writer.frame(endpoint, frame)
+    const epoch = this.#membership.roster.epoch.number
+    if (endpoint !== undefined) this.#writer.frame(endpoint, epoch === 0 ? frame : { ...frame, epoch })
   }
 }

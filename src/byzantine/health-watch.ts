@@ -20,8 +20,8 @@ export interface OwnState {
 
 /** Judges the members by their statuses, and reports changes. */
 export class HealthWatch {
-  readonly #roster: Roster
-  readonly #peers: Peers
+  #roster: Roster
+  #peers: Peers
   readonly #startedMs: number
   /** The group's heights of the last BEHIND_MS, oldest first. */
   readonly #heights: { readonly atMs: number; readonly height: number }[] = []
@@ -35,6 +35,13 @@ export class HealthWatch {
     this.#roster = roster
     this.#peers = peers
     this.#startedMs = nowMs
+  }
+
+  /** A new epoch has begun. */
+  enter(roster: Roster, peers: Peers): void {
+    this.#roster = roster
+    this.#peers = peers
+    this.#reported = ''
   }
 
   read(own: OwnState, nowMs: number): Health {

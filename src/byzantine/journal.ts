@@ -1,7 +1,9 @@
 import { TuttiError } from '../errors.js'
 import { RECORD_TYPES } from '../log/record.js'
+import { EPOCHS_LOG_VERSION } from '../log/segment.js'
 import type { LogEntry, LogPort } from '../ports.js'
 import { type Checkpoint, type Entry, Ledger, readCheckpoint } from './ledger.js'
+import { foreign, LogOwner } from './log-owner.js'
 import { type Batch, type Certified, JOURNAL_RECORD, type VoterRecord } from './messages.js'
 import { digestOf, type Roster } from './roster.js'
 
@@ -27,9 +29,10 @@ export class ByzantineJournal {
   voter: VoterRecord | null = null
   /** By digest: the blocks that were written since the last decision. */
   readonly blocks = new Map<string, Uint8Array>()
+  /** The last batch of an epoch is not on disk yet, so this member must not relieve a removed one. */
+  isEndingEpoch = false
   readonly #port: LogPort
-  readonly #roster: Roster
-  readonly #owner: number
+  readonly #owner: LogOwner
   #sink!: JournalSink
   /** By height at which a checkpoint is due: the number of the decision's record. */
   readonly #boundaries = new Map<number, number>()
@@ -38,22 +41,23 @@ export class ByzantineJournal {
   #isFull = false
   #isClosed = false
   #isInstalling = false
+  /** The next record lists the founders, so that the log opens with a later list in the options. */
+  #areFoundersDue = true
   #saves = 0
   #saving = Promise.resolve()
 
-  /** @throws TuttiError if the log belongs to another member, another list of members, or to a crash-tolerant group */
+  /** @throws TuttiError if the log belongs to another member, a group with other settings, or to a crash-tolerant group */
   static async open(port: LogPort, roster: Roster, name: string): Promise<ByzantineJournal> {
-    const journal = new ByzantineJournal(port, roster, roster.names.indexOf(name))
+    const journal = new ByzantineJournal(port, await LogOwner.of(port, firstRecordOf(port), roster, name))
     await journal.#recover()
     return journal
   }
 
-  private constructor(port: LogPort, roster: Roster, owner: number) {
+  private constructor(port: LogPort, owner: LogOwner) {
     this.#owner = owner
     this.#port = port
-    this.#roster = roster
     this.#written = port.last
-    this.ledger = new Ledger(roster)
+    this.ledger = new Ledger(owner.founders)
   }
 
   get cutBytes(): number {
@@ -100,9 +104,15 @@ export class ByzantineJournal {
     this.#unsynced.push({ number, stored })
   }
 
-  /** Needs no sync: a quorum has the lock on disk, so the height can only be decided in the same way again. */
+  /**
+   * Needs no sync: a quorum has the lock on disk, so the height can only be decided in the same way again. The last batch
+   * of an epoch does, because that quorum is about to lose members.
+   */
   decide({ decision, blocks, position }: Entry): void {
-    const number = this.#port.append([...this.#newBlocks(decision.batch, blocks), this.#record(null, decision)], false)
+    const isLast = decision.batch.succession !== undefined
+    const number = this.#port.append([...this.#newBlocks(decision.batch, blocks), this.#record(null, decision)], isLast)
+    this.isEndingEpoch ||= isLast
+    if (isLast) this.#unsynced.push({ number, stored: () => this.#endEpoch() })
     this.blocks.clear()
     if (position.weight === 0) this.#boundaries.set(position.height, number)
   }
@@ -119,8 +129,13 @@ export class ByzantineJournal {
     this.#save(checkpoint, this.#port.append([this.#record(null, null)], false), error => this.#sink.failed(error))
   }
 
+  #endEpoch(): void {
+    this.isEndingEpoch = false
+  }
+
   #save({ height, bytes }: Checkpoint, upTo: number, failed: (error: TuttiError) => void): void {
     for (const due of this.#boundaries.keys()) if (due <= height) this.#boundaries.delete(due)
+    this.#areFoundersDue = true
     // The voter's last record may be among those that the checkpoint replaces.
     this.#port.append([this.#record(this.voter, null)], false)
     this.#saves++
@@ -143,14 +158,17 @@ export class ByzantineJournal {
   }
 
   #record(voter: VoterRecord | null, decision: Certified | null): LogEntry {
-    const body = JOURNAL_RECORD.encode({ roster: this.#roster.digest, owner: this.#owner, voter, decision })
+    const { roster } = this.ledger
+    const founders = this.#areFoundersDue ? this.#owner.founders.members : []
+    if (roster.epoch.number > 0 || voter?.batch?.succession) this.#port.raiseVersion?.(EPOCHS_LOG_VERSION)
+    this.#areFoundersDue = false
+    const body = JOURNAL_RECORD.encode({ ...this.#owner.markIn(roster), voter, decision, founders })
     return { type: RECORD_TYPES.byzantine, body: [body] }
   }
 
   async #recover(): Promise<void> {
     const saved = this.#port.checkpoints.slice(-2)
-    const first = saved.length === 2 ? saved[0] : 1
-    for await (const records of this.#port.read(first)) {
+    for await (const records of this.#port.read(firstRecordOf(this.#port))) {
       for (const { number, type, body } of records) {
         if (type === RECORD_TYPES.block) this.blocks.set(digestOf(body), new Uint8Array(body))
         else {
@@ -168,11 +186,11 @@ export class ByzantineJournal {
       throw new TuttiError('ERR_TUTTI_LOG_CORRUPT', 'a salvaged log may lack votes: start with an empty directory')
     const record = type === RECORD_TYPES.byzantine ? JOURNAL_RECORD.decode(body) : null
     if (record === null) throw foreign('a crash-tolerant group')
-    if (record.roster !== this.#roster.digest) throw foreign('a Byzantine group with other members, keys or settings')
-    if (record.owner !== this.#owner) throw foreign(`the member ${this.#roster.names[record.owner]}`)
+    const isOwn = this.#owner.recognize(record)
     // An empty record marks the place of an installed checkpoint.
     if (record.voter === null && record.decision === null) this.blocks.clear()
-    this.voter = record.voter ?? this.voter
+    // B29: the votes of an earlier key say nothing about those of this one.
+    if (isOwn) this.voter = record.voter ?? this.voter
     return record.decision
   }
 
@@ -194,9 +212,8 @@ export class ByzantineJournal {
   }
 }
 
+const firstRecordOf = ({ checkpoints }: LogPort): number => checkpoints.at(-2) ?? 1
+
 async function* chunksOf(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
   for (let at = 0; at < bytes.length; at += CHUNK_BYTES) yield bytes.subarray(at, at + CHUNK_BYTES)
 }
-
-const foreign = (owner: string): TuttiError =>
-  new TuttiError('ERR_TUTTI_OPTION', `the log belongs to ${owner}: restore those options, or use another log.dir`)

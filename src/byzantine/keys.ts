@@ -1,4 +1,4 @@
-import { KeyObject } from 'node:crypto'
+import { createPublicKey, KeyObject } from 'node:crypto'
 import { TuttiError } from '../errors.js'
 import { decodeKey } from './key-formats.js'
 import { digestOf } from './roster.js'
@@ -20,6 +20,24 @@ export function parseKey(option: string, key: Key, type: 'private' | 'public'): 
 export function fingerprintOf(key: KeyObject): string {
   const { crv, kty, x, y } = key.export({ format: 'jwk' })
   return digestOf(JSON.stringify({ crv, kty, x, y }))
+}
+
+/** The coordinates of the public key. Both keys of a pair have the same ones. */
+export function coordinatesOf(key: KeyObject): Uint8Array {
+  const { x, y } = key.export({ format: 'jwk' })
+  return Buffer.concat([x!, y!].map(each => Buffer.from(each, 'base64url')))
+}
+
+/** @throws TuttiError if the coordinates are not those of a P-256 key */
+export function keyAt(coordinates: Uint8Array): KeyObject {
+  const [x, y] = [coordinates.subarray(0, 32), coordinates.subarray(32)].map(each =>
+    Buffer.from(each).toString('base64url'),
+  )
+  try {
+    return createPublicKey({ key: { kty: 'EC', crv: 'P-256', x, y }, format: 'jwk' })
+  } catch (cause) {
+    throw new TuttiError('ERR_TUTTI_OPTION', 'a key of the new members is not a P-256 key', { cause })
+  }
 }
 
 /** @throws TuttiError unless `own` is the fingerprint of `name`, and no two members share a key */

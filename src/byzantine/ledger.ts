@@ -1,8 +1,8 @@
 import { invariant } from '../errors.js'
 import { readU32 } from '../wire/header.js'
 import { type Run, readBlock } from './block.js'
-import { type Batch, type Certified, type CheckpointId, POSITION, type Position } from './messages.js'
-import { digestOf, type Roster } from './roster.js'
+import { type Batch, type Certified, type CheckpointId, POSITION, type Position, type Succession } from './messages.js'
+import { digestOf, epochOf, type Roster } from './roster.js'
 import { batchDigest } from './statements.js'
 
 /** What a batch weighs besides its blocks. It bounds the number of certificates that a joiner verifies. */
@@ -11,6 +11,8 @@ const HEIGHT_BYTES = 16_384
 const TERM_HEIGHTS = 1_024
 
 export const weightOf = ({ claims }: Batch): number => claims.reduce((sum, { length }) => sum + length, HEIGHT_BYTES)
+
+const incarnationOf = ({ scope }: Roster, rank: number): string => digestOf(`${scope} ${rank}`).slice(0, 16)
 
 export interface Entry {
   readonly decision: Certified
@@ -50,19 +52,27 @@ export function readCheckpoint(bytes: Uint8Array): Checkpoint {
 /** The decided history that a member keeps for others: two checkpoints, and the batches since the older one. */
 export class Ledger {
   position: Position
+  /** Before the first batch. */
+  readonly origin: Position
   /** Oldest first. */
   checkpoints: Checkpoint[] = []
   /** Of all entries. */
   weight = 0
-  readonly #roster: Roster
+  /** Of the first epoch. A member that has joined later has its own list here. */
+  readonly founders: Roster
+  /** Of the next height. */
+  roster: Roster
+  /** The one before, if this ledger was there. */
+  previous: Roster | undefined
   #entries: Entry[] = []
   readonly #blocks = new Map<string, Uint8Array>()
   #lastCheckpoint = 0
 
   constructor(roster: Roster) {
     const [numbers, sessions] = [roster.names.map(() => 0), roster.names.map(() => '')]
-    this.#roster = roster
-    this.position = { height: 0, digest: '', lineage: '', author: 0, index: 0, weight: 0, numbers, sessions }
+    const start = { height: 0, digest: '', lineage: '', author: 0, index: 0, weight: 0 }
+    this.founders = this.roster = roster
+    this.position = this.origin = { ...start, numbers, sessions, successions: [], incarnations: [] }
   }
 
   /** The first undecided height. */
@@ -77,11 +87,23 @@ export class Ledger {
 
   /** The primary of round 0. */
   get primary(): number {
-    return (this.position.author + (this.height % TERM_HEIGHTS === 0 ? 1 : 0)) % this.#roster.size
+    return (this.position.author + (this.height % TERM_HEIGHTS === 0 ? 1 : 0)) % this.roster.size
   }
 
   at(height: number): Entry | undefined {
     return this.#entries[height - this.oldest]
+  }
+
+  /** The digest of the roster that decides that height. */
+  rosterAt(height: number): string {
+    if (height > this.roster.epoch.base) return this.roster.digest
+    return this.position.successions.findLast(({ epoch }) => epoch.base < height)?.roster ?? ''
+  }
+
+  /** The members after a position, by rank. A member keeps its incarnation for as long as it keeps its key. */
+  membersAfter({ successions, incarnations }: Position): { name: string; incarnation: string }[] {
+    const names = successions.at(-1)?.members.map(({ name }) => name) ?? this.founders.names
+    return names.map((name, rank) => ({ name, incarnation: incarnations[rank] ?? incarnationOf(this.founders, rank) }))
   }
 
   /** The bytes of the blocks from that height on; infinite if that is more than `heightsMax` back, or dropped. */
@@ -96,7 +118,7 @@ export class Ledger {
   }
 
   runsOf(blocks: readonly Uint8Array[]): ParsedEntry['runs'] {
-    return blocks.map(block => readBlock(block, this.#roster.settings.messageBytesMax))
+    return blocks.map(block => readBlock(block, this.roster.settings.messageBytesMax))
   }
 
   append(decision: Certified, blocks: readonly Uint8Array[]): ParsedEntry {
@@ -112,15 +134,17 @@ export class Ledger {
       sessions[sender] = session
     }
     this.position = {
+      ...before,
       height: batch.height,
       digest,
       lineage: before.lineage || digest.slice(0, 16),
       author: batch.author,
       index: runs.flat().reduce((index, run) => index + (run?.count ?? 0), before.index),
-      weight: weight < this.#roster.settings.checkpointBytes ? weight : 0,
+      weight: weight < this.roster.settings.checkpointBytes ? weight : 0,
       numbers,
       sessions,
     }
+    if (batch.succession !== undefined) this.#succeed(batch.succession)
     const entry = { decision, blocks, position: this.position }
     this.#keep(entry)
     return { ...entry, runs }
@@ -145,6 +169,32 @@ export class Ledger {
     this.#lastCheckpoint = checkpoint.height
     this.checkpoints = [checkpoint]
     this.position = checkpoint.position
+    const epoch = epochOf(checkpoint.position)
+    if (epoch.number === this.roster.epoch.number) return
+    this.previous = undefined
+    this.roster = this.roster.with(checkpoint.position.successions.at(-1)!.members, epoch)
+  }
+
+  /** B24: the batch ends the epoch, and forces a checkpoint. */
+  #succeed(succession: Succession): void {
+    const { position, roster: previous } = this
+    const epoch = { number: previous.epoch.number + 1, id: position.digest, base: position.height }
+    const roster = previous.with(succession.members, epoch)
+    const members = this.membersAfter(position)
+    const ranks = roster.names.map(name => (roster.keeps(previous, name) ? previous.names.indexOf(name) : -1))
+    this.previous = previous
+    this.roster = roster
+    this.position = {
+      ...position,
+      // A newcomer may not run yet, so a member that stays is the first primary.
+      author: ranks.includes(position.author) ? ranks.indexOf(position.author) : ranks.findIndex(rank => rank >= 0),
+      weight: 0,
+      numbers: ranks.map(rank => position.numbers[rank] ?? 0),
+      sessions: ranks.map(rank => position.sessions[rank] ?? ''),
+      epoch,
+      successions: [...position.successions, succession],
+      incarnations: ranks.map((rank, next) => members[rank]?.incarnation ?? incarnationOf(roster, next)),
+    }
   }
 
   #trim(height: number): void {

@@ -5,9 +5,12 @@ import { MEMBERS_MAX } from './roster.js'
 
 export const SIGNATURE_BYTES = 64
 export const FETCH_RANGES_MAX = 128
+const KEY_BYTES_MAX = 64
 
 type Parser<T> = (value: unknown) => T
-type Parsed<Fields> = { readonly [Name in keyof Fields]: Fields[Name] extends Parser<infer T> ? T : never }
+type Values<Fields> = { readonly [Name in keyof Fields]: Fields[Name] extends Parser<infer T> ? T : never }
+type Omissible<T> = { [Name in keyof T]: undefined extends T[Name] ? Name : never }[keyof T]
+type Parsed<Fields, T = Values<Fields>> = Omit<T, Omissible<T>> & Partial<Pick<T, Omissible<T>>>
 
 function checked<T>(isValid: (value: T) => boolean): Parser<T> {
   return value => {
@@ -35,6 +38,11 @@ function optional<T>(parse: Parser<T>): Parser<T | null> {
   return value => (value == null ? null : parse(value))
 }
 
+/** A field that only a group with several epochs has. */
+function omissible<T>(parse: Parser<T>): Parser<T | undefined> {
+  return value => (value == null ? undefined : parse(value))
+}
+
 const count = checked<number>(value => Number.isSafeInteger(value) && value >= 0)
 const text = checked<string>(({ length }) => length <= 512)
 const digest = checked<string>(value => /^[0-9a-f]{64}$/.test(value))
@@ -44,6 +52,11 @@ const bytes: Parser<Uint8Array> = value => new Uint8Array(value as Uint8Array)
 const signatureSized = checked<Uint8Array>(({ length }) => length === SIGNATURE_BYTES)
 const signature: Parser<Uint8Array> = value => bytes(signatureSized(value))
 
+const epoch = struct({ number: count, id: checked<string>(value => /^([0-9a-f]{64})?$/.test(value)), base: count })
+const key: Parser<Uint8Array> = value => bytes(checked<Uint8Array>(({ length }) => length <= KEY_BYTES_MAX)(value))
+const listedMember = struct({ name: text, key })
+const endorsements = list(struct({ signer: count, signature }))
+const succession = struct({ roster: digest, epoch, lineage: id, members: list(listedMember), approvals: endorsements })
 const checkpoint = struct({ height: count, digest, length: count })
 const signedStatus = struct({ name: text, status: bytes, signature })
 const status = struct({
@@ -68,11 +81,18 @@ const status = struct({
   isStandingBy: flag,
   incumbents: list(id),
   hasLeft: flag,
+  epoch: omissible(epoch),
 })
 const claim = struct({ sender: count, session: id, number: count, digest, length: count, signature })
-const batch = struct({ height: count, previous: digest, author: count, claims: list(claim) })
+const batch = struct({
+  height: count,
+  previous: digest,
+  author: count,
+  claims: list(claim),
+  succession: omissible(succession),
+})
 const vote = struct({ signer: count, height: count, round: count, isCommit: flag, digest, signature })
-const certificate = struct({ round: count, votes: list(struct({ signer: count, signature })) })
+const certificate = struct({ round: count, votes: endorsements })
 const certified = struct({ batch, certificate })
 const lock = optional(certified)
 const change = struct({ signer: count, height: count, round: count, locked: count, signature, lock })
@@ -91,6 +111,8 @@ const frame = struct({
   fetch: optional(fetch),
   accusation: optional(accusation),
   report: optional(report),
+  succession: optional(succession),
+  epoch: count,
 })
 const position = struct({
   height: count,
@@ -101,6 +123,9 @@ const position = struct({
   weight: count,
   numbers: list(count),
   sessions: list(id),
+  epoch: omissible(epoch),
+  successions: list(succession, Number.POSITIVE_INFINITY),
+  incarnations: list(id),
 })
 const voterRecord = struct({ height: count, round: count, change: optional(change), batch: optional(batch), lock })
 const journalRecord = struct({
@@ -108,8 +133,14 @@ const journalRecord = struct({
   owner: count,
   voter: optional(voterRecord),
   decision: optional(certified),
+  founders: list(listedMember),
+  author: omissible(listedMember),
 })
 
+export type Epoch = ReturnType<typeof epoch>
+export type ListedMember = ReturnType<typeof listedMember>
+export type Succession = ReturnType<typeof succession>
+export type JournalRecord = ReturnType<typeof journalRecord>
 export type CheckpointId = ReturnType<typeof checkpoint>
 export type SignedStatus = ReturnType<typeof signedStatus>
 export type Status = ReturnType<typeof status>
@@ -153,5 +184,6 @@ function codec<T>(type: Generated, parse: Parser<T>): Codec<T> {
 
 export const FRAME = codec<Frame>(tutti.byzantine.Frame, frame)
 export const STATUS = codec(tutti.byzantine.Status, status)
+export const SUCCESSION = codec(tutti.byzantine.Succession, succession)
 export const POSITION = codec(tutti.byzantine.Position, position)
 export const JOURNAL_RECORD = codec(tutti.byzantine.JournalRecord, journalRecord)

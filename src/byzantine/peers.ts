@@ -2,7 +2,7 @@ import type { SignaturePort } from '../ports.js'
 import type { Endpoint } from '../types.js'
 import { isSame } from '../wire/endpoints.js'
 import { Arrivals } from './arrivals.js'
-import { type Frame, type SignedStatus, STATUS, type Status } from './messages.js'
+import { type Frame, type Position, type SignedStatus, STATUS, type Status } from './messages.js'
 import { FrameReader } from './packets.js'
 import { digestOf, type Roster } from './roster.js'
 import { PURPOSE } from './statements.js'
@@ -18,7 +18,7 @@ const ENDPOINTS_MAX = 2
 const REPAIR_BYTES_PER_MS = 200_000
 const REPAIR_BURST_BYTES = 8_388_608
 
-const statusText = (status: Uint8Array): string => `${PURPOSE} status ${digestOf(status)}`
+export const statusText = (status: Uint8Array): string => `${PURPOSE} status ${digestOf(status)}`
 
 export function signStatus(name: string, status: Status, signatures: SignaturePort): SignedStatus {
   const bytes = STATUS.encode(status)
@@ -39,10 +39,10 @@ export class Peer {
   height = 0
   heardAtMs = Number.NEGATIVE_INFINITY
   ignoredUntilMs = Number.NEGATIVE_INFINITY
-  /** The last session that this member heard from while it was at height 1 itself. */
+  /** The last session that this member heard from while it was at the first height of its epoch. */
   founder: string | undefined
-  /** How the peer's group differs from this member's. */
-  mismatch: 'roster' | 'lineage' | undefined
+  /** How the peer's group differs from this member's. 'epoch': it is later, with members that nobody has vouched for. */
+  mismatch: 'roster' | 'epoch' | 'lineage' | undefined
   /** Its latest frames for heights that this member has not reached. */
   early: Frame[] = []
   #isOnLoopback = false
@@ -76,6 +76,12 @@ export class Peer {
     this.#isOnLoopback = address.startsWith('127.') || address === '::1'
   }
 
+  /** Continues from the same member in the previous epoch. */
+  succeed({ endpoints, status, statusAtMs, height, heardAtMs, mismatch }: Peer): void {
+    if (endpoints.length > 0) this.bind(endpoints[0])
+    Object.assign(this, { endpoints, status, statusAtMs, height, heardAtMs, mismatch })
+  }
+
   penalize(nowMs: number): void {
     this.ignoredUntilMs = nowMs + PENALTY_MS
   }
@@ -99,6 +105,13 @@ export class Peers {
     this.all = roster.names.map((name, rank) => new Peer(rank, name)).filter(({ rank }) => rank !== self)
     this.#roster = roster
     this.#signatures = signatures
+  }
+
+  /** Keeps what the previous epoch knew of the members that stay. */
+  succeed(previous: Peers): void {
+    for (const before of previous.all)
+      if (this.#roster.keeps(previous.#roster, before.name))
+        this.all.find(({ name }) => name === before.name)!.succeed(before)
   }
 
   ofRank(rank: number): Peer | undefined {
@@ -136,38 +149,37 @@ export class Peers {
   }
 
   /**
-   * Takes a status. Returns 'key' unless its member has signed it, and undefined if it is malformed or replayed from
-   * another endpoint. The result has no `peer` if this member's own key has signed it.
+   * Takes a status. Returns 'key' unless its member has signed it. The result has no `peer` if this member's own key has.
+   * @param mismatch  of its roster
    */
   hear(
     signed: SignedStatus,
-    from: Endpoint,
-    lineage: string,
+    status: Status,
+    mismatch: Peer['mismatch'],
+    { lineage, height }: Position,
     nowMs: number,
-  ): { status: Status; peer: Peer | undefined; isNew: boolean } | 'key' | undefined {
+  ): { peer: Peer | undefined; isNew: boolean } | 'key' {
     const peer = this.all.find(({ name }) => name === signed.name)
-    const status = STATUS.decode(signed.status)
-    if (status === null || !isSame(status, from)) return undefined
+    const from = { address: status.address, port: status.port }
     if (!this.#roster.names.includes(signed.name)) return 'key'
     if (!this.#signatures.verify(signed.name, statusText(signed.status), signed.signature)) return 'key'
-    if (peer === undefined) return { status, peer, isNew: false }
+    if (peer === undefined) return { peer, isNew: false }
     const isBound = this.at(from) === peer
     const isNew = status.session !== peer.status?.session || !isBound
     for (const each of this.all) each.endpoints = each.endpoints.filter(endpoint => !isSame(endpoint, from))
     if (peer.isTakenFor(status, nowMs)) {
       // The process gets this member's status and can catch up, but the previous one stands for the member.
-      peer.endpoints = [...peer.endpoints.slice(0, 1), { address: from.address, port: from.port }]
-      return { status, peer, isNew: !isBound }
+      peer.endpoints = [...peer.endpoints.slice(0, 1), from]
+      return { peer, isNew: !isBound }
     }
     peer.bind(from)
     peer.status = status
     peer.height = status.height
     peer.heardAtMs = peer.statusAtMs = nowMs
-    peer.mismatch = undefined
-    if (status.roster !== this.#roster.digest) peer.mismatch = 'roster'
-    else if (lineage === '') peer.founder = status.session
-    else if (status.lineage !== '' && status.lineage !== lineage) peer.mismatch = 'lineage'
-    return { status, peer, isNew }
+    const hasOtherHistory = lineage !== '' && status.lineage !== '' && status.lineage !== lineage
+    peer.mismatch = mismatch ?? (hasOtherHistory ? 'lineage' : undefined)
+    if (peer.mismatch === undefined && height === this.#roster.epoch.base) peer.founder = status.session
+    return { peer, isNew }
   }
 }
 

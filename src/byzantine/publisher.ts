@@ -1,16 +1,16 @@
-import { type CheckpointTask, Delivery } from '../delivery.js'
+import { type CheckpointTask, Delivery, type ViewNumbers } from '../delivery.js'
 import { NOT_REUSED, Slab } from '../slab.js'
-import type { Endpoint, Member, View } from '../types.js'
+import type { Endpoint, Member, View, ViewEvent } from '../types.js'
 import { type Counters, countDrop } from '../view/counters.js'
 import type { EngineConfig } from '../view/environment.js'
 import type { Outbox } from '../view/outbox.js'
 import { viewEvent } from '../view/published.js'
 import { channelTag } from '../wire/channel-tags.js'
 import type { AgreedView, Peer } from '../wire/view-codec.js'
-import type { ParsedEntry } from './ledger.js'
-import { digestOf, type Roster } from './roster.js'
+import type { Checkpoint, Ledger, ParsedEntry } from './ledger.js'
+import type { Position } from './messages.js'
+import { epochOf } from './roster.js'
 
-const VIEW = { id: 1, tokenBase: 0 }
 const NO_ENDPOINT: Endpoint = Object.freeze({ address: '', port: 0 })
 /** No member opens this channel. */
 const SETTLED = channelTag('tutti:settled')
@@ -23,61 +23,77 @@ interface HeldBlock {
   unread: number
 }
 
-/** Turns decided batches into the application's events. There is one view, in which a member keeps its incarnation. */
+/** Turns decided batches into the application's events. Each epoch is one view. */
 export class Publisher {
-  readonly members: readonly Member[]
   /** Null until this member has joined. */
   view: AgreedView | null = null
   unreadBytes = 0
+  readonly #ledger: Ledger
   readonly #config: EngineConfig
   readonly #outbox: Outbox
   readonly #counters: Counters
+  readonly #endpointOf: (member: Pick<Member, 'name' | 'incarnation'>) => Endpoint | undefined
   readonly #unread = new WeakMap<Delivery, HeldBlock>()
+  /** Of the last view. */
+  #members: readonly Member[] = []
+  #numbers: ViewNumbers = { id: 1, tokenBase: 0 }
 
   constructor(
-    roster: Roster,
+    ledger: Ledger,
     config: EngineConfig,
     outbox: Outbox,
     counters: Counters,
-    endpointOf: (rank: number) => Endpoint | undefined,
+    endpointOf: (member: Pick<Member, 'name' | 'incarnation'>) => Endpoint | undefined,
   ) {
-    const memberOf = (name: string, rank: number): Member => ({
-      name,
-      incarnation: digestOf(`${roster.digest} ${rank}`).slice(0, 16),
-      get endpoint() {
-        return endpointOf(rank) ?? NO_ENDPOINT
-      },
-      voter: true,
-    })
-    this.members = Object.freeze(roster.names.map((name, rank) => Object.freeze(memberOf(name, rank))))
+    this.#ledger = ledger
     this.#config = config
     this.#outbox = outbox
     this.#counters = counters
+    this.#endpointOf = endpointOf
   }
 
-  /** Emits the view. @param restore  the checkpoint from which the application continues, and its last index */
-  begin(lineage: string, restore: Uint8Array | undefined, index: number): void {
-    const { members } = this
-    const view: View = Object.freeze({ lineage, id: VIEW.id, members, primary: true })
-    const joined = this.view === null ? members : []
-    this.view = this.#agreed(view)
-    if (restore !== undefined) this.checkpoint({ restore }, index)
-    const change = { joined, left: [], departures: [], stayed: [], promoted: [], isFounder: false }
-    this.#outbox.deliveries.push(viewEvent(view, change, this.view, []))
-    this.#outbox.hasView = true
-    this.#counters.views++
+  /** By rank. A member of the last view is the same object. */
+  membersAfter(position: Position): readonly Member[] {
+    const endpointOf = this.#endpointOf
+    const members = this.#ledger.membersAfter(position).map(
+      (member): Member =>
+        this.#members.find(({ incarnation }) => incarnation === member.incarnation) ??
+        Object.freeze({
+          ...member,
+          get endpoint() {
+            return endpointOf(member) ?? NO_ENDPOINT
+          },
+          voter: true,
+        }),
+    )
+    return Object.freeze(members)
+  }
+
+  /** Emits the view at a position. @param restore  the checkpoint from which the application continues */
+  begin(lineage: string, position: Position, restore: Uint8Array | undefined): void {
+    const event = this.#enter(lineage, position, false)
+    if (restore !== undefined) this.checkpoint({ restore, members: this.#members }, position.index)
+    this.#outbox.deliveries.push(event)
+  }
+
+  /** Emits the view of the epoch that begins at that position. */
+  succeed(position: Position): void {
+    const before = this.#members
+    this.#outbox.deliveries.push(this.#enter(position.lineage, position, true))
+    this.checkpoint({ before, after: this.#members }, position.index)
   }
 
   /** The member skips to a checkpoint. Its blocks up to the ordinal `decided` are part of it. */
-  skip(rank: number, decided: number, restore: Uint8Array, index: number): void {
-    const self = this.members[rank]
+  skip(incarnation: string, decided: number, { position, state }: Checkpoint): void {
+    const rank = this.#members.findIndex(member => member.incarnation === incarnation)
+    const [self, view] = [this.#members[rank], this.#numbers]
     this.#counters.exclusions++
     this.#outbox.deliveries.push(
       // It has no messages, and settles the sends in those blocks.
-      new Delivery('messages', self, VIEW, 'total', true, undefined, rank, decided, NOT_REUSED, false, 0, SETTLED),
-      { type: 'excluded', incarnation: self.incarnation, reason: 'slow' },
+      new Delivery('messages', self, view, 'total', true, undefined, rank, decided, NOT_REUSED, false, 0, SETTLED),
+      { type: 'excluded', incarnation, reason: 'slow' },
     )
-    this.begin(this.view!.lineage, restore, index)
+    this.begin(position.lineage, position, state)
   }
 
   checkpoint(checkpoint: CheckpointTask, index: number): void {
@@ -112,8 +128,8 @@ export class Publisher {
       for (const { channel, count, spans } of runs[i] ?? []) {
         const delivery = new Delivery(
           'messages',
-          this.members[sender],
-          VIEW,
+          this.#members[sender],
+          this.#numbers,
           'total',
           true,
           index,
@@ -140,6 +156,22 @@ export class Publisher {
     this.#unread.delete(delivery)
   }
 
+  /** @param isSeamless  this member has delivered all of the last view */
+  #enter(lineage: string, position: Position, isSeamless: boolean): ViewEvent {
+    const [before, members] = [this.#members, this.membersAfter(position)]
+    this.#members = members
+    this.#numbers = { id: epochOf(position).number + 1, tokenBase: 0 }
+    const view: View = Object.freeze({ lineage, id: this.#numbers.id, members, primary: true })
+    this.view = this.#agreed(view)
+    const joined = members.filter(member => !before.includes(member))
+    const left = before.filter(member => !members.includes(member))
+    const departures = left.map(member => ({ member, reason: 'removed' as const }))
+    const stayed = isSeamless ? members.filter(member => before.includes(member)) : []
+    this.#outbox.hasView = true
+    this.#counters.views++
+    return viewEvent(view, { joined, left, departures, stayed, promoted: [], isFounder: false }, this.view, [])
+  }
+
   #hold(delivery: Delivery, block: HeldBlock): void {
     this.#unread.set(delivery, block)
     this.unreadBytes += DELIVERY_BYTES + (block.unread++ === 0 ? block.bytes : 0)
@@ -152,6 +184,6 @@ export class Publisher {
     )
     const history = { origin: view.lineage, forks: 0, era: 0, replaced: [] }
     const settings = { checkBodies, messageBytesMax, packetBytes, features: 0, quorumMin: 1, expect: 0 }
-    return { ...view, ...VIEW, ...rules, ...history, ...settings, tag: 1, members }
+    return { ...view, ...this.#numbers, ...rules, ...history, ...settings, tag: 1, members }
   }
 }

@@ -1,19 +1,28 @@
 // Everything that a member signs is one line of text, so a proof can be read, and checked with any ECDSA tool.
 import type { SignaturePort } from '../ports.js'
 import type { FaultProof } from '../types.js'
-import type { Accusation, Batch, Certified, Claim, RoundChange, Vote } from './messages.js'
+import {
+  type Accusation,
+  type Batch,
+  type Certified,
+  type Claim,
+  type RoundChange,
+  SUCCESSION,
+  type Vote,
+} from './messages.js'
 import { digestOf, type Roster } from './roster.js'
 
 export const PURPOSE = 'tutti-byzantine-1'
-/** A founder that restarts without a log may vote again at these heights, so two votes there prove nothing. */
+/** A founder that restarts without a log may vote again at these heights of an epoch, so two votes there prove nothing. */
 export const FOUNDING_HEIGHTS = 2
 
 type Unsigned<T> = Omit<T, 'signature' | 'signer' | 'lock'>
 
-export function batchDigest({ height, previous, author, claims }: Batch): string {
+export function batchDigest({ height, previous, author, claims, succession }: Batch): string {
   const lines = claims.map(
     claim => `${claim.sender} ${claimFields(claim)} ${Buffer.from(claim.signature).toString('hex')}`,
   )
+  if (succession !== undefined) lines.push(`succession ${digestOf(SUCCESSION.encode(succession))}`)
   return digestOf([`${height} ${previous} ${author}`, ...lines].join('\n'))
 }
 
@@ -33,7 +42,7 @@ function subjectOf(statement: string): { subject: string; value: string } | null
   return { subject: [roster, lineage, isVote, major, minor].join(' '), value }
 }
 
-/** Writes, signs and verifies the statements of one lineage. */
+/** Writes, signs and verifies the statements of one lineage and epoch. They count heights from its beginning. */
 export class Notary {
   readonly roster: Roster
   readonly rank: number
@@ -45,16 +54,16 @@ export class Notary {
     this.roster = roster
     this.rank = rank
     this.#signatures = signatures
-    this.#prefix = `${PURPOSE} ${roster.digest} ${lineage || '-'}`
+    this.#prefix = `${PURPOSE} ${roster.scope} ${lineage || '-'}`
   }
 
   /** B8: a vote names its height and round, so it counts in no other. */
   voteText({ isCommit, height, round, digest }: Unsigned<Vote>): string {
-    return `${this.#prefix} ${isCommit ? 'commit' : 'prepare'} ${height} ${round} ${digest}`
+    return `${this.#prefix} ${isCommit ? 'commit' : 'prepare'} ${height - this.roster.epoch.base} ${round} ${digest}`
   }
 
   changeText({ height, round, locked }: Unsigned<RoundChange>): string {
-    return `${this.#prefix} change ${height} ${round} ${locked}`
+    return `${this.#prefix} change ${height - this.roster.epoch.base} ${round} ${locked}`
   }
 
   claimText(claim: Unsigned<Claim>): string {

@@ -33,10 +33,13 @@ export class Supplier {
   decisions(first: number, peer: Peer, to: Endpoint, nowMs: number): void {
     const { decisions } = this.#transmitter.backlogOf(peer, to, nowMs)
     decisions.length = 0
+    // With another roster, the member would take the decisions for forgeries.
+    if (this.#ledger.rosterAt(first) !== peer.status!.roster) return
     for (let height = first; height < first + SYNC_HEIGHTS_MAX; height++) {
       const decision = this.#ledger.at(height)?.decision
       if (decision === undefined || !peer.charge(DATAGRAM_BYTES, nowMs)) return
       decisions.push(decision)
+      if (decision.batch.succession !== undefined) return
     }
   }
 

@@ -1,6 +1,8 @@
 import type { Membership } from '../byzantine/agreement.js'
 import { ByzantineEngine } from '../byzantine/engine.js'
+import { removal } from '../byzantine/handover.js'
 import { ByzantineJournal } from '../byzantine/journal.js'
+import type { Ledger } from '../byzantine/ledger.js'
 import { groupTagOf } from '../byzantine/packets.js'
 import { Roster } from '../byzantine/roster.js'
 import { Upgrade } from '../byzantine/upgrade.js'
@@ -8,6 +10,7 @@ import { TuttiError } from '../errors.js'
 import type { Ports } from '../ports.js'
 import type { CheckedOptions } from '../runtime/options.js'
 import { CheckpointTransfer } from '../services/byzantine/checkpoint-transfer.js'
+import { MEMBERS_CHANNEL, Reconfigurer } from '../services/byzantine/reconfigurer.js'
 import { BYZANTINE_STATES_CHANNEL, ByzantineReplicas } from '../services/byzantine/replicas.js'
 import type { Mode, ModeHost, ModeServices } from './mode.js'
 
@@ -16,17 +19,18 @@ export function rosterOf(options: CheckedOptions, { signatures, log }: Ports): R
   const { group, messageBytesMax, state } = options
   const { checkpointBytes } = options.byzantine!
   const settings = { group, messageBytesMax, checkpointBytes, hasState: state !== undefined, hasLog: log !== undefined }
-  return new Roster(signatures.fingerprints, settings)
+  return new Roster(signatures, settings)
 }
 
 /** Prepares a member of a Byzantine group, and reads its log. */
 export async function openByzantineMode(options: CheckedOptions, ports: Ports): Promise<Mode> {
-  const roster = rosterOf(options, ports)
-  const journal = ports.log && (await ByzantineJournal.open(ports.log, roster, options.name))
-  const signatures = ports.signatures!
+  const listed = rosterOf(options, ports)
+  const journal = ports.log && (await ByzantineJournal.open(ports.log, listed, options.name))
+  const roster = journal === undefined ? listed : rosterIn(journal.ledger, listed, options.name)
+  const { signatures } = roster
   const upgrade = new Upgrade(roster, options.name, signatures)
   const { roundTimeoutMs, firstStart: isFirstStart, twin: isTwin } = options.byzantine!
-  const membership: Membership = { roster, journal, signatures, upgrade, roundTimeoutMs, isFirstStart, isTwin }
+  const membership: Membership = { roster, listed, journal, signatures, upgrade, roundTimeoutMs, isFirstStart, isTwin }
   return {
     plainTag: groupTagOf(options.group),
     mayLie: true,
@@ -36,9 +40,20 @@ export async function openByzantineMode(options: CheckedOptions, ports: Ports): 
   }
 }
 
-function startServices({ roster, journal, upgrade }: Membership, host: ModeHost): ModeServices {
+/** The last roster in the log that has this member with its key. */
+function rosterIn({ roster, previous, position }: Ledger, listed: Roster, name: string): Roster {
+  const own = [roster, previous].find(each => each?.keeps(listed, name))
+  if (own !== undefined) return own
+  if (position.successions.some(({ roster }) => roster === listed.digest)) throw removal(listed.settings.group)
+  const problem = `the log ends while ${name} has another key: restore that key, or start the new one with an empty log.dir`
+  throw new TuttiError('ERR_TUTTI_OPTION', problem)
+}
+
+function startServices({ listed, journal, upgrade }: Membership, host: ModeHost): ModeServices {
   const { context, registry, events, diagnostics, disk, transferListener, logFailed } = host
-  const replicas = new ByzantineReplicas(registry.channel(BYZANTINE_STATES_CHANNEL), context, roster, upgrade)
+  const founders = journal?.ledger.founders ?? listed
+  const replicas = new ByzantineReplicas(registry.channel(BYZANTINE_STATES_CHANNEL), context, founders, upgrade)
+  const reconfigurer = registry.register(MEMBERS_CHANNEL, channel => new Reconfigurer(channel, context, listed))
   const transfer = new CheckpointTransfer(replicas, context, events, transferListener)
   journal?.start({
     progressed: () => context.driver.poke(),
@@ -47,5 +62,5 @@ function startServices({ roster, journal, upgrade }: Membership, host: ModeHost)
     checkpointFailed: error => diagnostics.alert(error),
     failed: logFailed,
   })
-  return { transfer, replicas, trusting: undefined, close: () => journal?.close() }
+  return { transfer, replicas, reconfigurer, trusting: undefined, close: () => journal?.close() }
 }

@@ -27,6 +27,8 @@ const excludedChannel = channel('tutti:excluded')
 const TOO_SLOW =
   'this member was excluded because it reads too slowly (`slowMember`), and misses messages until it has rejoined: read faster, or in another process'
 
+const relisted = (names: readonly string[]): string =>
+  `the names or keys in byzantine.members are not those that the group has (${names.join(', ')}), which apply: update the option, or change the members with reconfigure`
 const STARTED_BEFORE =
   'this member has run in the group before: remove byzantine.firstStart (--first-start), because with it a member that has lost its disk could contradict its votes'
 
@@ -107,6 +109,7 @@ export class Diagnostics implements Reporter {
     else if (event.type === 'degraded') this.#degraded(event.health)
     else if (event.type === 'diverged') this.#diverged(event.index, event.members)
     else if (event.type === 'started-before') this.warn('TUTTI_FIRST_START', STARTED_BEFORE)
+    else if (event.type === 'relisted') this.warn('TUTTI_BYZANTINE_MEMBERS', relisted(event.names))
     else if (event.type === 'outdated') this.#outdated(event.at)
     else if (event.type === 'presumed') this.#presumed(event.dead)
     else if (event.type === 'report') this.#listeners.safely(() => group.emit('report', event.report))

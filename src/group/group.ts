@@ -5,6 +5,7 @@ import { TuttiError } from '../errors.js'
 import { INSPECT, type Inspect, print } from '../inspect.js'
 import { Mismatches } from '../mismatches.js'
 import type { Ports } from '../ports.js'
+import type { ReconfigureOptions } from '../runtime/byzantine-options.js'
 import { MemberContext } from '../runtime/context.js'
 import { DiskWatch } from '../runtime/disk-watch.js'
 import { Dispatcher } from '../runtime/dispatcher.js'
@@ -384,6 +385,17 @@ export class Group extends Messenger<GroupEvents> {
     this.#lifecycle.checkOpen()
     trusted(this.#services, 'reform')
     this.#driver.reform()
+  }
+
+  /**
+   * Approves a new list of members of a Byzantine group. The list takes effect when 2k + 1 current members have approved
+   * the same one. Resolves when this member has seen that, and at once if the group has these members already.
+   */
+  async reconfigure(options: ReconfigureOptions): Promise<void> {
+    const { reconfigurer } = this.#services
+    if (reconfigurer !== undefined) return reconfigurer.reconfigure(options)
+    const problem = 'only a Byzantine group has a list of members: in this one, they join and leave by themselves'
+    throw new TuttiError('ERR_TUTTI_UNSUPPORTED', problem)
   }
 
   /**

@@ -9,6 +9,7 @@ import type { EventQueue } from '../runtime/event-queue.js'
 import type { ServiceRegistry } from '../runtime/service-registry.js'
 import type { Transfer, TransferListener } from '../runtime/transfer.js'
 import type { Backups } from '../services/backup/service.js'
+import type { Reconfigurer } from '../services/byzantine/reconfigurer.js'
 import type { Calls } from '../services/calls/service.js'
 import type { Durability } from '../services/durability.js'
 import type { ReplicaManager } from '../services/replica/manager.js'
@@ -54,6 +55,8 @@ export interface ModeHost {
 export interface ModeServices {
   readonly transfer: Transfer
   readonly replicas: Pick<ReplicaManager, 'open'>
+  /** Only in a Byzantine group. */
+  readonly reconfigurer?: Reconfigurer
   /** Undefined in a Byzantine group. */
   readonly trusting: TrustingServices | undefined
   /** The member has closed. Resolves when no checkpoint is being written. */

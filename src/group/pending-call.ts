@@ -33,8 +33,11 @@ export function pendingCall(
  * The number of members for which `join` waits. A founder of 0.2 admits a member without a log to its provisional lineage,
  * and the first message of that member would make the empty log a second history.
  */
-export const expectedBy = ({ expect, log }: CheckedOptions, view: AgreedView): number =>
-  view.logged && log === undefined ? Math.max(expect, view.expect) : expect
+export const expectedBy = ({ expect, log, byzantine }: CheckedOptions, view: AgreedView): number => {
+  // The group may have become smaller than the options say.
+  if (byzantine !== undefined) return Math.min(expect, view.members.length)
+  return view.logged && log === undefined ? Math.max(expect, view.expect) : expect
+}
 
 /** A member with another secret looks like one that is down or behind a firewall, and `reform` would then split the group. */
 const ABSENCES: readonly Waiting['reason'][] = [

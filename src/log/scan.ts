@@ -3,14 +3,7 @@ import { type Block, validBlocks } from './block.js'
 import { blocksIn } from './block-reader.js'
 import type { Disk } from './disk.js'
 import { REMOVED_DRAFT } from './removed-files.js'
-import {
-  decodeFileHeader,
-  FILE_HEADER_BYTES,
-  type FileHeader,
-  fileName,
-  numberIn,
-  SEATS_LOG_VERSION,
-} from './segment.js'
+import { decodeFileHeader, FILE_HEADER_BYTES, type FileHeader, fileName, LOG_VERSION_MAX, numberIn } from './segment.js'
 
 /** A segment, up to the end of its last good block. */
 export interface Segment {
@@ -115,10 +108,10 @@ export const numbered = (
 
 async function headerOf(disk: Disk, name: string): Promise<FileHeader | undefined> {
   const header = decodeFileHeader(await disk.read(name, 0, FILE_HEADER_BYTES))
-  if (header !== undefined && header.version > SEATS_LOG_VERSION) {
+  if (header !== undefined && header.version > LOG_VERSION_MAX) {
     throw new TuttiError(
       'ERR_TUTTI_UNSUPPORTED',
-      `${disk.path}/${name} has version ${header.version} of the log's format, and this release reads up to version ${SEATS_LOG_VERSION}: update tutti.`,
+      `${disk.path}/${name} has version ${header.version} of the log's format, and this release reads up to version ${LOG_VERSION_MAX}: update tutti.`,
     )
   }
   return header

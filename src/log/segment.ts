@@ -14,8 +14,11 @@ export const FILE_HEADER_BYTES = 512
 export const LOG_VERSION = 1
 /** Release 0.1 would skip the records of a Byzantine group, and take its log for an empty one. */
 export const BYZANTINE_LOG_VERSION = 2
-/** The newest format. Earlier releases would skip the seats in a view, and restart the group without a majority of them. */
+/** Earlier releases would skip the seats in a view, and restart the group without a majority of them. */
 export const SEATS_LOG_VERSION = 3
+/** Earlier releases would skip a change of members in a Byzantine group, and vote again in an epoch that has ended. */
+export const EPOCHS_LOG_VERSION = 4
+export const LOG_VERSION_MAX = EPOCHS_LOG_VERSION
 const CRC_AT = FILE_HEADER_BYTES - 4
 const NAME_AT = 18
 const SEGMENT = 0x7475746c

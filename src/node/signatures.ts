@@ -1,5 +1,5 @@
 import { type KeyObject, sign, verify } from 'node:crypto'
-import { checkFingerprints, fingerprintOf, type Key, parseKey } from '../byzantine/keys.js'
+import { checkFingerprints, coordinatesOf, fingerprintOf, type Key, keyAt, parseKey } from '../byzantine/keys.js'
 import { contradict } from '../byzantine/statements.js'
 import type { SignaturePort } from '../ports.js'
 import type { FaultProof } from '../types.js'
@@ -15,14 +15,29 @@ export function openSignatures(name: string, key: Key, members: Readonly<Record<
   const keys = new Map(
     Object.entries(members).map(([member, each]) => [member, parseKey(`byzantine.members.${member}`, each, 'public')]),
   )
-  const fingerprints = new Map([...keys].map(([member, each]) => [member, fingerprintOf(each)]))
-  checkFingerprints(name, fingerprintOf(own), fingerprints)
+  const port = portOf(own, keys)
+  checkFingerprints(name, fingerprintOf(own), port.fingerprints)
+  return port
+}
+
+export const signWith = (key: KeyObject, text: string): Uint8Array =>
+  sign('sha256', Buffer.from(text), { key, dsaEncoding })
+
+function portOf(own: KeyObject, keys: ReadonlyMap<string, KeyObject>): SignaturePort {
   return {
-    fingerprints,
-    sign: text => sign('sha256', Buffer.from(text), { key: own, dsaEncoding }),
+    fingerprints: mapValues(keys, fingerprintOf),
+    sign: text => signWith(own, text),
     verify: (member, text, signature) => isSigned(keys.get(member)!, text, signature),
+    publicKeys: {
+      encoded: mapValues(keys, coordinatesOf),
+      encode: (option, key) => coordinatesOf(parseKey(option, key as Key, 'public')),
+      open: encoded => portOf(own, mapValues(encoded, keyAt)),
+    },
   }
 }
+
+const mapValues = <A, B>(map: ReadonlyMap<string, A>, convert: (value: A) => B): Map<string, B> =>
+  new Map([...map].map(([name, value]) => [name, convert(value)]))
 
 /**
  * Whether the proof of a 'faulty' event shows that the owner of `publicKey` has contradicted itself. It needs no group,

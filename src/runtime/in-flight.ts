@@ -15,6 +15,7 @@ interface SendEntry {
   /** Number of the packet in which the message ends. */
   readonly seq: number
   readonly order: Order
+  readonly spansViews?: boolean | undefined
 }
 
 interface PlainEntry extends SendEntry {
@@ -68,12 +69,12 @@ export class InFlight {
   readonly #delivered = new Map<Order, number>()
 
   /** The engine has accepted a message. That settles a plain send; a safe one is settled by its delivery. */
-  add(waiting: PendingSend, { lineage, view, takenUpTo: seq, stable }: Progress): Sent {
+  add(waiting: PendingSend, { lineage, view, takenUpTo: seq, stable, spansViews }: Progress): Sent {
     const sent = { lineage, view }
     const order = orderNameOf(waiting.class)
     this.#forget(seq)
     if (isSafeClass(waiting.class)) {
-      this.#addSafe({ sent, seq, order, waiting })
+      this.#addSafe({ sent, seq, order, spansViews, waiting })
       return sent
     }
     waiting.resolve(sent)
@@ -209,10 +210,10 @@ export class InFlight {
   }
 
   /** Every member has a message that was delivered as safe, and all that its sender sent before it in that order. */
-  #isDelivered({ sent, order, seq }: SendEntry): boolean {
+  #isDelivered({ sent, order, seq, spansViews }: SendEntry): boolean {
     const view = this.#view
     if (sent.lineage !== view?.lineage) return false
-    if (sent.view !== view.id) return this.#hasStayed && sent.view < view.id
+    if (sent.view !== view.id && !spansViews) return this.#hasStayed && sent.view < view.id
     const last = this.#delivered.get(order)
     return last !== undefined && distance(seq, last) <= 0
   }

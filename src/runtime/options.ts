@@ -411,6 +411,17 @@ function logOf({
 /** Replicated states need room for their own messages. */
 const BYZANTINE_MESSAGE_BYTES_MIN = 1_024
 
+/** Returns the names of the members of a Byzantine group. */
+export function checkMemberList(option: string, members: unknown): string[] {
+  if (typeof members !== 'object' || members === null || Symbol.iterator in members)
+    throw wrong(`${option} must be a plain object with the public keys by name`)
+  const names = Object.keys(members)
+  for (const each of names) checkName(`a name in ${option}`, each)
+  if (names.length < 4 || names.length > BYZANTINE_MEMBERS_MAX || names.length % 3 !== 1)
+    throw wrong(`${option} needs 3k + 1 names for k faults (4, 7, 10 … ${BYZANTINE_MEMBERS_MAX}), not ${names.length}`)
+  return names
+}
+
 function byzantineOf(options: JoinOptions): CheckedByzantineOptions | undefined {
   const { byzantine, name, expect = 1, limits } = options
   if (byzantine === undefined) return undefined
@@ -420,14 +431,7 @@ function byzantineOf(options: JoinOptions): CheckedByzantineOptions | undefined 
     new Set(['key', 'members', 'roundTimeoutMs', 'checkpointBytes', 'firstStart', 'twin']),
   )
   const { key, members, roundTimeoutMs = 250, checkpointBytes = 32 * MIB } = byzantine
-  if (typeof members !== 'object' || members === null || Symbol.iterator in members)
-    throw wrong('byzantine.members must be a plain object with the public keys by name')
-  const names = Object.keys(members)
-  for (const each of names) checkName('a name in byzantine.members', each)
-  if (names.length < 4 || names.length > BYZANTINE_MEMBERS_MAX || names.length % 3 !== 1)
-    throw wrong(
-      `byzantine.members needs 3k + 1 names for k faults (4, 7, 10 … ${BYZANTINE_MEMBERS_MAX}), not ${names.length}`,
-    )
+  const names = checkMemberList('byzantine.members', members)
   if (!names.includes(name!))
     throw wrong(`name must be one of byzantine.members (${names.join(', ')}), not ${show(name)}`)
   whole('expect', expect, 1, names.length)

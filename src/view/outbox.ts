@@ -26,6 +26,8 @@ export interface Progress {
   readonly takenUpTo: number
   /** Last packet that all receivers of the stream have. */
   readonly stable: number
+  /** The stream goes on in later views, so the end of this one does not deliver the message. */
+  readonly spansViews?: boolean
 }
 
 /** Events of a member besides views and messages. */
@@ -63,6 +65,8 @@ export type EngineEvent =
   | { readonly type: 'health' | 'degraded'; readonly health: Health }
   /** A member with `byzantine.firstStart` has run in its group before. */
   | { readonly type: 'started-before' }
+  /** The Byzantine group has other members than the options list. */
+  | { readonly type: 'relisted'; readonly names: readonly string[] }
   /** The status of another process does not fit this member's Byzantine options. */
   | { readonly type: 'mismatch'; readonly cause: 'key' | 'roster'; readonly at: Endpoint; readonly name?: string }
   /** The endpoints of the new view. */

@@ -32,7 +32,7 @@ export class Council {
     const signatures = new SimSignatures()
     this.notaries = Object.keys(members).map((name, rank) => {
       const port = signatures.open(name, { key: name, members })
-      return new Notary(new Roster(port.fingerprints, SETTINGS), rank, port, '0123456789abcdef')
+      return new Notary(new Roster(port, SETTINGS), rank, port, '0123456789abcdef')
     })
   }
 

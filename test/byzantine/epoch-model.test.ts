@@ -186,7 +186,15 @@ class Schedule {
 
   #start(keys: List, epoch: number): void {
     for (const key of keys.filter(each => !this.#twins.has(each)))
-      this.#nodes.push({ key, listed: epoch, epoch, batches: epoch === 0 ? [] : null, checkpoints: [], oldest: 0, isVoter: epoch === 0 })
+      this.#nodes.push({
+        key,
+        listed: epoch,
+        epoch,
+        batches: epoch === 0 ? [] : null,
+        checkpoints: [],
+        oldest: 0,
+        isVoter: epoch === 0,
+      })
   }
 
   #helpers(list: List): number {

@@ -6,7 +6,7 @@ import { rosterOf } from '../../src/group/byzantine.js'
 import { checkOptions } from '../../src/runtime/options.js'
 import { Liar } from '../../src/sim/byzantine/liar.js'
 
-export const members = { a: 'a', b: 'b', c: 'c', d: 'd' }
+export const members: Readonly<Record<string, string>> = { a: 'a', b: 'b', c: 'c', d: 'd' }
 
 export interface App {
   group: Group
@@ -21,6 +21,8 @@ export interface App {
 interface Setup extends JoinOptions {
   readonly checkpointBytes?: number
   readonly firstStart?: boolean
+  /** Default: those of a, b, c and d. The member's own key is the one that they list. */
+  readonly members?: Readonly<Record<string, string>>
   /** Default: the member's name. */
   readonly host?: string
   /** The list of texts is the `state`. */
@@ -44,7 +46,8 @@ export class World {
   }
 
   async start(name: string, setup: Setup = {}): Promise<App> {
-    const { checkpointBytes, firstStart, host = name, hasState, reads = true, ...rest } = { ...this.#setup, ...setup }
+    const all = { members, ...this.#setup, ...setup }
+    const { checkpointBytes, firstStart, members: listed, host = name, hasState, reads = true, ...rest } = all
     const app = { texts: [], faults: [], errors: [], warnings: [] } as unknown as App
     const state = {
       snapshot: () => JSON.stringify(app.texts),
@@ -54,7 +57,7 @@ export class World {
     }
     const options = {
       name,
-      byzantine: { key: name, members, checkpointBytes, firstStart },
+      byzantine: { key: listed[name], members: listed, checkpointBytes, firstStart },
       state: hasState ? state : undefined,
       waiting: (waiting: Waiting) => this.waits.push(waiting),
       logger: pino({ level: 'warn' }, { write: line => app.warnings.push(JSON.parse(line).code) }),

@@ -8,7 +8,7 @@ import {
   FILE_HEADER_BYTES,
   fileName,
   LOG_VERSION,
-  SEATS_LOG_VERSION,
+  LOG_VERSION_MAX,
 } from '../../src/log/segment.js'
 import type { LogPort } from '../../src/ports.js'
 import { type FileHost, fileHost } from './hosts.js'
@@ -166,7 +166,7 @@ describe('a corrupt log', () => {
 })
 
 it('a log of a later release is refused', async () => {
-  const header = { kind: 'segment', version: SEATS_LOG_VERSION + 1, group: 'orders', salt: SALT, first: 1 } as const
+  const header = { kind: 'segment', version: LOG_VERSION_MAX + 1, group: 'orders', salt: SALT, first: 1 } as const
   await writeFile(join(host.dir, FIRST), encodeFileHeader(header))
   await expect(host.open()).rejects.toMatchObject({ code: 'ERR_TUTTI_UNSUPPORTED' })
 })

@@ -43,7 +43,8 @@ export class CheckpointTransfer implements Transfer {
 
   exchange({ checkpoint, index }: StateEvent): void {
     if ('save' in checkpoint!) this.#save(checkpoint.save)
-    else this.#restore(checkpoint!.restore, index)
+    else if ('after' in checkpoint!) this.#replicas.succeed(checkpoint.before, checkpoint.after)
+    else this.#restore(checkpoint!.restore, checkpoint!.members, index)
   }
 
   hold(batch: DeliveredEvent[]): boolean {
@@ -112,11 +113,11 @@ export class CheckpointTransfer implements Transfer {
     reporter.warn('TUTTI_REPLAY_INCOMPLETE', `${problem}: pass the option \`state\` at all members`)
   }
 
-  #restore(checkpoint: Uint8Array, index: number): void {
+  #restore(checkpoint: Uint8Array, members: readonly Member[], index: number): void {
     const { options, lifecycle, self } = this.#context
     const { state } = options
     const end = 4 + readU32(checkpoint, 0)
-    this.#replicas.restore(checkpoint.subarray(4, end))
+    this.#replicas.restore(checkpoint.subarray(4, end), members)
     if (state === undefined) return
     const restore = (): Promise<null> => this.#restoreState(state, checkpoint.subarray(end), index)
     if (lifecycle.hasJoined) return this.#events.source(restore)

@@ -24,10 +24,10 @@ export class LocalCopy {
   readonly replica: Replica<unknown, unknown>
   candidate: Candidate | undefined
   readonly #machine: Machine
-  readonly #members: readonly Member[]
+  readonly #senderOf: (sender: number) => Member
   readonly #reporter: Reporter
   /** Senders of a change that was rejected. A faulty one must not fill the operator's log. */
-  readonly #reported = new Set<number>()
+  readonly #reported = new Set<string>()
   #state: unknown
   #version = 0
   #snapshotVersion = 0
@@ -35,13 +35,13 @@ export class LocalCopy {
   constructor(
     name: string,
     machine: Machine,
-    members: readonly Member[],
+    senderOf: (sender: number) => Member,
     reporter: Reporter,
     backend: Omit<ReplicaBackend<unknown, unknown>, 'state'>,
   ) {
     this.replica = new Replica(name, { ...backend, state: () => this.#state })
     this.#machine = machine
-    this.#members = members
+    this.#senderOf = senderOf
     this.#reporter = reporter
   }
 
@@ -74,15 +74,15 @@ export class LocalCopy {
   }
 
   #apply([sender, index, bytes]: StoredChange, isLive: boolean): void {
-    const origin = { from: this.#members[sender], index, token: BigInt(index), version: this.#version }
+    const origin = { from: this.#senderOf(sender), index, token: BigInt(index), version: this.#version }
     try {
       const change = this.#decodeChange(bytes)
       const next = this.#machine.apply(this.#state, change, origin)
       if (next !== undefined) this.#state = next
       if (isLive) this.#emit(() => this.replica.emit('change', change, origin))
     } catch (error) {
-      if (this.#reported.has(sender)) return
-      this.#reported.add(sender)
+      if (this.#reported.has(origin.from.incarnation)) return
+      this.#reported.add(origin.from.incarnation)
       const problem = `the replicated state ${this.replica.name} has rejected a change by ${origin.from.name}`
       this.#reporter.warn('TUTTI_BAD_CHANGE', `${problem}: ${messageOf(error)}`)
     }

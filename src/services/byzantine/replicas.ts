@@ -8,6 +8,7 @@ import type { MemberContext } from '../../runtime/context.js'
 import { checkFlag } from '../../runtime/options.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
 import { IN_ORDER, WRITE } from '../../runtime/traffic.js'
+import type { Member } from '../../types.js'
 import { isGone } from '../chunks.js'
 import { pack } from '../msgpack/index.js'
 import { TABLES } from '../replica/built-in.js'
@@ -31,9 +32,10 @@ export class ByzantineReplicas {
   readonly table: StateTable
   readonly channel: ServiceChannel
   readonly #context: MemberContext
-  readonly #roster: Roster
   readonly #upgrade: Upgrade
-  readonly #rank: number
+  #rank: number
+  /** Of the table's place in the total order; undefined: those of the first view. */
+  #members: readonly Member[] | undefined
   readonly #open = new Map<string, LocalCopy>()
   /** By id: whether this member's change was accepted; undefined: it has not been delivered. */
   readonly #writes = new Map<number, boolean | undefined>()
@@ -46,19 +48,18 @@ export class ByzantineReplicas {
     this.table = new StateTable(roster)
     this.channel = channel
     this.#context = context
-    this.#roster = roster
     this.#upgrade = upgrade
     this.#rank = roster.names.indexOf(context.options.name)
   }
 
   /** See `Group.replicate`. */
   async open<State, Change>(name: string, options: ReplicaOptions<State, Change>): Promise<Replica<State, Change>> {
-    const { lifecycle, view, reporter } = this.#context
+    const { lifecycle, reporter } = this.#context
     checkReplicaOptions(name, options)
     lifecycle.check(options.signal)
     if (TABLES.includes(name)) throw untrusted('a lock, a leader or runOnce')
     if (this.#open.has(name)) throw new TuttiError('ERR_TUTTI_OPTION', `this member replicates ${name} already`)
-    const copy: LocalCopy = new LocalCopy(name, options as Machine, view!.members, reporter, {
+    const copy: LocalCopy = new LocalCopy(name, options as Machine, sender => this.#senderOf(sender), reporter, {
       send: (change, changeOptions) => this.#write(copy, change, changeOptions),
       close: () => void (this.#open.get(name) === copy && this.#open.delete(name)),
     })
@@ -82,7 +83,8 @@ export class ByzantineReplicas {
   }
 
   /** Continues from the table of a checkpoint. */
-  restore(encoded: Uint8Array): void {
+  restore(encoded: Uint8Array, members: readonly Member[]): void {
+    this.#enter(members)
     this.table.restore(encoded)
     for (const [name, copy] of [...this.#open]) {
       try {
@@ -93,6 +95,25 @@ export class ByzantineReplicas {
         this.#context.reporter.alert(error as TuttiError)
       }
     }
+  }
+
+  /** A new epoch begins. Its members attest the snapshots that are due. */
+  succeed(before: readonly Member[], after: readonly Member[]): void {
+    this.#enter(after)
+    this.table.succeed(before, after)
+    for (const [name, { candidate }] of this.#open) {
+      if (candidate !== undefined) candidate.stage = 'new'
+      this.#update(name)
+    }
+  }
+
+  #enter(members: readonly Member[]): void {
+    this.#members = members
+    this.#rank = members.findIndex(({ name }) => name === this.#context.options.name)
+  }
+
+  #senderOf(sender: number): Member {
+    return (this.#members ?? this.#context.view!.members)[sender] ?? this.table.formerSender(sender)
   }
 
   /** The new rules concern only the table, so a group that uses no states never starts them. */
@@ -141,7 +162,7 @@ export class ByzantineReplicas {
           'ERR_TUTTI_FATE_UNKNOWN',
           `this member fell behind while it changed ${name}: read the state`,
         )
-      if (!isAccepted) throw overflow(name, this.#roster.faultsMax + 1)
+      if (!isAccepted) throw overflow(name, this.table.faultsMax + 1)
     } finally {
       this.#writes.delete(id)
     }
@@ -167,7 +188,7 @@ export class ByzantineReplicas {
       const { version } = candidate
       candidate.stage = 'certified'
       driver.after(place * PUBLISH_MS, () => this.#publish(copy, version))
-    } else if (others.length > this.#roster.faultsMax && candidate.stage !== 'disputed') {
+    } else if (others.length > this.table.faultsMax && candidate.stage !== 'disputed') {
       candidate.stage = 'disputed'
       const problem = `this member's snapshot of ${copy.replica.name} differs from those of the others`
       reporter.alert(new TuttiError('ERR_TUTTI_STATE', `${problem}: \`apply\` and \`snapshot\` must be deterministic`))

@@ -8,6 +8,7 @@
 // From level 1 on (byzantine/upgrade.ts), a sender whose quota fills causes snapshots of small states too, and a target
 // for which no snapshot comes moves on to a later version.
 import { digestOf, type Roster } from '../../byzantine/roster.js'
+import type { Member } from '../../types.js'
 import { NAME_BYTES_MAX } from '../../wire/limits.js'
 import { bytes, MessageFormat, number } from '../formats.js'
 import { packState, unpackState } from '../msgpack/index.js'
@@ -69,18 +70,20 @@ const costOf = ([, , { length }]: StoredChange, version: number): number =>
   length + CHANGE_BYTES + (version === 1 ? STATE_BYTES : 0)
 
 export class StateTable {
-  readonly #faultsMax: number
+  faultsMax: number
   #states = new Map<string, StoredState>()
   /** By sender: the cost of its changes in the table. */
   #used: number[]
   #baseBytes = 0
   /** By sender: how much more it can send before the next sweep. Null at level 0. */
   #sweepAfter: number[] | null = null
+  /** Removed members that still have changes here. As senders, they are numbered after the ranks. */
+  #former: (readonly [name: string, incarnation: string])[] = []
   /** The states that a sweep has given a target. This is not part of the table. */
   #swept: string[] = []
 
   constructor({ size, faultsMax }: Pick<Roster, 'size' | 'faultsMax'>) {
-    this.#faultsMax = faultsMax
+    this.faultsMax = faultsMax
     this.#used = new Array(size).fill(0)
   }
 
@@ -98,12 +101,35 @@ export class StateTable {
 
   /** At level 0, the bytes are those of an older member. */
   encode(): Uint8Array {
-    return packState([this.#states, this.#used, this.#baseBytes, ...(this.isUpgraded ? [this.#sweepAfter] : [])])
+    const later = [...(this.isUpgraded ? [this.#sweepAfter] : []), ...(this.#former.length > 0 ? [this.#former] : [])]
+    return packState([this.#states, this.#used, this.#baseBytes, ...later])
   }
 
   restore(encoded: Uint8Array): void {
-    ;[this.#states, this.#used, this.#baseBytes, this.#sweepAfter = null] =
-      unpackState<[Map<string, StoredState>, number[], number, number[]?]>(encoded)
+    ;[this.#states, this.#used, this.#baseBytes, this.#sweepAfter = null, this.#former = []] =
+      unpackState<[Map<string, StoredState>, number[], number, number[]?, [string, string][]?]>(encoded)
+    this.faultsMax = (this.#used.length - this.#former.length - 1) / 3
+  }
+
+  formerSender(sender: number): Member {
+    const [name, incarnation] = this.#former[sender - this.#used.length + this.#former.length]
+    return { name, incarnation, endpoint: { address: '', port: 0 }, voter: true }
+  }
+
+  /** A new epoch begins, with the rules of level 1. Its k may be higher, so earlier attestations are void (B30). */
+  succeed(before: readonly Member[], after: readonly Member[]): void {
+    const senders = [...before.map(({ name, incarnation }) => [name, incarnation] as const), ...this.#former]
+    const stays = (id: string): boolean => after.some(({ incarnation }) => incarnation === id)
+    this.#former = senders.filter(([, id], sender) => !stays(id) && this.#used[sender] > 0)
+    const ids = [...after.map(({ incarnation }) => incarnation), ...this.#former.map(([, id]) => id)]
+    const numbers = senders.map(([, id]) => ids.indexOf(id))
+    this.#used = ids.map((_, sender) => this.#used[numbers.indexOf(sender)] ?? 0)
+    this.#sweepAfter = ids.map(() => 0)
+    this.faultsMax = (after.length - 1) / 3
+    for (const state of this.#states.values()) {
+      state.attestations = []
+      for (const [i, [sender, ...rest]] of state.changes.entries()) state.changes[i] = [numbers[sender], ...rest]
+    }
   }
 
   /** Returns the names of the states that sweeps have given a target since the last call. */
@@ -155,7 +181,7 @@ export class StateTable {
   certifiers({ attestations }: StoredState, member: number): Attestation[] {
     const own = attestations.find(each => each.member === member)
     const equal = attestations.filter(({ digest, length }) => digest === own?.digest && length === own.length)
-    return equal.length > this.#faultsMax ? equal : []
+    return equal.length > this.faultsMax ? equal : []
   }
 
   part(name: string, member: number, version: number, offset: number, part: Uint8Array): void {

@@ -1,7 +1,7 @@
 import { type Claim, type Frame, STATUS, type Status } from '../../byzantine/messages.js'
 import { FrameReader, groupTagOf, PacketWriter, UNIT_BYTES } from '../../byzantine/packets.js'
 import { signStatus } from '../../byzantine/peers.js'
-import { digestOf, type Roster } from '../../byzantine/roster.js'
+import { digestOf, epochOf, FIRST_EPOCH, type Roster } from '../../byzantine/roster.js'
 import { batchDigest, Notary } from '../../byzantine/statements.js'
 import type { NetworkHandler, NetworkPort, Ports } from '../../ports.js'
 import type { Endpoint } from '../../types.js'
@@ -43,7 +43,9 @@ export class Liar implements NetworkPort {
   victim = 0
   readonly #sim: Simulation
   readonly #ports: Ports
-  readonly #roster: Roster
+  #roster: Roster
+  /** By digest: those that it has heard of. */
+  readonly #rosters = new Map<string, Roster>()
   readonly #name: string
   readonly #random: SeededRandom
   readonly #outbox = new Outbox()
@@ -67,6 +69,7 @@ export class Liar implements NetworkPort {
     this.#sim = sim
     this.#ports = ports
     this.#roster = roster
+    this.#rosters.set(roster.digest, roster)
     this.#name = name
     this.#random = random
     this.#writer = new PacketWriter(this.#outbox, {
@@ -77,7 +80,7 @@ export class Liar implements NetworkPort {
   }
 
   get notary(): Notary {
-    return new Notary(this.#roster, this.#roster.names.indexOf(this.#name), this.#ports.signatures!, this.#lineage)
+    return new Notary(this.#roster, this.#roster.names.indexOf(this.#name), this.#roster.signatures, this.#lineage)
   }
 
   start(handler: NetworkHandler): void {
@@ -115,7 +118,8 @@ export class Liar implements NetworkPort {
   /** @param to  null: all members */
   send(to: Endpoint | null, frame: Frame): void {
     const { bytes, offsets, lengths } = this.#outbox
-    this.#writer.frame(to, frame)
+    const epoch = this.#roster.epoch.number
+    this.#writer.frame(to, epoch === 0 ? frame : { ...frame, epoch })
     for (const [i, at] of offsets.entries()) this.#transmit(to, bytes[i].subarray(at, at + lengths[i]))
     this.#outbox.clearDatagrams()
   }
@@ -125,6 +129,9 @@ export class Liar implements NetworkPort {
   }
 
   #capture(frame: Frame): void {
+    const succession = frame.succession ?? (frame.proposal ?? frame.decision)?.batch.succession
+    const next = succession && this.#roster.with(succession.members, FIRST_EPOCH)
+    if (next) this.#rosters.set(next.digest, next)
     if (frame.claim && frame.claim.length > (this.#largest?.length ?? 0)) this.#largest = frame.claim
     this.#captured[Math.min(this.#captured.length, this.#random.below(CAPTURED_MAX))] = frame
   }
@@ -168,6 +175,8 @@ export class Liar implements NetworkPort {
   }
 
   #status(truth: Status): Frame {
+    if (epochOf(truth).number !== this.#roster.epoch.number)
+      this.#roster = (this.#rosters.get(truth.roster) ?? this.#roster).at(epochOf(truth))
     this.#lineage = truth.lineage
     this.#height = truth.height
     if (this.#oldCheckpoints.length === 0) this.#oldCheckpoints = truth.checkpoints

@@ -21,10 +21,19 @@ export class SimSignatures {
       fingerprints.set(member, this.#number(`byzantine.members.${member}`, each, 'public'))
     const own = this.#number('byzantine.key', key, 'private')
     checkFingerprints(name, own, fingerprints)
+    return this.#port(own, fingerprints)
+  }
+
+  #port(own: string, fingerprints: ReadonlyMap<string, string>): SignaturePort {
     return {
       fingerprints,
       sign: text => signatureOf(own, text),
       verify: (member, text, signature) => signatureOf(fingerprints.get(member)!, text).equals(signature),
+      publicKeys: {
+        encoded: new Map([...fingerprints].map(([member, number]) => [member, Buffer.from(number)])),
+        encode: (option, key) => Buffer.from(this.#number(option, key as Key, 'public')),
+        open: keys => this.#port(own, new Map([...keys].map(([member, key]) => [member, Buffer.from(key).toString()]))),
+      },
     }
   }
 

@@ -143,7 +143,7 @@ export const byzantineMutants = [
   {
     name: 'byzantine: B13 one attestation replaces a replicated state',
     file: 'src/services/byzantine/state-table.ts',
-    find: 'equal.length > this.#faultsMax',
+    find: 'equal.length > this.faultsMax',
     replace: 'equal.length > 0',
     tests: ['test/byzantine/states.test.ts'],
   },

@@ -181,7 +181,7 @@ export const orderMutants = [
   {
     name: 'orders: resolves a safe send with a delivery of another view',
     file: 'src/runtime/in-flight.ts',
-    find: 'if (sent.view !== view.id) return this.#hasStayed && sent.view < view.id',
+    find: 'if (sent.view !== view.id && !spansViews) return this.#hasStayed && sent.view < view.id',
     replace: 'if (sent.view < view.id) return this.#hasStayed',
     tests: ['test/runtime/in-flight.test.ts'],
   },

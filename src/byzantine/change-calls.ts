@@ -1,0 +1,50 @@
+import { TuttiError } from '../errors.js'
+import type { ListedMember } from './messages.js'
+import { isSameList } from './roster.js'
+
+export interface Call {
+  resolve(): void
+  reject(error: unknown): void
+}
+
+/** This member's calls of `reconfigure` that wait. They all name the same members. */
+export class ChangeCalls {
+  /** Undefined: no call waits. */
+  wish: { readonly members: readonly ListedMember[]; readonly epoch: number } | undefined
+  readonly #calls = new Set<Call>()
+
+  /** @throws TuttiError if another call waits for other members */
+  add(members: readonly ListedMember[], epoch: number, call: Call): void {
+    if (this.wish !== undefined && !isSameList(this.wish.members, members))
+      throw new TuttiError('ERR_TUTTI_OPTION', 'an earlier call of reconfigure waits for other members: abort it first')
+    this.wish ??= { members, epoch }
+    this.#calls.add(call)
+  }
+
+  remove(call: Call): void {
+    this.#calls.delete(call)
+    if (this.#calls.size === 0) this.wish = undefined
+  }
+
+  /** The group has reached an epoch. @param lists  those that it has had since the one of the calls */
+  reached(epoch: number, lists: readonly (readonly ListedMember[])[]): void {
+    const { wish } = this
+    if (wish === undefined) return
+    if (lists.some(list => isSameList(list, wish.members))) this.#settle(call => call.resolve())
+    else if (epoch > wish.epoch) {
+      const names = lists.at(-1)!.map(({ name }) => name)
+      const problem = `the group has changed to another list of members (${names.join(', ')})`
+      this.fail(new TuttiError('ERR_TUTTI_MEMBERS', `${problem}: compare the names and keys, and call again`))
+    }
+  }
+
+  fail(error: unknown): void {
+    this.#settle(call => call.reject(error))
+  }
+
+  #settle(settle: (call: Call) => void): void {
+    for (const call of this.#calls) settle(call)
+    this.#calls.clear()
+    this.wish = undefined
+  }
+}

@@ -1,0 +1,178 @@
+// The change from one epoch to the next, as one member sees it:
+//
+//   approvals ─▶ 2k + 1 ─▶ last batch ─┬─▶ a member that stays makes a checkpoint, and votes in the next epoch
+//                                      └─▶ a removed one serves the batch until the next epoch has it
+//   a newcomer, or a member that has missed the batch ─▶ lookout ─▶ takes a checkpoint of the new members
+import type { Blocker } from '../engine/member-status.js'
+import { TuttiError } from '../errors.js'
+import type { Endpoint } from '../types.js'
+import { keyOf } from '../wire/endpoints.js'
+import { Approvals } from './approvals.js'
+import type { Ledger } from './ledger.js'
+import { Lookout } from './lookout.js'
+import type { ListedMember, Status, Succession } from './messages.js'
+import type { Peer, Peers } from './peers.js'
+import { epochOf, isSameMember, type Roster } from './roster.js'
+import { approvalText, concerns, listDigest, successorOf } from './succession.js'
+
+/** How long a member tries to get the last batches of its epoch. Skipping them costs the application messages. */
+const PATIENCE_MS = 1_000
+/** A process of an earlier epoch gets the successions since then this often. */
+const ANSWER_MS = 200
+const STRANGERS_MAX = 16
+const SUCCESSIONS_SENT_MAX = 64
+
+export class Handover {
+  readonly approvals: Approvals
+  readonly lookout: Lookout
+  readonly #roster: Roster
+  readonly #rank: number
+  readonly #ledger: Ledger
+  readonly #peers: Peers
+  /** The approval that a call of this member keeps alive. */
+  #own: Pick<Succession, 'members' | 'approvals' | 'lineage'> | undefined
+  /** By the name of a member, or the endpoint of another process. */
+  readonly #answeredAtMs = new Map<string, number>()
+  #stuck: { readonly height: number; readonly sinceMs: number } | undefined
+
+  /** @param listed  see `Lookout` */
+  constructor(roster: Roster, rank: number, ledger: Ledger, peers: Peers, listed: Roster | undefined) {
+    this.approvals = new Approvals(roster)
+    this.lookout = new Lookout(roster, listed)
+    this.#roster = roster
+    this.#rank = rank
+    this.#ledger = ledger
+    this.#peers = peers
+    if (this.isRetired) this.retire()
+  }
+
+  /** This member has decided the last batch of its epoch, and is not part of the next one. */
+  get isRetired(): boolean {
+    return this.#ledger.roster.epoch.number > this.#roster.epoch.number
+  }
+
+  /** This member knows its epoch, but has no position in it yet. */
+  get isBetween(): boolean {
+    return this.#ledger.roster.epoch.number < this.#roster.epoch.number
+  }
+
+  /** B28: a retired member may go once k + 1 honest members can bring all others into the next epoch. */
+  get isRelieved(): boolean {
+    const next = this.#ledger.roster
+    const latest = this.lookout.latest?.epoch.number ?? 0
+    return latest > next.epoch.number || this.lookout.holdersIn(next).length >= next.quorum
+  }
+
+  get blocker(): Blocker | null {
+    if (this.isBetween) {
+      const remedy = `this member waits for a checkpoint from ${this.#roster.faultsMax + 1} of the group's current members: check that they run, and read their messages`
+      return { reason: 'view-change', members: [], remedy }
+    }
+    if (!this.isRetired) return null
+    const next = this.#ledger.roster
+    const holders = this.lookout.holdersIn(next)
+    const members = next.names.filter(name => !holders.includes(name))
+    const remedy = `this member has been removed, and stays until ${next.quorum} of the new members have the state: start ${members.join(', ')}`
+    return { reason: 'view-change', members, remedy }
+  }
+
+  retire(): void {
+    const { successions, lineage } = this.#ledger.position
+    this.lookout.learn(successions.at(-1)!, lineage)
+  }
+
+  /** @throws TuttiError if the group cannot change to these members */
+  check(members: readonly ListedMember[]): void {
+    successorOf(this.#roster, members)
+    this.#checkLevels(members)
+  }
+
+  /** A member that is removed does not count, so a faulty one cannot keep its place by posing as an older one. */
+  #checkLevels(members: readonly ListedMember[]): void {
+    const stays = ({ rank }: Peer): boolean => members.some(each => isSameMember(each, this.#roster.members[rank]))
+    const outdated = this.#peers.all.filter(peer => peer.status?.level === 0 && stays(peer)).map(({ name }) => name)
+    if (outdated.length === 0) return
+    const problem = `${outdated.join(', ')} ${outdated.length === 1 ? 'runs' : 'run'} a release before 0.3.0`
+    throw new TuttiError('ERR_TUTTI_VERSION', `${problem}, which cannot change the members: upgrade first`)
+  }
+
+  /**
+   * Approves the members that this member's calls name, and withdraws the approval when there are none.
+   * @throws TuttiError like `check`
+   */
+  wish(members: readonly ListedMember[] | undefined): void {
+    const { signatures, scope, settings } = this.#roster
+    const { lineage } = this.#ledger.position
+    if (this.#own !== undefined && this.#own.members !== members) {
+      this.approvals.withdraw(this.#rank, listDigest(settings.group, this.#own.members))
+      this.#own = undefined
+    }
+    if (members === undefined || this.isBetween || this.isRetired || this.approvals.certified !== undefined) return
+    this.#checkLevels(members)
+    if (this.#own !== undefined) return
+    const signature = signatures.sign(approvalText(scope, lineage, listDigest(settings.group, members)))
+    this.#own = { members, lineage, approvals: [{ signer: this.#rank, signature }] }
+  }
+
+  /** How many approvals of these members are missing, and who can give them; undefined if none are. */
+  missingFor(members: readonly ListedMember[], nowMs: number): { count: number; members: string[] } | undefined {
+    const { names, quorum, settings } = this.#roster
+    const signers = this.approvals.signersOf(listDigest(settings.group, members), nowMs)
+    if (this.approvals.certified !== undefined) return undefined
+    return { count: quorum - signers.length, members: names.filter((_, rank) => !signers.includes(rank)) }
+  }
+
+  /** The approvals that this member sends with its status. */
+  news(nowMs: number): Succession[] {
+    if (this.isRetired || this.isBetween) return []
+    if (this.#own !== undefined) this.add(this.#own, nowMs)
+    return this.approvals.news(this.#rank, this.#ledger.position.lineage, nowMs)
+  }
+
+  /** Takes approvals for this epoch. Returns false if one is forged. */
+  add(approvals: Pick<Succession, 'members' | 'approvals' | 'lineage'>, nowMs: number): boolean {
+    const isValid = this.approvals.add(approvals, nowMs)
+    const { certified } = this.approvals
+    if (certified !== undefined) this.lookout.learn(certified.succession, approvals.lineage)
+    return isValid
+  }
+
+  /** Whether the approvals are for the epoch that this member is deciding. */
+  isOpenFor(succession: Succession): boolean {
+    return !this.isRetired && !this.isBetween && concerns(succession, this.#roster, this.#ledger.position.lineage)
+  }
+
+  /** Whether a process with that status has this group's members, or had or will have them. */
+  judge(status: Status): Peer['mismatch'] {
+    const ahead = epochOf(status).number - this.#roster.epoch.number
+    if (status.roster === this.#roster.digest) return undefined
+    if (ahead > 0) return this.lookout.trusts(status.roster) ? undefined : 'epoch'
+    return this.#ledger.position.successions.some(({ roster }) => roster === status.roster) ? undefined : 'roster'
+  }
+
+  /** The successions that a process with that status has missed, if an answer is due. @param peer  has signed it */
+  missedBy(status: Status, peer: Peer | undefined, from: Endpoint, nowMs: number): readonly Succession[] {
+    const { successions } = this.#ledger.position
+    const { number } = epochOf(status)
+    const first = successions.findIndex(({ roster, epoch }) => roster === status.roster && epoch.number >= number)
+    if (first < 0 || status.level === 0) return []
+    for (const [each, atMs] of this.#answeredAtMs) if (nowMs - atMs >= ANSWER_MS) this.#answeredAtMs.delete(each)
+    const asker = peer?.name ?? keyOf(from)
+    if (this.#answeredAtMs.has(asker) || (peer === undefined && this.#answeredAtMs.size >= STRANGERS_MAX)) return []
+    this.#answeredAtMs.set(asker, nowMs)
+    return successions.slice(first, first + SUCCESSIONS_SENT_MAX)
+  }
+
+  /** The later epoch to which this member must move without the batches in between. @param isBusy  it takes none now */
+  destination(isBusy: boolean, nowMs: number): Roster | undefined {
+    const { latest } = this.lookout
+    const { height } = this.#ledger
+    if (latest === undefined || this.isBetween || height === 1) return latest
+    if (this.isRetired) return latest.epoch.number > this.#ledger.roster.epoch.number ? latest : undefined
+    if (isBusy || this.#stuck?.height !== height) this.#stuck = { height, sinceMs: nowMs }
+    return nowMs - this.#stuck.sinceMs >= PATIENCE_MS ? latest : undefined
+  }
+}
+
+export const removal = (group: string): TuttiError =>
+  new TuttiError('ERR_TUTTI_REMOVED', `${group} has removed this member, or replaced its key`)

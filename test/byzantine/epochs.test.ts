@@ -1,0 +1,281 @@
+import type { ViewEvent } from 'tutti'
+import { ReplicatedMap } from 'tutti/map'
+import { describe, expect, test } from 'vitest'
+import { byTier } from '../tier.js'
+import { type App, members, World } from './world.js'
+
+type List = Readonly<Record<string, string>>
+
+const SETUP = { hasState: true, checkpointBytes: 131_072 }
+const LOGGED = { ...SETUP, log: { dir: 'log' } }
+const NEW_D = { ...members, d: 'new d' }
+const SEVEN = { ...members, e: 'e', f: 'f', g: 'g' }
+
+const change = ({ sim }: World, apps: readonly App[], list: List) =>
+  sim.until(Promise.all(apps.map(({ group }) => group.reconfigure({ members: list }))))
+
+/** Starts members with a new key, each on a host of its own. */
+const enter = (world: World, names: string, list: List, firstStart = false) =>
+  Promise.all([...names].map(name => world.start(name, { members: list, host: list[name], firstStart })))
+
+/** Replaces the key of a member, and returns the new list. */
+async function replace(world: World, apps: App[], list: List, name: string, approvers = apps): Promise<List> {
+  const next = { ...list, [name]: `${list[name]}+` }
+  await change(world, approvers, next)
+  const [fresh] = await world.sim.until(enter(world, name, next))
+  apps[apps.findIndex(({ group }) => group.self.name === name)] = fresh
+  return next
+}
+
+async function expectInStep(world: World, apps: readonly App[]): Promise<void> {
+  for (const app of apps) await world.talk(app, 1)
+  await world.sim.runUntil(() => apps.every(({ texts }) => texts.length === apps[0].texts.length))
+  for (const { texts } of apps) expect(texts).toEqual(apps[0].texts)
+  expect(world.sim.check()).toEqual([])
+}
+
+const codesOf = ({ errors }: App) => errors.map(({ code }) => code)
+
+describe.each([
+  ['without logs', SETUP],
+  ['with logs', LOGGED],
+])('%s', (_, setup) => {
+  test('a key is replaced, and the history, the states and the writes in flight carry over', async () => {
+    const world = new World(setup)
+    const [a, b, c, d] = await world.join()
+    const views: ViewEvent[] = []
+    const [map, old] = await Promise.all([a, d].map(({ group }) => ReplicatedMap.open<string>(group, 'm')))
+    await world.sim.until(old.set('by', 'the old d'))
+    a.group.on('view', (view, change) => views.push({ view, change } as ViewEvent))
+    const { self } = a.group
+    let isWriting = true
+    const writing = [a, b].map(async ({ group }) => {
+      for (let i = 0; isWriting; i++) {
+        const text = `${group.self.name} ${i}`
+        await group.send(text)
+        await world.sim.sleep(1)
+        expect(group === a.group ? a.texts : b.texts).toContain(text)
+      }
+    })
+    await change(world, [a, b, c], NEW_D)
+    expect(a.group.view.id).toBe(2)
+    const [fresh] = await world.sim.until(enter(world, 'd', NEW_D))
+    isWriting = false
+    await world.sim.until(Promise.all(writing))
+    await world.sim.run(500)
+    expect(views.at(-1)!.change).toMatchObject({
+      joined: [{ name: 'd', incarnation: fresh.group.self.incarnation }],
+      departures: [{ member: { incarnation: d.group.self.incarnation }, reason: 'removed' }],
+      stayed: [{ name: 'a' }, { name: 'b' }, { name: 'c' }],
+    })
+    expect(a.group.self).toEqual(self)
+    expect([a, b, c, d, fresh].map(codesOf)).toEqual([[], [], [], ['ERR_TUTTI_REMOVED'], []])
+    expect([a, b, c, fresh].flatMap(({ warnings }) => warnings)).toEqual([])
+    const copy = await ReplicatedMap.open<string>(fresh.group, 'm')
+    await world.sim.until(copy.set('and', 'the new d'))
+    world.sim.crash('b')
+    await expectInStep(world, [a, c, fresh])
+    expect([...copy]).toEqual([...map])
+    expect(copy.get('by')).toBe('the old d')
+  })
+
+  test.each([false, true])('four grow to seven with one of them down, and shrink (early: %s)', async isEarly => {
+    const world = new World(setup)
+    const [a, b, c] = await world.join()
+    await world.talk(a, 3)
+    world.sim.crash('d')
+    const early = isEarly ? enter(world, 'efg', SEVEN, true) : undefined
+    await world.sim.run(isEarly ? 6_000 : 0)
+    expect(world.waits.some(({ remedy }) => remedy.includes('call reconfigure'))).toBe(isEarly)
+    await change(world, [a, b, c], SEVEN)
+    const [e, f, g] = await world.sim.until(early ?? enter(world, 'efg', SEVEN))
+    expect(e.group.stats().health).toMatchObject({ faultsMax: 2 })
+    world.sim.crash('c')
+    await expectInStep(world, [a, b, e, f, g])
+    await change(world, [a, b, e, f, g], { b: 'b', e: 'e', f: 'f', g: 'g' })
+    await expectInStep(world, [b, e, f, g])
+    expect(g.group.stats().health).toMatchObject({ faultsMax: 1, faultsLeft: 1 })
+    expect(g.group.view).toMatchObject({ id: 3, lineage: a.group.view.lineage })
+  })
+
+  test('a member that sleeps while all others are replaced follows the approvals', async () => {
+    const world = new World(setup)
+    const [d, ...apps] = (await world.join()).reverse()
+    let list = members
+    const heal = world.sim.partition(['d'])
+    const sent = d.group.send('from the first epoch')
+    for (const name of 'abc') {
+      list = await replace(world, apps, list, name)
+      await world.talk(apps[0], 10)
+    }
+    heal()
+    await world.sim.until(sent)
+    expect(d.group.view.id).toBe(4)
+    world.sim.crash('a+')
+    await expectInStep(world, [d, apps[0], apps[1]])
+  })
+
+  test('a member restarts with the old list, and a removed one is told so', async () => {
+    const world = new World(setup)
+    const apps = await world.join()
+    world.sim.crash('d')
+    await replace(world, apps, members, 'd', apps.slice(0, 3))
+    world.sim.crash('a')
+    const [a] = await world.join('a')
+    expect([a.group.view.id, a.warnings]).toEqual([2, ['TUTTI_BYZANTINE_MEMBERS']])
+    await expect(world.join('d')).rejects.toMatchObject({ code: 'ERR_TUTTI_REMOVED' })
+    await expectInStep(world, [a, ...apps.slice(1)])
+  })
+})
+
+describe('a restart with logs', () => {
+  test('a list that is not decided yet has no effect, and one that was decided meanwhile has', async () => {
+    const world = new World(LOGGED)
+    const [a, b, c, d] = await world.join()
+    await world.talk(a, 20)
+    world.sim.crash('a')
+    const [early] = await world.join('a', { a: { members: NEW_D } })
+    expect([early.group.view.id, early.warnings]).toEqual([1, ['TUTTI_BYZANTINE_MEMBERS']])
+    world.sim.crash('c')
+    await change(world, [early, b, d], NEW_D)
+    const [fresh] = await world.sim.until(enter(world, 'd', NEW_D))
+    await world.talk(b, 20)
+    const [late] = await world.join('c', { c: { members: NEW_D } })
+    expect([late.group.view.id, late.warnings, c.errors]).toEqual([2, [], []])
+    await expectInStep(world, [early, b, late, fresh])
+  })
+
+  test.each(byTier([1, 6], [0, 1, 2, 3, 4, 6, 9, 14], [...Array(40).keys()]))(
+    'all lose power %i ms into a change to seven',
+    async ms => {
+      const world = new World(LOGGED)
+      const before = await world.join()
+      await world.talk(before[0], 2)
+      for (const { group } of before) group.reconfigure({ members: SEVEN }).catch(() => {})
+      await world.sim.run(10 + ms)
+      for (const name of 'abcd') world.sim.crash(name, { losesPower: true })
+      const newcomers = enter(world, 'efg', SEVEN, true)
+      const apps = await world.join('abc')
+      await change(world, apps, SEVEN)
+      await expectInStep(world, [...apps, ...(await world.sim.until(newcomers))])
+      expect(apps[0].texts.slice(0, 2)).toEqual(before[0].texts)
+    },
+  )
+
+  test('B29: a new key continues the log of the old one, but does not take its votes for its own', async () => {
+    const world = new World(LOGGED)
+    const apps = await world.join()
+    await world.talk(apps[0], 2)
+    await change(world, apps, NEW_D)
+    await world.talk(apps[0], 2)
+    await world.sim.until(apps[3].group.leave())
+    await expect(world.join('d')).rejects.toMatchObject({ code: 'ERR_TUTTI_REMOVED' })
+    world.sim.crash('c')
+    const joining = world.start('d', { members: NEW_D })
+    await world.sim.run(3_000)
+    expect(apps[0].group.stats().health!.members[3].condition).toBe('joining')
+    const [c] = await world.join('c', { c: { members: NEW_D } })
+    await expectInStep(world, [apps[0], apps[1], c, await world.sim.until(joining)])
+  })
+
+  test('a new key does not continue a log that ends before the change', async () => {
+    const world = new World(LOGGED)
+    await world.join()
+    world.sim.crash('d')
+    await expect(world.join('d', { d: { members: NEW_D } })).rejects.toThrow('with an empty log.dir')
+  })
+})
+
+describe('the call', () => {
+  test('B22: it waits for 2k + 1 approvals, says so, and an aborted one lapses', async () => {
+    const world = new World()
+    const [a, b, c, d] = await world.join()
+    const abort = new AbortController()
+    const aborted = expect(a.group.reconfigure({ members: NEW_D, signal: abort.signal })).rejects
+    const isAborted = aborted.toMatchObject({ code: 'ERR_TUTTI_ABORTED' })
+    const calls = [b.group.reconfigure({ members: NEW_D })]
+    await world.sim.run(3_000)
+    expect(world.waits.at(-1)).toMatchObject({ call: 'reconfigure', members: ['c', 'd'] })
+    await expect(b.group.reconfigure({ members: SEVEN })).rejects.toThrow('abort it first')
+    abort.abort()
+    await isAborted
+    await world.sim.run(3_000)
+    calls.push(c.group.reconfigure({ members: NEW_D }))
+    const other = expect(a.group.reconfigure({ members: SEVEN })).rejects.toMatchObject({ code: 'ERR_TUTTI_MEMBERS' })
+    await world.sim.run(1_000)
+    expect(a.group.view.id).toBe(1)
+    await world.sim.until(Promise.all([...calls, other, d.group.reconfigure({ members: NEW_D })]))
+    await a.group.reconfigure({ members: NEW_D })
+    await world.sim.until(d.group.leave())
+    expect(d.errors).toEqual([])
+  })
+
+  test('it rejects a list that cannot follow, and ends with the member', async () => {
+    const world = new World()
+    const [{ group }] = await world.join()
+    const ten = { ...SEVEN, h: 'h', i: 'i', j: 'j' }
+    const cases: [unknown, string][] = [
+      [undefined, 'options'],
+      [{ members: NEW_D, force: true }, 'force'],
+      [{ members: NEW_D, signal: 1 }, 'AbortSignal'],
+      [{ members: new Map() }, 'plain object'],
+      [{ members: { ...members, e: 'e' } }, '3k + 1'],
+      [{ members: { ...members, d: 'c' } }, 'c and d have the same key'],
+      [{ members: { ...members, d: 7 } }, 'members.d must be a public'],
+      [{ members: { ...NEW_D, c: 'new c' } }, 'must keep the names and keys of 3'],
+      [{ members: { ...SEVEN, d: 'new d' } }, 'must keep the names and keys of 4'],
+      [{ members: ten }, 'several steps'],
+    ]
+    for (const [options, text] of cases) await expect(group.reconfigure(options as never)).rejects.toThrow(text)
+    const call = expect(group.reconfigure({ members: NEW_D })).rejects.toMatchObject({ code: 'ERR_TUTTI_LEFT' })
+    await world.sim.until(Promise.all([group.leave(), call]))
+    const plain = await world.sim.join('other', { name: 'x' })
+    await expect(plain.reconfigure({ members })).rejects.toMatchObject({ code: 'ERR_TUTTI_UNSUPPORTED' })
+  })
+})
+
+test('a convicted primary cannot keep its place, and its conviction ends with the epoch', async () => {
+  const world = new World()
+  const [a, ...apps] = await world.join()
+  await world.talk(a, 3)
+  const twin = await world.sim.twin('a')
+  await world.sim.until(Promise.all([a.group.send('x'), twin.send('y')]))
+  await world.sim.runUntil(() => apps.every(({ faults }) => faults.length > 0))
+  a.liar.lies = ['silent']
+  const list = { ...members, a: 'new a' }
+  await change(world, apps, list)
+  await world.sim.until(enter(world, 'a', list))
+  await world.sim.run(500)
+  expect(apps[0].group.stats().health).toMatchObject({ faultsLeft: 1 })
+})
+
+test('B28: a removed member stays until a quorum of the new ones has the state', async () => {
+  const world = new World()
+  const [a, b, , d] = await world.join()
+  world.sim.crash('c')
+  await change(world, [a, b, d], NEW_D)
+  await world.sim.run(3_000)
+  expect(d.errors).toEqual([])
+  await world.sim.until(enter(world, 'd', NEW_D))
+  await world.sim.runUntil(() => d.errors.length > 0)
+})
+
+test('changes by a removed member keep their sender, and are compacted under the new k', async () => {
+  const world = new World()
+  const apps = await world.join()
+  const machine = {
+    initial: (): string[] => [],
+    apply: (names: string[], _: string, { from }) => [...names, from.name],
+  }
+  const open = ({ group }: App) => group.replicate<string[], string>('senders', machine)
+  const [first, , , last] = await Promise.all(apps.map(open))
+  for (const replica of [first, last]) await world.sim.until(replica.send(''))
+  const list = { b: 'b', c: 'c', d: 'd', e: 'e' }
+  await change(world, apps, list)
+  const [e] = await world.sim.until(enter(world, 'e', list))
+  const replica = await open(e)
+  for (let i = 0; i < 30; i++) await world.sim.until(replica.send('x'.repeat(10_000)))
+  await world.sim.run(1_000)
+  expect(replica.state.slice(0, 3)).toEqual(['a', 'd', 'e'])
+  expect(replica.state).toEqual(last.state)
+})
