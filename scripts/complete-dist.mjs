@@ -6,7 +6,8 @@ for (const name of readdirSync('dist', { recursive: true })) {
   if (!hasSource && name !== '.tsbuildinfo') rmSync(`dist/${name}`, { recursive: true, force: true })
 }
 
-for (const path of ['src/wire/generated', 'src/cli/draw/page']) cpSync(path, `dist/${path}`, { recursive: true })
+for (const path of ['src/wire/generated', 'src/cli/draw/page', 'src/cli/demo/web/page'])
+  cpSync(path, `dist/${path}`, { recursive: true })
 chmodSync('dist/src/cli/main.js', 0o755)
 
 // Without the comments, the package is a sixth smaller. The declarations keep theirs.

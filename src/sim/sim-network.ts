@@ -28,6 +28,20 @@ export interface SimNetworkOptions {
   readonly reusesPorts?: boolean | undefined
 }
 
+/** Follows each packet to each receiver, on a network without a switch. Hosts are given by name. */
+export interface Wiretap {
+  /** A datagram or train leaves a host. The calls up to the next one concern it. */
+  sent(from: string, bytes: Uint8Array, packetBytes: number): void
+  /** Whether that receiver is to miss all of it. */
+  withholds(to: string): boolean
+  /** That receiver misses all of it. */
+  missed(to: string): void
+  /** It is addressed to a process that this host no longer runs. */
+  misdirected(to: string): void
+  /** @param atMs  when the packet at `offset` arrives; undefined if it is lost */
+  carried(to: string, offset: number, atMs: number | undefined): void
+}
+
 /** Sums over all members. */
 export interface Traffic {
   datagrams: number
@@ -81,6 +95,7 @@ export class SimNetwork {
   readonly watches = new StepWatches()
   /** Called for everything that leaves a port. */
   onTransmit: (from: SimNetworkPort, bytes: Uint8Array, plain: Uint8Array) => void = () => {}
+  wiretap: Wiretap | undefined
   #opened = 0
 
   constructor(
@@ -201,6 +216,13 @@ export class SimNetwork {
     this.#dead.delete(name)
   }
 
+  /** The last datagram was for an endpoint that no process has. */
+  misdirected({ address }: Endpoint): void {
+    if (this.wiretap === undefined) return
+    const host = this.#hostAt(address)
+    if (host !== undefined) this.wiretap.misdirected(host)
+  }
+
   #hostAt(address: string): string | undefined {
     for (const [name, each] of this.#hosts) if (each === address) return name
     return undefined
@@ -234,6 +256,7 @@ export class SimNetwork {
     this.onTransmit(from, sent, plain)
     const isWatched = this.watches.see(from, plain)
     if (this.#usesSwitch()) return this.#transmitBySwitch(from, to, multicast, sent, packetBytes, isWatched)
+    this.wiretap?.sent(from.process.name, plain, packetBytes)
     this.traffic.wireBytes += length + packets * FRAMING_BYTES
     const leavesMs = Math.max(this.#world.nowMs, from.leftMs)
     from.leftMs = leavesMs + length / bytesPerMs
@@ -242,8 +265,10 @@ export class SimNetwork {
       this.#digest.number(port.endpoint.port)
       const isMissed = isWatched && this.#random.chance(0.5)
       const way = this.conditions.way(from.process.name, port.process.name)
-      if (isMissed || (multicast ? way.isMulticastCut : way.isUnicastCut)) {
+      const isCut = multicast ? way.isMulticastCut : way.isUnicastCut
+      if (isMissed || isCut || this.wiretap?.withholds(port.process.name)) {
         this.traffic.packetsLost += packets
+        this.wiretap?.missed(port.process.name)
         continue
       }
       this.#travel(from, port, way, multicast, bytes, offset, length, packetBytes, leavesMs)
@@ -354,6 +379,7 @@ export class SimNetwork {
     const random = this.#random
     if (length > way.bytesMax || random.chance(way.loss)) {
       this.traffic.packetsLost++
+      this.wiretap?.carried(to.process.name, offset, undefined)
       return
     }
     // Packets of one sender stay in order, except reordered ones.
@@ -361,6 +387,7 @@ export class SimNetwork {
     to.lastFrom.set(from.port, dueMs)
     const heldBackMs = random.chance(way.reorder) ? random.between(0, HELD_BACK_MS_MAX) : 0
     const corrupted = random.chance(way.corrupt)
+    this.wiretap?.carried(to.process.name, offset, dueMs + heldBackMs)
     this.#deliver(from, to, multicast, bytes, offset, length, dueMs + heldBackMs, corrupted)
     if (random.chance(way.duplicate)) {
       this.#deliver(from, to, multicast, bytes, offset, length, dueMs + random.between(0, HELD_BACK_MS_MAX), false)
@@ -457,6 +484,7 @@ export class SimNetworkPort implements NetworkPort {
   unicast(to: Endpoint, bytes: Uint8Array, offset: number, length: number, packetBytes = this.packetBytes): void {
     const port = this.#network.at(to)
     this.#send(port === undefined ? [] : [port], false, bytes, offset, length, packetBytes)
+    if (port === undefined && !this.process.stopped && !this.#isClosed) this.#network.misdirected(to)
   }
 
   probe(to: Endpoint, bytes: Uint8Array): void {

@@ -16,7 +16,7 @@ import type { Packet } from './receive-buffer.js'
 import { Recorder } from './recorder.js'
 import { RunDigest } from './run-digest.js'
 import type { SimDisk } from './sim-disk.js'
-import { SimNetwork, type SimNetworkPort, type Traffic } from './sim-network.js'
+import { SimNetwork, type SimNetworkPort, type Traffic, type Wiretap } from './sim-network.js'
 import { SimProcess } from './sim-process.js'
 import { Act, SimWorld } from './sim-world.js'
 import type { Link } from './switch/links.js'
@@ -290,6 +290,11 @@ export class Simulation {
   /** @internal Calls `count` with each packet that reaches a member. */
   onArrival(name: string, count: (packet: Packet) => void): void {
     for (const { process } of this.#livesOf(name)) process.onArrival = count
+  }
+
+  /** @internal Shows all later packets to `wiretap`. */
+  tap(wiretap: Wiretap): void {
+    this.#network.wiretap = wiretap
   }
 
   /** Stops a member's host for a time: it runs no timer and reads no socket. Packets that its sockets cannot hold are lost. */

@@ -12,6 +12,7 @@ import { DemoDisplay, type DemoFlags } from './display.js'
 import { DemoMember } from './member.js'
 import { NAMED_DEMOS } from './named.js'
 import { type Proof, prove } from './proof.js'
+import { addDiagramOptions, type DiagramFlags, showDiagram } from './web/command.js'
 
 const NAMES = [
   ...['violin', 'viola', 'cello', 'flute', 'oboe', 'clarinet', 'bassoon', 'horn'],
@@ -29,7 +30,7 @@ const STATS_EVERY_TICKS = 25
 const SETTLE_MS_MAX = 30_000
 
 export function demoCommand(): Command {
-  const command = new Command('demo')
+  const command: Command = new Command('demo')
     .description('five processes on this machine send messages to each other; packets are lost, one process is killed')
     .option('--members <n>', `member processes, ${MEMBERS_MIN} to ${NAMES.length}`, membersOf, 5)
     .option('--seconds <s>', 'how long they send', positiveNumber, 8)
@@ -43,14 +44,20 @@ gracefully. Each one keeps a message log in a temporary directory, so the killed
 one returns with all messages. At the end, the demo compares digests of the
 messages that each member delivered. The exit code is 1 if they differ.
 
-Example:
-  tutti demo --members 4 --seconds 3 --loss 0.2`,
+With --web or --svg, no process starts: the members run in the simulator, and
+a space-time diagram shows their packets.
+
+Examples:
+  tutti demo --members 4 --seconds 3 --loss 0.2
+  tutti demo --web`,
     )
-    .action(async (flags: DemoFlags) => {
+    .action(async (flags: DemoFlags & DiagramFlags) => {
+      if (await showDiagram(flags, command)) return
       // The members then leave, because their standard input ends.
       endWithReader()
       process.exitCode = await new Demo(flags).run()
     })
+  addDiagramOptions(command)
   for (const demo of NAMED_DEMOS) command.addCommand(demo().exitOverride())
   return command
 }

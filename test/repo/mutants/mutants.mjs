@@ -4,6 +4,7 @@ import { callMutants } from './call-mutants.mjs'
 import { channelMutants } from './channel-mutants.mjs'
 import { commitMutants } from './commit-mutants.mjs'
 import { congestionMutants } from './congestion-mutants.mjs'
+import { diagramMutants } from './diagram-mutants.mjs'
 import { followerMutants } from './follower-mutants.mjs'
 import { groupMutants } from './group-mutants.mjs'
 import { logMutants } from './log-mutants.mjs'
@@ -28,6 +29,7 @@ export const mutants = [
   ...followerMutants,
   ...groupMutants,
   ...operatorMutants,
+  ...diagramMutants,
   ...orderMutants,
   ...outageMutants,
   ...logMutants,

@@ -1,0 +1,68 @@
+import { byId, element, setText } from './dom.js'
+
+/** The audience's controls. They show the latest state of the playground, which is a moment ahead of the diagram. */
+export class Faults {
+  #rules
+  #act
+  #isSplit = false
+  #isSliding = false
+  /** By member. */
+  #buttons = new Map()
+
+  /** @param act  is called with a verb and a value */
+  constructor(rules, act) {
+    this.#rules = rules
+    this.#act = act
+    const [loss, name] = [byId('loss'), byId('name')]
+    loss.max = rules.LOSS_PERCENT_MAX
+    name.maxLength = rules.NAME_CHARS_MAX
+    loss.addEventListener('input', () => {
+      this.#isSliding = true
+      this.#showLoss()
+    })
+    loss.addEventListener('change', () => act('loss', loss.value))
+    byId('split').addEventListener('click', () => act(this.#isSplit ? 'heal' : 'split'))
+    byId('add').addEventListener('submit', event => {
+      event.preventDefault()
+      act('add', name.value.trim() || name.placeholder)
+      name.value = ''
+    })
+  }
+
+  reset() {
+    this.#buttons.clear()
+    this.#isSliding = false
+    byId('members').replaceChildren()
+  }
+
+  show({ panels: [{ marks }], pastActs }) {
+    const states = new Map(marks.filter(({ kind }) => kind === 'state').map(({ lane, state }) => [lane, state]))
+    for (const [lane, state] of states) this.#showMember(lane, state === 'down' ? 'restart' : 'kill')
+    this.#isSplit = (marks.findLast(({ kind }) => kind === 'split')?.above ?? null) !== null
+    setText(byId('split'), this.#isSplit ? 'Heal the network' : 'Split the network')
+    const { names, LOSS_PERCENT } = this.#rules
+    const isFull = states.size === names.length
+    byId('name').placeholder = isFull ? '' : names.find(name => !states.has(name))
+    byId('name').disabled = byId('join').disabled = isFull
+    const percent = pastActs.findLast(({ verb }) => verb === 'loss')?.value ?? `${LOSS_PERCENT}`
+    // The slider stays where the audience holds it, until the run has that loss.
+    if (byId('loss').value === percent) this.#isSliding = false
+    if (!this.#isSliding) byId('loss').value = percent
+    this.#showLoss()
+  }
+
+  #showLoss() {
+    setText(byId('percent'), `${byId('loss').value} %`)
+  }
+
+  #showMember(lane, verb) {
+    if (!this.#buttons.has(lane)) {
+      const button = element('button', { type: 'button', onclick: () => this.#act(button.dataset.verb, lane) })
+      this.#buttons.set(lane, byId('members').appendChild(button))
+    }
+    const button = this.#buttons.get(lane)
+    if (button.dataset.verb === verb) return
+    button.dataset.verb = verb
+    button.textContent = `${verb === 'kill' ? 'Kill' : 'Restart'} ${lane}`
+  }
+}

@@ -1,0 +1,134 @@
+import { KEYS, keysOf, SAMPLE } from '../legend.js'
+import { Sheet } from '../sheet.js'
+import { describe, duration } from '../words.js'
+import { byId, element, render, setText } from './dom.js'
+import { Panel } from './panel.js'
+
+/** Pixels of a millisecond, in em: at least so many in a chapter, and so many in the playground. */
+const CHAPTER_SCALE_MIN = { alone: 0.36, compared: 0.26 }
+const PLAYGROUND_SCALE = 0.3
+/** A narrow playground has a smaller scale, so that it shows so much time. */
+const PLAYGROUND_MS_MIN = 150
+/** As in style.css. Only there can a panel grow by further rows. */
+const SMALL_SCREEN = '(max-width: 1000px), (max-height: 560px)'
+/** The playground has no such marks. */
+const UNUSED_KEYS = ['replayed from the log', 'locked']
+/** Marks have times in hundredths of a millisecond. */
+const INSTANT_MS = 0.004
+
+/** Shows a run at a position of its axis. */
+export class Player {
+  run
+  position = 0
+  #caption
+  #panels
+  #shown
+
+  constructor(run, caption) {
+    this.run = run
+    this.#caption = caption
+    this.#panels = run.panels.map(data => new Panel(data))
+    byId('panels').dataset.count = run.panels.length
+    byId('panels').replaceChildren(...this.#panels.map(({ node }) => node))
+    this.#showLegend()
+  }
+
+  get isEndless() {
+    return this.run.axis.length === Infinity
+  }
+
+  get isOver() {
+    return this.run.isComplete && this.position >= this.run.to
+  }
+
+  /** Pixels for each unit of the axis. */
+  get scale() {
+    return this.#panels[0].sheet.scale
+  }
+
+  /** Draws everything anew, for the room that there is now. */
+  lay() {
+    const { axis, panels, from } = this.run
+    const em = Number.parseFloat(getComputedStyle(document.documentElement).fontSize)
+    const [size] = this.#panels.map(panel => panel.measure())
+    const options = { ...size, ...this.#caption, em, axis, showsStatus: byId('status').checked }
+    const marks = panels.map(panel => panel.marks)
+    const { alone, compared } = CHAPTER_SCALE_MIN
+    const scaleMin = matchMedia(SMALL_SCREEN).matches ? (panels.length === 1 ? alone : compared) * em : 0
+    const sheets = this.isEndless
+      ? [new Sheet(marks[0], options, Math.min(PLAYGROUND_SCALE * em, size.width / PLAYGROUND_MS_MIN), from)]
+      : Sheet.fitted(marks, options, scaleMin)
+    for (const [i, panel] of this.#panels.entries()) panel.use(sheets[i])
+    this.#shown = undefined
+    this.show()
+  }
+
+  /** The playground has run further. */
+  add(marks) {
+    const [{ sheet }] = this.#panels
+    this.seek(this.position)
+    if (!sheet.suits(marks)) return this.lay()
+    sheet.add(marks)
+    sheet.forget(this.run.oldestMs)
+  }
+
+  seek(position) {
+    this.position = Math.max(this.run.from, Math.min(this.run.to, position))
+  }
+
+  /** Goes to the next event, or to the one before. Returns false if there is none yet. @param direction  1 or -1 */
+  step(direction) {
+    const { axis, from, to } = this.run
+    const nowMs = axis.timeAt(this.position)
+    const times = this.#events()
+      .map(({ atMs }) => atMs)
+      .filter(atMs => direction * (atMs - nowMs) > INSTANT_MS)
+    if (times.length === 0) this.seek(direction > 0 ? to : from)
+    else this.seek(axis.positionOf(direction > 0 ? Math.min(...times) : Math.max(...times)))
+    return times.length > 0
+  }
+
+  show() {
+    if (this.position === this.#shown) return
+    this.#shown = this.position
+    const { axis, from, to } = this.run
+    const nowMs = axis.timeAt(this.position)
+    for (const panel of this.#panels) panel.show(this.position, nowMs + INSTANT_MS)
+    setText(byId('clock'), duration(nowMs))
+    setText(byId('event'), this.#narration(nowMs + INSTANT_MS))
+    byId('position').value = (byId('position').max * (this.position - from)) / (to - from)
+    byId('position').ariaValueText = duration(nowMs)
+  }
+
+  #isEvent = mark => (mark.type !== 'status' || byId('status').checked) && describe(mark) !== undefined
+
+  #events() {
+    return this.run.panels.flatMap(({ marks }) => marks.filter(this.#isEvent))
+  }
+
+  /** What has happened last, in any panel. */
+  #narration(nowMs) {
+    const { panels } = this.run
+    const lasts = panels.map(({ marks }) => marks.findLast(mark => mark.atMs <= nowMs && this.#isEvent(mark)))
+    const atMs = Math.max(...lasts.map(mark => mark?.atMs ?? -1))
+    if (atMs < 0) return ''
+    const latest = panels.flatMap(({ title, marks }) => {
+      const events = marks.filter(mark => mark.atMs === atMs && this.#isEvent(mark))
+      return events.length === 0 ? [] : [{ title, sentence: events.map(describe).join('; ') }]
+    })
+    const isCommon = latest.length === panels.length && latest.every(({ sentence }) => sentence === latest[0].sentence)
+    return isCommon ? latest[0].sentence : latest.map(({ title, sentence }) => `${sentence} (${title})`).join('; ')
+  }
+
+  #showLegend() {
+    const marks = this.run.panels.flatMap(panel => panel.marks)
+    const keys = this.isEndless
+      ? KEYS.filter(({ label }) => !UNUSED_KEYS.includes(label))
+      : keysOf(marks, this.#caption.focus)
+    const attributes = { class: 'diagram', viewBox: `0 0 ${SAMPLE.width} ${SAMPLE.height}`, 'aria-hidden': true }
+    const items = keys.map(({ label, sample }) =>
+      element('li', {}, render({ tag: 'svg', attributes, content: [sample] }), label),
+    )
+    byId('legend').replaceChildren(...items)
+  }
+}

@@ -1,0 +1,114 @@
+/** The two kinds of run that the page plays. Both have panels with marks, an axis, and a range of it that can be shown. */
+import { foldedAxis, LINEAR } from '../axis.js'
+import { since } from '../sheet.js'
+
+/** Seconds that a chapter takes at the speed 1. */
+const CHAPTER_SECONDS = 16
+/** Simulated milliseconds that the playground shows in a second at the speed 1. */
+const PLAYGROUND_RATE = 50
+/** How far one can go back in the playground. The diagram then still shows a screen before that. */
+const HISTORY_MS = 3_000
+const SCREEN_MS = 1_000
+/** The server's run is ahead of the diagram by the time that this many seconds show. An act takes effect there. */
+const LEAD_SECONDS = 0.4
+
+/** Resolves with the server's answer. Rejects with its explanation, and the `status`. */
+export async function call(name, request = {}) {
+  const response = await fetch(`/${name}`, { method: 'POST', body: JSON.stringify(request) }).catch(cause => {
+    throw new Error('the server does not answer; start `tutti demo --web` again, and replay', { cause })
+  })
+  if (response.ok) return response.json()
+  throw Object.assign(new Error(await response.text()), { status: response.status })
+}
+
+export async function openChapter({ name, focus }, { seed }) {
+  const panels = await call('chapter', { name, seed })
+  const axis = foldedAxis(
+    panels.flatMap(({ marks }) => marks),
+    focus,
+  )
+  return { panels, axis, from: 0, to: axis.length, isComplete: true, rate: axis.length / CHAPTER_SECONDS }
+}
+
+export class Playground {
+  static #lastId
+  axis = LINEAR
+  rate = PLAYGROUND_RATE
+  panels = [{ title: 'The group', marks: [] }]
+  from = 0
+  to = 0
+  isComplete = false
+  /** Those of the past, and those of the URL that are still to come. */
+  acts
+  #id
+  #rules
+  #sent = 0
+  /** Up to when the server has been asked to run. */
+  #askedMs = 0
+
+  /** @param report  is called if the server refuses the first acts */
+  static async open({ seed, members, acts }, rules, report) {
+    const playground = new Playground()
+    playground.acts = [...acts]
+    playground.#rules = rules
+    playground.#id = await call('open', { seed, members, replaces: Playground.#lastId })
+    Playground.#lastId = playground.#id
+    await playground.#advance(rules.TICK_MS).catch(error => {
+      if (playground.isComplete) throw error
+      report(error)
+      return playground.#advance(rules.TICK_MS)
+    })
+    return playground
+  }
+
+  /** The acts that the server has been sent. */
+  get pastActs() {
+    return this.acts.slice(0, this.#sent)
+  }
+
+  /** The audience takes over from the URL's later acts. */
+  act(verb, value = '') {
+    this.acts = this.acts.filter(({ atMs }, i) => i < this.#sent || atMs === this.#askedMs)
+    this.acts.push({ atMs: this.#askedMs, verb, value })
+  }
+
+  /** Keeps the run ahead of a position. Resolves with the new marks, or returns undefined if there is nothing to do. */
+  supply(position, speed) {
+    const { TICK_MS, STEP_MS_MAX, RUN_MS_MAX } = this.#rules
+    if (this.isComplete || this.#askedMs > this.to) return undefined
+    const leadMs = Math.max(2 * TICK_MS, this.rate * speed * LEAD_SECONDS)
+    const isActDue = this.acts[this.#sent]?.atMs === this.to
+    if (this.to - position > leadMs * 0.6 && !isActDue) return undefined
+    const stepMs = Math.max(2 * TICK_MS, Math.ceil((position + leadMs - this.to) / TICK_MS) * TICK_MS)
+    return this.#advance(Math.min(RUN_MS_MAX, this.to + Math.min(STEP_MS_MAX, stepMs)))
+  }
+
+  /** Marks before this time are forgotten. */
+  get oldestMs() {
+    return this.from - SCREEN_MS
+  }
+
+  async #advance(toMs) {
+    const later = this.acts.findIndex(({ atMs }, i) => i >= this.#sent && atMs >= toMs)
+    const acts = this.acts.slice(this.#sent, later < 0 ? undefined : later)
+    this.#sent += acts.length
+    this.#askedMs = toMs
+    let marks
+    try {
+      marks = await call('advance', { id: this.#id, toMs, acts })
+    } catch (error) {
+      // The run goes on without the acts that the server has refused.
+      this.isComplete = error.status !== 400 || acts.length === 0
+      if (!this.isComplete) this.acts = this.acts.filter(act => !acts.includes(act))
+      this.#sent -= acts.length
+      this.#askedMs = this.to
+      throw error
+    }
+    this.to = toMs
+    this.from = Math.max(0, toMs - HISTORY_MS)
+    this.isComplete = toMs === this.#rules.RUN_MS_MAX
+    const [panel] = this.panels
+    panel.marks = since([...panel.marks, ...marks], this.oldestMs)
+    return marks
+  }
+}

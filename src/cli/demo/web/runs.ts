@@ -1,0 +1,63 @@
+import { randomUUID } from 'node:crypto'
+import { CHAPTERS, perform } from '../../../sim/diagram/chapters/index.js'
+import type { Act, Mark, Panel } from '../../../sim/diagram/marks.js'
+import * as playground from '../../../sim/diagram/playground.js'
+import { Recent } from '../../../sim/diagram/recent.js'
+import { NAMES } from '../../../sim/diagram/scene.js'
+
+/** A further playground ends the one that has been idle for longest. */
+export const RUNS_MAX = 32
+/** So that one page cannot keep the others waiting for long. */
+const STEP_MS_MAX = 2_000
+
+/** The run has ended on the server. */
+export class UnknownRun extends Error {}
+
+type Request = Readonly<Record<string, unknown>>
+
+/** What the page may ask for. Each method checks its request, and throws a RangeError if it is bad. */
+export class Runs {
+  readonly #playgrounds = new Recent<unknown, playground.Playground>(RUNS_MAX)
+
+  contents(): object {
+    const captions = CHAPTERS.map(({ scripts: _, ...caption }) => caption)
+    const { PLAYGROUND, TICK_MS, RUN_MS_MAX, LOSS_PERCENT, LOSS_PERCENT_MAX, NAME_CHARS_MAX } = playground
+    const rules = { names: NAMES, TICK_MS, STEP_MS_MAX, RUN_MS_MAX, LOSS_PERCENT, LOSS_PERCENT_MAX, NAME_CHARS_MAX }
+    return { captions: [PLAYGROUND, ...captions], rules }
+  }
+
+  chapter({ name, seed }: Request): Promise<Panel[]> {
+    const chapter = CHAPTERS.find(each => each.name === name)
+    if (chapter === undefined) throw new RangeError(`there is no chapter named ${name}`)
+    return perform(chapter, seedOf(seed))
+  }
+
+  /** Returns the id of a new playground. @param replaces  the page's last one */
+  async open({ seed, members, replaces }: Request): Promise<string> {
+    this.#playgrounds.delete(replaces)
+    const id = randomUUID()
+    this.#playgrounds.set(id, await playground.Playground.open(seedOf(seed), members as number))
+    return id
+  }
+
+  advance({ id, toMs, acts }: Request): Promise<Mark[]> {
+    const run = this.#playgrounds.get(id)
+    if (run === undefined) throw new UnknownRun(`this run has ended: the server keeps ${RUNS_MAX} at a time`)
+    if (typeof toMs !== 'number' || toMs > run.scene.nowMs + STEP_MS_MAX + playground.TICK_MS)
+      throw new RangeError(`toMs must be at most ${STEP_MS_MAX} ms ahead`)
+    if (!Array.isArray(acts) || !acts.every(isAct)) throw new RangeError('an act has atMs, a verb and a value')
+    this.#playgrounds.delete(id)
+    this.#playgrounds.set(id, run)
+    return run.advance(toMs, acts)
+  }
+}
+
+function seedOf(seed: unknown): number {
+  if (Number.isSafeInteger(seed) && (seed as number) >= 0) return seed as number
+  throw new RangeError('the seed must be a whole number from 0 to 2^53 - 1')
+}
+
+function isAct(value: unknown): value is Act {
+  const act = (value ?? {}) as Request
+  return typeof act.atMs === 'number' && typeof act.verb === 'string' && typeof act.value === 'string'
+}

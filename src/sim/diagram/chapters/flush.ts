@@ -1,0 +1,48 @@
+import { NAMES, Scene } from '../scene.js'
+import { type Chapter, EPILOGUE_MS } from './chapter.js'
+
+const LANES = NAMES.slice(0, 5)
+const [COORDINATOR, , , WITNESS, SENDER] = LANES
+const SURVIVORS = LANES.length - 1
+
+export const flush: Chapter = {
+  name: 'flush',
+  tab: 'Crash',
+  title: 'A sender crashes halfway through a multicast',
+  text:
+    `Message 2 reaches only ${WITNESS} before ${SENDER} crashes. ` +
+    `The coordinator, ${COORDINATOR}, runs a Paxos ballot: the promises tell it who holds what, the others fetch what they lack (the flush), and a majority accepts the next view. ` +
+    'So every survivor delivers the message before the view changes.',
+  focus: ['data', 'nack', 'repair', 'ballot'],
+  scripts: { 'View synchrony': perform },
+}
+
+async function perform(seed: number): Promise<Scene> {
+  const holders = new Set<string>()
+  const installed = new Set<string>()
+  const scene = new Scene({
+    seed,
+    score: mark => {
+      if (mark.kind === 'view') installed.add(mark.lane)
+      if (mark.kind === 'delivery' && mark.label === '2' && mark.lane !== SENDER && !installed.has(mark.lane))
+        holders.add(mark.lane)
+      return [
+        { label: 'Survivors that delivered 2 in the old view', value: `${holders.size} of ${SURVIVORS}` },
+        { label: 'In the new view', value: `${installed.size} of ${SURVIVORS}` },
+      ]
+    },
+  })
+  const { sim, groups } = scene
+  await scene.form(LANES)
+  await scene.begin()
+  await sim.run(2)
+  scene.send(SENDER, '1')
+  await sim.run(10)
+  scene.loses = ({ lane }, to) => lane === SENDER && to !== WITNESS
+  scene.send(SENDER, '2')
+  await sim.run(3)
+  scene.crash(SENDER)
+  await sim.runUntil(() => [...groups.values()].every(({ view }) => view.members.length === SURVIVORS))
+  await sim.run(EPILOGUE_MS)
+  return scene
+}

@@ -1,0 +1,53 @@
+import { NAMES, Scene } from '../scene.js'
+import { type Chapter, EPILOGUE_MS } from './chapter.js'
+
+/** In the middle, so that its arrows spread both ways. */
+const SENDER = NAMES[7]
+
+export const nacks: Chapter = {
+  name: 'nacks',
+  tab: 'NACKs',
+  title: 'A few NACKs speak for everyone',
+  text:
+    `All 15 receivers lose message 1 from ${SENDER}, and notice the gap when message 2 arrives. ` +
+    'If each asks at once, the sender is flooded with negative acknowledgements (NACKs). ' +
+    'If each waits for a random time, the first NACKs reach the others, which suppress their own; the price is a later repair.',
+  focus: ['data', 'nack', 'repair'],
+  scripts: {
+    'Without suppression': seed => perform(seed, false),
+    'With suppression': seed => perform(seed, true),
+  },
+}
+
+async function perform(seed: number, waits: boolean): Promise<Scene> {
+  let sent = 0
+  let suppressed = 0
+  let delivered = 0
+  const scene: Scene = new Scene({
+    seed,
+    score: mark => {
+      if (mark.kind === 'packet' && mark.type === 'nack') sent++
+      if (mark.kind === 'suppression') suppressed++
+      return [
+        { label: 'NACKs sent', value: `${sent}` },
+        { label: 'Suppressed', value: `${suppressed}` },
+      ]
+    },
+    joined: group => group.on('message', () => delivered++),
+    // No option turns suppression off. But a member whose random numbers are all zero draws a wait of zero.
+    ports: ports => ({ ...ports, random: { next: () => (waits || scene.nowMs < 0 ? ports.random.next() : 0) } }),
+  })
+  const { sim } = scene
+  await scene.form(NAMES)
+  await scene.begin()
+  // The sender's tail probe is lost too, so that the second message reveals the gap.
+  scene.loses = ({ lane }) => lane === SENDER
+  await sim.run(2)
+  scene.send(SENDER, '1')
+  await sim.run(6)
+  scene.loses = () => false
+  scene.send(SENDER, '2')
+  await sim.runUntil(() => delivered === 2 * NAMES.length)
+  await sim.run(EPILOGUE_MS)
+  return scene
+}

@@ -1,0 +1,109 @@
+/**
+ * What a space-time diagram shows of a run. `lane` is the name of a member's host, and times are simulated milliseconds
+ * since the scene began. The marks of a run are in the order of `atMs`.
+ */
+export type Mark = PacketMark | DeliveryMark | SuppressionMark | ViewMark | StateMark | NoteMark | SplitMark | ScoreMark
+
+/** `status` stands for heartbeats, acknowledgements and all else that a textbook leaves out. */
+export type PacketType = 'data' | 'repair' | 'nack' | 'order' | 'ballot' | 'transfer' | 'commit' | 'vote' | 'status'
+
+interface OnLane {
+  readonly atMs: number
+  readonly lane: string
+}
+
+/** The way of a packet to one receiver. A lost packet has the time at which it would have arrived. */
+export interface Leg {
+  readonly to: string
+  readonly atMs: number
+  readonly isLost: boolean
+}
+
+export interface PacketMark extends OnLane {
+  readonly kind: 'packet'
+  readonly type: PacketType
+  readonly label: string
+  /** It says what has been said before, or goes to a process that has crashed. */
+  isRedundant: boolean
+  readonly legs: Leg[]
+}
+
+export interface DeliveryMark extends OnLane {
+  readonly kind: 'delivery'
+  readonly label: string
+  /** When its packet arrived. The member has held the message back since then. */
+  readonly arrivedMs: number
+  readonly isReplay: boolean
+}
+
+/** The member has dropped a NACK that it was about to send. */
+export interface SuppressionMark extends OnLane {
+  readonly kind: 'suppression'
+}
+
+export interface ViewMark extends OnLane {
+  readonly kind: 'view'
+  readonly lineage: string
+  readonly id: number
+  readonly members: readonly string[]
+  readonly cause: string
+}
+
+/** `holding`: it has voted for a transaction and waits for the outcome. `blocked`: it cannot go on without others. */
+export type LaneState = 'joining' | 'running' | 'holding' | 'blocked' | 'down'
+
+export interface StateMark extends OnLane {
+  readonly kind: 'state'
+  readonly state: LaneState
+}
+
+/** An event of the member's application. */
+export interface NoteMark extends OnLane {
+  readonly kind: 'note'
+  readonly label: string
+  readonly tone: 'plain' | 'good' | 'bad'
+}
+
+/** The network is split above the lane `above`, or is whole again. */
+export interface SplitMark {
+  readonly kind: 'split'
+  readonly atMs: number
+  readonly above: string | null
+}
+
+export interface Counter {
+  readonly label: string
+  readonly value: string
+}
+
+/** The counters from now on. */
+export interface ScoreMark {
+  readonly kind: 'score'
+  readonly atMs: number
+  readonly counters: readonly Counter[]
+}
+
+/** One run of the simulator. */
+export interface Panel {
+  readonly title: string
+  readonly marks: readonly Mark[]
+}
+
+/** What the audience does in the playground. `value` is a member's name, the loss in percent, or empty. */
+export interface Act {
+  readonly atMs: number
+  readonly verb: 'loss' | 'add' | 'kill' | 'restart' | 'split' | 'heal'
+  readonly value: string
+}
+
+export interface Caption {
+  readonly name: string
+  /** For the list of chapters. */
+  readonly tab: string
+  readonly title: string
+  readonly text: string
+  /** The packets that the text is about. The others are drawn faintly, and their time is shortened. */
+  readonly focus: readonly PacketType[]
+  /** Up to four messages that the text tells apart. Each gets a colour. */
+  readonly tinted?: readonly string[]
+}

@@ -1,0 +1,186 @@
+import type { Group } from '../../group/group.js'
+import { openChecked } from '../../group/open-group.js'
+import type { Ports } from '../../ports.js'
+import type { JoinOptions } from '../../runtime/join-options.js'
+import { checkOptions } from '../../runtime/options.js'
+import { Simulation } from '../simulation.js'
+import { causeOf } from './cause.js'
+import { type Dissector, GroupDissector } from './dissector.js'
+import type { Counter, LaneState, Mark, NoteMark, PacketMark } from './marks.js'
+import { PacketTap } from './packet-tap.js'
+
+/** Slow enough for an arrow to have a slope, and fast enough that no member resends a packet that is still on its way. */
+const LATENCY_MS = [4, 6] as const
+/** A member has read a packet so long after its arrival. */
+const READ_MS = 0.4
+/** The members measure their round trips meanwhile. */
+const WARM_UP_MS = 1_500
+const GROUP = 'orchestra'
+
+export const NAMES: readonly string[] = [
+  ...['violin', 'viola', 'cello', 'flute', 'oboe', 'clarinet', 'bassoon', 'horn'],
+  ...['trumpet', 'trombone', 'tuba', 'timpani', 'harp', 'celesta', 'piano', 'piccolo'],
+]
+
+export interface SceneOptions {
+  readonly seed: number
+  /** Is called with each mark in turn, and returns the counters after it. */
+  readonly score: (mark: Mark) => readonly Counter[]
+  /** The options of the member on a host. */
+  readonly join?: (lane: string) => JoinOptions
+  /** The application: is called when a member has joined. */
+  readonly joined?: (group: Group, lane: string) => void
+  /** Lets a script tamper with a member's ports. */
+  readonly ports?: (ports: Ports, lane: string) => Ports
+  readonly dissector?: Dissector
+}
+
+type Unstamped<T> = T extends unknown ? Omit<T, 'atMs'> : never
+
+/**
+ * A simulated group, and the marks of what it does. A script starts and kills members, sends messages and loses packets.
+ * The marks come from the packets on the network, and from the members' events and counters.
+ */
+export class Scene {
+  readonly sim: Simulation
+  /** The members that run and have joined, by lane. */
+  readonly groups = new Map<string, Group>()
+  /** In the order of their first start. */
+  readonly lanes = new Map<string, LaneState>()
+  /** The simulator's time when the scene began. */
+  beginMs = Infinity
+  /** A scripted fault: whether a receiver misses a packet. */
+  loses: (packet: PacketMark, to: string) => boolean = () => false
+  readonly #options: SceneOptions
+  readonly #packets: PacketTap
+  /** By lane: the member that runs or joins, and its count of suppressed NACKs when that was last read. */
+  readonly #processes = new Map<string, { readonly group: Group; suppressed: number }>()
+  #marks: Mark[] = []
+  #score = ''
+
+  constructor(options: SceneOptions) {
+    this.#options = options
+    this.sim = new Simulation({ seed: options.seed, latencyMs: LATENCY_MS })
+    this.#packets = new PacketTap(options.dissector ?? new GroupDissector(), (LATENCY_MS[0] + LATENCY_MS[1]) / 2, {
+      timeOf: (simMs = this.sim.nowMs) => this.#timeOf(simMs),
+      sent: mark => this.#keep(mark),
+      loses: (mark, to) => this.loses(mark, to),
+      // A member suppresses its NACK when it reads that of another one.
+      nacked: (lane, simMs) => this.sim.at(simMs + READ_MS, () => this.#readSuppressed(lane)),
+    })
+    this.sim.tap(this.#packets)
+  }
+
+  get nowMs(): number {
+    return this.#timeOf(this.sim.nowMs)
+  }
+
+  /** Forms a group, which leaves no marks. @param founder  the coordinator and sequencer; null if no member can found the group alone */
+  async form(lanes: readonly string[], founder: string | null = lanes[0]): Promise<void> {
+    for (const lane of lanes) this.lanes.set(lane, 'joining')
+    if (founder !== null) await this.sim.until(this.start(founder))
+    await this.sim.until(Promise.all(lanes.filter(lane => lane !== founder).map(lane => this.start(lane))))
+  }
+
+  /** Lets the group come to rest. The marks begin after that. */
+  async begin(): Promise<void> {
+    await this.sim.run(WARM_UP_MS)
+    this.beginMs = this.sim.nowMs
+    for (const [lane, state] of this.lanes) this.mark({ kind: 'state', lane, state })
+  }
+
+  /** Resolves when the member has joined. It lets no time pass. */
+  async start(lane: string): Promise<Group> {
+    const { join, joined, ports: tamper } = this.#options
+    this.enter(lane, 'joining')
+    // The lane shows that a member waits, so it need not warn.
+    const options = { name: lane, waiting: () => {}, ...join?.(lane) }
+    const created = (group: Group): void => void this.#processes.set(lane, { group, suppressed: 0 })
+    const group = await this.sim.launch(lane, GROUP, options, (name, _, ports) =>
+      openChecked(checkOptions(name, options), tamper?.(ports, lane) ?? ports, created),
+    )
+    this.groups.set(lane, group)
+    this.enter(lane, 'running')
+    this.#listen(group, lane)
+    joined?.(group, lane)
+    return group
+  }
+
+  crash(lane: string): void {
+    this.#readSuppressed(lane)
+    this.sim.crash(lane)
+    this.groups.delete(lane)
+    this.#processes.delete(lane)
+    this.enter(lane, 'down')
+  }
+
+  /** Returns false if the member has no room for the message. */
+  send(lane: string, text: string): boolean {
+    return this.groups.get(lane)!.offer(text)
+  }
+
+  enter(lane: string, state: LaneState): void {
+    if (this.lanes.get(lane) !== state) this.mark({ kind: 'state', lane, state })
+    this.lanes.set(lane, state)
+  }
+
+  note(lane: string, label: string, tone: NoteMark['tone'] = 'plain'): void {
+    this.mark({ kind: 'note', lane, label, tone })
+  }
+
+  mark(mark: Unstamped<Mark>): void {
+    this.#keep({ ...mark, atMs: this.nowMs })
+  }
+
+  /** Returns the marks since the last call, with the counters between them. */
+  take(): Mark[] {
+    const marks: Mark[] = []
+    for (const mark of this.#marks) {
+      marks.push(mark)
+      const counters = this.#options.score(mark)
+      const score = counters.map(({ value }) => value).join()
+      if (score !== this.#score) marks.push({ kind: 'score', atMs: mark.atMs, counters })
+      this.#score = score
+    }
+    this.#marks = []
+    return marks
+  }
+
+  #keep(mark: Mark): void {
+    if (this.sim.nowMs >= this.beginMs) this.#marks.push(mark)
+  }
+
+  #listen(group: Group, lane: string): void {
+    group.on('message', message => {
+      const label = message.text()
+      const isReplay = message.replay === true
+      const arrivedMs = isReplay ? undefined : this.#packets.arrivalOf(lane, label)
+      this.mark({ kind: 'delivery', lane, label, arrivedMs: Math.min(arrivedMs ?? Infinity, this.nowMs), isReplay })
+    })
+    group.on('view', ({ lineage, id, members }, change) => {
+      const names = members.map(({ name }) => name)
+      this.mark({ kind: 'view', lane, lineage, id, members: names, cause: causeOf(change, lane) })
+      if (this.lanes.get(lane) === 'joining') this.enter(lane, 'running')
+    })
+    group.on('quorum', hasQuorum => {
+      if (this.lanes.get(lane) === (hasQuorum ? 'blocked' : 'running'))
+        this.enter(lane, hasQuorum ? 'running' : 'blocked')
+    })
+    group.on('rejoining', () => {
+      this.note(lane, 'excluded', 'bad')
+      this.enter(lane, 'joining')
+    })
+    group.on('error', ({ code }) => this.note(lane, code, 'bad'))
+  }
+
+  #readSuppressed(lane: string): void {
+    const process = this.#processes.get(lane)
+    if (process === undefined) return
+    const { nacksSuppressed } = process.group.stats()
+    for (; process.suppressed < nacksSuppressed; process.suppressed++) this.mark({ kind: 'suppression', lane })
+  }
+
+  #timeOf(simMs: number): number {
+    return Math.round((simMs - this.beginMs) * 100) / 100
+  }
+}

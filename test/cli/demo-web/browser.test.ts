@@ -1,0 +1,208 @@
+import { existsSync } from 'node:fs'
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
+import { type Browser, type BrowserContextOptions, chromium, type Locator, type Page } from 'playwright-core'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { Site } from '../../../src/cli/demo/web/site.js'
+import { CHAPTERS } from '../../../src/sim/diagram/chapters/index.js'
+import { append, countersOf, type Facts, noFacts, observe, observePlayground } from '../../sim/diagram/facts.js'
+import { FULL, SOAK } from '../../tier.js'
+
+const CHROMIUM = '/usr/bin/chromium'
+const PHONE = { viewport: { width: 390, height: 844 } }
+const MIB = 2 ** 20
+
+/** Reads the facts from the shapes on the page. */
+async function drawnIn(panel: Locator): Promise<Facts> {
+  const shapes = await panel.locator('[data-lane]').evaluateAll(nodes =>
+    nodes.map(node => ({
+      names: [...node.classList],
+      lane: node.getAttribute('data-lane')!,
+      label: node.querySelector('text')?.textContent ?? node.getAttribute('data-id'),
+    })),
+  )
+  const facts = noFacts()
+  for (const { names, lane, label } of shapes) {
+    if (names.includes('loss')) facts.losses++
+    if (names.includes('nack')) facts.nacks++
+    if (names.includes('suppression')) facts.suppressed++
+    if (names.includes('repair')) facts.repairs++
+    if (names.includes('delivery')) append(facts.deliveries, lane, label)
+    if (names.includes('view')) append(facts.views, lane, label)
+  }
+  return facts
+}
+
+async function clockMs(page: Page): Promise<number> {
+  const clock = (await page.textContent('#clock'))!
+  return Number.parseFloat(clock) * (clock.endsWith('ms') ? 1 : 1_000)
+}
+
+describe.skipIf(!FULL || !existsSync(CHROMIUM))(`in a browser (FULL=1, ${CHROMIUM})`, () => {
+  let problems: string[] = []
+  const site = new Site(error => problems.push(error.message))
+  let browser: Browser
+  let url: string
+  beforeAll(async () => {
+    url = `http://127.0.0.1:${await site.listen('127.0.0.1', 0)}/`
+    browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] })
+  })
+  afterAll(async () => {
+    await browser.close()
+    site.close()
+  })
+
+  /** The test fails if the page writes to the console, or loads anything from elsewhere. */
+  async function open(fragment: string, options: BrowserContextOptions = {}): Promise<Page> {
+    const page = await browser.newPage(options)
+    problems = []
+    page.on('console', message => problems.push(message.text()))
+    page.on('pageerror', error => problems.push(error.message))
+    page.on('request', request => request.url().startsWith(url) || problems.push(request.url()))
+    onTestFinished(async () => {
+      await page.close()
+      expect(problems).toEqual([])
+    })
+    await page.goto(`${url}#${fragment}`)
+    await page.waitForSelector('#panels[aria-busy=false]', { state: 'attached' })
+    return page
+  }
+
+  test.each(CHAPTERS)('plays the chapter $name, and draws what the trace has', async ({ name, scripts }) => {
+    const page = await open(`chapter=${name}&seed=42`)
+    await page.selectOption('#speed', '16')
+    await page.waitForSelector('#play[aria-label=Play]')
+    await page.check('#status')
+    for (const [i, script] of Object.values(scripts).entries()) {
+      const { scene, facts } = await observe(() => script(42))
+      const panel = page.locator('.panel').nth(i)
+      expect(await drawnIn(panel)).toEqual(facts)
+      expect(await panel.locator('.counters b').allTextContents()).toEqual(countersOf(scene.take()))
+    }
+  })
+
+  test('works by keyboard, and draws nothing before its time', async () => {
+    const page = await open('seed=3', { reducedMotion: 'reduce' })
+    await page.keyboard.press('3')
+    await page.waitForSelector('.view', { state: 'attached' })
+    expect(page.url()).toBe(`${url}#chapter=flush&seed=3`)
+    const hears = async (key: string, event: RegExp) => {
+      await page.keyboard.press(key)
+      await expect.poll(() => page.textContent('#event')).toMatch(event)
+    }
+    await hears('Home', /^$/)
+    await hears('ArrowRight', /^oboe sends message 1 to 4 members; oboe delivers message 1$/)
+    await hears('ArrowRight', /^\w+ delivers message 1/)
+    await hears('ArrowLeft', /^oboe sends message 1/)
+    expect(await drawnIn(page.locator('.panel'))).toEqual({ ...noFacts(), deliveries: { oboe: ['1'] } })
+    await page.keyboard.press('+')
+    expect(await page.inputValue('#speed')).toBe('2')
+    await page.keyboard.press(' ')
+    await expect.poll(() => clockMs(page)).toBeGreaterThan(5)
+  })
+
+  test('a phone shows all of a chapter in rows, and does not scroll sideways', async () => {
+    const page = await open('chapter=restart', { ...PHONE, reducedMotion: 'reduce' })
+    expect(await page.locator('.panel .diagram').count()).toBeGreaterThan(1)
+    expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBe(PHONE.viewport.width)
+    const last = await page.locator('.panel .diagram').last().locator('.replay').last().boundingBox()
+    expect(last!.x + last!.width).toBeLessThan(PHONE.viewport.width)
+  })
+
+  test('the audience interferes, a name stays text, and the URL replays the run', async () => {
+    const NAME = '<b>&,"x</b>'
+    const page = await open('seed=9')
+    const click = (name: string) => page.getByRole('button', { name, exact: true }).click()
+    await page.selectOption('#speed', '16')
+    await page.locator('#loss').fill('0')
+    await page.fill('#name', NAME)
+    await click('Add')
+    for (const name of ['Kill viola', 'Split the network', 'Heal the network', 'Restart viola', `Kill ${NAME}`])
+      await click(name)
+    await page.getByRole('button', { name: `Restart ${NAME}` }).waitFor()
+    await click('Pause')
+    expect(await page.locator('.name').last().textContent()).toBe(NAME)
+    expect(await page.locator('#faults b, .diagram b').count()).toBe(0)
+    const acts = new URLSearchParams(new URL(page.url()).hash).getAll('act').map(act => act.replace(/^\d+,/, ''))
+    expect(acts).toEqual(['loss,0', `add,${NAME}`, 'kill,viola', 'split', 'heal', 'restart,viola', `kill,${NAME}`])
+    await click('Replay')
+    await page.getByRole('button', { name: `Restart ${NAME}` }).waitFor({ state: 'detached' })
+    await page.getByRole('button', { name: `Restart ${NAME}` }).waitFor()
+    expect(await page.textContent('#percent')).toBe('0 %')
+  })
+
+  test('the playground draws what the trace of the URL’s run has', async () => {
+    const acts = [
+      { atMs: 0, verb: 'loss', value: '30' },
+      { atMs: 60, verb: 'kill', value: 'cello' },
+      { atMs: 200, verb: 'loss', value: '0' },
+      ...['violin', 'viola', 'flute', 'oboe'].map(value => ({ atMs: 700, verb: 'kill', value }) as const),
+    ] as const
+    const { facts } = await observePlayground(4, 5, acts, 720)
+    expect([facts.losses, facts.nacks, Object.keys(facts.views).length]).not.toContain(0)
+    const fragment = acts.map(({ atMs, verb, value }) => `act=${atMs},${verb},${value}`).join('&')
+    // Wide enough for all of the run. Nothing happens after the last member is killed.
+    const page = await open(`seed=4&${fragment}`, { viewport: { width: 4_800, height: 700 } })
+    await page.check('#status')
+    await page.selectOption('#speed', '16')
+    await page.waitForFunction(() => {
+      const isOver = Number.parseFloat(document.getElementById('clock')!.textContent!) > 720
+      if (isOver) document.getElementById('play')!.click()
+      return isOver
+    })
+    expect(await drawnIn(page.locator('.panel'))).toEqual(facts)
+  })
+
+  test('explains a bad URL, and goes on without a bad act', async () => {
+    const page = await open('chapter=coda')
+    const shows = (problem: string) => expect.poll(() => page.textContent('#problem')).toContain(problem)
+    await shows('there is no chapter named coda')
+    await page.goto(`${url}#chapter=flush&seed=<i>`)
+    await shows('the seed must be a whole number')
+    await page.goto(`${url}#act=0,kill,<i>nobody`)
+    await shows('there is no member named <i>nobody')
+    await expect.poll(() => clockMs(page)).toBeGreaterThan(20)
+    problems = problems.filter(text => !text.includes('400 (Bad Request)'))
+  })
+
+  /** Ten minutes show 30 simulated seconds. Outside the soak, they are fast-forwarded. */
+  test('stays smooth, with bounded memory, for ten minutes with 16 members', { timeout: 1_200_000 }, async () => {
+    const page = await open('members=16', {
+      viewport: SOAK ? { width: 1_920, height: 1_080 } : { width: 1_024, height: 700 },
+    })
+    await page.evaluate(`{
+      const next = requestAnimationFrame
+      globalThis.drawn = 0
+      globalThis.requestAnimationFrame = draw => next(ms => draw(${SOAK ? '(drawn++, ms)' : '1e6 + 250 * drawn++'}))
+    }`)
+    if (!SOAK) await page.selectOption('#speed', '16')
+    const tools = await page.context().newCDPSession(page)
+    await tools.send('Performance.enable', { timeDomain: 'threadTicks' })
+    setFlagsFromString('--expose-gc')
+    const measureAt = async (ms: number) => {
+      await expect.poll(() => clockMs(page), { timeout: 1_000_000, interval: 250 }).toBeGreaterThan(ms)
+      await tools.send('HeapProfiler.collectGarbage')
+      runInNewContext('gc')()
+      const { metrics } = await tools.send('Performance.getMetrics')
+      const of = (name: string) => metrics.find(metric => metric.name === name)!.value
+      const { heapUsed, arrayBuffers } = process.memoryUsage()
+      return {
+        pageMiB: of('JSHeapUsedSize') / MIB,
+        serverMiB: (heapUsed + arrayBuffers) / MIB,
+        shapes: await page.locator('.panel *').count(),
+        frames: await page.evaluate<number>('drawn'),
+        cpuSeconds: of('TaskDuration'),
+        seconds: performance.now() / 1_000,
+      }
+    }
+    const [early, late] = [await measureAt(6_000), await measureAt(30_000)]
+    const frames = late.frames - early.frames
+    const cpuMsPerFrame = (1_000 * (late.cpuSeconds - early.cpuSeconds)) / frames
+    if (SOAK) console.log({ early, late, cpuMsPerFrame, framesPerSecond: frames / (late.seconds - early.seconds) })
+    expect(late.pageMiB - early.pageMiB).toBeLessThan(3)
+    expect(late.serverMiB - early.serverMiB).toBeLessThan(16)
+    expect(late.shapes).toBeLessThan(3_000)
+    // CPU time of the page's thread, which does not depend on the machine's load.
+    if (SOAK) expect(cpuMsPerFrame).toBeLessThan(1_000 / 60)
+  })
+})

@@ -1,0 +1,114 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { request } from 'node:http'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { RUNS_MAX } from '../../../src/cli/demo/web/runs.js'
+import { Site } from '../../../src/cli/demo/web/site.js'
+import { overture } from '../../../src/sim/diagram/overture.js'
+import { observe } from '../../sim/diagram/facts.js'
+import { runHere } from '../run-here.js'
+
+const MAIN = join(import.meta.dirname, '../../../dist/src/cli/main.js')
+
+test('--web serves the page on loopback until it is interrupted', async () => {
+  const child = spawn(process.execPath, [MAIN, 'demo', '--web', '0', '--seed', '7'], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  })
+  onTestFinished(() => void child.kill('SIGKILL'))
+  const [output] = await once(child.stdout.setEncoding('utf8'), 'data')
+  const [url] = /http:\S+/.exec(output)!
+  expect(url).toMatch(/^http:\/\/127\.0\.0\.1:\d+\/#seed=7$/)
+  expect(await (await fetch(url)).text()).toContain('Production code in a simulated network')
+  child.kill('SIGINT')
+  expect(await once(child, 'close')).toEqual([0, null])
+})
+
+test('--svg draws the loss, the repair, the deliveries and the views of a real run', async () => {
+  const dir = mkdtempSync(join(tmpdir(), 'tutti-svg-'))
+  onTestFinished(() => rmSync(dir, { recursive: true }))
+  expect(await runHere('demo', '--svg', join(dir, 'a.svg'), '--seed', '5')).toMatchObject({ code: 0, stderr: '' })
+  const svg = readFileSync(join(dir, 'a.svg'), 'utf8')
+  const count = (name: string) => svg.match(new RegExp(`class="${name}"[^>]* data-lane`, 'g'))?.length
+  const { facts } = await observe(() => overture.scripts.Overture(5))
+  expect([facts.nacks, facts.repairs, Object.keys(facts.views).length]).toEqual([1, 1, 3])
+  expect(['loss', 'packet nack', 'packet repair', 'view'].map(count)).toEqual([1, 1, 1, 3])
+  expect(count('delivery')).toBe(Object.values(facts.deliveries).flat().length)
+  expect(svg).toContain('flute is excluded')
+})
+
+test.each([
+  [['--web', '70000'], 'It must be at most 65535'],
+  [['--web', '--members', '4'], "cannot be used with option '--members <n>'"],
+  [['--web', '--svg', 'a.svg'], 'cannot be used with'],
+  [['--web', '--seed', 'x'], 'It must be a whole number'],
+  [['--listen', '127.0.0.1'], "option '--listen' needs '--web'"],
+  [['--seed', '3'], "option '--seed' needs '--web' or '--svg'"],
+])('refuses %j', async (args, error) => {
+  expect(await runHere('demo', ...args)).toMatchObject({ code: 2, stderr: expect.stringContaining(error) })
+})
+
+describe('the server', () => {
+  const failures: Error[] = []
+  const site = new Site(error => failures.push(error))
+  let port: number
+  beforeAll(async () => {
+    port = await site.listen('127.0.0.1', 0)
+  })
+  afterAll(() => {
+    site.close()
+    expect(failures).toEqual([])
+  })
+
+  async function ask(method: string, path: string, body: unknown = '', headers = {}): Promise<[number, string]> {
+    const sent = request({
+      host: '127.0.0.1',
+      port,
+      method,
+      path,
+      headers: { origin: `http://127.0.0.1:${port}`, ...headers },
+    })
+    const [response] = await once(sent.end(typeof body === 'string' ? body : JSON.stringify(body)), 'response')
+    return [response.statusCode, await text(response)]
+  }
+
+  test('answers only its own page', async () => {
+    expect(await ask('GET', '/', '', { host: 'demo.example' })).toEqual([403, 'Open this page by its IP address.\n'])
+    expect((await ask('POST', '/contents', {}, { origin: 'http://demo.example' }))[0]).toBe(403)
+    expect((await ask('POST', '/contents', {}))[0]).toBe(200)
+    expect((await ask('GET', '/site.js'))[0]).toBe(404)
+    expect((await ask('POST', '/constructor', {}))[0]).toBe(404)
+    expect((await ask('PUT', '/'))[0]).toBe(405)
+  })
+
+  test('explains a bad request', async () => {
+    const id = JSON.parse((await ask('POST', '/open', { seed: 1, members: 1 }))[1])
+    const cases: [string, unknown, number, string][] = [
+      ['/chapter', 'null', 400, 'JSON object'],
+      ['/chapter', '{', 400, 'JSON object'],
+      ['/chapter', ' '.repeat(65_537), 413, 'at most 65536 bytes'],
+      ['/chapter', { name: 'coda', seed: 1 }, 400, 'there is no chapter named coda'],
+      ['/chapter', { name: 'flush', seed: -1 }, 400, 'the seed must be a whole number'],
+      ['/open', { seed: 1, members: '5' }, 400, 'members must be a whole number'],
+      ['/advance', { id: 'x', toMs: 10, acts: [] }, 410, 'this run has ended'],
+      ['/advance', { id, toMs: 60_000, acts: [] }, 400, 'at most 2000 ms ahead'],
+      ['/advance', { id, toMs: 10, acts: [null] }, 400, 'an act has'],
+    ]
+    for (const [path, body, status, error] of cases)
+      expect(await ask('POST', path, body)).toEqual([status, expect.stringContaining(error)])
+  })
+
+  test('ends the playground that has been idle for longest', async () => {
+    const open = async (replaces?: string) =>
+      JSON.parse((await ask('POST', '/open', { seed: 1, members: 1, replaces }))[1])
+    const advance = async (id: string, toMs: number) => (await ask('POST', '/advance', { id, toMs, acts: [] }))[0]
+    const [busy, idle, replaced] = [await open(), await open(), await open()]
+    await open(replaced)
+    expect([await advance(busy, 10), await advance(replaced, 10)]).toEqual([200, 410])
+    for (let i = 0; i < RUNS_MAX - 2; i++) await open()
+    expect([await advance(busy, 20), await advance(idle, 10)]).toEqual([200, 410])
+  })
+})

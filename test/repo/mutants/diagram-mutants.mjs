@@ -1,0 +1,34 @@
+const CHAPTERS = ['test/sim/diagram/chapters.test.ts']
+const COMMAND = ['test/cli/demo-web/command.test.ts']
+
+/** Faults that would make the demo's diagram lie, or open its server to other sites. */
+export const diagramMutants = [
+  {
+    name: 'diagram: a lost packet is drawn as one that arrives',
+    file: 'src/sim/diagram/packet-tap.ts',
+    find: 'for (const { mark } of this.#train) this.#endNowhere(mark, to, true)',
+    replace: 'for (const { mark } of this.#train) this.#endNowhere(mark, to, false)',
+    tests: CHAPTERS,
+  },
+  {
+    name: 'diagram: a repair is drawn as a new message',
+    file: 'src/sim/diagram/dissector.ts',
+    find: 'this.#sent.set(key, dissected)',
+    replace: '',
+    tests: CHAPTERS,
+  },
+  {
+    name: 'diagram: another site can start a run',
+    file: 'src/cli/demo/web/site.ts',
+    find: 'headers.origin !== ',
+    replace: 'false && headers.origin !== ',
+    tests: COMMAND,
+  },
+  {
+    name: 'diagram: the page is served under any name',
+    file: 'src/cli/demo/web/site.ts',
+    find: '!isAddress(headers.host)',
+    replace: 'false',
+    tests: COMMAND,
+  },
+]

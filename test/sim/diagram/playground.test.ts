@@ -1,0 +1,97 @@
+import { setImmediate } from 'node:timers/promises'
+import { expect, test } from 'vitest'
+import type { Act, Mark } from '../../../src/sim/diagram/marks.js'
+import { ACTS_MAX, Playground, RUN_MS_MAX } from '../../../src/sim/diagram/playground.js'
+import { SeededRandom } from '../../../src/sim/random.js'
+import { byTier } from '../../tier.js'
+import { factsOf, observePlayground } from './facts.js'
+
+const act = (atMs: number, verb: Act['verb'], value = ''): Act => ({ atMs, verb, value })
+
+const STORY = [
+  act(100, 'loss', '20'),
+  act(300, 'kill', 'viola'),
+  act(1_500, 'loss', '0'),
+  act(1_500, 'restart', 'viola'),
+  act(2_500, 'split'),
+  act(5_000, 'heal'),
+  act(8_000, 'add', 'guest'),
+]
+
+const statesOf = (marks: readonly Mark[], lane: string): string[] =>
+  marks.flatMap(mark => (mark.kind === 'state' && mark.lane === lane ? [mark.state] : []))
+
+test('each act has its effect, and the marks agree with the trace', async () => {
+  const { marks, facts, scene } = await observePlayground(1, 5, STORY, 9_000)
+  expect(factsOf(marks)).toEqual(facts)
+  expect(facts.nacks).toBeGreaterThan(0)
+  expect(statesOf(marks, 'viola')).toEqual(['running', 'down', 'joining', 'running'])
+  expect(marks.filter(({ kind }) => kind === 'split')).toMatchObject([{ above: 'flute' }, { above: null }])
+  expect(statesOf(marks, 'oboe')).toEqual(['running', 'blocked', 'joining', 'running'])
+  const causes = marks.flatMap(mark => (mark.kind === 'view' && mark.lane === 'violin' ? [mark.cause] : []))
+  expect(causes).toEqual(expect.arrayContaining(['viola is excluded', 'viola joins', 'guest joins']))
+  expect([...scene.groups.values()].map(({ view }) => view.members.length)).toEqual([6, 6, 6, 6, 6, 6])
+})
+
+test('a run does not depend on the steps in which it is advanced', async () => {
+  const whole = await (await Playground.open(2, 5)).advance(3_000, STORY.slice(0, 5))
+  const playground = await Playground.open(2, 5)
+  const marks: Mark[] = []
+  for (let fromMs = 0; fromMs < 3_000; fromMs += 20) {
+    const acts = STORY.filter(({ atMs }) => atMs >= fromMs && atMs < fromMs + 20)
+    marks.push(...(await playground.advance(fromMs + 20, acts)))
+    await setImmediate()
+  }
+  expect(marks).toEqual(whole)
+  expect(playground.scene.sim.trace.length).toBeLessThan(100)
+})
+
+test('more than eight members suppress NACKs', async () => {
+  const { marks, facts } = await observePlayground(1, 9, [act(0, 'loss', '30')], 800)
+  expect(factsOf(marks)).toEqual(facts)
+  expect(facts.suppressed).toBeGreaterThan(0)
+})
+
+test('refuses bad acts, and goes on without them', async () => {
+  await expect(Playground.open(1, 17)).rejects.toThrow('members must be a whole number from 1 to 16')
+  const playground = await Playground.open(1, 2)
+  await playground.advance(50, [])
+  const guests = Array.from({ length: 15 }, (_, i) => act(50, 'add', `guest ${i}`))
+  const cases: [Act[], string][] = [
+    [[act(50, 'kill', 'nobody')], 'there is no member named nobody'],
+    [[act(50, 'add', 'viola')], 'there is a member named viola already'],
+    [[act(50, 'add', ' ')], 'a name has 1 to 12 printable characters'],
+    [[act(50, 'add', 'a\nb')], 'a name has 1 to 12 printable characters'],
+    [[act(50, 'add', 'thirteen char')], 'a name has 1 to 12 printable characters'],
+    [guests, 'at most 16 members'],
+    [[act(50, 'loss', '51')], 'from 0 to 50'],
+    [[act(50, 'flood' as Act['verb'])], 'there is no act named flood'],
+    [[act(40, 'split')], 'acts must be in order'],
+    [[act(55, 'split')], 'acts must be in order'],
+    [[act(100, 'split')], 'acts must be in order'],
+    [new Array(ACTS_MAX + 1).fill(act(50, 'heal')), `at most ${ACTS_MAX} acts`],
+  ]
+  for (const [acts, text] of cases) await expect(playground.advance(100, acts)).rejects.toThrow(text)
+  for (const toMs of [50, 105, RUN_MS_MAX + 10])
+    await expect(playground.advance(toMs, [])).rejects.toThrow('a run goes forward')
+  await playground.advance(100, [guests[0]])
+  expect([...playground.scene.lanes.keys()]).toEqual(['violin', 'viola', 'guest 0'])
+})
+
+test.each(Array.from({ length: byTier(1, 3, 150) }, (_, i) => i + 1))(
+  'no audience can make a member fail, or the marks disagree with the trace: seed %i',
+  async seed => {
+    const random = new SeededRandom(seed)
+    const names = ['violin', 'viola', 'cello']
+    const acts = Array.from({ length: 20 }, (_, i): Act => {
+      const verb = random.pick(['loss', 'add', 'kill', 'kill', 'restart', 'restart', 'split', 'heal'] as const)
+      if (verb === 'add') names.push(`guest ${i}`)
+      const value = verb === 'loss' ? `${random.below(51)}` : verb === 'add' ? names.at(-1)! : random.pick(names)
+      return act(i * 300 + random.below(30) * 10, verb, value)
+    })
+    const { marks, facts } = await observePlayground(seed, 3, acts, 8_000)
+    const { losses, deliveries, views } = facts
+    expect(factsOf(marks)).toMatchObject({ losses, deliveries, views })
+    expect(marks.filter(mark => mark.kind === 'note' && mark.label !== 'excluded')).toEqual([])
+  },
+)
