@@ -2,6 +2,7 @@ import type { TuttiError } from '../errors.js'
 import { INSPECT, type Inspect, print } from '../inspect.js'
 import { Discarder } from '../runtime/discarder.js'
 import type { Member, View } from '../types.js'
+import { countDrop } from '../view/counters.js'
 import { channelTag } from '../wire/channel-tags.js'
 import type { Group } from './group.js'
 import type { ChannelEvents } from './listeners.js'
@@ -27,6 +28,8 @@ export class Channel extends Messenger<ChannelEvents> {
   readonly group: Group
   /** @internal See `ChannelOptions`. */
   readonly receive: boolean
+  /** @internal For `tutti/bus`. */
+  readonly messaging: Messaging
   readonly #closed: () => void
 
   /** @internal Use `group.channel(name)`. */
@@ -36,6 +39,7 @@ export class Channel extends Messenger<ChannelEvents> {
     this.group = group
     this.receive = receive
     this.#closed = closed
+    this.messaging = messaging
     this.connect(messaging)
     if (!receive) this.events.discarder = new Discarder(this.events, messaging.readAhead, messaging.context)
     this.events.begin()
@@ -53,6 +57,11 @@ export class Channel extends Messenger<ChannelEvents> {
   close(): void {
     this.#closed()
     this.events.close()
+  }
+
+  /** @internal For `tutti/bus`: a message is dropped, because it is malformed. */
+  countMalformed(): void {
+    countDrop(this.messaging.context.engine.counters, 'message')
   }
 
   [INSPECT](depth: number, options: object, inspect: Inspect): string {

@@ -186,7 +186,15 @@ export class Group extends Messenger<GroupEvents> {
     })
     this.#transfer = this.#services.transfer
     this.#dispatcher = new Dispatcher(context, this.#queues, readAhead, registry, this.#transfer)
-    this.#messaging = { context, sends, readAhead, drains, trusting: this.#services.trusting }
+    this.#messaging = {
+      context,
+      sends,
+      readAhead,
+      drains,
+      dispatcher: this.#dispatcher,
+      parking,
+      trusting: this.#services.trusting,
+    }
     this.connect(this.#messaging)
     context.waits.begin()
     this.#driver.start()

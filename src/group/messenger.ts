@@ -2,8 +2,10 @@ import { EventEmitter } from 'node:events'
 import type { Delivery, GroupEvent } from '../delivery.js'
 import { TuttiError } from '../errors.js'
 import type { MemberContext } from '../runtime/context.js'
+import type { Dispatcher } from '../runtime/dispatcher.js'
 import { EventQueue } from '../runtime/event-queue.js'
 import { checkSendOptions } from '../runtime/options.js'
+import type { Parking } from '../runtime/parking.js'
 import type { ReadAhead } from '../runtime/read-ahead.js'
 import type { SendManager } from '../runtime/send-manager.js'
 import { addressee, bytesOf, classOf, classWith, type SendOptions, type TellOptions } from '../runtime/send-options.js'
@@ -25,6 +27,8 @@ export interface Messaging {
   readonly sends: SendManager
   readonly readAhead: ReadAhead
   readonly drains: Drains
+  readonly dispatcher: Dispatcher
+  readonly parking: Parking
   /** Undefined in a Byzantine group. */
   readonly trusting: TrustingServices | undefined
 }

@@ -16,6 +16,8 @@ export class Dispatcher {
   readonly #readAhead: ReadAhead
   readonly #services: ServiceRegistry
   readonly #transfer: Transfer
+  /** The channels for which a service has messages too. Their events take the same way, so that all keep their order. */
+  readonly #relayed = new WeakSet<EventQueue>()
 
   /** @param queues  by tag: of the group (0) and its open channels */
   constructor(
@@ -47,12 +49,28 @@ export class Dispatcher {
         if (event.channel === 0) own.push(event)
         else this.#toChannel(event)
       } else {
-        for (const queue of this.#queues.values()) if (queue !== this.#events) queue.push([event])
+        for (const queue of this.#queues.values()) if (queue !== this.#events) this.#pushTo(queue, event)
         if (event.type === 'view') this.#services.push(event)
         own.push(event)
       }
     }
     this.#toGroup(own)
+  }
+
+  /** Lets a service add messages to a channel with `relay`. Calls `begin` at the place from which it may. */
+  beginRelay(queue: EventQueue, begin: () => void): void {
+    this.#relayed.add(queue)
+    this.#services.push(begin)
+  }
+
+  /** Adds messages to their channel, behind the events that have come before them. */
+  relay(delivery: Delivery): void {
+    const queue = this.#queues.get(delivery.channel)
+    // This member has not opened the channel.
+    if (queue === undefined) return this.#readAhead.consume(delivery)
+    if (queue.discarder?.take(delivery)) return
+    this.#readAhead.add([delivery], queue)
+    queue.push([delivery])
   }
 
   flush(): void {
@@ -78,11 +96,13 @@ export class Dispatcher {
     if (this.#transfer.received(delivery)) return
     if (this.#services.has(delivery.channel)) return this.#services.push(delivery)
     const queue = this.#queues.get(delivery.channel)
-    // This member has not opened the channel.
-    if (queue === undefined) return this.#readAhead.consume(delivery)
-    if (queue.discarder?.take(delivery)) return
-    this.#readAhead.add([delivery], queue)
-    queue.push([delivery])
+    if (queue !== undefined && this.#relayed.has(queue)) this.#services.push(() => this.relay(delivery))
+    else this.relay(delivery)
+  }
+
+  #pushTo(queue: EventQueue, event: DeliveredEvent): void {
+    if (this.#relayed.has(queue)) this.#services.push(() => queue.push([event]))
+    else queue.push([event])
   }
 }
 

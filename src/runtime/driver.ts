@@ -127,6 +127,7 @@ export class Driver {
 
   /** The application has read these messages. Their window opens once they are in the log too, so that a slow or full disk slows the senders. */
   consume(delivery: Delivery): void {
+    if (delivery.isRelayed) return
     if (this.#journal === undefined) this.#consume(delivery)
     else this.#journal.whenKept(delivery, () => this.#consume(delivery))
   }

@@ -51,7 +51,7 @@ export class EventQueue {
   #held: (DeliveredEvent | Mark | Source)[] = []
   #head = 0
   /** Reads the first delivery, if the application has read only a part of it. */
-  #apart: MessageReader | null = null
+  #apart: Pick<MessageReader, 'left' | 'next'> | null = null
   #hasBegun = false
   #hasEnded = false
   #hasListener = false
@@ -270,6 +270,15 @@ export class EventQueue {
         this.flush()
       },
     })
+  }
+
+  /** Keeps the events from the listeners, as a loop does that is busy with the last one. Returns a function that ends this. */
+  pause(): () => void {
+    this.#isIterated = true
+    return () => {
+      this.#isIterated = false
+      this.flush()
+    }
   }
 
   #awoken(): Promise<void> {

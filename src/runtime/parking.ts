@@ -22,6 +22,7 @@ export class Parking {
   readonly #parked = new Map<Delivery, number>()
   /** The last unread delivery of each place when the period began. */
   #noticed: ReadonlySet<Delivery> = new Set()
+  readonly #urgent = new Set<EventQueue>()
   #isWatching = false
 
   /**
@@ -43,8 +44,17 @@ export class Parking {
 
   /** Messages have come. @param hasView  a view too, whose windows must not be open for what is unread of the last one */
   arrived(hasView: boolean): void {
+    if (this.#urgent.size > 0) {
+      for (const unread of this.#unread(this.#urgent, [])) this.#parkAll(unread)
+      this.#urgent.clear()
+    }
     if (hasView) for (const unread of this.#unread()) this.#parkAll(unread)
     else if (!this.#isWatching && this.#hasUnread && this.#context.hasParking) this.#watch()
+  }
+
+  /** The queue has got a relayed message. No packet keeps its sender's window closed, so it is parked unless it is read at once. */
+  expedite(queue: EventQueue): void {
+    this.#urgent.add(queue)
   }
 
   has(delivery: Delivery): boolean {
@@ -90,12 +100,12 @@ export class Parking {
   }
 
   /** The deliveries that could be parked, for each place where they wait. */
-  #unread(): Delivery[][] {
+  #unread(queues: Iterable<EventQueue> = this.#queues.values(), transferred = this.#transferred()): Delivery[][] {
     if (!this.#context.hasParking) return []
     const isLeftOut = (delivery: Delivery): boolean => delivery.replay || this.#isCopied(delivery)
     const isParked = (delivery: Delivery): boolean => this.#parked.has(delivery)
-    const queued = [...this.#queues.values()].map(queue => queue.unread(isLeftOut, isParked))
-    return [...queued, unreadAmong(this.#transferred(), 0, isLeftOut, isParked)]
+    const queued = [...queues].map(queue => queue.unread(isLeftOut, isParked))
+    return [...queued, unreadAmong(transferred, 0, isLeftOut, isParked)]
   }
 
   #parkAll(deliveries: readonly Delivery[]): void {

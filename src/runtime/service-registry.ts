@@ -15,7 +15,7 @@ export class ServiceRegistry {
   readonly #readAhead: ReadAhead
   /** By tag. */
   readonly #services = new Map<number, { readonly service: Service; readonly channel: ServiceChannel }>()
-  readonly #events: (ViewEvent | Delivery)[] = []
+  readonly #events: (ViewEvent | Delivery | (() => void))[] = []
 
   constructor(context: MemberContext, sends: SendManager, readAhead: ReadAhead) {
     this.#context = context
@@ -47,7 +47,8 @@ export class ServiceRegistry {
     return null
   }
 
-  push(event: ViewEvent | Delivery): void {
+  /** A function is called at its place among the events. */
+  push(event: ViewEvent | Delivery | (() => void)): void {
     this.#events.push(event)
   }
 
@@ -55,6 +56,7 @@ export class ServiceRegistry {
     if (this.#events.length === 0) return
     for (const event of this.#events.splice(0)) {
       if (event instanceof Delivery) this.#deliver(event)
+      else if (typeof event === 'function') event()
       else for (const { service } of this.#services.values()) service.onView(event)
     }
   }

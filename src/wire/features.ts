@@ -36,6 +36,9 @@ export const LOG_UPKEEP = 1 << 9
 /** Transactions with chosen ids, heuristic outcomes and lost outcomes. Every voter keeps their tables. */
 export const OUTCOMES = 1 << 12
 
+/** Retained values of topics. Every voter keeps them, and subscribers receive their changes as messages. */
+export const TOPICS = 1 << 13
+
 /** Members read or discard streams, and report that to their senders (services/streams). */
 export const STREAMS = 1 << 14
 
@@ -54,6 +57,7 @@ export const FEATURES =
   WEIGHT |
   LOG_UPKEEP |
   OUTCOMES |
+  TOPICS |
   STREAMS |
   PRESENCE
 

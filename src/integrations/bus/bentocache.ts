@@ -1,5 +1,5 @@
 import type { Report } from '../reporter.js'
-import type { Topics } from './topics.js'
+import type { AdaptedBus } from './adapted-bus.js'
 
 /** The interface `Transport` of `@boringnode/bus`, through which `bentocache` sends and receives invalidations. */
 export interface Transport {
@@ -22,18 +22,18 @@ interface Envelope<T> {
   readonly payload: T
 }
 
-export const bentocacheBus = (bus: Topics, report: Report): BentocacheBus => ({
+export const bentocacheBus = (bus: AdaptedBus, report: Report): BentocacheBus => ({
   options: {},
   factory: () => new BusTransport(bus, report),
 })
 
 class BusTransport implements Transport {
-  readonly #bus: Topics
+  readonly #bus: AdaptedBus
   readonly #report: Report
   readonly #subscriptions = new Map<string, () => void>()
   #id = ''
 
-  constructor(bus: Topics, report: Report) {
+  constructor(bus: AdaptedBus, report: Report) {
     this.#report = report
     this.#bus = bus
   }

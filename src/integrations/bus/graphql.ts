@@ -1,7 +1,7 @@
 import { EventEmitter, on } from 'node:events'
 import { types } from 'node:util'
 import type { Report } from '../reporter.js'
-import type { Topics } from './topics.js'
+import type { AdaptedBus } from './adapted-bus.js'
 
 /** The methods of a `PubSubEngine` of `graphql-subscriptions`. */
 export interface PubSub {
@@ -12,7 +12,7 @@ export interface PubSub {
   asyncIterableIterator<T>(triggers: string | readonly string[]): AsyncIterableIterator<T>
 }
 
-export function pubSub(bus: Topics, report: Report): PubSub {
+export function pubSub(bus: AdaptedBus, report: Report): PubSub {
   const subscriptions = new Map<number, () => void>()
   let lastId = 0
   const publish = async (trigger: string, payload: unknown) => bus.publish(trigger, withJsonForms(payload))
@@ -47,7 +47,7 @@ function withJsonForms(value: unknown, parents: readonly object[] = []): unknown
 }
 
 /** The messages of several topics, from this call on. They wait until `next` is called. */
-function iterate<T>(bus: Topics, topics: readonly string[]): AsyncIterableIterator<T> {
+function iterate<T>(bus: AdaptedBus, topics: readonly string[]): AsyncIterableIterator<T> {
   const emitter = new EventEmitter()
   const messages = on(emitter, 'message')
   const subscriptions = topics.map(topic => bus.subscribe(topic, data => emitter.emit('message', data)))

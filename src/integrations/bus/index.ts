@@ -1,144 +1,221 @@
 import { EventEmitter } from 'node:events'
-import { type Channel, type Group, pack, unpack } from 'tutti'
-import { closeChannel, openChannel } from '../open-channel.js'
-import { isLost, type Report, reporter } from '../reporter.js'
+import { emitWarning } from 'node:process'
+import { inspect } from 'node:util'
+import { type Group, pack, TuttiError } from 'tutti'
+import { packPair } from '../../services/msgpack/index.js'
+import { warnOfUnknownOptions } from '../../unknown-options.js'
+import { type Report, reporter } from '../reporter.js'
+import type { AdaptedBus } from './adapted-bus.js'
 import { type BentocacheBus, bentocacheBus } from './bentocache.js'
 import { type CacheableSync, cacheableSync } from './cacheable.js'
 import { type PubSub, pubSub } from './graphql.js'
+import { checkClearOptions, checkPublishOptions, checkSubscribeOptions, TOTAL_AND_SAFE } from './options.js'
+import { checkPattern, checkRetainedTopic, hasWildcard } from './patterns.js'
+import { Publisher } from './publisher.js'
+import { type Audience, Receiver } from './receiver.js'
+import { Routes } from './routes.js'
+import { type Feed, TopicSubscription } from './subscription.js'
+import type { ClearOptions, MessageOf, PublishOptions, SubscribeOptions, Subscriber, Subscription } from './types.js'
 
-/** Receives the data of a topic. An error that it throws goes to the event 'error' of the group. */
-export type Subscriber<T = unknown> = (data: T) => unknown
+export type {
+  ClearOptions,
+  PublishOptions,
+  SubscribeOptions,
+  Subscriber,
+  Subscription,
+  TopicMessage,
+} from './types.js'
 
 interface BusEvents {
   /**
    * This member was separated from the others, and is with them again. It has not received the messages in between, so clear a cache that
-   * depends on them.
+   * depends on them. Subscriptions get the retained values again.
    */
   missed: []
 }
 
+const HIGH_WATER_MARK = 1_000
+const NO_OPTIONS = new Set<string>()
+
 /**
- * Publishes data to the subscribers of a topic at all members of a group, this one included. They receive the messages of all topics in one order. Data
- * consists of plain objects, arrays, maps, sets, dates, buffers, strings, numbers and booleans.
+ * Publishes data to the subscribers of a topic at all members of a group, this one included. By default they receive the messages of all topics in one
+ * order. Data consists of plain objects, arrays, maps, sets, dates, buffers, strings, numbers and booleans.
+ *
+ * @typeParam Topics  the type of the data by topic, such as ``{ [topic: `quotes.${string}`]: Quote }``
  */
-export class TopicBus extends EventEmitter<BusEvents> {
-  readonly #channel: Promise<Channel>
-  readonly #subscribers = new Map<string, Set<Subscriber>>()
+export class TopicBus<Topics extends object = Record<string, unknown>> extends EventEmitter<BusEvents> {
+  readonly #routes = new Routes()
+  readonly #subscriptions = new Set<TopicSubscription>()
   readonly #report: Report
-  #group: Group | undefined
-  /** Ends the calls of `publish` that wait. */
-  readonly #waiting = new Set<() => void>()
+  readonly #publisher: Publisher
+  readonly #audience: Audience = {
+    routes: this.#routes,
+    subscriptions: this.#subscriptions,
+    missed: () => this.#ended ?? this.emit('missed'),
+    review: () => this.#publisher.flush(),
+  }
+  readonly #feed: Feed = {
+    progressed: (subscription, hasRoom) => this.#receiver!.progressed(subscription, hasRoom),
+    closed: subscription => {
+      this.#subscriptions.delete(subscription)
+      this.#routes.delete(subscription)
+      this.#receiver?.closed(subscription)
+    },
+    malformed: () => this.#receiver!.malformed(),
+  }
+  /** Undefined while the member is joining. */
+  #receiver: Receiver | undefined
+  /** Why the bus takes no more subscriptions and retained values. */
+  #ended: { readonly error: unknown } | undefined
+  #hasWarned = false
 
   /** @param name  of the channel that the bus uses: members have a common bus if they give it the same name */
   constructor(group: Group | Promise<Group>, name = 'bus') {
     super()
     this.#report = reporter(group)
-    this.#channel = openChannel(group, name, channel => this.#listen(channel))
+    this.#publisher = new Publisher(this.#report)
+    if ('then' in group) group.then(joined => this.#open(joined, name)).catch(error => this.#joinFailed(error))
+    else this.#open(group, name)
   }
 
   /** Whether messages arrive at once. Otherwise this member has no contact to most of the others, or is still joining. */
   get hasQuorum(): boolean {
-    return this.#group?.hasQuorum ?? false
+    return this.#receiver?.channel.group.hasQuorum ?? false
   }
 
   /**
-   * Resolves when every member has the message, and the subscribers of this member have been called. Without a quorum, resolves at once, and the message follows
-   * when the group continues.
-   * @param lost  called if the group has excluded this member, and may not have the message. Default: publishes it again, so it may arrive twice
+   * Resolves when every member has the message. Without a quorum, resolves at once, and the message follows when the group continues.
+   * @param options  a function stands for the option `lost`
    */
-  async publish(topic: string, data: unknown, lost = () => this.publish(topic, data)): Promise<void> {
-    const bytes = pack([topic, data])
-    const channel = await this.#channel
-    const sent = channel.send(bytes, { order: 'total', safe: true }).then(
-      () => {},
-      error => {
-        if (isLost(error)) return lost()
-        throw error
-      },
-    )
-    return this.#whileQuorum(sent, channel.group)
+  publish<Topic extends keyof Topics & string>(
+    topic: Topic,
+    data: Topics[Topic],
+    options?: PublishOptions | (() => unknown),
+  ): Promise<void> {
+    // An async function would add a promise to each message.
+    try {
+      return this.#publish(topic, data, typeof options === 'function' ? { lost: options } : (options ?? {}))
+    } catch (error) {
+      return Promise.reject(error)
+    }
   }
 
-  /** Calls `subscriber` for each message of the topic. Returns a function that ends the subscription. */
-  subscribe<T = unknown>(topic: string, subscriber: Subscriber<T>): () => void {
-    const subscribers = this.#subscribers.get(topic) ?? new Set()
-    this.#subscribers.set(topic, subscribers)
-    // Each subscription is a function of its own, even if two have the same subscriber.
-    const own: Subscriber = data => subscriber(data as T)
-    subscribers.add(own)
-    return () => {
-      subscribers.delete(own)
-      if (subscribers.size === 0 && this.#subscribers.get(topic) === subscribers) this.#subscribers.delete(topic)
-    }
+  /** Drops the retained value of a topic. Subscribers get no message. Resolves as `publish` does. */
+  async clear(topic: keyof Topics & string, options: ClearOptions = {}): Promise<void> {
+    checkClearOptions(options)
+    checkRetainedTopic(topic)
+    this.#checkOpen()
+    const outgoing = { content: ['clear', topic] as const, delivery: TOTAL_AND_SAFE, lost: undefined }
+    return this.#publisher.send(outgoing, options.signal)
+  }
+
+  /** Calls `subscriber` for each later message of exactly this topic. Returns a function that ends the subscription. */
+  subscribe<Topic extends keyof Topics & string, Data extends Topics[Topic]>(
+    topic: Topic,
+    subscriber: Subscriber<Data>,
+  ): () => void
+  subscribe<Data = unknown>(
+    topic: string extends keyof Topics ? string : never,
+    subscriber: Subscriber<Data>,
+  ): () => void
+  /**
+   * Subscribes to the topics that match a pattern, from this call on.
+   * @param pattern  tokens between dots; `*` matches one token, and a last `>` one or more
+   */
+  subscribe<Pattern extends string>(
+    pattern: Pattern,
+    options?: SubscribeOptions,
+  ): Subscription<MessageOf<Topics, Pattern>>
+  subscribe(
+    pattern: string,
+    how: Subscriber<never> | SubscribeOptions = {},
+    ignored?: unknown,
+  ): (() => void) | Subscription<unknown> {
+    if (typeof how !== 'function') return this.#subscribe(pattern, how)
+    warnOfUnknownOptions('bus.subscribe with a callback', ignored, NO_OPTIONS)
+    if (hasWildcard(pattern)) this.#warnOfWildcard(pattern)
+    return this.#listen(pattern, how as Subscriber)
   }
 
   /** For `cacheable`: `new Cacheable({ sync: { qified: bus.cacheable() } })`. */
   cacheable(): CacheableSync {
-    return cacheableSync(this, this.#report)
+    return cacheableSync(this as AdaptedBus, this.#report)
   }
 
   /** For `bentocache`: `bentostore().useL1Layer(memoryDriver()).useBus(bus.bentocache())`. */
   bentocache(): BentocacheBus {
-    return bentocacheBus(this, this.#report)
+    return bentocacheBus(this as AdaptedBus, this.#report)
   }
 
   /** For `graphql-subscriptions`: an object with the methods of its `PubSub`. */
   graphql(): PubSub {
-    return pubSub(this, this.#report)
+    return pubSub(this as AdaptedBus, this.#report)
   }
 
-  /** Ends all subscriptions. The member stays in the group. */
+  /** Ends all subscriptions. Messages that were published are still sent, and the member stays in the group. */
   close(): void {
-    closeChannel(this.#channel)
+    this.#ended ??= { error: new TuttiError('ERR_TUTTI_LEFT', 'this bus is closed') }
+    for (const subscription of this.#subscriptions) subscription.close()
+    this.#routes.removeSubscribers()
+    const receiver = this.#receiver
+    if (receiver !== undefined) this.#publisher.close(() => receiver.leave(this.#audience))
   }
 
-  #listen(channel: Channel): void {
-    let isSeparated = false
-    channel.on('merged', () => {
-      isSeparated = true
-    })
-    channel.on('view', (_, { stayed }) => {
-      const hasMissed = isSeparated || stayed.length === 0
-      isSeparated = false
-      if (hasMissed) this.emit('missed')
-    })
-    channel.on('message', ({ data }) => this.#deliver(data))
-    this.#group = channel.group
-    this.#group.on('blocked', reason => {
-      if (reason === 'no-quorum') for (const end of this.#waiting) end()
-    })
+  #open(group: Group, name: string): void {
+    this.#receiver = Receiver.of(group.channel(name))
+    this.#receiver.join(this.#audience)
+    this.#publisher.joined(this.#receiver)
+    if (this.#ended !== undefined) this.close()
   }
 
-  /** Calls every subscriber, even if one of them throws. The group reports the error. */
-  async #deliver(bytes: Uint8Array): Promise<void> {
-    const [topic, data] = read(bytes)
-    const subscribers = this.#subscribers.get(topic) ?? []
-    await Promise.all([...subscribers].map(async subscriber => subscriber(data)))
+  #joinFailed(error: Error): void {
+    this.#ended = { error }
+    this.#publisher.joinFailed(error)
+    for (const subscription of this.#subscriptions) subscription.fail(error)
+    emitWarning(error)
   }
 
-  /** Settles with `sent`, or resolves if the quorum is lost. A later error goes to the group. */
-  #whileQuorum(sent: Promise<void>, group: Group): Promise<void> {
-    return new Promise((resolve, reject) => {
-      const end = (): void => {
-        this.#waiting.delete(end)
-        resolve()
-      }
-      sent.then(end, error => {
-        if (this.#waiting.delete(end)) reject(error)
-        else this.#report('a message of the bus was not published', error)
-      })
-      if (group.hasQuorum) this.#waiting.add(end)
-      else resolve()
+  #checkOpen(): void {
+    if (this.#ended !== undefined) throw this.#ended.error
+  }
+
+  #publish(topic: string, data: unknown, options: PublishOptions): Promise<void> {
+    const delivery = checkPublishOptions(options)
+    const { retain, lost, signal } = options
+    if (retain) {
+      checkRetainedTopic(topic)
+      this.#checkOpen()
+      return this.#publisher.send({ content: ['retain', topic, pack(data)], delivery, lost }, signal)
+    }
+    const content = packPair(topic, data)
+    const offered = delivery.safe ? undefined : this.#publisher.offer(content, delivery)
+    return offered ?? this.#publisher.send({ content, delivery, lost }, signal)
+  }
+
+  #subscribe(pattern: string, options: SubscribeOptions): Subscription {
+    checkPattern(pattern)
+    checkSubscribeOptions(options)
+    this.#checkOpen()
+    const { overflow = 'wait', highWaterMark = HIGH_WATER_MARK, signal } = options
+    const subscription = new TopicSubscription(pattern, overflow, highWaterMark, signal, this.#feed)
+    this.#subscriptions.add(subscription)
+    this.#routes.add(subscription)
+    this.#receiver?.start(subscription)
+    return subscription
+  }
+
+  /** Each subscription is a function of its own, even if two have the same subscriber. */
+  #listen(topic: string, subscriber: Subscriber): () => void {
+    return this.#routes.addSubscriber(topic, data => subscriber(data))
+  }
+
+  #warnOfWildcard(topic: string): void {
+    if (this.#hasWarned) return
+    this.#hasWarned = true
+    const remedy = 'to match a pattern, iterate over bus.subscribe(pattern)'
+    emitWarning(`a callback receives only the literal topic ${inspect(topic)}: ${remedy}`, {
+      type: 'TuttiWarning',
+      code: 'TUTTI_LITERAL_TOPIC',
     })
-  }
-}
-
-/** The topic and the data of a message. Malformed bytes have a topic that nobody can subscribe to. */
-function read(bytes: Uint8Array): [topic: string, data: unknown] {
-  try {
-    const message = unpack<[string, unknown]>(bytes)
-    return Array.isArray(message) ? message : ['', undefined]
-  } catch {
-    return ['', undefined]
   }
 }

@@ -46,6 +46,22 @@ export const pack = (value: unknown): Uint8Array => encode(value, MESSAGE)
 export const unpack = <T>(bytes: Uint8Array): T =>
   new Reader(bytes, Buffer.isBuffer(bytes) ? 'buffer' : 'exact').readAll() as T
 
+/** `pack([first, second])`, for a message that is sent soon: it shares its memory with others. */
+export const packPair = (first: unknown, second: unknown): Uint8Array =>
+  withWriter(writer => {
+    writer.write([first, second], MESSAGE)
+    return writer.sharedBytes()
+  })
+
+/** Like `unpack` of a message's data, whatever type `bytes` has. */
+export const unpackAsMessage = (bytes: Uint8Array): unknown => new Reader(bytes, 'buffer').readAll()
+
+/** The value at the beginning of `bytes`, and its size. */
+export function unpackFirst(bytes: Uint8Array): [value: unknown, size: number] {
+  const reader = new Reader(bytes, 'exact')
+  return [reader.read(), reader.offset]
+}
+
 /** Like `unpack`, but byte arrays are views of `bytes`. For envelopes, whose contents are not kept. */
 export const unpackInPlace = <T>(bytes: Uint8Array): T => new Reader(bytes, 'view').readAll() as T
 

@@ -43,6 +43,13 @@ export class Writer {
     return bytes
   }
 
+  /** The same in memory that it shares with other messages, which saves an allocation. */
+  sharedBytes(): Uint8Array {
+    const { buffer, bytes, used } = reserve(this.#at)
+    this.#buffer.copy(bytes, used - this.#at, 0, this.#at)
+    return new FastBuffer(buffer, used - this.#at, this.#at)
+  }
+
   /** `head`, and all that was written as one byte array. Sharing the result's memory with other messages saves an allocation. */
   asBinaryAfter(head: Uint8Array): Uint8Array {
     const size = this.#at

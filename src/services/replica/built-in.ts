@@ -3,6 +3,7 @@ import { LOCK_MACHINE, LOCK_STATE } from '../machines/lock.js'
 import { MAP_MACHINE, MAP_PREFIX } from '../machines/map.js'
 import { RUN_ONCE_MACHINE, RUN_ONCE_STATE } from '../machines/run-once.js'
 import { SHARDS_MACHINE, SHARDS_STATE } from '../machines/shards.js'
+import { TOPICS_MACHINE, TOPICS_PREFIX } from '../machines/topics.js'
 import { TRANSACTIONS_MACHINE, TRANSACTIONS_PREFIX } from '../machines/transactions.js'
 import type { Machine } from './machine.js'
 
@@ -15,6 +16,7 @@ export function builtInMachine(name: string): Machine | undefined {
   if (name === RUN_ONCE_STATE) return RUN_ONCE_MACHINE as Machine
   if (name === SHARDS_STATE) return SHARDS_MACHINE as Machine
   if (name.startsWith(TRANSACTIONS_PREFIX)) return TRANSACTIONS_MACHINE as Machine
+  if (name.startsWith(TOPICS_PREFIX)) return TOPICS_MACHINE as Machine
   return name.startsWith(MAP_PREFIX) ? (MAP_MACHINE as Machine) : undefined
 }
 
@@ -26,4 +28,4 @@ export const isTable = (name: string, view: { readonly features: number }): bool
 
 /** Whether a voter keeps that state even if its application does not open it. */
 export const isKept = (name: string, isWitness: boolean, view: { readonly features: number }): boolean =>
-  isTable(name, view) || (isWitness && builtInMachine(name) !== undefined)
+  isTable(name, view) || name.startsWith(TOPICS_PREFIX) || (isWitness && builtInMachine(name) !== undefined)

@@ -1,6 +1,8 @@
 import type { Member, View } from '../../types.js'
+import { hasFeature, TOPICS } from '../../wire/features.js'
 import { Topology } from '../../wire/topology.js'
 import type { AgreedView } from '../../wire/view-codec.js'
+import { TOPICS_PREFIX } from '../machines/topics.js'
 import { TRANSACTIONS_PREFIX } from '../machines/transactions.js'
 import { ABSENCE_MS, Absences } from './absences.js'
 import { builtInMachine, isKept, isTable } from './built-in.js'
@@ -422,6 +424,7 @@ function lossOf({ lostCount, isRevived }: Entry): string | undefined {
 
 /** Whether that member opens the state by itself. */
 function keeps(directory: Directory, member: Member, name: string, view: AgreedView): boolean {
+  if (name.startsWith(TOPICS_PREFIX) && !hasFeature(view, TOPICS)) return false
   const isWitness = directory.isWitness(member)
   return (member.voter || isWitness) && isKept(name, isWitness, view)
 }

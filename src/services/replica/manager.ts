@@ -28,10 +28,19 @@ import type { Replica } from './replica.js'
 import { ReplicaLog } from './replica-log.js'
 import { SearchLocator } from './search-locator.js'
 import { SnapshotSender } from './snapshot-exchange.js'
+import type { WriteQueue } from './write-queue.js'
 
 const HANDOVER_POLL_MS = 5
 /** A member that leaves gives up a handover that has not advanced for this long. */
 const HANDOVER_STALL_MS = 2_500
+
+/** Follows one state, whether this member has a copy of it or not. */
+export interface StateTap {
+  /** A change that counts, before the copy applies it. */
+  changed(bytes: Uint8Array, message: Message<'message'>): void
+  /** There is a new view, or a copy has become current. */
+  review(): void
+}
 
 /** The replicated states of one member. Every member runs this service, whether it opens a state or not. */
 export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
@@ -46,6 +55,8 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
   readonly position = { view: undefined as unknown as AgreedView, index: 0 }
   locator: Locator | undefined
   hasEnoughVoters = true
+  /** By name of the state. */
+  readonly taps = new Map<string, StateTap>()
   readonly #open = new Map<string, OpenState>()
   /** Names of the states that this member has failed to keep. */
   readonly #broken = new Set<string>()
@@ -136,6 +147,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
   }
 
   reviewStaleness(): void {
+    for (const tap of this.taps.values()) tap.review()
     if (this.#refreshed === undefined || this.#hasStaleState) return
     this.#refreshed.resolve()
     this.#refreshed = undefined
@@ -202,6 +214,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
       )
     }
     for (const state of this.#open.values()) this.flush(state)
+    for (const tap of this.taps.values()) tap.review()
   }
 
   onMessage(message: Message<'message'>): void {
@@ -251,6 +264,10 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
 
   copy(name: string): Copy | undefined {
     return this.#open.get(name)?.copy
+  }
+
+  writesTo(name: string): WriteQueue | undefined {
+    return this.#open.get(name)?.writes
   }
 
   isUsed(name: string): boolean {
@@ -317,6 +334,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     const index = message.index!
     this.log?.delivered(name, index, false)
     const version = this.locator?.count(name, from, index) ?? null
+    if (version !== null) this.taps.get(name)?.changed(bytes, message)
     const state = this.#open.get(name)
     if (state === undefined) return
     const { copy, writes } = state

@@ -13,6 +13,7 @@ export const SETUPS: Record<string, Setup> = {
     takeOver: () => {},
   }),
   'docs/guides/shared-jobs.md': () => ({ poll: async () => {} }),
+  'docs/guides/topics.md': group => ({ bus: group && new TopicBus(group) }),
   'docs/integrations/caches.md': group => ({ bus: new TopicBus(group) }),
   'docs/integrations/cron.md': () => ({ backup: async () => {} }),
   'docs/integrations/socket-io.md': () => ({ http: createServer() }),

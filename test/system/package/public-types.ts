@@ -12,6 +12,7 @@ import type {
   ReplicaOptions,
   View,
 } from 'tutti'
+import { TopicBus } from 'tutti/bus'
 import { expectTypeOf } from 'vitest'
 
 /** declarations.test.ts compiles this file against the build. It never runs. */
@@ -101,4 +102,23 @@ export async function applyInPlace(group: Group): Promise<void> {
   expectTypeOf(state).toEqualTypeOf<{ count: number }>()
   // The result of `list.push` would replace the state.
   expectTypeOf<() => number>().not.toExtend<ReplicaOptions<string[], string>['apply']>()
+}
+
+export async function topics(group: Group): Promise<void> {
+  const bus = new TopicBus<{ [topic: `quotes.${string}`]: { price: number }; 'news.eu': string }>(group)
+  await bus.publish('quotes.acme', { price: 1 }, { retain: true })
+  expectTypeOf(bus.publish<'quotes.acme'>)
+    .parameter(1)
+    .toEqualTypeOf<{ price: number }>()
+  expectTypeOf<Parameters<typeof bus.publish>[0]>().toEqualTypeOf<`quotes.${string}` | 'news.eu'>()
+  for await (const { data } of bus.subscribe('quotes.*')) expectTypeOf(data).toEqualTypeOf<{ price: number }>()
+  for await (const { data } of bus.subscribe('news.>')) expectTypeOf(data).toEqualTypeOf<string>()
+  for await (const each of bus.subscribe('*.eu')) if (each.topic === 'news.eu') expectTypeOf(each.data).toBeString()
+  bus.subscribe('news.eu', data => expectTypeOf(data).toBeString())
+
+  const untyped = new TopicBus(group)
+  await untyped.publish('any', 1, async () => {})
+  untyped.subscribe<number>('any', data => expectTypeOf(data).toBeNumber())
+  untyped.subscribe('any', (data: number) => data)
+  for await (const { data } of untyped.subscribe('any.*')) expectTypeOf(data).toBeUnknown()
 }

@@ -1,0 +1,198 @@
+// A replicated state whose changes are also messages of a channel. The channel's reader gets each change at its place in the
+// total order, whether this member has a copy of the state or not, and an unread change counts against its sender's window
+// like any message. The copy itself does not wait for the reader, so it may be ahead.
+import { Delivery, type Message } from '../delivery.js'
+import { TuttiError } from '../errors.js'
+import { MESSAGE } from '../runtime/traffic.js'
+import type { ReplicaManager, StateTap } from '../services/replica/manager.js'
+import type { ReplicaOptions } from '../services/replica/options.js'
+import type { Replica } from '../services/replica/replica.js'
+import { NOT_REUSED } from '../slab.js'
+import { channelTag } from '../wire/channel-tags.js'
+import { hasFeature, TOPICS } from '../wire/features.js'
+import type { Channel } from './channel.js'
+import type { Messaging } from './messenger.js'
+import { OutdatedMembers } from './outdated-members.js'
+
+export interface RelayListener<State> {
+  /** A change has its place. Returns whether the channel's reader should get the message. */
+  changed(bytes: Uint8Array, message: Message<'message'>): boolean
+  /** One of the getters may have another value. */
+  review(): void
+  /** See the events of `Replica`. */
+  replaced(): void
+  discarded(state: State): void
+}
+
+export class StateRelay<State, Change> {
+  readonly #name: string
+  readonly #machine: ReplicaOptions<State, Change>
+  readonly #messaging: Messaging
+  readonly #replicas: ReplicaManager
+  readonly #listener: RelayListener<State>
+  readonly #outdated: OutdatedMembers
+  readonly #closing = new AbortController()
+  #replica: Replica<State, Change> | undefined
+  #isOpening = false
+  #failure: TuttiError | undefined
+  #hasWaited = false
+  /** Number of changes since the state was last writable. */
+  #unsent = 0
+  #isReviewDue = false
+
+  /** Undefined in a Byzantine group. */
+  static of<State, Change>(
+    channel: Channel,
+    name: string,
+    machine: ReplicaOptions<State, Change>,
+    listener: RelayListener<State>,
+  ): StateRelay<State, Change> | undefined {
+    return channel.messaging.trusting && new StateRelay(channel, name, machine, listener)
+  }
+
+  private constructor(
+    channel: Channel,
+    name: string,
+    machine: ReplicaOptions<State, Change>,
+    listener: RelayListener<State>,
+  ) {
+    const { dispatcher, parking, trusting } = channel.messaging
+    const tag = channelTag(channel.name)
+    this.#name = name
+    this.#machine = machine
+    this.#messaging = channel.messaging
+    this.#replicas = trusting!.replicas
+    this.#listener = listener
+    this.#outdated = new OutdatedMembers(channel.group, () => this.#review())
+    const tap: StateTap = {
+      changed: (bytes, message) => {
+        if (this.#hasWaited) this.#review()
+        if (!listener.changed(bytes, message)) return
+        dispatcher.relay(new RelayedChange(message, tag))
+        parking.expedite(channel.events)
+      },
+      review: () => this.#review(),
+    }
+    dispatcher.beginRelay(channel.events, () => this.#closing.signal.aborted || this.#replicas.taps.set(name, tap))
+  }
+
+  /** Opens this member's copy if necessary. Undefined: it is not current yet. @throws TuttiError if it cannot become so */
+  state(): State | undefined {
+    return this.#open() && this.#replicas.copy(this.#name)!.isCurrent ? this.#replica!.state : undefined
+  }
+
+  /**
+   * Whether `send` may be called. If not, a review follows.
+   * @param what  the call, for the error
+   * @throws TuttiError if the state cannot be opened, or a member's release would not pass the change to its reader
+   */
+  maySend(what: string): boolean {
+    this.#messaging.context.lifecycle.check(undefined)
+    if (hasFeature(this.#replicas.position.view, TOPICS)) return this.#open()
+    this.#outdated.check(what)
+    return false
+  }
+
+  /** A change may still be void and be repeated, so a message that is sent now could overtake it. */
+  get isUnsettled(): boolean {
+    this.#hasWaited &&= this.#replicas.writesTo(this.#name)?.isDrained === false
+    return this.#hasWaited && !this.#messaging.context.lifecycle.isClosed
+  }
+
+  send(change: Change, safe: boolean, signal: AbortSignal | undefined): Promise<void> {
+    const { context, sends } = this.#messaging
+    const { waitingSendsMax } = context.options
+    const writes = this.#replicas.writesTo(this.#name)
+    this.#unsent = writes?.hasUnsent ? this.#unsent + 1 : 0
+    if (this.#unsent >= waitingSendsMax) throw tooMany(waitingSendsMax)
+    const sent = this.#replica!.send(change, { safe, signal, traffic: MESSAGE })
+    // A change that the engine takes at once is delivered in a view whose directory is complete, and so counts.
+    this.#hasWaited ||= writes?.hasUnsent === true || sends.toGroup.isWaiting
+    if (this.#hasWaited) sent.catch(() => this.#review())
+    return sent
+  }
+
+  close(): void {
+    this.#replicas.taps.delete(this.#name)
+    this.#closing.abort()
+    this.#replica?.close()
+  }
+
+  #open(): boolean {
+    const { lifecycle } = this.#messaging.context
+    if (this.#closing.signal.aborted) throw new TuttiError('ERR_TUTTI_LEFT', `this member has closed ${this.#name}`)
+    if (this.#failure !== undefined) throw this.#failure
+    if (lifecycle.isClosed) throw lifecycle.error
+    if (this.#replica !== undefined && this.#replicas.isUsed(this.#name)) return true
+    if (this.#isOpening) return false
+    this.#isOpening = true
+    this.#replica = undefined
+    this.#replicas.open(this.#name, { ...this.#machine, signal: this.#closing.signal }).then(
+      replica => this.#opened(replica),
+      error => this.#failed(error),
+    )
+    return false
+  }
+
+  #opened(replica: Replica<State, Change>): void {
+    if (this.#closing.signal.aborted) replica.close()
+    replica.on('replaced', () => this.#listener.replaced())
+    replica.on('discarded', state => this.#listener.discarded(state))
+    this.#replica = replica
+    this.#isOpening = false
+    this.#listener.review()
+  }
+
+  /** The calls that wait get the error, and a later one tries again. */
+  #failed(error: TuttiError): void {
+    this.#isOpening = false
+    this.#failure = error
+    this.#listener.review()
+    this.#failure = undefined
+  }
+
+  /** Not at once: the listener calls the application, which must not run within the service. */
+  #review(): void {
+    if (this.#isReviewDue) return
+    this.#isReviewDue = true
+    queueMicrotask(() => {
+      this.#isReviewDue = false
+      this.#listener.review()
+    })
+  }
+}
+
+export const tooMany = (max: number): TuttiError =>
+  new TuttiError('ERR_TUTTI_OVERFLOW', `${max} messages wait already (limits.waitingSendsMax): wait for \`publish\``)
+
+/** A message that the service has consumed. Its bytes are a copy already, so it has nothing to move out of a packet. */
+class RelayedChange extends Delivery {
+  readonly #message: Message<'message'>
+
+  constructor(message: Message<'message'>, channel: number) {
+    const { from, view, safe, index } = message
+    super('messages', from, { id: view, tokenBase: 0 }, 'total', safe, index, 0, 0, NOT_REUSED, false, 0, channel)
+    this.#message = message
+  }
+
+  override get isRelayed(): boolean {
+    return true
+  }
+
+  override get bytes(): number {
+    return this.#message.length
+  }
+
+  override moveOut(): number {
+    return this.bytes
+  }
+
+  override messages(): Message<'message'>[] {
+    return [this.#message]
+  }
+
+  override reader(): ReturnType<Delivery['reader']> {
+    const reader = { left: 1, next: () => (reader.left-- > 0 ? this.#message : null) }
+    return reader
+  }
+}

@@ -1,0 +1,64 @@
+import type { Member } from 'tutti'
+import { Fifo } from './fifo.js'
+import type { Overflow } from './types.js'
+
+/** A message whose value is still packed. All subscriptions share it. */
+export interface Publication {
+  readonly topic: string
+  readonly value: Uint8Array
+  readonly from: Member
+}
+
+/** The unread messages of a subscription. */
+export class Backlog {
+  readonly #overflow: Overflow
+  readonly #highWaterMark: number
+  readonly #queue = new Fifo<Publication>()
+  /**
+   * With 'latest', from an overflow until the reader has caught up: the newest message of each topic in the queue. It takes the
+   * place of the first one. At the end of the queue, a busy topic might never get to the front.
+   */
+  #newest: Map<string, Publication> | undefined
+
+  constructor(overflow: Overflow, highWaterMark: number) {
+    this.#overflow = overflow
+    this.#highWaterMark = highWaterMark
+  }
+
+  get size(): number {
+    return this.#queue.size
+  }
+
+  /** Returns the number of messages that were dropped. */
+  push(publication: Publication): number {
+    const queue = this.#queue
+    const { size } = queue
+    if (this.#newest !== undefined) this.#conflate(publication)
+    else queue.push(publication)
+    if (queue.size > this.#highWaterMark && this.#newest === undefined) this.#overflowed()
+    return size + 1 - queue.size
+  }
+
+  shift(): Publication | undefined {
+    const first = this.#queue.shift()
+    if (this.#newest === undefined) return first
+    const newest = this.#newest.get(first!.topic)
+    this.#newest.delete(first!.topic)
+    if (this.#newest.size === 0) this.#newest = undefined
+    return newest
+  }
+
+  #overflowed(): void {
+    if (this.#overflow === 'drop-oldest') this.#queue.shift()
+    if (this.#overflow !== 'latest') return
+    this.#newest = new Map()
+    for (const publication of this.#queue.takeAll()) this.#conflate(publication)
+  }
+
+  #conflate(publication: Publication): void {
+    // The value of a quiet topic would keep all the memory that it shares with other messages.
+    const own = { ...publication, value: new Uint8Array(publication.value) }
+    if (!this.#newest!.has(own.topic)) this.#queue.push(own)
+    this.#newest!.set(own.topic, own)
+  }
+}

@@ -1,0 +1,189 @@
+import { type Order, TuttiError } from 'tutti'
+import { aborted, type Deferred, deferred, onAbort } from '../../async.js'
+import { tooMany } from '../../group/state-relay.js'
+import type { TopicChange } from '../../services/machines/topics.js'
+import { isLost, type Report } from '../reporter.js'
+import { Fifo } from './fifo.js'
+import type { Receiver } from './receiver.js'
+
+/** How a message is sent. */
+export interface Delivery {
+  readonly order: Order
+  readonly safe: boolean
+}
+
+/** A message of the channel, or a change of the retained values. */
+export interface Outgoing {
+  readonly content: Uint8Array | TopicChange
+  readonly delivery: Delivery
+  readonly lost: (() => unknown) | undefined
+}
+
+interface Queued extends Outgoing {
+  readonly signal: AbortSignal | undefined
+  readonly sent: Deferred<unknown>
+}
+
+const SENT = Promise.resolve()
+
+/**
+ * Sends the messages of a bus in the order of the calls. Retained ones are changes of a replicated state, which may have to
+ * wait until it is open, or be repeated in the next view. Later messages wait behind them here.
+ */
+export class Publisher {
+  readonly #report: Report
+  readonly #queue = new Fifo<Queued>()
+  /** By topic: the last change, until it has settled. */
+  readonly #lastChanges = new Map<string, Outgoing>()
+  /** Ends the calls that wait for their messages. */
+  readonly #waiting = new Set<() => void>()
+  /** Undefined while the member is joining. */
+  #receiver: Receiver | undefined
+  #closed: (() => void) | undefined
+  #joinFailure: { readonly error: unknown } | undefined
+
+  constructor(report: Report) {
+    this.#report = report
+  }
+
+  joined(receiver: Receiver): void {
+    const { group } = receiver.channel
+    this.#receiver = receiver
+    group.on('blocked', this.#blocked).on('quorum', this.#quorumChanged)
+    this.flush()
+    if (!group.hasQuorum) this.#endWaits()
+  }
+
+  joinFailed(error: unknown): void {
+    this.#joinFailure = { error }
+    this.flush()
+  }
+
+  /** Calls `closed` once no message depends on the receiver any longer. */
+  close(closed: () => void): void {
+    this.#closed = closed
+    this.flush()
+  }
+
+  /** The fast way for a message that is not safe. Undefined: it has to wait, so use `send`. */
+  offer(bytes: Uint8Array, delivery: Delivery): Promise<void> | undefined {
+    const mayOffer = this.#queue.size === 0 && this.#maySend(bytes, delivery)
+    return mayOffer && this.#receiver!.channel.offer(bytes, delivery) ? SENT : undefined
+  }
+
+  /** Settles with the message, or resolves if the quorum is lost. A later error goes to the group. */
+  send(outgoing: Outgoing, signal: AbortSignal | undefined): Promise<void> {
+    return new Promise((resolve, reject) => {
+      // The signal must not withdraw the message of a call that has resolved.
+      const withdrawal = signal && new AbortController()
+      const sent = this.#sendOrRepeat(outgoing, withdrawal?.signal)
+      let isOver = false
+      const end = (): void => {
+        isOver = true
+        detach()
+        this.#waiting.delete(end)
+        resolve()
+      }
+      const fail = (error: unknown): void => {
+        reject(error)
+        end()
+      }
+      const detach = onAbort(signal, () => {
+        fail(aborted(signal!))
+        withdrawal!.abort()
+      })
+      const settle = (error?: unknown): void => {
+        if (error === undefined) end()
+        else if (!isOver) fail(error)
+        else if (!withdrawal?.signal.aborted) this.#report('a message of the bus was not published', error)
+        this.#closeIfIdle()
+      }
+      sent.then(() => settle(), settle)
+      const group = this.#receiver?.channel.group
+      if (group === undefined || group.hasQuorum) this.#waiting.add(end)
+      else end()
+    })
+  }
+
+  /** Sends what has waited, as far as possible. */
+  flush(): void {
+    for (let next = this.#queue.first; next !== undefined; next = this.#queue.first) {
+      try {
+        if (next.signal?.aborted) throw aborted(next.signal)
+        if (!this.#maySend(next.content, next.delivery)) return
+        next.sent.resolve(this.#transmit(next, next.signal))
+      } catch (error) {
+        next.sent.reject(error)
+      }
+      this.#queue.shift()
+    }
+    this.#closeIfIdle()
+  }
+
+  #closeIfIdle(): void {
+    const closed = this.#closed
+    if (closed === undefined || this.#queue.size + this.#lastChanges.size + this.#waiting.size > 0) return
+    if (this.#receiver?.retention?.isUnsettled) return
+    this.#closed = undefined
+    this.#receiver?.channel.group.off('blocked', this.#blocked).off('quorum', this.#quorumChanged)
+    closed()
+  }
+
+  readonly #blocked = (reason: string): void => {
+    if (reason === 'no-quorum') this.#endWaits()
+  }
+
+  /** No 'blocked' comes for a message that waits here. */
+  readonly #quorumChanged = (hasQuorum: boolean): void => {
+    if (!hasQuorum && this.#queue.size + this.#lastChanges.size > 0) this.#endWaits()
+  }
+
+  #endWaits(): void {
+    for (const end of this.#waiting) end()
+  }
+
+  /** @throws TuttiError if the message is refused at once */
+  #sendOrRepeat(outgoing: Outgoing, signal: AbortSignal | undefined): Promise<unknown> {
+    const { content, delivery, lost } = outgoing
+    const topic = content instanceof Uint8Array ? undefined : content[1]
+    const sent = this.#enqueue(outgoing, signal)
+    if (topic !== undefined) this.#lastChanges.set(topic, outgoing)
+    /** Returns false if a later change of the topic has been made, which a repeat would undo. */
+    const settle = (): boolean =>
+      topic === undefined || (this.#lastChanges.get(topic) === outgoing && this.#lastChanges.delete(topic))
+    return sent.then(settle, error => {
+      const isLast = settle()
+      if (!isLost(error)) throw error
+      if (lost !== undefined) return lost()
+      return isLast && delivery.safe ? this.#sendOrRepeat(outgoing, signal) : undefined
+    })
+  }
+
+  #enqueue(outgoing: Outgoing, signal: AbortSignal | undefined): Promise<unknown> {
+    if (this.#queue.size === 0 && this.#maySend(outgoing.content, outgoing.delivery))
+      return this.#transmit(outgoing, signal)
+    const queuedMax = this.#receiver?.channel.messaging.context.options.waitingSendsMax
+    if (queuedMax !== undefined && this.#queue.size >= queuedMax) throw tooMany(queuedMax)
+    const sent = deferred<unknown>()
+    this.#queue.push({ ...outgoing, signal, sent })
+    onAbort(signal, () => this.flush())
+    return sent.promise
+  }
+
+  /** @throws if it can never be sent */
+  #maySend(content: Outgoing['content'], { order }: Delivery): boolean {
+    if (this.#joinFailure !== undefined) throw this.#joinFailure.error
+    if (this.#receiver === undefined) return false
+    const { retention } = this.#receiver
+    if (content instanceof Uint8Array) return order !== 'total' || !retention?.isUnsettled
+    if (retention === undefined)
+      throw new TuttiError('ERR_TUTTI_UNSUPPORTED', 'a Byzantine group does not retain values: keep them in a map')
+    return retention.maySend(content[0] === 'retain' ? 'a retained value' : 'bus.clear')
+  }
+
+  #transmit({ content, delivery }: Outgoing, signal: AbortSignal | undefined): Promise<unknown> {
+    const { channel, retention } = this.#receiver!
+    if (content instanceof Uint8Array) return channel.send(content, signal ? { ...delivery, signal } : delivery)
+    return retention!.send(content, delivery.safe, signal)
+  }
+}

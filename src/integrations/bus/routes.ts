@@ -1,0 +1,104 @@
+import type { Message } from 'tutti'
+import { unpackFirst } from '../../services/msgpack/index.js'
+import { PatternTree } from './patterns.js'
+import type { TopicSubscription } from './subscription.js'
+import type { Subscriber } from './types.js'
+
+/** MessagePack's codes for an array of two, and for strings whose length is in the code or in the next byte. */
+const PAIR = 0x92
+const FIXSTR = 0xa0
+const STR_8 = 0xd9
+
+/** The cache is emptied when it has so many topics. */
+const ROUTES_MAX = 65_536
+
+/** Where the messages of one topic go. */
+export interface Route {
+  readonly topic: unknown
+  readonly subscribers: readonly Subscriber[]
+  readonly subscriptions: readonly TopicSubscription[]
+}
+
+export interface PackedRoute extends Route {
+  /** The bytes of a message before its value. */
+  readonly head: Uint8Array
+}
+
+/** The subscribers and subscriptions of a bus. A message finds them by the bytes of its topic, without decoding anything. */
+export class Routes {
+  readonly #subscribers = new Map<unknown, Set<Subscriber>>()
+  readonly #patterns = new PatternTree<TopicSubscription>()
+  readonly #byTopic = new Map<unknown, Route>()
+  readonly #byHash = new Map<number, PackedRoute>()
+
+  /** Returns a function that removes it. */
+  addSubscriber(topic: unknown, subscriber: Subscriber): () => void {
+    const subscribers = this.#subscribers.get(topic) ?? new Set()
+    this.#subscribers.set(topic, subscribers.add(subscriber))
+    this.#forget()
+    return () => {
+      subscribers.delete(subscriber)
+      if (subscribers.size === 0 && this.#subscribers.get(topic) === subscribers) this.#subscribers.delete(topic)
+      this.#forget()
+    }
+  }
+
+  removeSubscribers(): void {
+    this.#subscribers.clear()
+    this.#forget()
+  }
+
+  add(subscription: TopicSubscription): void {
+    this.#patterns.add(subscription.pattern, subscription)
+    this.#forget()
+  }
+
+  delete(subscription: TopicSubscription): void {
+    this.#patterns.delete(subscription.pattern, subscription)
+    this.#forget()
+  }
+
+  of(topic: unknown): Route {
+    let route = this.#byTopic.get(topic)
+    if (route !== undefined) return route
+    const subscriptions = typeof topic === 'string' ? this.#patterns.match(topic) : []
+    route = { topic, subscribers: [...(this.#subscribers.get(topic) ?? [])], subscriptions }
+    if (this.#byTopic.size >= ROUTES_MAX) this.#forget()
+    this.#byTopic.set(topic, route)
+    return route
+  }
+
+  /** The route of a message `[topic, value]`. @throws Error if it is malformed */
+  ofMessage(message: Message): PackedRoute {
+    if (message.length < 3 || message.byteAt(0) !== PAIR) throw new RangeError('this is not a message of a bus')
+    const code = message.byteAt(1)
+    const isShort = code >= FIXSTR && code < FIXSTR + 32
+    const end = isShort ? 2 + code - FIXSTR : code === STR_8 ? 3 + message.byteAt(2) : message.length
+    if (end >= message.length) return this.#decode(message)
+    let hash = 0
+    for (let i = 1; i < end; i++) hash = (Math.imul(hash, 131) + message.byteAt(i)) & 0x3fffffff
+    const known = this.#byHash.get(hash)
+    if (known !== undefined && beginsWith(message, known.head)) return known
+    const route = this.#decode(message)
+    if (this.#byHash.size >= ROUTES_MAX) this.#forget()
+    this.#byHash.set(hash, route)
+    return route
+  }
+
+  #decode({ data }: Message): PackedRoute {
+    const [topic, size] = unpackFirst(data.subarray(1))
+    const { subscribers, subscriptions } = this.of(topic)
+    return { topic, subscribers, subscriptions, head: new Uint8Array(data.subarray(0, 1 + size)) }
+  }
+
+  #forget(): void {
+    this.#byTopic.clear()
+    this.#byHash.clear()
+  }
+}
+
+function beginsWith(message: Message, head: Uint8Array): boolean {
+  if (message.length <= head.length) return false
+  for (let i = 1; i < head.length; i++) if (message.byteAt(i) !== head[i]) return false
+  return true
+}

@@ -1,0 +1,190 @@
+import { aborted, type Deferred, deferred, onAbort } from '../../async.js'
+import { unpackAsMessage } from '../../services/msgpack/index.js'
+import { Backlog, type Publication } from './backlog.js'
+import { Fifo } from './fifo.js'
+import type { Overflow, Subscription, TopicMessage } from './types.js'
+
+type Result = IteratorResult<TopicMessage, undefined>
+
+const DONE: Result = Object.freeze({ done: true, value: undefined })
+
+/** The bus, as a subscription sees it. */
+export interface Feed {
+  /** A subscription that is full has been read. @param hasRoom  it is full no longer */
+  progressed(subscription: TopicSubscription, hasRoom: boolean): void
+  closed(subscription: TopicSubscription): void
+  malformed(): void
+}
+
+/**
+ * Yields, in this order: the messages from before the last separation, the retained values, and the messages since. The
+ * retained values share their memory with the state, so they do not count towards `highWaterMark`.
+ */
+export class TopicSubscription implements Subscription {
+  readonly pattern: string
+  dropped = 0
+  readonly #overflow: Overflow
+  readonly #highWaterMark: number
+  readonly #feed: Feed
+  readonly #detach: () => void
+  #earlier: Backlog
+  /** Undefined: they have not come yet. */
+  #retained: Fifo<Publication> | undefined
+  #backlog: Backlog
+  /** The calls of `next` that wait. */
+  readonly #readers = new Fifo<Deferred<Result>>()
+  /** Counts the times when the reader had nothing left to read. */
+  #catchUps = 0
+  /** The value of that count when the reader last left a full backlog unread for a turn. */
+  #laggedAt = 0
+  #isFull = false
+  #isEnded = false
+  /** For the next call of `next`. */
+  #error: unknown
+
+  constructor(pattern: string, overflow: Overflow, highWaterMark: number, signal: AbortSignal | undefined, feed: Feed) {
+    this.pattern = pattern
+    this.#overflow = overflow
+    this.#highWaterMark = highWaterMark
+    this.#feed = feed
+    this.#earlier = this.#newBacklog()
+    this.#backlog = this.#newBacklog()
+    this.#detach = onAbort(signal, () => this.fail(aborted(signal!)))
+  }
+
+  get slowsPublishers(): boolean {
+    return this.#overflow === 'wait'
+  }
+
+  next(): Promise<Result> {
+    const result = this.#readers.size === 0 ? this.#take() : undefined
+    if (result === undefined) {
+      const reader = deferred<Result>()
+      this.#readers.push(reader)
+      this.#catchUps++
+      this.#reportProgress()
+      return reader.promise
+    }
+    this.#reportProgress()
+    if (result !== DONE || this.#error === undefined) return Promise.resolve(result)
+    const error = this.#error
+    this.#error = undefined
+    return Promise.reject(error)
+  }
+
+  async return(): Promise<Result> {
+    this.close()
+    return DONE
+  }
+
+  close(): void {
+    this.#earlier = this.#newBacklog()
+    this.#retained = undefined
+    this.#backlog = this.#newBacklog()
+    this.end()
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this
+  }
+
+  [Symbol.dispose](): void {
+    this.close()
+  }
+
+  /**
+   * Returns true if the bus should wait until `progressed` reports room. A subscription that drops messages asks for that only
+   * while its reader keeps up: the messages of a turn come all at once, before any reader can run.
+   */
+  push(publication: Publication): boolean {
+    this.dropped += this.#backlog.push(publication)
+    if (this.#readers.size > 0) this.#serve()
+    if (this.#isFull || this.#size < this.#highWaterMark) return false
+    this.#isFull = this.slowsPublishers || this.#catchUps > this.#laggedAt
+    return this.#isFull
+  }
+
+  /** Returns a function for the next turn: a reader that has not caught up by then no longer holds the bus up. */
+  watchLag(): () => void {
+    const catchUps = this.#catchUps
+    return () => {
+      if (!this.#isFull || catchUps !== this.#catchUps) return
+      this.#laggedAt = catchUps
+      this.#isFull = false
+      this.#feed.progressed(this, true)
+    }
+  }
+
+  /** Later messages wait for `retain`. Its values replace those that are still unread. */
+  awaitRetained(): void {
+    while (this.#backlog.size > 0) this.dropped += this.#earlier.push(this.#backlog.shift()!)
+    this.#retained = undefined
+    this.#serve()
+  }
+
+  retain(values: Iterable<Publication>): void {
+    this.#retained = new Fifo()
+    for (const value of values) this.#retained.push(value)
+    this.#serve()
+    this.#reportProgress()
+  }
+
+  /** No further message comes. The unread ones remain. */
+  end(): void {
+    this.#retained ??= new Fifo()
+    if (this.#isEnded) return
+    this.#isEnded = true
+    this.#isFull = false
+    this.#detach()
+    this.#serve()
+    this.#feed.closed(this)
+  }
+
+  fail(error: unknown): void {
+    if (this.#isEnded) return
+    const reader = this.#readers.shift()
+    if (reader === undefined) this.#error = error
+    else reader.reject(error)
+    this.close()
+  }
+
+  get #size(): number {
+    return this.#earlier.size + this.#backlog.size
+  }
+
+  #newBacklog(): Backlog {
+    return new Backlog(this.#overflow, this.#highWaterMark)
+  }
+
+  #serve(): void {
+    while (this.#readers.size > 0) {
+      const result = this.#take()
+      if (result === undefined) return
+      this.#readers.shift()!.resolve(result)
+    }
+  }
+
+  /** Undefined: the reader has to wait. */
+  #take(): Result | undefined {
+    for (;;) {
+      const earlier = this.#earlier.shift()
+      const retained = earlier === undefined ? this.#retained?.shift() : undefined
+      const next = earlier ?? retained ?? (this.#retained && this.#backlog.shift())
+      if (next === undefined) return this.#isEnded ? DONE : undefined
+      try {
+        const data = unpackAsMessage(next.value)
+        return { done: false, value: { topic: next.topic, data, from: next.from, retained: next === retained } }
+      } catch {
+        this.#feed.malformed()
+      }
+    }
+  }
+
+  #reportProgress(): void {
+    if (!this.#isFull) return
+    // A reader that may lose messages must have caught up, so that `watchLag` can tell.
+    const hasRoom = this.slowsPublishers ? this.#size <= this.#highWaterMark / 2 : this.#readers.size > 0
+    this.#isFull = !hasRoom
+    this.#feed.progressed(this, hasRoom)
+  }
+}

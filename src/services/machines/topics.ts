@@ -1,0 +1,103 @@
+import type { Member } from '../../types.js'
+import { bytes, listOf, MessageFormat, objectOf, text, tupleOf } from '../formats.js'
+import { pack, unpackState } from '../msgpack/index.js'
+import type { ChangeOrigin, ReplicaOptions, SnapshotDecoder } from '../replica/options.js'
+
+/** The name of the state with a bus's retained values is this prefix and the name of the bus. */
+export const TOPICS_PREFIX = 'topics '
+
+/** The value stays packed, so only a member with a subscriber decodes it. */
+export type TopicChange = readonly ['retain', topic: string, value: Uint8Array] | readonly ['clear', topic: string]
+
+export const TOPIC_CHANGE = new MessageFormat<TopicChange>({ retain: [text, bytes], clear: [text] })
+
+/** It is never changed in place, so snapshots and subscriptions can share it with the state. */
+export interface RetainedValue {
+  readonly topic: string
+  readonly value: Uint8Array
+  readonly from: Member
+}
+
+/** By topic, in the order of publication. */
+export type RetainedValues = Map<string, RetainedValue>
+
+export const TOPICS_MACHINE: ReplicaOptions<RetainedValues, TopicChange> = {
+  initial: () => new Map(),
+  apply,
+  snapshot: values => {
+    const all = [...values.values()]
+    return { [Symbol.iterator]: () => blocksOf(all) }
+  },
+  decoder: () => new BlockDecoder(),
+}
+
+const isRetain = tupleOf(kind => kind === 'retain', text, bytes)
+const isClear = tupleOf(kind => kind === 'clear', text)
+
+function apply(values: RetainedValues, change: TopicChange, { from }: ChangeOrigin): undefined {
+  if (!isRetain(change) && !isClear(change)) throw new TypeError('this is not a change of retained values')
+  values.delete(change[1])
+  if (change[0] === 'retain') values.set(change[1], { topic: change[1], value: change[2], from })
+}
+
+/** A snapshot is a sequence of these, each after its size. A value names its publisher by the place in the first list. */
+type Block = readonly [publishers: Member[], values: (readonly [topic: string, value: Uint8Array, publisher: number])[]]
+
+const BLOCK_BYTES = 65_536
+const SIZE_BYTES = 4
+
+const isBlock = tupleOf(
+  listOf(objectOf({ name: text, incarnation: text })),
+  listOf(tupleOf(text, bytes, Number.isInteger)),
+)
+
+function* blocksOf(all: readonly RetainedValue[]): Generator<Uint8Array> {
+  for (let next = 0; next < all.length; ) {
+    const [publishers, values]: Block = [[], []]
+    const places = new Map<Member, number>()
+    for (let size = 0; next < all.length && size < BLOCK_BYTES; next++) {
+      const { topic, value, from } = all[next]
+      if (!places.has(from)) places.set(from, publishers.push(from) - 1)
+      values.push([topic, value, places.get(from)!])
+      size += topic.length + value.length
+    }
+    const block = pack([publishers, values])
+    const size = Buffer.alloc(SIZE_BYTES)
+    size.writeUInt32BE(block.length)
+    yield Buffer.concat([size, block])
+  }
+}
+
+class BlockDecoder implements SnapshotDecoder<RetainedValues> {
+  readonly #values: RetainedValues = new Map()
+  #pending: Uint8Array[] = []
+  #pendingBytes = 0
+  #neededBytes = SIZE_BYTES
+
+  write(part: Uint8Array): void {
+    this.#pending.push(new Uint8Array(part))
+    this.#pendingBytes += part.length
+    if (this.#pendingBytes < this.#neededBytes) return
+    let rest = Buffer.concat(this.#pending)
+    for (;;) {
+      this.#neededBytes = SIZE_BYTES + (rest.length < SIZE_BYTES ? 0 : rest.readUInt32BE())
+      if (rest.length < this.#neededBytes) break
+      this.#add(unpackState(rest.subarray(SIZE_BYTES, this.#neededBytes)))
+      rest = rest.subarray(this.#neededBytes)
+    }
+    this.#pending = [rest]
+    this.#pendingBytes = rest.length
+  }
+
+  end(): RetainedValues {
+    if (this.#pendingBytes > 0) throw new Error('the snapshot of the retained values is incomplete')
+    return this.#values
+  }
+
+  #add(block: Block): void {
+    if (!isBlock(block) || block[1].some(([, , publisher]) => block[0][publisher] === undefined))
+      throw new TypeError('this is not a snapshot of retained values')
+    for (const [topic, value, publisher] of block[1])
+      this.#values.set(topic, { topic, value, from: block[0][publisher] })
+  }
+}
