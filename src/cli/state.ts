@@ -17,11 +17,12 @@ import { memberTable } from './operator/member-table.js'
 import { withOperator } from './operator/open.js'
 import { hasQuorum, silentIn } from './operator/reports.js'
 import { type SeatInfo, seatsIn, seatTable, withoutSeats } from './operator/seats.js'
+import { checkRetainedFlags, type RetainedFlags, retainedLines } from './retained.js'
 import { shardLines, shardsIn } from './shard-lines.js'
 import { print, printable } from './terminal.js'
 import { toJson, valueText } from './values.js'
 
-interface StateFlags extends NetworkFlags {
+interface StateFlags extends NetworkFlags, RetainedFlags {
   readonly json?: boolean
   readonly seats?: boolean
   readonly drop?: string
@@ -69,6 +70,16 @@ export function stateCommand(): Command {
         'dismiss',
       ]),
     )
+    .addOption(
+      new Option('--topics [pattern]', 'print the retained values of all topics, or of those that match').conflicts([
+        'drop',
+        'acceptLoss',
+        'forget',
+        'dismiss',
+        'seats',
+      ]),
+    )
+    .option('--bus <name>', 'with --topics: name of the bus (default: bus)')
     .option('--timeout <seconds>', 'give up after this time', positiveNumber, 30)
     .addHelpText(
       'after',
@@ -80,6 +91,7 @@ Of a Byzantine group, it lists only the members and their condition.
 Examples:
   tutti state shop
   tutti state shop prices
+  tutti state shop --topics 'quotes.*'
   tutti state shop --drop 'map old-prices'
   tutti state shop --forget payments`,
     )
@@ -93,6 +105,7 @@ async function runState(name: string, map: string | undefined, flags: StateFlags
       'ERR_TUTTI_OPTION',
       'pass either a map to print, or --drop, --accept-loss, --forget or --dismiss',
     )
+  checkRetainedFlags(flags, map)
   const signal = AbortSignal.timeout(Math.min(Math.ceil(flags.timeout * 1_000), 2 ** 31 - 1))
   const timedOut = (error: unknown): never => {
     throw signal.aborted
@@ -100,7 +113,7 @@ async function runState(name: string, map: string | undefined, flags: StateFlags
       : error
   }
   if (flags.seats) return showSeats(name, map, flags)
-  const isOverview = (map ?? target) === undefined
+  const isOverview = (map ?? target ?? flags.topics) === undefined
   const reports = isOverview ? await surveyed(name, flags, signal) : []
   const health = commonHealth(reports.flatMap(({ health }) => health ?? []))
   if (health !== undefined && reports.every(({ health }) => health))
@@ -162,11 +175,12 @@ function showStranded(name: string, members: readonly MemberReport[], isJson: bo
 async function query(
   group: Group,
   map: string | undefined,
-  { json, drop, acceptLoss, forget: member, dismiss: id }: StateFlags,
+  { json, drop, acceptLoss, forget: member, dismiss: id, topics, bus }: StateFlags,
   seats: readonly SeatInfo[],
   signal: AbortSignal,
 ): Promise<Iterable<string>> {
   const states = await group.states({ signal })
+  if (topics !== undefined) return retainedLines(group, states, { topics, bus, json }, signal)
   const has = (name: string): boolean => states.some(state => state.name === name)
   // People name a map as their program does, or as the list shows it.
   const resolve = (name: string): string => (!has(name) && has(MAP_PREFIX + name) ? MAP_PREFIX + name : name)

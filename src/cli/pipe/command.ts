@@ -1,6 +1,7 @@
 import { Command, InvalidArgumentError } from 'commander'
 import pino from 'pino'
 import { type JoinOptions, type LogOptions, type Order, TuttiError, type Waiting } from 'tutti'
+import { wrapped } from '../columns.js'
 import { report } from '../exit.js'
 import { addMemberOptions, joinOptionsOf, type MemberFlags, wholeNumber } from '../member-options.js'
 import { EventOutput } from './event-output.js'
@@ -35,7 +36,7 @@ Example:
   echo '{"op":"send","data":"hello","id":"1"}' | tutti pipe orders --name alice
 
 Commands: send, tell, snapshot, checkpoint, stats, reform, leave,
-${EXTENSIONS.flatMap(({ ops }) => ops).join(', ')}.
+${wrapped(`${EXTENSIONS.flatMap(({ ops }) => ops).join(', ')}.`).join('\n')}
 The member also leaves at the end of its standard input, unless --stay is given.
 docs/reference/pipe.md describes every field.`,
     )

@@ -11,6 +11,8 @@ export interface Pipe {
   event(name: string, fields?: object): void
   /** Writes an event at once. */
   eventNow(name: string, fields?: object): void
+  /** Resolves when the program has read enough for further events. Rejects if the output is closed. */
+  drained(): Promise<void>
   /** Aborts when the program has asked to leave, so that no response can be expected of it any more. */
   readonly leaving: AbortSignal
 }

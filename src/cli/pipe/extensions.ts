@@ -1,6 +1,7 @@
 import { BYZANTINE } from './byzantine.js'
 import { callsExtension } from './calls.js'
 import type { PipeExtension } from './extension.js'
+import { topicsExtension } from './topics.js'
 import { transactionsExtension } from './transactions.js'
 
-export const EXTENSIONS: readonly PipeExtension[] = [callsExtension, transactionsExtension, BYZANTINE]
+export const EXTENSIONS: readonly PipeExtension[] = [callsExtension, transactionsExtension, topicsExtension, BYZANTINE]

@@ -132,7 +132,8 @@ export class PipeSession {
   extend(open: OpenExtensions): void {
     const eventNow = (name: string, fields?: object): void => this.#output.event(name, fields)
     const event = (name: string, fields?: object): void => this.#asides.add(() => eventNow(name, fields))
-    this.#extensions = new ExtensionHost({ event, eventNow, leaving: this.#leaving.signal }, open)
+    const drained = (): Promise<void> => this.#output.drained()
+    this.#extensions = new ExtensionHost({ event, eventNow, drained, leaving: this.#leaving.signal }, open)
   }
 
   /** Writes the group's events, from the first view until this member has left. Rejects if the output is closed. */

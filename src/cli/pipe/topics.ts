@@ -1,0 +1,82 @@
+import { TuttiError } from 'tutti'
+import { type PublishOptions, type SubscribeOptions, type Subscription, TopicBus } from 'tutti/bus'
+import { toJson } from '../values.js'
+import type { Fields, Pipe, PipeExtension } from './extension.js'
+import { badCommand } from './fields.js'
+import { withTimeout } from './timeout.js'
+
+interface TopicFlags {
+  readonly bus?: string
+}
+
+/** `publish` and `subscribe`, with the members that use `tutti/bus`. */
+export const topicsExtension: PipeExtension<TopicFlags> = {
+  ops: ['publish', 'clear', 'subscribe', 'unsubscribe'],
+
+  addOptions(command) {
+    command.option('--bus <name>', 'name of the bus for publish and subscribe (default: bus)')
+  },
+
+  open(pipe, flags) {
+    const subscriptions = new Map<unknown, Subscription>()
+    let opened: TopicBus | undefined
+    // A program without topics gets no event 'missed'.
+    const bus = (): TopicBus => {
+      opened ??= new TopicBus(pipe.group, flags.bus).on('missed', () => pipe.eventNow('missed'))
+      return opened
+    }
+    // The API checks the values.
+    return {
+      operations: {
+        publish: (fields, signal) =>
+          withTimeout(fields, signal, async limited => {
+            const { retain, order, safe } = fields as PublishOptions
+            if (fields.data === undefined) throw badCommand('`data` must be a JSON value')
+            await bus().publish(topicOf(fields), fields.data, { retain, order, safe, signal: limited })
+            return { event: 'published' }
+          }),
+        clear: (fields, signal) =>
+          withTimeout(fields, signal, async limited => {
+            await bus().clear(topicOf(fields), { signal: limited })
+            return { event: 'cleared' }
+          }),
+        async subscribe(fields) {
+          const { overflow, highWaterMark } = fields as SubscribeOptions
+          const pattern = fields.pattern as string
+          if (subscriptions.has(pattern)) throw badCommand('this program has a subscription to that `pattern` already')
+          const subscription = bus().subscribe(pattern, { overflow, highWaterMark })
+          subscriptions.set(pattern, subscription)
+          forward(subscription, pattern, pipe).catch(error => {
+            subscriptions.delete(pattern)
+            // Any other error is that of the output, which ends the process.
+            if (error instanceof TuttiError) pipe.event('error', { code: error.code, message: error.message, pattern })
+          })
+          return { event: 'subscribed', pattern }
+        },
+        async unsubscribe({ pattern }) {
+          const subscription = subscriptions.get(pattern)
+          if (subscription === undefined) throw badCommand('`pattern` must be that of a subscription')
+          subscriptions.delete(pattern)
+          subscription.close()
+          return { event: 'unsubscribed', pattern }
+        },
+      },
+    }
+  },
+}
+
+function topicOf({ topic }: Fields): string {
+  if (typeof topic !== 'string') throw badCommand('`topic` must be a string')
+  return topic
+}
+
+/** While the program does not read, the messages stay in the subscription, so that its `overflow` decides. */
+async function forward(subscription: Subscription, pattern: string, pipe: Pipe): Promise<void> {
+  for await (const { topic, data, from, retained } of subscription) {
+    const { name, incarnation } = from
+    const { dropped } = subscription
+    const json = JSON.parse(toJson(data ?? null))
+    pipe.eventNow('publication', { pattern, topic, from: name, incarnation, retained, dropped, data: json })
+    await pipe.drained()
+  }
+}
