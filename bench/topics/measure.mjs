@@ -1,0 +1,77 @@
+import { once } from 'node:events'
+import { createServer } from 'node:net'
+import { Forked } from '../../dist/bench/harness/forked.js'
+import { freeGroup } from '../../dist/bench/harness/ports.js'
+import { LineProcess } from '../peers/line-process.mjs'
+import { aptLine } from '../peers/packages.mjs'
+
+export const SETTINGS = { samples: 3, seconds: 1.5, warmUpSeconds: 2, topics: 1_000, valueBytes: 100 }
+
+const HOST = '127.0.0.1'
+const NAMES = ['a', 'b', 'c']
+
+/** `start(run)` starts the servers with `run(command)`, and returns the options of the three clients. */
+export const SYSTEMS = [
+  {
+    title: 'tutti',
+    library: 'tutti',
+    start() {
+      const options = { ...freeGroup(), interface: HOST, expect: NAMES.length }
+      return NAMES.map(name => ({ ...options, name }))
+    },
+  },
+  {
+    title: 'core NATS',
+    library: 'nats',
+    program: 'nats-server',
+    remedy: aptLine(['nats-server']),
+    async start(run) {
+      const port = await freePort()
+      await run(['sh', '-c', `exec nats-server --addr ${HOST} --port ${port} 2>&1`]).line(/Server is ready/)
+      return NAMES.map(() => ({ url: `nats://${HOST}:${port}` }))
+    },
+  },
+]
+
+/** Measures the systems in turns, and yields `[system, figures]` for each sample. */
+export async function* measure(systems, settings) {
+  const processes = []
+  const keep = child => {
+    processes.push(child)
+    return child
+  }
+  try {
+    const feeds = new Map()
+    for (const system of systems) {
+      const setups = await system.start(command => keep(new LineProcess(command)))
+      const url = new URL('./client.mjs', import.meta.url)
+      const clients = setups.map(options => keep(new Forked(url, { ...settings, library: system.library, options })))
+      await Promise.all(clients.map(client => client.ask(['connect'])))
+      feeds.set(system, { clients, total: 0 })
+      await rate(feeds.get(system), clients.length, settings.warmUpSeconds)
+    }
+    for (let i = 0; i < settings.samples; i++)
+      for (const [system, feed] of feeds)
+        yield [system, { one: await rate(feed, 1, settings.seconds), all: await rate(feed, 3, settings.seconds) }]
+  } finally {
+    for (const child of processes.reverse()) await child.stop()
+  }
+}
+
+/** Messages per second, until every process has read all of them. */
+async function rate(feed, publishers, seconds) {
+  const beginMs = performance.now()
+  const counts = await Promise.all(feed.clients.slice(0, publishers).map(client => client.ask(['publish', seconds])))
+  const count = counts.reduce((sum, each) => sum + each)
+  feed.total += count
+  await Promise.all(feed.clients.map(client => client.ask(['receive', feed.total])))
+  return (1_000 * count) / (performance.now() - beginMs)
+}
+
+async function freePort() {
+  const server = createServer().listen(0, HOST)
+  await once(server, 'listening')
+  const { port } = server.address()
+  await once(server.close(), 'close')
+  return port
+}
