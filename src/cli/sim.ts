@@ -25,6 +25,7 @@ import {
   shardsWorkload,
   stateWorkload,
   streamsWorkload,
+  topicsWorkload,
   transactionsWorkload,
   type Verdict,
   type Verdicts,
@@ -43,6 +44,7 @@ const WORKLOAD_OF = {
   outages: outagesWorkload,
   calls: callsWorkload,
   streams: streamsWorkload,
+  topics: topicsWorkload,
   transactions: transactionsWorkload,
   shards: shardsWorkload,
   backpressure: backpressureWorkload,
@@ -141,6 +143,7 @@ Examples:
   tutti sim --workload calls --seeds 100       votes with wrong replicas
   tutti sim --workload streams --seeds 100     streams that are cut short
   tutti sim --workload shards --seeds 100      shards, ifAvailable and metadata
+  tutti sim --workload topics --seeds 100      patterns and retained values
   tutti sim --workload backpressure            backlogs and slow readers
   tutti sim --check trace.jsonl                check a recorded trace
 

@@ -3,6 +3,7 @@ import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { Group } from '../group/group.js'
 import { openChecked, openGroup } from '../group/open-group.js'
+import { TopicBus } from '../integrations/bus/index.js'
 import type { Ports } from '../ports.js'
 import { leader } from '../recipes/leader.js'
 import { lock } from '../recipes/lock.js'
@@ -22,6 +23,8 @@ export interface Release {
   /** @internal */
   readonly transactions?: typeof transactions
   /** @internal */
+  readonly TopicBus?: typeof TopicBus
+  /** @internal */
   readonly openChecked?: typeof openChecked
   /** @internal */
   readonly checkOptions?: typeof checkOptions
@@ -36,13 +39,14 @@ export const THIS_RELEASE: Release = {
   leader,
   runOnce,
   transactions,
+  TopicBus,
   openChecked,
   checkOptions,
 }
 
 const MODULES = ['group/group', 'group/open-group', 'recipes/map', 'recipes/lock', 'recipes/leader', 'recipes/run-once']
-/** The first releases do not have these. */
-const LATER_MODULES = ['recipes/transactions', 'runtime/options']
+/** Not every release has these. The bus of 0.1 is a recipe. */
+const LATER_MODULES = ['recipes/transactions', 'recipes/bus', 'integrations/bus/index', 'runtime/options']
 
 /** Loads another build of tutti. @param dir  the directory of its package.json */
 export async function loadRelease(dir: string): Promise<Release> {

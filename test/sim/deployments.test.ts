@@ -10,6 +10,7 @@ import {
   runWorkload,
   stateWorkload,
   streamsWorkload,
+  topicsWorkload,
   transactionsWorkload,
 } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
@@ -26,6 +27,7 @@ const WORKLOADS = Object.entries({
     messages: (options: ClusterOptions) => messageWorkload({ ...options, members: 4, seconds: 10, messages: 20 }),
     recovery: recoveryWorkload,
     streams: streamsWorkload,
+    topics: topicsWorkload,
   }),
   ...(SOAK && { state: stateWorkload, backpressure: backpressureWorkload }),
 })

@@ -17,6 +17,7 @@ import { seatMutants } from './seat-mutants.mjs'
 import { shardMutants } from './shard-mutants.mjs'
 import { stateMutants } from './state-mutants.mjs'
 import { streamMutants } from './stream-mutants.mjs'
+import { topicMutants } from './topic-mutants.mjs'
 import { viewMutants } from './view-mutants.mjs'
 
 /**
@@ -35,6 +36,7 @@ export const mutants = [
   ...logMutants,
   ...streamMutants,
   ...seatMutants,
+  ...topicMutants,
   ...stateMutants,
   ...shardMutants,
   ...callMutants,

@@ -1,0 +1,289 @@
+import type { TuttiError } from '../../errors.js'
+import type { Group } from '../../group/group.js'
+import type { PublishOptions, Subscription, TopicBus } from '../../integrations/bus/index.js'
+import type { JoinOptions } from '../../runtime/join-options.js'
+import type { Application, Process } from '../cluster/process.js'
+import type { SeededRandom } from '../random.js'
+import { type Call, matches, type ProcessRecord, type SubscriptionRecord, type Token } from './history.js'
+
+/** Retained values that are not safe have a topic of their own, because they have no common order to check against. */
+const UNSAFE_TOPIC = 'q.unsafe'
+const TOPICS = ['q.a', 'q.b', 'q.a.bid', 'news']
+const PATTERNS = ['>', 'q.*', 'q.>', '*.a', 'q.b', '*.*.bid', '*']
+const SUBSCRIPTIONS_MAX = 4
+
+/** What the applications of one run share. */
+export interface Scene {
+  readonly random: SeededRandom
+  readonly calls: Call[]
+  /** How often all processes have crashed. That can undo messages that were not durable, whose places are then given again. */
+  era: number
+  /** The incarnations of the processes of an older release. */
+  readonly oldIncarnations: Set<string>
+  /** Whether that host has a process of an older release that is still joining, and so does not know its incarnation. */
+  isOldJoining(host: string): boolean
+  /** Returns the step of the event. @param figure  is counted */
+  note(process: string, figure: string, detail?: string): number
+  failed(process: string, error: unknown): void
+}
+
+interface Reader {
+  readonly record: SubscriptionRecord
+  readonly subscription: Subscription
+  /** How many messages have come for it, and how many it has read. */
+  due: number
+  read: number
+  /** Lets a reader that has stopped go on. */
+  wake?: () => void
+}
+
+/** Publishes and subscribes in one process, and records what it sees. An older release has only callbacks and plain messages. */
+export class TopicsApplication implements Application {
+  readonly process: Process
+  readonly record: ProcessRecord
+  readonly #scene: Scene
+  readonly #pending = new Set<Call>()
+  readonly #readers = new Set<Reader>()
+  #bus: TopicBus | undefined
+  #segment = 0
+  /** The member was separated, and the bus has not said so yet. */
+  #isSeparated = false
+  #quorumLosses = 0
+  #token: Token | undefined
+  #hasMetOld = false
+  #isCalm = false
+
+  constructor(process: Process, options: JoinOptions, scene: Scene) {
+    this.process = process
+    this.#scene = scene
+    this.record = { id: process.id, isOld: process.isOld, receipts: [], subscriptions: [], life: 0, isFinal: false }
+    process
+      .join(options)
+      .then(group => this.#open(group))
+      .catch(error => scene.failed(process.id, error))
+  }
+
+  get unfinished(): string | undefined {
+    if (this.#pending.size > 0) return `waits for ${this.#pending.size} calls`
+    if (this.#isSeparated) return "has not emitted 'missed'"
+    const behind = [...this.#readers].find(each => this.#isCalm && unreadOf(each) > 0)
+    return behind && `has not read all of ${behind.record.pattern}`
+  }
+
+  stopped(): void {
+    for (const call of this.#pending) call.outcome = 'ended'
+    // Its messages may have been delivered in part.
+    this.record.life++
+  }
+
+  act(): void {
+    const { random } = this.#scene
+    if (!this.process.isActive || this.#bus === undefined) return
+    if (this.process.isOld || random.chance(0.7))
+      for (let left = random.pick([1, 1, 3, 8]); left > 0; left--) this.#publishAny()
+    else if (this.#readers.size < SUBSCRIPTIONS_MAX) this.#subscribeAny()
+    else this.#unsubscribe(random.pick([...this.#readers]))
+  }
+
+  /** The faults have ended, and all readers hurry. */
+  calm(): void {
+    this.#isCalm = true
+    for (const { wake } of this.#readers) wake?.()
+  }
+
+  /** Makes calls of every kind, which must succeed. */
+  publishLast(): void {
+    if (!this.process.isOld) this.#call('retain', 'news', {})
+    this.#call('plain', 'q.a', {})
+  }
+
+  /** Reads the final retained values. */
+  subscribeLast(): void {
+    if (!this.process.isOld) this.#subscribe('>', 'wait', 1_000, 0)
+  }
+
+  /** Ends the retained values of `subscribeLast`. */
+  publishEnd(): void {
+    this.#call('plain', 'q.b', {})
+  }
+
+  finish(): void {
+    this.record.isFinal = true
+    for (const { record, subscription } of this.#readers)
+      Object.assign(record, { isComplete: true, dropped: subscription.dropped })
+  }
+
+  #open(group: Group): void {
+    const { id, release, isOld } = this.process
+    const scene = this.#scene
+    const bus = new release.TopicBus!(group)
+    const era = BigInt(scene.era)
+    let token: Token | undefined
+    // Before the bus calls the subscribers.
+    group.channel('bus').prependListener('message', message => {
+      token = message.token && (era << 64n) + message.token
+    })
+    for (const topic of [...TOPICS, UNSAFE_TOPIC])
+      bus.subscribe<number>(topic, data => this.#received(data, topic, token))
+    bus.on('missed', () => {
+      this.#segment++
+      this.#isSeparated = false
+      scene.note(id, 'separations')
+    })
+    const watchLife = (): void => {
+      if (isOld) scene.oldIncarnations.add(group.self.incarnation)
+      const { signal } = group
+      if (!signal.aborted) signal.addEventListener('abort', separated)
+    }
+    const separated = (): void => {
+      this.record.life++
+      this.#isSeparated = true
+      queueMicrotask(watchLife)
+    }
+    watchLife()
+    group.on('view', () => isOld && scene.oldIncarnations.add(group.self.incarnation))
+    group.on('message', () => {})
+    group.on('blocked', reason => reason === 'no-quorum' && this.#quorumLosses++)
+    group.on('quorum', () => this.#quorumLosses++)
+    group.on('error', error => this.#failedLate(error))
+    this.#bus = bus
+    if (!isOld && scene.random.chance(0.8)) this.#subscribeAny()
+    if (scene.random.chance(0.5)) this.act()
+  }
+
+  /** A call that has resolved without a quorum is refused through the group. */
+  #failedLate(error: TuttiError): void {
+    const isRefusal = error.code === 'ERR_TUTTI_UNSUPPORTED' && this.#scene.oldIncarnations.size > 0
+    if (!isRefusal && !(error.code === 'ERR_TUTTI_LEFT' && this.process.isLeaving))
+      this.#scene.failed(this.process.id, error)
+  }
+
+  #received(id: number, topic: string, token: Token | undefined): void {
+    const { order, safe } = this.#scene.calls[id]
+    this.record.receipts.push({ id, topic, token, segment: this.#segment })
+    if (order === 'total' && safe) this.#token = token
+    this.#scene.note(this.process.id, 'messages received', `${id} at ${token}`)
+    this.#hasMetOld ||= this.#oldMembers.length > 0
+    for (const reader of this.#readers) {
+      if (!matches(reader.record.pattern, topic)) continue
+      reader.due++
+      const isBounded = reader.record.overflow !== 'wait' || !(this.#hasMetOld || this.#isSeparated)
+      if (isBounded) reader.record.unreadMax = Math.max(reader.record.unreadMax, unreadOf(reader))
+    }
+  }
+
+  get #oldMembers(): string[] {
+    const { members } = this.process.group!.view
+    const { oldIncarnations, isOldJoining } = this.#scene
+    return members.flatMap(({ name, incarnation }) =>
+      oldIncarnations.has(incarnation) || isOldJoining(name) ? name : [],
+    )
+  }
+
+  #publishAny(): void {
+    const { random } = this.#scene
+    const topic = random.pick(TOPICS)
+    const draw = this.process.isOld ? 0 : random.below(20)
+    if (draw < 7) this.#call('plain', topic, {})
+    else if (draw < 15) this.#call('retain', topic, {})
+    else if (draw < 16) this.#call('retain', UNSAFE_TOPIC, { safe: false })
+    else if (draw < 19) this.#call('plain', topic, { order: random.pick(['fifo', 'total'] as const), safe: false })
+    else {
+      this.#call('clear', topic, {})
+      this.#call('plain', topic, {})
+    }
+  }
+
+  #call(kind: Call['kind'], topic: string, { order = 'total', safe = true }: PublishOptions): void {
+    const { calls } = this.#scene
+    const { id: process, host, isOld } = this.process
+    const bus = this.#bus!
+    const id = calls.length
+    const step = this.#scene.note(process, `calls: ${kind}`, `${id} on ${topic}, ${order}${safe ? ', safe' : ''}`)
+    const before = this.#oldMembers
+    const oldMembers = { some: before, throughout: [] }
+    const { life } = this.record
+    const after = this.#token
+    const call: Call = {
+      id,
+      process,
+      host,
+      kind,
+      topic,
+      order,
+      safe,
+      step,
+      after,
+      life,
+      isCalm: this.#isCalm,
+      oldMembers,
+    }
+    const losses = bus.hasQuorum && !this.#isSeparated ? this.#quorumLosses : -1
+    const end = (outcome: string): void => {
+      const now = this.#oldMembers
+      this.#pending.delete(call)
+      call.outcome ??= outcome
+      call.oldMembers = { some: [...before, ...now], throughout: before.filter(name => now.includes(name)) }
+      this.#scene.note(process, `calls that ended as ${outcome.split(':')[0]}`, `${id}`)
+    }
+    calls.push(call)
+    this.#pending.add(call)
+    const options = isOld ? undefined : { retain: kind === 'retain', order, safe }
+    const result = kind === 'clear' ? bus.clear(topic) : bus.publish(topic, id, options)
+    result.then(
+      () => end(losses === this.#quorumLosses && life === this.record.life ? 'confirmed' : 'resolved'),
+      ({ code, message }: TuttiError) => end(this.process.isLeaving ? 'ended' : `${code}: ${message}`),
+    )
+  }
+
+  #subscribeAny(): void {
+    const { random } = this.#scene
+    const overflow = random.pick(['wait', 'wait', 'drop-oldest', 'latest'] as const)
+    // A reader that has stopped must slow nobody.
+    const delayMs = random.pick(overflow === 'wait' ? [0, 0, 2, 10] : [0, 10, Number.POSITIVE_INFINITY])
+    this.#subscribe(random.pick(PATTERNS), overflow, random.pick([1, 3, 1_000]), delayMs)
+  }
+
+  #subscribe(pattern: string, overflow: SubscriptionRecord['overflow'], highWaterMark: number, delayMs: number): void {
+    const begin = this.record.receipts.length
+    const record = { pattern, overflow, highWaterMark, begin, segment: this.#segment }
+    const reader: Reader = {
+      record: { ...record, yields: [], dropped: 0, unreadMax: 0, isComplete: false },
+      subscription: this.#bus!.subscribe(pattern, { overflow, highWaterMark }),
+      due: 0,
+      read: 0,
+    }
+    this.#scene.note(this.process.id, 'subscriptions', `${pattern}, ${overflow}, ${highWaterMark}`)
+    this.record.subscriptions.push(reader.record)
+    this.#readers.add(reader)
+    this.#read(reader, delayMs).catch(error => this.#scene.failed(this.process.id, error))
+  }
+
+  #unsubscribe(reader: Reader): void {
+    this.#readers.delete(reader)
+    reader.subscription.close()
+  }
+
+  async #read(reader: Reader, delayMs: number): Promise<void> {
+    const { record, subscription } = reader
+    const life = this.#isSeparated ? -1 : this.record.life
+    for await (const { topic, data, from, retained } of subscription) {
+      const figure = retained ? 'retained values read' : 'messages read'
+      const step = this.#scene.note(this.process.id, figure, `${data} for ${record.pattern}`)
+      record.yields.push({ id: data as number, topic, from: from.name, retained, step })
+      record.dropped = subscription.dropped
+      if (!retained) {
+        reader.read++
+        record.isStartCalm ??= life === this.record.life && record.segment === this.#segment
+      }
+      if (this.#isCalm || delayMs === 0) continue
+      if (delayMs < Number.POSITIVE_INFINITY) await this.process.sleep(delayMs)
+      else
+        await new Promise<void>(resolve => {
+          reader.wake = resolve
+        })
+    }
+  }
+}
+
+const unreadOf = ({ due, read, subscription }: Reader): number => due - read - subscription.dropped

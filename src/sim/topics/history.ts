@@ -1,0 +1,90 @@
+import type { Order } from '../../types.js'
+
+/** A place in the group's total order. It rises from one lineage to the next. */
+export type Token = bigint
+
+/** A call of `publish` or `clear`. Steps count all events of a run. */
+export interface Call {
+  /** Also the data of the message. */
+  readonly id: number
+  readonly process: string
+  readonly host: string
+  readonly kind: 'plain' | 'retain' | 'clear'
+  readonly topic: string
+  readonly order: Order
+  readonly safe: boolean
+  readonly step: number
+  /** The last message that its process had received. */
+  readonly after?: Token | undefined
+  /** How many separations its process had begun. */
+  readonly life: number
+  /** It was made after all faults had ended. */
+  readonly isCalm: boolean
+  /** 'confirmed': it resolved in the same life, and with a quorum throughout. Otherwise 'resolved', 'ended' with its process, or an error. */
+  outcome?: string
+  /** Members of an older release that were in the view when it was made, or when it ended. */
+  oldMembers: { readonly some: readonly string[]; readonly throughout: readonly string[] }
+}
+
+/** A call of a subscriber that every process has for each topic. */
+export interface Receipt {
+  readonly id: number
+  readonly topic: string
+  /** Undefined: the message is not in total order. */
+  readonly token?: Token | undefined
+  /** How many events 'missed' have come before. */
+  readonly segment: number
+}
+
+export interface Yield {
+  readonly id: number
+  readonly topic: string
+  readonly from: string
+  readonly retained: boolean
+  readonly step: number
+}
+
+export interface SubscriptionRecord {
+  readonly pattern: string
+  readonly overflow: 'wait' | 'drop-oldest' | 'latest'
+  readonly highWaterMark: number
+  /** How many receipts its process had at the beginning. */
+  readonly begin: number
+  readonly segment: number
+  readonly yields: Yield[]
+  /** Its process was not separated from the beginning until the first message that is not a retained value. */
+  isStartCalm?: boolean
+  dropped: number
+  /** The most messages that were unread while no member of an older release was in the group. */
+  unreadMax: number
+  /** It was open at the end of the run, and read to its end. */
+  isComplete: boolean
+}
+
+export interface ProcessRecord {
+  readonly id: string
+  readonly isOld: boolean
+  readonly receipts: Receipt[]
+  readonly subscriptions: SubscriptionRecord[]
+  /** How many separations have begun. */
+  life: number
+  /** It ran at the end. */
+  isFinal: boolean
+}
+
+export interface TopicsHistory {
+  /** By id. */
+  readonly calls: readonly Call[]
+  readonly processes: readonly ProcessRecord[]
+}
+
+const expressions = new Map<string, RegExp>()
+
+/** The rules of NATS, without the code under test. */
+export function matches(pattern: string, topic: string): boolean {
+  if (!expressions.has(pattern)) {
+    const tokens = pattern.split('.').map(token => (token === '*' ? '[^.]+' : token === '>' ? '.+' : token))
+    expressions.set(pattern, new RegExp(`^${tokens.join('\\.')}$`))
+  }
+  return expressions.get(pattern)!.test(topic)
+}

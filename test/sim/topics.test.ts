@@ -1,0 +1,93 @@
+import { runWorkload, topicsWorkload } from 'tutti/sim'
+import { expect, test } from 'vitest'
+import { checkTopics } from '../../src/sim/topics/checkers.js'
+import type { Call, ProcessRecord, SubscriptionRecord, Yield } from '../../src/sim/topics/history.js'
+import { byTier } from '../tier.js'
+
+/** a retains 0 and 1 on x and 2 on y, clears y, and publishes 4. Then b subscribes, and a publishes 5 and 6. */
+function history() {
+  const script = ['retain x', 'retain x', 'retain y', 'clear y', 'plain y', 'plain x', 'plain x']
+  const calls = script.map((line, id): Call => {
+    const [kind, topic] = line.split(' ') as [Call['kind'], string]
+    const how = { order: 'total', safe: true, life: 0, isCalm: true, outcome: 'confirmed' } as const
+    const oldMembers = { some: [], throughout: [] }
+    return { id, process: 'a', host: 'a', kind, topic, step: id, after: BigInt(id - 1), oldMembers, ...how }
+  })
+  const got = (id: number, retained = false): Yield => ({ id, topic: calls[id].topic, from: 'a', retained, step: 9 })
+  const [a, b] = ['a', 'b'].map((id): ProcessRecord => {
+    const receipts = [0, 1, 2, 4, 5, 6].map(id => ({ id, topic: calls[id].topic, token: BigInt(id), segment: 0 }))
+    const options = { pattern: '*', overflow: 'wait', highWaterMark: 2 } as const
+    const result = { yields: [got(1, true), got(5), got(6)], dropped: 0, unreadMax: 2, isComplete: true }
+    const subscription: SubscriptionRecord = { ...options, begin: 4, segment: 0, isStartCalm: true, ...result }
+    return { id, isOld: false, receipts, subscriptions: [subscription], life: 0, isFinal: true }
+  })
+  const [subscription] = b.subscriptions
+  return { calls, processes: [a, b], got, receipts: b.receipts, subscription, yields: subscription.yields }
+}
+
+test('a correct history passes', () => {
+  expect(checkTopics(history())).toEqual([])
+})
+
+const { assign } = Object
+
+test.each<[string, string, (broken: ReturnType<typeof history>) => unknown]>([
+  ['topic-integrity', 'which nobody published', ({ receipts }) => assign(receipts[0], { topic: 'y' })],
+  ['topic-integrity', 'for the pattern x.>', ({ subscription }) => assign(subscription, { pattern: 'x.>' })],
+  ['topic-integrity', 'from c', ({ yields }) => assign(yields[1], { from: 'c' })],
+  ['topic-integrity', 'as a retained value', ({ yields }) => assign(yields[1], { retained: true })],
+  ['topic-order', 'twice', ({ receipts }) => receipts.push({ ...receipts[5], token: 7n })],
+  ['topic-order', 'follows it in the total order', ({ receipts }) => receipts.reverse()],
+  [
+    'topic-order',
+    'after a later retained value',
+    ({ receipts, calls, processes }) => {
+      calls[0].outcome = 'resolved'
+      processes[0].life++
+      receipts.push({ ...receipts[0], token: 7n })
+    },
+  ],
+  ['topic-no-gap', "did not receive 1, and emitted no 'missed'", ({ receipts }) => receipts.splice(1, 1)],
+  ['subscription-stream', 'a gap or a repeat', ({ yields }) => yields.splice(1, 1)],
+  ['subscription-stream', 'a gap or a repeat', ({ yields, got }) => yields.push(got(6))],
+  [
+    'subscription-stream',
+    'lacks the newest message of x',
+    ({ subscription, yields }) => yields.pop() && assign(subscription, { overflow: 'latest', dropped: 1 }),
+  ],
+  [
+    'subscription-stream',
+    'got 1 and dropped 0 of 2',
+    ({ subscription, yields }) => yields.splice(1, 1) && assign(subscription, { overflow: 'drop-oldest' }),
+  ],
+  ['subscription-bound', 'more than 3', ({ subscription }) => assign(subscription, { unreadMax: 4 })],
+  ['retained-start', 'did not get the retained value 1', ({ yields }) => yields.shift()],
+  ['retained-start', 'which 1 had replaced', ({ yields, got }) => yields.splice(0, 1, got(0, true))],
+  ['retained-start', 'which was cleared', ({ yields, got }) => yields.unshift(got(2, true))],
+  ['retained-start', 'before its time', ({ subscription }) => assign(subscription, { begin: 1 })],
+  ['retained-convergence', 'other retained values than a', ({ yields }) => yields.shift()],
+  [
+    'retained-convergence',
+    'never got the retained value 1',
+    ({ processes, subscription, yields }) =>
+      processes[1].subscriptions.unshift({ ...subscription, yields: yields.slice(1) }),
+  ],
+  [
+    'topic-refusal',
+    'could not publish 3',
+    ({ calls }) => assign(calls[3], { outcome: 'ERR_TUTTI_UNSUPPORTED: upgrade c' }),
+  ],
+  ['topic-refusal', 'beside c', ({ calls }) => assign(calls[0], { oldMembers: { some: ['c'], throughout: ['c'] } })],
+  ['topic-termination', 'still waits for 3', ({ calls }) => assign(calls[3], { outcome: undefined })],
+  ['topic-termination', 'never received 6', ({ receipts }) => receipts.pop()],
+])('%s reports: %s', (checker, text, spoil) => {
+  const broken = history()
+  spoil(broken)
+  expect(checkTopics(broken)).toContainEqual(expect.objectContaining({ checker, what: expect.stringContaining(text) }))
+})
+
+test('topics keep their guarantees through faults', async () => {
+  const { failed, figures } = await runWorkload(topicsWorkload(), 1, byTier(3, 15, 500))
+  expect(failed).toEqual([])
+  expect(figures['retained values read']).toBeGreaterThan(0)
+})
