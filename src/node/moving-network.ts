@@ -1,6 +1,7 @@
 import type { NetworkHandler, NetworkPort } from '../ports.js'
 import type { Slab } from '../slab.js'
 import type { Endpoint } from '../types.js'
+import { MEMBERS_MAX } from '../wire/limits.js'
 import { chooseInterface, type InterfaceAddress, interfaceAddresses, interfaceTo, isSameAddress } from './interfaces.js'
 import { PeerResolver, type PeerResolverOptions } from './peer-resolver.js'
 import { openUdpNetwork, type UdpNetwork, type UdpNetworkOptions } from './udp-network.js'
@@ -48,6 +49,8 @@ class MovingNetwork implements NetworkPort {
   #lostLooks = 0
   /** Number of multicast datagrams since the last look. */
   #multicasts = 0
+  /** The interfaces of their senders. Finding one takes too long to repeat it for each datagram of a busy group. */
+  readonly #interfaces = new Map<string, InterfaceAddress | undefined>()
 
   constructor(options: MovingNetworkOptions, resolver: PeerResolver | undefined, current: UdpNetwork) {
     this.#options = options
@@ -144,12 +147,13 @@ class MovingNetwork implements NetworkPort {
 
   /** Whether the datagram came from another interface. If so, the port moves there soon. */
   #isElsewhere(bytes: Uint8Array, { address }: Endpoint): boolean {
-    let at: InterfaceAddress | undefined
+    if (this.#interfaces.size > MEMBERS_MAX) this.#interfaces.clear()
     try {
-      at = interfaceTo(address)
+      if (!this.#interfaces.has(address)) this.#interfaces.set(address, interfaceTo(address))
     } catch (error) {
       this.#lookFailed(error)
     }
+    const at = this.#interfaces.get(address)
     if (at === undefined || at.loopback || at.name === this.#current.at.name) return false
     // The handler drops such a datagram, and may warn about it.
     if (this.#handler.isAuthentic?.(bytes) === false) return false
@@ -158,6 +162,7 @@ class MovingNetwork implements NetworkPort {
   }
 
   async #look(): Promise<void> {
+    this.#interfaces.clear()
     if (this.#isMoving) return
     const { at } = this.#current
     if (!hasAddress(at)) return this.#moveTo(() => this.#chosen)
