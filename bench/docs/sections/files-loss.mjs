@@ -1,0 +1,3 @@
+import { sectionFor } from '../../files/section.mjs'
+
+export default sectionFor(1)

@@ -1,0 +1,19 @@
+import { measure, SETTINGS } from './measure.mjs'
+import { PROGRAMS } from './programs.mjs'
+
+/** The section of `npm run bench:docs` for one rate of loss. */
+export const sectionFor = lossPercent => ({
+  rounds: 1,
+  roundSeconds: 65,
+  settings: { ...SETTINGS, lossPercent },
+  smoke: { megabytes: 2 },
+  columns: {
+    seconds: 'whole command, s',
+    linkPercent: 'transfer, % of the link',
+    senderMB: 'sender, MB',
+    receiverMB: 'largest receiver, MB',
+  },
+  method: ({ megabytes, receivers }) =>
+    `${megabytes} MB to ${receivers} receivers, ${lossPercent === 0 ? 'without loss' : `each of which loses ${lossPercent} % of the packets`}.`,
+  round: settings => measure(Object.keys(PROGRAMS), settings),
+})
