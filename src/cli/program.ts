@@ -7,6 +7,8 @@ const COMMANDS = new Map<string, () => Promise<Command>>([
   ['demo', async () => (await import('./demo/command.js')).demoCommand()],
   ['draw', async () => (await import('./draw/command.js')).drawCommand()],
   ['chat', async () => (await import('./chat.js')).chatCommand()],
+  ['send', async () => (await import('./files/send.js')).sendCommand()],
+  ['receive', async () => (await import('./files/receive.js')).receiveCommand()],
   ['pipe', async () => (await import('./pipe/command.js')).pipeCommand()],
   ['witness', async () => (await import('./witness.js')).witnessCommand()],
   ['state', async () => (await import('./state.js')).stateCommand()],

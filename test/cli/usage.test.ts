@@ -10,6 +10,8 @@ const COMMANDS = [
   'demo',
   'draw',
   'chat',
+  'send',
+  'receive',
   'pipe',
   'witness',
   'state',

@@ -1,7 +1,14 @@
 import { BYZANTINE } from './byzantine.js'
 import { callsExtension } from './calls.js'
 import type { PipeExtension } from './extension.js'
+import { streamsExtension } from './streams.js'
 import { topicsExtension } from './topics.js'
 import { transactionsExtension } from './transactions.js'
 
-export const EXTENSIONS: readonly PipeExtension[] = [callsExtension, transactionsExtension, topicsExtension, BYZANTINE]
+export const EXTENSIONS: readonly PipeExtension[] = [
+  callsExtension,
+  transactionsExtension,
+  topicsExtension,
+  streamsExtension,
+  BYZANTINE,
+]

@@ -12,7 +12,7 @@ export interface StreamOptions {
 }
 
 /** Nothing overtakes a message of which a part is sent, so a larger chunk would delay the member's other messages. */
-const CHUNK_BYTES_MAX = 65_536
+const CHUNK_BYTES_MAX = 32_768
 const ALL = Number.POSITIVE_INFINITY
 
 type Done = (error?: Error | null) => void
@@ -50,7 +50,7 @@ export class GroupWriteStream extends Writable {
 
   /** @internal */
   constructor(meta: StreamMeta, link: WriterLink, signal: AbortSignal | undefined) {
-    super({ highWaterMark: CHUNK_BYTES_MAX })
+    super({ highWaterMark: 2 * CHUNK_BYTES_MAX })
     this.meta = meta
     this.#link = link
     this.#detach = onAbort(signal, () => this.destroy(aborted(signal!)))

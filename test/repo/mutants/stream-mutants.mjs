@@ -7,6 +7,14 @@ const mutant = (name, file, find, replace) => ({
   tests,
 })
 
+const ofFiles = (name, file, find, replace) => ({
+  name: `streams: ${name}`,
+  file: `src/cli/files/${file}.ts`,
+  find,
+  replace,
+  tests: ['test/cli/file-store.test.ts'],
+})
+
 /** Edits that break streams; see mutants.mjs. */
 export const streamMutants = [
   mutant('a reader accepts a gap', 'read-stream', 'offset !== this.#arrivedBytes', 'offset < this.#arrivedBytes'),
@@ -24,4 +32,8 @@ export const streamMutants = [
   mutant('a writer aborts in silence', 'write-stream', 'if (!this.writableFinished)', 'if (this.writableEnded)'),
   mutant('a failed stream begins in the next life', 'outbound', 'this.#open.get(id)?.closed.abort()', ''),
   mutant('a joiner discards a stream before it can listen', 'inbound', 'if (this.#early === null)', 'if (stream)'),
+  ofFiles('a name may be a path', 'file-name', "name.includes('/') || ", ''),
+  ofFiles('a wrong checksum passes', 'file-store', ' || sha256 !== (meta.sha256 ?? sha256)', ''),
+  ofFiles('a file that appears is replaced', 'file-store', 'await link(part, path)', 'await rename(part, path)'),
+  ofFiles('another file of the same size counts', 'file-store', 'own.sha256 === sha256', 'own.size === size'),
 ]

@@ -1,0 +1,46 @@
+import { createHash } from 'node:crypto'
+import { createReadStream } from 'node:fs'
+import type { StreamMeta } from 'tutti'
+
+/** The meta of a stream that carries a file. A program that sends to `tutti receive` may omit all but the name. */
+export type FileMeta = {
+  readonly name: string
+  readonly size?: number | undefined
+  /** In lowercase hexadecimal digits. */
+  readonly sha256?: string | undefined
+  /** Permission bits. */
+  readonly mode?: number | undefined
+}
+
+/** @throws Error if the meta does not describe a file */
+export function fileMetaOf({ name, size, sha256, mode }: StreamMeta): FileMeta {
+  if (typeof name !== 'string') throw new Error('the stream has no file name in meta.name')
+  if (sha256 !== undefined && !(typeof sha256 === 'string' && /^[0-9a-f]{64}$/i.test(sha256)))
+    throw new Error('meta.sha256 must be 64 hexadecimal digits')
+  return { name, size: countOf('size', size), sha256: sha256?.toLowerCase(), mode: countOf('mode', mode) }
+}
+
+function countOf(field: string, value: unknown): number | undefined {
+  if (value === undefined || (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0)) return value
+  throw new Error(`meta.${field} must be a whole number`)
+}
+
+/** Fewer and larger reads and writes than Node's default take less CPU time. */
+export const FILE_CHUNK_BYTES = 262_144
+
+export interface Digest {
+  readonly size: number
+  readonly sha256: string
+}
+
+/** Reads a whole file. @param progress  gets the number of bytes so far */
+export async function digestOf(path: string, signal: AbortSignal, progress?: (bytes: number) => void): Promise<Digest> {
+  const hash = createHash('sha256')
+  let size = 0
+  for await (const chunk of createReadStream(path, { signal, highWaterMark: FILE_CHUNK_BYTES })) {
+    hash.update(chunk)
+    size += chunk.length
+    progress?.(size)
+  }
+  return { size, sha256: hash.digest('hex') }
+}

@@ -1,0 +1,135 @@
+import { createHash, randomBytes } from 'node:crypto'
+import { constants, type Stats } from 'node:fs'
+import { access, link, lstat, mkdir, open, rename, rm, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { Readable } from 'node:stream'
+import { finished } from 'node:stream/promises'
+import { TuttiError } from 'tutti'
+import { type Digest, digestOf, type FileMeta } from './file-meta.js'
+import { localNameOf } from './file-name.js'
+
+export interface StoredFile extends Digest {
+  readonly path: string
+  /** False: an identical file was there. */
+  readonly isNew: boolean
+}
+
+/** The directory of `tutti receive`. A file gets its name there only when it is whole, verified and on disk. */
+export class FileStore {
+  readonly #dir: string
+  readonly #overwrites: boolean
+
+  static async open(dir: string, overwrites: boolean): Promise<FileStore> {
+    try {
+      await mkdir(dir, { recursive: true })
+      await access(dir, constants.W_OK | constants.X_OK)
+    } catch (cause) {
+      const problem = `${dir} must be a directory that this user can write to`
+      throw new TuttiError('ERR_TUTTI_OPTION', `${problem}: ${(cause as Error).message}`, { cause })
+    }
+    return new FileStore(dir, overwrites)
+  }
+
+  private constructor(dir: string, overwrites: boolean) {
+    this.#dir = dir
+    this.#overwrites = overwrites
+  }
+
+  /** @param progress  gets the number of bytes so far */
+  async store(source: Readable, meta: FileMeta, progress: (bytes: number) => void): Promise<StoredFile> {
+    const path = join(this.#dir, localNameOf(meta.name))
+    const existing = await lstat(path).catch(error => (error.code === 'ENOENT' ? undefined : Promise.reject(error)))
+    if (existing?.isDirectory()) throw new Error('a directory has its name')
+    if (existing !== undefined && !this.#overwrites) return confirm(source, meta, path, existing, progress)
+    const part = join(this.#dir, `.tutti-${randomBytes(8).toString('hex')}.part`)
+    try {
+      const digest = await write(source, meta, part, progress)
+      if (this.#overwrites) await rename(part, path)
+      else await nameUnlessTaken(part, path)
+      await syncDirectory(this.#dir)
+      return { ...digest, path, isNew: true }
+    } finally {
+      await rm(part, { force: true })
+    }
+  }
+}
+
+const taken = (): Error => new Error('another file has its name: remove that, or receive with --overwrite')
+
+async function write(
+  source: Readable,
+  meta: FileMeta,
+  path: string,
+  progress: (bytes: number) => void,
+): Promise<Digest> {
+  const hash = createHash('sha256')
+  let size = 0
+  async function* measured(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+    for await (const chunk of chunks) {
+      size += chunk.length
+      if (size > (meta.size ?? size)) throw new Error(`it has more than the announced ${meta.size} bytes`)
+      hash.update(chunk)
+      progress(size)
+      yield chunk
+    }
+  }
+  // The umask applies too. The owner can always read and replace the file.
+  const mode = ((meta.mode ?? 0o666) & 0o777) | 0o600
+  const file = await open(path, 'wx', mode)
+  try {
+    // A loop that ends early would destroy the source with an AbortError, and the sender would get that as the reason.
+    await writeFile(file, measured(source.iterator({ destroyOnReturn: false })))
+    await file.sync()
+  } finally {
+    await file.close()
+  }
+  const sha256 = hash.digest('hex')
+  if (size !== (meta.size ?? size) || sha256 !== (meta.sha256 ?? sha256))
+    throw new Error('its size or SHA-256 differs from the announced one, perhaps because it changed while it was sent')
+  return { size, sha256 }
+}
+
+/** Succeeds if the file at `path` is the announced one, so that a transfer can be repeated for those who lack it. */
+async function confirm(
+  source: Readable,
+  { size, sha256 }: FileMeta,
+  path: string,
+  existing: Stats,
+  progress: (bytes: number) => void,
+): Promise<StoredFile> {
+  if (!existing.isFile() || existing.size !== size || sha256 === undefined) throw taken()
+  const over = new AbortController()
+  const comparing = digestOf(path, over.signal).then(own => (own.sha256 === sha256 ? own : Promise.reject(taken())))
+  let bytes = 0
+  source.on('data', ({ length }: Buffer) => {
+    bytes += length
+    progress(bytes)
+  })
+  const [digest] = await Promise.all([comparing, finished(source)]).finally(() => over.abort())
+  return { ...digest, path, isNew: false }
+}
+
+/** Unlike `rename`, a link never replaces a file that has appeared meanwhile. */
+async function nameUnlessTaken(part: string, path: string): Promise<void> {
+  const blame = (error: NodeJS.ErrnoException): never => {
+    throw error.code === 'EEXIST' ? taken() : error
+  }
+  try {
+    await link(part, path)
+  } catch {
+    // Some file systems have no links, such as FAT. An empty file then reserves the name.
+    await writeFile(path, '', { flag: 'wx' }).catch(blame)
+    await rename(part, path)
+  }
+}
+
+async function syncDirectory(dir: string): Promise<void> {
+  if (process.platform === 'win32') return
+  try {
+    const handle = await open(dir, 'r')
+    await handle.sync().finally(() => handle.close())
+  } catch (error) {
+    // A drop box cannot be read, and some network file systems cannot sync a directory.
+    if (!['EACCES', 'EINVAL', 'ENOTSUP'].includes((error as NodeJS.ErrnoException).code!)) throw error
+  }
+}

@@ -1,0 +1,84 @@
+import { shortened } from '../columns.js'
+import { rateText } from '../rates.js'
+import { LiveBlock, printable } from '../terminal.js'
+
+/** Something that takes a while. */
+export interface Task {
+  readonly label: string
+  /** Undefined: unknown. */
+  readonly size: number | undefined
+  /** Bytes so far. */
+  bytes(): number
+}
+
+const REDRAW_MS = 200
+/** Without a terminal, each report is a line in some log. */
+const LOG_MS = 5_000
+const LABEL_CHARS_MAX = 24
+const BAR_CHARS = 10
+const LINES_MAX = 10
+
+/** The output of a transfer command: progress and problems on standard error, results on standard output. */
+export class Progress {
+  /** With the time of their start. */
+  readonly #tasks = new Map<Task, number>()
+  readonly #block = process.stderr.isTTY && process.env.TERM !== 'dumb' ? new LiveBlock(process.stderr) : undefined
+  #timer: NodeJS.Timeout | undefined
+
+  constructor() {
+    // A transfer outlives the reader of its output.
+    for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {})
+  }
+
+  /** Shows the task until `work` settles. */
+  async during<T>(task: Task, work: Promise<T>): Promise<T> {
+    this.#tasks.set(task, performance.now())
+    this.#timer ??= setInterval(() => this.#show(), this.#block ? REDRAW_MS : LOG_MS)
+    try {
+      return await work
+    } finally {
+      this.#tasks.delete(task)
+      if (this.#tasks.size === 0) {
+        clearInterval(this.#timer)
+        this.#timer = undefined
+        this.#block?.draw([])
+      }
+    }
+  }
+
+  result(line: string): void {
+    this.#write(process.stdout, line)
+  }
+
+  notice(line: string): void {
+    this.#write(process.stderr, `tutti: ${line}`)
+  }
+
+  #write(stream: NodeJS.WritableStream, line: string): void {
+    this.#block?.draw([])
+    stream.write(`${printable(line)}\n`)
+  }
+
+  #show(): void {
+    const lines = [...this.#tasks]
+      .slice(0, LINES_MAX)
+      .map(([task, startMs]) => progressLine(task, performance.now() - startMs))
+    if (this.#block) this.#block.draw(lines)
+    else process.stderr.write(`${lines.join('\n')}\n`)
+  }
+}
+
+/** `image.iso  [####      ] 45% of 200 MB  11.5 MB/s  10 s left` */
+export function progressLine(task: Task, elapsedMs: number): string {
+  const { size } = task
+  const bytes = task.bytes()
+  const label = shortened(printable(task.label), LABEL_CHARS_MAX)
+  const rate = (1_000 * bytes) / Math.max(elapsedMs, 1)
+  if (!size) return `${label}  ${rateText(bytes)}  ${rateText(rate)}/s`
+  const share = Math.min(1, bytes / size)
+  const bar = `[${'#'.repeat(Math.floor(share * BAR_CHARS)).padEnd(BAR_CHARS)}] ${Math.floor(100 * share)}%`
+  const left = bytes > 0 && share < 1 ? `  ${durationText(Math.ceil((size - bytes) / rate))} left` : ''
+  return `${label}  ${bar} of ${rateText(size)}  ${rateText(rate)}/s${left}`
+}
+
+const durationText = (seconds: number): string => (seconds < 120 ? `${seconds} s` : `${Math.round(seconds / 60)} min`)

@@ -1,0 +1,196 @@
+import { once } from 'node:events'
+import { createReadStream } from 'node:fs'
+import { finished, pipeline } from 'node:stream/promises'
+import { Command } from 'commander'
+import {
+  type Group,
+  type GroupWriteStream,
+  join,
+  type Member,
+  type StreamReceiver,
+  TuttiError,
+  type Waiting,
+} from 'tutti'
+import { table } from '../columns.js'
+import { addNetworkOptions, type MemberFlags, networkOptionsOf, wholeNumber } from '../member-options.js'
+import { bytesPerSecond, rateText } from '../rates.js'
+import { type Digest, digestOf, FILE_CHUNK_BYTES, type FileMeta } from './file-meta.js'
+import { interruption } from './interruption.js'
+import { Progress } from './progress.js'
+import { type Source, sourcesOf } from './sources.js'
+
+interface SendFlags extends MemberFlags {
+  readonly receivers: number
+}
+
+/** The metadata of this command's members, which do not count as receivers. */
+const SENDER = { tutti: 'send' }
+const isSender = ({ meta }: Member): boolean => meta?.tutti === SENDER.tutti
+
+const OUTCOMES: Readonly<Record<StreamReceiver['state'], string>> = {
+  done: 'has it',
+  discarded: 'does not receive files',
+  failed: 'failed',
+  left: 'left before it had confirmed the file',
+  reading: 'has not confirmed the file',
+}
+
+export function sendCommand(): Command {
+  const command = new Command('send')
+    .description('send files to all members that run `tutti receive`')
+    .argument('<group>', 'name of the group')
+    .argument('<files...>', 'files to send, one after the other')
+    .option('--receivers <n>', 'wait for so many receivers, and fail if fewer get a file', wholeNumber, 1)
+    .option('--name <name>', "this member's name (default: host name and a random number)")
+    .option('--bytes-per-second-max <rate>', 'such as 5MB or 40Mbit (default: no cap)', bytesPerSecond)
+    .addHelpText(
+      'after',
+      `
+Example:
+  tutti send images image.iso --receivers 5
+
+Exit codes: 0 every receiver has every file, 1 one has not, 2 wrong usage.`,
+    )
+  return addNetworkOptions(command).action(runSend)
+}
+
+async function runSend(name: string, paths: string[], flags: SendFlags): Promise<void> {
+  if (flags.receivers < 1) throw new TuttiError('ERR_TUTTI_OPTION', '--receivers must be at least 1')
+  const sources = await sourcesOf(paths)
+  const interrupted = interruption()
+  const sender = new Sender(name, flags, interrupted)
+  await sender.run(sources).catch(error => Promise.reject(interrupted.reason ?? error))
+}
+
+/** A checksum that is being computed. */
+interface Checksum {
+  bytes: number
+  readonly digest: Promise<Digest>
+}
+
+class Sender {
+  readonly #name: string
+  readonly #flags: SendFlags
+  readonly #progress = new Progress()
+  /** Aborts at an interruption, and when the command is over. */
+  readonly #stop = new AbortController()
+
+  constructor(name: string, flags: SendFlags, interrupted: AbortSignal) {
+    this.#name = name
+    this.#flags = flags
+    interrupted.addEventListener('abort', () => this.#stop.abort(interrupted.reason))
+  }
+
+  async run(sources: readonly Source[]): Promise<void> {
+    let group: Group | undefined
+    try {
+      // Each checksum is computed while the member joins, or sends the file before.
+      let next = this.#checksumOf(sources[0])
+      group = await this.#join()
+      await this.#awaitReceivers(group)
+      const missed: string[] = []
+      for (const [i, source] of sources.entries()) {
+        const checksum = next
+        const task = { label: `checksum of ${source.name}`, size: source.size, bytes: () => checksum.bytes }
+        const digest = await this.#progress.during(task, checksum.digest)
+        if (i + 1 < sources.length) next = this.#checksumOf(sources[i + 1])
+        if (!(await this.#send(group, source, digest))) missed.push(source.name)
+      }
+      if (missed.length > 0) throw new TuttiError('ERR_TUTTI_STREAM', `not every receiver has ${missed.join(', ')}`)
+    } finally {
+      this.#stop.abort()
+      await group?.leave().catch(({ message }) => this.#progress.notice(message))
+    }
+  }
+
+  #checksumOf({ path }: Source): Checksum {
+    const checksum: Checksum = {
+      bytes: 0,
+      digest: digestOf(path, this.#stop.signal, bytes => {
+        checksum.bytes = bytes
+      }),
+    }
+    // It is awaited when its file is due.
+    checksum.digest.catch(() => {})
+    return checksum
+  }
+
+  async #join(): Promise<Group> {
+    const { name, bytesPerSecondMax } = this.#flags
+    const group = await join(this.#name, {
+      ...networkOptionsOf(this.#flags),
+      name,
+      bytesPerSecondMax,
+      meta: SENDER,
+      // However this process ends, it costs the receivers no quorum.
+      voter: false,
+      receive: false,
+      signal: this.#stop.signal,
+      waiting: waiting => this.#progress.notice(`waiting: ${remedyOf(waiting, this.#name)}`),
+    })
+    return group.on('view', () => {}).on('error', ({ message }) => this.#progress.notice(message))
+  }
+
+  async #awaitReceivers(group: Group): Promise<void> {
+    const wanted = this.#flags.receivers
+    for (let shown = -1; ; await once(group, 'view', { signal: this.#stop.signal })) {
+      const { length } = group.view.members.filter(member => !isSender(member))
+      if (length >= wanted) return
+      if (length !== shown) this.#progress.notice(`waiting: ${length} of ${wanted} receivers are there`)
+      shown = length
+    }
+  }
+
+  /** Returns whether all receivers have the file. */
+  async #send(group: Group, { path, name, mode }: Source, { size, sha256 }: Digest): Promise<boolean> {
+    const { signal } = this.#stop
+    signal.throwIfAborted()
+    const startMs = performance.now()
+    const stream = group.createWriteStream({ name, size, sha256, mode } satisfies FileMeta)
+    // Unlike the option `signal`, this gives the receivers the reason.
+    const interrupt = () => stream.destroy(signal.reason)
+    signal.addEventListener('abort', interrupt)
+    // A file that grows, such as a log, is sent as it was.
+    const sending =
+      size === 0
+        ? finished(stream.end())
+        : pipeline(createReadStream(path, { end: size - 1, highWaterMark: FILE_CHUNK_BYTES }), stream)
+    try {
+      await this.#progress.during({ label: name, size, bytes: () => slowestOf(stream) }, sending)
+      const seconds = ((performance.now() - startMs) / 1_000).toFixed(1)
+      this.#progress.result(`${name}: ${rateText(size)} in ${seconds} s, SHA-256 ${sha256}`)
+    } catch (error) {
+      this.#progress.result(`${name}: stopped after ${rateText(stream.bytesWritten)} of ${rateText(size)}`)
+      throw (error as TuttiError).code === 'ERR_TUTTI_STREAM' ? separated(error) : error
+    } finally {
+      signal.removeEventListener('abort', interrupt)
+      this.#report(stream.receivers)
+    }
+    const states = stream.receivers.filter(({ member }) => !isSender(member)).map(({ state }) => state)
+    const isMissed = states.includes('failed') || states.includes('left')
+    return !isMissed && states.filter(state => state === 'done').length >= this.#flags.receivers
+  }
+
+  #report(receivers: readonly StreamReceiver[]): void {
+    const rows = receivers
+      .filter(({ member }) => !isSender(member))
+      .map(({ member, state, reason }) => [member.name, OUTCOMES[state] + (reason ? `: ${reason}` : '')])
+    if (rows.length > 0) for (const line of table(rows)) this.#progress.result(`  ${line}`)
+  }
+}
+
+/** The group's own remedies are for programs, in some cases. */
+function remedyOf({ reason, members, remedy }: Waiting, group: string): string {
+  const names = members.join(', ')
+  if (reason === 'no-quorum') return `no answer from ${names}: check the process and the network there`
+  if (reason === 'window') return `${names} cannot store the file at the moment: check the disk there`
+  if (reason !== 'search') return remedy
+  return `no receiver has answered: run \`tutti receive ${group} DIR\`, or check the network with \`tutti probe\``
+}
+
+const separated = (cause: unknown): TuttiError =>
+  new TuttiError('ERR_TUTTI_STREAM', 'all receivers have ended, or this member has lost contact with them', { cause })
+
+/** The bytes that the slowest receiver has read. */
+const slowestOf = ({ receivers, bytesWritten }: GroupWriteStream): number =>
+  Math.min(bytesWritten, ...receivers.filter(({ state }) => state === 'reading').map(({ bytesRead }) => bytesRead))

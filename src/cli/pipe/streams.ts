@@ -1,0 +1,158 @@
+import { finished } from 'node:stream/promises'
+import { type GroupReadStream, type GroupWriteStream, type StreamMeta, TuttiError } from 'tutti'
+import { toJson } from '../values.js'
+import type { Fields, Outcome, Pipe, PipeExtension } from './extension.js'
+import { badCommand, dataField, dataOf } from './fields.js'
+
+interface StreamFlags {
+  readonly streams?: boolean
+}
+
+const WRITERS_MAX = 1_024
+
+/** Writes streams, and with `--streams` reads them. */
+export const streamsExtension: PipeExtension<StreamFlags> = {
+  ops: ['stream', 'write', 'end', 'destroy', 'discard'],
+
+  addOptions(command) {
+    command.option('--streams', 'the program reads streams: events stream, chunk and ended')
+  },
+
+  open(pipe, flags) {
+    const writers = new Writers(pipe)
+    const readers = new Readers(pipe)
+    if (flags.streams) pipe.group.on('stream', stream => readers.read(stream))
+    return {
+      operations: {
+        stream: async (fields, signal) => writers.open(fields, signal),
+        write: fields => writers.write(fields),
+        end: fields => writers.end(fields),
+        destroy: async fields => writers.destroy(fields),
+      },
+      responses: { discard: fields => readers.discard(fields) },
+    }
+  },
+}
+
+interface Writer {
+  readonly stream: GroupWriteStream
+  /** Resolves with its error, or with undefined if it has finished. */
+  readonly outcome: Promise<Error | undefined>
+  /** Of all `write` commands so far. */
+  bytes: number
+}
+
+/** The streams that the program writes, by the names that it has given them. */
+class Writers {
+  readonly #pipe: Pipe
+  /** One that has failed stays until `end` or `destroy`, which is how the program learns of that. */
+  readonly #open = new Map<unknown, Writer>()
+
+  constructor(pipe: Pipe) {
+    this.#pipe = pipe
+  }
+
+  open({ stream: name, meta }: Fields, signal: AbortSignal): Outcome {
+    if (typeof name !== 'string' || this.#open.has(name))
+      throw badCommand('`stream` must be a string that names no open stream')
+    if (this.#open.size >= WRITERS_MAX)
+      throw new TuttiError('ERR_TUTTI_OVERFLOW', `${WRITERS_MAX} streams are open: end or destroy some of them`)
+    const stream = this.#pipe.group.createWriteStream(meta as StreamMeta | undefined, { signal })
+    this.#open.set(name, { stream, outcome: finished(stream).catch(error => error), bytes: 0 })
+    return { event: 'streaming', stream: name }
+  }
+
+  async write(fields: Fields): Promise<Outcome> {
+    const writer = this.#writerOf(fields)
+    const { stream } = writer
+    if (stream.writableEnded) throw badCommand('the stream has had its `end`')
+    const data = dataOf(fields)
+    writer.bytes += Buffer.byteLength(data)
+    const error = await new Promise(resolve => stream.write(data, resolve))
+    if (error) throw stream.errored ?? error
+    return { event: 'written', stream: fields.stream }
+  }
+
+  async end(fields: Fields): Promise<Outcome> {
+    const writer = this.#writerOf(fields)
+    const { stream, bytes } = writer
+    if (stream.writableEnded) throw badCommand('the stream has had its `end`')
+    // A program that does not wait for its answers would not notice in time that a `write` was refused.
+    if (fields.length === bytes) stream.end()
+    else stream.destroy(badCommand(`\`length\` must be the number of bytes written, of which ${bytes} were accepted`))
+    const error = await writer.outcome
+    if (this.#open.get(fields.stream) === writer) this.#open.delete(fields.stream)
+    if (error !== undefined) throw error
+    const receivers = stream.receivers.map(({ member, state, reason }) => ({ name: member.name, state, reason }))
+    return { event: 'finished', stream: fields.stream, receivers }
+  }
+
+  destroy(fields: Fields): Outcome {
+    const { stream } = this.#writerOf(fields)
+    stream.destroy(new TuttiError('ERR_TUTTI_ABORTED', errorOf(fields) ?? 'destroyed by the program'))
+    this.#open.delete(fields.stream)
+    return { event: 'destroyed', stream: fields.stream }
+  }
+
+  #writerOf({ stream }: Fields): Writer {
+    const writer = this.#open.get(stream)
+    if (writer === undefined) throw badCommand('`stream` must name an open stream of the command `stream`')
+    return writer
+  }
+}
+
+/** The streams of other members, by number. */
+class Readers {
+  readonly #pipe: Pipe
+  readonly #open = new Map<unknown, GroupReadStream>()
+  #last = 0
+  /** All streams share one wait, because each would add a listener to the output. */
+  #draining: Promise<void> | undefined
+
+  constructor(pipe: Pipe) {
+    this.#pipe = pipe
+  }
+
+  async read(source: GroupReadStream): Promise<void> {
+    const pipe = this.#pipe
+    const stream = ++this.#last
+    const { name, incarnation } = source.from
+    this.#open.set(stream, source)
+    pipe.eventNow('stream', { stream, from: name, incarnation, meta: JSON.parse(toJson(source.meta)) })
+    try {
+      let length = 0
+      for await (const chunk of source) {
+        length += chunk.length
+        pipe.eventNow('chunk', { stream, data: dataField(chunk) })
+        await this.#drained()
+      }
+      if (this.#open.has(stream)) pipe.eventNow('ended', { stream, length })
+    } catch (error) {
+      const { code, message } = error as TuttiError
+      if (this.#open.has(stream)) pipe.eventNow('truncated', { stream, code, message })
+    }
+    this.#open.delete(stream)
+  }
+
+  discard(fields: Fields): void {
+    const { stream } = fields
+    if (!Number.isInteger(stream) || (stream as number) < 1 || (stream as number) > this.#last)
+      throw badCommand('`stream` must be the number of a `stream` event (option --streams)')
+    const error = errorOf(fields)
+    // The stream may have ended meanwhile.
+    this.#open.get(stream)?.destroy(error === undefined ? undefined : new Error(error))
+    this.#open.delete(stream)
+  }
+
+  #drained(): Promise<void> {
+    this.#draining ??= this.#pipe.drained().finally(() => {
+      this.#draining = undefined
+    })
+    return this.#draining
+  }
+}
+
+function errorOf({ error }: Fields): string | undefined {
+  if (error === undefined || typeof error === 'string') return error
+  throw badCommand('`error` must be a string')
+}

@@ -1,0 +1,130 @@
+import { createHash } from 'node:crypto'
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { PassThrough, Readable } from 'node:stream'
+import { beforeEach, describe, expect, test } from 'vitest'
+import { type FileMeta, fileMetaOf } from '../../src/cli/files/file-meta.js'
+import { localNameOf } from '../../src/cli/files/file-name.js'
+import { FileStore } from '../../src/cli/files/file-store.js'
+import { progressLine } from '../../src/cli/files/progress.js'
+
+describe('a name from the network', () => {
+  test.each(['', '.', '..', '../x', '/etc/passwd', 'a/b', 'a/'])('%j is refused', name => {
+    for (const platform of ['linux', 'win32'] as const) expect(() => localNameOf(name, platform)).toThrow('a path')
+  })
+
+  test.each([
+    ['Über uns (2).pdf', 'Über uns (2).pdf', 'Über uns (2).pdf'],
+    ['..\\..\\boot.ini', '..\\..\\boot.ini', '.._.._boot.ini'],
+    ['C:notes.txt:stream', 'C:notes.txt:stream', 'C_notes.txt_stream'],
+    ['what? *"new".txt', 'what? *"new".txt', 'what_ __new_.txt'],
+    ['nul.tar.gz', 'nul.tar.gz', '_nul.tar.gz'],
+    ['COM1', 'COM1', '_COM1'],
+    ['console.log', 'console.log', 'console.log'],
+    ['.. ', '.. ', '.._'],
+    ['end.', 'end.', 'end_'],
+    ['Icon\r', 'Icon_', 'Icon_'],
+    ['a\0b\x1b[2J', 'a_b_[2J', 'a_b_[2J'],
+    ['photo\u202egpj.exe', 'photo_gpj.exe', 'photo_gpj.exe'],
+    [`${'長'.repeat(200)}.tar.gz`, `${'長'.repeat(82)}.tar.gz`, `${'長'.repeat(82)}.tar.gz`],
+  ])('%j is stored as %j, and on Windows as %j', (name, onLinux, onWindows) => {
+    expect([localNameOf(name, 'linux'), localNameOf(name, 'win32')]).toEqual([onLinux, onWindows])
+  })
+})
+
+test.each([{}, { name: 7 }, { name: 'a', size: -1 }, { name: 'a', sha256: 'abc' }, { name: 'a', mode: '644' }])(
+  'the meta %j describes no file',
+  meta => expect(() => fileMetaOf(meta)).toThrow('meta.'),
+)
+
+describe('a store', () => {
+  let dir: string
+  beforeEach(() => {
+    dir = mkdtempSync(join(tmpdir(), 'tutti-store-'))
+    return () => rmSync(dir, { recursive: true })
+  })
+
+  const metaOf = (text: string): FileMeta => ({
+    name: 'a.txt',
+    size: text.length,
+    sha256: createHash('sha256').update(text).digest('hex'),
+  })
+  const store = async (text: string | Readable, meta: FileMeta, overwrites = false) => {
+    const source = typeof text === 'string' ? Readable.from([Buffer.from(text)]) : text
+    return (await FileStore.open(dir, overwrites)).store(source, meta, () => {})
+  }
+  const contents = () => Object.fromEntries(readdirSync(dir).map(name => [name, readFileSync(join(dir, name), 'utf8')]))
+
+  test('names a file only when it is whole', async () => {
+    const source = new PassThrough()
+    source.write('ol')
+    const storing = store(source, metaOf('old'))
+    await expect.poll(() => readdirSync(dir)).toEqual([expect.stringMatching(/^\.tutti-.*\.part$/)])
+    source.end('d')
+    expect(await storing).toMatchObject({ path: join(dir, 'a.txt'), size: 3, isNew: true })
+    expect(contents()).toEqual({ 'a.txt': 'old' })
+  })
+
+  test.each([
+    ['odd', 'SHA-256 differs'],
+    ['ol', 'SHA-256 differs'],
+    ['older', 'more than the announced 3 bytes'],
+  ])('keeps nothing of %j in place of the announced file', async (text, problem) => {
+    await expect(store(text, metaOf('old'))).rejects.toThrow(problem)
+    expect(contents()).toEqual({})
+  })
+
+  test('confirms an identical file, and replaces another one only if asked', async () => {
+    await store('old', { name: 'a.txt' })
+    expect(await store('old', metaOf('old'))).toMatchObject({ isNew: false })
+    for (const meta of [metaOf('new'), metaOf('newer'), { name: 'a.txt' }])
+      await expect(store('new', meta)).rejects.toThrow('--overwrite')
+    await expect(store('odd', metaOf('new'), true)).rejects.toThrow('SHA-256')
+    expect(contents()).toEqual({ 'a.txt': 'old' })
+    await store('new', metaOf('new'), true)
+    expect(contents()).toEqual({ 'a.txt': 'new' })
+  })
+
+  test('does not replace a file that appears during the transfer', async () => {
+    const source = new PassThrough()
+    const storing = store(source, metaOf('new'))
+    await expect.poll(() => readdirSync(dir)).toHaveLength(1)
+    writeFileSync(join(dir, 'a.txt'), 'mine')
+    source.end('new')
+    await expect(storing).rejects.toThrow('--overwrite')
+    expect(contents()).toEqual({ 'a.txt': 'mine' })
+  })
+
+  test('neither follows a link nor replaces a directory', async () => {
+    writeFileSync(join(dir, 'target'), 'mine')
+    symlinkSync('target', join(dir, 'a.txt'))
+    await expect(store('new', metaOf('new'))).rejects.toThrow('--overwrite')
+    await store('new', metaOf('new'), true)
+    expect(contents()).toEqual({ 'a.txt': 'new', target: 'mine' })
+    mkdirSync(join(dir, 'folder'))
+    await expect(store('new', { name: 'folder' }, true)).rejects.toThrow('a directory')
+  })
+
+  test('keeps a private program private and executable, but never setuid', async () => {
+    const { path } = await store('#!/bin/sh', { name: 'run', mode: 0o4500 })
+    expect(statSync(path).mode & 0o7777).toBe(0o700)
+  })
+})
+
+test('a line of progress has the share, the rate and the remaining time', () => {
+  const line = (size: number | undefined, bytes: number) =>
+    progressLine({ label: 'a\x1b.iso', size, bytes: () => bytes }, 9_000)
+  expect(line(200e6, 90e6)).toBe('a.iso  [####      ] 45% of 200 MB  10 MB/s  11 s left')
+  expect(line(200e6, 0)).toBe('a.iso  [          ] 0% of 200 MB  0 B/s')
+  expect(line(undefined, 90e6)).toBe('a.iso  90 MB  10 MB/s')
+})
