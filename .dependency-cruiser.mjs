@@ -73,7 +73,11 @@ const LAYERS = {
   },
   index: { layers: [...BELOW_RUNTIME, 'seal', 'byzantine', 'runtime', 'services', 'group', 'node'], node: true },
   'log-directory': { layers: ['errors', 'unknown-options', 'ports', 'log', 'node', 'runtime/restore-options'] },
-  recipes: { layers: ['async', 'unknown-options', 'runtime/traffic', 'services', 'commit'], api: true, node: true },
+  recipes: {
+    layers: ['async', 'unknown-options', 'runtime/traffic', 'wire/features', 'services', 'commit'],
+    api: true,
+    node: true,
+  },
   integrations: {
     layers: ['health', 'async', 'unknown-options', 'group/state-relay', 'services/machines/topics', 'services/msgpack'],
     api: true,

@@ -4,7 +4,7 @@ import type { EngineConfig, EngineEvent } from '../engine/engine.js'
 import { TuttiError } from '../errors.js'
 import { INSPECT, type Inspect, print } from '../inspect.js'
 import { Mismatches } from '../mismatches.js'
-import type { Ports } from '../ports.js'
+import type { ClockPort, Ports } from '../ports.js'
 import type { ReconfigureOptions } from '../runtime/byzantine-options.js'
 import { MemberContext } from '../runtime/context.js'
 import { DiskWatch } from '../runtime/disk-watch.js'
@@ -325,6 +325,11 @@ export class Group extends Messenger<GroupEvents> {
   /** @internal For recipes: false in a Byzantine group. */
   get hasLocks(): boolean {
     return this.#services.trusting !== undefined
+  }
+
+  /** @internal For recipes. */
+  get clock(): Pick<ClockPort, 'now' | 'timeOfDay'> {
+    return this.#ports.clock
   }
 
   /** @internal For recipes: see `Driver.after`. */

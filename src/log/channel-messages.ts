@@ -11,6 +11,8 @@ const CHUNK_BYTES = 131_072
 /** A message of a channel, as the log has it. */
 export interface ChannelMessage {
   readonly from: Member
+  /** Of its view. */
+  readonly members: readonly Member[]
   readonly index: number
   readonly token: bigint
   readonly data: Uint8Array
@@ -40,7 +42,7 @@ export async function* channelMessages(
         at += 4 + length
         if (i <= position) continue
         position = i
-        yield { from: senderIn(view, rank), index: i, token: BigInt(view.tokenBase + i), data }
+        yield { from: senderIn(view, rank), members: view.members, index: i, token: BigInt(view.tokenBase + i), data }
       }
     }
   }

@@ -1,18 +1,45 @@
 import { EventEmitter } from 'node:events'
-import { type ChangeOrigin, type Group, type Member, type Replica, TuttiError } from 'tutti'
+import { type ChangeOptions, type ChangeOrigin, type Group, type Member, type Replica, TuttiError } from 'tutti'
 import { abortable, checkSignal, throwIfAborted } from '../async.js'
-import { MAP_MACHINE, MAP_PREFIX, type MapChange, type MapEntries, type MapEntry } from '../services/machines/map.js'
+import {
+  BARRIER,
+  type Lifetime,
+  MAP_MACHINE,
+  MAP_PREFIX,
+  type MapChange,
+  type MapEffect,
+  type MapEntries,
+  mapMachine,
+  sumOf,
+} from '../services/machines/map.js'
 import { copyValue } from '../services/msgpack/index.js'
+import { rejectUnknownOptions, warnOfUnknownOptions } from '../unknown-options.js'
+import { MAP_ENTRIES } from '../wire/features.js'
 import { checkFunction, checkKey } from './arguments.js'
+import { Ephemerals } from './map-ephemerals.js'
+import { MapExpiry } from './map-expiry.js'
+import {
+  DELETE_OPTIONS,
+  type DeleteOptions,
+  lifetimeOf,
+  MAP_OPTIONS,
+  type MapOptions,
+  type WatchOptions,
+  WRITE_OPTIONS,
+  type WriteOptions,
+  wrongOption,
+} from './map-options.js'
+import { expose } from './map-values.js'
+import type { MapWatcher } from './map-watcher.js'
+import { MapWatchers } from './map-watchers.js'
+import { isConfirmed } from './shared-state.js'
 import { UpdateTurns } from './update-turns.js'
 
-export interface MapOptions {
-  /** Ends the wait with ERR_TUTTI_ABORTED. A change that is already on its way may still be applied. */
-  readonly signal?: AbortSignal | undefined
-}
+export type { DeleteOptions, MapOptions, WatchOptions, WriteOptions } from './map-options.js'
+export type { MapWatcher, WatchCause, WatchEvent } from './map-watcher.js'
 
 interface MapEvents<V> {
-  /** The key has a new value; undefined: it was deleted. `from` made the change. */
+  /** The key has a new value; undefined: it was deleted or has expired. `from` made the change, or is the owner that has left. */
   change: [key: string, value: V | undefined, from: Member]
   /** All entries were deleted. */
   clear: [from: Member]
@@ -22,7 +49,10 @@ interface MapEvents<V> {
   discarded: [entries: Map<string, V>]
 }
 
-/** The id of a member's last conditional change. A map that is opened again may still receive the changes of its predecessor. */
+/** What a change with an `id` has done; `void`: nothing. */
+type Outcome = MapEffect | 'void'
+
+/** The id of a member's last change with a result. A map that is opened again may still receive the changes of its predecessor. */
 const lastIds = new WeakMap<Group, number>()
 
 /**
@@ -33,19 +63,36 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
   readonly #group: Group
   readonly #replica: Replica<MapEntries, MapChange>
   readonly #turns: UpdateTurns
-  /** By id: whether a conditional change of this member was written; undefined: it has not arrived. */
-  readonly #results = new Map<number, boolean | undefined>()
+  readonly #expiry: MapExpiry
+  readonly #ephemerals: Ephemerals
+  readonly #watchers: MapWatchers
+  /** By id, for the changes of this member; undefined: it has not arrived. */
+  readonly #results = new Map<number, Outcome | undefined>()
+  /** The state that the watchers know. */
+  #state: MapEntries
+  #isClosed = false
 
   /** Opens the map with that name. Resolves when this member has its entries. */
   static async open<V>(
     joining: Group | Promise<Group>,
     name: string,
-    { signal }: MapOptions = {},
+    options: MapOptions = {},
   ): Promise<ReplicatedMap<V>> {
+    warnOfUnknownOptions('ReplicatedMap.open', options, MAP_OPTIONS)
+    const { signal } = options
     checkKey(name, 'the name of a map')
     checkSignal(signal)
     const group = isThenable(joining) ? await abortable(joining, signal) : joining
-    return new ReplicatedMap(group, await group.replicate(MAP_PREFIX + name, { ...MAP_MACHINE, signal }))
+    const machine = group.hasLocks ? mapMachine(group.clock) : MAP_MACHINE
+    const map = new ReplicatedMap<V>(group, await group.replicate(MAP_PREFIX + name, { ...machine, signal }))
+    // The application must not see entries that ran out while no member had the map open.
+    if (map.#state.timers.firstDueMs <= group.clock.now()) {
+      await abortable(map.#expiry.sweep(), signal).catch(error => {
+        map.close()
+        throw error
+      })
+    }
+    return map
   }
 
   private constructor(group: Group, replica: Replica<MapEntries, MapChange>) {
@@ -53,9 +100,17 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     this.#group = group
     this.#replica = replica
     this.#turns = new UpdateTurns(group, replica.name)
+    this.#expiry = new MapExpiry(group, replica)
+    this.#ephemerals = new Ephemerals(group, replica)
+    this.#watchers = new MapWatchers(group)
+    this.#state = replica.state
+    this.#state.effects = []
     replica.on('change', (change, origin) => this.#changed(change, origin))
-    replica.on('replaced', () => this.emit('replaced'))
+    replica.on('changedByView', () => this.#emitChanges(this.#takeEffects(), undefined))
+    replica.on('replaced', state => this.#replaced(state))
+    replica.on('closed', error => this.#closed(error))
     this.#watchListeners()
+    this.#expiry.review()
   }
 
   get size(): number {
@@ -92,36 +147,54 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
   }
 
   /**
-   * Stores the value as it is at this call. Resolves when every member holds the change, and this one has applied it.
+   * Stores the value as it is at this call. Resolves when every member holds the change, and this one has applied it. Without `ttl` and
+   * `ephemeral`, the entry is permanent, whatever it was before.
    * @throws ERR_TUTTI_OPTION if a part of the value cannot be stored
    */
-  async set(key: string, value: V, { signal }: MapOptions = {}): Promise<void> {
+  async set(key: string, value: V, options: WriteOptions = {}): Promise<void> {
+    warnOfUnknownOptions('map.set', options, WRITE_OPTIONS)
+    const { signal } = options
     checkWrite(key, signal)
-    await this.#replica.send({ set: key, value }, { signal })
+    const lifetime = lifetimeOf(this.#group, options)
+    await this.#replica.send({ set: key, value, ...lifetime }, { signal, needs: needOf(lifetime) })
   }
 
-  async delete(key: string, { signal }: MapOptions = {}): Promise<void> {
+  /** Deletes the entry only if its value meets the condition at the place of the deletion. Returns whether it did. */
+  delete(key: string, options: DeleteOptions<V>): Promise<boolean>
+  delete(key: string, options?: MapOptions): Promise<void>
+  async delete(key: string, options: Partial<DeleteOptions<V>> = {}): Promise<unknown> {
+    warnOfUnknownOptions('map.delete', options, DELETE_OPTIONS)
+    const { signal, if: condition } = options
     checkWrite(key, signal)
-    await this.#replica.send({ delete: key }, { signal })
+    if (condition !== undefined) return this.#deleteIf(key, condition, signal)
+    return this.#ephemerals.removing(key, this.#replica.send({ delete: key }, { signal }))
   }
 
-  async clear({ signal }: MapOptions = {}): Promise<void> {
+  async clear(options: MapOptions = {}): Promise<void> {
+    warnOfUnknownOptions('map.clear', options, MAP_OPTIONS)
+    const { signal } = options
     checkSignal(signal)
-    await this.#replica.send({ clear: true }, { signal })
+    await this.#ephemerals.removing(undefined, this.#replica.send({ clear: true }, { signal }))
   }
 
   /**
-   * Computes a new value from the present one, and repeats that if another change of the key came first. So no change is lost.
+   * Computes a new value from the present one, and repeats that if another change of the key came first. So no change is lost. The entry keeps
+   * its time and its owner, unless the options replace them.
    * @param change  gets a copy of the present value, or undefined; it may be called several times. Other updates of the key wait for it, so it must not wait for them.
    * @returns the value that was written
    */
   async update(
     key: string,
     change: (value: V | undefined) => V | PromiseLike<V>,
-    { signal }: MapOptions = {},
+    options: WriteOptions = {},
   ): Promise<V> {
+    warnOfUnknownOptions('map.update', options, WRITE_OPTIONS)
+    const { signal, ttl, ephemeral } = options
     checkWrite(key, signal)
     checkFunction(change, 'update')
+    // Each attempt begins the time anew, but wrong options fail before the first.
+    const lifetime = () => lifetimeOf(this.#group, { ttl, ephemeral }, true)
+    lifetime()
     let value!: V
     const attempt = async () => {
       throwIfAborted(signal)
@@ -130,27 +203,79 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
       const result = change(copyValue(entry?.value as V | undefined))
       value = isThenable(result) ? await this.#awaitCallback(key, result, signal) : result
       // The versions of a replaced copy mean nothing in the new one. A write that has merely lost a race is sent, so that the winner learns of the conflict.
-      return state === this.#replica.state && (await this.#setIf(key, value, entry?.index ?? 0, signal)) === 'written'
+      return (
+        state === this.#replica.state &&
+        (await this.#setIf(key, value, entry?.index ?? 0, lifetime(), signal)) === 'written'
+      )
     }
     await this.#turns.run(key, attempt, signal)
     return value
   }
 
   /** Writes a value only if the key has none. Returns whether it was written. */
-  async add(key: string, value: V, { signal }: MapOptions = {}): Promise<boolean> {
+  async add(key: string, value: V, options: WriteOptions = {}): Promise<boolean> {
+    warnOfUnknownOptions('map.add', options, WRITE_OPTIONS)
+    const { signal } = options
     checkWrite(key, signal)
+    const lifetime = lifetimeOf(this.#group, options)
     // A second attempt must not see what the caller has done to the value since.
     const original = copyValue({ value })
     while (!this.has(key)) {
-      const outcome = await this.#setIf(key, original.value, 0, signal)
+      const outcome = await this.#setIf(key, original.value, 0, lifetime, signal)
       if (outcome !== 'unsent') return outcome === 'written'
     }
     return false
   }
 
-  /** Ends this member's copy of the map. */
+  /**
+   * Adds to a number in one ordered change, and returns the sum. An absent entry counts as 0. The entry keeps its time and its owner.
+   * @throws ERR_TUTTI_OPTION if the value is not a number, or the sum would not be exact
+   */
+  async increment(key: string, by = 1, options: MapOptions = {}): Promise<number> {
+    rejectUnknownOptions('map.increment', options, MAP_OPTIONS)
+    const { signal } = options
+    checkWrite(key, signal)
+    if (!Number.isFinite(by)) throw wrongOption('the amount of map.increment', 'a finite number', by)
+    if (!this.#group.hasLocks)
+      return this.update(key, value => (sumOf(value, by) ?? notCountable(key, by)) as V, options) as Promise<number>
+    for (;;) {
+      // After a separation, an ephemeral entry of this member has to return first.
+      const conditional = this.#ephemerals.has(key)
+      const change = { increment: key, by, id: this.#nextId() }
+      const outcome = await this.#decide(key, change, { signal, conditional, needs: INCREMENT })
+      if (outcome !== 'unsent') return outcome === 'void' ? notCountable(key, by) : (outcome.entry!.value as number)
+    }
+  }
+
+  /** Resolves when this member's reads see every write that was confirmed before the call, at any member. */
+  async sync(options: MapOptions = {}): Promise<void> {
+    rejectUnknownOptions('map.sync', options, MAP_OPTIONS)
+    const { signal } = options
+    checkSignal(signal)
+    while (!(await isConfirmed(this.#replica.send(BARRIER, { signal }))));
+  }
+
+  /**
+   * The changes from this call on, until the map is closed. A reader that applies them to a copy of its own keeps that right: after a separation it
+   * gets the difference, and if it falls behind, the changes of each key are merged.
+   */
+  watch(options: WatchOptions = {}): MapWatcher<V> {
+    return this.#watchers.add(this.#replica.state, options)
+  }
+
+  /** @internal For the commands: the time that an entry has left by this member's clock, and the name of its owner. */
+  lifetimeOf(key: string): { ttl?: number; owner?: string } {
+    const { timer, owner } = this.#replica.state.get(key) ?? {}
+    return {
+      ...(timer && { ttl: Math.max(0, Math.ceil(timer.dueMs - this.#group.clock.now())) }),
+      ...(owner && { owner: owner.name }),
+    }
+  }
+
+  /** Ends this member's copy of the map. Its ephemeral entries stay as long as the member does. */
   close(): void {
     this.#replica.close()
+    this.#closed(new TuttiError('ERR_TUTTI_LEFT', `this member has closed the ${this.#replica.name}`))
   }
 
   override removeAllListeners(...event: [event?: unknown]): this {
@@ -169,7 +294,7 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     emitter.on('removeListener', event => isUnheard(event) && this.#replica.off('discarded', forward))
   }
 
-  #awaitCallback(key: string, result: PromiseLike<V>, signal: AbortSignal | undefined): Promise<V> {
+  #awaitCallback<T>(key: string, result: PromiseLike<T>, signal: AbortSignal | undefined): Promise<T> {
     const problem = `the callback that updates ${key} in the ${this.#replica.name} has not settled`
     const remedy = `${problem}: check what it awaits, which must not be another update of that key`
     return this.#group.watchCallback(abortable(result, signal), remedy)
@@ -180,18 +305,59 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     key: string,
     value: V,
     ifIndex: number,
+    lifetime: Lifetime | undefined,
     signal: AbortSignal | undefined,
-  ): Promise<'written' | 'conflict' | 'unsent'> {
+  ): Promise<'written' | 'void' | 'unsent'> {
+    const change = { set: key, value, ifIndex, id: this.#nextId(), ...lifetime }
+    const outcome = await this.#decide(key, change, { signal, conditional: true, needs: needOf(lifetime) })
+    return typeof outcome === 'string' ? outcome : 'written'
+  }
+
+  async #deleteIf(key: string, condition: DeleteOptions<V>['if'], signal: AbortSignal | undefined): Promise<boolean> {
+    checkFunction(condition, 'the option `if` of delete')
+    if (!this.#group.hasLocks)
+      throw new TuttiError('ERR_TUTTI_UNSUPPORTED', 'a Byzantine group does not support a conditional delete')
+    let isDeleted = false
+    let isSynced = false
+    const attempt = async (): Promise<boolean> => {
+      throwIfAborted(signal)
+      const { state } = this.#replica
+      const entry = state.get(key)
+      const result = entry !== undefined && condition(copyValue(entry.value as V))
+      if (isThenable(result) ? await this.#awaitCallback(key, result, signal) : result) {
+        if (state !== this.#replica.state) return false
+        const change = { delete: key, ifIndex: entry!.index, id: this.#nextId() }
+        const sent = this.#decide(key, change, { signal, conditional: true, needs: DELETE_IF })
+        isDeleted = typeof (await this.#ephemerals.removing(key, sent)) !== 'string'
+        return isDeleted
+      }
+      if (isSynced) return true
+      // This copy may lack a write that was confirmed before the call.
+      await this.sync({ signal })
+      isSynced = true
+      return this.#replica.state.get(key) === entry || attempt()
+    }
+    await this.#turns.run(key, attempt, signal)
+    return isDeleted
+  }
+
+  #nextId(): number {
     const id = (lastIds.get(this.#group) ?? 0) + 1
     lastIds.set(this.#group, id)
+    return id
+  }
+
+  /** Sends a change whose result depends on its place. `unsent`: a conditional one was not applied because of a separation, and can be repeated. */
+  async #decide(key: string, change: MapChange & { id: number }, options: ChangeOptions): Promise<Outcome | 'unsent'> {
+    const { id } = change
     this.#results.set(id, undefined)
     try {
-      await this.#replica.send({ set: key, value, ifIndex, id }, { signal, conditional: true })
-      const isWritten = this.#results.get(id)
-      if (isWritten !== undefined) return isWritten ? 'written' : 'conflict'
+      await this.#replica.send(change, options)
+      const outcome = this.#results.get(id)
+      if (outcome !== undefined) return outcome
     } catch (error) {
-      if (error instanceof TuttiError && error.code === 'ERR_TUTTI_EXCLUDED' && !this.#group.signal.aborted)
-        return 'unsent'
+      const isExcluded = error instanceof TuttiError && error.code === 'ERR_TUTTI_EXCLUDED'
+      if (isExcluded && options.conditional && !this.#group.signal.aborted) return 'unsent'
       throw error
     } finally {
       this.#results.delete(id)
@@ -201,28 +367,75 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     throw new TuttiError('ERR_TUTTI_FATE_UNKNOWN', why)
   }
 
-  #changed(change: MapChange, { from, version }: ChangeOrigin): void {
-    if ('clear' in change) return void this.emit('clear', from)
-    if ('delete' in change) return void this.emit('change', change.delete, undefined, from)
-    if (change.id === undefined && this.listenerCount('change') === 0) return
-    const entry = this.#replica.state.get(change.set)
-    const isWritten = entry?.index === version && Object.is(entry.value, change.value)
-    if (change.id !== undefined) {
+  #changed(change: MapChange, { from }: ChangeOrigin): void {
+    const effects = this.#takeEffects()
+    if ('id' in change && change.id !== undefined) {
       const isOwn = from.incarnation === this.#group.self.incarnation
-      if (isOwn && this.#results.has(change.id)) this.#results.set(change.id, isWritten)
-      this.#turns.decided(change, from, isWritten)
+      if (isOwn && this.#results.has(change.id)) this.#results.set(change.id, effects[0] ?? 'void')
+      if (!('increment' in change))
+        this.#turns.decided('set' in change ? change.set : change.delete, change.ifIndex, from, effects.length > 0)
     }
-    if (isWritten && this.listenerCount('change') > 0) this.emit('change', change.set, expose<V>(entry), from)
+    if ('clear' in change) this.emit('clear', from)
+    else if ('delete' in change && change.ifIndex === undefined) this.emit('change', change.delete, undefined, from)
+    else this.#emitChanges(effects, from)
+  }
+
+  /** Passes the effects of the last change or view to all that follow the map, before a listener can throw. */
+  #takeEffects(): MapEffect[] {
+    const effects = this.#state.effects?.splice(0) ?? []
+    for (const effect of effects) {
+      this.#watchers.changed(effect)
+      this.#ephemerals.changed(effect)
+    }
+    this.#expiry.review()
+    return effects
+  }
+
+  /** @param from  undefined: each entry has gone with its owner */
+  #emitChanges(effects: readonly MapEffect[], from: Member | undefined): void {
+    if (this.listenerCount('change') === 0) return
+    const errors: unknown[] = []
+    for (const { key, entry, previous } of effects) {
+      try {
+        this.emit('change', key, entry && expose<V>(entry), from ?? previous!.owner!)
+      } catch (error) {
+        errors.push(error)
+      }
+    }
+    if (errors.length > 0)
+      throw errors.length === 1 ? errors[0] : new AggregateError(errors, "a listener for 'change' threw")
+  }
+
+  #replaced(state: MapEntries): void {
+    const former = this.#state
+    this.#state = state
+    state.effects = []
+    this.#watchers.replaced(former, state)
+    this.#ephemerals.replaced()
+    this.#expiry.review()
+    this.emit('replaced')
+  }
+
+  #closed(error: TuttiError): void {
+    // A witness keeps the state, and may have opened it again.
+    if (this.#isClosed) return
+    this.#isClosed = true
+    this.#state.effects = undefined
+    this.#expiry.close()
+    this.#ephemerals.close()
+    this.#watchers.close(error)
   }
 }
 
-const EXPOSED = Symbol('exposed')
+const [TTL, EPHEMERAL, INCREMENT, DELETE_IF] = ['ttl', 'ephemeral', 'map.increment', 'a conditional delete'].map(
+  use => ({ feature: MAP_ENTRIES, use }),
+)
 
-/** The application gets a copy of a value, made at the first read. If it changes that, snapshots and updates still see what was written. */
-function expose<V>(entry: MapEntry & { [EXPOSED]?: unknown }): V {
-  if (typeof entry.value !== 'object') return entry.value as V
-  entry[EXPOSED] ??= copyValue(entry.value)
-  return entry[EXPOSED] as V
+const needOf = (lifetime: Lifetime | undefined): ChangeOptions['needs'] => lifetime && (lifetime.ttl ? TTL : EPHEMERAL)
+
+function notCountable(key: string, by: number): never {
+  const why = 'its value is not a number, or the sum would be out of range'
+  throw new TuttiError('ERR_TUTTI_OPTION', `cannot increment ${key} by ${by}: ${why}`)
 }
 
 function checkWrite(key: string, signal: AbortSignal | undefined): void {

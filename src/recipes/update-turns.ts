@@ -46,7 +46,7 @@ export class UpdateTurns {
   }
 
   /** A conditional write has arrived. If it has failed, its member may ask for a turn. */
-  decided({ set: key, ifIndex }: { set: string; ifIndex?: number }, from: Member, isWritten: boolean): void {
+  decided(key: string, ifIndex: number | undefined, from: Member, isWritten: boolean): void {
     const losers = this.#losers
     if (losers === undefined) this.#hasSeenConflict ||= !isWritten && from.incarnation !== this.#group.self.incarnation
     else if (isWritten) losers.won(key, from.name)

@@ -45,6 +45,9 @@ export const STREAMS = 1 << 14
 /** Views carry the members' metadata, and a decision says which members leave gracefully. */
 export const PRESENCE = 1 << 16
 
+/** Map entries with a lifetime, `increment` and conditional `delete`. Maps go by the reports of the directory, which tell who lacks it. */
+export const MAP_ENTRIES = 1 << 15
+
 /** The features of this release. */
 export const FEATURES =
   SHARED_STATE |
@@ -59,7 +62,8 @@ export const FEATURES =
   OUTCOMES |
   TOPICS |
   STREAMS |
-  PRESENCE
+  PRESENCE |
+  MAP_ENTRIES
 
 export const hasFeature = ({ features }: { readonly features: number }, feature: number): boolean =>
   (features & feature) === feature

@@ -157,6 +157,33 @@ describe('replicated states', () => {
     expect(new Set(winners.slice(0, 7)).size).toBe(4)
   })
 
+  test('increment, sync and watch work, and a faulty member cannot send the changes that 0.2 would skip', async () => {
+    const world = new World()
+    const [a, ...others] = await world.join()
+    const maps = await Promise.all(others.map(open))
+    const watcher = maps[0].watch()
+    expect((await world.sim.until(Promise.all(maps.map(map => map.increment('n'))))).sort()).toEqual([1, 2, 3])
+    for (const change of [
+      { set: 'n', value: 9, ttl: [1, 1] },
+      { set: 'n', value: 9, ephemeral: true },
+      { delete: 'n', ifIndex: 1, id: 1 },
+      { increment: 'n', by: 1, id: 1 },
+    ])
+      inject(a, 'tutti:byzantine-states', pack(['change', 'map m', 1, pack(change)]))
+    for (const call of [
+      maps[0].set('n', 0, { ttl: 5 }),
+      maps[0].add('m', 0, { ephemeral: true }),
+      maps[0].delete('n', { if: () => true }),
+    ].map(call => call.catch(({ code }) => code)))
+      expect(await call).toBe('ERR_TUTTI_UNSUPPORTED')
+    await world.sim.run(100)
+    await world.sim.until(maps[0].sync())
+    await world.sim.until(others[0].group.leave())
+    const values: unknown[] = []
+    for await (const { value } of watcher) values.push(value)
+    expect(values).toEqual([1, 2, 3])
+  })
+
   test('a member that loses a race and never tries again delays an update only once', async () => {
     const world = new World()
     const [a, b] = await world.join()

@@ -1,10 +1,12 @@
 import { deepStrictEqual } from 'node:assert'
+import fc from 'fast-check'
 import type { ChangeOrigin } from 'tutti'
 import { expect, test } from 'vitest'
-import { MAP_MACHINE, type MapChange, type MapEntries } from '../../src/services/machines/map.js'
+import { MAP_MACHINE, type MapChange, type MapEntry, mapMachine } from '../../src/services/machines/map.js'
+import { Timers } from '../../src/services/machines/map-timers.js'
 import { oldPack } from './values.js'
 
-const mapOf = (length: number): MapEntries =>
+const mapOf = (length: number): Map<string, MapEntry> =>
   new Map(
     Array.from({ length }, (_, i) => [
       `key ${i}`,
@@ -12,16 +14,17 @@ const mapOf = (length: number): MapEntries =>
     ]),
   )
 
-function decode(bytes: Uint8Array, partBytes: number): MapEntries {
+function decode(bytes: Uint8Array, partBytes: number): Map<string, MapEntry> {
   const decoder = MAP_MACHINE.decoder!()
   for (let at = 0; at < bytes.length; at += partBytes) decoder.write(bytes.subarray(at, at + partBytes))
-  return decoder.end()
+  return new Map(decoder.end())
 }
 
 test.each([0, 1, 16, 8_000])(
   'the snapshot of %i entries is the map at the call, in small parts, as release 0.1 encodes it',
   size => {
-    const map = mapOf(size)
+    const map = MAP_MACHINE.initial()
+    for (const [key, entry] of mapOf(size)) map.write(key, entry)
     const snapshot = MAP_MACHINE.snapshot!(map)
     map.clear()
     const parts = [...snapshot]
@@ -40,8 +43,56 @@ test('incomplete snapshots, and snapshots and changes of another state, are refu
   expect(() => decode(Uint8Array.of(...bytes, 0), 5)).toThrow('wrong size')
   for (const other of [1, null, [], { add: 1 }, new Set(), new Map([[1, 2]]), new Map([[1, { index: 1, more: 2 }]])]) {
     expect(() => decode(oldPack(other), 5)).toThrow()
-    expect(() => MAP_MACHINE.apply(new Map(), other as unknown as MapChange, { version: 1 } as ChangeOrigin)).toThrow(
-      'not a change',
-    )
+    expect(() =>
+      MAP_MACHINE.apply(MAP_MACHINE.initial(), other as unknown as MapChange, { version: 1 } as ChangeOrigin),
+    ).toThrow('not a change')
   }
+})
+
+/** Never change it: checkpoints have this format. */
+const FORMAT_2 =
+  '920201c7b7019392a5706c61696e82a576616c756501a5696e6465780192a574696d656484a576616c756502a5696e64657802a574696d65729401cd03e8cd1770cd02bca56f776e657284a46e616d65a161ab696e6361726e6174696f6eb030303030303030303030303030306161a8656e64706f696e7482a761646472657373a831302e302e302e31a4706f727401a5766f746572c392a56f776e656482a5696e64657803a56f776e6572b030303030303030303030303030306161'
+
+test('a snapshot with lifetimes has format 2, and carries the time that is left', () => {
+  const from = { name: 'a', incarnation: '00000000000000aa', endpoint: { address: '10.0.0.1', port: 1 }, voter: true }
+  const machineAt = (now: () => number) => mapMachine({ now, timeOfDay: () => 5_900 })
+  let nowMs = 100
+  const [giver, taker] = [machineAt(() => nowMs), machineAt(() => 7_000)]
+  const map = giver.initial()
+  const changes: MapChange[] = [
+    { set: 'plain', value: 1 },
+    { set: 'timed', value: 2, ttl: [1_000, 6_000], ephemeral: true },
+    { set: 'owned', value: undefined, ephemeral: true },
+  ]
+  for (const [i, change] of changes.entries()) giver.apply(map, change, { from, version: i + 1 } as ChangeOrigin)
+  nowMs = 400
+  expect(Buffer.concat([...giver.snapshot!(map)]).toString('hex')).toBe(FORMAT_2)
+
+  const decoder = taker.decoder!()
+  for (const byte of Buffer.from(FORMAT_2, 'hex')) decoder.write(Uint8Array.of(byte))
+  const copy = decoder.end()
+  expect([copy.size, copy.lastTimerId, copy.timers.firstDueMs, copy.get('owned')!.owner]).toEqual([3, 1, 7_700, from])
+  taker.recalled!(copy)
+  expect(copy.timers.firstDueMs).toBe(7_100)
+  taker.enterView!(copy, [])
+  expect([[...copy.keys()], copy.timers.firstDueMs]).toEqual([['plain'], Number.POSITIVE_INFINITY])
+  expect(() => decode(Buffer.from(FORMAT_2, 'hex'), 5)).toThrow('not the snapshot')
+})
+
+test('the timers that are due are those of a plain list', () => {
+  const steps = fc.array(fc.tuple(fc.nat(30), fc.option(fc.nat(100))), { size: 'large' })
+  const property = fc.property(steps, fc.nat(100), (changes, nowMs) => {
+    const [timers, list] = [new Timers(), new Map<number, number>()]
+    for (const [id, dueMs] of changes) {
+      if (list.delete(id)) timers.delete(timers.get(id)!)
+      if (dueMs === null) continue
+      list.set(id, dueMs)
+      timers.add({ id, key: '', ttlMs: 0, untilMs: 0, dueMs, place: 0 })
+    }
+    const due = [...list].filter(([, dueMs]) => dueMs <= nowMs).sort((a, b) => a[1] - b[1] || a[0] - b[0])
+    expect(timers.due(nowMs, 100)).toEqual(due.map(([id]) => id))
+    expect(timers.due(nowMs, 3)).toHaveLength(Math.min(3, due.length))
+    expect(timers.firstDueMs).toBe(Math.min(...list.values()))
+  })
+  fc.assert(property, { seed: 1 })
 })

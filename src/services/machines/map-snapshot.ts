@@ -1,18 +1,28 @@
-// The snapshot of a map is one packed Map of its entries. Both directions work in slices, so that a large map does not stall the event loop.
+// The snapshot of a map is one packed Map of its entries, after a preamble if it has had lifetimes. Both directions work in slices, so
+// that a large map does not stall the event loop.
+import type { Member } from '../../types.js'
+import { number, tupleOf } from '../formats.js'
 import { STATE } from '../msgpack/index.js'
 import { Reader, Truncated } from '../msgpack/reader.js'
 import { Extension } from '../msgpack/types.js'
 import { Writer } from '../msgpack/writer.js'
 import type { SnapshotDecoder } from '../replica/options.js'
+import type { MapEntries, MapEntry } from './map-entries.js'
+import type { Timer } from './map-timers.js'
 
-/** Neither an entry nor its value is ever changed in place, so a snapshot can share them with the map. */
-export interface MapEntry<V = unknown> {
-  readonly value: V
-  /** The version of the state that wrote the entry. */
+/** The format of a map that has had lifetimes. Format 1 has no preamble. */
+const FORMAT = 2
+/** MessagePack's type of the preamble, an array of two. */
+const PREAMBLE_TYPE = 0x92
+
+/** An entry in a snapshot. */
+interface SavedEntry {
+  readonly value: unknown
   readonly index: number
+  readonly timer?: readonly [id: number, ttlMs: number, untilMs: number, leftMs: number]
+  /** In full at its first entry, then only the incarnation. */
+  readonly owner?: Member | string
 }
-
-export type MapEntries<V = unknown> = Map<string, MapEntry<V>>
 
 const SLICE_BYTES = 128 * 1_024
 const EMPTY = new Uint8Array()
@@ -21,13 +31,35 @@ const EMPTY = new Uint8Array()
 export function snapshotMap(map: MapEntries): Iterable<Uint8Array> {
   const keys = [...map.keys()]
   const entries = [...map.values()]
-  return { [Symbol.iterator]: () => partsOf(keys, entries) }
+  const preamble = map.hasLifetimes ? [FORMAT, map.lastTimerId] : undefined
+  const nowMs = map.clock?.now() ?? 0
+  return { [Symbol.iterator]: () => partsOf(keys, entries, preamble, nowMs) }
 }
 
-function* partsOf(keys: readonly string[], entries: readonly MapEntry[]): Generator<Uint8Array> {
+/** @param owners  the incarnations that earlier entries have introduced */
+function saved(entry: MapEntry, nowMs: number, owners: Set<string>): SavedEntry {
+  const { value, index, timer, owner } = entry
+  if (timer === undefined && owner === undefined) return { value, index }
+  const isKnown = owner !== undefined && owners.has(owner.incarnation)
+  if (owner !== undefined) owners.add(owner.incarnation)
+  return {
+    value,
+    index,
+    ...(timer && { timer: [timer.id, timer.ttlMs, timer.untilMs, Math.ceil(timer.dueMs - nowMs)] }),
+    ...(owner && { owner: isKnown ? owner.incarnation : owner }),
+  }
+}
+
+function* partsOf(
+  keys: readonly string[],
+  entries: readonly MapEntry[],
+  preamble: readonly number[] | undefined,
+  nowMs: number,
+): Generator<Uint8Array> {
   const writer = new Writer()
   /** Writes all pairs, and pauses whenever the writer holds a slice. */
   function* slices(): Generator<void> {
+    const owners = new Set<string>()
     writer.arrayHeader(keys.length)
     for (let i = 0; i < keys.length; i++) {
       if (writer.length >= SLICE_BYTES) {
@@ -35,7 +67,7 @@ function* partsOf(keys: readonly string[], entries: readonly MapEntry[]): Genera
         writer.reset()
       }
       // Release 0.1 accepts the key `undefined`, and could not read its tag.
-      writer.write([keys[i] ?? null, entries[i]], STATE)
+      writer.write([keys[i] ?? null, saved(entries[i], nowMs, owners)], STATE)
     }
   }
   // The size comes first. Encoding twice costs time, but keeping the bytes would cost as much memory as the map.
@@ -46,13 +78,16 @@ function* partsOf(keys: readonly string[], entries: readonly MapEntry[]): Genera
   }
   size += writer.length
   writer.reset()
+  if (preamble !== undefined) writer.write(preamble, STATE)
   writer.extensionHeader(Extension.map, size)
   for (const _ of slices()) yield writer.bytes()
   yield writer.bytes()
 }
 
 export class MapDecoder implements SnapshotDecoder<MapEntries> {
-  readonly #entries: MapEntries = new Map()
+  readonly #entries: MapEntries
+  /** By incarnation. */
+  readonly #owners = new Map<string, Member>()
   #header: { readonly count: number; readonly end: number } | undefined
   #count = 0
   #receivedBytes = 0
@@ -60,6 +95,11 @@ export class MapDecoder implements SnapshotDecoder<MapEntries> {
   #pendingBytes = 0
   /** An incomplete entry is read again when its bytes have doubled, so that a large one takes linear time. */
   #retryBytes = 0
+
+  /** @param entries  empty */
+  constructor(entries: MapEntries) {
+    this.#entries = entries
+  }
 
   write(part: Uint8Array): void {
     this.#receivedBytes += part.length
@@ -81,6 +121,7 @@ export class MapDecoder implements SnapshotDecoder<MapEntries> {
     const reader = new Reader(bytes, 'exact')
     let done = 0
     try {
+      if (this.#header === undefined && bytes[0] === PREAMBLE_TYPE) this.#begin(reader.read() as unknown[])
       this.#header ??= reader.mapHeader()
       for (done = reader.offset; this.#count < this.#header.count; done = reader.offset) this.#add(reader.read())
     } catch (error) {
@@ -91,14 +132,41 @@ export class MapDecoder implements SnapshotDecoder<MapEntries> {
     this.#retryBytes = 2 * this.#pendingBytes
   }
 
+  #begin([format, lastTimerId]: unknown[]): void {
+    if (format !== FORMAT || typeof lastTimerId !== 'number' || this.#entries.clock === undefined) throw foreign()
+    this.#entries.hasLifetimes = true
+    this.#entries.lastTimerId = lastTimerId
+  }
+
   #add(pair: unknown): void {
-    if (!Array.isArray(pair) || pair.length !== 2 || !isEntry(pair[1]))
-      throw new TypeError('this is not the snapshot of a replicated map')
-    this.#entries.set(pair[0], { value: pair[1].value, index: pair[1].index })
+    const entries = this.#entries
+    if (!Array.isArray(pair) || pair.length !== 2 || !isEntry(pair[1], entries.hasLifetimes)) throw foreign()
+    const [key, { value, index, timer, owner }] = pair as [string, SavedEntry]
     this.#count++
+    if (timer === undefined && owner === undefined) return void entries.set(key, { value, index })
+    entries.write(key, { value, index, timer: timer && this.#timerOf(key, timer), owner: this.#ownerOf(owner) })
+  }
+
+  /** The time of the transfer is not counted, so the timer ends late rather than early. */
+  #timerOf(key: string, [id, ttlMs, untilMs, leftMs]: NonNullable<SavedEntry['timer']>): Timer {
+    return { id, key, ttlMs, untilMs, dueMs: this.#entries.clock!.now() + leftMs, place: 0 }
+  }
+
+  #ownerOf(saved: SavedEntry['owner']): Member | undefined {
+    if (saved === undefined) return undefined
+    const owner = typeof saved === 'string' ? this.#owners.get(saved) : saved
+    if (typeof owner?.incarnation !== 'string') throw foreign()
+    this.#owners.set(owner.incarnation, owner)
+    return owner
   }
 }
 
-function isEntry(entry: Partial<MapEntry> | null): boolean {
-  return typeof entry?.index === 'number' && Object.keys(entry).length === ('value' in entry ? 2 : 1)
+const foreign = (): TypeError => new TypeError('this is not the snapshot of a replicated map')
+
+const isTimer = tupleOf(number, number, number, number)
+
+function isEntry(entry: Partial<SavedEntry> | null, hasLifetimes: boolean): boolean {
+  if (typeof entry?.index !== 'number' || ('timer' in entry && !isTimer(entry.timer))) return false
+  const lifetimeFields = hasLifetimes ? Number('timer' in entry) + Number('owner' in entry) : 0
+  return Object.keys(entry).length === ('value' in entry ? 2 : 1) + lifetimeFields
 }

@@ -1,16 +1,39 @@
+import type { Member } from '../../types.js'
+import { MAP_ENTRIES } from '../../wire/features.js'
 import type { ChangeOrigin, ReplicaOptions } from '../replica/options.js'
-import { MapDecoder, type MapEntries, snapshotMap } from './map-snapshot.js'
+import { type MapClock, MapEntries, type MapEntry } from './map-entries.js'
+import { MapDecoder, snapshotMap } from './map-snapshot.js'
 
-export type { MapEntries, MapEntry } from './map-snapshot.js'
+export type { MapEffect, MapEntries, MapEntry } from './map-entries.js'
 
 /** The name of a map's state is this prefix and the name of the map. */
 export const MAP_PREFIX = 'map '
 
+/** The fields of a write that limit the life of its entry. */
+export interface Lifetime {
+  /** The time to live, and its end by the writer's time of day. */
+  readonly ttl?: readonly [ttlMs: number, untilMs: number] | undefined
+  /** True: the sender owns the entry. False: nobody does. */
+  readonly ephemeral?: boolean | undefined
+}
+
 /** `ifIndex`: only if the entry has that `index`; 0: only if there is no entry. `id` identifies the call at its member. */
-export type MapChange<V = unknown> =
-  | { readonly set: string; readonly value: V; readonly ifIndex?: number; readonly id?: number }
-  | { readonly delete: string }
+export interface Condition {
+  readonly ifIndex?: number
+  readonly id?: number
+}
+
+export type SetChange = { readonly set: string; readonly value: unknown } & Condition & Lifetime
+
+export type MapChange =
+  | SetChange
+  | ({ readonly delete: string } & Condition)
   | { readonly clear: true }
+  | { readonly increment: string; readonly by: number; readonly id: number }
+  | { readonly expire: readonly number[] }
+
+/** A change without an effect, which every release accepts: no entry has this index. */
+export const BARRIER: MapChange = { set: '', value: null, ifIndex: -1 }
 
 /** Members compare keys by value, which only primitives allow. */
 export function isKey(key: unknown): boolean {
@@ -18,29 +41,108 @@ export function isKey(key: unknown): boolean {
   return type === 'string' || type === 'number' || type === 'bigint' || type === 'boolean' || key === null
 }
 
-export const MAP_MACHINE: ReplicaOptions<MapEntries, MapChange> = {
-  initial: () => new Map(),
+/** Whether only members with the feature MAP_ENTRIES can apply that change. */
+export function isExtended(change: MapChange): boolean {
+  if ('set' in change) return change.ttl !== undefined || change.ephemeral !== undefined
+  return 'delete' in change ? change.ifIndex !== undefined : 'increment' in change || 'expire' in change
+}
+
+/** What `increment` makes of a value; undefined: that is not a number, or the sum would not be exact. */
+export function sumOf(value: unknown = 0, by: number): number | undefined {
+  if (typeof value !== 'number') return undefined
+  const sum = value + by
+  const isExact = Number.isInteger(value) && Number.isInteger(by) ? Number.isSafeInteger(sum) : Number.isFinite(sum)
+  return isExact ? sum : undefined
+}
+
+/** The clock only sets this member's timers. No result of `apply` depends on it. */
+export const mapMachine = (clock: MapClock | undefined): ReplicaOptions<MapEntries, MapChange> => ({
+  initial: () => new MapEntries(clock),
   apply,
   snapshot: snapshotMap,
-  decoder: () => new MapDecoder(),
+  decoder: () => new MapDecoder(new MapEntries(clock)),
+  enterView,
+  recalled,
+  extension: { feature: MAP_ENTRIES, isInChange: isExtended, isInState: ({ hasLifetimes }) => hasLifetimes },
+})
+
+/** For a Byzantine group. It refuses extended changes, with which a faulty member could make an older honest one differ. */
+export const MAP_MACHINE = mapMachine(undefined)
+
+function apply(entries: MapEntries, change: MapChange, origin: ChangeOrigin): undefined {
+  if (!isChange(change) || (entries.clock === undefined && isExtended(change)))
+    throw new TypeError('this is not a change of a replicated map')
+  if ('clear' in change) entries.removeAll()
+  else if ('delete' in change) {
+    if (isMet(change, entries.get(change.delete))) entries.remove(change.delete, 'write')
+  } else if ('increment' in change) {
+    const previous = entries.get(change.increment)
+    const sum = sumOf(previous?.value, change.by)
+    if (sum !== undefined) entries.write(change.increment, entryOf(sum, origin.version, previous))
+  } else if ('expire' in change) {
+    for (const id of change.expire) {
+      const timer = entries.timers.get(id)
+      if (timer !== undefined) entries.remove(timer.key, 'expired')
+    }
+  } else set(entries, change, origin)
 }
 
-function apply(entries: MapEntries, change: MapChange, { version }: ChangeOrigin): undefined {
-  if (!isChange(change)) throw new TypeError('this is not a change of a replicated map')
-  if ('clear' in change) entries.clear()
-  else if ('delete' in change) entries.delete(change.delete)
-  else if (change.ifIndex === undefined || (entries.get(change.set)?.index ?? 0) === change.ifIndex)
-    entries.set(change.set, { value: change.value, index: version })
+function set(entries: MapEntries, change: SetChange, { version, from }: ChangeOrigin): void {
+  const { set: key, value, ifIndex, ttl, ephemeral } = change
+  // An update keeps what it does not replace.
+  const kept = ifIndex === undefined ? undefined : entries.get(key)
+  if (!isMet(change, kept)) return
+  const timer = ttl && {
+    id: ++entries.lastTimerId,
+    key,
+    ttlMs: ttl[0],
+    untilMs: ttl[1],
+    // Every member applies the change after its call began, so no timer ends early.
+    dueMs: entries.clock!.now() + ttl[0],
+    place: 0,
+  }
+  const owner = ephemeral === undefined ? kept?.owner : ephemeral ? ownerOf(from) : undefined
+  entries.write(key, entryOf(value, version, { timer: timer ?? kept?.timer, owner }))
 }
 
-const isSetField = (field: string): boolean =>
-  field === 'set' || field === 'value' || field === 'ifIndex' || field === 'id'
+/** The log knows more of a member than the application does, and its metadata would bloat the snapshot. */
+const ownerOf = ({ name, incarnation, endpoint, voter }: Member): Member => ({ name, incarnation, endpoint, voter })
+
+const isMet = ({ ifIndex }: Condition, entry: MapEntry | undefined): boolean =>
+  ifIndex === undefined || (entry?.index ?? 0) === ifIndex
+
+const entryOf = (value: unknown, index: number, lifetime: Pick<MapEntry, 'timer' | 'owner'> | undefined): MapEntry =>
+  lifetime?.timer || lifetime?.owner ? { value, index, timer: lifetime.timer, owner: lifetime.owner } : { value, index }
+
+/** An incarnation never returns, so it makes no difference whether a member has seen the views between two changes. */
+function enterView(entries: MapEntries, members: readonly Member[]): boolean {
+  const { size, owned } = entries
+  if (owned.size === 0) return false
+  const present = new Set(members.map(({ incarnation }) => incarnation))
+  for (const [owner, keys] of owned) if (!present.has(owner)) for (const key of keys) entries.remove(key, 'left')
+  return entries.size < size
+}
+
+/** No running member has timed these entries, so only the time of day can tell how much is left. */
+function recalled({ timers, clock }: MapEntries): void {
+  const [nowMs, timeOfDayMs] = [clock!.now(), clock!.timeOfDay()]
+  timers.reschedule(({ ttlMs, untilMs }) => nowMs + Math.min(untilMs - timeOfDayMs, ttlMs))
+}
+
+const SET_FIELDS = new Set(['set', 'value', 'ifIndex', 'id', 'ttl', 'ephemeral'])
+const isSetField = (field: string): boolean => SET_FIELDS.has(field)
 
 /** An application may have given a state of its own the name of a map. */
 function isChange(change: unknown): boolean {
   if (typeof change !== 'object' || change === null) return false
   const fields = Object.keys(change)
-  if ('clear' in change || 'delete' in change) return fields.length === 1
+  const { ifIndex, by, expire, ttl, ephemeral } = change as Record<string, unknown>
+  if ('clear' in change) return fields.length === 1
+  if ('delete' in change) return fields.length === (typeof ifIndex === 'number' ? 3 : 1)
+  if ('increment' in change) return fields.length === 3 && typeof by === 'number'
+  if ('expire' in change) return fields.length === 1 && Array.isArray(expire)
+  if ('ttl' in change && !(Array.isArray(ttl) && ttl.length === 2 && ttl.every(Number.isFinite))) return false
+  if ('ephemeral' in change && typeof ephemeral !== 'boolean') return false
   // Earlier releases accepted `undefined` as a key, and omitted the field.
-  return change.constructor === Object && fields.every(isSetField)
+  return change.constructor === Object && fields.every(isSetField) && ('set' in change || !(ttl || ephemeral))
 }

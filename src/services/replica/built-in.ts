@@ -1,6 +1,7 @@
 import { hasFeature, OUTCOMES, PRESENCE } from '../../wire/features.js'
 import { LOCK_MACHINE, LOCK_STATE } from '../machines/lock.js'
-import { MAP_MACHINE, MAP_PREFIX } from '../machines/map.js'
+import { MAP_MACHINE, MAP_PREFIX, mapMachine } from '../machines/map.js'
+import type { MapClock } from '../machines/map-entries.js'
 import { RUN_ONCE_MACHINE, RUN_ONCE_STATE } from '../machines/run-once.js'
 import { SHARDS_MACHINE, SHARDS_STATE } from '../machines/shards.js'
 import { TOPICS_MACHINE, TOPICS_PREFIX } from '../machines/topics.js'
@@ -10,14 +11,15 @@ import type { Machine } from './machine.js'
 /** The small states that every voter keeps, so that locks and cron jobs never wait for a dead host. */
 export const TABLES: readonly string[] = [LOCK_STATE, RUN_ONCE_STATE]
 
-/** The machine of a state that needs no code of the application. */
-export function builtInMachine(name: string): Machine | undefined {
+/** The machine of a state that needs no code of the application. @param clock  only for running the machine */
+export function builtInMachine(name: string, clock?: MapClock): Machine | undefined {
   if (name === LOCK_STATE) return LOCK_MACHINE as Machine
   if (name === RUN_ONCE_STATE) return RUN_ONCE_MACHINE as Machine
   if (name === SHARDS_STATE) return SHARDS_MACHINE as Machine
   if (name.startsWith(TRANSACTIONS_PREFIX)) return TRANSACTIONS_MACHINE as Machine
   if (name.startsWith(TOPICS_PREFIX)) return TOPICS_MACHINE as Machine
-  return name.startsWith(MAP_PREFIX) ? (MAP_MACHINE as Machine) : undefined
+  if (!name.startsWith(MAP_PREFIX)) return undefined
+  return (clock === undefined ? MAP_MACHINE : mapMachine(clock)) as Machine
 }
 
 /** The tables that a joiner loads before it votes. Voters of 0.2 keep neither transactions nor shards. */

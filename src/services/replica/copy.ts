@@ -9,6 +9,7 @@ import {
   applyChange,
   type ChangeFaults,
   type EncodedChange,
+  enterView,
   type IndexedState,
   type Machine,
   restore,
@@ -27,6 +28,8 @@ const BACKLOG_MAX = 1_000
 /** The owner of a copy. */
 export interface CopyListener {
   changed(change: unknown, origin: ChangeOrigin): void
+  /** A view has changed the state. */
+  changedByView(): void
   applyFailed(error: unknown): void
   replaced(): void
   discarded(state: unknown): void
@@ -139,6 +142,11 @@ export class Copy {
   /** The member has come to the next view together with the others, so they have all of its changes. */
   stayed(): void {
     if (this.isCurrent) this.#stableCount = this.version!.count
+  }
+
+  /** Lets the state enter the member's view. A state from a checkpoint can be ahead of that, and has then entered it already. */
+  followView(): void {
+    if (this.isCurrent && this.#data.index <= this.#position.index) this.#enterView(this.#position.view.members)
   }
 
   /** The member is back in the lineage that excluded it. Its last changes may differ from the group's of the same number. */
@@ -269,6 +277,7 @@ export class Copy {
     if (isReplaced) this.#listener.replaced()
     // A listener may close the copy.
     for (const change of changes) if (this.isCurrent) this.#apply(change, this.#liveFaults)
+    this.followView()
     reportLoss?.()
     if (this.isCurrent) this.#listener.ready()
   }
@@ -289,7 +298,14 @@ export class Copy {
   }
 
   #apply(encoded: EncodedChange, faults: ChangeFaults): void {
+    if (encoded.origin.index > this.#data.index) this.#enterView(encoded.members)
     const change = applyChange(this.machine, this.#data, encoded, faults)
-    if (change !== SKIPPED) this.#listener.changed(change, encoded.origin)
+    if (change === SKIPPED) return
+    this.#log?.fitFormat(this.machine, change)
+    this.#listener.changed(change, encoded.origin)
+  }
+
+  #enterView(members: readonly Member[]): void {
+    if (enterView(this.machine, this.#data, members)) this.#listener.changedByView()
   }
 }

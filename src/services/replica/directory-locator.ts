@@ -1,5 +1,5 @@
 import type { Member, View } from '../../types.js'
-import { hasFeature, TOPICS } from '../../wire/features.js'
+import { FEATURES, hasFeature, TOPICS } from '../../wire/features.js'
 import { Topology } from '../../wire/topology.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import { TOPICS_PREFIX } from '../machines/topics.js'
@@ -124,7 +124,8 @@ export class DirectoryLocator implements Locator {
       ...(isRepresented && { holders: [] }),
       ...(this.#hasClosed(state.name) && { isClosed: true as const }),
     }))
-    this.#notices.send(['report', round.id, { ...this.#last, known, process: this.#process, isWitness, statuses }])
+    const report = { ...this.#last, known, process: this.#process, isWitness, features: FEATURES, statuses }
+    this.#notices.send(['report', round.id, report])
   }
 
   /** Whether the view change has overtaken this member's notice that it has closed the state. */
@@ -197,6 +198,24 @@ export class DirectoryLocator implements Locator {
       member =>
         !keeps(directory, member, name, this.#states.position.view) || directory.holds(name, member.incarnation),
     )
+  }
+
+  lacking(feature: number): string | undefined {
+    if (hasFeature(this.#states.position.view, feature)) return undefined
+    const { view, directory } = this.round!
+    const older = view.members.filter(({ incarnation }) => !directory!.hasFeature(incarnation, feature))
+    return older.map(({ name }) => name).join(', ') || undefined
+  }
+
+  isSeniorHolder(name: string): boolean {
+    const { round } = this
+    const feature = this.#states.copy(name)?.machine.extension?.feature ?? 0
+    if (round?.directory === undefined) return false
+    const { directory, self } = round
+    const holders = directory.holdersOf(name).filter(({ incarnation }) => directory.hasFeature(incarnation, feature))
+    // A witness may hold the state without an application. If only witnesses hold it, any of them may act.
+    const senior = holders.find(holder => !directory.isWitness(holder))
+    return senior === undefined ? directory.holds(name, self) : senior.incarnation === self
   }
 
   stateBlocker(name: string): StateBlocker | undefined {
@@ -311,8 +330,11 @@ export class DirectoryLocator implements Locator {
     const isServed = provider !== from && directory.holds(name, provider)
     directory.update(from, { ...status, role: isServed ? 'receiving' : 'seeking' })
     if (provider === self && isServed) {
-      if (copy?.isCurrent) void sender.send(from, name, transfer, () => copy.snapshot())
-      else sender.tell(from, ['closed', name, transfer])
+      const extension = copy?.machine.extension
+      if (!copy?.isCurrent) sender.tell(from, ['closed', name, transfer])
+      else if (extension?.isInState(copy.state) && !directory.hasFeature(from, extension.feature))
+        sender.tell(from, ['failed', name, transfer, 'the state needs a later release of tutti: upgrade this member'])
+      else void sender.send(from, name, transfer, () => copy.snapshot())
     }
     if (from !== self || copy?.incoming?.transfer !== transfer) return
     if (!isServed) return copy.suspend()
@@ -382,7 +404,10 @@ export class DirectoryLocator implements Locator {
     }
     // This copy is elected next if the holder fails before it has sent its own.
     if (loss !== undefined) copy.noteLoss()
-    const holders = directory.holdersOf(name).filter(({ incarnation }) => incarnation !== self)
+    // An older member that has read the state from its log has skipped the changes that it does not know.
+    const feature = context.journal && position.view.logged ? copy.machine.extension?.feature : undefined
+    const isSound = (holder: string): boolean => feature === undefined || directory.hasFeature(holder, feature)
+    const holders = directory.holdersOf(name).filter(({ incarnation }) => incarnation !== self && isSound(incarnation))
     if (holders.length > 0) {
       // Joiners that come together choose different providers.
       const provider = holders[view.members.findIndex(({ incarnation }) => incarnation === self) % holders.length]

@@ -1,4 +1,5 @@
 import type { Member, View } from '../../types.js'
+import { hasFeature } from '../../wire/features.js'
 import { LOCK_STATE } from '../machines/lock.js'
 import type { Holder, KnownState, Report, Status } from './messages.js'
 import { branch, commonCount, contains, isSameVersion, UNCHANGED, type Version, versionAt } from './version.js'
@@ -76,6 +77,12 @@ export class Directory {
 
   isWitness({ incarnation }: Member): boolean {
     return this.#reports.get(incarnation)!.isWitness
+  }
+
+  /** Only for features that came after 0.2. */
+  hasFeature(incarnation: string, feature: number): boolean {
+    const { features } = this.#reports.get(incarnation)!
+    return typeof features === 'number' && hasFeature({ features }, feature)
   }
 
   statusOf(name: string, incarnation: string): Status | undefined {

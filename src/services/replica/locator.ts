@@ -22,6 +22,10 @@ export interface Locator {
   /** Whether the group accepts changes from this member's current copy. */
   isWritable(name: string): boolean
   stateBlocker(name: string): StateBlocker | undefined
+  /** Describes the members that lack a feature; undefined: all have it. Only while a state is writable. */
+  lacking(feature: number): string | undefined
+  /** Whether it falls to this member to do what one of a state's holders must do. */
+  isSeniorHolder(name: string): boolean
 }
 
 /** The replicated states of a member, as a locator sees them. */

@@ -1,3 +1,4 @@
+import type { Member } from '../../types.js'
 import { packState, unpackState } from '../msgpack/index.js'
 import type { ChangeOrigin, ReplicaOptions, SnapshotDecoder } from './options.js'
 
@@ -5,12 +6,16 @@ import type { ChangeOrigin, ReplicaOptions, SnapshotDecoder } from './options.js
 export interface EncodedChange {
   readonly bytes: Uint8Array
   readonly origin: ChangeOrigin
+  /** Of the view in which it was delivered. */
+  readonly members: readonly Member[]
 }
 
 /** A state, with the index of the last change in it. */
 export interface IndexedState {
   state: unknown
   index: number
+  /** Of the last view that the state has entered at this member. */
+  members?: readonly Member[]
 }
 
 export interface ChangeFaults {
@@ -32,10 +37,11 @@ const CHANGE_BYTES = 64
 export function applyChange(
   machine: Machine,
   target: IndexedState,
-  { bytes, origin }: EncodedChange,
+  { bytes, origin, members }: EncodedChange,
   faults: ChangeFaults,
 ): unknown {
   if (origin.index <= target.index) return SKIPPED
+  enterView(machine, target, members)
   target.index = origin.index
   let change: unknown
   try {
@@ -51,6 +57,13 @@ export function applyChange(
     faults.threw(error, origin)
   }
   return change
+}
+
+/** Returns whether the view has changed the state. */
+export function enterView(machine: Machine, target: IndexedState, members: readonly Member[]): boolean {
+  if (target.members === members) return false
+  target.members = members
+  return machine.enterView?.(target.state, members) ?? false
 }
 
 /** @param encode  for a machine without `snapshot` */

@@ -213,7 +213,15 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
         ),
       )
     }
-    for (const state of this.#open.values()) this.flush(state)
+    for (const state of this.#open.values()) {
+      // Even with logs: the view may have a member that cannot apply these writes.
+      state.writes.takeBack(
+        messages => this.channel.withdraw(messages),
+        need => need !== undefined && !hasFeature(agreed, need.feature),
+      )
+      state.copy.followView()
+      this.flush(state)
+    }
     for (const tap of this.taps.values()) tap.review()
   }
 
@@ -282,7 +290,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     const state = this.#open.get(name)
     if (state !== undefined) return this.flush(state)
     if (!this.#isKept(name) || this.#broken.has(name)) return
-    this.#add(name, builtInMachine(name)!)
+    this.#add(name, builtInMachine(name, this.context.clock)!)
     this.locator?.reconcile(name)
   }
 
@@ -343,7 +351,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
       writes.delivered(message.data, version === null ? 'void' : copy.isCurrent ? 'applied' : 'counted')
     if (version === null) return
     const origin = { from, index, token: message.token!, version: version.count }
-    copy.change({ bytes, origin }, version, message.safe !== false)
+    copy.change({ bytes, origin, members: this.position.view.members }, version, message.safe !== false)
   }
 
   #dropped(name: string, index: number): void {

@@ -75,6 +75,8 @@ export interface KnownState {
 export interface Report {
   readonly process: string
   readonly isWitness: boolean
+  /** Of the member's release. Absent in 0.2. */
+  readonly features?: number | undefined
   /** The lineage of its last directory, whose states are `known`. */
   readonly lineage: string
   /** It has been in every view since that directory. */

@@ -11,7 +11,7 @@ import { ChangeEnvelope } from './change-envelope.js'
 import { Copy, type CopyListener } from './copy.js'
 import type { LocalStates, Locator } from './locator.js'
 import type { Machine } from './machine.js'
-import type { ChangeOptions, ChangeOrigin, ReplicaOptions } from './options.js'
+import type { ChangeOptions, ChangeOrigin, Need, ReplicaOptions } from './options.js'
 import { Replica } from './replica.js'
 import type { ReplicaLog } from './replica-log.js'
 import { WriteQueue, type WriteTarget } from './write-queue.js'
@@ -73,6 +73,7 @@ export class OpenState implements CopyListener, WriteTarget {
         handle.closed === undefined ? this.#send(change, options) : Promise.reject(handle.closed),
       close: () =>
         this.#release(handle, new TuttiError('ERR_TUTTI_LEFT', `this member has closed the replicated state ${name}`)),
+      isSeniorHolder: () => this.#registry.locator?.isSeniorHolder(name) === true,
     })
     const opening = this.copy.isCurrent ? undefined : deferred<Replica<unknown, unknown>>()
     const handle: Handle = { replica, opening, closed: undefined }
@@ -108,6 +109,12 @@ export class OpenState implements CopyListener, WriteTarget {
     return this.#registry.hasEnoughVoters
   }
 
+  refusal({ feature, use }: Need): TuttiError | undefined {
+    const older = this.#registry.locator!.lacking(feature)
+    if (older === undefined) return undefined
+    return new TuttiError('ERR_TUTTI_UNSUPPORTED', `${use} needs tutti 0.3 at every member: upgrade ${older}`)
+  }
+
   multicast(message: Uint8Array, options: MulticastOptions): Promise<unknown> {
     const { channel, position, durability } = this.#registry
     const sent = channel.multicast(message, options)
@@ -120,6 +127,11 @@ export class OpenState implements CopyListener, WriteTarget {
 
   changed(change: unknown, origin: ChangeOrigin): void {
     this.#emit(replica => replica.emit('change', change, origin))
+  }
+
+  changedByView(): void {
+    this.writes.rejectConditional()
+    this.#emit(replica => replica.emit('changedByView'))
   }
 
   applyFailed(error: unknown): void {
@@ -212,6 +224,7 @@ export class OpenState implements CopyListener, WriteTarget {
     if (this.#handle === undefined) return
     this.#handle.closed = error
     this.#handle.opening?.reject(error)
+    this.#emit(replica => replica.emit('closed', error))
     this.#handle = undefined
     this.#registry.reviewStaleness()
   }

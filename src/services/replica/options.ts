@@ -31,8 +31,22 @@ export interface ReplicaOptions<State, Change> {
   expendable?: boolean | undefined
   /** @internal Called on the copies of a state that continues without its latest changes. It changes `state` in place. */
   noteLoss?(state: State): void
+  /** @internal Called at the place of a view, or at least before the view's first change. It changes `state` in place, and returns whether it did. */
+  enterView?(state: State, members: readonly Member[]): boolean
+  /** @internal Called on a state that was read from the log. */
+  recalled?(state: State): void
+  /** @internal */
+  extension?: Extension<State, Change>
   /** Ends the wait for the state. It has no effect once the state is open. */
   signal?: AbortSignal | undefined
+}
+
+/** @internal What a machine can do only at members with a feature. */
+export interface Extension<State, Change> {
+  readonly feature: number
+  isInChange(change: Change): boolean
+  /** Whether other members cannot hold that state. */
+  isInState(state: State): boolean
 }
 
 /** Builds a state from the bytes of its snapshot, which may be split anywhere. */
@@ -50,6 +64,15 @@ export interface ChangeOptions {
   readonly conditional?: boolean | undefined
   /** @internal How the change is queued. Default: as a write of the application. */
   readonly traffic?: Traffic | undefined
+  /** @internal The call rejects unless all members have this feature. */
+  readonly needs?: Need | undefined
+}
+
+/** @internal */
+export interface Need {
+  readonly feature: number
+  /** What needs it, such as `map.increment`. */
+  readonly use: string
 }
 
 export const snapshotWhole = (state: unknown): Uint8Array[] => [pack(state)]

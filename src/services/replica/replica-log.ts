@@ -1,5 +1,6 @@
 import { channelMessages } from '../../log/channel-messages.js'
 import { type LoadedState, lastState, type ReplicaSnapshot, savedReplica } from '../../log/checkpoint-state.js'
+import { SEATS_LOG_VERSION } from '../../log/segment.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { Journal } from '../../runtime/journal.js'
 import { channelTag } from '../../wire/channel-tags.js'
@@ -46,6 +47,12 @@ export class ReplicaLog {
     this.#lastEvents.set(name, { index, isDrop })
   }
 
+  /** The log has that change. If earlier releases would skip it in a replay, they must refuse the log. */
+  fitFormat({ extension }: Machine, change: unknown): void {
+    if (typeof change === 'object' && change !== null && extension?.isInChange(change))
+      this.#journal.port.raiseVersion?.(SEATS_LOG_VERSION)
+  }
+
   /** The member has lost its view, so its log may be truncated and continued from that of another member. */
   invalidate(): void {
     this.#lastEvents = new Map()
@@ -78,6 +85,7 @@ export class ReplicaLog {
         if (change !== null) applyChange(machine, loaded, change, faults)
         else if (index > loaded.index) loaded = { state: machine.initial(), index }
       })
+      machine.recalled?.(loaded.state)
       return loaded
     })
   }
@@ -143,7 +151,7 @@ export class ReplicaLog {
 
   /** The snapshot of a state that is not open here; undefined if only the application can compute it. */
   async #compact(name: string, upTo: number): Promise<ReplicaSnapshot | undefined> {
-    const machine = builtInMachine(name)
+    const machine = builtInMachine(name, this.#context.clock)
     if (machine === undefined) return undefined
     const faults: ChangeFaults = {
       // The members that had the state open have reported it.
@@ -173,7 +181,7 @@ export class ReplicaLog {
   async #scan(from: number, upTo: number, visit: Visit): Promise<void> {
     const { port, persisted, last } = this.#journal
     const budget = new TurnBudget()
-    for await (const { data, from: sender, index, token } of channelMessages(port, persisted, TAG, {
+    for await (const { data, from: sender, members, index, token } of channelMessages(port, persisted, TAG, {
       from,
       upTo: last,
     })) {
@@ -181,7 +189,7 @@ export class ReplicaLog {
       const message = TO_ALL.read(data)
       if (message?.[0] === 'drop') visit(message[1], index, null)
       else if (message?.[0] === 'change')
-        visit(message[1], index, { bytes: message[2], origin: { from: sender, index, token, version: index } })
+        visit(message[1], index, { bytes: message[2], origin: { from: sender, index, token, version: index }, members })
       if (budget.spend(data)) await this.#context.nextTurn()
     }
   }

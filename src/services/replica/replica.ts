@@ -1,4 +1,5 @@
 import { EventEmitter } from 'node:events'
+import type { TuttiError } from '../../errors.js'
 import { warnOfUnknownChangeOptions } from './option-warnings.js'
 import type { ChangeOptions, ChangeOrigin } from './options.js'
 
@@ -9,6 +10,10 @@ interface ReplicaEvents<State, Change> {
   replaced: [state: State]
   /** The copy that this member has given up had changes that the group's state lacks. */
   discarded: [state: State]
+  /** @internal A view has changed the state. */
+  changedByView: []
+  /** @internal The copy has ended. Not emitted in a Byzantine group. */
+  closed: [error: TuttiError]
 }
 
 /** The copy behind a replica. */
@@ -16,6 +21,7 @@ export interface ReplicaBackend<State, Change> {
   state(): State
   send(change: Change, options: ChangeOptions): Promise<void>
   close(): void
+  isSeniorHolder?(): boolean
 }
 
 /** This member's copy of a replicated state; `group.replicate` creates it. */
@@ -33,6 +39,11 @@ export class Replica<State, Change> extends EventEmitter<ReplicaEvents<State, Ch
   /** The state of this member, which may be a few milliseconds old. Do not change it. */
   get state(): State {
     return this.#backend.state()
+  }
+
+  /** @internal See `Locator.isSeniorHolder`. */
+  get isSeniorHolder(): boolean {
+    return this.#backend.isSeniorHolder?.() ?? false
   }
 
   /** Changes the state at every member. Resolves when this member has applied the change and every member has received it. */

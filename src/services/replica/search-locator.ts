@@ -60,6 +60,15 @@ export class SearchLocator implements Locator {
     return true
   }
 
+  lacking(): string {
+    return 'the members that run tutti 0.1'
+  }
+
+  /** No member knows the holders, so all act. */
+  isSeniorHolder(name: string): boolean {
+    return this.#states.copy(name)?.isCurrent === true
+  }
+
   stateBlocker(name: string): StateBlocker | undefined {
     const search = this.#searches.get(name)
     if (search?.phase === 'needs log') return needsLog(name)

@@ -2,7 +2,7 @@ import { aborted, onAbort } from '../../async.js'
 import { TuttiError } from '../../errors.js'
 import type { MulticastOptions } from '../../runtime/service-channel.js'
 import { type Traffic, WRITE } from '../../runtime/traffic.js'
-import type { ChangeOptions } from './options.js'
+import type { ChangeOptions, Need } from './options.js'
 
 /** The state to which the writes go. */
 export interface WriteTarget {
@@ -12,6 +12,8 @@ export interface WriteTarget {
   isWritable(): boolean
   /** The view has as many voters as `quorumMin` demands, and its lineage is not provisional. */
   hasEnoughVoters(): boolean
+  /** Why a change with that need cannot be sent in this view, if so. Only for a writable state. */
+  refusal(need: Need): TuttiError | undefined
   /** Resolves when the message is safe, and durable in a group with logs; if not `safe`, when it is on its way. */
   multicast(message: Uint8Array, options: MulticastOptions): Promise<unknown>
   watchWaits(): void
@@ -22,6 +24,7 @@ interface Write {
   readonly safe: boolean
   readonly conditional: boolean
   readonly traffic: Traffic
+  readonly needs: Need | undefined
   /** Withdraws the message while it waits for the window. */
   readonly withdrawal: AbortController | undefined
   readonly settle: (error?: unknown) => void
@@ -72,7 +75,7 @@ export class WriteQueue {
 
   add(
     message: Uint8Array,
-    { safe = true, conditional = false, signal, traffic = WRITE }: ChangeOptions,
+    { safe = true, conditional = false, signal, traffic = WRITE, needs }: ChangeOptions,
   ): Promise<void> {
     return new Promise((resolve, reject) => {
       if (signal?.aborted) throw aborted(signal)
@@ -86,7 +89,7 @@ export class WriteQueue {
         if (error === undefined) resolve()
         else reject(error)
       }
-      const write: Write = { message, safe, conditional, traffic, withdrawal, settle }
+      const write: Write = { message, safe, conditional, traffic, needs, withdrawal, settle }
       if (!this.hasUnsent && this.#target.isWritable()) return this.#send(write)
       this.#unsent.add(write)
       this.#target.watchWaits()
@@ -125,10 +128,15 @@ export class WriteQueue {
    * The members rebuild their directory, and this member's report overtakes the messages that wait for the window. Those would count, while
    * earlier ones are void. So they wait here again.
    * @param withdraw  takes those of the messages back that have not been sent, and returns them
+   * @param isAffected  selects writes by their need. Default: all
    */
-  takeBack(withdraw: (messages: ReadonlySet<Uint8Array>) => ReadonlySet<Uint8Array>): void {
-    if (this.#undelivered.length === 0) return
-    const withdrawn = withdraw(new Set(this.#undelivered.map(({ write }) => write.message)))
+  takeBack(
+    withdraw: (messages: ReadonlySet<Uint8Array>) => ReadonlySet<Uint8Array>,
+    isAffected: (need: Need | undefined) => boolean = () => true,
+  ): void {
+    const affected = this.#undelivered.filter(({ write }) => isAffected(write.needs))
+    if (affected.length === 0) return
+    const withdrawn = withdraw(new Set(affected.map(({ write }) => write.message)))
     if (withdrawn.size === 0) return
     const attempts = this.#undelivered.filter(({ write }) => withdrawn.has(write.message))
     this.#undelivered = this.#undelivered.filter(({ write }) => !withdrawn.has(write.message))
@@ -160,6 +168,8 @@ export class WriteQueue {
   }
 
   #send(write: Write): void {
+    const refusal = write.needs && this.#target.refusal(write.needs)
+    if (refusal !== undefined) return write.settle(refusal)
     const attempt: Attempt = { write, outcome: 'unknown', isDetached: false }
     this.#undelivered.push(attempt)
     const { message, safe, traffic, withdrawal } = write

@@ -1,0 +1,82 @@
+import { ReplicatedMap } from 'tutti/map'
+import { describe, expect, test } from 'vitest'
+import { loadRelease } from '../../src/sim/release.js'
+import { follow, mapWorld } from '../recipes/map-world.js'
+import { FULL } from '../tier.js'
+import { loopback, temporaryDirectory } from './loopback.js'
+import { buildRelease, hasRelease, type Release, V0_1, V0_2 } from './release.js'
+
+async function mixedWorld(commit: Release, options = {}) {
+  const release = await loadRelease(buildRelease(commit))
+  const world = await mapWorld<number>(options)
+  const join = () =>
+    world.sim.until(world.sim.launch('old', 'shop', { name: 'old', waiting() {}, ...options }, release.openGroup))
+  const open = async (group: Awaited<ReturnType<typeof join>>) =>
+    world.sim.until(release.ReplicatedMap.open<number>(group, 'data'))
+  return { ...world, join, open }
+}
+
+describe.runIf(hasRelease(V0_2))('with an older member', () => {
+  test.each([[V0_2, 'old'], ...(FULL ? [[V0_1, 'the members that run tutti 0.1']] : [])] as [Release, string][])(
+    'of %s, only sync and watch work until it has left',
+    async (commit, who) => {
+      const { sim, join, open, a } = await mixedWorld(commit)
+      await sim.until(a.map.increment('k'))
+      const old = await join()
+      const map = await open(old)
+      const [events, changes] = [follow(a.map.watch()), [] as string[]]
+      map.on('change', key => changes.push(key))
+      for (const call of [
+        () => a.map.set('k', 2, { ttl: 5 }),
+        () => a.map.add('new', 2, { ephemeral: true }),
+        () => a.map.update('k', () => 2, { ttl: 5 }),
+        () => a.map.increment('k'),
+        () => a.map.delete('k', { if: () => true }),
+      ])
+        await expect(sim.until<unknown>(call())).rejects.toMatchObject({
+          code: 'ERR_TUTTI_UNSUPPORTED',
+          message: expect.stringMatching(`upgrade ${who}$`),
+        })
+      await sim.until(map.update('k', (count = 0) => count + 1))
+      await sim.until(a.map.sync())
+      await sim.until(old.leave())
+      expect([events, changes]).toEqual([['set k 1>2 write'], ['k']])
+      await sim.run(commit === V0_1 ? 1_000 : 10)
+      expect(await sim.until(a.map.increment('k'))).toBe(3)
+    },
+  )
+
+  test.each([{}, { log: { dir: 'log' } }])(
+    'entries still expire and go, and it cannot open their map (%j)',
+    async options => {
+      const { sim, join, open, a, c } = await mixedWorld(V0_2, options)
+      await sim.until(Promise.all([a.map.set('ttl', 1, { ttl: 5_000 }), c.map.set('own', 1, { ephemeral: true })]))
+      await expect(open(await join())).rejects.toThrow('upgrade this member')
+      await sim.until(c.group.leave())
+      await sim.run(5_000)
+      expect(a.map.size).toBe(0)
+    },
+  )
+
+  test('that has read the map from its log, a current member reads its own log', async () => {
+    const { sim, join, open, a, b, c } = await mixedWorld(V0_2, { log: { dir: 'log' } })
+    await sim.until(a.map.increment('k'))
+    for (const { map } of [a, b, c]) map.close()
+    await open(await join())
+    expect((await sim.until(ReplicatedMap.open(a.group, 'data'))).get('k')).toBe(1)
+  })
+
+  test('it refuses a log with changes that it would skip', async () => {
+    const [current, older] = [await import('tutti'), await import(`${buildRelease(V0_2)}/dist/src/index.js`)]
+    const options = { ...loopback(), name: 'a', log: { dir: temporaryDirectory() } }
+    const write = async (change: (map: ReplicatedMap<number>) => Promise<unknown>) => {
+      const group = await current.join('formats', options)
+      await change(await ReplicatedMap.open(group, 'data'))
+      await group.leave()
+    }
+    await write(map => map.set('k', 1).then(() => map.sync()))
+    await (await older.join('formats', options)).leave()
+    await write(map => map.increment('k'))
+    await expect(older.join('formats', options)).rejects.toMatchObject({ code: 'ERR_TUTTI_UNSUPPORTED' })
+  })
+})
