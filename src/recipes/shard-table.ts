@@ -17,6 +17,8 @@ import { isConfirmed, oncePerGroup, report } from './shared-state.js'
 /** A call of `shards`. */
 export interface Worker {
   readonly shards: ShardList
+  /** Resolves when this member could start work, or the worker has stopped. */
+  ready(): Promise<void>
   /** These positions, and no others, are assigned to this member now. */
   assign(positions: readonly number[]): void
   fail(error: unknown): void
@@ -110,10 +112,9 @@ export class ShardTable {
   async #send(name: string, enrolment: Enrolment | undefined): Promise<void> {
     if (this.#sending.has(name)) return
     this.#sending.add(name)
-    const life = this.#group.signal
     try {
-      const sent = this.#replica.send({ name, shards: enrolment?.worker.shards ?? null }, { traffic: IN_ORDER })
-      if ((await isConfirmed(sent)) && enrolment !== undefined) enrolment.confirmedIn = life
+      if (enrolment === undefined) await this.#change(name, null)
+      else await this.#add(name, enrolment)
     } catch (error) {
       this.#sending.delete(name)
       if (enrolment === undefined) report(this.#group, `cannot give up the shards ${name}`, error)
@@ -124,5 +125,17 @@ export class ShardTable {
     }
     this.#sending.delete(name)
     this.#review(name)
+  }
+
+  async #add(name: string, enrolment: Enrolment): Promise<void> {
+    // The old owners stop at once, while a joiner may need seconds for its quorum or its states.
+    await enrolment.worker.ready()
+    if (this.#enrolments.get(name) !== enrolment) return
+    const life = this.#group.signal
+    if (await this.#change(name, enrolment.worker.shards)) enrolment.confirmedIn = life
+  }
+
+  #change(name: string, shards: ShardList | null): Promise<boolean> {
+    return isConfirmed(this.#replica.send({ name, shards }, { traffic: IN_ORDER }))
   }
 }

@@ -1,8 +1,9 @@
+import { once } from 'node:events'
 import type { Group } from 'tutti'
 import { deferred, onAbort } from '../async.js'
-import { lockOf, type ShardList, shardAt } from '../services/machines/shards.js'
+import { lockOf, SHARD_LOCK_PREFIX, type ShardList, shardAt } from '../services/machines/shards.js'
 import { leader } from './leader.js'
-import type { Lease } from './locks.js'
+import { type Lease, lock } from './lock.js'
 import type { ShardTable, Worker } from './shard-table.js'
 
 export interface ShardCall {
@@ -24,8 +25,7 @@ export class ShardWorker implements Worker {
   readonly #assigned = new Map<number, AbortController>()
   /** Also those of shards that this member is giving up. They never reject. */
   readonly #terms = new Set<Promise<void>>()
-  readonly #stopped = deferred<void>()
-  #isStopped = false
+  readonly #running = new AbortController()
   readonly #errors: unknown[] = []
 
   constructor(group: Group, call: ShardCall) {
@@ -45,7 +45,7 @@ export class ShardWorker implements Worker {
       stop()
       return ended.promise
     })
-    await this.#stopped.promise
+    if (!this.#isStopped) await once(this.#running.signal, 'abort')
     forgetSignal()
     remove()
     await Promise.all(this.#terms)
@@ -54,6 +54,20 @@ export class ShardWorker implements Worker {
     if (this.#errors.length > 1)
       throw new AggregateError(this.#errors, `the work on ${this.#errors.length} of the shards ${name} has failed`)
     if (this.#errors.length === 1) throw this.#errors[0]
+  }
+
+  get #isStopped(): boolean {
+    return this.#running.signal.aborted
+  }
+
+  /** Takes a lock that no other member wants. */
+  async ready(): Promise<void> {
+    const options = { signal: this.#running.signal, primaryOnly: this.#call.primaryOnly }
+    try {
+      await lock(this.#group, SHARD_LOCK_PREFIX + this.#group.self.incarnation, () => {}, options)
+    } catch (error) {
+      if (!this.#isStopped) throw error
+    }
   }
 
   assign(positions: readonly number[]): void {
@@ -70,9 +84,8 @@ export class ShardWorker implements Worker {
   }
 
   #stop(reason?: unknown): void {
-    this.#isStopped = true
+    this.#running.abort()
     for (const position of this.#assigned.keys()) this.#giveUp(position, reason)
-    this.#stopped.resolve()
   }
 
   #giveUp(position: number, reason?: unknown): void {

@@ -16,8 +16,8 @@ export interface ShardsOptions extends PartitionOptions {
 }
 
 const OPTIONS = new Set(['signal', 'primaryOnly'])
-/** Each shard is a lock, which costs a message whenever it moves. */
-const SHARDS_MAX = 4_096
+/** All shards of a member can start or stop in one turn of the event loop, which must stay well below the failure timeout. */
+const SHARDS_MAX = 1_024
 const NAME_LENGTH_MAX = 255
 
 /**

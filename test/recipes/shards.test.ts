@@ -81,11 +81,22 @@ test('a member that is cut off stops before the others take over, and gets a sha
   expect([spread(), [...owners.keys()].sort()]).toEqual(['abc', names])
   sim.partition(['a'])
   await sim.run(3_000)
-  expect(spread()).toBe('bbc')
+  expect(spread()).toMatch(/^b[bc]c$/)
   sim.heal()
   await sim.run(3_000)
   expect(spread()).toBe('abc')
   await sim.until(Promise.all([...groups.map(group => group.leave()), ...calls]))
+})
+
+test('a joiner takes its share only when it can start', async () => {
+  const { sim, groups, work, spread } = await world({ quorumMin: 2 }, 0)
+  void shards(groups[0], 'jobs', 4, work(groups[0]))
+  await sim.runUntil(() => spread() === 'aaaa')
+  const d = await sim.join('orders', { name: 'd' })
+  void shards(d, 'jobs', 4, work(d))
+  await sim.run(1_000)
+  expect([d.hasQuorum, spread()]).toEqual([false, 'aaaa'])
+  await sim.runUntil(() => spread() === 'aadd')
 })
 
 test('work that throws ends the call of its member, whose other shards move too', async () => {
@@ -150,9 +161,9 @@ test('a call ends at once if its signal has aborted or its member has left', asy
 
 test.each<[unknown[], string]>([
   [['', 2], 'the name must be a string'],
-  [['jobs', 0], 'there must be 1 to 4096 shards, not 0'],
+  [['jobs', 0], 'there must be 1 to 1024 shards, not 0'],
   [['jobs', 1.5], 'not 1.5'],
-  [['jobs', 4_097], 'not 4097'],
+  [['jobs', 1_025], 'not 1025'],
   [['jobs', '64'], 'pass a number or an array of names'],
   [['jobs', ['a', 1]], 'shard 1 of the list must be a string'],
   [['jobs', ['a', 'b', 'a']], 'the list has "a" twice'],

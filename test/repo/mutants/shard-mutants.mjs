@@ -36,6 +36,7 @@ export const shardMutants = [
     'return Promise.resolve()',
   ),
   shards('keeps the shards of former members', TABLE, 'this.#reaper.watch(incarnation)', 'void incarnation'),
+  shards('takes shards before it can start them', TABLE, '    await enrolment.worker.ready()\n', ''),
   shards('accepts another list in silence', TABLE, 'if (other === undefined) return', 'return'),
   ifAvailable('waits for the winner of a race', '    this.#turnAway(name, queue)\n', ''),
   ifAvailable('trusts a copy that lacks a release', '(await isConfirmed(sync())) && isTaken()', 'isTaken()'),
