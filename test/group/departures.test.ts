@@ -1,7 +1,10 @@
 import type { Group } from 'tutti'
 import { expect, test } from 'vitest'
+import { departuresFrom } from '../../src/membership/agreement/departures.js'
 import { loadRelease } from '../../src/sim/release.js'
+import { FEATURES, PRESENCE } from '../../src/wire/features.js'
 import { buildRelease, hasRelease, V0_2 } from '../compat/release.js'
+import { viewOf } from '../protocol/recovery/views.js'
 import { membersOf, newWorld } from './world.js'
 
 function departuresAt(group: Group): string[] {
@@ -46,6 +49,12 @@ test('a side that continues without a quorum does not know what became of the ot
   sim.partition(['c'])
   await sim.run(5_000)
   expect(logs).toEqual([['c excluded'], ['c excluded'], ['a unknown', 'b unknown']])
+})
+
+test('a decision without the feature does not tell a leaver from a dead process', () => {
+  const [closed, next] = [viewOf(1, 'a1', 'b1', 'c1'), { ...viewOf(2, 'a1'), features: FEATURES & ~PRESENCE }]
+  const { reasons } = departuresFrom(closed, next, { next, cut: [], into: null, merged: [], gone: [1] })
+  expect([...reasons.values()]).toEqual(['unknown', 'excluded'])
 })
 
 test.runIf(hasRelease(V0_2))('beside a member of 0.2, only silence is a known reason', async () => {

@@ -5,8 +5,10 @@ import { describe, expect, test } from 'vitest'
 import { nextView } from '../../src/membership/agreement/next-view.js'
 import { checkOptions } from '../../src/runtime/options.js'
 import { loadRelease } from '../../src/sim/release.js'
-import { FEATURES } from '../../src/wire/features.js'
+import { FEATURES, PRESENCE } from '../../src/wire/features.js'
 import { decodeMeta } from '../../src/wire/meta.js'
+import type { Profile } from '../../src/wire/profile.js'
+import type { Peer } from '../../src/wire/view-codec.js'
 import { buildRelease, hasRelease, V0_2 } from '../compat/release.js'
 import { peerOf, viewOf } from '../protocol/recovery/views.js'
 import { newWorld } from './world.js'
@@ -74,28 +76,36 @@ test.each([
   expect(() => checkOptions('api', { meta } as JoinOptions)).toThrow(message)
 })
 
-test('a view admits only the joiners whose metadata it has room for', () => {
-  const peers = Array.from({ length: 255 }, (_, i) => ({
+/** The members of the view after one whose members all have the most metadata. */
+function membersAfter(size: number, profiles: readonly Profile[]): readonly Peer[] {
+  const peers = Array.from({ length: size }, (_, i) => ({
     ...peerOf('a1'),
     name: `${i}`,
     incarnation: `${i}`,
     meta: sized(512),
   }))
   const view = { ...viewOf(1, 'a1'), members: peers, features: FEATURES, logged: false }
-  const joiners = [sized(512), sized(9), undefined].map((meta, i) => ({
-    ...{ peer: peerOf(`${'xyz'[i]}1`), profile: { features: FEATURES, meta } },
-    ...{ expect: 0, checkBodies: false, lineage: null, token: 0 },
+  const request = { expect: 0, checkBodies: false, lineage: 'another', token: 0 }
+  const joiners = profiles.map((profile, i) => ({
+    ...request,
+    profile,
+    peer: { ...peerOf(`${'xyz'[i]}1`), name: 'xyz'[i] },
   }))
   const knowledge = { received: new Set<string>(), profiles: new Map(), index: 0, isEmpty: true, token: 0 }
-  const { next } = nextView(
-    view,
-    peers,
-    peers[0],
-    joiners,
-    { ...knowledge, mayVote: () => true, hasChanges: () => false },
-    1,
+  return nextView(view, peers, peers[0], joiners, { ...knowledge, mayVote: () => true, hasChanges: () => false }, 1)
+    .next!.members
+}
+
+test('a view admits only the joiners whose metadata it has room for', () => {
+  const members = membersAfter(
+    255,
+    [sized(512), sized(9), undefined].map(meta => ({ features: FEATURES, meta })),
   )
-  expect(next!.members.slice(255).map(({ name }) => name)).toEqual([joiners[0].peer.name, joiners[2].peer.name])
+  expect(members.slice(255).map(({ name }) => name)).toEqual(['x', 'z'])
+})
+
+test('a view has no metadata if one of its members would drop it', () => {
+  expect(membersAfter(1, [{ features: FEATURES & ~PRESENCE }]).map(({ meta }) => meta)).toEqual([undefined, undefined])
 })
 
 test('a survey reports metadata', async () => {

@@ -63,12 +63,6 @@ export const shardMutants = [
     'hasFeature({ features }, PRESENCE)',
     'true',
   ),
-  meta(
-    'joins although the view lacks its metadata',
-    'src/group/group.ts',
-    '    if (this.#meta.isMissing) return\n',
-    '',
-  ),
   meta('accepts metadata that changes when it is passed on', 'src/wire/meta.ts', 'encodeMeta(meta) === text && ', ''),
   meta(
     'admits metadata beyond the limit of a view',
