@@ -12,6 +12,7 @@ import type { Batch, CheckpointId, Claim, Frame, VoterRecord } from './messages.
 import { Pacemaker } from './pacemaker.js'
 import type { Peer, Peers } from './peers.js'
 import { digestOf, type Roster } from './roster.js'
+import type { SnapshotStore } from './snapshot-store.js'
 import { Spacing, type Traffic } from './spacing.js'
 import { Notary, votesOf } from './statements.js'
 import type { FaultSink, Tally } from './tally.js'
@@ -32,6 +33,7 @@ export interface Membership {
   readonly signatures: SignaturePort
   readonly journal: ByzantineJournal | undefined
   readonly upgrade: Upgrade
+  readonly snapshots: SnapshotStore
   readonly roundTimeoutMs: number
   /** The operator says that this member has never run in the group. */
   readonly isFirstStart: boolean
@@ -212,7 +214,7 @@ export class Agreement {
     this.#checkpoint = offer
     if (offer?.value.digest !== before) this.#release()
     if (offer === undefined || !content.want([offer.value], offer.provider)) return null
-    const checkpoint = readCheckpoint(content.get(offer.value.digest)!)
+    const checkpoint = readCheckpoint(content.get(offer.value.digest)!, offer.value.digest)
     this.ledger.install(checkpoint)
     this.#membership.journal?.install(checkpoint)
     this.#enter(nowMs)
@@ -233,6 +235,7 @@ export class Agreement {
     const isWaiting = isActive || oldest !== undefined || this.#host.approvals.certified !== undefined
     const source = this.#catchUp.poll(height, isWaiting, reachable, roster.faultsMax, nowMs)
     if (source !== undefined) this.#host.send(source, { sync: { height } })
+    if (this.#membership.snapshots.download(this.#host.content)) this.#release()
   }
 
   /** A provider keeps the checkpoint that is being downloaded, even once it lists newer ones. */
@@ -314,7 +317,13 @@ export class Agreement {
     const decided = Array.from(this.#catchUp.decisions.values(), ({ value }) => value.batch)
     const proposed = [...this.#consensus.candidates, ...decided].flatMap(({ claims }) => claims)
     const checkpoints = this.#checkpoint === undefined ? [] : [this.#checkpoint.value]
-    this.#host.content.retain([...this.#pool.all, ...this.#promised, ...proposed, ...checkpoints])
+    this.#host.content.retain([
+      ...this.#pool.all,
+      ...this.#promised,
+      ...proposed,
+      ...checkpoints,
+      ...this.#membership.snapshots.wanted,
+    ])
   }
 
   #newNotary(): Notary {

@@ -29,6 +29,8 @@ export class Claimant {
   readonly sizer: BlockSizer
   readonly pauses = new Pauses()
   readonly #session: string
+  /** The ordinal of the last block with a message that somebody waits for. */
+  #awaited = 0
 
   constructor(session: string, members: number) {
     this.sizer = new BlockSizer(members)
@@ -40,8 +42,14 @@ export class Claimant {
     return this.decided + (this.open === null ? 1 : 2)
   }
 
+  /** A member that leaves waits for these. When all leave at once, none could wait for those of protocols. */
   get hasMessages(): boolean {
-    return this.writer.length > 0 || (this.open !== null && this.open.bytes.length > 0)
+    return this.decided < this.#awaited
+  }
+
+  /** The block that is being filled has a message that somebody waits for. */
+  noteMessage(): void {
+    this.#awaited = this.filling
   }
 
   /** Returns whether the open block is decided at that position. */

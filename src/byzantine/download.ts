@@ -1,3 +1,4 @@
+import { createHash, type Hash } from 'node:crypto'
 import { Backoff } from './backoff.js'
 import { allocate } from './block.js'
 import { FETCH_RANGES_MAX } from './messages.js'
@@ -11,8 +12,10 @@ const TURN_MS = 100
 const TURN_MS_MAX = 1_600
 /** Changing a sole provider discards its data, so a few lost packets must not cause that. */
 const SOLE_MISSES_MAX = 5
+/** Large content is hashed while it arrives, this much at a time, so that its end does not stall the event loop. */
+const HASH_BYTES = 1_048_576
 
-/** Identifies a block or a checkpoint. */
+/** Identifies a block, a checkpoint or a snapshot. */
 export interface ContentId {
   readonly digest: string
   readonly length: number
@@ -41,6 +44,9 @@ export class Download {
   /** By unit: 1 if it has arrived. */
   readonly #arrived: Uint8Array
   #missing: number
+  /** Of the first `#hashedBytes`. */
+  #hash: Hash | undefined
+  #hashedBytes = 0
   /** One bit for each rank whose packets are accepted. */
   #accepted: number
   #isSole = false
@@ -95,7 +101,9 @@ export class Download {
       arrived[i] = 1
     }
     if (fresh === 0) return false
-    this.#bytes.set(body, unit * UNIT_BYTES)
+    // B13: what has been hashed must not change.
+    const skipped = Math.max(0, this.#hashedBytes - unit * UNIT_BYTES)
+    this.#bytes.set(skipped === 0 ? body : body.subarray(skipped), unit * UNIT_BYTES + skipped)
     this.#missing -= fresh
     this.#received += fresh
     if (end >= this.#pushEnd) this.#pushEnd = 0
@@ -105,7 +113,8 @@ export class Download {
 
   /** Returns the complete content. If its digest is wrong, returns null and starts again. */
   verify(): Uint8Array | null {
-    if (digestOf(this.#bytes) === this.id.digest) return this.#bytes
+    const digest = this.#hash?.update(this.#bytes.subarray(this.#hashedBytes)).digest('hex') ?? digestOf(this.#bytes)
+    if (digest === this.id.digest) return this.#bytes
     this.#isSole = true
     this.#misses = SOLE_MISSES_MAX
     this.#received = this.#receivedAtTimeout = 0
@@ -157,6 +166,16 @@ export class Download {
     this.#arrived.fill(0)
     this.#missing = this.#arrived.length
     this.#accepted = 0
+    this.#hash = undefined
+    this.#hashedBytes = 0
+  }
+
+  /** @param end  the bytes before it have arrived */
+  #hashUpTo(end: number): void {
+    if (end - this.#hashedBytes < HASH_BYTES) return
+    this.#hash ??= createHash('sha256')
+    this.#hash.update(this.#bytes.subarray(this.#hashedBytes, end))
+    this.#hashedBytes = end
   }
 
   #request(unitsMax: number): number[] {
@@ -164,7 +183,8 @@ export class Download {
     const ranges: number[] = []
     this.#requested = this.#received = this.#receivedAtTimeout = 0
     this.#isAnswered = this.#isHearing = false
-    let unit = arrived.indexOf(0)
+    let unit = arrived.indexOf(0, this.#hashedBytes / UNIT_BYTES)
+    this.#hashUpTo(unit * UNIT_BYTES)
     while (unit >= 0 && this.#requested < unitsMax && ranges.length < 2 * FETCH_RANGES_MAX) {
       const begin = unit
       for (; arrived[unit] === 0 && this.#requested < unitsMax; unit++) this.#requested++

@@ -5,6 +5,7 @@ import type { MemberEngine } from '../engine/member-engine.js'
 import type { Blocker } from '../engine/member-status.js'
 import { SendMeter } from '../engine/send-meter.js'
 import { TuttiError } from '../errors.js'
+import { type Lane, PROTOCOL } from '../multicast/lane.js'
 import type { Endpoint, Health, Member, Sending, SendLimit } from '../types.js'
 import { countDrop, newCounters, noteSource } from '../view/counters.js'
 import type { EngineConfig } from '../view/environment.js'
@@ -36,7 +37,7 @@ import { Claimant } from './claimant.js'
 import { ContentStore } from './content-store.js'
 import { Handover, removal } from './handover.js'
 import { HealthWatch, type OwnState } from './health-watch.js'
-import { Ledger, type ParsedEntry, writeCheckpoint } from './ledger.js'
+import { type Checkpoint, checkpointHead, checkpointOf, Ledger, type ParsedEntry } from './ledger.js'
 import {
   type Accusation,
   type Claim,
@@ -197,8 +198,9 @@ export class ByzantineEngine implements MemberEngine {
     if (counters.droppedPackets > droppedPackets) noteSource(counters, from, counters.droppedPackets - droppedPackets)
   }
 
-  submit(data: Uint8Array, _to: string | null, messageClass: number): number {
+  submit(data: Uint8Array, _to: string | null, messageClass: number, lane?: Lane): number {
     if (this.#claimant.writer.add(data, tagOfClass(messageClass), this.#blockBytes)) {
+      if (lane !== PROTOCOL) this.#claimant.noteMessage()
       this.counters.messagesOut++
       return TAKEN
     }
@@ -296,7 +298,7 @@ export class ByzantineEngine implements MemberEngine {
     this.#handover = new Handover(roster, rank, this.#ledger, this.#peers, listed)
     this.#windowBytes = this.#window()
     this.#transmitter = new Transmitter(config, roster, this.#peers, this.#writer, peer => this.#isFarBehind(peer))
-    this.#supplier = new Supplier(this.#ledger, this.#content, this.#transmitter, this.counters)
+    this.#supplier = new Supplier(this.#ledger, this.#content, membership.snapshots, this.#transmitter, this.counters)
     this.#blockBytes = this.#blockSize([])
     this.#agreement = new Agreement(
       membership,
@@ -735,12 +737,17 @@ export class ByzantineEngine implements MemberEngine {
     const { position } = entry
     this.#publisher.deliver(entry, this.#claimant.decided | 0, source)
     if (entry.decision.batch.succession !== undefined) this.#publisher.succeed(position)
-    if (position.weight === 0)
-      this.#publisher.checkpoint({ save: state => this.#save(position, state) }, position.index)
+    if (position.weight > 0) return
+    this.#publisher.checkpoint(
+      {
+        head: checkpointHead(position),
+        save: made => this.#save(position, made && checkpointOf(made.chunks, made.digest)),
+      },
+      position.index,
+    )
   }
 
-  #save(position: Position, state: readonly Uint8Array[] | null): void {
-    const checkpoint = state && writeCheckpoint(position, state)
+  #save(position: Position, checkpoint: Checkpoint | null): void {
     if (!this.#ledger.addCheckpoint(position.height, checkpoint)) return
     if (checkpoint !== null) this.#membership.journal?.save(checkpoint)
     this.#announce()

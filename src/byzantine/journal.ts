@@ -1,11 +1,15 @@
+import { deferred } from '../async.js'
 import { TuttiError } from '../errors.js'
 import { RECORD_TYPES } from '../log/record.js'
 import { EPOCHS_LOG_VERSION } from '../log/segment.js'
 import type { LogEntry, LogPort } from '../ports.js'
 import { type Checkpoint, type Entry, Ledger, readCheckpoint } from './ledger.js'
 import { foreign, LogOwner } from './log-owner.js'
-import { type Batch, type Certified, JOURNAL_RECORD, type VoterRecord } from './messages.js'
+import { type Batch, type Certified, JOURNAL_RECORD, type SnapshotPart, type VoterRecord } from './messages.js'
+import type { Rope } from './rope.js'
 import { digestOf, type Roster } from './roster.js'
+import { SnapshotLog } from './snapshot-log.js'
+import { SnapshotStore } from './snapshot-store.js'
 
 const CHUNK_BYTES = 1_048_576
 /** A member that does not vote never waits for a sync, and could outrun its disk. */
@@ -22,7 +26,7 @@ export interface JournalSink {
   failed(error: TuttiError): void
 }
 
-/** The log of a Byzantine member: its votes, the decisions, the blocks of both, and two checkpoints. */
+/** The log of a Byzantine member: its votes, the decisions, the blocks of both, large snapshots, and two checkpoints. */
 export class ByzantineJournal {
   readonly ledger: Ledger
   /** The last record of the voter. Null: the log does not show that this member may vote. */
@@ -31,12 +35,15 @@ export class ByzantineJournal {
   readonly blocks = new Map<string, Uint8Array>()
   /** The last batch of an epoch is not on disk yet, so this member must not relieve a removed one. */
   isEndingEpoch = false
+  readonly snapshots = new SnapshotStore()
+  readonly snapshotLog = new SnapshotLog(this.snapshots, part => this.#appendSnapshot(part))
   readonly #port: LogPort
   readonly #owner: LogOwner
   #sink!: JournalSink
   /** By height at which a checkpoint is due: the number of the decision's record. */
   readonly #boundaries = new Map<number, number>()
-  #unsynced: { readonly number: number; readonly stored: () => void }[] = []
+  #unsynced: { readonly number: number; readonly stored: () => void; failed?(error: TuttiError): void }[] = []
+  #failure: TuttiError | undefined
   #written: number
   #isFull = false
   #isClosed = false
@@ -93,8 +100,17 @@ export class ByzantineJournal {
         sink.progressed()
       },
       stalled: ms => sink.stalled(ms),
-      failed: error => sink.failed(error),
+      failed: error => {
+        this.#failure = error
+        for (const { failed } of this.#unsynced) failed?.(error)
+        sink.failed(error)
+      },
     })
+  }
+
+  /** The rules of level 1 apply, so earlier releases must refuse the log. */
+  raiseVersion(): void {
+    this.#port.raiseVersion?.(EPOCHS_LOG_VERSION)
   }
 
   /** @param blocks  of the record's batch */
@@ -133,7 +149,8 @@ export class ByzantineJournal {
     this.isEndingEpoch = false
   }
 
-  #save({ height, bytes }: Checkpoint, upTo: number, failed: (error: TuttiError) => void): void {
+  #save(checkpoint: Checkpoint, upTo: number, failed: (error: TuttiError) => void): void {
+    const { height, bytes } = checkpoint
     for (const due of this.#boundaries.keys()) if (due <= height) this.#boundaries.delete(due)
     this.#areFoundersDue = true
     // The voter's last record may be among those that the checkpoint replaces.
@@ -141,12 +158,21 @@ export class ByzantineJournal {
     this.#saves++
     const isNeeded = this.#isInstalling ? () => !this.#isClosed : undefined
     this.#saving = this.#saving
+      .then(() => this.snapshotLog.carryOver(this.#port.checkpoints.at(-1) ?? 0, checkpoint))
       .then(() => this.#port.save(upTo, chunksOf(bytes), isNeeded))
       .then(() => this.#port.release(this.#port.checkpoints.at(-2) ?? 0), failed)
       .then(() => {
         if (--this.#saves === 0) this.#isInstalling = false
         this.#sink.progressed()
       })
+  }
+
+  #appendSnapshot(part: SnapshotPart): { number: number; synced: Promise<void> } {
+    if (this.#failure !== undefined) throw this.#failure
+    const { promise, resolve, reject } = deferred<void>()
+    const number = this.#port.append([this.#record(null, null, part)], true)
+    this.#unsynced.push({ number, stored: resolve, failed: reject })
+    return { number, synced: promise }
   }
 
   #newBlocks(batch: Batch | null, blocks: readonly Uint8Array[]): LogEntry[] {
@@ -157,12 +183,12 @@ export class ByzantineJournal {
     })
   }
 
-  #record(voter: VoterRecord | null, decision: Certified | null): LogEntry {
+  #record(voter: VoterRecord | null, decision: Certified | null, snapshot: SnapshotPart | null = null): LogEntry {
     const { roster } = this.ledger
     const founders = this.#areFoundersDue ? this.#owner.founders.members : []
     if (roster.epoch.number > 0 || voter?.batch?.succession) this.#port.raiseVersion?.(EPOCHS_LOG_VERSION)
     this.#areFoundersDue = false
-    const body = JOURNAL_RECORD.encode({ ...this.#owner.markIn(roster), voter, decision, founders })
+    const body = JOURNAL_RECORD.encode({ ...this.#owner.markIn(roster), voter, decision, founders, snapshot })
     return { type: RECORD_TYPES.byzantine, body: [body] }
   }
 
@@ -172,7 +198,7 @@ export class ByzantineJournal {
       for (const { number, type, body } of records) {
         if (type === RECORD_TYPES.block) this.blocks.set(digestOf(body), new Uint8Array(body))
         else {
-          const decision = this.#read(type, body)
+          const decision = this.#read(type, body, number)
           while (saved[0] < number) await this.#load(saved.shift()!)
           if (decision !== null) this.#replay(decision, number)
         }
@@ -181,14 +207,15 @@ export class ByzantineJournal {
     if (saved.length > 0) throw foreign('a crash-tolerant group')
   }
 
-  #read(type: number, body: Uint8Array): Certified | null {
+  #read(type: number, body: Uint8Array, number: number): Certified | null {
     if (type === RECORD_TYPES.lost)
       throw new TuttiError('ERR_TUTTI_LOG_CORRUPT', 'a salvaged log may lack votes: start with an empty directory')
     const record = type === RECORD_TYPES.byzantine ? JOURNAL_RECORD.decode(body) : null
     if (record === null) throw foreign('a crash-tolerant group')
     const isOwn = this.#owner.recognize(record)
+    if (record.snapshot !== null) this.snapshotLog.recover(record.snapshot, number)
     // An empty record marks the place of an installed checkpoint.
-    if (record.voter === null && record.decision === null) this.blocks.clear()
+    else if (record.voter === null && record.decision === null) this.blocks.clear()
     // B29: the votes of an earlier key say nothing about those of this one.
     if (isOwn) this.voter = record.voter ?? this.voter
     return record.decision
@@ -214,6 +241,6 @@ export class ByzantineJournal {
 
 const firstRecordOf = ({ checkpoints }: LogPort): number => checkpoints.at(-2) ?? 1
 
-async function* chunksOf(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
+async function* chunksOf(bytes: Rope): AsyncGenerator<Uint8Array> {
   for (let at = 0; at < bytes.length; at += CHUNK_BYTES) yield bytes.subarray(at, at + CHUNK_BYTES)
 }

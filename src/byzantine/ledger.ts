@@ -2,6 +2,7 @@ import { invariant } from '../errors.js'
 import { readU32 } from '../wire/header.js'
 import { type Run, readBlock } from './block.js'
 import { type Batch, type Certified, type CheckpointId, POSITION, type Position, type Succession } from './messages.js'
+import { type Content, Rope } from './rope.js'
 import { digestOf, epochOf, type Roster } from './roster.js'
 import { batchDigest } from './statements.js'
 
@@ -29,25 +30,38 @@ export interface ParsedEntry extends Entry {
 
 /** The size of the position, the position, and the state of the services and the application. */
 export interface Checkpoint extends CheckpointId {
-  readonly bytes: Uint8Array
+  readonly bytes: Rope
   readonly position: Position
+  /** Reading it copies the bytes of a checkpoint that this member has made. */
   readonly state: Uint8Array
 }
 
-export function writeCheckpoint(position: Position, state: readonly Uint8Array[]): Checkpoint {
+/** The bytes of a checkpoint before its state. */
+export function checkpointHead(position: Position): Uint8Array {
   const head = POSITION.encode(position)
   const size = Buffer.alloc(4)
   size.writeUInt32BE(head.length)
-  return readCheckpoint(Buffer.concat([size, head, ...state]))
+  return Buffer.concat([size, head])
 }
 
-export function readCheckpoint(bytes: Uint8Array): Checkpoint {
-  const end = 4 + readU32(bytes, 0)
+export function checkpointOf(chunks: readonly Uint8Array[], digest: string): Checkpoint {
+  const bytes = new Rope(chunks)
+  const end = 4 + readU32(bytes.subarray(0, 4), 0)
   const position = POSITION.decode(bytes.subarray(4, end))
   invariant(position !== null, 'a checkpoint comes from an honest member')
-  const { length } = bytes
-  return { height: position.height, digest: digestOf(bytes), length, bytes, position, state: bytes.subarray(end) }
+  return {
+    height: position.height,
+    digest,
+    length: bytes.length,
+    bytes,
+    position,
+    get state() {
+      return bytes.subarray(end)
+    },
+  }
 }
+
+export const readCheckpoint = (bytes: Uint8Array, digest = digestOf(bytes)): Checkpoint => checkpointOf([bytes], digest)
 
 /** The decided history that a member keeps for others: two checkpoints, and the batches since the older one. */
 export class Ledger {
@@ -113,7 +127,7 @@ export class Ledger {
     return entries.reduce((sum, { decision }) => sum + weightOf(decision.batch) - HEIGHT_BYTES, 0)
   }
 
-  content(digest: string): Uint8Array | undefined {
+  content(digest: string): Content | undefined {
     return this.#blocks.get(digest) ?? this.checkpoints.find(each => each.digest === digest)?.bytes
   }
 

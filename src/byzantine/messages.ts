@@ -128,6 +128,15 @@ const position = struct({
   incarnations: list(id),
 })
 const voterRecord = struct({ height: count, round: count, change: optional(change), batch: optional(batch), lock })
+const snapshotPart = struct({
+  name: text,
+  version: count,
+  digest,
+  length: count,
+  baseVersion: count,
+  offset: count,
+  bytes,
+})
 const journalRecord = struct({
   roster: digest,
   owner: count,
@@ -135,6 +144,7 @@ const journalRecord = struct({
   decision: optional(certified),
   founders: list(listedMember),
   author: omissible(listedMember),
+  snapshot: optional(snapshotPart),
 })
 
 export type Epoch = ReturnType<typeof epoch>
@@ -156,6 +166,7 @@ export type Report = ReturnType<typeof report>
 export type Accusation = ReturnType<typeof accusation>
 export type Frame = Partial<ReturnType<typeof frame>>
 export type Position = ReturnType<typeof position>
+export type SnapshotPart = ReturnType<typeof snapshotPart>
 export type VoterRecord = ReturnType<typeof voterRecord>
 
 export interface Codec<T> {

@@ -25,6 +25,7 @@ import { CONTROL_BYTES_MAX, controlBytesOf, TRAIN_BYTES_MAX } from '../wire/limi
 import { trainBytes } from '../wire/packer.js'
 import { allocate } from './block.js'
 import { FRAME, type Frame } from './messages.js'
+import type { Content } from './rope.js'
 
 /** Data is addressed in units, so that members with different packet sizes can supply parts of one block. */
 export const UNIT_BYTES = 64
@@ -57,10 +58,10 @@ export const numberOf = (bytes: Uint8Array, at: number): number =>
 /** How far the packet number `a` is ahead of `b`. They have 22 bits on the wire, and wrap. */
 export const aheadOf = (a: number, b: number): number => ((a - b) << 10) >> 10
 
-/** Bytes of a block or a checkpoint that are still to be sent. `begin` is a multiple of UNIT_BYTES. */
+/** Bytes of a block, a checkpoint or a snapshot that are still to be sent. `begin` is a multiple of UNIT_BYTES. */
 export interface Part {
   readonly digest: string
-  readonly bytes: Uint8Array
+  readonly bytes: Content
   begin: number
   readonly end: number
 }

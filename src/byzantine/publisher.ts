@@ -72,7 +72,7 @@ export class Publisher {
   /** Emits the view at a position. @param restore  the checkpoint from which the application continues */
   begin(lineage: string, position: Position, restore: Uint8Array | undefined): void {
     const event = this.#enter(lineage, position, false)
-    if (restore !== undefined) this.checkpoint({ restore, members: this.#members }, position.index)
+    this.checkpoint({ restore, members: this.#members }, position.index)
     this.#outbox.deliveries.push(event)
   }
 

@@ -7,6 +7,8 @@ import type { Checkpoint, Ledger } from './ledger.js'
 import type { Fetch } from './messages.js'
 import { UNIT_BYTES } from './packets.js'
 import type { Peer } from './peers.js'
+import type { Content } from './rope.js'
+import type { SnapshotStore } from './snapshot-store.js'
 import type { Transmitter } from './transmitter.js'
 
 /** What one more datagram costs, in bytes of data. */
@@ -18,14 +20,22 @@ const LOAN_MS = 5_000
 export class Supplier {
   readonly #ledger: Ledger
   readonly #content: ContentStore
+  readonly #snapshots: SnapshotStore
   readonly #transmitter: Transmitter
   readonly #counters: Counters
   /** Behind a slow port, a download can take longer than the ledger keeps a checkpoint. */
   #loan: { readonly checkpoint: Checkpoint; untilMs: number } | undefined
 
-  constructor(ledger: Ledger, content: ContentStore, transmitter: Transmitter, counters: Counters) {
+  constructor(
+    ledger: Ledger,
+    content: ContentStore,
+    snapshots: SnapshotStore,
+    transmitter: Transmitter,
+    counters: Counters,
+  ) {
     this.#ledger = ledger
     this.#content = content
+    this.#snapshots = snapshots
     this.#transmitter = transmitter
     this.#counters = counters
   }
@@ -46,7 +56,11 @@ export class Supplier {
   data({ digest, ranges }: Fetch, peer: Peer, to: Endpoint, nowMs: number): void {
     const backlog = this.#transmitter.backlogOf(peer, to, nowMs)
     if (ranges.length === 0) return backlog.cancel(digest)
-    const bytes = this.#content.get(digest) ?? this.#lend(digest, nowMs) ?? this.#ledger.content(digest)
+    const bytes =
+      this.#content.get(digest) ??
+      this.#lend(digest, nowMs) ??
+      this.#ledger.content(digest) ??
+      this.#snapshots.content(digest)
     // A member that repeats its request cannot know which part is on its way.
     if (bytes === undefined || !backlog.accepts(digest) || this.#transmitter.isPushing(digest)) return
     for (let i = 0; i + 1 < ranges.length; i += 2) {
@@ -63,7 +77,7 @@ export class Supplier {
     if (this.#loan !== undefined && nowMs >= this.#loan.untilMs) this.#loan = undefined
   }
 
-  #lend(digest: string, nowMs: number): Uint8Array | undefined {
+  #lend(digest: string, nowMs: number): Content | undefined {
     const checkpoint = this.#loan?.checkpoint ?? this.#ledger.checkpoints.find(each => each.digest === digest)
     if (checkpoint?.digest !== digest) return undefined
     this.#loan = { checkpoint, untilMs: nowMs + LOAN_MS }

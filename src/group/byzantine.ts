@@ -5,6 +5,7 @@ import { ByzantineJournal } from '../byzantine/journal.js'
 import type { Ledger } from '../byzantine/ledger.js'
 import { groupTagOf } from '../byzantine/packets.js'
 import { Roster } from '../byzantine/roster.js'
+import { SnapshotStore } from '../byzantine/snapshot-store.js'
 import { Upgrade } from '../byzantine/upgrade.js'
 import { TuttiError } from '../errors.js'
 import type { Ports } from '../ports.js'
@@ -30,7 +31,18 @@ export async function openByzantineMode(options: CheckedOptions, ports: Ports): 
   const { signatures } = roster
   const upgrade = new Upgrade(roster, options.name, signatures)
   const { roundTimeoutMs, firstStart: isFirstStart, twin: isTwin } = options.byzantine!
-  const membership: Membership = { roster, listed, journal, signatures, upgrade, roundTimeoutMs, isFirstStart, isTwin }
+  const snapshots = journal?.snapshots ?? new SnapshotStore()
+  const membership: Membership = {
+    roster,
+    listed,
+    journal,
+    signatures,
+    upgrade,
+    snapshots,
+    roundTimeoutMs,
+    isFirstStart,
+    isTwin,
+  }
   return {
     plainTag: groupTagOf(options.group),
     mayLie: true,
@@ -49,10 +61,11 @@ function rosterIn({ roster, previous, position }: Ledger, listed: Roster, name: 
   throw new TuttiError('ERR_TUTTI_OPTION', problem)
 }
 
-function startServices({ listed, journal, upgrade }: Membership, host: ModeHost): ModeServices {
+function startServices(membership: Membership, host: ModeHost): ModeServices {
+  const { listed, journal } = membership
   const { context, registry, events, diagnostics, disk, transferListener, logFailed } = host
   const founders = journal?.ledger.founders ?? listed
-  const replicas = new ByzantineReplicas(registry.channel(BYZANTINE_STATES_CHANNEL), context, founders, upgrade)
+  const replicas = new ByzantineReplicas(registry.channel(BYZANTINE_STATES_CHANNEL), context, founders, membership)
   const reconfigurer = registry.register(MEMBERS_CHANNEL, channel => new Reconfigurer(channel, context, listed))
   const transfer = new CheckpointTransfer(replicas, context, events, transferListener)
   journal?.start({

@@ -16,7 +16,10 @@ export const LOG_VERSION = 1
 export const BYZANTINE_LOG_VERSION = 2
 /** Earlier releases would skip the seats in a view, and restart the group without a majority of them. */
 export const SEATS_LOG_VERSION = 3
-/** Earlier releases would skip a change of members in a Byzantine group, and vote again in an epoch that has ended. */
+/**
+ * Earlier releases would skip a change of members in a Byzantine group, and vote again in an epoch that has ended. Nor can
+ * they read the checkpoints and snapshots of level 1.
+ */
 export const EPOCHS_LOG_VERSION = 4
 export const LOG_VERSION_MAX = EPOCHS_LOG_VERSION
 const CRC_AT = FILE_HEADER_BYTES - 4

@@ -234,7 +234,7 @@ describe('replicated states', () => {
     table.upgrade()
     expect(table.change('old0', 0, 1, change)).toBe(false)
     compact(table)
-    restored.restore(table.encode())
+    restored.restore(structuredClone(table.content))
     expect(fill(restored, 'new')).not.toContain(false)
   })
 

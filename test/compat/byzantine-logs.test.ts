@@ -1,18 +1,23 @@
 import { execFileSync } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
+import { setTimeout as delay } from 'node:timers/promises'
 import { join } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 import { expect, test } from 'vitest'
 import { loopback, temporaryDirectory, until } from './loopback.js'
 import { ROOT } from './release.js'
 
-/** Four logs with checkpoints, and the keys that were made for them. */
-const FIXTURE = `${ROOT}test/compat/format-2.tar.gz`
 const NAMES = ['a', 'b', 'c', 'd']
 const ENTRIES = new Map<string, unknown>([
   ['tagged', [undefined, 2n ** 70n, Float32Array.of(1.5), JSON.parse('{"__proto__":1}')]],
   ...Array.from({ length: 12 }, (_, i) => [`key ${i}`, i] as const),
 ])
+
+/** They put large snapshots into the checkpoints and the records. */
+const LARGE = new Map<string, unknown>(['w', 'x', 'y', 'z'].map(key => [key, key.repeat(40_000)]))
+
+/** Four logs with checkpoints, and the keys that were made for them. */
+const fixtureOf = (format: number) => `${ROOT}test/compat/format-${format}.tar.gz`
 
 function start(dir: string, name: string, { port } = loopback(), log = name) {
   const members = Object.fromEntries(NAMES.map(name => [name, readFileSync(`${dir}/keys/${name}.pub`)]))
@@ -37,26 +42,35 @@ async function withMaps(dir: string, use: (maps: ReplicatedMap<unknown>[]) => Pr
   }
 }
 
-test('logs of format 2 open whole, and can be continued', async () => {
-  if (process.env.RECORD_BYZANTINE) await record()
+test.each([
+  [2, ENTRIES],
+  [4, new Map([...ENTRIES, ...LARGE])],
+])('logs of format %i open whole, and can be continued', async (format, entries) => {
+  if (process.env.RECORD_BYZANTINE === String(format)) await record(format, entries)
   const dir = temporaryDirectory()
-  execFileSync('tar', ['-xzf', FIXTURE, '-C', dir])
+  execFileSync('tar', ['-xzf', fixtureOf(format), '-C', dir])
   await expect(start(dir, 'a', loopback(), 'b')).rejects.toThrow('the log belongs to the member b')
+  const formats = () =>
+    readdirSync(`${dir}/a`)
+      .filter(name => name.endsWith('.log'))
+      .map(name => readFileSync(`${dir}/a/${name}`)[4])
   await withMaps(dir, async maps => {
-    await maps[0].set('new', true)
+    // The first writes start the rules of level 1, which earlier releases must refuse.
+    do await maps[0].set('new', true)
+    while (!formats().includes(4))
     await until(() => maps.every(map => map.has('new')))
-    for (const map of maps) expect(new Map(map)).toEqual(new Map([...ENTRIES, ['new', true]]))
+    for (const map of maps) expect(new Map(map)).toEqual(new Map([...entries, ['new', true]]))
   })
-  const files = readdirSync(`${dir}/a`).filter(name => /\.(log|state)$/.test(name))
-  const formats = files.map(name => `${name.split('.')[1]} ${readFileSync(`${dir}/a/${name}`)[4]}`)
-  expect(new Set(formats)).toEqual(new Set(['log 2', 'state 2']))
 })
 
-async function record() {
+async function record(format: number, entries: ReadonlyMap<string, unknown>) {
   const dir = temporaryDirectory()
   execFileSync(process.execPath, [`${ROOT}dist/src/cli/main.js`, 'key', ...NAMES, '--dir', `${dir}/keys`])
   await withMaps(dir, async ([map]) => {
-    for (const [key, value] of ENTRIES) await map.set(key, value)
+    for (const [key, value] of entries) {
+      await map.set(key, value)
+      if (LARGE.has(key)) await delay(2_000)
+    }
   })
-  execFileSync('tar', ['-czf', FIXTURE, '--exclude=reserve*', '-C', dir, 'keys', ...NAMES])
+  execFileSync('tar', ['-czf', fixtureOf(format), '--exclude=reserve*', '-C', dir, 'keys', ...NAMES])
 }

@@ -1,3 +1,4 @@
+import type { Snapshot } from '../../byzantine/snapshot-store.js'
 import type { CheckpointTask, DeliveredEvent, Delivery, StateEvent } from '../../delivery.js'
 import { TuttiError } from '../../errors.js'
 import type { MemberContext } from '../../runtime/context.js'
@@ -7,11 +8,25 @@ import type { GroupState, Member } from '../../types.js'
 import { readU32 } from '../../wire/header.js'
 import { chunksOf, messageOf, SNAPSHOT_PARTS_PER_TURN } from '../chunks.js'
 import type { ByzantineReplicas } from './replicas.js'
+import type { Steps } from './scheduler.js'
+import { digestInSteps } from './snapshot-codec.js'
+import { imageOf, type TableImage } from './table-codec.js'
 
 /** The engine keeps two checkpoints, so an older one that the application has not reached is useless. */
 const DRAFTS_MAX = 2
+const LOST_DRAFTS_MAX = 8
 
-type Save = Extract<CheckpointTask, { save: unknown }>['save']
+type Task = Extract<CheckpointTask, { save: unknown }>
+
+/** A checkpoint that is being made. It is encoded once it has the large snapshots and the application's state. */
+interface Draft {
+  readonly task: Task
+  readonly table: TableImage
+  snapshots?: readonly Snapshot[]
+  state?: readonly Uint8Array[]
+  encoding?: Steps
+  stopCollecting?: () => void
+}
 
 /**
  * Fills and restores the checkpoints of a Byzantine group: the size of the table of replicated states, the table, and
@@ -27,11 +42,13 @@ export class CheckpointTransfer implements Transfer {
   readonly #context: MemberContext
   readonly #events: EventQueue
   readonly #listener: TransferListener
-  /** Checkpoints that await the application's snapshot, oldest first. */
-  readonly #drafts = new Map<Save, Uint8Array[]>()
+  /** Oldest first. */
+  readonly #drafts = new Set<Draft>()
   #restoring = Promise.resolve(null)
   #hasMessages = false
   #hasWarned = false
+  /** Since the last checkpoint that was made. */
+  #lostDrafts = 0
   #hasFailed = false
 
   constructor(replicas: ByzantineReplicas, context: MemberContext, events: EventQueue, listener: TransferListener) {
@@ -42,8 +59,9 @@ export class CheckpointTransfer implements Transfer {
   }
 
   exchange({ checkpoint, index }: StateEvent): void {
-    if ('save' in checkpoint!) this.#save(checkpoint.save)
+    if ('save' in checkpoint!) this.#save(checkpoint)
     else if ('after' in checkpoint!) this.#replicas.succeed(checkpoint.before, checkpoint.after)
+    else if (checkpoint!.restore === undefined) this.#replicas.enter(checkpoint!.members)
     else this.#restore(checkpoint!.restore, checkpoint!.members, index)
   }
 
@@ -60,7 +78,7 @@ export class CheckpointTransfer implements Transfer {
   }
 
   abandon(): void {
-    this.#drafts.clear()
+    for (const draft of this.#drafts) this.#forget(draft)
   }
 
   end(done: () => void): void {
@@ -68,41 +86,83 @@ export class CheckpointTransfer implements Transfer {
     done()
   }
 
-  #save(save: Save): void {
+  #save(task: Task): void {
     const { state } = this.#context.options
-    const table = this.#replicas.table.encode()
-    const size = Buffer.alloc(4)
-    size.writeUInt32BE(table.length)
-    this.#drafts.set(save, [size, table])
-    if (this.#drafts.size > DRAFTS_MAX) this.#finish(this.#drafts.keys().next().value!, null)
+    const draft: Draft = { task, table: imageOf(this.#replicas.table.content) }
+    if (this.#drafts.size === DRAFTS_MAX) this.#conclude(this.#drafts.values().next().value!)
+    this.#drafts.add(draft)
+    draft.stopCollecting = this.#replicas.keeper.collect(draft.table.needs, snapshots =>
+      this.#fill(draft, { snapshots }),
+    )
     if (state === undefined) {
       this.#warnOfLoss()
-      return this.#finish(save, [])
+      return this.#fill(draft, { state: [] })
     }
     // The application's state is not in place while it is being restored.
-    if (this.provider === undefined) this.#events.mark(() => void this.#snapshot(state, save))
-    else this.#events.source(() => this.#snapshot(state, save).then(() => null))
+    if (this.provider === undefined) this.#events.mark(() => void this.#snapshot(state, draft))
+    else this.#events.source(() => this.#snapshot(state, draft).then(() => null))
   }
 
-  async #snapshot(state: GroupState, save: Save): Promise<void> {
-    if (!this.#drafts.has(save)) return
+  async #snapshot(state: GroupState, draft: Draft): Promise<void> {
+    if (!this.#drafts.has(draft)) return
     const { nextTurn, reporter } = this.#context
+    const chunks: Uint8Array[] = []
     try {
-      const chunks: Uint8Array[] = []
       for await (const chunk of chunksOf(await state.snapshot(), { nextTurn, partsPerTurn: SNAPSHOT_PARTS_PER_TURN }))
         chunks.push(Buffer.from(chunk))
-      this.#finish(save, chunks)
     } catch (cause) {
-      this.#finish(save, null)
-      reporter.alert(new TuttiError('ERR_TUTTI_STATE', `state.snapshot failed: ${messageOf(cause)}`, { cause }))
+      this.#finish(draft, null)
+      return reporter.alert(new TuttiError('ERR_TUTTI_STATE', `state.snapshot failed: ${messageOf(cause)}`, { cause }))
     }
+    this.#fill(draft, { state: chunks })
   }
 
-  #finish(save: Save, chunks: Uint8Array[] | null): void {
-    const draft = this.#drafts.get(save)
-    if (draft === undefined || this.#context.lifecycle.isClosed) return
-    save(chunks && [...draft, ...chunks])
-    this.#drafts.delete(save)
+  #fill(draft: Draft, part: Pick<Draft, 'snapshots' | 'state'>): void {
+    const { snapshots, state } = Object.assign(draft, part)
+    if (snapshots === undefined || state === undefined || !this.#drafts.has(draft)) return
+    // The engine takes checkpoints only in their order.
+    for (const older of this.#drafts) {
+      if (older === draft) break
+      this.#conclude(older)
+    }
+    draft.encoding = this.#encode(draft, snapshots, state)
+    this.#replicas.scheduler.start(draft.encoding)
+  }
+
+  *#encode(draft: Draft, snapshots: readonly Snapshot[], state: readonly Uint8Array[]): Steps {
+    const table = yield* draft.table.encode(snapshots)
+    const size = Buffer.alloc(4)
+    size.writeUInt32BE(table.reduce((sum, { length }) => sum + length, 0))
+    const chunks = [draft.task.head, size, ...table, ...state]
+    this.#finish(draft, { chunks, digest: yield* digestInSteps(chunks) })
+  }
+
+  /** Completes a draft now, or gives it up if it still waits. */
+  #conclude(draft: Draft): void {
+    if (draft.encoding !== undefined) return this.#replicas.scheduler.finish(draft.encoding)
+    if (draft.snapshots === undefined) this.#warnOfSnapshots()
+    this.#finish(draft, null)
+  }
+
+  #finish(draft: Draft, content: Parameters<Task['save']>[0]): void {
+    if (!this.#drafts.has(draft) || this.#context.lifecycle.isClosed) return
+    if (content !== null) this.#lostDrafts = 0
+    this.#forget(draft)
+    draft.task.save(content)
+  }
+
+  #forget(draft: Draft): void {
+    draft.stopCollecting?.()
+    this.#drafts.delete(draft)
+  }
+
+  /** One lost checkpoint is harmless: the next one follows. */
+  #warnOfSnapshots(): void {
+    const { lifecycle, reporter } = this.#context
+    if (!lifecycle.hasJoined || ++this.#lostDrafts !== LOST_DRAFTS_MAX) return
+    const problem = `${LOST_DRAFTS_MAX} checkpoints in a row were skipped, because the snapshot of a replicated state had not arrived`
+    const remedy = 'open the state at this member too, or give it a faster link'
+    reporter.warn('TUTTI_CHECKPOINT_SKIPPED', `${problem}, so the log and the memory grow: ${remedy}`)
   }
 
   #warnOfLoss(): void {
@@ -117,6 +177,7 @@ export class CheckpointTransfer implements Transfer {
     const { options, lifecycle, self } = this.#context
     const { state } = options
     const end = 4 + readU32(checkpoint, 0)
+    for (const draft of this.#drafts) this.#forget(draft)
     this.#replicas.restore(checkpoint.subarray(4, end), members)
     if (state === undefined) return
     const restore = (): Promise<null> => this.#restoreState(state, checkpoint.subarray(end), index)

@@ -1,22 +1,44 @@
-import { digestOf } from '../../byzantine/roster.js'
+import { type Deferred, deferred } from '../../async.js'
+import type { Snapshot } from '../../byzantine/snapshot-store.js'
 import { TuttiError } from '../../errors.js'
 import type { Reporter } from '../../runtime/context.js'
-import type { Member } from '../../types.js'
 import { messageOf } from '../chunks.js'
 import { isKey, MAP_MACHINE } from '../machines/map.js'
-import { packChange, packState, unpackState } from '../msgpack/index.js'
-import { decoderOf, type Machine, snapshotOf } from '../replica/machine.js'
+import { packChange, unpackState } from '../msgpack/index.js'
+import type { Machine } from '../replica/machine.js'
 import { Replica, type ReplicaBackend } from '../replica/replica.js'
+import { guarded, type Scheduler, type Steps } from './scheduler.js'
+import { decodeSnapshot, encodeSnapshot, ITEM_COST, partsOf } from './snapshot-codec.js'
+import type { Source, SourceChange } from './snapshot-keeper.js'
 import { type StoredChange, type StoredState, versionOf } from './state-table.js'
 
 export const encodeChange = (change: unknown): Uint8Array => packChange(change, { forOldMembers: false })
 
+/** A change is decoded, encoded again and applied. */
+const APPLY_SLOWDOWN = 2
+
 /** This member's snapshot at the version that the table asks for. */
-export interface Candidate {
-  readonly version: number
-  readonly bytes: Uint8Array
-  readonly digest: string
+export interface Candidate extends Snapshot {
   stage: 'new' | 'attested' | 'certified' | 'disputed'
+}
+
+export interface CopyHost extends Omit<ReplicaBackend<unknown, unknown>, 'state'> {
+  readonly reporter: Reporter
+  readonly scheduler: Scheduler
+  resolve(change: StoredChange): SourceChange
+  needsSnapshot(version: number): boolean
+  /** The work on a snapshot has ended; undefined: without a result. */
+  snapshotted(snapshot: Snapshot | undefined): void
+}
+
+/** A copy that is being built. */
+interface Load {
+  /** Since the base. Those that arrive meanwhile are added. */
+  readonly changes: SourceChange[]
+  applied: number
+  /** The state that the application sees until the new one has reached the place at which the load began. */
+  former: { readonly state: unknown } | undefined
+  readonly done: Deferred<void>
 }
 
 /** The application's copy of a stored state. */
@@ -24,57 +46,92 @@ export class LocalCopy {
   readonly replica: Replica<unknown, unknown>
   candidate: Candidate | undefined
   readonly #machine: Machine
-  readonly #senderOf: (sender: number) => Member
-  readonly #reporter: Reporter
+  readonly #host: CopyHost
   /** Senders of a change that was rejected. A faulty one must not fill the operator's log. */
   readonly #reported = new Set<string>()
+  /** The versions whose snapshots are being made. */
+  readonly #encoding = new Set<number>()
+  #load: Load | undefined
   #state: unknown
   #version = 0
   #snapshotVersion = 0
 
-  constructor(
-    name: string,
-    machine: Machine,
-    senderOf: (sender: number) => Member,
-    reporter: Reporter,
-    backend: Omit<ReplicaBackend<unknown, unknown>, 'state'>,
-  ) {
-    this.replica = new Replica(name, { ...backend, state: () => this.#state })
+  constructor(name: string, machine: Machine, host: CopyHost) {
+    const state = (): unknown => (this.#load?.former === undefined ? this.#state : this.#load.former.state)
+    this.replica = new Replica(name, { send: host.send, close: host.close, state })
     this.#machine = machine
-    this.#senderOf = senderOf
-    this.#reporter = reporter
+    this.#host = host
   }
 
-  /** Builds the copy from scratch. @throws TuttiError if the application cannot restore it */
-  load(stored: StoredState | undefined): void {
-    try {
-      this.#state = stored?.base == null ? this.#machine.initial() : this.#decode(stored.base)
-    } catch (cause) {
-      throw this.#failure('cannot be restored', cause)
-    }
-    this.#version = stored?.baseVersion ?? 0
-    if (stored !== undefined) this.follow(stored, false)
-    this.#emit(() => this.replica.emit('replaced', this.#state))
+  /** Undefined if the copy has all changes. */
+  get loading(): Promise<void> | undefined {
+    return this.#load?.done.promise
   }
 
-  /** Applies the changes that the copy lacks. @param isLive  emit them */
-  follow(stored: StoredState, isLive: boolean): void {
+  isEncoding(version: number): boolean {
+    return this.#encoding.has(version)
+  }
+
+  /** Builds the copy from scratch. Rejects with a TuttiError if the application cannot restore it. */
+  load({ base, baseVersion, changes }: Source): Promise<void> {
+    const former = this.#load?.former ?? { state: this.#state }
+    const load = { changes, applied: 0, former, done: this.#load?.done ?? deferred<void>() }
+    this.#load = load
+    this.#version = baseVersion
+    const steps = this.#build(load, base, changes.length)
+    const failed = (cause: unknown): void => load.done.reject(this.#failure('cannot be restored', cause))
+    this.#host.scheduler.start(guarded(steps, () => this.#load === load, failed))
+    return load.done.promise
+  }
+
+  /** Ends a load. The application keeps the state that it has seen. */
+  close(): void {
+    if (this.#load?.former !== undefined) this.#state = this.#load.former.state
+    this.#load?.done.resolve()
+    this.#load = undefined
+  }
+
+  /** Applies and emits the changes that the copy lacks. */
+  follow(stored: StoredState): void {
+    const load = this.#load
     if (this.candidate?.version !== stored.target) this.candidate = undefined
-    for (;;) {
-      if (this.#version === stored.target && this.#snapshotVersion < stored.target) this.#snapshot()
-      if (this.#version === versionOf(stored)) return
-      this.#apply(stored.changes[this.#version++ - stored.baseVersion], isLive)
+    if (load?.former === undefined) this.#snapshotIfDue()
+    if (load !== undefined) {
+      const known = this.#version + load.changes.length - load.applied
+      for (const change of stored.changes.slice(known - stored.baseVersion)) {
+        load.changes.push(this.#host.resolve(change))
+        // Otherwise a load might never catch up.
+        if (load.former === undefined && this.#load === load) this.#step(load.changes[load.applied++], true)
+      }
+      return
     }
+    while (this.#version < versionOf(stored))
+      this.#step(this.#host.resolve(stored.changes[this.#version - stored.baseVersion]), true)
   }
 
-  #decode(base: Uint8Array): unknown {
-    const decoder = decoderOf(this.#machine)
-    for (const part of unpackState<Uint8Array[]>(base)) decoder.write(part)
-    return decoder.end()
+  /** @param silent  so many changes precede the event `replaced` */
+  *#build(load: Load, base: Uint8Array | null, silent: number): Steps {
+    this.#state = base === null ? this.#machine.initial() : yield* decodeSnapshot(this.#machine, base)
+    while (load.applied < silent) yield this.#step(load.changes[load.applied++], false)
+    load.former = undefined
+    this.#emit(() => this.replica.emit('replaced', this.#state))
+    yield 0
+    this.#snapshotIfDue()
+    while (load.applied < load.changes.length) yield this.#step(load.changes[load.applied++], true)
+    this.#load = undefined
+    load.done.resolve()
   }
 
-  #apply([sender, index, bytes]: StoredChange, isLive: boolean): void {
-    const origin = { from: this.#senderOf(sender), index, token: BigInt(index), version: this.#version }
+  /** Returns its cost. */
+  #step(change: SourceChange, isLive: boolean): number {
+    this.#version++
+    this.#apply(change, isLive)
+    this.#snapshotIfDue()
+    return APPLY_SLOWDOWN * (change[2].length + ITEM_COST)
+  }
+
+  #apply([from, index, bytes]: SourceChange, isLive: boolean): void {
+    const origin = { from, index, token: BigInt(index), version: this.#version }
     try {
       const change = this.#decodeChange(bytes)
       const next = this.#machine.apply(this.#state, change, origin)
@@ -84,7 +141,7 @@ export class LocalCopy {
       if (this.#reported.has(origin.from.incarnation)) return
       this.#reported.add(origin.from.incarnation)
       const problem = `the replicated state ${this.replica.name} has rejected a change by ${origin.from.name}`
-      this.#reporter.warn('TUTTI_BAD_CHANGE', `${problem}: ${messageOf(error)}`)
+      this.#host.reporter.warn('TUTTI_BAD_CHANGE', `${problem}: ${messageOf(error)}`)
     }
   }
 
@@ -99,14 +156,28 @@ export class LocalCopy {
     return change
   }
 
-  #snapshot(): void {
-    this.#snapshotVersion = this.#version
+  #snapshotIfDue(): void {
+    const version = this.#version
+    if (version <= this.#snapshotVersion || !this.#host.needsSnapshot(version)) return
+    const failed = (cause: unknown): void => this.#host.reporter.alert(this.#failure('has no snapshot', cause))
+    this.#snapshotVersion = version
     try {
-      const bytes = packState(Array.from(snapshotOf(this.#machine, this.#state), part => new Uint8Array(part)))
-      this.candidate = { version: this.#version, bytes, digest: digestOf(bytes), stage: 'new' }
+      const steps = guarded(
+        encodeSnapshot(partsOf(this.#machine, this.#state)),
+        () => this.#host.needsSnapshot(version),
+        failed,
+      )
+      this.#encoding.add(version)
+      this.#host.scheduler.start(this.#snapshot(version, steps))
     } catch (cause) {
-      this.#reporter.alert(this.#failure('has no snapshot', cause))
+      failed(cause)
     }
+  }
+
+  *#snapshot(version: number, steps: Steps<Pick<Snapshot, 'bytes' | 'digest'> | undefined>): Steps {
+    const encoded = yield* steps
+    this.#encoding.delete(version)
+    this.#host.snapshotted(encoded && { name: this.replica.name, version, length: encoded.bytes.length, ...encoded })
   }
 
   /** A value from a faulty member can make a listener throw, which must not end the process. */
@@ -115,7 +186,7 @@ export class LocalCopy {
       emit()
     } catch (cause) {
       const message = `a listener of the replicated state ${this.replica.name} threw`
-      this.#reporter.alert(new TuttiError('ERR_TUTTI_LISTENER', message, { cause }))
+      this.#host.reporter.alert(new TuttiError('ERR_TUTTI_LISTENER', message, { cause }))
     }
   }
 

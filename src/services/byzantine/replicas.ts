@@ -1,5 +1,7 @@
 import { abortable, checkSignal } from '../../async.js'
+import type { Membership } from '../../byzantine/agreement.js'
 import type { Roster } from '../../byzantine/roster.js'
+import type { Snapshot } from '../../byzantine/snapshot-store.js'
 import type { Upgrade } from '../../byzantine/upgrade.js'
 import type { Delivery } from '../../delivery.js'
 import { TuttiError } from '../../errors.js'
@@ -7,7 +9,7 @@ import { untrusted } from '../../runtime/byzantine-options.js'
 import type { MemberContext } from '../../runtime/context.js'
 import { checkFlag } from '../../runtime/options.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
-import { IN_ORDER, WRITE } from '../../runtime/traffic.js'
+import { CONTROL, IN_ORDER, WRITE } from '../../runtime/traffic.js'
 import type { Member } from '../../types.js'
 import { isGone } from '../chunks.js'
 import { pack } from '../msgpack/index.js'
@@ -17,7 +19,17 @@ import { checkReplicaOptions } from '../replica/open-state.js'
 import type { ChangeOptions, ReplicaOptions } from '../replica/options.js'
 import type { Replica } from '../replica/replica.js'
 import { type Candidate, encodeChange, LocalCopy } from './local-copy.js'
-import { STATE_MESSAGE, type StateMessage, StateTable, type StoredState } from './state-table.js'
+import { Scheduler } from './scheduler.js'
+import { SnapshotKeeper, type SourceChange } from './snapshot-keeper.js'
+import {
+  baseIdOf,
+  STATE_MESSAGE,
+  type StateMessage,
+  StateTable,
+  type StoredChange,
+  type StoredState,
+} from './state-table.js'
+import { decodeTable } from './table-codec.js'
 
 export const BYZANTINE_STATES_CHANNEL = 'tutti:byzantine-states'
 
@@ -31,11 +43,14 @@ const PUBLISH_MS = 250
 export class ByzantineReplicas {
   readonly table: StateTable
   readonly channel: ServiceChannel
+  readonly keeper: SnapshotKeeper
+  readonly scheduler: Scheduler
+  readonly #journal: Membership['journal']
   readonly #context: MemberContext
   readonly #upgrade: Upgrade
   #rank: number
-  /** Of the table's place in the total order; undefined: those of the first view. */
-  #members: readonly Member[] | undefined
+  /** Of the table's place in the total order. */
+  #members: readonly Member[] = []
   readonly #open = new Map<string, LocalCopy>()
   /** By id: whether this member's change was accepted; undefined: it has not been delivered. */
   readonly #writes = new Map<number, boolean | undefined>()
@@ -44,12 +59,28 @@ export class ByzantineReplicas {
   #hasProposedUpgrade = false
   #lastId = 0
 
-  constructor(channel: ServiceChannel, context: MemberContext, roster: Roster, upgrade: Upgrade) {
+  constructor(
+    channel: ServiceChannel,
+    context: MemberContext,
+    roster: Roster,
+    { upgrade, journal, snapshots }: Membership,
+  ) {
     this.table = new StateTable(roster)
     this.channel = channel
     this.#context = context
     this.#upgrade = upgrade
     this.#rank = roster.names.indexOf(context.options.name)
+    this.#journal = journal
+    this.scheduler = new Scheduler(context.clock)
+    this.keeper = new SnapshotKeeper(context, {
+      rank: () => this.#rank,
+      resolve: change => this.#resolve(change),
+      table: this.table,
+      store: snapshots,
+      log: journal?.snapshotLog,
+      isEncoding: (name, version) => this.#open.get(name)?.isEncoding(version) === true,
+      announce: ({ name, version, digest, length }) => this.#send(['hold', name, version, digest, length], CONTROL),
+    })
   }
 
   /** See `Group.replicate`. */
@@ -59,13 +90,24 @@ export class ByzantineReplicas {
     lifecycle.check(options.signal)
     if (TABLES.includes(name)) throw untrusted('a lock, a leader or runOnce')
     if (this.#open.has(name)) throw new TuttiError('ERR_TUTTI_OPTION', `this member replicates ${name} already`)
-    const copy: LocalCopy = new LocalCopy(name, options as Machine, sender => this.#senderOf(sender), reporter, {
+    const copy: LocalCopy = new LocalCopy(name, options as Machine, {
+      resolve: change => this.#resolve(change),
+      reporter,
+      scheduler: this.scheduler,
       send: (change, changeOptions) => this.#write(copy, change, changeOptions),
-      close: () => void (this.#open.get(name) === copy && this.#open.delete(name)),
+      close: () => this.#close(copy),
+      needsSnapshot: version =>
+        !lifecycle.isClosed && (this.table.get(name)?.target === version || this.keeper.lacks(name, version)),
+      snapshotted: snapshot => this.#snapshotted(copy, snapshot),
     })
-    copy.load(this.table.get(name))
     this.#open.set(name, copy)
-    this.#update(name)
+    try {
+      await abortable(copy.load(this.keeper.sourceOf(name)), options.signal)
+      lifecycle.check(options.signal)
+    } catch (error) {
+      this.#close(copy)
+      throw error
+    }
     return copy.replica as Replica<State, Change>
   }
 
@@ -84,36 +126,45 @@ export class ByzantineReplicas {
 
   /** Continues from the table of a checkpoint. */
   restore(encoded: Uint8Array, members: readonly Member[]): void {
-    this.#enter(members)
-    this.table.restore(encoded)
+    this.enter(members)
+    const { content, snapshots } = decodeTable(encoded)
+    this.table.restore(content)
+    this.keeper.restore(snapshots)
+    if (this.table.isUpgraded) this.#noteLevel()
     for (const [name, copy] of [...this.#open]) {
-      try {
-        copy.load(this.table.get(name))
-        this.#update(name)
-      } catch (error) {
-        this.#open.delete(name)
-        this.#context.reporter.alert(error as TuttiError)
-      }
+      copy.load(this.keeper.sourceOf(name)).catch(error => this.#close(copy) && this.#context.reporter.alert(error))
+      this.#update(name)
     }
   }
 
   /** A new epoch begins. Its members attest the snapshots that are due. */
   succeed(before: readonly Member[], after: readonly Member[]): void {
-    this.#enter(after)
+    this.enter(after)
     this.table.succeed(before, after)
+    this.keeper.succeed()
+    this.#noteLevel()
     for (const [name, { candidate }] of this.#open) {
       if (candidate !== undefined) candidate.stage = 'new'
       this.#update(name)
     }
   }
 
-  #enter(members: readonly Member[]): void {
+  /** The table's messages are from these members. */
+  enter(members: readonly Member[]): void {
     this.#members = members
     this.#rank = members.findIndex(({ name }) => name === this.#context.options.name)
   }
 
-  #senderOf(sender: number): Member {
-    return (this.#members ?? this.#context.view!.members)[sender] ?? this.table.formerSender(sender)
+  #resolve([sender, index, bytes]: StoredChange): SourceChange {
+    return [this.#members[sender] ?? this.table.formerSender(sender), index, bytes]
+  }
+
+  /** Returns false if it was closed already. */
+  #close(copy: LocalCopy): boolean {
+    const { name } = copy.replica
+    if (this.#open.get(name) !== copy) return false
+    copy.close()
+    return this.#open.delete(name)
   }
 
   /** The new rules concern only the table, so a group that uses no states never starts them. */
@@ -122,24 +173,37 @@ export class ByzantineReplicas {
     const { certificate } = this.#upgrade
     if (certificate === undefined || certificate.length + ENVELOPE_BYTES > this.channel.payloadBytesMax) return
     this.#hasProposedUpgrade = true
-    this.#send(['upgrade', certificate])
+    this.#send(['upgrade', certificate], CONTROL)
   }
 
   #takeUpgrade(certificate: Uint8Array, block: Uint8Array): void {
     if (this.table.isUpgraded || this.#judgedBlocks.has(block)) return
     this.#judgedBlocks.add(block)
-    if (this.#upgrade.certifies(certificate)) this.table.upgrade()
-    else this.channel.countMalformed()
+    if (!this.#upgrade.certifies(certificate)) return this.channel.countMalformed()
+    this.table.upgrade()
+    this.#noteLevel()
+  }
+
+  /** The table has level 1. */
+  #noteLevel(): void {
+    this.#journal?.raiseVersion()
+    for (const { candidate } of this.#open.values())
+      if (candidate !== undefined && this.table.isFetched(candidate.length)) this.keeper.add(candidate)
   }
 
   #take(message: Exclude<StateMessage, readonly ['upgrade', Uint8Array]>, sender: number, index: number): void {
     const [kind, name] = message
+    const target = this.table.get(name)?.target
     if (kind === 'attest') this.table.attest(name, sender, message[2], message[3], message[4])
     else if (kind === 'part') this.table.part(name, sender, message[2], message[3], message[4])
-    else {
+    else if (kind === 'hold') {
+      const replaced = this.table.hold(name, sender, message[2], message[3], message[4])
+      if (replaced !== undefined) this.keeper.compacted(name, replaced)
+    } else {
       const isAccepted = this.table.change(name, sender, index, message[3])
       if (sender === this.#rank && this.#writes.has(message[2])) this.#writes.set(message[2], isAccepted)
     }
+    if (target && (kind === 'hold' || this.table.get(name)!.target !== target)) this.keeper.touch(name)
     this.#update(name)
     for (const swept of this.table.takeSwept()) this.#update(swept)
   }
@@ -163,6 +227,7 @@ export class ByzantineReplicas {
           `this member fell behind while it changed ${name}: read the state`,
         )
       if (!isAccepted) throw overflow(name, this.table.faultsMax + 1)
+      if (copy.loading !== undefined) await abortable(copy.loading, signal)
     } finally {
       this.#writes.delete(id)
     }
@@ -172,40 +237,64 @@ export class ByzantineReplicas {
     const copy = this.#open.get(name)
     const stored = this.table.get(name)
     if (copy === undefined || stored === undefined) return
-    copy.follow(stored, true)
+    copy.follow(stored)
+    this.#attest(copy, stored)
+  }
+
+  #snapshotted(copy: LocalCopy, snapshot: Snapshot | undefined): void {
+    const { name } = copy.replica
+    const stored = this.table.get(name)!
+    this.keeper.touch(name)
+    if (snapshot === undefined) return
+    const base = baseIdOf(name, stored)
+    if (base?.version === snapshot.version && base.digest !== snapshot.digest) this.#dispute(name)
+    else if (this.table.isFetched(snapshot.length)) this.keeper.add(snapshot)
+    if (snapshot.version !== stored.target) return
+    copy.candidate = { ...snapshot, stage: 'new' }
+    this.#attest(copy, stored)
+  }
+
+  /** The keeper attests a large snapshot. */
+  #attest(copy: LocalCopy, stored: StoredState): void {
     const { candidate } = copy
     if (candidate?.stage === 'new') {
+      const { name, version, digest, length } = candidate
       candidate.stage = 'attested'
-      this.#send(['attest', name, candidate.version, candidate.digest, candidate.bytes.length])
+      if (!this.table.isFetched(length)) this.#send(['attest', name, version, digest, length])
     } else if (candidate !== undefined && candidate.stage !== 'certified') this.#compare(copy, candidate, stored)
   }
 
   #compare(copy: LocalCopy, candidate: Candidate, stored: StoredState): void {
-    const { driver, reporter } = this.#context
-    const place = this.table.certifiers(stored, this.#rank).findIndex(({ member }) => member === this.#rank)
+    const certifiers = this.table.isFetched(candidate.length) ? [] : this.table.certifiers(stored, this.#rank)
+    const place = certifiers.findIndex(({ member }) => member === this.#rank)
     const others = stored.attestations.filter(({ digest }) => digest !== candidate.digest)
     if (place >= 0) {
       const { version } = candidate
       candidate.stage = 'certified'
-      driver.after(place * PUBLISH_MS, () => this.#publish(copy, version))
+      this.#context.driver.after(place * PUBLISH_MS, () => this.#publish(copy, version))
     } else if (others.length > this.table.faultsMax && candidate.stage !== 'disputed') {
       candidate.stage = 'disputed'
-      const problem = `this member's snapshot of ${copy.replica.name} differs from those of the others`
-      reporter.alert(new TuttiError('ERR_TUTTI_STATE', `${problem}: \`apply\` and \`snapshot\` must be deterministic`))
+      this.#dispute(candidate.name)
     }
   }
 
-  #publish({ candidate, replica: { name } }: LocalCopy, version: number): void {
-    if (candidate?.version !== version) return
-    const { bytes } = candidate
+  #dispute(name: string): void {
+    const problem = `this member's snapshot of ${name} differs from those of the others`
+    const remedy = '`apply` and `snapshot` must be deterministic'
+    this.#context.reporter.alert(new TuttiError('ERR_TUTTI_STATE', `${problem}: ${remedy}`))
+  }
+
+  #publish({ candidate }: LocalCopy, version: number): void {
+    if (candidate?.version !== version || this.table.isFetched(candidate.length)) return
+    const { name, bytes } = candidate
     const partBytes = Math.min(PART_BYTES_MAX, this.channel.payloadBytesMax - ENVELOPE_BYTES)
     for (let at = 0; at < bytes.length; at += partBytes)
       this.#send(['part', name, version, at, bytes.subarray(at, at + partBytes)])
   }
 
-  #send(message: StateMessage): void {
+  #send(message: StateMessage, traffic = IN_ORDER): void {
     if (this.#context.lifecycle.isLeaving) return
-    this.channel.multicast(pack(message), { safe: true, traffic: IN_ORDER }).catch(error => {
+    this.channel.multicast(pack(message), { safe: true, traffic }).catch(error => {
       if (!isGone(error)) this.#context.reporter.alert(error)
     })
   }

@@ -6,17 +6,26 @@
 // attest its digest, and one of them publishes the bytes. With k + 1 equal attestations they become the new base.
 //
 // From level 1 on (byzantine/upgrade.ts), a sender whose quota fills causes snapshots of small states too, and a target
-// for which no snapshot comes moves on to a later version.
+// for which no snapshot comes moves on to a later version. Of a large snapshot, the table then has only the digest. Its
+// attestation says that the member holds the bytes. With k + 1 of them the other members fetch the bytes and attest too,
+// and with 2k + 1 the snapshot becomes the base (snapshot-keeper.ts).
+import type { ContentId } from '../../byzantine/download.js'
 import { digestOf, type Roster } from '../../byzantine/roster.js'
+import type { SnapshotId } from '../../byzantine/snapshot-store.js'
 import type { Member } from '../../types.js'
 import { NAME_BYTES_MAX } from '../../wire/limits.js'
 import { bytes, MessageFormat, number } from '../formats.js'
-import { packState, unpackState } from '../msgpack/index.js'
 
 /** Memory of a change, and of a state, besides their bytes. */
 const CHANGE_BYTES = 256
 const STATE_BYTES = 2_048
 const COMPACT_BYTES_MIN = 65_536
+/** From level 1 on, a larger snapshot is fetched. */
+const PUBLISHED_BYTES_MAX = 49_152
+/** From level 1 on, a snapshot is due when the changes would add this share of the base to a checkpoint. */
+const CHANGES_SHARE = 0.15
+/** What a change takes in a checkpoint besides its bytes. */
+const STORED_CHANGE_BYTES = 10
 /** How many bytes of one sender's changes can await a snapshot, plus four times the size of all bases. */
 const QUOTA_BYTES = 33_554_432
 /** Above half of its quota, a sender causes a search for states to compact whenever it has sent this much more. */
@@ -27,6 +36,7 @@ const RETARGET_BYTES = 4_194_304
 export type StateMessage =
   | readonly ['change', name: string, id: number, change: Uint8Array]
   | readonly ['attest', name: string, version: number, digest: string, length: number]
+  | readonly ['hold', name: string, version: number, digest: string, length: number]
   | readonly ['part', name: string, version: number, offset: number, part: Uint8Array]
   | readonly ['upgrade', certificate: Uint8Array]
 
@@ -36,6 +46,7 @@ const short = (value: unknown): boolean =>
 export const STATE_MESSAGE = new MessageFormat<StateMessage>({
   change: [short, number, bytes],
   attest: [short, number, short, Number.isSafeInteger],
+  hold: [short, number, short, Number.isSafeInteger],
   part: [short, number, number, bytes],
   upgrade: [bytes],
 })
@@ -51,11 +62,14 @@ export interface Attestation {
   received: number
 }
 
-export interface StoredState {
+export interface History {
   /** Null: the initial state. */
-  base: Uint8Array | null
+  base: Uint8Array | ContentId | null
   baseVersion: number
   readonly changes: StoredChange[]
+}
+
+export interface StoredState extends History {
   changeBytes: number
   /** The version of the next base; 0: none is due. */
   target: number
@@ -63,6 +77,19 @@ export interface StoredState {
   targetBytes?: number
   attestations: Attestation[]
 }
+
+/** `sweepAfter` is absent at level 0. */
+export type TableContent = [
+  states: Map<string, StoredState>,
+  used: number[],
+  baseBytes: number,
+  sweepAfter?: number[],
+  former?: (readonly [name: string, incarnation: string])[],
+]
+
+/** Undefined if the table has the base itself. */
+export const baseIdOf = (name: string, { base, baseVersion: version }: History): SnapshotId | undefined =>
+  base === null || base instanceof Uint8Array ? undefined : { name, version, ...base }
 
 export const versionOf = ({ baseVersion, changes }: StoredState): number => baseVersion + changes.length
 
@@ -91,24 +118,40 @@ export class StateTable {
     return this.#states.get(name)
   }
 
+  get names(): Iterable<string> {
+    return this.#states.keys()
+  }
+
   get isUpgraded(): boolean {
     return this.#sweepAfter !== null
   }
 
   upgrade(): void {
     this.#sweepAfter ??= this.#used.map(() => 0)
+    // These were no promises to hold the bytes.
+    for (const state of this.#states.values())
+      state.attestations = state.attestations.filter(({ length }) => !this.isFetched(length))
   }
 
-  /** At level 0, the bytes are those of an older member. */
-  encode(): Uint8Array {
-    const later = [...(this.isUpgraded ? [this.#sweepAfter] : []), ...(this.#former.length > 0 ? [this.#former] : [])]
-    return packState([this.#states, this.#used, this.#baseBytes, ...later])
+  /** Whether a snapshot of that length is fetched, or else published in the total order. */
+  isFetched(length: number): boolean {
+    return this.isUpgraded && length > PUBLISHED_BYTES_MAX
   }
 
-  restore(encoded: Uint8Array): void {
-    ;[this.#states, this.#used, this.#baseBytes, this.#sweepAfter = null, this.#former = []] =
-      unpackState<[Map<string, StoredState>, number[], number, number[]?, [string, string][]?]>(encoded)
-    this.faultsMax = (this.#used.length - this.#former.length - 1) / 3
+  get content(): TableContent {
+    const content: TableContent = [this.#states, this.#used, this.#baseBytes]
+    if (this.#sweepAfter !== null) content.push(this.#sweepAfter)
+    if (this.#former.length > 0) content.push(this.#former)
+    return content
+  }
+
+  restore([states, used, baseBytes, sweepAfter, former = []]: TableContent): void {
+    this.#states = states
+    this.#used = used
+    this.#baseBytes = baseBytes
+    this.#sweepAfter = sweepAfter ?? null
+    this.#former = former
+    this.faultsMax = (used.length - former.length - 1) / 3
   }
 
   formerSender(sender: number): Member {
@@ -170,11 +213,31 @@ export class StateTable {
   }
 
   attest(name: string, member: number, version: number, digest: string, length: number): void {
+    if (!this.isFetched(length)) this.#attest(name, member, version, digest, length)
+  }
+
+  /** The member holds the bytes of a large snapshot. Returns the history that the snapshot has replaced, if it has. */
+  hold(name: string, member: number, version: number, digest: string, length: number): History | undefined {
+    const state = this.isFetched(length) ? this.#attest(name, member, version, digest, length) : undefined
+    // B31: k + 1 of these members are honest, and supply the others.
+    if (state === undefined || this.certifiers(state, member).length <= 2 * this.faultsMax) return undefined
+    return this.#compact(state, { digest, length })
+  }
+
+  /** The attestations of the large snapshot that all members should hold. If honest members disagree, most of them decide. */
+  holders(state: StoredState): Attestation[] {
+    const large = state.attestations.filter(({ length }) => this.isFetched(length))
+    const groups = large.map(({ member }) => this.certifiers(state, member)).filter(({ length }) => length > 0)
+    return groups.sort((a, b) => b.length - a.length || (a[0].digest < b[0].digest ? -1 : 1))[0] ?? []
+  }
+
+  #attest(name: string, member: number, version: number, digest: string, length: number): StoredState | undefined {
     const state = this.get(name)
-    if (version === 0 || state?.target !== version) return
+    if (version === 0 || state?.target !== version) return undefined
     // A member attests again after a restart, perhaps with a corrected `snapshot`.
     state.attestations = state.attestations.filter(each => each.member !== member)
     state.attestations.push({ member, digest, length, snapshot: null, received: 0 })
+    return state
   }
 
   /** The attestations that equal the member's, if one of them must be honest; otherwise none. */
@@ -189,20 +252,23 @@ export class StateTable {
     if (state?.target !== version) return
     const own = this.certifiers(state, member).find(each => each.member === member)
     if (own?.received !== offset || part.length === 0 || offset + part.length > own.length) return
+    if (this.isFetched(own.length)) return
     own.snapshot ??= new Uint8Array(own.length)
     own.snapshot.set(part, offset)
     own.received += part.length
     if (own.received === own.length && digestOf(own.snapshot) === own.digest) this.#compact(state, own.snapshot)
   }
 
-  #compact(state: StoredState, base: Uint8Array): void {
-    for (const change of state.changes.splice(0, state.target - state.baseVersion))
-      this.#account(state, change[0], -costOf(change, ++state.baseVersion))
+  #compact(state: StoredState, base: Uint8Array | ContentId): History {
+    const changes = state.changes.splice(0, state.target - state.baseVersion)
+    const replaced = { base: state.base, baseVersion: state.baseVersion, changes }
+    for (const change of changes) this.#account(state, change[0], -costOf(change, ++state.baseVersion))
     this.#baseBytes += base.length - (state.base?.length ?? 0)
     state.base = base
     state.target = 0
     state.attestations = []
     this.#plan(state)
+    return replaced
   }
 
   #account(state: StoredState, sender: number, cost: number): void {
@@ -211,17 +277,23 @@ export class StateTable {
   }
 
   #plan(state: StoredState): void {
-    const { target, changeBytes, base } = state
-    const isDue =
-      target === 0 ? changeBytes >= Math.max(COMPACT_BYTES_MIN, 2 * (base?.length ?? 0)) : this.#isStale(state)
-    if (isDue) this.#aim(state)
+    if (state.target === 0 ? this.#isDue(state) : this.#isStale(state)) this.#aim(state)
+  }
+
+  #isDue({ changes, changeBytes, base }: StoredState): boolean {
+    const baseBytes = base?.length ?? 0
+    if (changeBytes >= Math.max(COMPACT_BYTES_MIN, 2 * baseBytes)) return true
+    const storedBytes = changeBytes - changes.length * (CHANGE_BYTES - STORED_CHANGE_BYTES)
+    return this.isUpgraded && storedBytes >= Math.max(COMPACT_BYTES_MIN, CHANGES_SHARE * baseBytes)
   }
 
   /** The target's version may have no snapshot. Since the changes must double, no sender can keep a target moving. */
   #isStale(state: StoredState): boolean {
     const { changeBytes, targetBytes = 0, attestations } = state
     if (!this.isUpgraded || changeBytes < targetBytes + Math.max(targetBytes, RETARGET_BYTES)) return false
-    return attestations.every(({ member }) => this.certifiers(state, member).length === 0)
+    // The holders of a large snapshot may be gone. They get the time that twice its bytes take in the total order.
+    const isGivenUp = (length: number): boolean => this.isFetched(length) && changeBytes >= targetBytes + 2 * length
+    return attestations.every(({ member, length }) => this.certifiers(state, member).length === 0 || isGivenUp(length))
   }
 
   /**

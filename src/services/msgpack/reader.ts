@@ -66,10 +66,11 @@ export class Reader {
     const size = this.#extensionSize(this.#byte())
     if (this.#byte() !== Extension.map) throw malformed('it is not a Map')
     const end = this.#at + size
-    return { count: this.#arrayLength(), end }
+    return { count: this.arrayLength(), end }
   }
 
-  #arrayLength(): number {
+  /** Reads the beginning of an array. So many values follow. */
+  arrayLength(): number {
     const code = this.#byte()
     if (code >= 0x90 && code < 0xa0) return code - 0x90
     if (code === 0xdc || code === 0xdd) return this.#unsigned(code - 0xdb)
@@ -152,7 +153,7 @@ export class Reader {
     if (type === Extension.buffer) return this.#binary(size, true)
     if (type !== Extension.map && type !== Extension.set) return new ExtData(type, this.#binary(size, false))
     const end = this.#at + size
-    const items = this.#array(this.#arrayLength(), depth)
+    const items = this.#array(this.arrayLength(), depth)
     if (this.#at !== end) throw malformed('a Map or Set has a wrong size')
     return type === Extension.map ? new Map(items as [unknown, unknown][]) : new Set(items)
   }

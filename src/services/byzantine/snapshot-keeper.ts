@@ -1,0 +1,220 @@
+import type { Offered } from '../../byzantine/catch-up.js'
+import type { SnapshotLog } from '../../byzantine/snapshot-log.js'
+import { isSameSnapshot, type Snapshot, type SnapshotId, type SnapshotStore } from '../../byzantine/snapshot-store.js'
+import type { MemberContext } from '../../runtime/context.js'
+import type { Member } from '../../types.js'
+import { baseIdOf, type History, type StateTable, type StoredChange, type StoredState } from './state-table.js'
+
+const DOWNLOADS_MAX = 16
+const JOIN_POLL_MS = 50
+
+/** The table's numbers of senders last only for an epoch. */
+export type SourceChange = readonly [from: Member, index: number, bytes: Uint8Array]
+
+/** What a copy of a state is built from. */
+export interface Source {
+  readonly base: Uint8Array | null
+  readonly baseVersion: number
+  readonly changes: SourceChange[]
+}
+
+export interface KeeperHost {
+  readonly table: StateTable
+  readonly store: SnapshotStore
+  readonly log: SnapshotLog | undefined
+  rank(): number
+  resolve(change: StoredChange): SourceChange
+  /** This member's copy is making that snapshot. */
+  isEncoding(name: string, version: number): boolean
+  /** Tells all members that this one holds the snapshot. */
+  announce(snapshot: SnapshotId): void
+}
+
+/** A checkpoint's wait for its snapshots. */
+interface Collection {
+  readonly ids: readonly SnapshotId[]
+  readonly found: (Snapshot | undefined)[]
+  readonly done: (snapshots: Snapshot[]) => void
+}
+
+/** Gets and holds the bytes of the large snapshots, of which the table has only the digests. */
+export class SnapshotKeeper {
+  readonly #context: MemberContext
+  readonly #host: KeeperHost
+  /** B34. By name: the older base and the changes that have led to a base which this member still lacks. */
+  readonly #fallbacks = new Map<string, Source>()
+  /** By name: the target that this member has announced, or is writing to its log first. */
+  readonly #promised = new Map<string, Snapshot>()
+  readonly #missingTargets = new Map<string, Offered<SnapshotId>>()
+  readonly #missingBases = new Map<string, SnapshotId>()
+  readonly #collections = new Set<Collection>()
+  /** The states to review. While the log is replayed, the table is not final. */
+  readonly #touched = new Set<string>()
+  #isScheduled = false
+
+  constructor(context: MemberContext, host: KeeperHost) {
+    this.#context = context
+    this.#host = host
+    host.store.downloaded = snapshot => this.#found(snapshot)
+  }
+
+  /** Never waits: a member can always build a state from what it has. */
+  sourceOf(name: string): Source {
+    const state = this.#host.table.get(name)
+    if (state === undefined) return { base: null, baseVersion: 0, changes: [] }
+    return this.#resolve(name, state)
+  }
+
+  /** Whether this member lacks a base of that version, now or for a checkpoint. */
+  lacks(name: string, version: number): boolean {
+    const state = this.#host.table.get(name)
+    if (state?.baseVersion === version) return this.#bytesOf(name, state) === undefined
+    return this.#collections.size > 0 && this.#uncollected.some(id => id.version === version && id.name === name)
+  }
+
+  /** The target, the attestations or the base of that state may have changed. */
+  touch(name: string): void {
+    this.#touched.add(name)
+    this.#schedule(0)
+  }
+
+  /** The table has replaced that history with the digest of a snapshot. */
+  compacted(name: string, history: History): void {
+    this.#fallbacks.set(name, this.#resolve(name, history))
+  }
+
+  /** Takes a snapshot that this member has made. */
+  add(snapshot: Snapshot): void {
+    this.#found(this.#host.store.add(snapshot, snapshot.bytes))
+  }
+
+  /** The table is that of a checkpoint with these snapshots. */
+  restore(snapshots: readonly Snapshot[]): void {
+    const { store } = this.#host
+    this.#fallbacks.clear()
+    store.noteCheckpoint(snapshots.map(snapshot => store.add(snapshot, snapshot.bytes)))
+    this.succeed()
+  }
+
+  /** The table may be that of a new epoch, in which earlier promises are void. */
+  succeed(): void {
+    this.#promised.clear()
+    for (const name of this.#host.table.names) this.touch(name)
+  }
+
+  /** Calls `done` once the snapshots of a checkpoint are here, which may be at once. Returns a function that cancels the wait. */
+  collect(ids: readonly SnapshotId[], done: Collection['done']): () => void {
+    const collection = { ids, found: ids.map(id => this.#host.store.find(id)), done }
+    this.#collections.add(collection)
+    this.#complete(collection)
+    return () => {
+      if (this.#collections.delete(collection)) this.#schedule(0)
+    }
+  }
+
+  get #uncollected(): SnapshotId[] {
+    return [...this.#collections].flatMap(({ ids, found }) => ids.filter((_, i) => found[i] === undefined))
+  }
+
+  /** Undefined: this member lacks the base. */
+  #bytesOf(name: string, history: History): Uint8Array | null | undefined {
+    const id = baseIdOf(name, history)
+    return id === undefined ? (history.base as Uint8Array | null) : this.#host.store.find(id)?.bytes
+  }
+
+  #resolve(name: string, history: History): Source {
+    const base = this.#bytesOf(name, history)
+    const changes = history.changes.map(this.#host.resolve)
+    if (base !== undefined) return { base, baseVersion: history.baseVersion, changes }
+    const fallback = this.#fallbacks.get(name)!
+    return { ...fallback, changes: fallback.changes.concat(changes) }
+  }
+
+  #found(snapshot: Snapshot): void {
+    for (const { ids, found } of this.#collections) {
+      const index = ids.findIndex(id => isSameSnapshot(id, snapshot))
+      if (index === -1) continue
+      found[index] = snapshot
+      this.#shortenFallback(snapshot)
+    }
+    this.touch(snapshot.name)
+  }
+
+  /** @param base  the table may have a later one already */
+  #shortenFallback({ name, version, bytes }: Snapshot): void {
+    const fallback = this.#fallbacks.get(name)
+    if (fallback === undefined || version <= fallback.baseVersion) return
+    const changes = fallback.changes.slice(version - fallback.baseVersion)
+    this.#fallbacks.set(name, { base: bytes, baseVersion: version, changes })
+  }
+
+  #complete(collection: Collection): void {
+    const { found, done } = collection
+    if (!found.every(snapshot => snapshot !== undefined) || !this.#collections.delete(collection)) return
+    this.#host.store.noteCheckpoint(found)
+    done(found)
+  }
+
+  #schedule(ms: number): void {
+    if (this.#isScheduled) return
+    this.#isScheduled = true
+    this.#context.driver.after(ms, () => {
+      this.#isScheduled = false
+      if (!this.#context.lifecycle.hasJoined) return this.#schedule(JOIN_POLL_MS)
+      for (const name of this.#touched) this.#review(name)
+      this.#touched.clear()
+      for (const collection of [...this.#collections]) this.#complete(collection)
+      this.#download()
+    })
+  }
+
+  #review(name: string): void {
+    const { table, store } = this.#host
+    const state = table.get(name)
+    if (state === undefined) return
+    const base = baseIdOf(name, state)
+    const isBase = (snapshot: Snapshot): boolean => base !== undefined && isSameSnapshot(base, snapshot)
+    // After a restart, the log may have a snapshot that the table has not reached.
+    store.retain(name, each => isBase(each) || (each.version > state.baseVersion && each.version >= state.target))
+    if (base !== undefined && store.find(base) === undefined) this.#missingBases.set(name, base)
+    else {
+      this.#missingBases.delete(name)
+      this.#fallbacks.delete(name)
+    }
+    this.#reviewTarget(name, state)
+  }
+
+  #reviewTarget(name: string, state: StoredState): void {
+    const { table, store } = this.#host
+    const rank = this.#host.rank()
+    const version = state.target
+    const holders = table.holders(state)
+    const certified = holders.length === 0 ? undefined : { name, version, ...holders[0] }
+    const snapshot = certified ? store.find(certified) : store.of(name).findLast(each => each.version === version)
+    const others = holders.filter(({ member }) => member !== rank)
+    if (certified === undefined || snapshot !== undefined) this.#missingTargets.delete(name)
+    else this.#missingTargets.set(name, { value: certified, provider: others.at(rank % others.length)!.member })
+    if (snapshot === undefined) this.#promised.delete(name)
+    else if (this.#promised.get(name) !== snapshot) this.#promise(snapshot, state)
+  }
+
+  #promise(snapshot: Snapshot, { baseVersion }: StoredState): void {
+    const { name } = snapshot
+    const announce = (): void => {
+      if (this.#promised.get(name) === snapshot) this.#host.announce(snapshot)
+    }
+    this.#promised.set(name, snapshot)
+    // B32. A log that fails reports that itself, and ends the member.
+    const written = this.#host.log?.write(snapshot, baseVersion) ?? Promise.resolve()
+    written.then(announce, () => this.#promised.delete(name))
+  }
+
+  /** Targets come first, because the other members wait for them. */
+  #download(): void {
+    const { store, table } = this.#host
+    const provider = (this.#host.rank() + 1) % (3 * table.faultsMax + 1)
+    const bases = [...this.#uncollected, ...this.#missingBases.values()]
+    const offers = [...this.#missingTargets.values(), ...bases.map(value => ({ value, provider }))]
+    store.want(offers.filter(({ value }) => !this.#host.isEncoding(value.name, value.version)).slice(0, DOWNLOADS_MAX))
+  }
+}
