@@ -20,6 +20,7 @@ const LAYERS = {
   slab: { layers: ['errors'] },
   types: { layers: ['wire'] },
   health: { layers: ['types'] },
+  'view-cause': { layers: ['types'] },
   message: { layers: ['types', 'inspect', 'copies'] },
   delivery: { layers: ['types', 'message', 'inspect', 'slab', 'wire'] },
   ports: { layers: ['types', 'errors', 'slab'] },
@@ -79,7 +80,15 @@ const LAYERS = {
     node: true,
   },
   integrations: {
-    layers: ['health', 'async', 'unknown-options', 'group/state-relay', 'services/machines/topics', 'services/msgpack'],
+    layers: [
+      'health',
+      'view-cause',
+      'async',
+      'unknown-options',
+      'group/state-relay',
+      'services/machines/topics',
+      'services/msgpack',
+    ],
     api: true,
     node: true,
     packages: ['@msgpack/msgpack', ...Object.keys(manifest.peerDependencies)],
@@ -87,6 +96,7 @@ const LAYERS = {
   cli: {
     layers: [
       'health',
+      'view-cause',
       'commit',
       'services/transactions/operator',
       'services/machines',

@@ -155,6 +155,7 @@ export type {
   GroupState,
   Health,
   Member,
+  MemberChange,
   MemberCondition,
   MemberHealth,
   MemberMeta,
@@ -164,6 +165,7 @@ export type {
   Plaintext,
   RecoveredEvent,
   RemovedMessages,
+  ReportedChange,
   ReportedCounter,
   ReportedSeat,
   Sending,
@@ -173,6 +175,7 @@ export type {
   StateOrigin,
   Stats,
   View,
+  ViewCause,
   ViewChange,
   ViewEvent,
 } from './types.js'

@@ -179,7 +179,28 @@ export interface MemberReport {
   readonly seat?: string
   /** Present in a Byzantine group. */
   readonly health?: Health
+  /** The last view changes in its lineage that it has witnessed, the newest first, as far as the report has room. Absent: there are none. */
+  readonly changes?: readonly ReportedChange[]
   readonly counters: Pick<Stats, ReportedCounter>
+}
+
+/** What a view did to a member: it left for one of the reasons, joined, or became a voter. */
+export type MemberChange = DepartureReason | 'joined' | 'promoted'
+
+/** Why a view followed the one before it. */
+export interface ViewCause {
+  /** For the first view of a lineage: whether it founded the group, or continues it after `reform`, a partition or a restart from logs. */
+  readonly start: 'founded' | 'continued' | null
+  readonly members: readonly { readonly name: string; readonly change: MemberChange }[]
+  /** Number of further members that changed. */
+  readonly omitted: number
+}
+
+export interface ReportedChange extends ViewCause {
+  /** The id of the view, its number of members, and the time since the member installed it. */
+  readonly view: number
+  readonly size: number
+  readonly ageMs: number
 }
 
 /** A vote that belongs to a log, in a group with logs and `servers`. */

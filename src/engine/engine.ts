@@ -165,7 +165,7 @@ export class Engine {
     const [views, direct, membership] = [this.#views, this.#direct, this.#membership]
     this.status = new MemberStatus(membership, views)
     this.#sends = new SendWatch(new SendMeter(config, counters, outbox.tally, nowMs), direct)
-    this.surveys = new Surveys(this, this.#blocks, sender, random)
+    this.surveys = new Surveys(this, this.#blocks, views.changes, sender, random)
     const instructions = new Instructions(this, membership, sender, random)
     this.#router = new Router(
       { groupTag, incarnation, counters, packetBytes, isOpen: () => !this.#isClosed },

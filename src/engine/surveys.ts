@@ -6,6 +6,7 @@ import type { Peer } from '../wire/view-codec.js'
 import type { BlockWatch } from './block-watch.js'
 import type { ControlSender } from './control-sender.js'
 import type { Blocker, MemberStatus } from './member-status.js'
+import type { RecentChanges } from './recent-changes.js'
 import { SurveyProtocol } from './survey-protocol.js'
 
 /** The parts of the engine that surveys use. */
@@ -27,11 +28,19 @@ interface SurveyedEngine {
 export class Surveys extends SurveyProtocol {
   readonly #engine: SurveyedEngine
   readonly #blocks: BlockWatch
+  readonly #changes: RecentChanges
 
-  constructor(engine: SurveyedEngine, blocks: BlockWatch, sender: ControlSender, random: () => number) {
+  constructor(
+    engine: SurveyedEngine,
+    blocks: BlockWatch,
+    changes: RecentChanges,
+    sender: ControlSender,
+    random: () => number,
+  ) {
     super(engine.outbox, sender, random)
     this.#engine = engine
     this.#blocks = blocks
+    this.#changes = changes
   }
 
   report(nowMs: number): MemberReport {
@@ -39,6 +48,7 @@ export class Surveys extends SurveyProtocol {
     const { name, incarnation, endpoint } = self
     const [place, waiting] = [this.#place(nowMs), this.#waiting(nowMs)]
     const { voter = false, meta } = (place && this.#engine.view.members[place.rank]) ?? {}
+    const changes = place === null ? [] : this.#changes.report(nowMs)
     return {
       name,
       incarnation,
@@ -54,6 +64,7 @@ export class Surveys extends SurveyProtocol {
       sending: this.#engine.sending(nowMs),
       standing: this.#engine.standing,
       ...this.#engine.seats,
+      ...(changes.length > 0 && { changes }),
       counters: reportedCounters(counters),
     }
   }

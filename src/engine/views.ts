@@ -16,6 +16,7 @@ import { distance } from '../wire/seqno.js'
 import type { AgreedView } from '../wire/view-codec.js'
 import type { ControlSender } from './control-sender.js'
 import type { DirectStreams } from './direct-streams.js'
+import { RecentChanges } from './recent-changes.js'
 
 /** The state that an excluded member takes into its next incarnation. */
 export interface PastLife {
@@ -34,6 +35,7 @@ export interface PastLife {
 /** The current view of a member, and the state that passes from one view to the next. */
 export class Views {
   current: ViewStreams | null = null
+  readonly changes = new RecentChanges()
   readonly #incarnation: string
   readonly #environment: Environment
   readonly #sender: ControlSender
@@ -86,6 +88,7 @@ export class Views {
     this.#exchangeState(streams, before === null)
     const change = changeOf(last, streams.published, this.#isFirst, reasons, index === null && view.members.length > 1)
     this.#isFirst = false
+    this.changes.add(streams.published, change, nowMs)
     outbox.deliveries.push(viewEvent(streams.published, change, view, gone))
     outbox.hasView = true
     outbox.events.push({ type: 'reach', endpoints: view.members.map(member => member.endpoint) })

@@ -15,6 +15,7 @@ import { tutti } from './generated/control.js'
 import { HEADER_BYTES } from './header.js'
 import { CONTROL_BYTES_MAX, MEMBERS_MAX, NAME_BYTES_MAX } from './limits.js'
 import { decodeMeta, encodeMeta, metaBytes } from './meta.js'
+import { decodeChanges, encodeChange } from './reported-changes.js'
 import { decodeSeatId, encodeSeatId } from './seats.js'
 
 /** The version in package.json, which a bundle cannot read. */
@@ -36,6 +37,9 @@ const NAME_OVERHEAD_BYTES = 3
 const META_OVERHEAD_BYTES = 4
 /** So many names of the next members come before the metadata, because an operator learns from them who is silent. */
 const NAMES_BEFORE_META = 8
+/** Tag and length of a view change, and the share of the room that all of them may take from the names. */
+const CHANGE_OVERHEAD_BYTES = 4
+const CHANGES_SHARE = 1 / 3
 
 const utf8 = new TextEncoder()
 
@@ -110,6 +114,13 @@ export function encodeReport(report: MemberReport, nonce: number, bytesMax: numb
     surveyed.meta = encodeMeta(report.meta)
     room -= needed
   }
+  const roomForNames = room * (1 - CHANGES_SHARE)
+  for (const change of report.changes?.map(encodeChange) ?? []) {
+    const bytes = CHANGE_OVERHEAD_BYTES + tutti.ReportedChange.encode(change).finish().length
+    if (room - bytes < roomForNames) break
+    room -= bytes
+    surveyed.changes = [...(surveyed.changes ?? []), change]
+  }
   surveyed.members.push(...fitting(place?.next.slice(NAMES_BEFORE_META)))
   return { surveyed }
 }
@@ -124,6 +135,7 @@ function decodeReport(surveyed: tutti.Surveyed.$Properties, endpoint: Endpoint):
   const place = surveyed.lineage?.length ? placeOf(surveyed) : null
   if (place === undefined) return undefined
   const meta = decodeMeta(surveyed.meta)
+  const changes = decodeChanges(surveyed.changes ?? [])
   return {
     name,
     incarnation: toHex(incarnation),
@@ -141,6 +153,7 @@ function decodeReport(surveyed: tutti.Surveyed.$Properties, endpoint: Endpoint):
     standing: surveyed.standing ? decodeStanding(surveyed.standing) : null,
     ...seatsOf(surveyed),
     ...(surveyed.health && decodeHealth(surveyed.health)),
+    ...(changes.length > 0 && { changes }),
     counters,
   }
 }

@@ -4,10 +4,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type Group, openGroup, openObserver, type Ports } from 'tutti'
 import * as bench from 'tutti/bench'
+import { TopicBus } from 'tutti/bus'
 import { exportTo } from 'tutti/export'
 import { leader } from 'tutti/leader'
 import { lock } from 'tutti/lock'
 import { openFileLog } from 'tutti/log'
+import { ReplicatedMap } from 'tutti/map'
+import { observePage } from 'tutti/observe'
 import { TuttiStore } from 'tutti/rate-limit'
 import { runCoordinator, runOnce } from 'tutti/run-once'
 import * as simulator from 'tutti/sim'
@@ -44,6 +47,9 @@ const withoutRun = (run: (options: never) => Promise<unknown>, keys: string) => 
 }
 const LENGTH = 'seconds warmUpSeconds repetitions onRun'
 
+const onMap = (call: (map: ReplicatedMap<number>, options: object) => Promise<unknown>) => (options: object) =>
+  sim.until(ReplicatedMap.open<number>(group, fresh()).then(map => call(map, options)))
+
 const CALLS: Record<string, (options: object) => unknown> = {
   lock: options => sim.until(lock(group, 'report', () => {}, options)),
   leader: options => sim.until(leader(group, 'report', () => {}, { ...options, signal: AbortSignal.abort() })),
@@ -51,6 +57,13 @@ const CALLS: Record<string, (options: object) => unknown> = {
   runCoordinator: options => runCoordinator(group, options),
   'group.replicate': options => sim.until(group.replicate(fresh(), { ...COUNTER, ...options })),
   'replica.send': options => sim.until(group.replicate(fresh(), COUNTER).then(replica => replica.send(1, options))),
+  'ReplicatedMap.open': options => sim.until(ReplicatedMap.open(group, fresh(), options)),
+  'map.set': onMap((map, options) => map.set('key', 1, options)),
+  'map.add': onMap((map, options) => map.add('key', 1, options)),
+  'map.update': onMap((map, options) => map.update('key', () => 1, options)),
+  'map.delete': onMap((map, options) => map.delete('key', options)),
+  'map.clear': onMap((map, options) => map.clear(options)),
+  'bus.publish': options => sim.until(new TopicBus(group, fresh()).publish('news', 1, options)),
   'group.states': options => sim.until(group.states(options)),
   'group.acceptLoss': options => sim.until(group.acceptLoss('none', options).catch(() => {})),
   'group.dropState': options => sim.until(group.dropState('none', options).catch(() => {})),
@@ -66,6 +79,7 @@ const CALLS: Record<string, (options: object) => unknown> = {
     await sim.until(exported.flush(options))
     exported.close()
   },
+  observePage: options => observePage(group, options),
   TuttiStore: options => new TuttiStore(group, Object.keys(options).length ? (options as never) : fresh()).shutdown(),
   openFileLog: async options => {
     const dir = mkdtempSync(join(tmpdir(), 'tutti-options-'))

@@ -23,7 +23,11 @@ export function topCommand(): Command {
   const command = new Command('top')
     .description('show the members of a group, their rates, and for which of them the group waits')
     .argument('<group>', 'name of the group')
-    .option('--web [port]', `serve the same as a page on 127.0.0.1 (default port: ${WEB_PORT})`, wholeNumber)
+    .option(
+      '--web [port]',
+      `serve a page with a history of views on 127.0.0.1 (default port: ${WEB_PORT})`,
+      wholeNumber,
+    )
     .option('--json', 'print one JSON object, and end')
     .addHelpText(
       'after',
@@ -79,7 +83,8 @@ function showLive(observer: Observer): void {
 }
 
 async function serve(observer: Observer, port: number): Promise<void> {
-  const page = observePage(observer)
+  const failed = new AbortController()
+  const page = observePage(observer, { continuous: true, signal: failed.signal })
   const server = createServer((request, response) => {
     if (isAddress(request.headers.host)) page(request, response)
     else response.writeHead(403, { 'content-type': 'text/plain' }).end('Open this page by its IP address.\n')
@@ -87,6 +92,7 @@ async function serve(observer: Observer, port: number): Promise<void> {
   try {
     await once(server, 'listening')
   } catch (error) {
+    failed.abort()
     await observer.close()
     throw error
   }

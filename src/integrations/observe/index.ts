@@ -1,5 +1,7 @@
-import type { Group } from 'tutti'
+import { type Group, TuttiError } from 'tutti'
+import { checkSignal } from '../../async.js'
 import { healthText } from '../../health.js'
+import { warnOfUnknownOptions } from '../../unknown-options.js'
 import { LivePage } from './live-page.js'
 import { metricsText, watchBlocks } from './metrics.js'
 import { type Listener, listener, type Responses, respond, respondJson, respondText } from './responses.js'
@@ -8,6 +10,7 @@ import type { Surveyed } from './watch.js'
 export { registerOpenTelemetry, registerPrometheus } from './metrics.js'
 export type { MemberOverview, Overview, ViewOverview, Wait } from './overview.js'
 export type { Listener } from './responses.js'
+export type { PastView } from './view-history.js'
 export { type Surveyed, watch } from './watch.js'
 
 /**
@@ -42,9 +45,25 @@ export function observe(group: Group | Promise<Group>): Listener {
   return listener(() => responses)
 }
 
+export interface PageOptions {
+  /** true: surveys the group also while no page is open, so that the history of views has no gaps. That keeps the process alive. */
+  readonly continuous?: boolean | undefined
+  /** Ends the continuous surveys. */
+  readonly signal?: AbortSignal | undefined
+}
+
+const PAGE_OPTIONS = new Set(['continuous', 'signal'])
+
 /** Serves the page alone, also for an `Observer`. */
-export function observePage(group: Surveyed): Listener {
-  const { responses } = new LivePage(group)
+export function observePage(group: Surveyed, options?: PageOptions): Listener {
+  warnOfUnknownOptions('observePage', options, PAGE_OPTIONS)
+  const { continuous = false, signal } = options ?? {}
+  if (typeof continuous !== 'boolean')
+    throw new TuttiError('ERR_TUTTI_OPTION', `continuous must be true or false, not a ${typeof continuous}`)
+  checkSignal(signal)
+  const page = new LivePage(group)
+  if (continuous) page.surveyUntil(signal)
+  const { responses } = page
   return listener(() => responses)
 }
 

@@ -1,13 +1,16 @@
 import type { ServerResponse } from 'node:http'
-import type { Overview } from './overview.js'
+import { type Overview, Reports } from './overview.js'
 import { HTML } from './page.js'
 import { beginEvents, type Responses, respond, sendEvent } from './responses.js'
-import { type Surveyed, watch } from './watch.js'
+import { ViewHistory } from './view-history.js'
+import { type Surveyed, watchInto } from './watch.js'
 
-/** The page with the group, and the overviews that it shows. The group is surveyed as long as a page is open. */
+/** The page with the group, and the overviews that it shows. The group is surveyed as long as a page is open, or continuously. */
 export class LivePage {
   readonly #group: Surveyed
   readonly #clients = new Set<ServerResponse>()
+  readonly #history = new ViewHistory()
+  #isContinuous = false
   #last: Overview | undefined
   #stop: (() => void) | undefined
 
@@ -22,6 +25,17 @@ export class LivePage {
     }
   }
 
+  /** Surveys also while no page is open, so that the history has no gaps. */
+  surveyUntil(signal: AbortSignal | undefined): void {
+    if (signal?.aborted) return
+    this.#isContinuous = true
+    this.#survey()
+    signal?.addEventListener('abort', () => {
+      this.#isContinuous = false
+      this.#rest()
+    })
+  }
+
   /** Ends the streams of all pages. */
   close(): void {
     for (const client of this.#clients) client.end()
@@ -32,7 +46,11 @@ export class LivePage {
     response.on('close', () => this.#closed(response))
     this.#clients.add(response)
     if (this.#last) sendEvent(response, this.#last)
-    this.#stop ??= watch(this.#group, overview => {
+    this.#survey()
+  }
+
+  #survey(): void {
+    this.#stop ??= watchInto(new Reports(this.#group.name, this.#history), this.#group, overview => {
       this.#last = overview
       for (const client of this.#clients) sendEvent(client, overview)
     })
@@ -40,7 +58,11 @@ export class LivePage {
 
   #closed(response: ServerResponse): void {
     this.#clients.delete(response)
-    if (this.#clients.size > 0) return
+    this.#rest()
+  }
+
+  #rest(): void {
+    if (this.#clients.size > 0 || this.#isContinuous) return
     this.#stop?.()
     this.#stop = undefined
     this.#last = undefined

@@ -1,5 +1,6 @@
 import type { Health, MemberReport, ReportedCounter } from 'tutti'
 import { commonHealth } from '../../health.js'
+import { type PastView, ViewHistory } from './view-history.js'
 
 /** A group as its members report it. */
 export interface Overview {
@@ -10,6 +11,8 @@ export interface Overview {
   readonly outside: readonly MemberOverview[]
   /** The members for which others wait. */
   readonly waits: readonly Wait[]
+  /** Up to 100 views, the newest first: those since the surveys began, and the last few before. Empty for a Byzantine group. */
+  readonly history: readonly PastView[]
   /** Present for a Byzantine group: what most of its members see. */
   readonly health?: Health
 }
@@ -60,9 +63,11 @@ export class Reports {
   readonly #group: string
   /** By incarnation. */
   readonly #answers = new Map<string, Answer>()
+  readonly #history: ViewHistory
   #survey = 0
 
-  constructor(group: string) {
+  constructor(group: string, history = new ViewHistory()) {
+    this.#history = history
     this.#group = group
   }
 
@@ -74,7 +79,9 @@ export class Reports {
     }
   }
 
-  add(report: MemberReport): void {
+  /** @param nowMs  the time of day */
+  add(report: MemberReport, nowMs = Date.now()): void {
+    this.#history.add(report, nowMs)
     const before = this.#answers.get(report.incarnation)
     const rates = before && report.atMs > before.report.atMs ? ratesOf(before.report, report) : before?.rates
     this.#answers.set(report.incarnation, { report, rates, survey: this.#survey })
@@ -108,7 +115,7 @@ export class Reports {
       .map(answer => rowOf(answer.report.name, null, null, answer))
     views.sort((a, b) => b.members.length - a.members.length)
     const health = commonHealth(recent.flatMap(({ health }) => health ?? []))
-    return { group: this.#group, views, outside, waits, ...(health && { health }) }
+    return { group: this.#group, views, outside, waits, history: this.#history.views, ...(health && { health }) }
   }
 }
 

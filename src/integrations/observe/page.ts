@@ -29,7 +29,7 @@ export const HTML: string = `<!doctype html>
   #notice { margin: 1.5rem -1rem 2rem; }
   #notice > :not(.wait) { display: block; padding: 0 1rem; }
   .wait { padding: .875rem 1rem; background: var(--alarm-ground); box-shadow: inset 4px 0 var(--alarm); overflow-wrap: anywhere; }
-  .wait + .wait { margin-top: .5rem; }
+  #notice > * + * { margin-top: .5rem; }
   .wait p:first-child { font-size: 1.125rem; }
   .wait b { color: var(--alarm); }
   table { width: calc(100% + 2rem); margin: 0 -1rem 2rem; border-collapse: collapse; table-layout: fixed; }
@@ -51,6 +51,17 @@ export const HTML: string = `<!doctype html>
   .awaited b, .awaited small { color: var(--alarm); }
   .silent td { color: var(--quiet); }
   .stale table { opacity: .45; }
+  h2 { font-size: 1.125rem; font-weight: 650; }
+  #past ol { margin: .5rem -1rem 0; padding: 0; list-style: none; }
+  #past li { display: grid; grid-template-columns: 9rem 12rem 1fr; gap: 0 .75rem; padding: .5rem 1rem; border-top: 1px solid var(--line); align-items: baseline; }
+  #past li > span { overflow-wrap: anywhere; min-width: 0; }
+  #past .excluded { box-shadow: inset 4px 0 var(--alarm); }
+  .stale #past { opacity: .45; }
+  @media (max-width: 40rem) {
+    #past li { grid-template-columns: 1fr auto; }
+    #past li > :first-child { order: 1; }
+    #past li > :last-child { order: 2; grid-column: 1 / 3; }
+  }
   @media (max-width: 64rem) {
     body { padding: 1.5rem 1rem; }
     thead { display: none; }
@@ -68,7 +79,14 @@ export const HTML: string = `<!doctype html>
   <small id="summary">connecting</small>
 </header>
 <section id="notice" role="status"></section>
-<main id="views"></main>
+<main>
+  <div id="views"></div>
+  <section id="past" hidden>
+    <h2>History of views</h2>
+    <small>Newest first. A member is excluded if it crashes, stalls, is cut off or reads too slowly.</small>
+    <ol id="past-views"></ol>
+  </section>
+</main>
 <script>
   /** Counter, heading, and a shorter one for phones. */
   const COLUMNS = [
@@ -129,17 +147,21 @@ export const HTML: string = `<!doctype html>
 
   function row({ name, rank, isLeader, waitedForBy, report, rates }, max) {
     const isAwaited = waitedForBy.length > 0
+    const seen = health?.members.find(each => each.name === name)
     const notes = [
       isLeader && 'leader',
       rank === 0 && !health && 'sequencer',
-      ...healthNotes(name),
+      name === health?.primary && 'primary',
+      ...(seen ? faultsOf(seen) : []),
       rank === null && 'not in a view',
       report?.diskFault && 'disk ' + report.diskFault,
       report ? isAwaited && 'holds up the group' : 'does not answer',
     ]
     const title = element('td', {}, element('b', {}, name), element('small', {}, notes.filter(Boolean).join(', ')))
     if (report) title.append(element('small', { className: 'identity' }, identity(report)))
-    const className = \`\${isAwaited ? 'awaited' : ''} \${report ? '' : 'silent'}\`
+    if (seen && seen.height !== null) title.append(element('small', { className: 'identity' }, \`\${seen.height.toLocaleString('en')} batches decided\`))
+    const isMarked = isAwaited || (seen && faultsOf(seen).length > 0)
+    const className = \`\${isMarked ? 'awaited' : ''} \${report ? '' : 'silent'}\`
     const cells = COLUMNS.map(([counter, , label]) => cell(label, rates ? figure(rates[counter]) : '–', !(rates?.[counter] > 0)))
     for (const [label, textOf] of SENDING) {
       const text = report?.sending ? textOf(report.sending) : null
@@ -176,13 +198,44 @@ export const HTML: string = `<!doctype html>
     }
   }
 
+  function pastView({ lineage, id, size, atMs, cause, text }, hasLineages) {
+    const date = new Date(atMs)
+    const isToday = date.toDateString() === new Date().toDateString()
+    const day = isToday ? '' : date.toLocaleDateString('en-GB', { day: 'numeric', month: 'short' }) + ', '
+    const time = element('small', {}, (cause ? '' : 'by ') + day + date.toLocaleTimeString('en-GB'))
+    const view = element('span', {}, element('b', {}, \`view \${id}\`), element('small', {}, \`\${size} member\${size === 1 ? '' : 's'}\`))
+    if (hasLineages) view.append(element('small', { className: 'identity' }, \`lineage \${lineage.slice(0, 6)}\`))
+    const className = cause?.members.some(({ change }) => change === 'excluded' || change === 'unknown') ? 'excluded' : ''
+    return element('li', { className }, time, view, element('span', { className: cause ? '' : 'zero' }, text))
+  }
+
+  let shownPast
+
+  /** Only after a change, so that the text can be selected. */
+  function showPast(views) {
+    const past = JSON.stringify([views, new Date().toDateString()])
+    if (past === shownPast) return
+    shownPast = past
+    const hasLineages = views.some(({ lineage }) => lineage !== views[0].lineage)
+    at('past').hidden = views.length === 0
+    at('past-views').replaceChildren(...views.map(view => pastView(view, hasLineages)))
+  }
+
   /** Of a Byzantine group. */
   let health
 
-  function healthNotes(name) {
-    const member = health?.members.find(each => each.name === name)
-    if (!member) return []
-    return [name === health.primary && 'primary', member.condition !== 'up' && member.condition, member.isConvicted && 'convicted']
+  const faultsOf = ({ condition, isConvicted }) => [isConvicted && 'convicted', condition !== 'up' && condition].filter(Boolean)
+
+  function healthNotice({ members, faultsMax, faultsLeft }) {
+    const faults = count => \`\${count} \${count < faultsMax ? 'more ' : ''}fault\${count > 1 ? 's' : ''}\`
+    const margin =
+      faultsLeft > 0 ? \`The group tolerates \${faults(faultsLeft)}.\`
+      : faultsLeft === 0 ? 'One more fault would stop the group: restart no other member.'
+      : \`That is more than the \${faults(faultsMax)} that the group tolerates.\`
+    const faulty = members.filter(member => faultsOf(member).length > 0)
+    if (faulty.length === 0) return element('small', {}, \`All members are up. \${margin}\`)
+    const parts = faulty.flatMap((member, i) => [i > 0 ? ', ' : '', element('b', {}, member.name), \` is \${faultsOf(member).join(' and ')}\`])
+    return element('div', { className: 'wait' }, element('p', {}, ...parts, '.'), element('small', {}, margin))
   }
 
   function show(overview) {
@@ -194,17 +247,19 @@ export const HTML: string = `<!doctype html>
     const sizes = views.map(({ id, members }) => \`\${members.length} member\${members.length === 1 ? '' : 's'} in view \${id}\`)
     const reports = all.flatMap(({ report }) => report ?? [])
     if (reports.length > 0 && reports.every(({ sealed }) => sealed)) sizes.push('sealed')
+    if (health) sizes.push('Byzantine')
     const notices = waits.map(notice)
     if (views.length > 1) notices.push(element('p', {}, 'The members are parted. Their groups merge when they receive each other.'))
-    if (health?.faultsLeft === 0) notices.push(element('p', {}, 'One more fault would stop the group.'))
-    if (health?.faultsLeft < 0) notices.push(element('p', {}, 'The group has more faults than it tolerates.'))
+    if (health) notices.push(healthNotice(health))
     if (notices.length === 0 && all.length > 0) notices.push(element('small', {}, 'No member holds up the group.'))
     const tables = [...views.map(({ members }) => members), outside].filter(({ length }) => length > 0)
     document.title = waits.length > 0 ? \`\${group} waits for \${list.format(waits[0].members)}\` : group
+    if (waits.length === 0 && health?.faultsLeft < health?.faultsMax) document.title = \`\${group} is degraded\`
     at('group').textContent = group
     at('summary').textContent = all.length > 0 ? [...sizes, 'rates per second'].join(', ') : 'no member answers'
     at('notice').replaceChildren(...notices)
     at('views').replaceChildren(...tables.map(members => table(members, max)))
+    showPast(overview.history)
   }
 
   function connect() {

@@ -20,7 +20,11 @@ const ANSWER_MS = 200
  * @returns a function that ends it
  */
 export function watch(group: Surveyed, listener: (overview: Overview) => void): () => void {
-  const reports = new Reports(group.name)
+  return watchInto(new Reports(group.name), group, listener)
+}
+
+/** @internal */
+export function watchInto(reports: Reports, group: Surveyed, listener: (overview: Overview) => void): () => void {
   const add = (report: MemberReport) => reports.add(report)
   let answers: NodeJS.Timeout | undefined
   const survey = () => {
