@@ -44,3 +44,14 @@ test.runIf(process.env.FULL === '1')('`demo vote` outvotes the wrong replica (FU
   expect(JSON.parse(stdout)).toMatchObject({ held: true, masked: { value: '1.333820', outvoted: 'cello' } })
   expect(code).toBe(0)
 })
+
+test.runIf(process.env.FULL === '1')(
+  '`demo vote` prints the values of a failed vote, and why the view changed (FULL=1)',
+  async () => {
+    const { stdout } = await runTutti(['demo', 'vote'])
+    expect(stdout).toMatch(
+      /view \d+: viola was excluded\n {2}violin +1\.333820\n {2}viola +no answer\n {2}cello +1\.333739\n {2}ERR_TUTTI_NO_MAJORITY/,
+    )
+    expect(stdout).toMatch(/view \d+: viola joined/)
+  },
+)

@@ -11,7 +11,7 @@ const SENT = 57_600_000
 /** A member after an hour at a high rate. Each name is longer than a line. */
 function busyMember(_: unknown, i: number): DemoMember {
   const name = `${i}-${'long'.repeat(20)}`
-  const views = [1, 123_456].map(id => ({ id, members: [{ name, voter: id === 1 }] }))
+  const views = [1, 123_456].map(id => ({ id, members: [{ name, voter: id === 1 }], transfer: id === 1 ? [] : [name] }))
   const stats = { nacksSent: 12_345_678, repairsSent: 12_345_678 }
   return { name, views, view: views[1], sent: SENT, deliveredCount: MEMBERS * SENT, stats } as unknown as DemoMember
 }
@@ -59,4 +59,31 @@ it('a view has a row for each digest, with the members that have it', () => {
     ['2', 'bbbb', 'viola'],
   ])
   expect(lines).toContain('FAILED')
+})
+
+it('each view has its cause, from a member that was in the view before it', () => {
+  const view = (id: number, names: string, transfer: string, departures: object[] = []) => {
+    const members = names.split(' ').map(name => ({ name: name.replace('?', ''), voter: !name.endsWith('?') }))
+    return { id, members, transfer: transfer.split(' ').filter(Boolean), departures }
+  }
+  const left = [
+    { name: 'viola', reason: 'excluded' },
+    { name: 'oboe', reason: 'graceful' },
+  ]
+  const violin = [
+    view(1, 'violin', ''),
+    view(2, 'violin viola? oboe?', 'violin'),
+    view(3, 'violin viola oboe', 'violin viola oboe'),
+    view(4, 'violin', 'violin', left),
+  ]
+  const members = [[view(2, 'violin viola? oboe?', '')], violin].map(
+    views => ({ name: 'any', views, stats: null }) as unknown as DemoMember,
+  )
+  const lines = shown(members, { views: new Map(), sequences: new Map(), sent: 0, lost: 0, faults: [] }, false)
+  expect(lines.flatMap(line => /^ +because (.*)/.exec(line)?.[1] ?? [])).toEqual([
+    'violin founded the group',
+    'viola and oboe joined',
+    'viola and oboe became voters',
+    'viola was excluded; oboe left gracefully',
+  ])
 })

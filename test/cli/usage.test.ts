@@ -132,7 +132,7 @@ describe('demo', () => {
   it('explains itself in lines of 80 columns, without colour when piped, and shows equal digests', async () => {
     const { code, stdout, stderr } = await runTutti(['demo', '--seconds', '1', '--members', '3'])
     expect(stderr).toBe('')
-    expect(stdout).toMatch(/view \d+: /)
+    expect(stdout).toMatch(/view \d+: .*\n +because cello was excluded/)
     expect(stdout).toMatch(/cello is killed \(kill -9\)\n[\s\S]*cello starts again, and reads its log\n/)
     expect(stdout).toMatch(/cello was killed, and has all [\d,]+ earlier messages again from its log/)
     expect(stdout).toMatch(/Digests are equal/)

@@ -67,6 +67,7 @@ async function killCoordinator(stage: Stage, protocol: Protocol, say: (line: str
   // A pipe reads its commands in order, so the vote is cast when this one has its result.
   for (const survivor of survivors) survivor.command({ op: 'stats' })
   await atAll(survivors, 'the votes', ({ event }) => event === 'stats')
+  survivors[0].narrateViews(line => survivors[0].isKilled || say(style('cyan', line)))
   coordinator.kill()
   const killedMs = performance.now()
   say(`order 2: stock and payments vote yes; ${COORDINATOR}, its coordinator, is killed (kill -9)`)

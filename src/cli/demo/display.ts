@@ -2,8 +2,9 @@ import type { WriteStream } from 'node:tty'
 import type { Stats } from 'tutti'
 import { columns, shortened, thousands, wrapped } from '../columns.js'
 import { LiveBlock, type Style, styler } from '../terminal.js'
-import type { DemoMember, ViewLine } from './member.js'
+import type { DemoMember } from './member.js'
 import type { Account, Proof } from './proof.js'
+import { causeAt, type ViewLine } from './view-line.js'
 
 export interface DemoFlags {
   readonly members: number
@@ -51,7 +52,10 @@ export class DemoDisplay {
           'All members must still deliver the same messages in the same order. Each one logs them to disk.',
       ),
       '',
-      ...wrapped('A view is the current list of members. A member in brackets is new and cannot vote on views yet.'),
+      ...wrapped(
+        'A view is the current list of members. A member in brackets is new and cannot vote on views yet. ' +
+          'A member that stops answering is excluded.',
+      ),
       '',
     ])
     this.#timer = setInterval(() => this.#tick(), this.#block === null ? PLAIN_PERIOD_MS : TERMINAL_PERIOD_MS)
@@ -86,19 +90,28 @@ export class DemoDisplay {
     else this.#write([...news, ...this.#statusLine()])
   }
 
-  /** A line for each view that is not shown yet; the first member that installs a view brings it. */
+  /** The lines of each view that is not shown yet. The newest one waits until a member that knows its cause has it too. */
   #newViews(): string[] {
-    const views = new Map(this.#members.flatMap(member => member.views).map(view => [view.id, view]))
-    const fresh = [...views.values()].filter(view => view.id > this.#shownView).sort((a, b) => a.id - b.id)
-    this.#shownView = fresh.at(-1)?.id ?? this.#shownView
-    return fresh.flatMap(view => this.#viewLines(view))
+    const fresh = new Map<number, { view: ViewLine; cause: string | undefined }>()
+    for (const { views } of this.#members)
+      for (const [i, view] of views.entries())
+        if (view.id > this.#shownView && fresh.get(view.id)?.cause === undefined)
+          fresh.set(view.id, { view, cause: causeAt(views, i) })
+    const shown = [...fresh.values()].sort((a, b) => a.view.id - b.view.id)
+    // With `expect`, no member writes the views in which the group forms.
+    if (this.#shownView === 0 && shown.length > 0) shown[0].cause ??= 'the first members found each other'
+    if (shown.at(-1)?.cause === undefined) shown.pop()
+    this.#shownView = shown.at(-1)?.view.id ?? this.#shownView
+    return shown.flatMap(({ view, cause }) => this.#viewLines(view, cause))
   }
 
-  #viewLines({ id, members }: ViewLine): string[] {
+  #viewLines({ id, members }: ViewLine, cause: string | undefined): string[] {
     const label = `view ${id}`
+    const lead = `${this.#time}  ${label}: `
     const names = members.map(({ name, voter }) => (voter ? name : `(${name})`)).join(' ')
-    const [first, ...rest] = wrapped(names, `${this.#time}  ${label}: `)
-    return [first.replace(label, this.#style('cyan', label)), ...rest]
+    const [first, ...rest] = wrapped(names, lead)
+    const why = cause === undefined ? [] : wrapped(`because ${cause}`, ' '.repeat(lead.length))
+    return [first.replace(label, this.#style('cyan', label)), ...rest, ...why]
   }
 
   get #time(): string {

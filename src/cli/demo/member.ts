@@ -2,17 +2,13 @@ import { createHash, type Hash } from 'node:crypto'
 import type { Stats } from 'tutti'
 import { PipeChild, type PipeEvent } from './pipe-child.js'
 import { DemoSequence } from './sequence.js'
+import type { ViewLine } from './view-line.js'
 
 /** The messages that one member delivered from one sender in one view, as a count and a hash over them in order. */
 interface Sequence {
   readonly from: string
   count: number
   readonly hash: Hash
-}
-
-export interface ViewLine {
-  readonly id: number
-  readonly members: readonly { readonly name: string; readonly voter: boolean }[]
 }
 
 /** A member of the demo: a `tutti pipe` process, from its start to its end. */

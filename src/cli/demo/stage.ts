@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { endWithReader, FAILED } from '../exit.js'
 import { PipeChild, type PipeEvent } from './pipe-child.js'
+import { causeAt } from './view-line.js'
 
 /** How long a demo waits for its members at each step. */
 const STEP_MS_MAX = 30_000
@@ -20,6 +21,15 @@ export class Player extends PipeChild {
   constructor(name: string, args: readonly string[]) {
     super(name, args)
     this.on('event', event => this.events.push(event))
+  }
+
+  /** Calls `say` with each further view of this member and its cause. */
+  narrateViews(say: (line: string) => void): void {
+    this.on('event', ({ event, id }) => {
+      if (event !== 'view') return
+      const views = this.events.filter(each => each.event === 'view')
+      say(`view ${id}: ${causeAt(views, views.length - 1) ?? `${this.name} joined again`}`)
+    })
   }
 }
 

@@ -5,7 +5,15 @@ import { type Player, Stage } from './stage.js'
 
 const REPLICAS = ['violin', 'viola', 'cello']
 const [CALLER, VICTIM, FAULTY] = REPLICAS
+const NO_MAJORITY = 'ERR_TUTTI_NO_MAJORITY'
 const REQUEST = '4195835 / 3145727'
+
+interface Vote {
+  readonly value?: string
+  readonly outvoted?: string
+  readonly error?: string
+  readonly answers: readonly { readonly from: string; readonly data: string }[]
+}
 
 /** The faulty replica is off by 256 in the dividend, as the first Pentium was for this division. */
 function divide(request: string, isFaulty: boolean): string {
@@ -29,34 +37,55 @@ async function perform(stage: Stage, isJson: boolean): Promise<boolean> {
     caller.command({ op: 'call', id, data: REQUEST, ...options })
     return stage.until('the result of a call', () => caller.events.find(event => event.id === id))
   }
-  const vote = async (title: string): Promise<{ value?: string; outvoted?: string; error?: string }> => {
-    say(style('bold', `\n${title}`))
-    const { code, message, data, index, agreed } = await call(title, { electorateMin: REPLICAS.length })
+  const show = (answers: readonly PipeEvent[], noteOf: (name: string) => string = () => ''): void => {
+    for (const name of REPLICAS) {
+      const value = answers.find(({ from }) => from === name)?.data ?? 'no answer'
+      say(`  ${name.padEnd(7)} ${value.padEnd(9)} ${noteOf(name)}`.trimEnd())
+    }
+  }
+  const vote = async (id: string): Promise<Vote> => {
+    const { code, message, answers = [], data, index, agreed } = await call(id, { electorateMin: REPLICAS.length })
     if (code !== undefined) {
-      say(`  ${style('yellow', code)}: ${message}`)
-      return { error: code }
+      show(answers)
+      say(`  ${style('yellow', code)}${code === NO_MAJORITY ? ': no value has 2 of the 3 votes' : `: ${message}`}`)
+      return { error: code, answers }
     }
     const isDissent = (event: PipeEvent): boolean => event.event === 'dissent' && event.index === index
-    const dissent = await stage.until('the last answer', () => caller.events.find(isDissent))
-    say(
-      `  ${style('green', data)} from ${agreed.join(' and ')}; outvoted: ${dissent.from} with ${style('red', dissent.data)}`,
-    )
-    return { value: data, outvoted: dissent.from }
+    const { from, data: wrong } = await stage.until('the last answer', () => caller.events.find(isDissent))
+    const all = [...agreed.map((name: string) => ({ from: name, data })), { from, data: wrong }]
+    show(all, name => (name === from ? style('red', 'outvoted') : ''))
+    say(`  result: ${style('green', data)}, from ${agreed.join(' and ')}`)
+    return { value: data, outvoted: from, answers: all }
   }
+  const latestView = () => caller.events.findLast(({ event }) => event === 'view').members
+  const untilVoters = (count: number) =>
+    stage.until(
+      'the next view',
+      () => latestView().length === count && latestView().every(({ voter }: PipeEvent) => voter),
+    )
 
+  await untilVoters(REPLICAS.length)
+  caller.narrateViews(line => say(style('cyan', `  ${line}`)))
   say(style('bold', `\n${CALLER} calls for all answers`))
   const { answers = [] } = await call('all', { answer: 'all' })
-  for (const { from, data } of answers) say(`  ${from.padEnd(7)} ${data}`)
-  const masked = await vote(`${CALLER} calls for a majority`)
+  show(answers)
+  say(style('bold', `\n${CALLER} calls for a majority`))
+  const masked = await vote('masked')
+
+  say(style('bold', `\n${VICTIM} is killed (kill -9): two faults are one too many, so the call fails`))
   victim.kill()
   await victim.exited
-  const crashed = await vote(`${VICTIM} is killed (kill -9): two faults are one too many, so the call fails`)
+  await untilVoters(REPLICAS.length - 1)
+  const crashed = await vote('crashed')
+
+  say(style('bold', `\n${VICTIM} starts again`))
   await startReplica(stage, VICTIM)
-  const restarted = await vote(`${VICTIM} starts again`)
+  await untilVoters(REPLICAS.length)
+  const restarted = await vote('restarted')
 
   const held =
     [masked, restarted].every(({ value, outvoted }) => value === divide(REQUEST, false) && outvoted === FAULTY) &&
-    crashed.error === 'ERR_TUTTI_NO_MAJORITY'
+    crashed.error === NO_MAJORITY
   say(held ? style('green', '\nThe wrong answer never won.') : style('red', '\nA vote had an unexpected result.'))
   if (isJson) process.stdout.write(`${JSON.stringify({ held, answers, masked, crashed, restarted })}\n`)
   return held
