@@ -1,8 +1,58 @@
-import { clearScreenDown, createInterface, cursorTo, type Interface, moveCursor } from 'node:readline'
+import { createInterface, type Interface } from 'node:readline'
 import { Command } from 'commander'
-import { type Group, join, type Member, TuttiError, type View, type ViewChange, type Waiting } from 'tutti'
-import { addMemberOptions, joinOptionsOf, type MemberFlags } from './member-options.js'
+import {
+  type DepartureReason,
+  type ExclusionReason,
+  type Group,
+  join,
+  type Member,
+  type Message,
+  type Order,
+  TuttiError,
+  type View,
+  type ViewChange,
+  type Waiting,
+} from 'tutti'
+import { ChatPrompt } from './chat-prompt.js'
+import { addMemberOptions, faultsOption, joinOptionsOf, type MemberFlags } from './member-options.js'
 import { NAME_STYLES, printable, type Style, styler } from './terminal.js'
+
+interface ChatFlags extends MemberFlags {
+  readonly order?: Order
+  readonly faults?: string
+}
+
+const COMMANDS = {
+  '/help': 'lists these commands',
+  '/who': 'lists the members',
+  '/quit': 'leaves, like Ctrl-C or Ctrl-D',
+  '/reform': 'continues without members that are gone for good',
+}
+type ChatCommand = keyof typeof COMMANDS
+
+const isCommand = (text: string): text is ChatCommand => Object.hasOwn(COMMANDS, text)
+
+const COMMAND_LIKE = /^\/[a-z]+$/i
+
+const HELP = [
+  ...Object.entries(COMMANDS).map(([name, effect]) => `${name.padEnd(8)} ${effect}`),
+  'To send a command as text, double its slash.',
+]
+
+const DEPARTURES: Readonly<Record<DepartureReason, string>> = {
+  graceful: '',
+  excluded: ' (excluded: crashed, cut off or too slow)',
+  removed: ' (removed)',
+  unknown: ' (reason unknown)',
+}
+
+const EXCLUSIONS: Readonly<Record<ExclusionReason, string>> = {
+  silent: 'the others did not hear you',
+  'no-progress': 'you lost too many packets',
+  slow: 'you read too slowly',
+  paused: 'this process was paused',
+  disk: 'your disk failed',
+}
 
 export function chatCommand(): Command {
   const command = new Command('chat')
@@ -11,13 +61,18 @@ export function chatCommand(): Command {
     .addHelpText(
       'after',
       `
-Example:
+Examples:
   tutti chat lobby --name alice
+  tutti chat lobby --name bob --order total --faults loss=0.2,delay=0..300ms
 
-Type a line and press Enter. Ctrl-C or Ctrl-D leaves. If the others are gone for
-good, /reform continues without them.`,
+Type a line and press Enter, or type a command:
+${HELP.map(line => `  ${line}`).join('\n')}`,
     )
-  return addMemberOptions(command).action(async (groupName: string, flags: MemberFlags) => {
+  addMemberOptions(command)
+    .option('--order <order>', 'order of the lines that this member sends: fifo (the default), causal or total')
+    .addOption(faultsOption())
+  return command.action(async (groupName: string, flags: ChatFlags) => {
+    const { order, faults } = flags
     const stop = new AbortController()
     const abort = () => stop.abort(WANTED)
     process.on('SIGINT', abort).on('SIGTERM', abort).on('SIGHUP', abort)
@@ -28,14 +83,15 @@ good, /reform continues without them.`,
     })
     let group: Group
     try {
-      if (process.stdout.isTTY) process.stdout.write(`${style('dim', `joining ${printable(groupName)} ...`)}\n`)
-      group = await join(groupName, { ...joinOptionsOf(flags), signal: stop.signal, waiting: report })
+      if (process.stdout.isTTY)
+        process.stdout.write(`${style('dim', `joining ${printable(groupName)} ... (/help lists the commands)`)}\n`)
+      group = await join(groupName, { ...joinOptionsOf(flags), order, faults, signal: stop.signal, waiting: report })
     } catch (error) {
       if (stop.signal.reason === WANTED) return
       throw stop.signal.aborted ? stop.signal.reason : error
     }
     try {
-      const chat = new Chat(group, stop)
+      const chat = new Chat(group, stop, order)
       await chat.run()
       if (secretsDiffer && !chat.hadCompany)
         throw new TuttiError('ERR_TUTTI_LEFT', 'nobody received the input, because the secrets of the members differ')
@@ -65,15 +121,20 @@ class Chat {
   readonly #stop: AbortController
   readonly #stopped: Promise<void>
   readonly #lines: Interface
+  readonly #prompt: ChatPrompt
   #isClosed = false
   #patience: NodeJS.Timeout | undefined
   readonly #isTerminal = process.stdout.isTTY === true && process.stdin.isTTY === true
+  /** In total order, the user's own lines appear where the group has put them, so that all screens are alike. */
+  readonly #showsOwnLines: boolean
 
-  constructor(group: Group, stop: AbortController) {
+  constructor(group: Group, stop: AbortController, order: Order | undefined) {
+    this.#showsOwnLines = !this.#isTerminal || order === 'total'
     this.#group = group
     this.#stop = stop
     this.#stopped = new Promise(resolve => stop.signal.addEventListener('abort', () => resolve()))
     this.#lines = createInterface({ input: process.stdin, output: this.#isTerminal ? process.stdout : undefined })
+    this.#prompt = new ChatPrompt(this.#lines)
     print = text => this.#print(text)
     this.#lines.setPrompt(`${this.#coloured(group.self)} `)
   }
@@ -81,11 +142,11 @@ class Chat {
   async run(): Promise<void> {
     const group = this.#group
     group.on('view', (view, change) => this.#viewChanged(view, change))
-    // The user's own lines are already on the terminal.
-    group.on('message', message => {
-      if (message.from.incarnation === group.self.incarnation && this.#isTerminal) return
-      this.#print(`${this.#coloured(message.from)} ${printable(message.text())}`)
-    })
+    group.on('message', message => this.#received(message))
+    group.on('rejoining', (_, reason) =>
+      this.#print(style('yellow', `excluded, because ${EXCLUSIONS[reason]}; joining again`)),
+    )
+    group.on('lost', () => this.#print(style('yellow', 'one of your lines may not have reached the others')))
     group.on('blocked', (_reason, waiting) =>
       this.#print(style('dim', `waiting for ${printable(waiting.join(', ')) || 'the group'}`)),
     )
@@ -100,7 +161,7 @@ class Chat {
       const giveUp = () => this.#stop.abort(new TuttiError('ERR_TUTTI_LEAVE_TIMEOUT', reason))
       this.#patience = setTimeout(giveUp, SEND_MS_MAX).unref()
     })
-    if (this.#isTerminal) this.#lines.prompt()
+    if (this.#isTerminal) this.#watchTyping()
     let isAllSent = false
     try {
       isAllSent = await this.#sendLines(signal)
@@ -120,14 +181,55 @@ class Chat {
     // Each line is sent before the next one is read, so a long pasted text stays in order and needs little memory.
     for await (const line of this.#lines) {
       if (signal.aborted) return false
+      const text = line.trim()
+      if (text === '/quit') break
       // The signal may not cancel a message that is sent in part, so the loop does not wait for it after an abort.
-      if (line.trim() === '/reform') this.#reform()
-      else if (line.trim() !== '') await Promise.race([this.#send(line, signal), this.#stopped])
+      if (this.#isMessage(text)) await Promise.race([this.#send(this.#unescaped(line), signal), this.#stopped])
+      else if (!this.#isTerminal) this.#obey(text)
       if (signal.aborted) return false
       this.#patience?.refresh()
-      if (this.#isTerminal && !this.#isClosed) this.#lines.prompt()
     }
     return !signal.aborted
+  }
+
+  /** A command that is typed acts at once, even while earlier lines wait for the group. */
+  #watchTyping(): void {
+    if (this.#showsOwnLines) this.#prompt.hide(line => this.#isMessage(line.trim()))
+    this.#lines.on('line', line => {
+      const text = line.trim()
+      if (!this.#isMessage(text)) this.#obey(text)
+      if (!this.#isClosed) this.#lines.prompt()
+    })
+    this.#lines.prompt()
+  }
+
+  /** A mistyped command is not sent. The input of a program may well be a path, such as /var. */
+  #isMessage(text: string): boolean {
+    return text !== '' && !isCommand(text) && !(this.#isTerminal && COMMAND_LIKE.test(text))
+  }
+
+  #unescaped(line: string): string {
+    const rest = line.trim().slice(1)
+    return line.trim().startsWith('//') && !this.#isMessage(rest) ? rest : line
+  }
+
+  #obey(text: string): void {
+    if (text === '/help') this.#print(HELP.map(line => style('dim', line)).join('\n'))
+    else if (text === '/who')
+      this.#print(
+        whoLines(this.#group)
+          .map(line => style('dim', line))
+          .join('\n'),
+      )
+    else if (text === '/quit') this.#lines.close()
+    else if (text === '/reform') this.#reform()
+    else if (text !== '') this.#print(style('red', `there is no command ${text}: see /help, or send it as /${text}`))
+  }
+
+  #received(message: Message): void {
+    if (message.from.incarnation === this.#group.self.incarnation && !this.#showsOwnLines) return
+    const place = this.#isTerminal && message.index !== undefined ? style('dim', `#${message.index} `) : ''
+    this.#print(`${place}${this.#coloured(message.from)} ${printable(message.text())}`)
   }
 
   /** Continues without the missing members. */
@@ -147,36 +249,40 @@ class Chat {
     }
   }
 
-  #viewChanged(view: View, { joined, left }: ViewChange): void {
+  #viewChanged(view: View, { joined, departures }: ViewChange): void {
     this.hadCompany ||= view.members.length > 1
     const isFirst = joined.some(member => member.incarnation === this.#group.self.incarnation)
     const { address, port } = this.#group.self.endpoint
     const place = this.#isTerminal ? ` (at ${address}, port ${port})` : ''
     const names = (members: readonly Member[]) => members.map(member => printable(member.name)).join(', ')
-    if (isFirst) this.#print(style('dim', `here: ${names(view.members)}${place}`))
-    else {
-      if (joined.length > 0) this.#print(style('dim', `joined: ${names(joined)}`))
-      if (left.length > 0) this.#print(style('dim', `left: ${names(left)}`))
+    if (isFirst) return this.#print(style('dim', `here: ${names(view.members)}${place}`))
+    // A member that was restarted is in both lists.
+    for (const [reason, why] of Object.entries(DEPARTURES)) {
+      const left = departures.filter(departure => departure.reason === reason).map(({ member }) => member)
+      if (left.length > 0) this.#print(style('dim', `left: ${names(left)}${why}`))
     }
+    if (joined.length > 0) this.#print(style('dim', `joined: ${names(joined)}`))
   }
 
   /** Prints above the line that is being typed. */
   #print(text: string): void {
     // `prompt` would open a closed interface again.
-    if (!this.#isTerminal || this.#isClosed) {
-      process.stdout.write(`${text}\n`)
-      return
-    }
-    const { rows } = this.#lines.getCursorPos()
-    moveCursor(process.stdout, 0, -rows)
-    cursorTo(process.stdout, 0)
-    clearScreenDown(process.stdout)
-    process.stdout.write(`${text}\n`)
-    this.#lines.prompt(true)
+    if (!this.#isTerminal || this.#isClosed) process.stdout.write(`${text}\n`)
+    else this.#prompt.printAbove(text)
   }
 
   #coloured({ name, incarnation }: Member): string {
     const colour: Style = NAME_STYLES[Number.parseInt(incarnation.slice(0, 8), 16) % NAME_STYLES.length]
     return style(colour, `${printable(name)}:`)
   }
+}
+
+function whoLines({ view, self, hasQuorum }: Group): string[] {
+  const { id, members } = view
+  const rows = members.map(({ name, incarnation, endpoint: { address, port }, voter }) => {
+    const notes = [`${address}, port ${port}`, incarnation === self.incarnation && 'you', !voter && 'no vote']
+    return `  ${printable(name)} (${notes.filter(Boolean).join('; ')})`
+  })
+  const count = `${members.length} member${members.length > 1 ? 's' : ''}`
+  return [`${count} in view ${id}${hasQuorum ? '' : ', without a quorum'}:`, ...rows]
 }

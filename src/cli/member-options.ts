@@ -1,4 +1,4 @@
-import { type Command, InvalidArgumentError } from 'commander'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { JoinOptions, ObserverOptions, Plaintext } from 'tutti'
 import { bytesPerSecond } from './rates.js'
 import { readSecrets } from './secrets.js'
@@ -37,6 +37,9 @@ export function addMemberOptions(command: Command): Command {
       .option('--bytes-per-second-max <rate>', rate, bytesPerSecond),
   )
 }
+
+export const faultsOption = (): Option =>
+  new Option('--faults <spec>', 'injected faults for received packets: loss=0.1,duplicate=0.01,delay=5..20ms')
 
 export function addNetworkOptions(command: Command): Command {
   return command

@@ -1,7 +1,7 @@
 import { hostname } from 'node:os'
 import { Command } from 'commander'
 import { type Group, join, TuttiError } from 'tutti'
-import { addMemberOptions, joinOptionsOf, type MemberFlags, wholeNumber } from '../member-options.js'
+import { addMemberOptions, faultsOption, joinOptionsOf, type MemberFlags, wholeNumber } from '../member-options.js'
 import { printable, styler } from '../terminal.js'
 import { Board, NAME_CHARS_MAX } from './board.js'
 import { Site } from './site.js'
@@ -9,6 +9,7 @@ import { Site } from './site.js'
 interface DrawFlags extends MemberFlags {
   readonly listen: string
   readonly httpPort?: number
+  readonly faults?: string
 }
 
 /** Tried first, because a browser keeps the settings of a page only as long as the port is the same. */
@@ -34,11 +35,12 @@ page too. There is no password: everyone who can reach the page can draw.`,
   return addMemberOptions(command)
     .option('--listen <address>', 'address of this machine at which the page is served', '127.0.0.1')
     .option('--http-port <port>', `port of the page (default: ${HTTP_PORT}, or a free one)`, wholeNumber)
+    .addOption(faultsOption())
     .action(draw)
 }
 
 async function draw(groupName: string, flags: DrawFlags): Promise<void> {
-  const { name = hostname(), httpPort, listen } = flags
+  const { name = hostname(), httpPort, listen, faults } = flags
   if (httpPort !== undefined && httpPort > PORT_MAX)
     throw new TuttiError('ERR_TUTTI_OPTION', `--http-port must be at most ${PORT_MAX}, not ${httpPort}`)
   const stop = new AbortController()
@@ -50,7 +52,7 @@ async function draw(groupName: string, flags: DrawFlags): Promise<void> {
   let group: Group
   try {
     // A whiteboard is of use to each side of a network partition, and `Board` merges the drawings later.
-    const options = { ...joinOptionsOf(flags), partition: 'continue', signal: stop.signal, waiting } as const
+    const options = { ...joinOptionsOf(flags), faults, partition: 'continue', signal: stop.signal, waiting } as const
     group = await join(groupName, options)
   } catch (error) {
     if (stop.signal.aborted) return

@@ -3,7 +3,7 @@ import pino from 'pino'
 import { type JoinOptions, type LogOptions, type Order, TuttiError, type Waiting } from 'tutti'
 import { wrapped } from '../columns.js'
 import { report } from '../exit.js'
-import { addMemberOptions, joinOptionsOf, type MemberFlags, wholeNumber } from '../member-options.js'
+import { addMemberOptions, faultsOption, joinOptionsOf, type MemberFlags, wholeNumber } from '../member-options.js'
 import { EventOutput } from './event-output.js'
 import { EXTENSIONS } from './extensions.js'
 import { PipeMember } from './member.js'
@@ -19,6 +19,7 @@ interface PipeFlags extends MemberFlags {
   readonly stay?: boolean
   readonly log?: string
   readonly sync?: string
+  readonly logTimeoutMs?: number
   readonly state?: boolean
 }
 
@@ -47,9 +48,14 @@ docs/reference/pipe.md describes every field.`,
     .option('--partition <choice>', 'which sides of a partition continue: majority or continue')
     .option('--log <dir>', 'keep all messages in this directory, and read them after a restart')
     .option('--sync <when>', 'with --log: always, interval (the default) or never')
+    .option(
+      '--log-timeout-ms <ms>',
+      'with --log: how long the disk may hang or be full, or Infinity (default: 5000)',
+      text => (text === 'Infinity' ? Number.POSITIVE_INFINITY : wholeNumber(text)),
+    )
     .option('--state', 'the program has a state, which joiners receive: events snapshot and restore')
     .option('--stay', 'stay in the group after the end of standard input')
-    .option('--faults <spec>', 'injected faults for received packets: loss=0.1,duplicate=0.01,delay=5..20ms')
+    .addOption(faultsOption())
     .option('--seed <n>', 'seed from which the faults are drawn', wholeNumber)
   for (const extension of EXTENSIONS) extension.addOptions?.(command)
   return command.action(runPipe)
@@ -91,10 +97,12 @@ function unwritten(error: NodeJS.ErrnoException): TuttiError {
 }
 
 function pipeOptionsOf(flags: PipeFlags, output: EventOutput): JoinOptions {
-  const { meta, order, expect, partition, faults, seed, log: dir, sync } = flags
+  const { meta, order, expect, partition, faults, seed, log: dir, sync, logTimeoutMs: timeoutMs } = flags
   if (sync !== undefined && dir === undefined) throw new TuttiError('ERR_TUTTI_OPTION', '--sync needs --log')
-  // `join` checks the level.
-  const log = dir === undefined ? undefined : ({ dir, sync } as LogOptions)
+  if (timeoutMs !== undefined && dir === undefined)
+    throw new TuttiError('ERR_TUTTI_OPTION', '--log-timeout-ms needs --log')
+  // `join` checks the values.
+  const log = dir === undefined ? undefined : ({ dir, sync, timeoutMs } as LogOptions)
   const logger = pino({ level: 'warn' }, pino.destination({ fd: 2, sync: true }))
   const waiting = (event: Waiting) => output.event('waiting', event)
   const options = { ...joinOptionsOf(flags), meta, order, expect, partition, faults, seed, log, logger, waiting }

@@ -130,6 +130,8 @@ export class PipeSession {
 
   /** Call it when `join` has resolved, before `follow`. */
   extend(open: OpenExtensions): void {
+    // The first view is not written yet.
+    this.#asides.isUpToDate = false
     const eventNow = (name: string, fields?: object): void => this.#output.event(name, fields)
     const event = (name: string, fields?: object): void => this.#asides.add(() => eventNow(name, fields))
     const drained = (): Promise<void> => this.#output.drained()

@@ -119,3 +119,17 @@ describe.runIf(FULL)('real processes (FULL=1)', () => {
     expect([code, JSON.parse(stdout)]).toMatchObject([0, { held: true, proof: { member: 'bass' } }])
   })
 })
+
+test.runIf(FULL)('a pipe reports the health after its view, and when a member is down (FULL=1)', async () => {
+  const names = ['east', 'north', 'south', 'west']
+  writeKeyPairs(dir, names)
+  const args = [...ownGroup(), '--expect', '4']
+  const [east, , , west] = await Promise.all(names.map(name => start(name, args)))
+  const first = await east.first('health')
+  expect(first).toMatchObject({ faultsMax: 1, members: names.map(name => ({ name })) })
+  expect(first.n).toBeGreaterThan(east.of('view')[0].n)
+  west.kill('SIGKILL')
+  await expect
+    .poll(() => east.of('health').at(-1))
+    .toMatchObject({ faultsLeft: 0, members: [{}, {}, {}, { name: 'west', condition: 'down' }] })
+})

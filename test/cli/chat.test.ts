@@ -1,0 +1,92 @@
+import { execFileSync, spawnSync } from 'node:child_process'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join as joinPath } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { type Group, join, type Message } from 'tutti'
+import { expect, onTestFinished, test } from 'vitest'
+import { FULL } from '../tier.js'
+import { ownGroup, runTutti } from './pipe-process.js'
+
+const MAIN = fileURLToPath(new URL('../../dist/src/cli/main.js', import.meta.url))
+
+async function member(name: string, where: readonly string[]): Promise<Group> {
+  const network = { interface: '127.0.0.1', port: Number(where.at(-1)) }
+  const group = await join(where[0], { ...network, name, failureTimeoutMs: 30_000 })
+  onTestFinished(() => group.leave())
+  return group
+}
+
+test('chat obeys commands, and sends the other lines in the chosen order', async () => {
+  const where = ownGroup()
+  const received: Message[] = []
+  const bob = (await member('bob', where)).on('message', message => received.push(message))
+  const input = '/help\n/who\n/var\n//who\n// a comment\n/quit\nnever sent\n'
+  const args = ['chat', ...where, '--name', 'alice', '--order', 'total', '--faults', 'duplicate=0.5']
+  const { code, stdout } = await runTutti(args, { input })
+  expect(stdout).toMatch(/^\/quit +leaves/m)
+  expect(stdout).toMatch(/^2 members in view \d+:\n {2}bob \(127\.0\.0\.1, port \d+\)\n {2}alice \(.*; you.*\)$/m)
+  await expect.poll(() => bob.view.members).toHaveLength(1)
+  expect(received.map(message => `${message.order} ${message.text()}`)).toEqual([
+    'total /var',
+    'total /who',
+    'total // a comment',
+  ])
+  expect(code).toBe(0)
+})
+
+test.runIf(FULL).each([
+  ['chat', '--order', 'random', "order is 'fifo', 'causal' or 'total'"],
+  ['chat', '--faults', 'loss=2', 'loss is a chance from 0 to 1'],
+  ['draw', '--faults', 'los=0.1', "there is no fault 'los'"],
+])('%s refuses %s %s (FULL=1)', async (command, flag, value, problem) => {
+  expect(await runTutti([command, ...ownGroup(), flag, value])).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining(problem),
+  })
+})
+
+const hasTmux = FULL && spawnSync('tmux', ['-V']).status === 0
+
+test.runIf(hasTmux)('a terminal shows each line once, at its place in the total order (FULL=1, tmux)', async () => {
+  const where = ownGroup()
+  const bob = (await member('bob', where)).on('message', () => {})
+  const dir = mkdtempSync(joinPath(tmpdir(), 'tutti-chat-'))
+  const own = ['-S', joinPath(dir, 'socket'), '-f', '/dev/null']
+  const tmux = (...args: string[]) => execFileSync('tmux', [...own, ...args], { encoding: 'utf8' })
+  onTestFinished(() => {
+    spawnSync('tmux', [...own, 'kill-server'])
+    rmSync(dir, { recursive: true })
+  })
+  const chat = [process.execPath, MAIN, 'chat', ...where, '--name', 'alice', '--order', 'total']
+  tmux('new', '-d', '-x', '40', '-y', '40', ...chat)
+  const screen = () => tmux('capture-pane', '-p', '-J').replace(/ +$/gm, '').trim()
+  const shows = (text: string) => expect.poll(screen).toContain(text)
+  await shows('here: bob, alice')
+
+  // One line fills its row exactly, and a message arrives while another one takes three rows.
+  const [full, long] = ['x'.repeat(40 - 'alice: '.length), 'y'.repeat(90)]
+  tmux('send', full, 'Enter')
+  await shows('#1 ')
+  tmux('send', long)
+  await shows(long)
+  await bob.send('hello', { order: 'total' })
+  await shows('#2 ')
+  tmux('send', 'Home', 'Enter')
+  await shows('#3 ')
+  tmux('send', '/hlep', 'Enter')
+  await shows('no command')
+  expect(screen().split('\n').slice(2)).toEqual([
+    `#1 alice: ${full}`,
+    '#2 bob: hello',
+    `#3 alice: ${long}`,
+    'alice: /hlep',
+    'there is no command /hlep: see /help, or send it as //hlep',
+    'alice:',
+  ])
+
+  const departures: unknown[] = []
+  bob.on('view', (_, change) => departures.push(...change.departures.map(({ reason }) => reason)))
+  tmux('send', '/quit', 'Enter')
+  await expect.poll(() => departures).toEqual(['graceful'])
+})
