@@ -41,7 +41,10 @@ const LAYERS = {
   log: { layers: ['types', 'errors', 'ports', 'wire'], node: ['zlib'] },
   view: { layers: [...BASICS, 'multicast', 'congestion', 'ordering', 'membership'] },
   engine: { layers: [...BASICS, 'multicast', 'congestion', 'membership', 'view'] },
-  byzantine: { layers: [...BASICS, 'message', 'ports', 'log', 'congestion', 'view', 'engine'], node: ['crypto'] },
+  byzantine: {
+    layers: [...BASICS, 'message', 'ports', 'log', 'multicast/lane', 'congestion', 'view', 'engine'],
+    node: ['crypto'],
+  },
 
   runtime: { layers: [...BELOW_RUNTIME, 'seal', 'multicast', 'engine', 'byzantine'], node: true },
   services: {

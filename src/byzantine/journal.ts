@@ -1,4 +1,3 @@
-import { deferred } from '../async.js'
 import { TuttiError } from '../errors.js'
 import { RECORD_TYPES } from '../log/record.js'
 import { EPOCHS_LOG_VERSION } from '../log/segment.js'
@@ -169,10 +168,8 @@ export class ByzantineJournal {
 
   #appendSnapshot(part: SnapshotPart): { number: number; synced: Promise<void> } {
     if (this.#failure !== undefined) throw this.#failure
-    const { promise, resolve, reject } = deferred<void>()
     const number = this.#port.append([this.#record(null, null, part)], true)
-    this.#unsynced.push({ number, stored: resolve, failed: reject })
-    return { number, synced: promise }
+    return { number, synced: new Promise((stored, failed) => this.#unsynced.push({ number, stored, failed })) }
   }
 
   #newBlocks(batch: Batch | null, blocks: readonly Uint8Array[]): LogEntry[] {
