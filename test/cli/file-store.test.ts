@@ -75,6 +75,12 @@ describe('a store', () => {
     expect(contents()).toEqual({ 'a.txt': 'old' })
   })
 
+  test.each([0, 524_288, 1_200_000])('writes %i bytes', async length => {
+    const text = 'abcdefg'.repeat(200_000).slice(0, length)
+    await store(text, metaOf(text))
+    expect(contents()['a.txt'] === text).toBe(true)
+  })
+
   test.each([
     ['odd', 'SHA-256 differs'],
     ['ol', 'SHA-256 differs'],

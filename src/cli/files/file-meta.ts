@@ -25,7 +25,7 @@ function countOf(field: string, value: unknown): number | undefined {
   throw new Error(`meta.${field} must be a whole number`)
 }
 
-/** Fewer and larger reads and writes than Node's default take less CPU time. */
+/** Fewer and larger reads than Node's default take less CPU time. */
 export const FILE_CHUNK_BYTES = 262_144
 
 export interface Digest {

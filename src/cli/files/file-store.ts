@@ -54,6 +54,8 @@ export class FileStore {
   }
 }
 
+const WRITE_BYTES = 524_288
+
 const taken = (): Error => new Error('another file has its name: remove that, or receive with --overwrite')
 
 async function write(
@@ -78,7 +80,7 @@ async function write(
   const file = await open(path, 'wx', mode)
   try {
     // A loop that ends early would destroy the source with an AbortError, and the sender would get that as the reason.
-    await writeFile(file, measured(source.iterator({ destroyOnReturn: false })))
+    await writeFile(file, batched(measured(source.iterator({ destroyOnReturn: false }))))
     await file.sync()
   } finally {
     await file.close()
@@ -87,6 +89,21 @@ async function write(
   if (size !== (meta.size ?? size) || sha256 !== (meta.sha256 ?? sha256))
     throw new Error('its size or SHA-256 differs from the announced one, perhaps because it changed while it was sent')
   return { size, sha256 }
+}
+
+/** Fills one buffer again and again. A write for each chunk would wake a thread, which costs more than receiving the chunk. */
+async function* batched(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  const batch = Buffer.allocUnsafeSlow(WRITE_BYTES)
+  let used = 0
+  for await (const chunk of chunks) {
+    for (let at = 0; at < chunk.length; ) {
+      const copied = chunk.copy(batch, used, at)
+      at += copied
+      used = (used + copied) % WRITE_BYTES
+      if (used === 0) yield batch
+    }
+  }
+  yield batch.subarray(0, used)
 }
 
 /** Succeeds if the file at `path` is the announced one, so that a transfer can be repeated for those who lack it. */
