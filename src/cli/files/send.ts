@@ -1,4 +1,3 @@
-import { once } from 'node:events'
 import { createReadStream } from 'node:fs'
 import { finished, pipeline } from 'node:stream/promises'
 import { Command } from 'commander'
@@ -131,14 +130,24 @@ class Sender {
     return group.on('view', () => {}).on('error', ({ message }) => this.#progress.notice(message))
   }
 
-  async #awaitReceivers(group: Group): Promise<void> {
+  #awaitReceivers(group: Group): Promise<void> {
+    const { signal } = this.#stop
     const wanted = this.#flags.receivers
-    for (let shown = -1; ; await once(group, 'view', { signal: this.#stop.signal })) {
-      const { length } = group.view.members.filter(member => !isSender(member))
-      if (length >= wanted) return
-      if (length !== shown) this.#progress.notice(`waiting: ${length} of ${wanted} receivers are there`)
-      shown = length
-    }
+    let shown: number | undefined
+    return new Promise((resolve, reject) => {
+      const look = (): void => {
+        const { length } = group.view.members.filter(member => !isSender(member))
+        if (length >= wanted) {
+          group.off('view', look)
+          resolve()
+        } else if (length !== shown) this.#progress.notice(`waiting: ${length} of ${wanted} receivers are there`)
+        shown = length
+      }
+      group.on('view', look)
+      group.once('left', () => reject(new TuttiError('ERR_TUTTI_LEFT', 'this member has left before it sent a file')))
+      signal.addEventListener('abort', () => reject(signal.reason))
+      look()
+    })
   }
 
   /** Returns whether all receivers have the file. */

@@ -21,6 +21,8 @@ interface Outbound {
   readonly closed: AbortController
   /** 'due': its beginning waits for a view in which all members have streams. 'sent': for its delivery here. */
   phase: 'due' | 'sent' | 'started'
+  /** While it is due: the members that have not shown yet whether they have streams. */
+  unanswered?: ReadonlySet<Member>
   /** The position of this member's messages when the writer began to wait. */
   waitsSince?: Progress | undefined
 }
@@ -88,7 +90,12 @@ export class OutboundStreams {
   }
 
   get pending(): Pending | null {
-    for (const { stream, waitsSince } of this.#open.values()) {
+    for (const { stream, phase, unanswered, waitsSince } of this.#open.values()) {
+      if (phase === 'due' && unanswered?.size) {
+        const members = [...unanswered].map(({ name }) => name)
+        const remedy = `streams need tutti 0.3 at all members, and no answer of ${members.join(', ')} has arrived: check the release and the join there`
+        return { call: 'send', reason: 'unanswered', members, remedy }
+      }
       const members = stream.awaited.map(({ member }) => member.name)
       if (members.length === 0 || !this.#hasArrived(waitsSince)) continue
       const problem = `${members.join(', ')} ${members.length === 1 ? 'has' : 'have'} not read a stream`
@@ -128,7 +135,9 @@ export class OutboundStreams {
         ({ code }: TuttiError) => (code === 'ERR_TUTTI_UNREAD' ? isOlder(member) : code === 'ERR_TUTTI_NO_LISTENER'),
       )
     const others = this.#others
-    const verdicts = await Promise.all(others.map(isOlder))
+    const unanswered = new Set(others)
+    for (const outbound of due) outbound.unanswered = unanswered
+    const verdicts = await Promise.all(others.map(member => isOlder(member).finally(() => unanswered.delete(member))))
     const names = others.filter((_, i) => verdicts[i]).map(({ name }) => name)
     if (names.length === 0) return
     const error = new TuttiError('ERR_TUTTI_UNSUPPORTED', `streams need tutti 0.3: upgrade ${names.join(', ')}`)
