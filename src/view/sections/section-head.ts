@@ -3,6 +3,8 @@ import { distance, FIRST_SEQ, plus } from '../../wire/seqno.js'
 import { UNREAD_BYTES_MAX } from '../read-marks.js'
 
 const BEFORE = plus(FIRST_SEQ, -1)
+/** So many of a member's losses may hide behind those that were reported for others. */
+const CREDIT_PACKETS = 4
 
 /** What a member or a whole section has of one stream: see `Report` in proto/control.proto. */
 export interface Position {
@@ -21,9 +23,9 @@ interface Minimum {
   readonly seen: LowWater
   /** By member. Until its first report, it may have parked any number of bytes. */
   readonly parked: Uint32Array
-  /** By member: how many packets it has missed, now and at the last report. */
+  /** By member: how many packets it has missed, and how many of them the reports so far cover. */
   readonly missed: Int32Array
-  readonly missedBefore: Int32Array
+  readonly covered: Int32Array
   /** The member that has last raised the lowest of `seen` was behind. */
   behind: boolean
   told: Position
@@ -78,10 +80,8 @@ export class SectionHead {
     if (this.#due.size === 0) return
     for (const origin of this.#due) {
       const minimum = this.#streams.get(origin)!
-      const { received, consumed, seen, missed, missedBefore, behind, told } = minimum
-      // The section counts as one receiver, which always fares as badly as its worst member.
-      const lost = missed.reduce((most, count, place) => Math.max(most, distance(count, missedBefore[place])), 0)
-      missedBefore.set(missed)
+      const { received, consumed, seen, behind, told } = minimum
+      const lost = takeLost(minimum)
       const ahead = Math.max(0, distance(seen.min, received.min))
       const numbers = { received: received.min, consumed: consumed.min, parked: Math.max(...minimum.parked) }
       minimum.told = { ...numbers, ahead, missed: plus(told.missed, lost), behind }
@@ -104,7 +104,7 @@ export class SectionHead {
         seen: new LowWater(reporters, BEFORE),
         parked: new Uint32Array(reporters).fill(UNREAD_BYTES_MAX),
         missed: new Int32Array(reporters),
-        missedBefore: new Int32Array(reporters),
+        covered: new Int32Array(reporters),
         behind: false,
         told: { received: BEFORE, consumed: BEFORE, parked: UNREAD_BYTES_MAX, ahead: 0, missed: 0, behind: false },
       }
@@ -112,4 +112,16 @@ export class SectionHead {
     }
     return minimum
   }
+}
+
+/**
+ * The section counts as one receiver, which loses as many packets as its worst member. A reported loss covers one of every member, also
+ * a later one. Otherwise each report would have another worst member, and the random losses of all would add up to look like congestion.
+ */
+function takeLost({ missed, covered }: Minimum): number {
+  const lost = missed.reduce((most, count, place) => Math.max(most, distance(count, covered[place])), 0)
+  if (lost === 0) return 0
+  for (const [place, count] of missed.entries())
+    covered[place] = plus(count, Math.min(CREDIT_PACKETS, distance(covered[place], count) + lost))
+  return lost
 }
