@@ -171,6 +171,18 @@ describe('beyond highWaterMark', () => {
     await sim.until(progress.done)
   })
 
+  test('without a quorum, a loop of safe messages lets the member run, and any other one waits', async () => {
+    const { buses } = await busesOf('abc', QUIET)
+    sim.partition(['c'])
+    await sim.runUntil(() => !buses[2].hasQuorum)
+    await sim.run(1_000)
+    const [safe, fast] = [{}, FAST].map(options => flood(buses[2], 200, options))
+    for (let i = 0; i < 1_000; i++) await undefined
+    expect(safe.count).toBe(0)
+    await sim.until(safe.done, 100)
+    expect(fast.count).toBeLessThan(200)
+  })
+
   test('a loop can await its own publications', async () => {
     const { buses } = await busesOf('ab')
     let count = 0

@@ -85,6 +85,7 @@ export class TopicBus<Topics extends object = Record<string, unknown>> extends E
 
   /**
    * Resolves when every member has the message. Without a quorum, resolves at once, and the message follows when the group continues.
+   * With `safe: false` it resolves when the message is on its way, and so waits for a quorum.
    * @param options  a function stands for the option `lost`
    */
   publish<Topic extends keyof Topics & string>(

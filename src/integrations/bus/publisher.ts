@@ -71,7 +71,7 @@ export class Publisher {
     return mayOffer && this.#receiver!.channel.offer(bytes, delivery) ? SENT : undefined
   }
 
-  /** Settles with the message, or resolves if the quorum is lost. A later error goes to the group. */
+  /** Settles with the message. For a safe one it also resolves if the quorum is lost, and a later error goes to the group. */
   send(outgoing: Outgoing, signal: AbortSignal | undefined): Promise<void> {
     return new Promise((resolve, reject) => {
       // The signal must not withdraw the message of a call that has resolved.
@@ -93,15 +93,19 @@ export class Publisher {
         withdrawal!.abort()
       })
       const settle = (error?: unknown): void => {
-        if (error === undefined) end()
-        else if (!isOver) fail(error)
-        else if (!withdrawal?.signal.aborted) this.#report('a message of the bus was not published', error)
+        if (!isOver) (error === undefined ? end : fail)(error)
+        else if (error !== undefined && !withdrawal?.signal.aborted)
+          this.#report('a message of the bus was not published', error)
         this.#closeIfIdle()
       }
       sent.then(() => settle(), settle)
-      const group = this.#receiver?.channel.group
-      if (group === undefined || group.hasQuorum) this.#waiting.add(end)
-      else end()
+      if (!outgoing.delivery.safe) return
+      const channel = this.#receiver?.channel
+      if (channel === undefined || channel.group.hasQuorum) return void this.#waiting.add(end)
+      // Not in this turn: a loop of calls would keep the member from ever finding its quorum again.
+      isOver = true
+      detach()
+      void channel.messaging.context.nextTurn().then(resolve)
     })
   }
 
