@@ -46,6 +46,8 @@ export class QuorumLoss {
   hasRestartedPeers = false
   /** Until when a restart could use this member's seat. */
   #calledUntilMs = 0
+  /** Without seats, a log that hears its group asks for no restart, so its request to join counts until this time. */
+  #unseatedUntilMs = 0
   /** When the view last had a quorum. */
   quorumAtMs: number
   readonly #situation: Situation
@@ -108,9 +110,9 @@ export class QuorumLoss {
     if (counts && view.members[self].hasLog) this.#calledUntilMs = nowMs + CALLED_MS
   }
 
-  /** Whether a seat without a view has just asked for a restart. */
-  isCalled(nowMs: number): boolean {
-    return nowMs < this.#calledUntilMs
+  /** Whether a log of this group has just returned, and could take part in a restart. */
+  hasLogReturned(nowMs: number): boolean {
+    return nowMs < Math.max(this.#calledUntilMs, this.#unseatedUntilMs)
   }
 
   /** Whether the quorum is gone for long, and this member is still joining, or members of a logged group have restarted. */
@@ -142,6 +144,8 @@ export class QuorumLoss {
   }
 
   joinerReceived({ name, hasLog }: Peer, join: tutti.Join.$Properties, from: Endpoint, nowMs: number): void {
+    const { seats, origin } = this.#situation.view
+    if (seats === undefined && join.origin && toHex(join.origin) === origin) this.#unseatedUntilMs = nowMs + PRESENT_MS
     if (!this.#isStranded || hasLog || decodeProfile(join.profile).role === 'non-voter') return
     this.#counted.add(from, { size: 1, isOutsider: true, name }, nowMs)
   }

@@ -145,6 +145,20 @@ describe.each(['quorumMin', 'servers'] as const)('three servers with %s', option
     expect(world.groups.a.view.id).toBe(id)
   })
 
+  testWith('quorumMin')('restart without a hung server if one of their view returns', async () => {
+    const world = await three()
+    await world.until(world.write('a', 1))
+    await world.run(100)
+    world.break('b', 'hung')
+    world.crash('c')
+    await world.run(8_000)
+    const { group } = await world.until(world.start('c', { ...OPTIONS[option], packetBytes: 1_400 }), 8_000)
+    await world.until(group.send('again', { durable: true }), 1_000)
+    await world.runUntil(() => world.members('a') === 'ac', 1_000)
+    world.repair('b')
+    await world.runUntil(() => world.texts.b.includes('again'), 5_000)
+  })
+
   testWith('quorumMin')('keep a hung server while another one is down', async () => {
     const world = await three()
     world.crash('b')

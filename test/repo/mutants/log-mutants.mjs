@@ -79,6 +79,13 @@ export const logMutants = [
     'protocol/recovery/failed-disks',
   ),
   mutant(
+    'keeps a hung server although a log without a seat has returned',
+    'membership/quorum/quorum-loss.ts',
+    ', this.#unseatedUntilMs)',
+    ')',
+    'protocol/recovery/failed-disks',
+  ),
+  mutant(
     'lets a restart wait for a log whose disk hangs',
     'membership/discovery/discovery.ts',
     'if (!this.#options.disk.isHung) this.#effects.send(',
