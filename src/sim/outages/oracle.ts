@@ -72,8 +72,12 @@ function ruleWithoutLogs(history: History, voters: Processes): Ruling {
   const related = history.all('view').filter(({ lineage }) => lineages.has(lineage))
   const newest = [...lineages].map(lineage => related.filter(view => view.lineage === lineage).reduce(later))
   const holds = (view: Entry<'view'>) => holdsMap(history, view)
-  if (newest.some(view => hasLivingQuorum(history, view) && holds(view)))
-    return ruling('continue', 'a quorum of the last view lives')
+  if (newest.some(view => hasLivingQuorum(history, view) && holds(view))) {
+    // Rule 10: a member without a quorum does not move to a lighter lineage.
+    return count(voters, ({ process }) => !awaitsSilentHost(history, process)) >= history.quorumMin
+      ? ruling('continue', 'a quorum of the last view lives')
+      : ruling('open', 'the servers that it lacks wait for a silent host')
+  }
 
   const missing = [...views, ...newest]
     .flatMap(view => votersOf(history, view))

@@ -3,6 +3,8 @@ import { at, type Finding } from './checker.js'
 
 /** The group reports a wait after two seconds, and starts counting again when the call changes. */
 const SILENCE_MS_MAX = 6_000
+/** The workload holds its lock for no longer. */
+const HOLD_MS_MAX = 1_000
 /** The reasons that say that servers, their states or their disks are missing. */
 const ABSENCES = ['seats', 'no-quorum', 'voters', 'members', 'search', 'state', 'log', 'sync', 'disk']
 
@@ -15,7 +17,8 @@ export function* explainedWait(history: History): Generator<Finding> {
       // A call that has been granted its lock is at work.
       const granted = past.all('grant', process).map(({ call }) => call)
       const open = [...past.calls.values()].filter(call => call.process === process && call.outcome === undefined)
-      const pending = open.find(({ call }) => !granted.includes(call))
+      const isQueued = isLockMoving(past, process, judged.atMs)
+      const pending = open.find(({ call, op }) => !granted.includes(call) && !(op === 'lock' && isQueued))
       if (pending === undefined || judged.atMs - pending.atMs < SILENCE_MS_MAX) continue
       // A report from before the call still explains it, unless the group has moved on in between.
       const progressMs = Math.min(past.all('apply', process).at(-1)?.atMs ?? 0, pending.atMs)
@@ -24,6 +27,14 @@ export function* explainedWait(history: History): Generator<Finding> {
       if (fault !== undefined) yield { process, what: `waited for ${past.nameOf(pending.call)} ${at(judged)} ${fault}` }
     }
   }
+}
+
+/** Whether a member of the process's own view has just got the lock. Its turn will come, and `everyone-returns` demands that. */
+function isLockMoving(history: History, process: string, nowMs: number): boolean {
+  const grant = history.all('grant').at(-1)
+  if (grant === undefined || nowMs - grant.atMs > HOLD_MS_MAX) return false
+  const [own, holder] = [process, grant.process].map(each => history.viewAt(each))
+  return own?.lineage === holder?.lineage && own?.id === holder?.id
 }
 
 function faultOf(history: History, { reason, members, remedy }: Entry<'waiting'>): string | undefined {
