@@ -62,6 +62,7 @@ const LAYERS = {
   sim: {
     layers: [
       ...BELOW_RUNTIME,
+      'mismatches',
       'seal',
       'paxos',
       'commit',

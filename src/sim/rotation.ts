@@ -1,5 +1,8 @@
-import type { Group } from '../group/group.js'
 import type { openGroup } from '../group/open-group.js'
+import { Mismatches } from '../mismatches.js'
+import type { NetworkPort, Ports } from '../ports.js'
+import { checkKeyring } from '../seal/keyring.js'
+import { SealedNetwork } from '../seal/sealed-network.js'
 import type { Release } from './release.js'
 import type { Simulation } from './simulation.js'
 
@@ -18,12 +21,26 @@ function secretsAt(nowMs: number): string[] {
 
 /** Like the release's `openGroup`, for a member that has a secret and keeps rotating it, even while it joins. */
 export function rotating(sim: Simulation, release: Release, isRunning: () => boolean): typeof openGroup {
-  const rotate = (group: Group): void =>
-    sim.at(sim.nowMs + STEP_MS, () => {
-      if (!isRunning()) return
-      group.rekey(secretsAt(sim.nowMs))
-      rotate(group)
-    })
   return (name, options, ports) =>
-    release.openChecked!(release.checkOptions!(name, { ...options, secret: secretsAt(sim.nowMs) }), ports, rotate)
+    release.openChecked!(release.checkOptions!(name, { ...options, secret: secretsAt(sim.nowMs) }), ports, group =>
+      rotate(sim, isRunning, secrets => group.rekey(secrets)),
+    )
+}
+
+/** The sealing of such a member as a port of its own, so that another port can lie between the two. */
+export function rotatingNetwork(sim: Simulation, group: string, ports: Ports, isRunning: () => boolean): NetworkPort {
+  const { network, cipher, clock } = ports
+  const keyring = checkKeyring(group, secretsAt(sim.nowMs), undefined)
+  const mismatches = new Mismatches(clock, () => {})
+  const sealed = new SealedNetwork(network, { group, keyring, cipher, clock, mismatches, isPerEndpoint: true })
+  rotate(sim, isRunning, secrets => sealed.rekey(checkKeyring(group, secrets, undefined)))
+  return sealed
+}
+
+function rotate(sim: Simulation, isRunning: () => boolean, rekey: (secrets: string[]) => void): void {
+  sim.at(sim.nowMs + STEP_MS, () => {
+    if (!isRunning()) return
+    rekey(secretsAt(sim.nowMs))
+    rotate(sim, isRunning, rekey)
+  })
 }

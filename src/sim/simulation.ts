@@ -187,7 +187,7 @@ export class Simulation {
     const port = this.#network.open(process, group)
     const nth = 1 + this.#lives.filter(life => life.name === name).length
     const recorder = new Recorder(`${name}#${nth}`, line => this.#record(line), this.#world, options)
-    const audit = signatures && this.auditor.add(`${name}#${nth}`, options.name, group)
+    const audit = signatures && this.auditor.add(`${name}#${nth}`, options.name, group, options.log !== undefined)
     const life = { name, process, port, recorder, group, options, audit, tap: new AgreementTap(group, this.#voters) }
     this.#lives.push(life)
     this.#lifeOf.set(port, life)

@@ -19,12 +19,22 @@ test('negative control: two twins of four members are not masked', async () => {
 })
 
 const council = new Council()
-const [one, two, three] = ['x', 'y', 'z'].map((data, i) => ({ index: i + 1, from: 'a', data, after: i || undefined }))
+const [one, two, three] = ['x', 'y', 'z'].map((data, i) => ({
+  index: i + 1,
+  from: 'a',
+  incarnation: 'a',
+  view: 1,
+  data,
+  after: i || undefined,
+}))
 const commit = { vote: council.vote(0, 0, batchOf(0), true) }
 const good: HonestLife = {
   process: 'a#1',
   name: 'a',
   isAlive: true,
+  hasLog: true,
+  views: [{ id: 1, members: ['a', 'd'] }],
+  bases: new Set([4]),
   sent: ['x', 'y', 'z'],
   unanswered: 0,
   delivered: [one, two, three],
@@ -33,12 +43,15 @@ const good: HonestLife = {
   frames: [commit],
   accused: ['d'],
 }
-const plus = (data: string) => ({ delivered: [...good.delivered, { index: 4, from: 'a', data, after: 3 }] })
+const plus = (data: string) => ({ delivered: [...good.delivered, { ...one, index: 4, data, after: 3 }] })
 
 test.each<[string[], Partial<HonestLife>]>([
   [[], {}],
   [['total-order'], { delivered: [{ ...one, from: 'd' }, two, three] }],
   [['total-order'], { delivered: [one, { ...three, after: 1 }] }],
+  [['membership'], { views: [{ id: 1, members: ['a', 'e'] }] }],
+  [['membership'], { views: [{ id: 2, members: ['a'] }], delivered: [one, two, { ...three, view: 2 }] }],
+  [['membership'], { delivered: [one, two, { ...three, incarnation: 'an old key' }] }],
   [['integrity'], plus('invented')],
   [['no-duplication'], plus('x')],
   [['one-vote'], { frames: [{ vote: council.vote(0, 0, batchOf(1)) }] }],

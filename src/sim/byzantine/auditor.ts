@@ -1,4 +1,4 @@
-import type { Frame } from '../../byzantine/messages.js'
+import { type Frame, STATUS } from '../../byzantine/messages.js'
 import { FrameReader } from '../../byzantine/packets.js'
 import type { Group } from '../../group/group.js'
 import { CONTROL, kindOf } from '../../wire/header.js'
@@ -14,19 +14,27 @@ export class AuditedLife implements HonestLife {
   readonly sent: string[] = []
   readonly delivered: Delivered[] = []
   readonly states: { at: string; state: string }[] = []
+  readonly views: { id: number; members: string[] }[] = []
+  readonly bases = new Set<number>()
   readonly frames: Frame[] = []
   readonly accused: string[] = []
   position: number | undefined
   isAlive = true
-  /** Undefined until the member has joined. */
-  view: Group['view'] | undefined
+  readonly hasLog: boolean
+  #joined: Group | undefined
   readonly #open = new Set<unknown>()
   readonly #reader = new FrameReader()
 
-  constructor(process: string, name: string, group: string) {
+  constructor(process: string, name: string, group: string, hasLog: boolean) {
+    this.hasLog = hasLog
     this.process = process
     this.name = name
     this.group = group
+  }
+
+  /** Undefined until the member has joined. */
+  get view(): Group['view'] | undefined {
+    return this.#joined?.view
   }
 
   get unanswered(): number {
@@ -34,13 +42,15 @@ export class AuditedLife implements HonestLife {
   }
 
   joined(group: Group): void {
-    this.view = group.view
+    this.#joined = group
     group.on('faulty', ({ member }) => this.accused.push(member.name))
   }
 
   transmitted(bytes: Uint8Array): void {
     const frame = kindOf(bytes, 0) === CONTROL ? this.#reader.read(bytes, 0) : null
     if (frame?.proposal || frame?.vote || frame?.change) this.frames.push(frame)
+    const epoch = frame?.status && STATUS.decode(frame.status.status)?.epoch
+    if (epoch) this.bases.add(epoch.base)
   }
 
   record(line: TraceLine): void {
@@ -52,11 +62,15 @@ export class AuditedLife implements HonestLife {
       this.delivered.push({
         index: line.index!,
         from: line.from,
+        incarnation: line.incarnation,
+        view: line.view,
         data: JSON.stringify(line.data),
         after: this.position,
       })
       this.position = line.index
     } else if (line.event === 'sent' || line.event === 'error') this.#open.delete(line.id)
+    else if (line.event === 'view')
+      this.views.push({ id: line.id, members: line.members.map(each => each.incarnation) })
     else if (line.event === 'excluded') this.position = undefined
     else if (line.event === 'state') this.states.push(line)
     else if (line.event === 'crashed' || line.event === 'left') this.isAlive = false
@@ -69,8 +83,8 @@ export class Auditor {
   readonly lives = new Map<string, AuditedLife>()
   readonly faulty = new Set<string>()
 
-  add(process: string, name: string, group: string): AuditedLife {
-    const life = new AuditedLife(process, name, group)
+  add(process: string, name: string, group: string, hasLog: boolean): AuditedLife {
+    const life = new AuditedLife(process, name, group, hasLog)
     this.lives.set(process, life)
     return life
   }

@@ -5,6 +5,9 @@ import type { Violation } from '../checkers/index.js'
 export interface Delivered {
   readonly index: number
   readonly from: string
+  /** Of the sender. */
+  readonly incarnation: string
+  readonly view: number
   readonly data: string
   /** The index of the message before it; undefined after a start, or a skip to a checkpoint. */
   readonly after: number | undefined
@@ -15,12 +18,17 @@ export interface HonestLife {
   readonly process: string
   readonly name: string
   readonly isAlive: boolean
+  readonly hasLog: boolean
   readonly sent: readonly string[]
   /** Number of sends that have neither resolved nor rejected. */
   readonly unanswered: number
   readonly delivered: readonly Delivered[]
   /** The last index that it has delivered; undefined if it has delivered none since a start or a skip. */
   readonly position: number | undefined
+  /** The incarnations of each view's members. */
+  readonly views: readonly { readonly id: number; readonly members: readonly string[] }[]
+  /** The heights after which its epochs began. */
+  readonly bases: ReadonlySet<number>
   readonly states: readonly { readonly at: string; readonly state: string }[]
   /** Its proposals, votes and round changes as they left its port. */
   readonly frames: readonly Frame[]
@@ -50,6 +58,20 @@ function* totalOrder({ lives }: ByzantineHistory): Generator<Finding> {
       if (index <= last || (after !== undefined && after !== predecessors.get(index)))
         yield [life, `delivered index ${index} after ${last}`]
       last = index
+    }
+  }
+}
+
+/** A view has the same members everywhere, a message the same view, and its sender is a member of that view. */
+function* membership({ lives }: ByzantineHistory): Generator<Finding> {
+  const views = new Map(lives.flatMap(life => life.views.map(({ id, members }) => [id, members] as const)))
+  const viewAt = new Map(lives.flatMap(({ delivered }) => delivered.map(({ index, view }) => [index, view] as const)))
+  for (const life of lives) {
+    for (const { id, members } of life.views)
+      if (String(views.get(id)) !== String(members)) yield [life, `has other members in view ${id}`]
+    for (const { index, view, from, incarnation } of life.delivered) {
+      if (viewAt.get(index) !== view) yield [life, `delivered index ${index} in another view`]
+      if (!views.get(view)?.includes(incarnation)) yield [life, `delivered a message of ${from} outside its views`]
     }
   }
 }
@@ -88,7 +110,9 @@ function* oneVote({ lives }: ByzantineHistory): Generator<Finding> {
       const vote = proposal?.vote ?? plain
       const { height, round } = (vote ?? change)!
       if (height <= FOUNDING_HEIGHTS) continue
-      const place = `${life.name} ${height}`
+      // At the first heights of an epoch, a process may vote without knowing the votes of the one before.
+      const isFounding = [...life.bases].some(base => height > base && height <= base + FOUNDING_HEIGHTS)
+      const place = `${isFounding && !life.hasLog ? life.process : life.name} ${height}`
       const committed = commits.get(place) ?? -1
       if (change && committed < round && change.locked <= committed) yield [life, `hid its commit at height ${height}`]
       if (!vote) continue
@@ -121,6 +145,7 @@ function* termination({ lives, mustProgress }: ByzantineHistory): Generator<Find
 
 const CHECKERS = {
   'total-order': totalOrder,
+  membership,
   integrity,
   'no-duplication': noDuplication,
   'one-vote': oneVote,

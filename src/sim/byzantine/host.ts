@@ -3,12 +3,14 @@ import { digestOf } from '../../byzantine/roster.js'
 import type { TuttiError } from '../../errors.js'
 import { rosterOf } from '../../group/byzantine.js'
 import type { Group } from '../../group/group.js'
-import { openGroup } from '../../group/open-group.js'
+import type { Ports } from '../../ports.js'
+import type { JoinOptions } from '../../runtime/join-options.js'
 import { checkOptions } from '../../runtime/options.js'
 import type { Replica } from '../../services/replica/replica.js'
 import type { Application, Process } from '../cluster/process.js'
 import type { SeededRandom } from '../random.js'
 import type { Simulation } from '../simulation.js'
+import type { List } from './change.js'
 import { Liar } from './liar.js'
 
 const PLANTED = 'planted'
@@ -18,7 +20,10 @@ const extend = (chain: string, link: string): string => digestOf(chain + link).s
 export interface Stage {
   readonly sim: Simulation
   readonly random: SeededRandom
-  readonly names: readonly string[]
+  /** The members, or those that they are changing to. */
+  readonly list: List
+  readonly isChanging: boolean
+  readonly hasLogs: boolean
   readonly checkpointBytes: number
 }
 
@@ -26,6 +31,10 @@ export interface Stage {
 export class Host implements Application {
   readonly host: string
   readonly name: string
+  /** It is added by a change of members. */
+  isNewcomer = false
+  /** Its process runs an older release. */
+  isOld = false
   /** Undefined while the member is down or joining. */
   group: Group | undefined
   replica: Replica<string, string> | undefined
@@ -35,29 +44,42 @@ export class Host implements Application {
   pending = 0
   readonly errors: string[] = []
   readonly #stage: Stage
+  /** The members when the host was set up. */
+  readonly #list: List
   readonly #isLiar: boolean
   readonly #isTwin: boolean
+  #hasJoined = false
   #isOpening = false
   #sends = 0
 
   /** @param role  a liar has a `liar`, and its snapshots are wrong. A twin runs beside another process of the member */
   constructor(stage: Stage, name: string, role: 'plain' | 'liar' | 'twin', host = name) {
     this.#stage = stage
+    this.#list = stage.list
     this.#isLiar = role === 'liar'
     this.#isTwin = role === 'twin'
     this.name = name
     this.host = host
   }
 
+  /** Whether that list has this member with its key. */
+  isIn(list: List): boolean {
+    return list[this.name] === this.#list[this.name]
+  }
+
   run(process: Process): this {
-    const { names, checkpointBytes } = this.#stage
+    const { list, isChanging, hasLogs, checkpointBytes, random } = this.#stage
     const { name } = this
-    const members = Object.fromEntries(names.map(each => [each, each]))
+    // Only a log of this release tells a member that starts with a later list which one applies.
+    const mayKnow = this.isIn(list) && this.#hasJoined && (!isChanging || (hasLogs && !this.isOld))
+    const members = mayKnow && list !== this.#list && random.chance(0.5) ? list : this.#list
+    const firstStart = this.isNewcomer && !this.#hasJoined ? { firstStart: true } : {}
+    this.isOld = process.isOld && !this.#isLiar
     // An older release does not know the option, and joins anyway.
     const twin = this.#isTwin && !process.isOld ? { twin: true } : {}
     const options = {
       name,
-      byzantine: { key: name, members, checkpointBytes, ...twin },
+      byzantine: { key: members[name], members, checkpointBytes, ...twin, ...firstStart },
       state: {
         snapshot: () => (this.#isLiar ? PLANTED : this.chain),
         restore: async (chunks: AsyncIterable<Buffer>) => {
@@ -65,7 +87,7 @@ export class Host implements Application {
         },
       },
     }
-    const joining = process.join(options, this.#isLiar ? this.#openLying : undefined)
+    const joining = this.#isLiar ? process.joinThrough(options, this.#lie) : process.join(options)
     this.#track(joining.then(group => this.#joined(group)))
     return this
   }
@@ -89,19 +111,27 @@ export class Host implements Application {
     this.#track(this.#open(this.group).then(replica => replica.send(change)))
   }
 
-  readonly #openLying: typeof openGroup = (group, options, ports) => {
+  /** Approves the list of the change that is under way. */
+  approve(): void {
+    const { list, isChanging } = this.#stage
+    if (isChanging && !this.isOld) this.#track(this.group?.reconfigure({ members: list }))
+  }
+
+  readonly #lie = (group: string, options: JoinOptions, ports: Ports): Liar => {
     const { sim, random } = this.#stage
     this.liar = new Liar(sim, ports, rosterOf(checkOptions(group, options), ports), this.name, random.fork())
-    return openGroup(group, options, { ...ports, network: this.liar })
+    return this.liar
   }
 
   #joined(group: Group): void {
     this.group = group
-    group.on('error', ({ message }) => this.errors.push(message))
+    this.#hasJoined = true
+    group.on('error', error => this.#note(error))
     group.on('message', message => {
       this.chain = extend(this.chain, message.text())
       this.#stage.sim.noteState(group, `index ${message.index}`, this.chain)
     })
+    this.approve()
   }
 
   async #open(group: Group): Promise<Replica<string, string>> {
@@ -122,8 +152,11 @@ export class Host implements Application {
   #track(call: Promise<unknown> | undefined): void {
     if (call === undefined) return
     this.pending++
-    call
-      .catch(({ code, message }: TuttiError) => code === 'ERR_TUTTI_FATE_UNKNOWN' || this.errors.push(message))
-      .then(() => this.pending--)
+    call.catch(error => error.code === 'ERR_TUTTI_FATE_UNKNOWN' || this.#note(error)).then(() => this.pending--)
+  }
+
+  #note({ code, message }: TuttiError): void {
+    const isRemoval = !this.isIn(this.#stage.list) && (code === 'ERR_TUTTI_REMOVED' || code === 'ERR_TUTTI_LEFT')
+    if (!isRemoval) this.errors.push(message)
   }
 }

@@ -1,8 +1,16 @@
-import { type Claim, type Frame, STATUS, type Status } from '../../byzantine/messages.js'
+import {
+  type Claim,
+  type Frame,
+  type Proposal,
+  STATUS,
+  type Status,
+  type Succession,
+} from '../../byzantine/messages.js'
 import { FrameReader, groupTagOf, PacketWriter, UNIT_BYTES } from '../../byzantine/packets.js'
 import { signStatus } from '../../byzantine/peers.js'
-import { digestOf, epochOf, FIRST_EPOCH, type Roster } from '../../byzantine/roster.js'
+import { digestOf, epochOf, FIRST_EPOCH, publicKeysOf, type Roster } from '../../byzantine/roster.js'
 import { batchDigest, Notary } from '../../byzantine/statements.js'
+import { approvalText, listDigest } from '../../byzantine/succession.js'
 import type { NetworkHandler, NetworkPort, Ports } from '../../ports.js'
 import type { Endpoint } from '../../types.js'
 import { Outbox } from '../../view/outbox.js'
@@ -22,6 +30,7 @@ export const LIES = [
   'replay',
   'false-status',
   'greedy',
+  'usurp',
 ] as const
 
 export type Lie = (typeof LIES)[number]
@@ -39,7 +48,7 @@ export class Liar implements NetworkPort {
   readonly receiveBufferBytes: number
   readonly path: NetworkPort['path']
   lies: readonly Lie[] = []
-  /** Rank of the sender that 'censor' ignores. */
+  /** Rank of the sender that 'censor' ignores, besides all approvals of new members. */
   victim = 0
   readonly #sim: Simulation
   readonly #ports: Ports
@@ -90,7 +99,8 @@ export class Liar implements NetworkPort {
         const frame = kindOf(bytes, 0) === CONTROL ? this.#reader.read(bytes, 0) : null
         this.#others.set(from.port, from)
         if (frame) this.#capture(frame)
-        if (!this.#tells('censor') || frame?.claim?.sender !== this.victim) handler.datagram(bytes, from, ...rest)
+        const isUnwelcome = frame?.claim?.sender === this.victim || Boolean(frame?.succession)
+        if (!this.#tells('censor') || !isUnwelcome) handler.datagram(bytes, from, ...rest)
       },
     })
   }
@@ -150,11 +160,13 @@ export class Liar implements NetworkPort {
     if (!frame) return
     this.#capture(frame)
     if (frame.status) this.send(to, this.#status(STATUS.decode(frame.status.status)!))
+    else if (frame.proposal && this.#tells('usurp', 0.5)) this.send(to, this.#coup(frame.proposal))
     else if (this.#tells('slow')) this.#sim.at(this.#sim.nowMs + SLOW_MS, () => this.send(to, frame))
     else if (to === null && this.#tells('equivocate'))
       for (const each of this.#others.values()) this.send(each, each.port % 2 === 0 ? frame : this.#rival(frame))
     else this.send(to, this.#tells('forge', 0.3) ? this.#forge(frame) : frame)
     if ((frame.status || frame.vote) && this.#tells('greedy', frame.status ? 1 : 0.1)) this.#requestAgain()
+    if (frame.status && this.#tells('usurp', 0.3)) this.send(null, { succession: this.#usurpation() })
     if (this.#tells('replay', 0.1)) this.send(null, this.#random.pick(this.#captured))
   }
 
@@ -190,7 +202,27 @@ export class Liar implements NetworkPort {
       incumbents: [],
       hasLeft: this.#random.chance(0.5),
     }
-    return { status: signStatus(this.#name, { ...truth, ...lie }, this.#ports.signatures!) }
+    const epoch = { number: epochOf(truth).number + 1, id: digestOf('planted'), base: truth.height }
+    const later = this.#tells('usurp', 0.3) && { epoch }
+    return { status: signStatus(this.#name, { ...truth, ...lie, ...later }, this.#ports.signatures!) }
+  }
+
+  /** A list in which a puppet has the victim's place, with this member's approval 2k + 1 times. */
+  #usurpation(): Succession {
+    const { notary } = this
+    const { digest, epoch, scope, settings, quorum } = this.#roster
+    const puppet = publicKeysOf(this.#roster.signatures).encode('puppet', 'puppet')
+    const members = this.#roster.members.map((each, rank) => (rank === this.victim ? { ...each, key: puppet } : each))
+    const signature = notary.sign(approvalText(scope, this.#lineage, listDigest(settings.group, members)))
+    const approvals = new Array(quorum).fill({ signer: notary.rank, signature })
+    return { roster: digest, epoch, lineage: this.#lineage, members, approvals }
+  }
+
+  #coup(proposal: Proposal): Frame {
+    const { notary } = this
+    const batch = { ...proposal.batch, claims: [], succession: this.#usurpation() }
+    const vote = { ...proposal.vote, digest: batchDigest(batch) }
+    return { proposal: { ...proposal, batch, vote: { ...vote, signature: notary.sign(notary.voteText(vote)) } } }
   }
 
   /** A validly signed proposal or vote for another batch. */

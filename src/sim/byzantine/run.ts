@@ -1,4 +1,5 @@
 import { MEMBERS_MAX } from '../../byzantine/roster.js'
+import type { TuttiError } from '../../errors.js'
 import type { Violation } from '../checkers/index.js'
 import { SimCluster } from '../cluster/cluster.js'
 import { type ClusterOptions, checkClusterOptions, warnOfWorkloadOptions } from '../cluster/options.js'
@@ -7,13 +8,14 @@ import { THIS_RELEASE } from '../release.js'
 import type { Simulation } from '../simulation.js'
 import { traceText } from '../trace.js'
 import type { Verdict, Workload } from '../workload.js'
+import { drawChange, faultsMaxOf, type List, nameOf } from './change.js'
 import { BYZANTINE_GUARANTEES, checkProgress } from './checkers.js'
 import { Host, type Stage } from './host.js'
 import { LIES } from './liar.js'
 
-/** Not with `votersMax` or `servers`. With `sealed`, all faulty members are twins, because a liar works on plain packets. */
+/** Not with `votersMax` or `servers`. */
 export interface ByzantineWorkloadOptions extends ClusterOptions {
-  /** 4, 7, 10 … Default: 4 or 7, drawn from the seed. */
+  /** 4, 7, 10 … Default: 4 or 7, drawn from the seed, and changed during the run. */
   readonly members?: number | undefined
   /** This many members are twins. More than k are a negative control. Default: up to k twins or liars. */
   readonly twins?: number | undefined
@@ -25,12 +27,12 @@ const CALLS_PER_PHASE = 6
 const TIMED_SENDS = 2
 const SETTLE_MS = 30_000
 
-/** Members of a Byzantine group send and write while twins, liars, partitions, loss, restarts and deployments disturb them. */
+/** Members of a Byzantine group send and write while twins, liars, partitions, loss, restarts, deployments and changes of members disturb them. */
 export function byzantineWorkload(options: ByzantineWorkloadOptions = {}): Workload {
   const { members = 4, twins = 0 } = options
   for (const option of ['votersMax', 'servers'] as const)
     if (options[option] !== undefined)
-      throw new RangeError(`a Byzantine group has no ${option}: its members are fixed, and all of them vote`)
+      throw new RangeError(`a Byzantine group has no ${option}: its members are listed, and all of them vote`)
   warnOfWorkloadOptions('byzantine', options, ['members', 'twins'])
   checkClusterOptions(options, ['byzantine'])
   if (members < 4 || members > MEMBERS_MAX || members % 3 !== 1)
@@ -42,37 +44,46 @@ export function byzantineWorkload(options: ByzantineWorkloadOptions = {}): Workl
 class Run implements Stage {
   readonly sim: Simulation
   readonly random: SeededRandom
-  readonly names: readonly string[]
+  readonly hasLogs: boolean
   readonly checkpointBytes: number
+  list: List
+  isChanging = false
+  readonly #options: ByzantineWorkloadOptions
+  /** Also the hosts that have been removed. */
+  readonly #all: Host[] = []
   readonly #hosts: Host[]
-  readonly #honest: Host[]
+  #honest: Host[]
   readonly #twins: Host[]
   /** Without logs, a member that restarts counts as one of the k. */
-  readonly #restartable: Host[]
+  #restartable: Host[] = []
   /** A member that moves to another host has no log there, so it counts as one of the k too. */
-  readonly #movable: Host[]
+  #movable: Host[] = []
   readonly #cluster: SimCluster<Host>
-  /** The process that a deployment has started beside the old one. */
-  #successor: Host | undefined
+  #names: number
+  #changes = 0
+  #refusedChanges = 0
   #restarts = 0
   #overlaps = 0
 
   constructor(seed: number, options: ByzantineWorkloadOptions) {
-    const { members, twins, sealed } = options
+    const { members, twins } = options
     const random = new SeededRandom(seed).fork()
     const size = members ?? (twins === undefined && random.chance(0.15) ? 7 : 4)
     const faultsMax = (size - 1) / 3
     this.random = random
-    this.names = Array.from({ length: size }, (_, rank) => `m${String(rank).padStart(2, '0')}`)
+    const names = Array.from({ length: size }, (_, rank) => nameOf(rank))
+    this.#options = options
+    this.#names = size
+    this.list = Object.fromEntries(names.map(name => [name, name]))
     const logs = options.logs ?? random.chance(0.3)
+    this.hasLogs = logs
     this.#cluster = new SimCluster(
       seed,
       { ...options, logs },
       {
         group: 'ledger',
-        hosts: this.names,
-        run: process =>
-          ([...this.#hosts, ...this.#twins].find(({ host }) => host === process.host) ?? this.#successor!).run(process),
+        hosts: names,
+        run: process => this.#all.find(({ host }) => host === process.host)!.run(process),
       },
     )
     this.sim = this.#cluster.sim
@@ -80,16 +91,12 @@ class Run implements Stage {
     const { faulty } = this.sim.auditor
     const faults = twins ?? faultsMax - (random.chance(0.3) ? 1 : 0)
     // The first ranks are the first primaries.
-    while (faulty.size < faults) faulty.add(random.chance(0.6) ? this.names[faulty.size] : random.pick(this.names))
-    const twinned = [...faulty].filter(() => twins !== undefined || sealed || random.chance(0.4))
-    this.#hosts = this.names.map(
-      name => new Host(this, name, faulty.has(name) && !twinned.includes(name) ? 'liar' : 'plain'),
-    )
-    this.#twins = twinned.map(name => new Host(this, name, 'twin', `${name}'`))
+    while (faulty.size < faults) faulty.add(random.chance(0.6) ? names[faulty.size] : random.pick(names))
+    const twinned = [...faulty].filter(() => twins !== undefined || random.chance(0.4))
+    this.#hosts = names.map(name => this.#newHost(name, faulty.has(name) && !twinned.includes(name) ? 'liar' : 'plain'))
+    this.#twins = twinned.map(name => this.#newHost(name, 'twin', `${name}'`))
     this.#honest = this.#hosts.filter(({ name }) => !faulty.has(name))
-    const spare = this.#honest.slice(0, Math.max(0, faultsMax - faults))
-    this.#restartable = logs ? this.#honest : spare
-    this.#movable = options.upgrade === false ? [] : spare
+    this.#allot(this.list)
   }
 
   async play(): Promise<Verdict> {
@@ -102,12 +109,12 @@ class Run implements Stage {
       // Members that have diverged never settle.
       if (!sim.check().some(({ checker }) => checker === 'total-order')) {
         await this.#settle()
-        violations.push(...checkProgress(await this.#timeSends(), (this.names.length - 1) / 3))
+        violations.push(...checkProgress(await this.#timeSends(), faultsMaxOf(this.list)))
       }
     } catch (error) {
       violations.push({ checker: 'termination', process: 'the run', what: `failed: ${(error as Error).message}` })
     }
-    for (const { name, errors } of this.#honest)
+    for (const { name, errors } of this.#all.filter(({ name }) => !sim.auditor.faulty.has(name)))
       violations.push(...errors.map(error => ({ checker: 'state', process: name, what: `reported: ${error}` })))
     violations.push(...sim.check())
     const lines = (): string[] => sim.trace.map(line => traceText(line))
@@ -122,8 +129,13 @@ class Run implements Stage {
   async #phase(): Promise<void> {
     const { sim, random } = this
     if (this.#movable.length > 0 && random.chance(0.4)) await this.#deploy(random.pick(this.#movable))
+    // With more than k twins, no list has at most k.
+    const mayChange = this.#faults(this.list) <= faultsMaxOf(this.list) && random.chance(0.3)
+    const next = mayChange ? await this.#prepareChange() : undefined
+    const changeAt = random.below(CALLS_PER_PHASE)
     this.#disturb()
     for (let call = 0; call < CALLS_PER_PHASE; call++) {
+      if (next !== undefined && call === changeAt) this.#beginChange(next)
       const host = random.pick([...this.#hosts, ...this.#twins])
       if (random.chance(0.7)) host.send(random.pick([0, 0, 3_000]))
       else host.write(random.pick([0, 0, 0, 33_000]))
@@ -131,6 +143,94 @@ class Run implements Stage {
       await sim.run(random.between(0, random.pick([2, 20, 150])))
       if (this.#restartable.length > 0 && random.chance(0.07)) await this.#restart()
     }
+    if (next !== undefined) await this.#endChange()
+  }
+
+  #newHost(name: string, role: 'plain' | 'liar' | 'twin', host = name): Host {
+    this.#all.push(new Host(this, name, role, host))
+    return this.#all.at(-1)!
+  }
+
+  #faults(list: List): number {
+    return Object.keys(list).filter(name => this.sim.auditor.faulty.has(name)).length
+  }
+
+  /** Chooses the members that may restart or move, so that none of these lists has more than k faults. */
+  #allot(...lists: List[]): void {
+    const room = Math.min(...lists.map(list => faultsMaxOf(list) - this.#faults(list)))
+    const spare = this.#honest.slice(0, Math.max(0, room))
+    this.#restartable = this.hasLogs ? [...this.#honest] : spare
+    this.#movable = this.#options.upgrade === false ? [] : [...spare]
+  }
+
+  /** Draws the next list. Returns undefined if members of an older release stand in its way. */
+  async #prepareChange(): Promise<List | undefined> {
+    const { sim, random } = this
+    const next = drawChange(this.list, sim.auditor.faulty, this.#names, this.#options.members === undefined, random)
+    // A member that is still joining is one of the k, and the next ones may be others.
+    sim.heal()
+    await sim.runUntil(() => this.#honest.every(({ group }) => group !== undefined), SETTLE_MS)
+    const needed = [...this.#hosts, ...this.#twins].filter(host => host.isIn(next) || this.#honest.includes(host))
+    const outdated = needed.filter(({ isOld }) => isOld)
+    if (this.#options.release === undefined) return next
+    await sim.run(600)
+    const obstacle = outdated.find(host => host.isIn(next) && this.#honest.includes(host))
+    const caller = this.#honest.find(({ isOld }) => !isOld)
+    if (obstacle !== undefined && caller !== undefined) {
+      const refusal = await sim.until(caller.group!.reconfigure({ members: next }).catch((error: TuttiError) => error))
+      if (refusal?.code !== 'ERR_TUTTI_VERSION' || !refusal.message.includes(obstacle.name))
+        throw new Error(`reconfigure has not named ${obstacle.name}, which runs the older release`)
+      this.#refusedChanges++
+    }
+    if (outdated.length === 0) return next
+    if (!this.hasLogs || this.#options.upgrade === false) return undefined
+    const hosts = outdated.map(({ host }) => host)
+    this.#cluster.crash(hosts)
+    this.#cluster.start(hosts, THIS_RELEASE)
+    await sim.runUntil(() => this.#honest.every(({ group }) => group !== undefined), SETTLE_MS)
+    await sim.run(600)
+    return next
+  }
+
+  /** All members approve the list, also after a restart. Some newcomers start at once. */
+  #beginChange(next: List): void {
+    const before = this.list
+    this.#allot(before, next)
+    this.list = next
+    this.isChanging = true
+    this.#changes++
+    for (const host of this.#hosts) host.approve()
+    for (const name of Object.keys(next).filter(name => next[name] !== before[name])) {
+      const host = this.#newHost(name, 'plain', next[name])
+      host.isNewcomer = true
+      this.#hosts.push(host)
+      if (!(name in before)) this.#names++
+      if (this.random.chance(0.6)) this.#cluster.start([host.host], THIS_RELEASE)
+    }
+  }
+
+  /** The honest members that are removed must end by themselves. The faulty ones go on with their old keys. */
+  async #endChange(): Promise<void> {
+    const { sim, list } = this
+    const leavers = this.#honest.filter(host => !host.isIn(list))
+    const newcomers = this.#hosts.filter(host => !this.#honest.includes(host) && !sim.auditor.faulty.has(host.name))
+    await sim.run(this.random.pick([0, 300, 2_000]))
+    sim.heal()
+    this.#cluster.start(
+      newcomers.map(({ host }) => host),
+      THIS_RELEASE,
+    )
+    this.#honest = [...this.#honest.filter(host => host.isIn(list)), ...newcomers]
+    const hasChanged = ({ group }: Host): boolean => group?.view.id === this.#changes + 1
+    const hasEnded = ({ group, pending }: Host): boolean => group === undefined && pending === 0
+    await sim.runUntil(() => this.#honest.every(hasChanged) && leavers.every(hasEnded), SETTLE_MS)
+    for (const host of leavers) {
+      this.#cluster.crash([host.host])
+      this.#cluster.remove(host.host)
+      this.#hosts.splice(this.#hosts.indexOf(host), 1)
+    }
+    this.isChanging = false
+    this.#allot(list)
   }
 
   /** Each phase draws new lies, and new sides on which the twins of a pair are apart. */
@@ -144,7 +244,7 @@ class Run implements Stage {
     for (const { liar } of this.#hosts) {
       if (liar === undefined) continue
       liar.lies = [random.pick(LIES), random.pick(LIES)]
-      liar.victim = this.names.indexOf(random.pick(this.#honest).name)
+      liar.victim = Object.keys(this.list).sort().indexOf(random.pick(this.#honest).name)
     }
   }
 
@@ -164,8 +264,7 @@ class Run implements Stage {
     sim.heal()
     await sim.runUntil(() => old.group !== undefined, SETTLE_MS)
     await sim.run(300)
-    const next = new Host(this, old.name, 'plain', `${old.name}.${++this.#overlaps}`)
-    this.#successor = next
+    const next = this.#newHost(old.name, 'plain', `${old.name}.${++this.#overlaps}`)
     this.#cluster.start([next.host], THIS_RELEASE)
     for (let step = 0; step < 3; step++) {
       await sim.run(random.between(0, 700))
@@ -173,7 +272,6 @@ class Run implements Stage {
     }
     this.#cluster.crash([old.host])
     this.#cluster.remove(old.host)
-    next.errors.push(...old.errors)
     for (const hosts of [this.#hosts, this.#honest, this.#restartable, this.#movable])
       if (hosts.includes(old)) hosts[hosts.indexOf(old)] = next
   }
@@ -221,6 +319,8 @@ class Run implements Stage {
       liars: faulty.size - this.#twins.length,
       restarts: this.#restarts,
       overlappingRestarts: this.#overlaps,
+      changesOfMembers: this.#changes,
+      ...(this.#options.release && { refusedChanges: this.#refusedChanges }),
       roundChanges: rounds(changes),
       lockedRoundChanges: rounds(changes.filter(({ lock }) => lock !== null)),
       skipsToCheckpoints: this.#honest.reduce((sum, { group }) => sum + (group?.stats().exclusions ?? 0), 0),

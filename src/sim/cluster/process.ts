@@ -1,10 +1,10 @@
 import { pino } from 'pino'
 import type { Group } from '../../group/group.js'
-import type { openGroup } from '../../group/open-group.js'
-import type { Ports } from '../../ports.js'
+import { openGroup } from '../../group/open-group.js'
+import type { NetworkPort, Ports } from '../../ports.js'
 import type { JoinOptions } from '../../runtime/join-options.js'
 import { type Release, THIS_RELEASE } from '../release.js'
-import { rotating } from '../rotation.js'
+import { rotating, rotatingNetwork } from '../rotation.js'
 import type { CrashOptions, Simulation } from '../simulation.js'
 import { type ClusterOptions, joinOptionsOf } from './options.js'
 
@@ -73,10 +73,26 @@ export class Process {
     open: typeof openGroup = this.release.openGroup,
     tap = (ports: Ports): Ports => ports,
   ): Promise<Group> {
+    const { sim, options: cluster } = this.#site
+    const untapped = cluster.sealed ? rotating(sim, this.release, () => this.isRunning) : open
+    return this.#join(own, (group, given, ports) => untapped(group, given, tap(ports)))
+  }
+
+  /** Like `join` with the current release, but through a port that sees plain packets even if the cluster has a secret. */
+  joinThrough(
+    own: JoinOptions,
+    portOf: (group: string, options: JoinOptions, ports: Ports) => NetworkPort,
+  ): Promise<Group> {
+    const { sim, options: cluster } = this.#site
+    return this.#join(own, (group, given, ports) => {
+      const network = cluster.sealed ? rotatingNetwork(sim, group, ports, () => this.isRunning) : ports.network
+      return openGroup(group, given, { ...ports, network: portOf(group, given, { ...ports, network }) })
+    })
+  }
+
+  async #join(own: JoinOptions, opener: typeof openGroup): Promise<Group> {
     const { sim, group: name, options: cluster, isTraced } = this.#site
     const options = { name: this.host, logger: SILENT, ...joinOptionsOf(cluster, own, this.release) }
-    const untapped = cluster.sealed ? rotating(sim, this.release, () => this.isRunning) : open
-    const opener: typeof openGroup = (group, given, ports) => untapped(group, given, tap(ports))
     this.options = options
     this.#hasLife = true
     const group = await (isTraced
