@@ -106,6 +106,8 @@ const LAYERS = {
       'services/machines',
       'integrations/bus/patterns',
       'wire/instruction',
+      'wire/approval',
+      'node/approver',
       'node/backup-files',
       'services/msgpack',
       'services/replica/messages',

@@ -11,6 +11,7 @@ import { countDrop, newCounters, noteSource } from '../view/counters.js'
 import type { EngineConfig } from '../view/environment.js'
 import { Outbox, type Progress, type SendBlockReason } from '../view/outbox.js'
 import { REFUSED, TAKEN } from '../view/send-stream.js'
+import type { ApprovalAnswer, ApprovalRequest } from '../wire/approval.js'
 import { randomId } from '../wire/bytes.js'
 import { tagOfClass } from '../wire/channel-tags.js'
 import { isSame } from '../wire/endpoints.js'
@@ -246,6 +247,12 @@ export class ByzantineEngine implements MemberEngine {
     if (!isSameList(members, roster.members)) this.#handover.check(members)
     this.changes.add(members, roster.epoch.number, call)
     this.#announce()
+  }
+
+  approve(request: ApprovalRequest, nowMs: number): ApprovalAnswer {
+    const answer = this.#handover.answer(request, nowMs)
+    if (this.#handover.approvals.certified?.sinceMs === nowMs) this.#announce()
+    return answer
   }
 
   /** Undefined unless a call of `reconfigure` waits for approvals. */

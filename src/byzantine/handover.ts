@@ -6,13 +6,14 @@
 import type { Blocker } from '../engine/member-status.js'
 import { TuttiError } from '../errors.js'
 import type { Endpoint } from '../types.js'
+import type { ApprovalAnswer, ApprovalRequest } from '../wire/approval.js'
 import { keyOf } from '../wire/endpoints.js'
 import { Approvals } from './approvals.js'
 import type { Ledger } from './ledger.js'
 import { Lookout } from './lookout.js'
 import type { ListedMember, Status, Succession } from './messages.js'
 import type { Peer, Peers } from './peers.js'
-import { epochOf, isSameMember, type Roster } from './roster.js'
+import { epochOf, isSameList, isSameMember, type Roster } from './roster.js'
 import { approvalText, concerns, listDigest, successorOf } from './succession.js'
 
 /** How long a member tries to get the last batches of its epoch. Skipping them costs the application messages. */
@@ -20,6 +21,7 @@ const PATIENCE_MS = 1_000
 /** A process of an earlier epoch gets the successions since then this often. */
 const ANSWER_MS = 200
 const STRANGERS_MAX = 16
+const REFUSAL_BYTES_MAX = 256
 const SUCCESSIONS_SENT_MAX = 64
 
 export class Handover {
@@ -120,6 +122,39 @@ export class Handover {
     const signers = this.approvals.signersOf(listDigest(settings.group, members), nowMs)
     if (this.approvals.certified !== undefined) return undefined
     return { count: quorum - signers.length, members: names.filter((_, rank) => !signers.includes(rank)) }
+  }
+
+  /** Takes the approvals that an operator's command has signed with the keys of members. */
+  answer({ members, subject, signatures }: ApprovalRequest, nowMs: number): ApprovalAnswer {
+    const { position, roster } = this.#ledger
+    const isDone = position.height > 0 && !this.isBetween && isSameList(members, roster.members)
+    if (isDone || position.height === 0 || this.isBetween || this.isRetired) return { subject: '', isDone, missing: 0 }
+    const own = `${roster.scope} ${position.lineage}`
+    let refusal: ApprovalAnswer['refusal']
+    try {
+      if (subject === own) this.#addSigned(members, signatures, nowMs)
+    } catch (error) {
+      if (!(error instanceof TuttiError)) throw error
+      refusal = { code: error.code, message: Buffer.from(error.message).toString('utf8', 0, REFUSAL_BYTES_MAX) }
+    }
+    return { subject: own, isDone, missing: this.missingFor(members, nowMs)?.count ?? 0, refusal }
+  }
+
+  #addSigned(members: readonly ListedMember[], signatures: ApprovalRequest['signatures'], nowMs: number): void {
+    const roster = this.#roster
+    const { lineage } = this.#ledger.position
+    const text = approvalText(roster.scope, lineage, listDigest(roster.settings.group, members))
+    const approvals = signatures.slice(0, roster.size).map(({ key, signature }, i) => {
+      const signer = roster.members.findIndex(member => Buffer.compare(member.key, key) === 0)
+      if (signer >= 0 && roster.signatures.verify(roster.names[signer], text, signature)) return { signer, signature }
+      throw new TuttiError(
+        'ERR_TUTTI_NOT_MEMBER',
+        `key ${i + 1} of ${signatures.length} is not that of a current member`,
+      )
+    })
+    if (approvals.length === 0) return
+    this.check(members)
+    this.add({ members, approvals, lineage }, nowMs)
   }
 
   /** The approvals that this member sends with its status. */

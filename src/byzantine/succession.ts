@@ -14,16 +14,20 @@ export const listDigest = (group: string, members: readonly ListedMember[]): str
 export const approvalText = (scope: string, lineage: string, list: string): string =>
   `${PURPOSE} ${scope} ${lineage} approve ${list}`
 
+export function checkSize(size: number): void {
+  if (size < 4 || size > MEMBERS_MAX || size % 3 !== 1)
+    throw refused(`a Byzantine group needs 3k + 1 members for k faults (4, 7, 10 … ${MEMBERS_MAX}), not ${size}`)
+}
+
 /**
  * The roster with these members, in the first epoch.
  * @throws TuttiError if they cannot follow `roster`
  */
 export function successorOf(roster: Roster, members: readonly ListedMember[]): Roster {
-  const size = members.length
   const isSorted = members.every(({ name }, i) => name > (members[i - 1]?.name ?? ''))
   const areNames = isSorted && members.every(({ name }) => Buffer.byteLength(name) <= NAME_BYTES_MAX)
-  if (!areNames || size < 4 || size > MEMBERS_MAX || size % 3 !== 1)
-    throw refused(`members needs 3k + 1 names for k faults (4, 7, 10 … ${MEMBERS_MAX}), not ${size}`)
+  checkSize(members.length)
+  if (!areNames) throw refused(`the names of members must have 1 to ${NAME_BYTES_MAX} bytes`)
   const next = roster.with(members, FIRST_EPOCH)
   const owners = new Map<string, string>()
   for (const [name, fingerprint] of next.signatures.fingerprints) {
@@ -36,7 +40,7 @@ export function successorOf(roster: Roster, members: readonly ListedMember[]): R
   const stayersMin = next.faultsMax + 1 + Math.min(next.faultsMax, roster.faultsMax)
   if (stayers >= stayersMin) return next
   throw refused(
-    `a change from ${roster.size} to ${size} members must keep the names and keys of ${stayersMin}, which hand over the state, but keeps ${stayers}: make it in several steps`,
+    `a change from ${roster.size} to ${next.size} members must keep the names and keys of ${stayersMin}, which hand over the state, but keeps ${stayers}: make it in several steps`,
   )
 }
 

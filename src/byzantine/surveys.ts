@@ -3,6 +3,13 @@ import type { MemberEngine } from '../engine/member-engine.js'
 import { SurveyProtocol } from '../engine/survey-protocol.js'
 import type { Endpoint, Health, MemberReport } from '../types.js'
 import type { EngineConfig } from '../view/environment.js'
+import {
+  APPROVAL_ANSWER_BYTES_MAX,
+  type ApprovalAnswer,
+  type ApprovalRequest,
+  decodeApproval,
+  encodeAnswer,
+} from '../wire/approval.js'
 import { hash32 } from '../wire/checksum.js'
 import { ControlReader } from '../wire/control-codec.js'
 import { CONTROL, judge, kindOf, lengthOf, OK, stableOf } from '../wire/header.js'
@@ -12,31 +19,45 @@ import type { Position } from './messages.js'
 interface SurveyedEngine extends Pick<MemberEngine, 'self' | 'status' | 'counters' | 'outbox' | 'sending'> {
   readonly position: Position
   health(nowMs: number): Health
+  approve(request: ApprovalRequest, nowMs: number): ApprovalAnswer
 }
 
-/** Surveys have the group tag of an ordinary group, so an observer needs neither the keys nor the mode. Nothing is signed. */
+/** Enough for the approvals of the largest list. */
+const FRAGMENTS_MAX = 16
+
+/**
+ * Surveys and an operator's approvals have the group tag of an ordinary group, so an observer needs neither the keys nor
+ * the mode. No answer is signed.
+ */
 export class ByzantineSurveys extends SurveyProtocol {
   readonly #engine: SurveyedEngine
   readonly #config: EngineConfig
   readonly #groupTag: number
+  readonly #sender: ControlSender
   readonly #reader = new ControlReader()
 
   constructor(engine: SurveyedEngine, config: EngineConfig) {
     const groupTag = hash32(Buffer.from(config.group)) | 0
-    super(engine.outbox, new ControlSender(groupTag, config, engine.outbox), config.random)
+    const sender = new ControlSender(groupTag, config, engine.outbox)
+    super(engine.outbox, sender, config.random)
+    this.#sender = sender
     this.#engine = engine
     this.#config = config
     this.#groupTag = groupTag
   }
 
-  /** Returns whether the datagram is a survey, or an answer to one. */
+  /** Returns whether the datagram is a survey, an answer to one, or a part of an operator's approvals. */
   take(bytes: Uint8Array, from: Endpoint, nowMs: number): boolean {
     const isControl = judge(bytes, 0, bytes.length, this.#groupTag) === OK && kindOf(bytes, 0) === CONTROL
-    // Both fit into one fragment.
-    const { survey, surveyed } = (isControl && stableOf(bytes, 0) === 1 && this.#reader.read(bytes, 0, from)) || {}
+    const body = isControl && (stableOf(bytes, 0) & 0xffff) <= FRAGMENTS_MAX ? this.#reader.read(bytes, 0, from) : null
+    const { survey, surveyed, approve } = body ?? {}
     if (survey) this.answer(survey, lengthOf(bytes, 0), from, nowMs)
     else if (surveyed) this.received(surveyed, from)
-    return Boolean(survey ?? surveyed)
+    else if (approve?.padding?.length === APPROVAL_ANSWER_BYTES_MAX) {
+      const answer = this.#engine.approve(decodeApproval(approve), nowMs)
+      this.#sender.reply(from, APPROVAL_ANSWER_BYTES_MAX, encodeAnswer(answer, approve.nonce ?? 0))
+    }
+    return body === undefined || Boolean(survey ?? surveyed ?? approve)
   }
 
   report(nowMs: number): MemberReport {

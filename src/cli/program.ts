@@ -14,6 +14,7 @@ const COMMANDS = new Map<string, () => Promise<Command>>([
   ['state', async () => (await import('./state.js')).stateCommand()],
   ['remove', async () => (await import('./remove.js')).removeCommand()],
   ['reform', async () => (await import('./reform.js')).reformCommand()],
+  ['reconfigure', async () => (await import('./reconfigure.js')).reconfigureCommand()],
   ['backup', async () => (await import('./backup.js')).backupCommand()],
   ['restore', async () => (await import('./restore.js')).restoreCommand()],
   ['key', async () => (await import('./key.js')).keyCommand()],

@@ -5,6 +5,7 @@ import type { ClockPort, NetworkPort, Ports, RandomPort } from '../ports.js'
 import type { Keyring } from '../seal/keyring.js'
 import { SealedNetwork } from '../seal/sealed-network.js'
 import type { Endpoint, MemberReport } from '../types.js'
+import { type ApprovalAnswer, type ApprovalRequest, decodeAnswer, encodeApproval } from '../wire/approval.js'
 import { hash32 } from '../wire/checksum.js'
 import { type ControlBody, ControlReader, encodeControl } from '../wire/control-codec.js'
 import type { tutti } from '../wire/generated/control.js'
@@ -39,6 +40,7 @@ export class Observer extends EventEmitter<ObserverEvents> {
   readonly #random: RandomPort
   /** Takes the answers to the instruction that is under way. */
   #instructed: ((answer: tutti.Instructed.$Properties) => void) | undefined
+  #approved: ((answer: tutti.Approved.$Properties, from: Endpoint) => void) | undefined
 
   /** @internal Use `openObserver`. */
   constructor(group: string, { network, clock, random, cipher }: Ports, keyring?: Keyring) {
@@ -98,19 +100,28 @@ export class Observer extends EventEmitter<ObserverEvents> {
     })
   }
 
+  /** @internal For `tutti reconfigure`. `answered` gets the answers to these requests, until the next call. */
+  approve(requests: readonly ApprovalRequest[], answered: (answer: ApprovalAnswer, from: Endpoint) => void): void {
+    const nonce = this.#random.next()
+    this.#approved = (answer, from) => answer.nonce === nonce && answered(decodeAnswer(answer), from)
+    for (const packet of requests.flatMap(request => this.#packets(encodeApproval(request, nonce), this.#requestBytes)))
+      this.#network.multicast(packet, 0, packet.length)
+  }
+
   close(): Promise<void> {
     return this.#network.close()
   }
 
-  #packets(body: ControlBody): Uint8Array[] {
-    return encodeControl(body, { groupTag: this.#groupTag, viewTag: 0, rank: NO_RANK, packetBytes: CONTROL_BYTES_MAX })
+  #packets(body: ControlBody, packetBytes = CONTROL_BYTES_MAX): Uint8Array[] {
+    return encodeControl(body, { groupTag: this.#groupTag, viewTag: 0, rank: NO_RANK, packetBytes })
   }
 
   #receive(bytes: Uint8Array, from: Endpoint): void {
     if (isSealedFor(this.name, bytes)) return this.#mismatches.report('missing', from)
     if (judge(bytes, 0, bytes.length, this.#groupTag) !== OK || kindOf(bytes, 0) !== CONTROL) return
-    const { surveyed, instructed } = this.#reader.read(bytes, 0, from) ?? {}
+    const { surveyed, instructed, approved } = this.#reader.read(bytes, 0, from) ?? {}
     if (instructed) this.#instructed?.(instructed)
+    if (approved) this.#approved?.(approved, from)
     const report = surveyed && this.#surveyor.read(surveyed, from)
     if (report) this.emit('report', report)
   }

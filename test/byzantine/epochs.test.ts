@@ -1,6 +1,8 @@
 import type { ViewEvent } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 import { describe, expect, test } from 'vitest'
+import type { Status } from '../../src/byzantine/messages.js'
+import { signStatus } from '../../src/byzantine/peers.js'
 import { byTier } from '../tier.js'
 import { type App, members, World } from './world.js'
 
@@ -178,6 +180,24 @@ describe('a restart with logs', () => {
     await expectInStep(world, [apps[0], apps[1], c, await world.sim.until(joining)])
   })
 
+  test('B27: the keys of an outdated list in the options cannot lead a member away', async () => {
+    const world = new World(LOGGED)
+    const apps = await world.join()
+    const thieves = [apps[2].liar.notary, apps[3].liar.notary]
+    const list = await replace(world, apps, await replace(world, apps, members, 'c'), 'd')
+    world.sim.crash('a')
+    const [a] = await world.join('a')
+    const epoch = { number: 9, id: '9'.repeat(64), base: 99 }
+    const { liar } = apps[1]
+    for (const { roster, rank } of thieves) {
+      const status = { ...liar.endpoint, roster: roster.digest, epoch } as Status
+      liar.send(null, { status: signStatus(roster.names[rank], status, roster.signatures) })
+    }
+    await world.sim.run(2_000)
+    world.sim.crash(list.d)
+    await expectInStep(world, [a, apps[1], apps[2]])
+  })
+
   test('a new key does not continue a log that ends before the change', async () => {
     const world = new World(LOGGED)
     await world.join()
@@ -254,10 +274,31 @@ test('B28: a removed member stays until a quorum of the new ones has the state',
   const [a, b, , d] = await world.join()
   world.sim.crash('c')
   await change(world, [a, b, d], NEW_D)
+  const { frames } = world.sim.auditor.lives.get('d#1')!
+  const votes = frames.length
+  d.group.send('too late').catch(() => {})
   await world.sim.run(3_000)
-  expect(d.errors).toEqual([])
+  // B24: it signs nothing more.
+  expect([d.errors, frames.length, d.group.stats().health!.members[3].condition]).toEqual([[], votes, 'joining'])
   await world.sim.until(enter(world, 'd', NEW_D))
   await world.sim.runUntil(() => d.errors.length > 0)
+})
+
+test('a send that is still in flight at the end of an epoch is confirmed when it is delivered, once', async () => {
+  const world = new World()
+  const [a, b, c, d] = await world.join()
+  await world.talk(b, 2)
+  b.liar.lies = ['withhold']
+  let isSent = false
+  const sent = b.group.send('late').then(() => (isSent = true))
+  await change(world, [a, c, d], NEW_D)
+  await world.sim.runUntil(() => b.group.view.id === 2)
+  await world.sim.run(10)
+  expect(isSent).toBe(false)
+  b.liar.lies = []
+  await world.sim.until(sent)
+  await expectInStep(world, [a, b, c])
+  expect(a.texts.filter(text => text === 'late')).toHaveLength(1)
 })
 
 test('changes by a removed member keep their sender, and are compacted under the new k', async () => {

@@ -1,11 +1,12 @@
 import { execFileSync } from 'node:child_process'
-import { readdirSync, readFileSync } from 'node:fs'
+import { readdirSync, readFileSync, renameSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { join } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 import { expect, test } from 'vitest'
+import { writeKeyPairs } from '../../src/cli/key-files.js'
 import { loopback, temporaryDirectory, until } from './loopback.js'
-import { ROOT } from './release.js'
+import { buildRelease, hasRelease, ROOT, V0_2 } from './release.js'
 
 const NAMES = ['a', 'b', 'c', 'd']
 const ENTRIES = new Map<string, unknown>([
@@ -17,12 +18,15 @@ const ENTRIES = new Map<string, unknown>([
 const LARGE = new Map<string, unknown>(['w', 'x', 'y', 'z'].map(key => [key, key.repeat(40_000)]))
 
 /** Four logs with checkpoints, and the keys that were made for them. */
-const fixtureOf = (format: number) => `${ROOT}test/compat/format-${format}.tar.gz`
+const fixtureOf = (format: number | '4-epochs') => `${ROOT}test/compat/format-${format}.tar.gz`
 
-function start(dir: string, name: string, { port } = loopback(), log = name) {
-  const members = Object.fromEntries(NAMES.map(name => [name, readFileSync(`${dir}/keys/${name}.pub`)]))
+const membersIn = (dir: string) =>
+  Object.fromEntries(NAMES.map(name => [name, readFileSync(`${dir}/keys/${name}.pub`)]))
+
+function start(dir: string, name: string, { port } = loopback(), log = name, open = join) {
+  const members = membersIn(dir)
   const byzantine = { key: readFileSync(`${dir}/keys/${name}.key`), members, checkpointBytes: 65_536 }
-  return join('ledger', {
+  return open('ledger', {
     interface: '127.0.0.1',
     port,
     name,
@@ -61,6 +65,46 @@ test.each([
     await until(() => maps.every(map => map.has('new')))
     for (const map of maps) expect(new Map(map)).toEqual(new Map([...entries, ['new', true]]))
   })
+})
+
+/** Replaces the key of d in a group whose logs have format 2, and writes once more. */
+async function replaceKey(dir: string) {
+  const network = loopback()
+  const groups = await Promise.all(NAMES.map(name => start(dir, name, network)))
+  for (const kind of ['key', 'pub']) renameSync(`${dir}/keys/d.${kind}`, `${dir}/keys/old-d.${kind}`)
+  writeKeyPairs(`${dir}/keys`, ['d'])
+  groups[3].on('error', () => {})
+  await Promise.all(groups.map(group => group.reconfigure({ members: membersIn(dir) })))
+  await groups[3].leave()
+  groups[3] = await start(dir, 'd', network)
+  await (await ReplicatedMap.open(groups[3], 'entries')).set('by the new key', true)
+  await Promise.all(groups.map(group => group.leave()))
+}
+
+test('logs with a replaced key open whole, and 0.2 refuses them', async () => {
+  if (process.env.RECORD_BYZANTINE === '4-epochs') {
+    const dir = temporaryDirectory()
+    execFileSync('tar', ['-xzf', fixtureOf(2), '-C', dir])
+    await replaceKey(dir)
+    execFileSync('tar', ['-czf', fixtureOf('4-epochs'), '--exclude=reserve*', '-C', dir, 'keys', ...NAMES])
+  }
+  const dir = temporaryDirectory()
+  execFileSync('tar', ['-xzf', fixtureOf('4-epochs'), '-C', dir])
+  if (hasRelease(V0_2)) {
+    const older = await import(`${buildRelease(V0_2)}/dist/src/index.js`)
+    await expect(start(dir, 'a', loopback(), 'a', older.join)).rejects.toMatchObject({ code: 'ERR_TUTTI_UNSUPPORTED' })
+  }
+  await withMaps(dir, async maps => {
+    await maps[0].set('new', true)
+    await until(() => maps.every(map => map.has('new')))
+    for (const map of maps) expect(new Map(map)).toEqual(new Map([...ENTRIES, ['by the new key', true], ['new', true]]))
+  })
+})
+
+test('a group whose logs have format 2 replaces a key', async () => {
+  const dir = temporaryDirectory()
+  execFileSync('tar', ['-xzf', fixtureOf(2), '-C', dir])
+  await replaceKey(dir)
 })
 
 async function record(format: number, entries: ReadonlyMap<string, unknown>) {

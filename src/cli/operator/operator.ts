@@ -1,4 +1,6 @@
 import { type MemberReport, type Observer, TuttiError } from 'tutti'
+import { commonHealth } from '../../health.js'
+import type { ApprovalAnswer, ApprovalRequest } from '../../wire/approval.js'
 import type { Instruction, Outcome } from '../../wire/instruction.js'
 
 /** A member answers an endpoint once a second. */
@@ -7,6 +9,8 @@ const SURVEY_MS = 1_100
 const ANSWER_MS = 200
 /** A member that has answered none of so many surveys counts as silent. */
 const SURVEYS_MAX = 3
+/** Members forget an approval after two seconds. */
+const APPROVAL_MS = 400
 
 export interface Timer {
   now(): number
@@ -51,10 +55,36 @@ export class Operator {
     if (all.length > 0)
       throw new TuttiError(
         'ERR_TUTTI_UNSUPPORTED',
-        `${this.group} is a Byzantine group, which takes no orders from outside`,
+        `${this.group} is a Byzantine group, which takes no orders from outside: \`tutti reconfigure\` changes its members`,
       )
+    throw this.#silence()
+  }
+
+  /** Returns the k of a Byzantine group. @throws TuttiError if no member of one answers */
+  async findByzantine(): Promise<number> {
+    const reports = await this.survey(all => all.some(({ health, place }) => health !== undefined && place !== null))
+    const health = commonHealth(reports.flatMap(({ health, place }) => (place && health) ?? []))
+    if (health !== undefined) return health.faultsMax
+    if (reports.length === 0) throw this.#silence()
+    if (reports.some(report => report.health !== undefined))
+      throw new TuttiError('ERR_TUTTI_QUORUM', `no member of ${this.group} has joined yet: start 2k + 1 of them`)
+    const problem = `${this.group} is not a Byzantine group, so its members join and leave by themselves`
+    throw new TuttiError('ERR_TUTTI_UNSUPPORTED', problem)
+  }
+
+  /** Sends approvals of new members to a Byzantine group. Returns one answer of each process. */
+  async approve(requests: readonly ApprovalRequest[]): Promise<ApprovalAnswer[]> {
+    const answers = new Map<string, ApprovalAnswer>()
+    this.#observer.approve(requests, (answer, { address, port }) => {
+      if (answers.get(`${address} ${port}`)?.refusal === undefined) answers.set(`${address} ${port}`, answer)
+    })
+    await this.#timer.sleep(APPROVAL_MS)
+    return [...answers.values()]
+  }
+
+  #silence(): TuttiError {
     const remedy = 'check the name, the network options and the secret'
-    throw new TuttiError('ERR_TUTTI_NETWORK', `no member of ${this.group} answers: ${remedy}`)
+    return new TuttiError('ERR_TUTTI_NETWORK', `no member of ${this.group} answers: ${remedy}`)
   }
 
   /** Surveys until the reports satisfy `isDone`, or the time is over. Returns the last ones. */

@@ -1,7 +1,9 @@
 import { TuttiError } from 'tutti'
 import { readBytes, readPublicKeys } from '../key-files.js'
 import { wholeNumber } from '../member-options.js'
-import type { PipeExtension } from './extension.js'
+import type { Fields, Outcome, PipeExtension } from './extension.js'
+import { badCommand } from './fields.js'
+import { withTimeout } from './timeout.js'
 
 interface ByzantineFlags {
   readonly key?: string
@@ -13,7 +15,7 @@ interface ByzantineFlags {
 }
 
 export const BYZANTINE: PipeExtension<ByzantineFlags> = {
-  ops: [],
+  ops: ['reconfigure'],
 
   addOptions(command) {
     command
@@ -39,6 +41,18 @@ export const BYZANTINE: PipeExtension<ByzantineFlags> = {
     const { health } = pipe.group.stats()
     if (health !== null) pipe.event('health', health)
     pipe.group.on('health', changed => pipe.event('health', changed))
-    return {}
+    const reconfigure = (fields: Fields, signal: AbortSignal): Promise<Outcome> =>
+      withTimeout(fields, signal, async limited => {
+        await pipe.group.reconfigure({ members: listOf(fields), signal: limited })
+        return { event: 'reconfigured' }
+      })
+    return { operations: { reconfigure } }
   },
+}
+
+function listOf({ members }: Fields): Record<string, string | Buffer> {
+  if (typeof members === 'string') return readPublicKeys('members', members)
+  // The API checks the keys.
+  if (typeof members === 'object' && members !== null) return members as Record<string, string>
+  throw badCommand('`members` must be a directory with NAME.pub for each member, or an object with their PEM keys')
 }

@@ -5,6 +5,7 @@ import { channelMutants } from './channel-mutants.mjs'
 import { commitMutants } from './commit-mutants.mjs'
 import { congestionMutants } from './congestion-mutants.mjs'
 import { diagramMutants } from './diagram-mutants.mjs'
+import { epochMutants } from './epoch-mutants.mjs'
 import { followerMutants } from './follower-mutants.mjs'
 import { groupMutants } from './group-mutants.mjs'
 import { logMutants } from './log-mutants.mjs'
@@ -26,6 +27,7 @@ import { viewMutants } from './view-mutants.mjs'
  */
 export const mutants = [
   ...byzantineMutants,
+  ...epochMutants,
   ...viewMutants,
   ...followerMutants,
   ...groupMutants,

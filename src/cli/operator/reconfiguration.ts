@@ -1,0 +1,73 @@
+import { type ErrorCode, TuttiError } from 'tutti'
+import type { ApprovalAnswer, ApprovalRequest } from '../../wire/approval.js'
+import type { Operator } from './operator.js'
+
+const REFUSALS: readonly ErrorCode[] = ['ERR_TUTTI_OPTION', 'ERR_TUTTI_VERSION', 'ERR_TUTTI_NOT_MEMBER']
+/** A faulty member can name a subject of its own, but the commonest ones include the true one. */
+const SUBJECTS_MAX = 3
+
+export interface Reconfiguration {
+  /** Signs the approvals for a subject. */
+  approve(subject: string): ApprovalRequest
+  readonly timeoutMs: number
+  /** Called when the number of missing approvals changes. */
+  waiting(missing: number): void
+}
+
+/**
+ * Approves new members of a Byzantine group until it has them. The answers are not signed, and up to k are lies, so
+ * each conclusion needs k + 1 of them.
+ */
+export async function reconfigure(operator: Operator, { approve, timeoutMs, waiting }: Reconfiguration): Promise<void> {
+  const isOver = operator.deadline(timeoutMs)
+  const faultsMax = await operator.findByzantine()
+  const inquiry = approve('')
+  const newFaultsMax = (inquiry.members.length - 1) / 3
+  let requests = [inquiry]
+  /** The epoch that the operator has decided about. Another change must not be overruled unseen. */
+  let agreed: string | undefined
+  let missing: number | undefined
+  for (;;) {
+    const answers = await operator.approve(requests)
+    if (answers.filter(({ isDone }) => isDone).length > Math.min(faultsMax, newFaultsMax)) return
+    refuse(answers, faultsMax)
+    const open = answers.filter(({ subject, isDone }) => subject !== '' && !isDone)
+    const subjects = byFrequency(open.map(({ subject }) => subject))
+    const common = subjects.find(([, count]) => count > faultsMax)?.[0]
+    agreed ??= common
+    if (common !== undefined && common !== agreed)
+      throw new TuttiError('ERR_TUTTI_MEMBERS', `${operator.group} has changed to another list of members meanwhile`)
+    const counts = open.filter(({ subject }) => subject === agreed).map(answer => answer.missing)
+    const count = requests[0] === inquiry ? undefined : counts.sort((a, b) => a - b)[faultsMax]
+    if (count && count !== missing) waiting(count)
+    missing = count ?? missing
+    const signed = agreed === undefined ? subjects.slice(0, SUBJECTS_MAX).map(([subject]) => subject) : [agreed]
+    if (signed.length > 0)
+      requests = signed.map(each => requests.find(({ subject }) => subject === each) ?? approve(each))
+    if (isOver()) throw timedOut(operator.group, missing, timeoutMs)
+  }
+}
+
+/** Throws if an honest member refuses, or all that answer. */
+function refuse(answers: readonly ApprovalAnswer[], faultsMax: number): void {
+  const refusals = answers.flatMap(({ refusal }) => refusal ?? [])
+  const [message, count] = byFrequency(refusals.map(({ message }) => message))[0] ?? ['', 0]
+  if (count === 0 || (count <= faultsMax && count < answers.length)) return
+  const { code } = refusals.find(each => each.message === message)!
+  throw new TuttiError(
+    REFUSALS.find(each => each === code) ?? 'ERR_TUTTI_UNSUPPORTED',
+    message.replace(/\p{Cc}/gu, ' '),
+  )
+}
+
+const byFrequency = (values: readonly string[]): [value: string, count: number][] =>
+  [...new Set(values)]
+    .map((value): [string, number] => [value, values.filter(each => each === value).length])
+    .sort((a, b) => b[1] - a[1])
+
+function timedOut(group: string, missing: number | undefined, timeoutMs: number): TuttiError {
+  const cause = missing
+    ? `${missing} more of its members must approve the same list at the same time`
+    : `it may have the approvals, and change later: check with \`tutti state ${group}\` that it has a quorum`
+  return new TuttiError('ERR_TUTTI_ABORTED', `${group} has not changed after ${timeoutMs / 1_000} s: ${cause}`)
+}

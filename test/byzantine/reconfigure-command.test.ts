@@ -1,0 +1,95 @@
+import type { Ports } from 'tutti'
+import { expect, test } from 'vitest'
+import { approvalText, listDigest } from '../../src/byzantine/succession.js'
+import { Operator } from '../../src/cli/operator/operator.js'
+import { reconfigure } from '../../src/cli/operator/reconfiguration.js'
+import { Observer } from '../../src/group/observer.js'
+import { checkOptions } from '../../src/runtime/options.js'
+import { decodeAnswer } from '../../src/wire/approval.js'
+import { members, World } from './world.js'
+
+const NEW_D = { ...members, d: 'new d' }
+const SECRET = 'a secret that is long enough for a group'
+let operators = 0
+
+/** Runs the command with these keys. The simulator lends a key only to a member, so each gets a host that never joins. */
+async function command(
+  { sim }: World,
+  list: Record<string, string>,
+  keys: string[],
+  secret?: string,
+  waits: number[] = [],
+) {
+  const open = (key: string) =>
+    new Promise<Ports>(resolve => {
+      const byzantine = { key, members: { own: key, x: 'x', y: 'y', z: 'z' } }
+      void sim.start(
+        'g',
+        { name: 'own', byzantine },
+        (_group, _options, ports) => {
+          resolve(ports as Ports)
+          return new Promise(() => {})
+        },
+        `operator ${++operators}`,
+      )
+    })
+  const ports = await Promise.all(keys.map(open))
+  const { encode } = ports[0].signatures!.publicKeys!
+  const listed = Object.keys(list)
+    .sort()
+    .map(name => ({ name, key: encode(name, list[name]) }))
+  const approve = (subject: string) => {
+    const [scope, lineage] = subject.split(' ')
+    const text = approvalText(scope, lineage, listDigest('g', listed))
+    const signatures = keys.map((key, i) => ({ key: encode(key, key), signature: ports[i].signatures!.sign(text) }))
+    return { members: listed, subject, signatures: subject === '' ? [] : signatures }
+  }
+  const observer = new Observer('g', ports[0], checkOptions('g', { secret }).keyring)
+  const operator = new Operator(observer as never, { now: () => sim.nowMs, sleep: ms => sim.sleep(ms) })
+  return reconfigure(operator, { approve, timeoutMs: 10_000, waiting: missing => waits.push(missing) })
+}
+
+test('two operators and a call replace a key while a member is down', async () => {
+  const world = new World()
+  const [a] = await world.join()
+  world.sim.crash('d')
+  const waits: number[] = []
+  const commands = [command(world, NEW_D, ['b'], undefined, waits)]
+  await world.sim.run(3_000)
+  commands.push(command(world, NEW_D, ['c']))
+  await world.sim.run(3_000)
+  expect([waits, a.group.view.id]).toEqual([[2, 1], 1])
+  await world.sim.until(Promise.all([...commands, a.group.reconfigure({ members: NEW_D })]))
+  await world.sim.until(command(world, NEW_D, ['d']))
+  expect(a.group.view.id).toBe(2)
+})
+
+test('one operator with 2k + 1 keys changes a group with a secret to a list of several packets', async () => {
+  const { sim } = new World()
+  const start = (name: string) => sim.launch(name, 'g', { name, secret: SECRET, byzantine: { key: name, members } })
+  const [a] = await sim.until(Promise.all([...'abcd'].map(start)))
+  const list = { ...members, ...Object.fromEntries([...'efg'].map(name => [name.repeat(255), name])) }
+  await sim.until(command({ sim } as World, list, [...'abc'], SECRET))
+  expect(a.view.members).toHaveLength(7)
+})
+
+test('the command names the cause of a refusal, and gives up without enough approvals', async () => {
+  const world = new World()
+  const fails = (code: string, text: string, list: Record<string, string>, ...keys: string[]) =>
+    expect(world.sim.until(command(world, list, keys))).rejects.toMatchObject({
+      code,
+      message: expect.stringContaining(text),
+    })
+  await fails('ERR_TUTTI_NETWORK', 'no member of g answers', NEW_D, 'a')
+  const plain = await world.sim.join('g', { name: 'plain' })
+  await fails('ERR_TUTTI_UNSUPPORTED', 'not a Byzantine group', NEW_D, 'a')
+  await world.sim.until(plain.leave())
+  await world.join()
+  await fails('ERR_TUTTI_NOT_MEMBER', 'key 2 of 2', NEW_D, 'a', 'new d')
+  await fails('ERR_TUTTI_OPTION', 'several steps', { ...NEW_D, c: 'new c' }, 'a', 'b', 'c')
+  await fails('ERR_TUTTI_ABORTED', '1 more of its members', NEW_D, 'a', 'b', 'b')
+})
+
+test('the command signs no other text than an approval', () => {
+  expect(decodeAnswer({ subject: `${'0'.repeat(64)} ${'0'.repeat(16)} commit 3 0` }).subject).toBe('')
+})
