@@ -254,6 +254,15 @@ describe('the call', () => {
   })
 })
 
+test('without multicast, a key is replaced and the old one ends', async () => {
+  const world = new World({}, { multicast: false })
+  const apps = await world.join()
+  const old = apps[3]
+  await replace(world, apps, members, 'd')
+  await world.sim.runUntil(() => old.errors.length > 0)
+  await world.talk(apps[3], 1)
+})
+
 test('a convicted primary cannot keep its place, and its conviction ends with the epoch', async () => {
   const world = new World()
   const [a, ...apps] = await world.join()
@@ -299,6 +308,23 @@ test('a send that is still in flight at the end of an epoch is confirmed when it
   await world.sim.until(sent)
   await expectInStep(world, [a, b, c])
   expect(a.texts.filter(text => text === 'late')).toHaveLength(1)
+})
+
+test('a large state survives the replacement of all keys, one right after the other', async () => {
+  const world = new World()
+  const apps = await world.join()
+  const open = ({ group }: App) => world.sim.until(ReplicatedMap.open<string>(group, 'large'))
+  const maps = []
+  for (const app of apps) maps.push(await open(app))
+  for (let i = 0; i < 12; i++) await world.sim.until(maps[0].set(`${i}`, 'x'.repeat(60_000)))
+  await world.sim.run(500)
+  let list = members
+  for (const name of 'abcd') {
+    const old = list[name]
+    list = await replace(world, apps, list, name)
+    world.sim.crash(old)
+  }
+  expect((await open(apps[3])).size).toBe(12)
 })
 
 test('changes by a removed member keep their sender, and are compacted under the new k', async () => {
