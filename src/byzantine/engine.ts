@@ -537,10 +537,9 @@ export class ByzantineEngine implements MemberEngine {
   /** The members that keep this one from joining, because they have another roster. */
   get #strangers(): string[] | undefined {
     const nowMs = this.#nowMs
+    if (this.status.hasView || this.#membership.roster.epoch.number > 0) return undefined
     // Some members may have begun this one's epoch, and the others not yet.
-    const isBeginning =
-      this.#membership.roster.epoch.number > 0 || this.#peers.inReach(nowMs).some(({ status }) => status!.epoch)
-    if (this.status.hasView || isBeginning) return undefined
+    if (this.#peers.inReach(nowMs).some(({ status }) => status!.epoch)) return undefined
     const isOverdue = nowMs - this.#startedMs >= 2 * HANDOVER_MS
     return this.#peers.dissenters('roster', nowMs) ?? (isOverdue ? this.#peers.dissenters('epoch', nowMs) : undefined)
   }

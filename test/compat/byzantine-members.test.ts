@@ -1,6 +1,9 @@
+import { pino } from 'pino'
 import { loadRelease, Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { buildRelease, hasRelease, V0_2 } from './release.js'
+
+const logger = pino({ enabled: false })
 
 test.runIf(hasRelease(V0_2))(
   'a member of 0.2 is named in the way of a change, and can itself be replaced',
@@ -12,7 +15,8 @@ test.runIf(hasRelease(V0_2))(
       name: string,
       list: Record<string, string>,
       open = undefined as typeof older.openGroup | undefined,
-    ) => sim.launch(list[name], 'g', { name, receive: false, byzantine: { key: list[name], members: list } }, open)
+    ) =>
+      sim.launch(list[name], 'g', { name, receive: false, logger, byzantine: { key: list[name], members: list } }, open)
     const [, ...others] = await sim.until(
       Promise.all([...'abcd'].map(name => start(name, members, name === 'a' ? older.openGroup : undefined))),
     )
