@@ -13,10 +13,11 @@ export interface PendingVote {
   readonly act: () => void
 }
 
-/** Why messages cannot be sent now. */
-export type SendBlockReason = 'view-change' | 'no-quorum' | 'window' | 'log'
+export const BLOCK_REASONS = ['view-change', 'no-quorum', 'window', 'log', 'commit'] as const
 /** `commit`: a transaction waits for an absent member. */
-export type BlockReason = SendBlockReason | 'commit'
+export type BlockReason = (typeof BLOCK_REASONS)[number]
+/** Why messages cannot be sent now. */
+export type SendBlockReason = Exclude<BlockReason, 'commit'>
 
 /** The position of a stream when a message was completely accepted. */
 export interface Progress {

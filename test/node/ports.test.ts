@@ -28,9 +28,14 @@ describe('the clock of Node.js', () => {
     expect(early).not.toHaveBeenCalled()
   })
 
-  it('fires earlier when it is armed for an earlier time', async () => {
-    clock.arm(clock.now() + 60_000, () => {})
-    await firing(clock.now() + 2)
+  it('fires earlier when it is armed for an earlier time', () => {
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] })
+    onTestFinished(() => void vi.useRealTimers())
+    const fire = vi.fn()
+    clock.arm(clock.now() + 60_000, fire)
+    clock.arm(clock.now() + 2, fire)
+    vi.advanceTimersByTime(2)
+    expect(fire).toHaveBeenCalledOnce()
   })
 
   it('does not fire once disarmed', async () => {

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { ERROR_CODES } from '../../../src/errors.js'
+import { BLOCK_REASONS } from '../../../src/view/outbox.js'
 import { filesIn, textOf } from './files.js'
 
 const page = textOf('docs/reference/errors.md') + textOf('docs/reference/events.md')
@@ -13,8 +14,7 @@ describe('the reference of errors and events', () => {
   })
 
   test('has one entry for each reason of `blocked`', () => {
-    const reasons = /type BlockReason = (.*)/.exec(textOf('src/view/outbox.ts'))![1]
-    expect(firstColumn).toEqual(expect.arrayContaining(found(/'([^']+)'/g, reasons)))
+    expect(firstColumn).toEqual(expect.arrayContaining([...BLOCK_REASONS]))
   })
 
   test('has one entry for each warning', () => {
