@@ -9,6 +9,7 @@ import {
   callsWorkload,
   checkers,
   checkTrace,
+  entriesWorkload,
   FAULT_KINDS,
   type FaultKind,
   LARGE_GROUP_FAULT_KINDS,
@@ -47,6 +48,7 @@ const WORKLOAD_OF = {
   topics: topicsWorkload,
   transactions: transactionsWorkload,
   shards: shardsWorkload,
+  entries: entriesWorkload,
   backpressure: backpressureWorkload,
   byzantine: byzantineWorkload,
 } satisfies Record<string, (options: ScheduleOptions & ByzantineWorkloadOptions) => Workload>

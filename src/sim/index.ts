@@ -10,6 +10,7 @@ export { type Checker, checkers, checkTrace, type Violation } from './checkers/i
 export type { ClusterOptions } from './cluster/options.js'
 export type { CutOptions, Impairment, Scope } from './conditions.js'
 export { type CongestionOptions, LINK_FAULT_KINDS } from './congestion.js'
+export { entriesWorkload } from './entries/run.js'
 export { FAULT_KINDS, type Fault, type FaultKind, LARGE_GROUP_FAULT_KINDS } from './faults.js'
 export { FIGURES, type Figures } from './figures.js'
 export { ORDERS } from './order-mix.js'

@@ -1,0 +1,134 @@
+import type { TuttiError } from '../../errors.js'
+import type { Group } from '../../group/group.js'
+import type { ReplicatedMap } from '../../recipes/map.js'
+import type { JoinOptions } from '../../runtime/join-options.js'
+import type { Application, Process } from '../cluster/process.js'
+import { type Call, COUNTER, type Copy, type Observation, PRIVATE } from './history.js'
+
+/** What the applications of one run share. */
+export interface Stage {
+  readonly options: JoinOptions
+  nextCall(): number
+  record(process: string, observation: Observation): void
+}
+
+/** One process. It uses a map through the public API, and records all that it sees. */
+export class EntryUser implements Application {
+  readonly process: Process
+  readonly #stage: Stage
+  #map: ReplicatedMap<number> | undefined
+  #pending = 0
+  /** The life in which the copy was last known to be current. */
+  #currentIn: AbortSignal | undefined
+  #isSilent = false
+
+  /** @param opens  false: it only joins */
+  constructor(process: Process, stage: Stage, opens: boolean) {
+    this.process = process
+    this.#stage = stage
+    this.#note({ type: 'start', host: process.host, isOld: process.isOld })
+    this.#call({ op: 'other' }, async () => this.#joined(await process.join(stage.options), opens))
+  }
+
+  get unfinished(): string | undefined {
+    return this.#pending > 0 ? `waits for ${this.#pending} calls` : undefined
+  }
+
+  get isReady(): boolean {
+    return this.#map !== undefined && this.process.isActive
+  }
+
+  set(key: string, lifetime: Pick<Call, 'ttl' | 'ephemeral'> = {}): void {
+    this.#call({ op: 'set', key, ...lifetime }, call => this.#map!.set(key, call, lifetime))
+  }
+
+  /** Writes a key that no other process writes. */
+  setOwn(ephemeral: boolean): void {
+    this.set(`${PRIVATE}${this.process.id}/${ephemeral ? 'presence' : 'progress'}`, ephemeral ? { ephemeral } : {})
+  }
+
+  /** Writes an entry with a ttl, and makes it permanent after `afterMs`. */
+  renew(ttl: number, afterMs: number): void {
+    const key = `${PRIVATE}${this.#stage.nextCall()}`
+    this.set(key, { ttl })
+    this.#call({ op: 'other' }, () => this.process.sleep(afterMs).then(() => void (this.isReady && this.set(key))))
+  }
+
+  increment(): void {
+    this.#call({ op: 'increment' }, () => this.#map!.increment(COUNTER))
+  }
+
+  /** Deletes the value that this member sees now, if any. */
+  deleteIf(key: string): void {
+    const expected = this.#map!.get(key)
+    if (expected === undefined) return
+    this.#call({ op: 'delete-if', key, expected }, () => this.#map!.delete(key, { if: value => value === expected }))
+  }
+
+  sync(): void {
+    this.#call({ op: 'sync' }, () => this.#map!.sync())
+  }
+
+  leave(): void {
+    if (this.process.isActive) this.#call({ op: 'other' }, () => this.process.leave())
+  }
+
+  /** The group is calm. */
+  calm(isMixed: boolean): void {
+    if (this.#map === undefined) return
+    this.#currentIn = this.process.group!.signal
+    this.#note({ type: 'calm', copy: this.copy, isMixed })
+  }
+
+  get copy(): Copy {
+    return Object.fromEntries(this.#map ?? [])
+  }
+
+  stopped(text: string): void {
+    this.#note({ type: 'stop', text })
+    this.#isSilent = true
+  }
+
+  async #joined(group: Group, opens: boolean): Promise<void> {
+    group.on('error', ({ code, message }) => this.#note({ type: 'error', message: `${code}: ${message}` }))
+    group.on('view', async ({ members }) => {
+      const view = {
+        type: 'view',
+        self: group.self.incarnation,
+        members: members.map(each => each.incarnation),
+      } as const
+      this.#note(view)
+      // The map follows in the same turn, which may bring a further view.
+      await Promise.resolve()
+      const isCurrent = this.#currentIn === group.signal && !group.signal.aborted && members === group.view.members
+      if (isCurrent) this.#note({ ...view, copy: this.copy })
+    })
+    if (!opens) return
+    const map = await this.process.release.ReplicatedMap.open<number>(group, 'entries')
+    this.#map = map
+    map.on('discarded', () => this.#note({ type: 'note', text: 'discards its copy' }))
+    if (!this.process.isOld) this.#watch(map).catch(({ message }) => this.#note({ type: 'error', message }))
+  }
+
+  async #watch(map: ReplicatedMap<number>): Promise<void> {
+    for await (const { key, value, previous, cause } of map.watch({ initial: true }))
+      this.#note({ type: 'event', key, value, previous, cause })
+  }
+
+  #call(subject: Call, act: (call: number) => Promise<unknown>): void {
+    const call = this.#stage.nextCall()
+    const isRead = subject.op === 'sync' || subject.op === 'delete-if'
+    this.#pending++
+    this.#note({ type: 'call', call, ...subject })
+    act(call)
+      .then(
+        result => this.#note({ type: 'return', call, result, copy: isRead ? this.copy : undefined }),
+        ({ code, name, message }: TuttiError) => this.#note({ type: 'reject', call, code: code ?? name, message }),
+      )
+      .finally(() => this.#pending--)
+  }
+
+  #note(observation: Observation): void {
+    if (!this.#isSilent) this.#stage.record(this.process.id, observation)
+  }
+}

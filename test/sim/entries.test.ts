@@ -1,0 +1,99 @@
+import { entriesWorkload, loadRelease, runWorkload } from 'tutti/sim'
+import { expect, test } from 'vitest'
+import { checkEntries, ENTRY_CHECKERS } from '../../src/sim/entries/checkers.js'
+import { type Call, COUNTER, type Copy, type Entry, type Observation, PRIVATE } from '../../src/sim/entries/history.js'
+import { buildRelease, hasRelease, V0_2 } from '../compat/release.js'
+import { byTier, FULL } from '../tier.js'
+
+type Line = readonly [process: string, observation: Observation]
+
+const OWN = `${PRIVATE}k`
+const done = (call: number, subject: Call, result?: unknown, copy?: Copy): Line[] => [
+  ['a', { type: 'call', call, ...subject }],
+  ['a', { type: 'return', call, result, copy }],
+]
+const event = (key: string, previous?: number, value?: number, cause: Entry<'event'>['cause'] = 'write'): Line => [
+  'a',
+  { type: 'event', key, previous, value, cause },
+]
+const set = (call: number, key: string, lifetime = {}): Line[] => [
+  ...done(call, { op: 'set', key, ...lifetime }),
+  event(key, undefined, call),
+]
+const view = (self: string, members: string, copy?: Copy): Line => [
+  self,
+  { type: 'view', self, members: [...members], copy },
+]
+const calm = (copy: Copy, process = 'a'): Line => [process, { type: 'calm', copy, isMixed: false }]
+const count = (call: number, sum: number): Line[] => done(call, { op: 'increment' }, sum)
+const deleteIf = (call: number, result: boolean, copy = {}): Line[] =>
+  done(call, { op: 'delete-if', key: 'k', expected: 1 }, result, copy)
+const WAIT: Line[] = Array(20).fill(['sim', { type: 'note', text: '' }])
+const rejected = (code: string, message: string): Line[] => [
+  ['a', { type: 'call', call: 1, op: 'increment' }],
+  ['a', { type: 'reject', call: 1, code, message }],
+]
+
+/** Each line takes 100 ms, apart from those of a calm group. */
+function violationsOf(lines: readonly Line[]): string[] {
+  let atMs = 0
+  const history = [view('a', 'ab'), view('b', 'ab'), ...lines].map(([process, observation], i, all) => {
+    if (observation.type !== 'calm' || all[i - 1][1].type !== 'calm') atMs += 100
+    return { ...observation, process, atMs }
+  })
+  return checkEntries(history).map(({ checker, what }) => `${checker}: ${what}`)
+}
+
+test('a correct history passes', () => {
+  const copy = { [OWN]: 3, [COUNTER]: 1 }
+  const lines = [
+    ...[...set(1, 'k'), event('k', 1), ...deleteIf(5, true), ...deleteIf(6, false)],
+    ...[...set(2, 't', { ttl: 300 }), event('t', 2, undefined, 'expired'), ...set(3, OWN)],
+    ...[...count(4, 1), event(COUNTER, undefined, 1), ...done(7, { op: 'sync' }, undefined, copy), calm(copy)],
+  ]
+  expect(violationsOf(lines)).toEqual([])
+})
+
+const BROKEN: [string, string, Line[]][] = [
+  ['never-early', 'of 500 ms', [...set(1, 'k', { ttl: 500 }), event('k', 1, undefined, 'expired')]],
+  ['never-early', 'of Infinity ms', [...set(1, 'k'), event('k', 1, undefined, 'expired')]],
+  ['expiry', 'still has k', [...set(1, 'k', { ttl: 5 }), ...WAIT, calm({ k: 1 })]],
+  ['renewal', 'lost the write 2', [...set(1, OWN, { ttl: 5 }), ...set(2, OWN), calm({})]],
+  ['equal-entries', 'than a', [calm({}), calm({ k: 1 }, 'b')]],
+  ['goes-with-owner', 'view without a', [...set(1, 'k', { ephemeral: true }), view('b', 'b', { k: 1 })]],
+  ['goes-with-owner', 'go without', [...set(1, 'k', { ephemeral: true }), event('k', 1, undefined, 'left')]],
+  ['returns-with-owner', 'lacks its own', [...set(1, OWN, { ephemeral: true }), calm({})]],
+  ['increment', 'got 1', [...count(1, 1), ...count(2, 1)]],
+  ['increment', 'got 1, and a 2', [...count(1, 2), ...count(2, 1)]],
+  ['increment', 'counts 0', [...count(1, 1), calm({})]],
+  ['increment', 'counts 2', [...count(1, 1), calm({ [COUNTER]: 2 })]],
+  ['conditional-delete', 'no condition', [...set(2, 'k'), ...deleteIf(3, true), event('k', 2)]],
+  ['conditional-delete', 'second time', [...deleteIf(2, true), ...deleteIf(3, true)]],
+  ['conditional-delete', 'still has k', deleteIf(2, false, { k: 1 })],
+  ['sync', 'does not see', [...set(1, OWN), ...done(2, { op: 'sync' }, undefined, {})]],
+  ['watch', 'missed a change', [event('k', 1, 2)]],
+  ['watch', 'copy differs', [calm({ k: 1 })]],
+  ['refusal', 'names no older', rejected('ERR_TUTTI_UNSUPPORTED', 'upgrade b')],
+  ['no-errors', 'broken', rejected('ERR_TUTTI_STATE', 'broken')],
+]
+
+test.each(BROKEN)('%s catches: %s', (checker, what, lines) => {
+  expect(violationsOf(lines)).toContainEqual(expect.stringMatching(`^${checker}: .*${what}`))
+})
+
+test('every checker has a broken history', () => {
+  expect(new Set(BROKEN.map(([checker]) => checker))).toEqual(new Set(Object.keys(ENTRY_CHECKERS)))
+})
+
+test('the guarantees hold through faults', { timeout: 600_000 }, async () => {
+  const { failed, figures } = await runWorkload(entriesWorkload(), 1, byTier(3, 12, 100))
+  expect(failed).toEqual([])
+  expect(figures['event: expired']).toBeGreaterThan(0)
+})
+
+test.runIf(FULL && hasRelease(V0_2))('they hold beside members of 0.2 (FULL=1)', { timeout: 600_000 }, async () => {
+  const release = await loadRelease(buildRelease(V0_2))
+  const { failed, figures } = await runWorkload(entriesWorkload({ release }), 1, byTier(0, 4, 100))
+  expect(failed).toEqual([])
+  expect(figures['calls refused beside an older release']).toBeGreaterThan(0)
+})
