@@ -99,6 +99,7 @@ const LAYERS = {
   },
   cli: {
     layers: [
+      'async',
       'health',
       'view-cause',
       'commit',

@@ -319,6 +319,14 @@ function overviewLines(states: readonly StateInfo[], locks: readonly LockInfo[])
   ]
 }
 
-function* entryLines(entries: Iterable<[unknown, unknown]>, isJson: boolean): Generator<string> {
-  for (const [key, value] of entries) yield isJson ? toJson({ key, value }) : `${valueText(key)} => ${valueText(value)}`
+function* entryLines(map: ReplicatedMap<unknown>, isJson: boolean): Generator<string> {
+  for (const [key, value] of map) {
+    const { ttl, owner } = map.lifetimeOf(key)
+    const notes = [
+      ttl === undefined ? [] : `expires in ${(ttl / 1_000).toFixed(1)} s`,
+      owner === undefined ? [] : `goes with ${owner}`,
+    ].flat()
+    const suffix = notes.length === 0 ? '' : printable(`  (${notes.join(', ')})`)
+    yield isJson ? toJson({ key, value, ttl, owner }) : `${valueText(key)} => ${valueText(value)}${suffix}`
+  }
 }

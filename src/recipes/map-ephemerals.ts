@@ -20,7 +20,7 @@ export class Ephemerals {
   readonly #removals = new Set<{ readonly key: string | undefined }>()
   /** The versions that are being written again. */
   readonly #returning = new Set<MapEntry>()
-  #hasReported = false
+  #hasWarned = false
   #isClosed = false
 
   constructor(group: Group, replica: Replica<MapEntries, MapChange>) {
@@ -91,10 +91,13 @@ export class Ephemerals {
     try {
       await isConfirmed(this.#replica.send(change, { conditional: true, traffic: IN_ORDER, needs: NEEDS }))
     } catch (error) {
-      const isRefused = error instanceof TuttiError && error.code === 'ERR_TUTTI_UNSUPPORTED'
-      if (!this.#isClosed && !(isRefused && this.#hasReported))
+      if (this.#isClosed) return
+      if (!(error instanceof TuttiError && error.code === 'ERR_TUTTI_UNSUPPORTED'))
         report(this.#group, `cannot restore an entry of the ${this.#replica.name}`, error)
-      this.#hasReported ||= isRefused
+      else if (!this.#hasWarned) {
+        this.#hasWarned = true
+        this.#group.warn('TUTTI_OUTDATED', `${this.#replica.name}: ${error.message}`)
+      }
       await new Promise<void>(resolve => this.#group.after(RETRY_MS, resolve))
     }
   }

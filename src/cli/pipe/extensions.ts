@@ -1,6 +1,7 @@
 import { BYZANTINE } from './byzantine.js'
 import { callsExtension } from './calls.js'
 import type { PipeExtension } from './extension.js'
+import { mapExtension } from './map.js'
 import { streamsExtension } from './streams.js'
 import { topicsExtension } from './topics.js'
 import { transactionsExtension } from './transactions.js'
@@ -10,5 +11,6 @@ export const EXTENSIONS: readonly PipeExtension[] = [
   transactionsExtension,
   topicsExtension,
   streamsExtension,
+  mapExtension,
   BYZANTINE,
 ]

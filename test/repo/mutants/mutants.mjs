@@ -9,6 +9,7 @@ import { epochMutants } from './epoch-mutants.mjs'
 import { followerMutants } from './follower-mutants.mjs'
 import { groupMutants } from './group-mutants.mjs'
 import { logMutants } from './log-mutants.mjs'
+import { mapMutants } from './map-mutants.mjs'
 import { operatorMutants } from './operator-mutants.mjs'
 import { orderMutants } from './order-mutants.mjs'
 import { outageMutants } from './outage-mutants.mjs'
@@ -40,6 +41,7 @@ export const mutants = [
   ...seatMutants,
   ...topicMutants,
   ...stateMutants,
+  ...mapMutants,
   ...shardMutants,
   ...callMutants,
   ...channelMutants,

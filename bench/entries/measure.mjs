@@ -1,0 +1,56 @@
+import { randomInt } from 'node:crypto'
+import { fileURLToPath } from 'node:url'
+import { buildSync } from 'esbuild'
+import { Forked } from '../../dist/bench/harness/forked.js'
+
+const MEMBER = new URL('./member.mjs', import.meta.url)
+const RELEASES = new URL('../../test/compat/release.ts', import.meta.url)
+const WARM_UP_SECONDS = 1
+
+export const THIS_BUILD = fileURLToPath(new URL('../..', import.meta.url))
+
+const all = (members, ...command) => Promise.all(members.map(member => member.ask(command)))
+
+/** Builds that commit as the compatibility tests do, and returns its directory. */
+export async function buildOf(commit) {
+  const define = { 'import.meta.url': JSON.stringify(RELEASES.href) }
+  const [{ text }] = buildSync({
+    entryPoints: [fileURLToPath(RELEASES)],
+    define,
+    format: 'esm',
+    write: false,
+  }).outputFiles
+  return (await import(`data:text/javascript,${encodeURIComponent(text)}`)).buildRelease(commit)
+}
+
+/** Calls `use` with three member processes of that build. */
+export async function withMembers(build, use) {
+  const options = { build, port: randomInt(20_000, 32_000), interface: '127.0.0.1' }
+  const members = ['a', 'b', 'c'].map(name => new Forked(MEMBER, { ...options, name }))
+  try {
+    await all(members, 'open')
+    return await use(members)
+  } finally {
+    await Promise.all(members.map(member => member.stop()))
+  }
+}
+
+/** Calls per second of these members together. A counter must then have every call. */
+export async function rateOf(members, call, inFlight, seconds) {
+  const warmUp = await all(members, 'repeat', { call, inFlight, seconds: Math.min(seconds, WARM_UP_SECONDS) })
+  const results = await all(members, 'repeat', { call, inFlight, seconds })
+  const calls = [...warmUp, ...results].reduce((sum, { count }) => sum + count, 0)
+  const { value } = await members[0].ask(['read', call])
+  if (call !== 'set' && value !== calls) throw new Error(`${calls} calls of ${call} have counted to ${value}`)
+  return results.reduce((sum, { perSecond }) => sum + perSecond, 0)
+}
+
+/** The worst figures of the members, while so many entries expire at one moment. */
+export async function expireTogether(members, entries, fillMs) {
+  const endMs = Date.now() + fillMs
+  await members[0].ask(['fill', { entries, endMs }])
+  const results = await all(members, 'expire', endMs)
+  if (results.some(({ size }) => size !== entries)) throw new Error('entries have expired before the measurement')
+  const worst = figure => Math.max(...results.map(result => result[figure]))
+  return { goneMs: worst('goneMs'), stallMs: worst('stallMs'), exclusions: worst('exclusions') }
+}

@@ -1,0 +1,99 @@
+import { isDeepStrictEqual } from 'node:util'
+import { TuttiError } from 'tutti'
+import { ReplicatedMap, type WriteOptions } from 'tutti/map'
+import { abortable } from '../../async.js'
+import { toJson } from '../values.js'
+import type { Fields, Outcome, Pipe, PipeExtension } from './extension.js'
+import { badCommand } from './fields.js'
+import { withTimeout } from './timeout.js'
+
+interface MapFlags {
+  readonly map?: string
+  readonly watch?: string | true
+}
+
+type Operation = (map: ReplicatedMap<unknown>, fields: Fields, signal: AbortSignal) => Promise<object>
+
+/** By `op`. The API checks the values. Each result is an event `result`. */
+const OPERATIONS: Readonly<Record<string, Operation>> = {
+  get: async (map, fields) => {
+    const key = keyOf(fields)
+    return { found: map.has(key), value: plain(map.get(key)), ...map.lifetimeOf(key) }
+  },
+  set: async (map, fields, signal) => {
+    await map.set(keyOf(fields), valueIn(fields), { ...lifetimeIn(fields), signal })
+    return {}
+  },
+  add: async (map, fields, signal) => ({
+    added: await map.add(keyOf(fields), valueIn(fields), { ...lifetimeIn(fields), signal }),
+  }),
+  increment: async (map, fields, signal) => ({
+    value: await map.increment(keyOf(fields), fields.by as number | undefined, { signal }),
+  }),
+  delete: async (map, fields, signal) => {
+    if (!('if' in fields)) return map.delete(keyOf(fields), { signal }).then(() => ({}))
+    return {
+      deleted: await map.delete(keyOf(fields), { if: value => isDeepStrictEqual(plain(value), fields.if), signal }),
+    }
+  },
+  sync: (map, _, signal) => map.sync({ signal }).then(() => ({})),
+}
+
+/** One shared map, with JSON values. */
+export const mapExtension: PipeExtension<MapFlags> = {
+  ops: Object.keys(OPERATIONS),
+
+  addOptions(command) {
+    command
+      .option('--map <name>', 'open the shared map with this name')
+      .option('--watch [prefix]', 'write its entries and their changes as events')
+  },
+
+  joinOptions({ map, watch }) {
+    if (map === '' || (map === undefined && watch !== undefined))
+      throw new TuttiError('ERR_TUTTI_OPTION', 'pass the name of a map: --map <name>')
+    return {}
+  },
+
+  open(pipe, { map: name, watch }) {
+    if (name === undefined) return {}
+    const opening = ReplicatedMap.open(pipe.group, name)
+    opening
+      .then(map => {
+        pipe.eventNow('map', { name })
+        return watch === undefined ? undefined : follow(map, watch === true ? '' : watch, pipe)
+      })
+      .catch(({ code, message }) => pipe.leaving.aborted || pipe.event('error', { code, message }))
+    const operation =
+      (run: Operation) =>
+      (fields: Fields, signal: AbortSignal): Promise<Outcome> =>
+        withTimeout(fields, signal, async limited => ({
+          event: 'result',
+          ...(await run(await abortable(opening, limited), fields, limited)),
+        }))
+    return { operations: Object.fromEntries(Object.entries(OPERATIONS).map(([op, run]) => [op, operation(run)])) }
+  },
+}
+
+async function follow(map: ReplicatedMap<unknown>, prefix: string, pipe: Pipe): Promise<void> {
+  for await (const { type, key, value, previous, cause } of map.watch({ prefix, initial: true })) {
+    pipe.eventNow('entry', { type, key: plain(key), value: plain(value), previous: plain(previous), cause })
+    // Meanwhile the watcher merges changes, so a slow reader costs bounded memory.
+    await pipe.drained()
+  }
+}
+
+/** Other members may have stored more than JSON has. */
+const plain = (value: unknown): unknown => (value === undefined ? undefined : JSON.parse(toJson(value)))
+
+function keyOf({ key }: Fields): string {
+  if (typeof key !== 'string') throw badCommand('`key` must be a string')
+  return key
+}
+
+function valueIn({ value }: Fields): unknown {
+  if (value === undefined) throw badCommand('`value` is missing')
+  return value
+}
+
+const lifetimeIn = ({ ttl, ephemeral }: Fields): WriteOptions => ({ ttl, ephemeral }) as WriteOptions
