@@ -1,9 +1,6 @@
 import type { Group } from 'tutti'
 import { abortable, type Deferred, deferred, onAbort } from '../async.js'
 
-/** How long a member that has lost keeps its turn. It may have given up, or be faulty. */
-const TURN_MS = 250
-
 interface Queue {
   /** Names of the members whose last write has lost, in the order of their first loss. */
   readonly losers: string[]
@@ -12,16 +9,19 @@ interface Queue {
 }
 
 /**
- * Fair updates without locks. A batch of a Byzantine group is delivered by rank, so the same member would win every race.
+ * Fair updates without further messages. The member nearest to the sequencer, or the first by rank in a Byzantine group, would win every race.
  * But all members see each conditional write that loses, and let those members go first, in the order of their losses.
  */
 export class LoserQueues {
   readonly #group: Group
+  readonly #turnMs: number
   /** By key. */
   readonly #queues = new Map<string, Queue>()
 
-  constructor(group: Group) {
+  /** @param turnMs  how long a member that has lost keeps its turn. It may have given up, or be faulty */
+  constructor(group: Group, turnMs: number) {
     this.#group = group
+    this.#turnMs = turnMs
   }
 
   has(key: string): boolean {
@@ -40,23 +40,21 @@ export class LoserQueues {
     else if (losers.includes(member)) losers.splice(losers.indexOf(member), 1)
   }
 
-  /** Repeats `attempt` until it returns true. Each attempt waits once for every member that has lost before it. */
-  async run(key: string, attempt: () => Promise<boolean>, signal: AbortSignal | undefined): Promise<void> {
-    do {
-      for (let turns = this.#queues.get(key)?.losers.length ?? 0; turns > 0; turns--) {
-        const queue = this.#queues.get(key)
-        if (queue === undefined || queue.losers[0] === this.#group.self.name || this.#group.signal.aborted) break
-        // No timer fires after this member has left. The attempt then fails.
-        const detach = onAbort(this.#group.signal, () => queue.turn.resolve())
-        await abortable(queue.turn.promise, signal).finally(detach)
-      }
-    } while (!(await attempt()))
+  /** Waits once for every member that has lost before this one. */
+  async turn(key: string, signal: AbortSignal | undefined): Promise<void> {
+    for (let turns = this.#queues.get(key)?.losers.length ?? 0; turns > 0; turns--) {
+      const queue = this.#queues.get(key)
+      if (queue === undefined || queue.losers[0] === this.#group.self.name || this.#group.signal.aborted) break
+      // No timer fires after this member has left. The attempt then fails.
+      const detach = onAbort(this.#group.signal, () => queue.turn.resolve())
+      await abortable(queue.turn.promise, signal).finally(detach)
+    }
   }
 
   #begin(key: string, losers: string[]): void {
     const queue: Queue = { losers, turn: deferred<void>() }
     this.#queues.set(key, queue)
-    this.#group.after(TURN_MS, () => this.#queues.get(key) === queue && this.#pass(key))
+    this.#group.after(this.#turnMs, () => this.#queues.get(key) === queue && this.#pass(key))
   }
 
   #pass(key: string): void {

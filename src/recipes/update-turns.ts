@@ -4,29 +4,32 @@ import { type Locks, locksOf } from './locks.js'
 import { LoserQueues } from './loser-queues.js'
 import { report } from './shared-state.js'
 
-/** Attempts that an update may lose before it asks for a turn. */
+/** Attempts that an update may lose before it claims a lock. */
 const OPTIMISTIC_ATTEMPTS = 3
+/** How long the others wait for a member that has lost a race. A slower one gets the lock, which a Byzantine group does not have. */
+const TURN_MS = 20
+const BYZANTINE_TURN_MS = 250
 
 /**
  * Schedules the updates of a map, so that the work is linear and none starves.
  *
- * At one member, the updates of a key run one after the other. Between members they race, and the member nearest to the sequencer could win every time. So an
- * update that keeps losing claims a lock for its key, and while that lock is claimed, all updates of the key queue for it. The lock only provides fairness:
- * every write remains conditional. A Byzantine group has no locks, and uses `LoserQueues`.
+ * At one member, the updates of a key run one after the other. Between members they race, and the losers go next (`LoserQueues`). An update that
+ * keeps losing all the same claims a lock for its key, and while that lock is claimed, all updates of the key queue for it. The lock triples the
+ * round trips, and only provides fairness: every write remains conditional.
  */
 export class UpdateTurns {
   readonly #group: Group
   readonly #state: string
   /** By key: the calls in their order, each as the function that starts it. The first one is running. */
   readonly #queues = new Map<string, Set<() => void>>()
-  readonly #losers: LoserQueues | undefined
+  readonly #losers: LoserQueues
   #locks: Locks | undefined
   #hasSeenConflict = false
 
   constructor(group: Group, state: string) {
     this.#group = group
     this.#state = state
-    this.#losers = group.hasLocks ? undefined : new LoserQueues(group)
+    this.#losers = new LoserQueues(group, group.hasLocks ? TURN_MS : BYZANTINE_TURN_MS)
   }
 
   /** Repeats `attempt` until it returns true. Without competition, the first attempt begins within this call. */
@@ -36,7 +39,7 @@ export class UpdateTurns {
     this.#queues.set(key, queue.add(turn.resolve))
     try {
       if (queue.size > 1) await abortable(turn.promise, signal)
-      await (this.#losers?.run(key, attempt, signal) ?? this.#compete(`tutti/${this.#state}/${key}`, attempt, signal))
+      await this.#compete(key, attempt, signal)
     } finally {
       queue.delete(turn.resolve)
       const [next] = queue
@@ -48,18 +51,23 @@ export class UpdateTurns {
   /** A conditional write has arrived. If it has failed, its member may ask for a turn. */
   decided(key: string, ifIndex: number | undefined, from: Member, isWritten: boolean): void {
     const losers = this.#losers
-    if (losers === undefined) this.#hasSeenConflict ||= !isWritten && from.incarnation !== this.#group.self.incarnation
-    else if (isWritten) losers.won(key, from.name)
+    this.#hasSeenConflict ||= !isWritten && this.#group.hasLocks && from.incarnation !== this.#group.self.incarnation
+    if (isWritten) losers.won(key, from.name)
     // An `add` does not try again.
     else if (ifIndex !== 0 && (this.#queues.has(key) || losers.has(key))) losers.lost(key, from.name)
   }
 
-  async #compete(lock: string, attempt: () => Promise<boolean>, signal: AbortSignal | undefined): Promise<void> {
+  async #compete(key: string, attempt: () => Promise<boolean>, signal: AbortSignal | undefined): Promise<void> {
     if (this.#hasSeenConflict && this.#locks === undefined) {
       this.#hasSeenConflict = false
       this.#openLocks().catch(error => report(this.#group, 'cannot open the locks', error))
     }
-    for (let i = 0; i < OPTIMISTIC_ATTEMPTS && !this.#locks?.isClaimed(lock); i++) if (await attempt()) return
+    const lock = `tutti/${this.#state}/${key}`
+    for (let losses = 0; losses < OPTIMISTIC_ATTEMPTS || !this.#group.hasLocks; losses++) {
+      if (this.#losers.has(key)) await this.#losers.turn(key, signal)
+      if (this.#locks?.isClaimed(lock)) break
+      if (await attempt()) return
+    }
     const locks = await abortable(this.#openLocks(), signal)
     const repeat = async () => {
       while (!(await attempt()));
