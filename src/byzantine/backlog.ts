@@ -5,6 +5,7 @@ import type { Stream } from './stream.js'
 
 /** With more parts than this, a backlog accepts no further request. */
 const PARTS_MAX = 4 * FETCH_RANGES_MAX
+const BULK_BYTES = 32_768
 
 /** What one member has requested and not been sent yet. Decisions leave first. */
 export class Backlog {
@@ -21,6 +22,16 @@ export class Backlog {
 
   get isEmpty(): boolean {
     return this.decisions.length + this.parts.length === 0
+  }
+
+  /** It holds more than the repair of a few losses, or of a few small batches. */
+  get isBulk(): boolean {
+    let bytes = 0
+    for (const { begin, end } of this.parts) {
+      bytes += end - begin
+      if (bytes > BULK_BYTES) return true
+    }
+    return false
   }
 
   accepts(digest: string): boolean {

@@ -638,6 +638,7 @@ export class ByzantineEngine implements MemberEngine {
       if (entry === null) return
       if (entry.decision.batch.succession !== undefined) return this.#endEpoch(entry)
       this.#claimant.settle(entry.position, this.#nowMs)
+      this.#transmitter.rests.advanced(entry.position.height, this.#nowMs)
       this.#claimant.pauses.advanced(this.#surroundings(reachable), this.#nowMs)
       if (this.status.hasView) this.#deliver(entry, 'live')
     }

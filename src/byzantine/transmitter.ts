@@ -16,6 +16,7 @@ import type { Report } from './messages.js'
 import { DIRECT_STREAM, type Gate, GROUP_STREAM, type PacketWriter, type Part, stamp } from './packets.js'
 import type { Peer, Peers } from './peers.js'
 import { QuorumReports } from './quorum-reports.js'
+import { RepairRests } from './repair-rests.js'
 import type { Roster } from './roster.js'
 import { Stream } from './stream.js'
 
@@ -32,6 +33,7 @@ const FIRST_WINDOW_BYTES = 16_384
 export class Transmitter {
   /** When a part of this member's block last left. */
   pushedAtMs = Number.NEGATIVE_INFINITY
+  readonly rests = new RepairRests()
   readonly #config: EngineConfig
   readonly #roster: Roster
   readonly #peers: Peers
@@ -83,9 +85,10 @@ export class Transmitter {
   get deadlineMs(): number {
     let atMs = this.#push === null ? Number.POSITIVE_INFINITY : this.#group.deadlineMs
     let hasData = this.#push !== null
-    for (const { isEmpty, stream } of this.#backlogs.values()) {
-      if (isEmpty) continue
-      atMs = Math.min(atMs, stream.deadlineMs, this.#quorum.deadlineMs)
+    for (const backlog of this.#backlogs.values()) {
+      if (backlog.isEmpty) continue
+      const sendAtMs = Math.min(backlog.stream.deadlineMs, this.#quorum.deadlineMs)
+      atMs = Math.min(atMs, this.#isResting(backlog) ? this.rests.endMs : sendAtMs)
       hasData = true
     }
     return hasData && this.#allowance?.admitsPacket === false ? this.#allowance.deadlineMs : atMs
@@ -182,9 +185,11 @@ export class Transmitter {
     if (!isAllowed) this.#cappedAtMs = nowMs
     if (this.#push !== null) this.#heldAtMs = nowMs
     let hasBacklog = false
-    for (const { isEmpty, stream, to } of this.#backlogs.values()) {
-      if (stream.endTurn(isAllowed && !isEmpty, nowMs)) this.#writer.request(to, DIRECT_STREAM, stream.last)
-      hasBacklog ||= !isEmpty
+    for (const backlog of this.#backlogs.values()) {
+      const { stream, to } = backlog
+      const isDue = this.#isDue(backlog)
+      if (stream.endTurn(isAllowed && isDue, nowMs)) this.#writer.request(to, DIRECT_STREAM, stream.last)
+      hasBacklog ||= isDue
     }
     if (this.#group.endTurn(isAllowed && this.#push !== null, isAllowed && hasBacklog, nowMs))
       this.#writer.request(null, GROUP_STREAM, this.#quorum.last)
@@ -212,8 +217,17 @@ export class Transmitter {
   }
 
   #nextBacklog(): [rank: number, backlog: Backlog] | undefined {
-    for (const entry of this.#backlogs) if (!entry[1].isEmpty && entry[1].stream.admits()) return entry
+    for (const entry of this.#backlogs) if (this.#isDue(entry[1]) && entry[1].stream.admits()) return entry
     return undefined
+  }
+
+  #isDue(backlog: Backlog): boolean {
+    return !backlog.isEmpty && !this.#isResting(backlog)
+  }
+
+  /** Without a full link there is no queue to avoid. */
+  #isResting(backlog: Backlog): boolean {
+    return this.#nowMs < this.rests.endMs && this.#quorum.control.window.isLinkLimited && backlog.isBulk
   }
 
   #admits(): boolean {

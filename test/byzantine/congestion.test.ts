@@ -139,6 +139,29 @@ describe('a faulty member', () => {
     expect(a.group.stats().repairsSent).toBeGreaterThan(8)
     expect(a.group.stats().roundTripMs).toBeLessThan(20)
   })
+
+  test('that requests without end leaves small messages a third of their rate, and gets a third of the link', async () => {
+    const world = new World({}, { bytesPerMs: 12_500 })
+    const [a, , , d] = await world.join()
+    await world.sim.until(a.group.send(new Uint8Array(200_000)))
+    let sends = 0
+    const sendAll = async () => {
+      for (; ; sends++) await a.group.send('payment')
+    }
+    const rate = async (ms: number): Promise<number> => {
+      sends = 0
+      await world.sim.run(ms)
+      return sends / ms
+    }
+    void sendAll()
+    const healthy = await rate(40)
+    d.liar.lies = ['greedy']
+    await world.sim.run(byTier(150, 500))
+    const { wireBytes } = world.sim.traffic
+    const ms = byTier(300, 1_000)
+    expect(await rate(ms)).toBeGreaterThan(healthy / 3)
+    expect((world.sim.traffic.wireBytes - wireBytes) / ms).toBeGreaterThan(12_500)
+  })
 })
 
 describe('a joiner', () => {
