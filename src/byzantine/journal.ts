@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto'
 import { TuttiError } from '../errors.js'
 import { RECORD_TYPES } from '../log/record.js'
 import { EPOCHS_LOG_VERSION } from '../log/segment.js'
@@ -229,8 +230,12 @@ export class ByzantineJournal {
 
   async #load(number: number): Promise<void> {
     const chunks: Uint8Array[] = []
-    for await (const chunk of this.#port.load(number)) chunks.push(new Uint8Array(chunk))
-    const checkpoint = readCheckpoint(Buffer.concat(chunks))
+    const hash = createHash('sha256')
+    for await (const chunk of this.#port.load(number)) {
+      chunks.push(new Uint8Array(chunk))
+      hash.update(chunk)
+    }
+    const checkpoint = readCheckpoint(Buffer.concat(chunks), hash.digest('hex'))
     if (checkpoint.height < this.ledger.height) this.ledger.addCheckpoint(checkpoint.height, checkpoint)
     else this.ledger.install(checkpoint)
   }

@@ -263,6 +263,19 @@ describe('work in steps', () => {
     expect((await world.sim.until(d.group.replicate('texts', machine))).state).toEqual([LARGE, 'later'])
   })
 
+  test('a state that is opened while the log is replayed has all of its changes', async () => {
+    const world = new World({ log: { dir: 'log' } })
+    const [a] = await world.join()
+    const [replica] = await begin(world, [a])
+    for (let i = 0; i < 2; i++) {
+      await world.sim.until(Promise.all(Array.from({ length: 4_200 }, () => replica.send(''))))
+    }
+    await world.sim.until(replica.send('last'))
+    world.sim.crash('d')
+    const opening = world.start('d').then(open)
+    expect(await world.sim.until(opening.then(({ state }) => state.length))).toBe(replica.state.length)
+  })
+
   test('a load ends with its signal or with a failing decoder, and the name is free again', async () => {
     const world = new World()
     const [a, b, , d] = await world.join()

@@ -15,13 +15,15 @@ import { imageOf, type TableImage } from './table-codec.js'
 /** The engine keeps two checkpoints, so an older one that the application has not reached is useless. */
 const DRAFTS_MAX = 2
 const LOST_DRAFTS_MAX = 8
+/** What the table's work on a message costs the scheduler. */
+const MESSAGE_COST = 256
 
 type Task = Extract<CheckpointTask, { save: unknown }>
 
 /** A checkpoint that is being made. It is encoded once it has the large snapshots and the application's state. */
 interface Draft {
   readonly task: Task
-  readonly table: TableImage
+  table?: TableImage
   snapshots?: readonly Snapshot[]
   state?: readonly Uint8Array[]
   encoding?: Steps
@@ -59,10 +61,12 @@ export class CheckpointTransfer implements Transfer {
   }
 
   exchange({ checkpoint, index }: StateEvent): void {
-    if ('save' in checkpoint!) this.#save(checkpoint)
-    else if ('after' in checkpoint!) this.#replicas.succeed(checkpoint.before, checkpoint.after)
-    else if (checkpoint!.restore === undefined) this.#replicas.enter(checkpoint!.members)
-    else this.#restore(checkpoint!.restore, checkpoint!.members, index)
+    const task = checkpoint!
+    const replicas = this.#replicas
+    if ('save' in task) this.#save(task)
+    else if ('after' in task) replicas.inputs.add(() => replicas.succeed(task.before, task.after))
+    else if (task.restore === undefined) replicas.inputs.add(() => replicas.enter(task.members))
+    else this.#restore(task.restore, task.members, index)
   }
 
   hold(batch: DeliveredEvent[]): boolean {
@@ -73,7 +77,7 @@ export class CheckpointTransfer implements Transfer {
   /** The table is part of the checkpoints, so it takes its messages in sequence with them. */
   received(delivery: Delivery): boolean {
     if (delivery.channel !== this.#replicas.channel.tag) return false
-    this.#replicas.receive(delivery)
+    this.#replicas.inputs.add(() => this.#replicas.receive(delivery), delivery.count * MESSAGE_COST)
     return true
   }
 
@@ -88,12 +92,10 @@ export class CheckpointTransfer implements Transfer {
 
   #save(task: Task): void {
     const { state } = this.#context.options
-    const draft: Draft = { task, table: imageOf(this.#replicas.table.content) }
+    const draft: Draft = { task }
     if (this.#drafts.size === DRAFTS_MAX) this.#conclude(this.#drafts.values().next().value!)
     this.#drafts.add(draft)
-    draft.stopCollecting = this.#replicas.keeper.collect(draft.table.needs, snapshots =>
-      this.#fill(draft, { snapshots }),
-    )
+    this.#replicas.inputs.add(() => this.#capture(draft))
     if (state === undefined) {
       this.#warnOfLoss()
       return this.#fill(draft, { state: [] })
@@ -101,6 +103,13 @@ export class CheckpointTransfer implements Transfer {
     // The application's state is not in place while it is being restored.
     if (this.provider === undefined) this.#events.mark(() => void this.#snapshot(state, draft))
     else this.#events.source(() => this.#snapshot(state, draft).then(() => null))
+  }
+
+  #capture(draft: Draft): void {
+    if (!this.#drafts.has(draft)) return
+    const { table, keeper } = this.#replicas
+    draft.table = imageOf(table.content)
+    draft.stopCollecting = keeper.collect(draft.table.needs, snapshots => this.#fill(draft, { snapshots }))
   }
 
   async #snapshot(state: GroupState, draft: Draft): Promise<void> {
@@ -130,7 +139,7 @@ export class CheckpointTransfer implements Transfer {
   }
 
   *#encode(draft: Draft, snapshots: readonly Snapshot[], state: readonly Uint8Array[]): Steps {
-    const table = yield* draft.table.encode(snapshots)
+    const table = yield* draft.table!.encode(snapshots)
     const size = Buffer.alloc(4)
     size.writeUInt32BE(table.reduce((sum, { length }) => sum + length, 0))
     const chunks = [draft.task.head, size, ...table, ...state]
@@ -140,7 +149,7 @@ export class CheckpointTransfer implements Transfer {
   /** Completes a draft now, or gives it up if it still waits. */
   #conclude(draft: Draft): void {
     if (draft.encoding !== undefined) return this.#replicas.scheduler.finish(draft.encoding)
-    if (draft.snapshots === undefined) this.#warnOfSnapshots()
+    if (draft.table !== undefined && draft.snapshots === undefined) this.#warnOfSnapshots()
     this.#finish(draft, null)
   }
 
@@ -178,7 +187,7 @@ export class CheckpointTransfer implements Transfer {
     const { state } = options
     const end = 4 + readU32(checkpoint, 0)
     for (const draft of this.#drafts) this.#forget(draft)
-    this.#replicas.restore(checkpoint.subarray(4, end), members)
+    this.#replicas.inputs.add(() => this.#replicas.restore(checkpoint.subarray(4, end), members), end)
     if (state === undefined) return
     const restore = (): Promise<null> => this.#restoreState(state, checkpoint.subarray(end), index)
     if (lifecycle.hasJoined) return this.#events.source(restore)

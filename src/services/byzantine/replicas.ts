@@ -19,6 +19,7 @@ import { checkReplicaOptions } from '../replica/open-state.js'
 import type { ChangeOptions, ReplicaOptions } from '../replica/options.js'
 import type { Replica } from '../replica/replica.js'
 import { type Candidate, encodeChange, LocalCopy } from './local-copy.js'
+import { ReplayQueue } from './replay-queue.js'
 import { Scheduler } from './scheduler.js'
 import { SnapshotKeeper, type SourceChange } from './snapshot-keeper.js'
 import {
@@ -45,6 +46,8 @@ export class ByzantineReplicas {
   readonly channel: ServiceChannel
   readonly keeper: SnapshotKeeper
   readonly scheduler: Scheduler
+  /** Everything that reads or changes the table at a place in the total order goes through it. */
+  readonly inputs: ReplayQueue
   readonly #journal: Membership['journal']
   readonly #context: MemberContext
   readonly #upgrade: Upgrade
@@ -72,6 +75,7 @@ export class ByzantineReplicas {
     this.#rank = roster.names.indexOf(context.options.name)
     this.#journal = journal
     this.scheduler = new Scheduler(context.clock)
+    this.inputs = new ReplayQueue(this.scheduler, context.clock)
     this.keeper = new SnapshotKeeper(context, {
       rank: () => this.#rank,
       resolve: change => this.#resolve(change),
@@ -89,6 +93,7 @@ export class ByzantineReplicas {
     checkReplicaOptions(name, options)
     lifecycle.check(options.signal)
     if (TABLES.includes(name)) throw untrusted('a lock, a leader or runOnce')
+    if (this.inputs.drained !== undefined) await abortable(this.inputs.drained, options.signal)
     if (this.#open.has(name)) throw new TuttiError('ERR_TUTTI_OPTION', `this member replicates ${name} already`)
     const copy: LocalCopy = new LocalCopy(name, options as Machine, {
       resolve: change => this.#resolve(change),
