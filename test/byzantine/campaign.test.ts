@@ -1,6 +1,6 @@
 import { byzantineWorkload, runWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
-import { checkByzantine, checkProgress, type HonestLife } from '../../src/sim/byzantine/checkers.js'
+import { checkByzantine, checkProgress, checkSnapshots, type HonestLife } from '../../src/sim/byzantine/checkers.js'
 import { byTier } from '../tier.js'
 import { batchOf, Council } from './council.js'
 
@@ -69,4 +69,13 @@ test.each<[string[], Partial<HonestLife>]>([
 test('a send that takes longer than the replacement of k primaries is a violation', () => {
   const sends = [900, 2_000].map(ms => ({ process: `after ${ms}`, ms }))
   expect(checkProgress(sends, 1)).toMatchObject([{ checker: 'progress', process: 'after 2000' }])
+})
+
+test('a state that opens wrong, or whose changes no snapshot replaces, is a violation', () => {
+  const copies = [
+    { process: 'good', state: 'x', changeBytes: 70_000 },
+    { process: 'wrong', state: 'planted', changeBytes: 0 },
+    { process: 'stuck', state: 'x', changeBytes: 200_000 },
+  ]
+  expect(checkSnapshots(copies, 'x').map(({ process }) => process)).toEqual(['wrong', 'stuck'])
 })

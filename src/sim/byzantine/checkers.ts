@@ -1,6 +1,7 @@
 import type { Frame } from '../../byzantine/messages.js'
 import { FOUNDING_HEIGHTS } from '../../byzantine/statements.js'
 import type { Violation } from '../checkers/index.js'
+import { COMPACTED_BYTES } from './chain.js'
 
 export interface Delivered {
   readonly index: number
@@ -166,7 +167,23 @@ export const checkProgress = (
     .filter(({ ms }) => ms > sendMsMax(faultsMax))
     .map(({ process, ms }) => ({ checker: 'progress', process, what: `took ${Math.round(ms)} ms for a send` }))
 
-export const BYZANTINE_GUARANTEES: readonly string[] = [...Object.keys(CHECKERS), 'progress']
+/** A replicated state that a member has opened at the end of a run. */
+export interface Reopened {
+  readonly process: string
+  readonly state: string
+  /** Of the changes that were applied to its snapshot. */
+  readonly changeBytes: number
+}
+
+/** @param state  that the members have which applied each change */
+export const checkSnapshots = (copies: readonly Reopened[], state: string): Violation[] =>
+  copies.flatMap(({ process, ...copy }) => {
+    if (copy.state !== state) return { checker: 'snapshot', process, what: `has opened ${copy.state}, not ${state}` }
+    if (copy.changeBytes < COMPACTED_BYTES) return []
+    return { checker: 'snapshot', process, what: `still has ${copy.changeBytes} bytes of changes without a snapshot` }
+  })
+
+export const BYZANTINE_GUARANTEES: readonly string[] = [...Object.keys(CHECKERS), 'progress', 'snapshot']
 
 export const checkByzantine = (history: ByzantineHistory): Violation[] =>
   Object.entries(CHECKERS).flatMap(([checker, check]) =>

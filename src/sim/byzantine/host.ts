@@ -1,5 +1,4 @@
 import { text } from 'node:stream/consumers'
-import { digestOf } from '../../byzantine/roster.js'
 import type { TuttiError } from '../../errors.js'
 import { rosterOf } from '../../group/byzantine.js'
 import type { Group } from '../../group/group.js'
@@ -10,11 +9,10 @@ import type { Replica } from '../../services/replica/replica.js'
 import type { Application, Process } from '../cluster/process.js'
 import type { SeededRandom } from '../random.js'
 import type { Simulation } from '../simulation.js'
+import { chainMachine, extend, PLANTED } from './chain.js'
 import type { List } from './change.js'
+import type { Reopened } from './checkers.js'
 import { Liar } from './liar.js'
-
-const PLANTED = 'planted'
-const extend = (chain: string, link: string): string => digestOf(chain + link).slice(0, 16)
 
 /** What the hosts of one run share. */
 export interface Stage {
@@ -25,6 +23,7 @@ export interface Stage {
   readonly isChanging: boolean
   readonly hasLogs: boolean
   readonly checkpointBytes: number
+  readonly snapshotBytes: number
 }
 
 /** An application with two hash chains: `state` over the messages, and a replicated state over its changes. */
@@ -135,14 +134,24 @@ export class Host implements Application {
   }
 
   async #open(group: Group): Promise<Replica<string, string>> {
-    const replica = await group.replicate<string, string>('chain', {
-      initial: () => '',
-      apply: (chain, link) => (this.#isLiar ? PLANTED : extend(chain, link)),
-    })
+    const replica = await group.replicate('chain', chainMachine(this.#stage.snapshotBytes, this.#isLiar))
     this.replica = replica
     return replica.on('change', (_, { version }) =>
       this.#stage.sim.noteState(group, `version ${version}`, replica.state),
     )
+  }
+
+  /** Opens the replicated state anew, and tells how many bytes of changes no snapshot has replaced. */
+  async reopen(): Promise<Reopened> {
+    const machine = chainMachine(this.#stage.snapshotBytes, false)
+    let changeBytes = 0
+    const apply: typeof machine.apply = (chain, link, origin) => {
+      changeBytes += link.length
+      return machine.apply(chain, link, origin)
+    }
+    this.replica?.close()
+    this.replica = await this.group!.replicate('chain', { ...machine, apply })
+    return { process: this.host, state: this.replica.state, changeBytes }
   }
 
   #payload(bytes: number): string {

@@ -65,6 +65,8 @@ export class Liar implements NetworkPort {
   readonly #captured: Frame[] = []
   /** The largest block that it has heard of. */
   #largest: Claim | undefined
+  /** The last request that it has sent or heard, which may be for a snapshot. */
+  #fetch: Frame | undefined
   #lineage = ''
   #height = 1
   #oldCheckpoints: Status['checkpoints'] = []
@@ -143,6 +145,7 @@ export class Liar implements NetworkPort {
     const next = succession && this.#roster.with(succession.members, FIRST_EPOCH)
     if (next) this.#rosters.set(next.digest, next)
     if (frame.claim && frame.claim.length > (this.#largest?.length ?? 0)) this.#largest = frame.claim
+    if (frame.fetch?.ranges.length) this.#fetch = frame
     this.#captured[Math.min(this.#captured.length, this.#random.below(CAPTURED_MAX))] = frame
   }
 
@@ -173,6 +176,7 @@ export class Liar implements NetworkPort {
   /** Asks all members for decisions and a block that it has. */
   #requestAgain(): void {
     this.send(null, { sync: { height: 1 + this.#random.below(this.#height) } })
+    if (this.#fetch !== undefined) this.send(null, this.#fetch)
     if (this.#largest === undefined) return
     const { digest, length } = this.#largest
     const ranges = Array.from({ length: GREEDY_COPIES }, () => [0, Math.ceil(length / UNIT_BYTES)]).flat()

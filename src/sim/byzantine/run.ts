@@ -8,8 +8,9 @@ import { THIS_RELEASE } from '../release.js'
 import type { Simulation } from '../simulation.js'
 import { traceText } from '../trace.js'
 import type { Verdict, Workload } from '../workload.js'
+import { COMPACTED_BYTES, LARGE_SNAPSHOT_BYTES } from './chain.js'
 import { drawChange, faultsMaxOf, type List, nameOf } from './change.js'
-import { BYZANTINE_GUARANTEES, checkProgress } from './checkers.js'
+import { BYZANTINE_GUARANTEES, checkProgress, checkSnapshots } from './checkers.js'
 import { Host, type Stage } from './host.js'
 import { LIES } from './liar.js'
 
@@ -26,6 +27,7 @@ const CALLS_PER_PHASE = 6
 /** Sends of each honest member whose time `checkProgress` judges. */
 const TIMED_SENDS = 2
 const SETTLE_MS = 30_000
+const REOPEN_MS = 250
 
 /** Members of a Byzantine group send and write while twins, liars, partitions, loss, restarts, deployments and changes of members disturb them. */
 export function byzantineWorkload(options: ByzantineWorkloadOptions = {}): Workload {
@@ -46,6 +48,7 @@ class Run implements Stage {
   readonly random: SeededRandom
   readonly hasLogs: boolean
   readonly checkpointBytes: number
+  readonly snapshotBytes: number
   list: List
   isChanging = false
   readonly #options: ByzantineWorkloadOptions
@@ -88,6 +91,7 @@ class Run implements Stage {
     )
     this.sim = this.#cluster.sim
     this.checkpointBytes = random.pick([65_536, 131_072, 1_048_576])
+    this.snapshotBytes = seed % 4 === 0 ? 0 : LARGE_SNAPSHOT_BYTES
     const { faulty } = this.sim.auditor
     const faults = twins ?? faultsMax - (random.chance(0.3) ? 1 : 0)
     // The first ranks are the first primaries.
@@ -109,6 +113,7 @@ class Run implements Stage {
       // Members that have diverged never settle.
       if (!sim.check().some(({ checker }) => checker === 'total-order')) {
         await this.#settle()
+        violations.push(...(await this.#reopen()))
         violations.push(...checkProgress(await this.#timeSends(), faultsMaxOf(this.list)))
       }
     } catch (error) {
@@ -138,7 +143,7 @@ class Run implements Stage {
       if (next !== undefined && call === changeAt) this.#beginChange(next)
       const host = random.pick([...this.#hosts, ...this.#twins])
       if (random.chance(0.7)) host.send(random.pick([0, 0, 3_000]))
-      else host.write(random.pick([0, 0, 0, 33_000]))
+      else host.write(random.pick([0, 0, 33_000, 70_000]))
       // The short pauses end between two steps of a height.
       await sim.run(random.between(0, random.pick([2, 20, 150])))
       if (this.#restartable.length > 0 && random.chance(0.07)) await this.#restart()
@@ -299,13 +304,30 @@ class Run implements Stage {
     const isIdle = (): boolean => honest.every(({ pending }) => pending === 0)
     sim.heal()
     await sim.runUntil(isIdle, SETTLE_MS)
-    for (const host of honest) {
-      host.send()
-      host.write()
-    }
+    for (const host of honest) host.send()
+    // The others must fetch the snapshot, unless they have the state open already.
+    for (const host of honest.slice(0, faultsMaxOf(this.list) + 1)) host.write(host === first ? COMPACTED_BYTES : 0)
     const isEqual = ({ chain, replica }: Host): boolean =>
-      chain === first.chain && replica?.state === first.replica?.state
+      chain === first.chain && (replica ?? first.replica)?.state === first.replica?.state
     await sim.runUntil(() => isIdle() && honest.every(isEqual), SETTLE_MS)
+  }
+
+  /** One after the other, the honest members open the state until it comes from a snapshot. */
+  async #reopen(): Promise<Violation[]> {
+    const { sim } = this
+    const [first, ...others] = this.#honest
+    const endMs = sim.nowMs + SETTLE_MS
+    for (const host of [...others, first]) {
+      // The changes of a faulty member may still arrive.
+      const { replica } = host === first ? others[0] : first
+      for (;;) {
+        const violations = checkSnapshots([await sim.until(host.reopen())], replica!.state)
+        if (violations.length === 0) break
+        if (sim.nowMs >= endMs) return violations
+        await sim.run(REOPEN_MS)
+      }
+    }
+    return []
   }
 
   #figures(): Record<string, number> {
