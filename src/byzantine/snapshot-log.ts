@@ -4,7 +4,7 @@ import type { SnapshotPart } from './messages.js'
 import type { Snapshot, SnapshotStore } from './snapshot-store.js'
 
 /** Each part is synced before the next one is written, so a vote waits for at most this much. */
-const PART_BYTES = 4_194_304
+const PART_BYTES = 8_388_608
 
 /** Returns the number of the record, and resolves `synced` when it is on disk. */
 type Append = (part: SnapshotPart) => { readonly number: number; readonly synced: Promise<void> }

@@ -226,7 +226,7 @@ describe('a large map', () => {
 describe('work in steps', () => {
   /** An empty part stands for a slice of work. */
   function* slowly(text: string, pulled: () => void) {
-    for (let i = 0; i < 8_000; i++, pulled()) yield new Uint8Array()
+    for (let i = 0; i < 16_000; i++, pulled()) yield new Uint8Array()
     yield Buffer.from(text)
   }
   const restore = (parts: readonly Uint8Array[]) => Buffer.concat(parts).toString()

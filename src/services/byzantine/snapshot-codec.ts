@@ -36,7 +36,7 @@ export function* encodeSnapshot(parts: Iterable<Uint8Array>): Steps<{ bytes: Uin
     count++
     if (writer.length >= SLICE_BYTES) chunks.push(flush())
     // An empty part stands for work that has no bytes yet.
-    yield (part.length || SLICE_BYTES) + ITEM_COST
+    yield (part.length || SLICE_BYTES / 2) + ITEM_COST
   }
   chunks.push(flush())
   writer.arrayHeader(count)
