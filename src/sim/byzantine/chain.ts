@@ -14,11 +14,11 @@ export const extend = (chain: string, link: string): string => digestOf(chain + 
 
 const lineOf = (chain: string, bytes: number): string => `${chain} `.padEnd(bytes, `${chain} `)
 
-/** A hash chain over its changes. Each byte of a snapshot matters: with a wrong one, it is restored as another chain. */
+/** Its version and a hash chain over its changes. Each byte of a snapshot matters: with a wrong one, it is restored as another chain. */
 export function chainMachine(snapshotBytes: number, isLiar: boolean): ReplicaOptions<string, string> {
   return {
     initial: () => '',
-    apply: (chain, link) => (isLiar ? PLANTED : extend(chain, link)),
+    apply: (chain, link, { version }) => (isLiar ? PLANTED : `${version}:${extend(chain, link)}`),
     snapshot: chain =>
       [
         ...new Array(snapshotBytes && PAUSES).fill(new Uint8Array()),

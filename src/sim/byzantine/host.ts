@@ -135,10 +135,15 @@ export class Host implements Application {
 
   async #open(group: Group): Promise<Replica<string, string>> {
     const replica = await group.replicate('chain', chainMachine(this.#stage.snapshotBytes, this.#isLiar))
+    return this.#watch(group, replica)
+  }
+
+  /** The checker compares the state as it is opened, and after each change. */
+  #watch(group: Group, replica: Replica<string, string>): Replica<string, string> {
+    const note = (): void => this.#stage.sim.noteState(group, `version ${replica.state.split(':')[0]}`, replica.state)
     this.replica = replica
-    return replica.on('change', (_, { version }) =>
-      this.#stage.sim.noteState(group, `version ${version}`, replica.state),
-    )
+    note()
+    return replica.on('change', note).on('replaced', note)
   }
 
   /** Opens the replicated state anew, and tells how many bytes of changes no snapshot has replaced. */
@@ -150,8 +155,8 @@ export class Host implements Application {
       return machine.apply(chain, link, origin)
     }
     this.replica?.close()
-    this.replica = await this.group!.replicate('chain', { ...machine, apply })
-    return { process: this.host, state: this.replica.state, changeBytes }
+    const { state } = this.#watch(this.group!, await this.group!.replicate('chain', { ...machine, apply }))
+    return { process: this.host, state, changeBytes }
   }
 
   #payload(bytes: number): string {
