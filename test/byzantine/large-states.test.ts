@@ -8,6 +8,7 @@ import { Rope } from '../../src/byzantine/rope.js'
 import { digestOf } from '../../src/byzantine/roster.js'
 import { SnapshotStore } from '../../src/byzantine/snapshot-store.js'
 import { StateTable } from '../../src/services/byzantine/state-table.js'
+import { FULL } from '../tier.js'
 import { type App, World } from './world.js'
 
 const LOGGED = { log: { dir: 'log' }, checkpointBytes: 131_072 }
@@ -184,7 +185,7 @@ describe('a large map', () => {
       await sim.until(Promise.all([i, i + 1].map(n => map.set(`${n}`, `${n}`.padEnd(VALUE_BYTES)))))
   }
 
-  test('its checkpoints stay under 1.5 times its data, at all members', async () => {
+  test.runIf(FULL)('its checkpoints stay under 1.5 times its data, at all members', async () => {
     const world = new World({ checkpointBytes: 524_288 })
     const [a, b] = await world.join()
     const [map] = await Promise.all([a, b].map(openMap))
@@ -263,7 +264,7 @@ describe('work in steps', () => {
     expect((await world.sim.until(d.group.replicate('texts', machine))).state).toEqual([LARGE, 'later'])
   })
 
-  test('a state that is opened while the log is replayed has all of its changes', async () => {
+  test.runIf(FULL)('a state that is opened while the log is replayed has all of its changes', async () => {
     const world = new World({ log: { dir: 'log' } })
     const [a] = await world.join()
     const [replica] = await begin(world, [a])
@@ -276,7 +277,7 @@ describe('work in steps', () => {
     expect(await world.sim.until(opening.then(({ state }) => state.length))).toBe(replica.state.length)
   })
 
-  test('a load ends with its signal or with a failing decoder, and the name is free again', async () => {
+  test.runIf(FULL)('a load ends with its signal or with a failing decoder, and the name is free again', async () => {
     const world = new World()
     const [a, b, , d] = await world.join()
     const [replica] = await begin(world, [a, b])
