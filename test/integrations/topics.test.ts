@@ -69,10 +69,11 @@ describe('a subscription', () => {
     const topics = [31, 32, 255, 256].flatMap(length => ['a', 'b'].map(last => `ü.${last.padStart(length - 3, 'x')}`))
     const [one, other] = [buses[0].subscribe('ü.*'), buses[0].subscribe('>')]
     for (const topic of [...topics, ...topics]) {
-      await sim.until(buses[0].publish(topic, { at: new Date(1) }))
+      await sim.until(buses[0].publish(topic, { at: new Date(1), bytes: Buffer.from('x') }))
       const [first, second] = await sim.until(Promise.all([one.next(), other.next()]))
       expect(first.value).toMatchObject({ topic, data: { at: new Date(1) } })
-      expect(first.value.data).not.toBe(second.value.data)
+      first.value.data.bytes.fill(0)
+      expect(String(second.value.data.bytes)).toBe('x')
     }
   })
 

@@ -7,6 +7,8 @@ export interface Publication {
   readonly topic: string
   readonly value: Uint8Array
   readonly from: Member
+  /** Nobody else reads `value`, so the byte arrays in the data need not be copied. */
+  readonly isExclusive?: boolean
 }
 
 /** The unread messages of a subscription. */

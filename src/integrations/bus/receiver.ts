@@ -130,9 +130,10 @@ export class Receiver {
       } catch {
         return this.malformed()
       }
-      if (route.subscribers.length + route.subscriptions.length === 0) continue
+      if (route.readers === 0) continue
+      const isExclusive = route.readers === 1 && this.#audiences.length === 1
       const value = message.dataFrom(route.head.length)
-      this.#deliver(route, { topic: route.topic as string, value, from: message.from })
+      this.#deliver(route, { topic: route.topic as string, value, from: message.from, isExclusive })
     }
   }
 

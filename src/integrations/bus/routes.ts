@@ -12,6 +12,8 @@ const STR_8 = 0xd9
 /** The cache is emptied when it has so many topics. */
 const ROUTES_MAX = 65_536
 
+const NONE: readonly never[] = []
+
 /** Where the messages of one topic go. */
 export interface Route {
   readonly topic: unknown
@@ -20,8 +22,10 @@ export interface Route {
 }
 
 export interface PackedRoute extends Route {
-  /** The bytes of a message before its value. */
-  readonly head: Uint8Array
+  /** The bytes of a message before its value, in Latin-1. A short string takes one cache line, and a typed array several. */
+  readonly head: string
+  /** Number of subscribers and subscriptions. */
+  readonly readers: number
 }
 
 /** The subscribers and subscriptions of a bus. A message finds them by the bytes of its topic, without decoding anything. */
@@ -30,6 +34,7 @@ export class Routes {
   readonly #patterns = new PatternTree<TopicSubscription>()
   readonly #byTopic = new Map<unknown, Route>()
   readonly #byHash = new Map<number, PackedRoute>()
+  #lastList: readonly TopicSubscription[] = NONE
 
   /** Returns a function that removes it. */
   addSubscriber(topic: unknown, subscriber: Subscriber): () => void {
@@ -62,7 +67,8 @@ export class Routes {
     let route = this.#byTopic.get(topic)
     if (route !== undefined) return route
     const subscriptions = typeof topic === 'string' ? this.#patterns.match(topic) : []
-    route = { topic, subscribers: [...(this.#subscribers.get(topic) ?? [])], subscriptions }
+    const subscribers = this.#subscribers.get(topic)
+    route = { topic, subscribers: subscribers ? [...subscribers] : NONE, subscriptions: this.#shared(subscriptions) }
     if (this.#byTopic.size >= ROUTES_MAX) this.#forget()
     this.#byTopic.set(topic, route)
     return route
@@ -88,17 +94,26 @@ export class Routes {
   #decode({ data }: Message): PackedRoute {
     const [topic, size] = unpackFirst(data.subarray(1))
     const { subscribers, subscriptions } = this.of(topic)
-    return { topic, subscribers, subscriptions, head: new Uint8Array(data.subarray(0, 1 + size)) }
+    const readers = subscribers.length + subscriptions.length
+    return { topic, subscribers, subscriptions, head: data.toString('latin1', 0, 1 + size), readers }
+  }
+
+  /** Most topics have the same subscriptions, and one list for them stays in the processor's cache. */
+  #shared(list: readonly TopicSubscription[]): readonly TopicSubscription[] {
+    const last = this.#lastList
+    if (list.length !== last.length || list.some((each, i) => each !== last[i])) this.#lastList = list
+    return this.#lastList
   }
 
   #forget(): void {
+    this.#lastList = NONE
     this.#byTopic.clear()
     this.#byHash.clear()
   }
 }
 
-function beginsWith(message: Message, head: Uint8Array): boolean {
+function beginsWith(message: Message, head: string): boolean {
   if (message.length <= head.length) return false
-  for (let i = 1; i < head.length; i++) if (message.byteAt(i) !== head[i]) return false
+  for (let i = 1; i < head.length; i++) if (message.byteAt(i) !== head.charCodeAt(i)) return false
   return true
 }

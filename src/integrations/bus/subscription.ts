@@ -1,5 +1,5 @@
 import { aborted, type Deferred, deferred, onAbort } from '../../async.js'
-import { unpackAsMessage } from '../../services/msgpack/index.js'
+import { unpackAsMessage, unpackInPlace } from '../../services/msgpack/index.js'
 import { Backlog, type Publication } from './backlog.js'
 import { Fifo } from './fifo.js'
 import type { Overflow, Subscription, TopicMessage } from './types.js'
@@ -172,7 +172,7 @@ export class TopicSubscription implements Subscription {
       const next = earlier ?? retained ?? (this.#retained && this.#backlog.shift())
       if (next === undefined) return this.#isEnded ? DONE : undefined
       try {
-        const data = unpackAsMessage(next.value)
+        const data = next.isExclusive ? unpackInPlace(next.value) : unpackAsMessage(next.value)
         return { done: false, value: { topic: next.topic, data, from: next.from, retained: next === retained } }
       } catch {
         this.#feed.malformed()

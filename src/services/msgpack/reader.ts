@@ -1,4 +1,5 @@
 import { decode, decodeTimestampExtension, ExtData } from '@msgpack/msgpack'
+import { FastBuffer } from '../../copies.js'
 import { DEPTH_MAX, EXACT_TEXT_BYTES_MAX, Extension, Tag, VIEWS } from './types.js'
 
 /** The bytes end within a value. */
@@ -183,7 +184,7 @@ export class Reader {
   }
 
   #slice(size: number): Buffer {
-    return this.#buffer.subarray(this.#advance(size), this.#at)
+    return new FastBuffer(this.#buffer.buffer, this.#buffer.byteOffset + this.#advance(size), size)
   }
 
   #advance(size: number): number {
