@@ -93,7 +93,7 @@ export class StateRelay<State, Change> {
     return false
   }
 
-  /** A change may still be void and be repeated, so a message that is sent now could overtake it. */
+  /** A change may still be void and be repeated, so a message that is sent now could overtake it. That ends with a review, or with a result of `send`. */
   get isUnsettled(): boolean {
     this.#hasWaited &&= this.#replicas.writesTo(this.#name)?.isDrained === false
     return this.#hasWaited && !this.#messaging.context.lifecycle.isClosed
@@ -108,7 +108,6 @@ export class StateRelay<State, Change> {
     const sent = this.#replica!.send(change, { safe, signal, traffic: MESSAGE })
     // A change that the engine takes at once is delivered in a view whose directory is complete, and so counts.
     this.#hasWaited ||= writes?.hasUnsent === true || sends.toGroup.isWaiting
-    if (this.#hasWaited) sent.catch(() => this.#review())
     return sent
   }
 

@@ -342,6 +342,21 @@ describe('a retained value', () => {
     ])
   })
 
+  test('that is not safe holds up no later message if only the others have delivered it', async () => {
+    const { groups, buses } = await busesOf('abc', { ...QUIET, log: { dir: 'log' } })
+    const log = read(buses[0].subscribe('x'))
+    await sim.until(buses[2].publish('x', 1, RETAIN))
+    const sent = buses[2].publish('x', 2, { retain: true, safe: false })
+    await sim.run(0.01)
+    const heal = sim.partition(['c'])
+    await sim.runUntil(() => groups[0].view.members.length === 2)
+    heal()
+    await sim.until(sent)
+    await sim.until(Promise.all([buses[2].publish('x', 3, RETAIN), buses[2].publish('x', 4)]))
+    await sim.runUntil(() => log.length === 4)
+    expect(log).toEqual(['x=1', 'x=2', 'x=3', 'x=4'])
+  })
+
   test('is not sent once its signal has ended the wait', async () => {
     const { buses } = await busesOf('a')
     const abort = new AbortController()

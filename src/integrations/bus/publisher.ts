@@ -96,7 +96,7 @@ export class Publisher {
         if (!isOver) (error === undefined ? end : fail)(error)
         else if (error !== undefined && !withdrawal?.signal.aborted)
           this.#report('a message of the bus was not published', error)
-        this.#closeIfIdle()
+        this.flush()
       }
       sent.then(() => settle(), settle)
       if (!outgoing.delivery.safe) return

@@ -96,6 +96,10 @@ export class OpenState implements CopyListener, WriteTarget {
     return this.copy.isCurrent
   }
 
+  hasView(): boolean {
+    return this.#registry.locator !== undefined
+  }
+
   isWritable(): boolean {
     const { locator, hasEnoughVoters, context, position } = this.#registry
     // The release of a lock stays behind the writes of its holder.

@@ -8,6 +8,8 @@ import type { ChangeOptions, Need } from './options.js'
 export interface WriteTarget {
   /** The copy has every change of the group. */
   isCurrent(): boolean
+  /** False from the end of this member's life until its next view. */
+  hasView(): boolean
   /** A change that is sent now is expected to count. */
   isWritable(): boolean
   /** The view has as many voters as `quorumMin` demands, and its lineage is not provisional. */
@@ -183,6 +185,8 @@ export class WriteQueue {
     const { write, outcome } = attempt
     if (outcome === 'void') return
     attempt.isDetached = !write.safe
+    // With logs every message is safe, so its result may come only with the exclusion.
+    if (attempt.isDetached && !this.#target.hasView()) this.abandon()
     if (!write.safe || (outcome === 'applied' && this.#target.hasEnoughVoters())) write.settle()
     // The others delivered it after they had excluded this member, but none of them may have held the state.
     else if (outcome === 'unknown') this.#lost(attempt, this.#closed ?? unknownFate())

@@ -52,6 +52,13 @@ export const topicMutants = [
     tests,
   },
   {
+    name: 'topics: waits for ever for a write that only the others have delivered',
+    file: 'src/services/replica/write-queue.ts',
+    find: '    if (attempt.isDetached && !this.#target.hasView()) this.abandon()\n',
+    replace: '',
+    tests,
+  },
+  {
     name: 'topics: retains a value beside an older member',
     file: 'src/group/state-relay.ts',
     find: 'hasFeature(this.#replicas.position.view, TOPICS)',
