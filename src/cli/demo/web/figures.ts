@@ -152,6 +152,7 @@ export class Figures {
     this.#boundaries.set(key, boundary)
     if (this.#boundaries.size > VIEWS_MAX) this.#boundaries.delete(this.#boundaries.keys().next().value!)
     const { x, y } = this.#stand(mark, this.#r * 0.3)
+    this.#labels.reserve({ x, y }, 1, Math.min(gap / 2, 1.2 * this.#r))
     const [above, below] = [-1, 1].map(side => {
       const neighbourX = boundary.get(lanes[lanes.indexOf(lane) + side])
       const isNear = neighbourX !== undefined && Math.abs(neighbourX - x) < 8 * this.#grid.em

@@ -38,7 +38,12 @@ async function perform(seed: number): Promise<Scene> {
   await sim.run(2)
   scene.send(SENDER, '1')
   await sim.run(10)
-  scene.loses = ({ lane }, to) => lane === SENDER && to !== WITNESS
+  // The witness's heartbeats are lost until the ballot. They would tell the others of the message, and leave nothing to flush.
+  let hasBallot = false
+  scene.loses = ({ lane, label }, to) => {
+    hasBallot ||= label === 'prepare'
+    return lane === SENDER ? to !== WITNESS : lane === WITNESS && label === 'heartbeat' && !hasBallot
+  }
   scene.send(SENDER, '2')
   await sim.run(3)
   scene.crash(SENDER)
