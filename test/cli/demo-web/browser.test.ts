@@ -1,6 +1,4 @@
 import { existsSync } from 'node:fs'
-import { setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
 import { type Browser, type BrowserContextOptions, chromium, type Locator, type Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { Site } from '../../../src/cli/demo/web/site.js'
@@ -178,17 +176,13 @@ describe.skipIf(!FULL || !existsSync(CHROMIUM))(`in a browser (FULL=1, ${CHROMIU
     if (!SOAK) await page.selectOption('#speed', '16')
     const tools = await page.context().newCDPSession(page)
     await tools.send('Performance.enable', { timeDomain: 'threadTicks' })
-    setFlagsFromString('--expose-gc')
     const measureAt = async (ms: number) => {
       await expect.poll(() => clockMs(page), { timeout: 1_000_000, interval: 250 }).toBeGreaterThan(ms)
       await tools.send('HeapProfiler.collectGarbage')
-      runInNewContext('gc')()
       const { metrics } = await tools.send('Performance.getMetrics')
       const of = (name: string) => metrics.find(metric => metric.name === name)!.value
-      const { heapUsed, arrayBuffers } = process.memoryUsage()
       return {
         pageMiB: of('JSHeapUsedSize') / MIB,
-        serverMiB: (heapUsed + arrayBuffers) / MIB,
         shapes: await page.locator('.panel *').count(),
         frames: await page.evaluate<number>('drawn'),
         cpuSeconds: of('TaskDuration'),
@@ -200,7 +194,6 @@ describe.skipIf(!FULL || !existsSync(CHROMIUM))(`in a browser (FULL=1, ${CHROMIU
     const cpuMsPerFrame = (1_000 * (late.cpuSeconds - early.cpuSeconds)) / frames
     if (SOAK) console.log({ early, late, cpuMsPerFrame, framesPerSecond: frames / (late.seconds - early.seconds) })
     expect(late.pageMiB - early.pageMiB).toBeLessThan(3)
-    expect(late.serverMiB - early.serverMiB).toBeLessThan(16)
     expect(late.shapes).toBeLessThan(3_000)
     // CPU time of the page's thread, which does not depend on the machine's load.
     if (SOAK) expect(cpuMsPerFrame).toBeLessThan(1_000 / 60)

@@ -1,9 +1,11 @@
 import { setImmediate } from 'node:timers/promises'
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
 import { expect, test } from 'vitest'
 import type { Act, Mark } from '../../../src/sim/diagram/marks.js'
 import { ACTS_MAX, Playground, RUN_MS_MAX } from '../../../src/sim/diagram/playground.js'
 import { SeededRandom } from '../../../src/sim/random.js'
-import { byTier } from '../../tier.js'
+import { byTier, FULL } from '../../tier.js'
 import { factsOf, observePlayground } from './facts.js'
 
 const act = (atMs: number, verb: Act['verb'], value = ''): Act => ({ atMs, verb, value })
@@ -50,6 +52,20 @@ test('more than eight members suppress NACKs', async () => {
   const { marks, facts } = await observePlayground(1, 9, [act(0, 'loss', '30')], 800)
   expect(factsOf(marks)).toEqual(facts)
   expect(facts.suppressed).toBeGreaterThan(0)
+})
+
+test.runIf(FULL)('the memory of a run with 16 members does not grow (FULL=1)', async () => {
+  setFlagsFromString('--expose-gc')
+  const playground = await Playground.open(1, 16)
+  let atMs = 0
+  const mibAt = async (toMs: number): Promise<number> => {
+    for (; atMs < toMs; atMs += 20) await playground.advance(atMs + 20, [])
+    runInNewContext('gc')()
+    const { heapUsed, arrayBuffers } = process.memoryUsage()
+    return (heapUsed + arrayBuffers) / 2 ** 20
+  }
+  const early = await mibAt(6_000)
+  expect((await mibAt(byTier(0, 15_000, 120_000))) - early).toBeLessThan(8)
 })
 
 test('refuses bad acts, and goes on without them', async () => {
