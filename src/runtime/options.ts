@@ -452,7 +452,7 @@ function refuseInByzantineGroup(options: JoinOptions): void {
   if (order !== 'total') throw untrusted(`order: '${order}'`)
   if (options.partition === 'continue') throw untrusted("partition: 'continue'")
   if (options.meta !== undefined) throw untrusted('meta')
-  const fixed = 'its members are fixed, and all of them vote'
+  const fixed = 'its members are listed, and all of them vote'
   const common = 'all members make their checkpoints together; see byzantine.checkpointBytes'
   const refusals = {
     witness: options.witness && fixed,

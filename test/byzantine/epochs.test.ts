@@ -164,6 +164,18 @@ describe('a restart with logs', () => {
     },
   )
 
+  test('members that restart before the first checkpoint of an epoch make it without a quorum', async () => {
+    const world = new World(LOGGED)
+    // An unread message holds up the application's snapshot.
+    const before = await world.join('abc', { a: { reads: false }, b: { reads: false }, c: { reads: false } })
+    await world.talk(before[0], 1)
+    await change(world, before, SEVEN)
+    await world.sim.run(100)
+    for (const name of 'abc') world.sim.crash(name)
+    const newcomers = enter(world, 'ef', SEVEN)
+    await expectInStep(world, [...(await world.join('abc')), ...(await world.sim.until(newcomers))])
+  })
+
   test('B29: a new key continues the log of the old one, but does not take its votes for its own', async () => {
     const world = new World(LOGGED)
     const apps = await world.join()
@@ -263,6 +275,18 @@ test('without multicast, a key is replaced and the old one ends', async () => {
   await world.talk(apps[3], 1)
 })
 
+test('B20: with firstStart, newcomers count each other where a grown group has too few voters', async () => {
+  const world = new World()
+  const [a, b, c, d] = await world.join()
+  await change(world, [a, b, c, d], SEVEN)
+  await world.sim.until(enter(world, 'e', SEVEN))
+  await world.talk(a, 3)
+  for (const name of 'de') world.sim.crash(name)
+  await world.sim.run(2_000)
+  const [f] = await world.sim.until(enter(world, 'fg', SEVEN, true))
+  await world.talk(f, 1)
+})
+
 test('a convicted primary cannot keep its place, and its conviction ends with the epoch', async () => {
   const world = new World()
   const [a, ...apps] = await world.join()
@@ -308,6 +332,26 @@ test('a send that is still in flight at the end of an epoch is confirmed when it
   await world.sim.until(sent)
   await expectInStep(world, [a, b, c])
   expect(a.texts.filter(text => text === 'late')).toHaveLength(1)
+})
+
+test('a block that was decided unseen by its sender is not ordered again in the next epoch', async () => {
+  const world = new World(SETUP)
+  const [a, b, c, d] = await world.join()
+  await world.talk(a, 2)
+  const { datagramsOut } = d.group.stats()
+  const sent = d.group.send('once')
+  await world.sim.runUntil(() => d.group.stats().datagramsOut > datagramsOut)
+  await world.sim.run(0.3)
+  const heal = world.sim.partition(['d'])
+  await world.sim.runUntil(() => a.texts.includes('once'))
+  expect(d.texts).not.toContain('once')
+  await world.talk(a, 20)
+  const apps = [a, b, c]
+  await replace(world, apps, members, 'c')
+  heal()
+  await world.sim.until(sent)
+  await expectInStep(world, [...apps, d])
+  expect(a.texts.filter(text => text === 'once')).toHaveLength(1)
 })
 
 test('a large state survives the replacement of all keys, one right after the other', async () => {

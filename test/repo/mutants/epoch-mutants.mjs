@@ -116,6 +116,20 @@ export const epochMutants = [
     tests: RULES,
   },
   {
+    name: 'epochs: newcomers wait for 2k voters in a group that has grown',
+    file: 'src/byzantine/admission.ts',
+    find: 'roster.epoch.number > 0 && peer.height > roster.epoch.base',
+    replace: 'false',
+    tests: SCENARIOS,
+  },
+  {
+    name: 'epochs: newcomers and restarted members wait for each other',
+    file: 'src/byzantine/engine.ts',
+    find: ' && !this.#owesCheckpoint(reachable)',
+    replace: '',
+    tests: SCENARIOS,
+  },
+  {
     name: 'epochs: B29 a new key takes over the votes of the old one',
     file: 'src/byzantine/journal.ts',
     find: 'if (isOwn) this.voter',
