@@ -131,7 +131,7 @@ export class Sheet {
     for (const figure of this.#figures) {
       if (figure.atMs > nowMs || figure.toX < leftX) continue
       if (figure.layer === 'labels' && axis.length < Infinity)
-        layers.labels.push(...within(figure, leftX, leftX + room))
+        layers.labels.push(...within(figure, leftX, leftX + room, row === 0 ? 0 : OVERLAP * em))
       else layers[figure.layer].push(figure.shape)
     }
     if (position < axis.length)
@@ -209,11 +209,11 @@ export class Sheet {
   }
 }
 
-/** Moves a label that the edge of a row would cut, or leaves it to the next row. */
-function within({ shape: label, toX }: Figure, leftX: number, rightX: number): Shape[] {
+/** Moves a label that the edge of a row would cut, or leaves it to another row. @param shared  the width that the row before has too */
+function within({ shape: label, toX }: Figure, leftX: number, rightX: number, shared: number): Shape[] {
   const x = label.attributes.x as number
   const fitting = Math.max(leftX + toX - x, Math.min(rightX - (toX - x), x))
-  if (x < leftX || x > rightX) return []
+  if (x < leftX || x > rightX || (fitting > x && x < leftX + shared)) return []
   return [fitting === x ? label : shape(label.tag, { ...label.attributes, x: round(fitting) }, label.content)]
 }
 

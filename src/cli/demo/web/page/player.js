@@ -5,7 +5,7 @@ import { byId, element, render, setText } from './dom.js'
 import { Panel } from './panel.js'
 
 /** Pixels of a millisecond, in em: at least so many in a chapter, and so many in the playground. */
-const CHAPTER_SCALE_MIN = { alone: 0.36, compared: 0.26 }
+const CHAPTER_SCALE_MIN = { alone: 0.42, compared: 0.26 }
 const PLAYGROUND_SCALE = 0.3
 /** A narrow playground has a smaller scale, so that it shows so much time. */
 const PLAYGROUND_MS_MIN = 150
