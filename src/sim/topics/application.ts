@@ -4,7 +4,7 @@ import type { PublishOptions, Subscription, TopicBus } from '../../integrations/
 import type { JoinOptions } from '../../runtime/join-options.js'
 import type { Application, Process } from '../cluster/process.js'
 import type { SeededRandom } from '../random.js'
-import { type Call, matches, type ProcessRecord, type SubscriptionRecord, type Token } from './history.js'
+import { type Call, matches, namesOneOf, type ProcessRecord, type SubscriptionRecord, type Token } from './history.js'
 
 /** Retained values that are not safe have a topic of their own, because they have no common order to check against. */
 const UNSAFE_TOPIC = 'q.unsafe'
@@ -153,7 +153,7 @@ export class TopicsApplication implements Application {
 
   /** A call that has resolved without a quorum is refused through the group. */
   #failedLate(error: TuttiError): void {
-    const isRefusal = error.code === 'ERR_TUTTI_UNSUPPORTED' && this.#scene.oldIncarnations.size > 0
+    const isRefusal = error.code === 'ERR_TUTTI_UNSUPPORTED' && namesOneOf(error.message, this.#oldMembers)
     if (!isRefusal && !(error.code === 'ERR_TUTTI_LEFT' && this.process.isLeaving))
       this.#scene.failed(this.process.id, error)
   }

@@ -2,6 +2,7 @@ import type { Violation } from '../checkers/index.js'
 import {
   type Call,
   matches,
+  namesOneOf,
   type ProcessRecord,
   type Receipt,
   type SubscriptionRecord,
@@ -126,7 +127,7 @@ export const TOPIC_CHECKERS: Readonly<Record<string, Checker>> = {
   *'topic-refusal'({ id }, { calls }) {
     for (const call of calls.filter(({ process }) => process === id)) {
       const { kind, outcome = '', oldMembers } = call
-      if (outcome.startsWith('ERR') && !(kind !== 'plain' && oldMembers.some.some(name => outcome.includes(name))))
+      if (outcome.startsWith('ERR') && !(kind !== 'plain' && namesOneOf(outcome, oldMembers.some)))
         yield `could not publish ${call.id}: ${outcome}`
       if (kind !== 'plain' && outcome === 'confirmed' && oldMembers.throughout.length > 0)
         yield `changed a retained value beside ${oldMembers.throughout.join(', ')}`

@@ -78,6 +78,10 @@ export interface TopicsHistory {
   readonly processes: readonly ProcessRecord[]
 }
 
+/** Whether an error asks for the upgrade of one of these members. */
+export const namesOneOf = (error: string, names: readonly string[]): boolean =>
+  names.some(name => error.includes(` ${name} (0.`))
+
 const expressions = new Map<string, RegExp>()
 
 /** The rules of NATS, without the code under test. */
