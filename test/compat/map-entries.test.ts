@@ -6,9 +6,10 @@ import { FULL } from '../tier.js'
 import { loopback, temporaryDirectory } from './loopback.js'
 import { buildRelease, hasRelease, type Release, V0_1, V0_2 } from './release.js'
 
-async function mixedWorld(commit: Release, options = {}) {
+/** @param current  options that only the current members get */
+async function mixedWorld(commit: Release, options = {}, current = {}) {
   const release = await loadRelease(buildRelease(commit))
-  const world = await mapWorld<number>(options)
+  const world = await mapWorld<number>({ ...options, ...current })
   const join = () =>
     world.sim.until(world.sim.launch('old', 'shop', { name: 'old', waiting() {}, ...options }, release.openGroup))
   const open = async (group: Awaited<ReturnType<typeof join>>) =>
@@ -57,6 +58,16 @@ describe.runIf(hasRelease(V0_2))('with an older member', () => {
       expect(a.map.size).toBe(0)
     },
   )
+
+  test('the increments that wait for the window when it joins are refused, also with logs', async () => {
+    const { sim, join, open, a } = await mixedWorld(V0_2, { log: { dir: 'log' } }, { bytesPerSecondMax: 100_000 })
+    const calls = Promise.allSettled(Array.from({ length: 3_000 }, () => a.map.increment('k')))
+    const map = await open(await join())
+    const confirmed = (await sim.until(calls)).filter(({ status }) => status === 'fulfilled').length
+    await sim.run(100)
+    expect(confirmed).toBeLessThan(3_000)
+    expect([a.map.get('k'), map.get('k')]).toEqual([confirmed, confirmed])
+  })
 
   test('that has read the map from its log, a current member reads its own log', async () => {
     const { sim, join, open, a, b, c } = await mixedWorld(V0_2, { log: { dir: 'log' } })

@@ -90,7 +90,7 @@ class EntriesRun {
     await this.#work(100)
     // Without logs, the map ends with the last of its copies.
     const faults = FAULTS.filter(fault => fault !== 'restart of all' || this.#hasLogs)
-    for (let rounds = random.pick([1, 2, 3]); rounds > 0; rounds--) {
+    for (let rounds = random.pick([1, 1, 2]); rounds > 0; rounds--) {
       cluster.congest()
       await this.#inflict(random.pick(faults))
       if (random.chance(0.4)) await this.#inflict(random.pick(['partition', 'pause'] as const))

@@ -78,6 +78,13 @@ export const mapMutants = [
     tests: ['test/compat/map-entries.test.ts'],
   },
   {
+    name: 'maps: sends waiting changes into a view with an older member',
+    file: 'src/services/replica/manager.ts',
+    find: 'need !== undefined && !hasFeature(agreed, need.feature)',
+    replace: 'need === null',
+    tests: ['test/compat/map-entries.test.ts'],
+  },
+  {
     name: 'maps: takes a map from an older member that has skipped changes',
     file: 'src/services/replica/directory-locator.ts',
     find: ' && isSound(incarnation)',
