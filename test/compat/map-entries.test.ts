@@ -74,6 +74,7 @@ describe.runIf(hasRelease(V0_2))('with an older member', () => {
     await sim.until(a.map.increment('k'))
     for (const { map } of [a, b, c]) map.close()
     await open(await join())
+    await sim.run(100)
     expect((await sim.until(ReplicatedMap.open(a.group, 'data'))).get('k')).toBe(1)
   })
 

@@ -23,6 +23,8 @@ function copyBuild() {
   process.on('exit', () => rmSync(folder, { recursive: true, force: true }))
   for (const name of COPIED) cpSync(join(root, name), join(folder, name), { recursive: true })
   symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'))
+  // Tests with an earlier release are skipped without the history.
+  symlinkSync(join(root, '.git'), join(folder, '.git'))
   return folder
 }
 
