@@ -113,10 +113,13 @@ export class OpenState implements CopyListener, WriteTarget {
     return this.#registry.hasEnoughVoters
   }
 
-  refusal({ feature, use }: Need): TuttiError | undefined {
+  admit({ feature, use }: Need): TuttiError | undefined {
     const older = this.#registry.locator!.lacking(feature)
-    if (older === undefined) return undefined
-    return new TuttiError('ERR_TUTTI_UNSUPPORTED', `${use} needs tutti 0.3 at every member: upgrade ${older}`)
+    if (older !== undefined)
+      return new TuttiError('ERR_TUTTI_UNSUPPORTED', `${use} needs tutti 0.3 at every member: upgrade ${older}`)
+    // When the change is applied, its record may be written already, and be the last one.
+    this.#registry.log?.raiseFormat()
+    return undefined
   }
 
   multicast(message: Uint8Array, options: MulticastOptions): Promise<unknown> {

@@ -49,8 +49,12 @@ export class ReplicaLog {
 
   /** The log has that change. If earlier releases would skip it in a replay, they must refuse the log. */
   fitFormat({ extension }: Machine, change: unknown): void {
-    if (typeof change === 'object' && change !== null && extension?.isInChange(change))
-      this.#journal.port.raiseVersion?.(SEATS_LOG_VERSION)
+    if (typeof change === 'object' && change !== null && extension?.isInChange(change)) this.raiseFormat()
+  }
+
+  /** Takes effect with the next record. */
+  raiseFormat(): void {
+    this.#journal.port.raiseVersion?.(SEATS_LOG_VERSION)
   }
 
   /** The member has lost its view, so its log may be truncated and continued from that of another member. */

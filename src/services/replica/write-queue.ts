@@ -14,8 +14,8 @@ export interface WriteTarget {
   isWritable(): boolean
   /** The view has as many voters as `quorumMin` demands, and its lineage is not provisional. */
   hasEnoughVoters(): boolean
-  /** Why a change with that need cannot be sent in this view, if so. Only for a writable state. */
-  refusal(need: Need): TuttiError | undefined
+  /** A change with that need is about to be sent. Returns an error if this view does not allow that. */
+  admit(need: Need): TuttiError | undefined
   /** Resolves when the message is safe, and durable in a group with logs; if not `safe`, when it is on its way. */
   multicast(message: Uint8Array, options: MulticastOptions): Promise<unknown>
   watchWaits(): void
@@ -170,7 +170,7 @@ export class WriteQueue {
   }
 
   #send(write: Write): void {
-    const refusal = write.needs && this.#target.refusal(write.needs)
+    const refusal = write.needs && this.#target.admit(write.needs)
     if (refusal !== undefined) return write.settle(refusal)
     const attempt: Attempt = { write, outcome: 'unknown', isDetached: false }
     this.#undelivered.push(attempt)

@@ -93,8 +93,8 @@ export const mapMutants = [
   },
   {
     name: 'maps: lets an older release open a log with new changes',
-    file: 'src/services/replica/copy.ts',
-    find: 'this.#log?.fitFormat(this.machine, change)',
+    file: 'src/services/replica/replica-log.ts',
+    find: 'this.#journal.port.raiseVersion?.(SEATS_LOG_VERSION)',
     replace: '',
     tests: ['test/compat/map-entries.test.ts'],
   },
