@@ -77,7 +77,21 @@ const LAYERS = {
     packages: ['pino'],
   },
   index: { layers: [...BELOW_RUNTIME, 'seal', 'byzantine', 'runtime', 'services', 'group', 'node'], node: true },
-  'log-directory': { layers: ['errors', 'unknown-options', 'ports', 'log', 'node', 'runtime/restore-options'] },
+  'byzantine-backups': {
+    layers: ['errors', 'ports', 'log', 'byzantine', 'runtime', 'services/byzantine/backup', 'node'],
+  },
+  'log-directory': {
+    layers: [
+      'errors',
+      'unknown-options',
+      'ports',
+      'log',
+      'node',
+      'runtime/restore-options',
+      'runtime/byzantine-backup-options',
+      'byzantine-backups',
+    ],
+  },
   recipes: {
     layers: ['async', 'unknown-options', 'runtime/traffic', 'wire/features', 'services', 'commit'],
     api: true,

@@ -1,8 +1,9 @@
 /**
  * `tutti/log`: tools for the directory in which a member keeps its message log. docs/internals/log-format.md describes the files.
  */
+import { backupByzantineLog, inspectByzantineBackup, restoreByzantineLog } from './byzantine-backups.js'
 import { TuttiError } from './errors.js'
-import { type BackupSummary, openWholeBackup, verifyBackup } from './log/backup/reader.js'
+import { type BackupSummary, isByzantineBackup, openWholeBackup, verifyBackup } from './log/backup/reader.js'
 import { restore } from './log/backup/restore.js'
 import { copyStoppedLog } from './log/backup/stopped.js'
 import { type Disk, naming } from './log/disk.js'
@@ -17,6 +18,7 @@ import { openFileLog, timer } from './node/file-log.js'
 import { NodeClock } from './node/node-clock.js'
 import { NodeRandom } from './node/node-random.js'
 import { setAside } from './node/set-aside.js'
+import type { ByzantineBackupOptions, ByzantineInspectOptions } from './runtime/byzantine-backup-options.js'
 import { checkRestoreOptions, type RestoreOptions } from './runtime/restore-options.js'
 
 /** Reads the log in a directory, even while a member uses it, and returns what is in it. */
@@ -88,22 +90,30 @@ export async function setLogAside(dir: string): Promise<string> {
 /**
  * Copies the log of a stopped member to a new file. The log does not change.
  *
- * @throws TuttiError  ERR_TUTTI_LOG_LOCKED while a member uses the log, ERR_TUTTI_UNSUPPORTED for that of a Byzantine group
+ * @param byzantine  required for the log of a Byzantine group
+ * @throws TuttiError  ERR_TUTTI_LOG_LOCKED while a member uses the log, ERR_TUTTI_LOG_CORRUPT if it is damaged or was altered
  */
-export async function backupLog(dir: string, file: string): Promise<BackupSummary> {
+export async function backupLog(dir: string, file: string, byzantine?: ByzantineBackupOptions): Promise<BackupSummary> {
   // No member can use a log on a read-only mount, such as a snapshot of a volume.
   const disk = await lockExisting(dir).catch(error =>
     error.code === 'EROFS' ? openExisting(dir) : Promise.reject(error),
   )
   try {
+    if (byzantine !== undefined) return await backupByzantineLog(disk, file, byzantine)
     return await writeBackupFile(file, copyStoppedLog(disk, new NodeClock().timeOfDay()))
   } finally {
     await disk.release()
   }
 }
 
-/** Reads a whole backup, and returns what is in it. @throws TuttiError  ERR_TUTTI_LOG_CORRUPT if it is damaged or incomplete */
-export async function inspectBackup(file: string): Promise<BackupSummary> {
+/**
+ * Reads a whole backup, and returns what is in it.
+ *
+ * @param byzantine  required for the backup of a Byzantine group
+ * @throws TuttiError  ERR_TUTTI_LOG_CORRUPT if it is damaged or incomplete, or was altered
+ */
+export async function inspectBackup(file: string, byzantine?: ByzantineInspectOptions): Promise<BackupSummary> {
+  if (await isByzantine(file, byzantine)) return inspectByzantineBackup(file, byzantine)
   return verifyBackup(readBackupFile(file), file)
 }
 
@@ -111,15 +121,18 @@ export async function inspectBackup(file: string): Promise<BackupSummary> {
 export interface Restored extends BackupSummary {
   /** The group confirms writes once it has so many voters. */
   readonly quorumMin: number
+  /** Of a Byzantine group. Only logs with the same one form a group. */
+  readonly lineage?: string
 }
 
 /**
  * Makes a log from a backup, in a directory that has none. The member that starts with it founds a new group, which never merges with the
- * old one.
+ * old one. A Byzantine group needs a restored log at each member.
  *
  * @throws TuttiError  ERR_TUTTI_LOG_CORRUPT if the backup is damaged or incomplete, ERR_TUTTI_OPTION if `dir` has a log
  */
 export async function restoreLog(file: string, dir: string, options: RestoreOptions = {}): Promise<Restored> {
+  if (await isByzantine(file, options?.byzantine)) return restoreByzantineLog(file, dir, options)
   const bytes = readBackupFile(file)
   try {
     const backup = await openWholeBackup(bytes, file)
@@ -133,6 +146,13 @@ export async function restoreLog(file: string, dir: string, options: RestoreOpti
   } finally {
     await bytes.return(undefined)
   }
+}
+
+/** @throws TuttiError if it is not, but there are options for one */
+async function isByzantine(file: string, options: unknown): Promise<boolean> {
+  if (await isByzantineBackup(readBackupFile(file), file)) return true
+  if (options === undefined) return false
+  throw new TuttiError('ERR_TUTTI_OPTION', `${file} is not the backup of a Byzantine group: leave out --members.`)
 }
 
 /** Opens the directory of a log that no member uses. */
@@ -162,4 +182,9 @@ export type { Fault } from './log/scan.js'
 export type { LogSummary, SenderSummary, ViewSummary } from './log/summary.js'
 export { type FileLogOptions, openFileLog } from './node/file-log.js'
 export type { LogEntry, LogHandler, LogPort, LogRecord } from './ports.js'
+export type {
+  ByzantineBackupOptions,
+  ByzantineInspectOptions,
+  ByzantineRestoreOptions,
+} from './runtime/byzantine-backup-options.js'
 export type { RestoreOptions } from './runtime/restore-options.js'

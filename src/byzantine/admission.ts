@@ -5,6 +5,7 @@ import { TuttiError } from '../errors.js'
 import type { Endpoint } from '../types.js'
 import { textOf } from '../wire/endpoints.js'
 import type { Membership } from './agreement.js'
+import { isJustRestored } from './ledger.js'
 import type { Certified, Position, Status } from './messages.js'
 import { LAPSE_MS, type Peer } from './peers.js'
 import { epochOf } from './roster.js'
@@ -100,7 +101,7 @@ export class Admission {
     if (founders < quorum) return false
     this.#foundingMs = Math.min(this.#foundingMs, nowMs + FOUNDING_MS)
     const hasWaited = nowMs >= this.#foundingMs && 1 + reachable.length >= this.#self.expect
-    return founders === size || hasWaited || position.height > 0
+    return founders === size || hasWaited || (position.height > 0 && !isJustRestored(position))
   }
 
   /** Why a process that does not vote yet waits; null: for the usual reasons. */
@@ -117,7 +118,7 @@ export class Admission {
     if (!this.#lacksHistory(position, reachable)) return null
     const voters = reachable.filter(({ status }) => status!.isVoter).map(({ name }) => name)
     const holders = voters.join(', ') || (this.#historian ?? 'another member')
-    const remedy = `the log of ${holders} has the group's history, and too few other logs have it to continue: keep that log, and check that log.dir is the right directory at the others. To begin again instead, use a new group name`
+    const remedy = `the log of ${holders} has the group's history, and too few other logs have it to continue: keep that log, and check that log.dir is the right directory at the others. If their logs are lost, stop all members, and start a new group from that log with \`tutti backup --log\` and \`tutti restore\`. To begin again instead, use a new group name`
     return { reason: 'no-quorum', members: names.filter(each => !voters.includes(each)), remedy }
   }
 
@@ -125,8 +126,11 @@ export class Admission {
    * B19: members that have lost their logs vouch for each other just as founders do. But a history that they have founded
    * has k + 1 honest voters, and one that they have lost has at most k voters left.
    */
-  #lacksHistory({ height }: Position, reachable: readonly Peer[]): boolean {
+  #lacksHistory(position: Position, reachable: readonly Peer[]): boolean {
     const { journal, roster } = this.#membership
+    const { height } = position
+    // A restored log has no votes, so its members found their group as those with empty logs do.
+    if (isJustRestored(position)) return false
     if (journal === undefined || (height === 0 && this.#historian === undefined)) return false
     return reachable.filter(({ status }) => status!.isVoter).length <= roster.faultsMax
   }

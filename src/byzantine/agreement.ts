@@ -57,6 +57,8 @@ export interface AgreementHost extends FaultSink {
   /** How much of its block a sender multicasts. */
   pushedBytes(claim: Claim): number
   traffic(): Traffic
+  /** A quorum has decided a batch that does not follow this member's last one. */
+  forked(): void
 }
 
 /** Extends the ledger height by height to the end of one epoch: by consensus, by the decisions of others, or by their checkpoint. */
@@ -189,6 +191,11 @@ export class Agreement {
     }
     if (!this.#download()) return null
     const decision = decisions.get(height)!.value
+    // B47: two restores of one backup with one label have the same lineage.
+    if (decision.batch.previous !== position.digest && position.successions.some(({ restoration }) => restoration)) {
+      this.#host.forked()
+      return null
+    }
     for (const vote of votesOf(decision, true)) this.#consensus.tally.add(vote, true)
     const entry = this.ledger.append(decision, this.#blocksOf(decision.batch))
     this.#membership.journal?.decide(entry)

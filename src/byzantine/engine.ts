@@ -34,6 +34,7 @@ import { BLOCK_BYTES } from './block.js'
 import { BLOCK_BYTES_MIN } from './block-sizer.js'
 import { blockerOf } from './blockers.js'
 import { type Call, ChangeCalls } from './change-calls.js'
+import { CheckpointWitnesses } from './checkpoint-proof.js'
 import { Claimant } from './claimant.js'
 import { ContentStore } from './content-store.js'
 import { Handover, removal } from './handover.js'
@@ -75,6 +76,8 @@ const LAG_HEIGHTS_MAX = 64
 const BACKLOG_BYTES_MAX = 67_108_864
 /** How long a joiner waits for the successions that lead to a later epoch, or for a quorum in a new one. */
 const HANDOVER_MS = 1_500
+const FORKED =
+  'this member and others come from separate restores of one backup: choose one history, back it up, and restore that at all members'
 
 /**
  * A member of a Byzantine group, as a function of its inputs, like the crash-tolerant `Engine`. This file has the
@@ -111,6 +114,7 @@ export class ByzantineEngine implements MemberEngine {
   readonly #meter: SendMeter
   readonly #health: HealthWatch
   readonly #blocks = new BlockWatch()
+  readonly #witnesses = new CheckpointWitnesses()
   /** The position that this member has read from its log. */
   readonly #recovered: Position
   readonly #startedMs: number
@@ -320,6 +324,7 @@ export class ByzantineEngine implements MemberEngine {
         reject: signer => this.#reject(signer),
         accuse: accusation => this.#convict(accusation, accusation.member),
         skips: primary => this.#skips(primary),
+        forked: () => this.#close(new TuttiError('ERR_TUTTI_LINEAGE', FORKED)),
         windowBytes: () => this.#windowBytes,
         pushedBytes: claim => this.#pushedBytes(claim),
         traffic: () => ({ carriedBytes: this.#transmitter.carriedBytes, isLinkFull: this.#isLinkFull }),
@@ -505,6 +510,7 @@ export class ByzantineEngine implements MemberEngine {
     }
     if (heard === 'key') return countDrop(this.counters, 'signature')
     if (peer === undefined) return this.#hearOwnKey(status, from)
+    this.#witness(signed, status)
     if (peer.mismatch !== undefined) this.#checkDissent()
     else if (!isOtherEpoch) upgrade.add(peer.rank, status.levelSignature)
     if (this.#ledger.height === 1 && this.#admission.wantsHistory(peer))
@@ -515,6 +521,13 @@ export class ByzantineEngine implements MemberEngine {
     this.#writer.fit(this.#peers.packetBytes)
     this.outbox.events.push({ type: 'reach', endpoints: this.#peers.all.flatMap(({ endpoints }) => endpoints) })
     this.#announce()
+  }
+
+  /** @param signed  its signature is valid */
+  #witness(signed: SignedStatus, status: Status): void {
+    const { journal, roster } = this.#membership
+    if (journal === undefined) return
+    for (const proof of this.#witnesses.hear(signed, status, roster, this.#ledger.checkpoints)) journal.prove(proof)
   }
 
   /** Shows a process of an earlier epoch the way to this one. */
@@ -714,7 +727,9 @@ export class ByzantineEngine implements MemberEngine {
     if (this.#membership.isFirstStart && ledger.position.numbers[this.#rank] > this.#claimant.decided)
       this.outbox.events.push({ type: 'started-before' })
     if (roster.digest !== listed.digest) this.outbox.events.push({ type: 'relisted', names: roster.names })
-    this.#publisher.begin(ledger.position.lineage, checkpoint?.position ?? ledger.origin, checkpoint?.state)
+    // A restored log begins in the old group's lineage.
+    const { lineage } = (checkpoint ?? ledger.at(1)!).position
+    this.#publisher.begin(lineage, checkpoint?.position ?? ledger.origin, checkpoint?.state)
     for (let height = (checkpoint?.height ?? 0) + 1; height < ledger.height; height++) {
       const entry = ledger.at(height)!
       this.#deliver(
@@ -802,7 +817,9 @@ export class ByzantineEngine implements MemberEngine {
       hasLeft: this.#isClosed || this.#handover.isRetired,
       epoch: roster.epoch.number > 0 ? roster.epoch : undefined,
     }
-    return { status: signStatus(this.self.name, status, signatures) }
+    const signed = signStatus(this.self.name, status, signatures)
+    this.#witness(signed, status)
+    return { status: signed }
   }
 
   #sendStatus(reachable: readonly Peer[]): void {

@@ -5,7 +5,14 @@ import { EPOCHS_LOG_VERSION } from '../log/segment.js'
 import type { LogEntry, LogPort } from '../ports.js'
 import { type Checkpoint, type Entry, Ledger, readCheckpoint } from './ledger.js'
 import { foreign, LogOwner } from './log-owner.js'
-import { type Batch, type Certified, JOURNAL_RECORD, type SnapshotPart, type VoterRecord } from './messages.js'
+import {
+  type Batch,
+  type Certified,
+  type CheckpointProof,
+  JOURNAL_RECORD,
+  type SnapshotPart,
+  type VoterRecord,
+} from './messages.js'
 import type { Rope } from './rope.js'
 import { digestOf, type Roster } from './roster.js'
 import { SnapshotLog } from './snapshot-log.js'
@@ -145,6 +152,12 @@ export class ByzantineJournal {
     this.#save(checkpoint, this.#port.append([this.#record(null, null)], false), error => this.#sink.failed(error))
   }
 
+  /** Keeps the proof of a checkpoint for backups. Without the voter's record, earlier releases would drop its blocks. */
+  prove(proof: CheckpointProof): void {
+    if (this.#failure === undefined && !this.#isClosed)
+      this.#port.append([this.#record(this.voter, null, null, proof)], false)
+  }
+
   #endEpoch(): void {
     this.isEndingEpoch = false
   }
@@ -181,12 +194,17 @@ export class ByzantineJournal {
     })
   }
 
-  #record(voter: VoterRecord | null, decision: Certified | null, snapshot: SnapshotPart | null = null): LogEntry {
+  #record(
+    voter: VoterRecord | null,
+    decision: Certified | null,
+    snapshot: SnapshotPart | null = null,
+    proof?: CheckpointProof,
+  ): LogEntry {
     const { roster } = this.ledger
     const founders = this.#areFoundersDue ? this.#owner.founders.members : []
     if (roster.epoch.number > 0 || voter?.batch?.succession) this.#port.raiseVersion?.(EPOCHS_LOG_VERSION)
     this.#areFoundersDue = false
-    const body = JOURNAL_RECORD.encode({ ...this.#owner.markIn(roster), voter, decision, founders, snapshot })
+    const body = JOURNAL_RECORD.encode({ ...this.#owner.markIn(roster), voter, decision, founders, snapshot, proof })
     return { type: RECORD_TYPES.byzantine, body: [body] }
   }
 
@@ -213,7 +231,7 @@ export class ByzantineJournal {
     const isOwn = this.#owner.recognize(record)
     if (record.snapshot !== null) this.snapshotLog.recover(record.snapshot, number)
     // An empty record marks the place of an installed checkpoint.
-    else if (record.voter === null && record.decision === null) this.blocks.clear()
+    else if (record.voter === null && record.decision === null && record.proof === undefined) this.blocks.clear()
     // B29: the votes of an earlier key say nothing about those of this one.
     if (isOwn) this.voter = record.voter ?? this.voter
     return record.decision
@@ -243,6 +261,6 @@ export class ByzantineJournal {
 
 const firstRecordOf = ({ checkpoints }: LogPort): number => checkpoints.at(-2) ?? 1
 
-async function* chunksOf(bytes: Rope): AsyncGenerator<Uint8Array> {
+export async function* chunksOf(bytes: Rope): AsyncGenerator<Uint8Array> {
   for (let at = 0; at < bytes.length; at += CHUNK_BYTES) yield bytes.subarray(at, at + CHUNK_BYTES)
 }

@@ -63,6 +63,10 @@ export function checkpointOf(chunks: readonly Uint8Array[], digest: string): Che
 
 export const readCheckpoint = (bytes: Uint8Array, digest = digestOf(bytes)): Checkpoint => checkpointOf([bytes], digest)
 
+/** Whether `tutti restore` has made that position, so the new group has decided nothing yet. */
+export const isJustRestored = ({ height, epoch, successions }: Position): boolean =>
+  height === epoch?.base && successions.at(-1)!.restoration !== undefined
+
 /** The decided history that a member keeps for others: two checkpoints, and the batches since the older one. */
 export class Ledger {
   position: Position
@@ -111,7 +115,10 @@ export class Ledger {
   /** The digest of the roster that decides that height. */
   rosterAt(height: number): string {
     if (height > this.roster.epoch.base) return this.roster.digest
-    return this.position.successions.findLast(({ epoch }) => epoch.base < height)?.roster ?? ''
+    const { successions } = this.position
+    const ending = successions.findLastIndex(({ epoch }) => epoch.base < height)
+    // B41: a decision from before a restore would lead a newcomer with the same keys into the old group.
+    return ending > successions.findLastIndex(({ restoration }) => restoration) ? successions[ending].roster : ''
   }
 
   /** The members after a position, by rank. A member keeps its incarnation for as long as it keeps its key. */
@@ -186,17 +193,21 @@ export class Ledger {
     const epoch = epochOf(checkpoint.position)
     if (epoch.number === this.roster.epoch.number) return
     this.previous = undefined
-    this.roster = this.roster.with(checkpoint.position.successions.at(-1)!.members, epoch)
+    const { successions } = checkpoint.position
+    const group = successions.findLast(({ restoration }) => restoration)?.restoration?.group
+    this.roster = this.roster.with(successions.at(-1)!.members, epoch, group)
   }
 
   /** B24: the batch ends the epoch, and forces a checkpoint. */
   #succeed(succession: Succession): void {
     const { position, roster: previous } = this
     const epoch = { number: previous.epoch.number + 1, id: position.digest, base: position.height }
-    const roster = previous.with(succession.members, epoch)
+    const { restoration } = succession
+    const roster = previous.with(succession.members, epoch, restoration?.group)
     const members = this.membersAfter(position)
-    const ranks = roster.names.map(name => (roster.keeps(previous, name) ? previous.names.indexOf(name) : -1))
-    this.previous = previous
+    const stays = (name: string): boolean => restoration === undefined && roster.keeps(previous, name)
+    const ranks = roster.names.map(name => (stays(name) ? previous.names.indexOf(name) : -1))
+    this.previous = restoration === undefined ? previous : undefined
     this.roster = roster
     this.position = {
       ...position,
@@ -209,6 +220,8 @@ export class Ledger {
       successions: [...position.successions, succession],
       incarnations: ranks.map((rank, next) => members[rank]?.incarnation ?? incarnationOf(roster, next)),
     }
+    // B42: a restored group has its own lineage, and so never follows the old one or another restored one.
+    if (restoration !== undefined) this.position = { ...this.position, author: 0, lineage: epoch.id.slice(0, 16) }
   }
 
   #trim(height: number): void {

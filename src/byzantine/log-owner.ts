@@ -2,9 +2,12 @@ import { TuttiError } from '../errors.js'
 import { RECORD_TYPES } from '../log/record.js'
 import type { LogPort } from '../ports.js'
 import { JOURNAL_RECORD, type JournalRecord } from './messages.js'
-import { digestOf, FIRST_EPOCH, isSameMember, type Roster } from './roster.js'
+import { digestOf, FIRST_EPOCH, isSameMember, type Roster, type Settings } from './roster.js'
 
 type Mark = Pick<JournalRecord, 'roster' | 'owner' | 'author'>
+
+export const settingsDigest = ({ group, messageBytesMax, checkpointBytes, hasState, hasLog }: Settings): string =>
+  digestOf(JSON.stringify([group, messageBytesMax, checkpointBytes, hasState, hasLog]))
 
 /** Marks the records of a log with its member and its group, and recognizes them. The members may have changed since. */
 export class LogOwner {
@@ -21,6 +24,8 @@ export class LogOwner {
       for (const { type, body } of records) {
         const record = type === RECORD_TYPES.byzantine ? JOURNAL_RECORD.decode(body) : null
         if (record === null) continue
+        if (record.foundersGroup)
+          return new LogOwner(listed.with(record.founders, FIRST_EPOCH, record.foundersGroup), listed, name)
         digest ??= record.author === undefined ? record.roster : listed.digest
         if (digest === listed.digest) return new LogOwner(listed, listed, name)
         const founders = record.founders.length > 0 ? listed.with(record.founders, FIRST_EPOCH) : undefined
@@ -31,11 +36,10 @@ export class LogOwner {
   }
 
   private constructor(founders: Roster, listed: Roster, name: string) {
-    const { group, messageBytesMax, checkpointBytes, hasState, hasLog } = listed.settings
     this.founders = founders
     this.#listed = listed
     this.#name = name
-    this.#settings = digestOf(JSON.stringify([group, messageBytesMax, checkpointBytes, hasState, hasLog]))
+    this.#settings = settingsDigest(listed.settings)
   }
 
   markIn({ epoch }: Roster): Mark {

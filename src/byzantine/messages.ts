@@ -56,7 +56,14 @@ const epoch = struct({ number: count, id: checked<string>(value => /^([0-9a-f]{6
 const key: Parser<Uint8Array> = value => bytes(checked<Uint8Array>(({ length }) => length <= KEY_BYTES_MAX)(value))
 const listedMember = struct({ name: text, key })
 const endorsements = list(struct({ signer: count, signature }))
-const succession = struct({ roster: digest, epoch, lineage: id, members: list(listedMember), approvals: endorsements })
+const succession = struct({
+  roster: digest,
+  epoch,
+  lineage: id,
+  members: list(listedMember),
+  approvals: endorsements,
+  restoration: omissible(struct({ group: text, source: digest })),
+})
 const checkpoint = struct({ height: count, digest, length: count })
 const signedStatus = struct({ name: text, status: bytes, signature })
 const status = struct({
@@ -137,6 +144,17 @@ const snapshotPart = struct({
   offset: count,
   bytes,
 })
+const checkpointProof = struct({ height: count, statuses: list(signedStatus) })
+const backupHeader = struct({
+  group: text,
+  takenAtMs: count,
+  foundersGroup: text,
+  founders: list(listedMember),
+  messageBytesMax: count,
+  checkpointBytes: count,
+  hasState: flag,
+  proof: omissible(checkpointProof),
+})
 const journalRecord = struct({
   roster: digest,
   owner: count,
@@ -145,12 +163,16 @@ const journalRecord = struct({
   founders: list(listedMember),
   author: omissible(listedMember),
   snapshot: optional(snapshotPart),
+  foundersGroup: omissible(text),
+  proof: omissible(checkpointProof),
 })
 
 export type Epoch = ReturnType<typeof epoch>
 export type ListedMember = ReturnType<typeof listedMember>
 export type Succession = ReturnType<typeof succession>
 export type JournalRecord = ReturnType<typeof journalRecord>
+export type BackupHeader = ReturnType<typeof backupHeader>
+export type CheckpointProof = ReturnType<typeof checkpointProof>
 export type CheckpointId = ReturnType<typeof checkpoint>
 export type SignedStatus = ReturnType<typeof signedStatus>
 export type Status = ReturnType<typeof status>
@@ -197,4 +219,7 @@ export const FRAME = codec<Frame>(tutti.byzantine.Frame, frame)
 export const STATUS = codec(tutti.byzantine.Status, status)
 export const SUCCESSION = codec(tutti.byzantine.Succession, succession)
 export const POSITION = codec(tutti.byzantine.Position, position)
+export const CERTIFIED = codec(tutti.byzantine.Certified, certified)
+export const SNAPSHOT_PART = codec(tutti.byzantine.SnapshotPart, snapshotPart)
+export const BACKUP_HEADER = codec(tutti.byzantine.BackupHeader, backupHeader)
 export const JOURNAL_RECORD = codec(tutti.byzantine.JournalRecord, journalRecord)

@@ -82,9 +82,9 @@ export class Roster {
   }
 
   /** Other members with the same settings. @throws TuttiError if a key is invalid */
-  with(members: readonly ListedMember[], epoch: Epoch): Roster {
+  with(members: readonly ListedMember[], epoch: Epoch, group = this.settings.group): Roster {
     const signatures = publicKeysOf(this.signatures).open(new Map(members.map(({ name, key }) => [name, key])))
-    return new Roster(signatures, this.settings, epoch)
+    return new Roster(signatures, { ...this.settings, group }, epoch)
   }
 
   /** Whether it has the member of `other` with that name, and with the same key. */

@@ -48,6 +48,8 @@ export function successorOf(roster: Roster, members: readonly ListedMember[]): R
 export function approvedBy(roster: Roster, succession: Succession): Roster | undefined {
   const { epoch, lineage, members, approvals } = succession
   if (succession.roster !== roster.digest || lineage === '') return undefined
+  // B40: approvals do not cover this field, so a faulty primary could add it.
+  if (succession.restoration !== undefined) return undefined
   const signers = roster.at(epoch)
   const notary = new Notary(signers, -1, signers.signatures, lineage)
   const text = approvalText(signers.scope, lineage, listDigest(roster.settings.group, members))

@@ -1,16 +1,26 @@
 import { Command, Option } from 'commander'
 import { type Group, join, TuttiError } from 'tutti'
-import { type BackupSummary, backupLog } from 'tutti/log'
+import { type BackupSummary, type ByzantineBackupOptions, backupLog } from 'tutti/log'
 import { writeBackupFile } from '../node/backup-files.js'
 import { thousands, wrapped } from './columns.js'
-import { addNetworkOptions, type NetworkFlags, networkOptionsOf, positiveNumber } from './member-options.js'
-import { backupSources } from './operator/backup-sources.js'
+import { readPublicKeys } from './key-files.js'
+import {
+  addNetworkOptions,
+  type NetworkFlags,
+  networkOptionsOf,
+  positiveNumber,
+  wholeNumber,
+} from './member-options.js'
+import { BYZANTINE_REMEDY, backupSources } from './operator/backup-sources.js'
 import { withOperator } from './operator/open.js'
 import { print, printable } from './terminal.js'
 
 interface BackupFlags extends NetworkFlags {
   readonly log?: string
   readonly from?: string
+  readonly members?: string
+  readonly checkpointBytes?: number
+  readonly messageBytesMax?: number
   readonly timeout: number
   readonly json?: boolean
 }
@@ -25,6 +35,9 @@ export function backupCommand(): Command {
     .argument('[file]', 'the new file')
     .option('--log <dir>', 'copy the log of a stopped member instead')
     .addOption(new Option('--from <member>', 'the member that sends its log (default: any)').conflicts('log'))
+    .option('--members <dir>', 'Byzantine mode: a directory with NAME.pub for each member')
+    .option('--checkpoint-bytes <n>', 'with --members: as in the group (default: 32 MiB)', wholeNumber)
+    .option('--message-bytes-max <bytes>', 'with --members: as in the group', wholeNumber)
     .option('--timeout <seconds>', 'give up after this time without progress', positiveNumber, 30)
     .option('--json', 'print one JSON object')
     .addHelpText(
@@ -35,7 +48,8 @@ command began. The command joins for that time, without a vote.
 
 Examples:
   tutti backup orders orders.backup
-  tutti backup --log ./orders-a orders.backup`,
+  tutti backup --log ./orders-a orders.backup
+  tutti backup --log ./ledger-a ledger.backup --members keys`,
     )
   return addNetworkOptions(command).action(
     async (first: string | undefined, second: string | undefined, flags: BackupFlags) => {
@@ -43,11 +57,30 @@ Examples:
       const file = log === undefined ? second : first
       if (file === undefined || (log !== undefined && second !== undefined))
         throw new TuttiError('ERR_TUTTI_OPTION', USAGE)
-      const summary = log === undefined ? await backupGroup(first!, file, flags) : await backupLog(log, file)
+      const byzantine = byzantineOf(flags)
+      const summary = log === undefined ? await backupGroup(first!, file, flags) : await backupLog(log, file, byzantine)
       const text = `Saved ${summary.group} up to message ${thousands(summary.index)} in ${file}.`
-      print(json ? [JSON.stringify(summary)] : wrapped(printable(text)))
+      print(json ? [JSON.stringify(summary)] : [...wrapped(printable(text)), ...caveatOf(summary)])
     },
   )
+}
+
+function byzantineOf({
+  log,
+  members,
+  checkpointBytes,
+  messageBytesMax,
+}: BackupFlags): ByzantineBackupOptions | undefined {
+  if ((members ?? checkpointBytes ?? messageBytesMax) === undefined) return undefined
+  if (log === undefined || members === undefined) throw new TuttiError('ERR_TUTTI_OPTION', BYZANTINE_REMEDY)
+  return { members: readPublicKeys('--members', members), checkpointBytes, messageBytesMax }
+}
+
+function caveatOf({ unprovenCheckpoint }: BackupSummary): string[] {
+  if (unprovenCheckpoint === undefined) return []
+  const text =
+    "The log has no signatures for the state in its checkpoint. Keep this digest apart from the file. If you trust this member's disk, restore with:"
+  return [...wrapped(text), `--trust-checkpoint ${unprovenCheckpoint}`]
 }
 
 async function backupGroup(name: string, file: string, flags: BackupFlags): Promise<BackupSummary> {

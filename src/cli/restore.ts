@@ -2,10 +2,16 @@ import { Command } from 'commander'
 import { TuttiError } from 'tutti'
 import { type BackupSummary, inspectBackup, type Restored, type RestoreOptions, restoreLog } from 'tutti/log'
 import { thousands, wrapped } from './columns.js'
+import { readPublicKeys } from './key-files.js'
 import { wholeNumber } from './member-options.js'
 import { print, printable } from './terminal.js'
 
-interface RestoreFlags extends Omit<RestoreOptions, 'slowMember'> {
+interface RestoreFlags extends Omit<RestoreOptions, 'slowMember' | 'byzantine'> {
+  readonly members?: string
+  readonly oldMembers?: string
+  readonly name?: string
+  readonly label?: string
+  readonly trustCheckpoint?: string
   readonly slowMember?: number | 'wait'
   readonly verify?: boolean
   readonly json?: boolean
@@ -13,7 +19,7 @@ interface RestoreFlags extends Omit<RestoreOptions, 'slowMember'> {
 
 export function restoreCommand(): Command {
   return new Command('restore')
-    .description('make a log from a backup, with which one member starts a new group')
+    .description('make a log from a backup, with which a member starts a new group')
     .argument('<file>', 'the backup')
     .argument('[dir]', 'the directory of the new log')
     .option('--group <name>', 'name of the new group')
@@ -23,6 +29,11 @@ export function restoreCommand(): Command {
     .option('--failure-timeout-ms <ms>', 'silence after which a member is suspected', wholeNumber)
     .option('--slow-member <ms>', 'exclude a slow reader after this time, or `wait`', waitOrMs)
     .option('--message-bytes-max <bytes>', 'size of the largest message', wholeNumber)
+    .option('--members <dir>', 'Byzantine mode: a directory with NAME.pub for each new member')
+    .option('--name <member>', 'with --members: the member whose log this will be')
+    .option('--old-members <dir>', 'with --members: the keys of the backup, if they differ')
+    .option('--label <text>', 'with --members: tells this restore from earlier ones of the backup')
+    .option('--trust-checkpoint <digest>', 'with --members: accept a checkpoint without signatures')
     .option('--verify', 'only check the backup; needs no directory')
     .option('--json', 'print one JSON object')
     .addHelpText(
@@ -30,11 +41,13 @@ export function restoreCommand(): Command {
       `
 Options that are left out keep the values of the old group. Restore to one
 server, and start the others with empty directories. It never overwrites a log.
+Restore a Byzantine group at each member, with the same options but --name.
 
 Examples:
   tutti restore orders.backup ./orders-a
   tutti restore orders.backup ./staging --group staging --servers 1
-  tutti restore orders.backup --verify`,
+  tutti restore orders.backup --verify
+  tutti restore ledger.backup ./ledger-a --name a --members keys`,
     )
     .action(runRestore)
 }
@@ -42,16 +55,21 @@ Examples:
 const waitOrMs = (text: string): number | 'wait' => (text === 'wait' ? text : wholeNumber(text))
 
 async function runRestore(file: string, dir: string | undefined, flags: RestoreFlags): Promise<void> {
-  const { verify, json, slowMember, ...options } = flags
+  const { verify, json, slowMember, members, oldMembers, name, label, trustCheckpoint, ...options } = flags
   if ((dir === undefined) !== (verify === true))
     throw new TuttiError('ERR_TUTTI_OPTION', 'pass either the directory of the new log, or --verify')
+  if (members === undefined && (oldMembers ?? name ?? label ?? trustCheckpoint) !== undefined)
+    throw new TuttiError('ERR_TUTTI_OPTION', 'the options for the backup of a Byzantine group need --members')
+  const keys = members === undefined ? undefined : readPublicKeys('--members', members)
+  const oldKeys = oldMembers === undefined ? keys : readPublicKeys('--old-members', oldMembers)
   const show = (result: object, text: string) => print(json ? [JSON.stringify(result)] : wrapped(printable(text)))
   if (dir === undefined) {
-    const summary = await inspectBackup(file)
+    const summary = await inspectBackup(file, oldKeys && { members: oldKeys, trustCheckpoint })
     return show(summary, `The backup is intact. It has ${summary.group} ${extentOf(summary)}.`)
   }
   const slow = typeof slowMember === 'number' ? ({ afterMs: slowMember, then: 'exclude' } as const) : slowMember
-  const restored = await restoreLog(file, dir, { ...options, slowMember: slow })
+  const byzantine = keys && { name: name ?? '', members: keys, oldMembers: oldKeys, label, trustCheckpoint }
+  const restored = await restoreLog(file, dir, { ...options, slowMember: slow, byzantine })
   show(restored, restoredText(restored, dir))
 }
 
@@ -59,7 +77,9 @@ const extentOf = ({ index, takenAtMs }: BackupSummary): string =>
   `up to message ${thousands(index)}, as of ${new Date(takenAtMs).toISOString()}`
 
 function restoredText(restored: Restored, dir: string): string {
-  const { group, quorumMin } = restored
+  const { group, quorumMin, lineage } = restored
+  if (lineage !== undefined)
+    return `Restored ${group} ${extentOf(restored)}. Restore it at the other members too: each must report the lineage ${lineage}. The group begins once ${quorumMin} of them run.`
   const needs = quorumMin > 1 ? ` It confirms writes once ${quorumMin} servers run.` : ''
   return `Restored ${group} ${extentOf(restored)}. Start one member with ${dir}, and then the others with empty directories.${needs}`
 }

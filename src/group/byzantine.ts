@@ -62,10 +62,14 @@ function rosterIn({ roster, previous, position }: Ledger, listed: Roster, name: 
 }
 
 function startServices(membership: Membership, host: ModeHost): ModeServices {
-  const { listed, journal } = membership
+  const { roster, listed, journal } = membership
   const { context, registry, events, diagnostics, disk, transferListener, logFailed } = host
   const founders = journal?.ledger.founders ?? listed
-  const replicas = new ByzantineReplicas(registry.channel(BYZANTINE_STATES_CHANNEL), context, founders, membership)
+  // The log may begin in the first epoch, with a certificate of its members.
+  const upgrade =
+    roster.epoch.number === 0 ? membership.upgrade : new Upgrade(founders, context.options.name, founders.signatures)
+  const channel = registry.channel(BYZANTINE_STATES_CHANNEL)
+  const replicas = new ByzantineReplicas(channel, context, founders, { ...membership, upgrade })
   const reconfigurer = registry.register(MEMBERS_CHANNEL, channel => new Reconfigurer(channel, context, listed))
   const transfer = new CheckpointTransfer(replicas, context, events, transferListener)
   journal?.start({

@@ -22,7 +22,11 @@ export async function* readBackupFile(path: string): AsyncGenerator<Uint8Array> 
 }
 
 /** Writes a new file that only its owner can read. It gets its name when it is on disk and has been checked, so it is never incomplete. */
-export async function writeBackupFile(path: string, bytes: AsyncIterable<Uint8Array>): Promise<BackupSummary> {
+export async function writeBackupFile(
+  path: string,
+  bytes: AsyncIterable<Uint8Array>,
+  verify = verifyBackup,
+): Promise<BackupSummary> {
   await refuseExisting(path)
   const draft = `${path}.${randomBytes(4).toString('hex')}.tmp`
   const file = await open(draft, 'wx', 0o600).catch(cause => Promise.reject(unwritable(path, cause)))
@@ -30,7 +34,7 @@ export async function writeBackupFile(path: string, bytes: AsyncIterable<Uint8Ar
     await writeFile(file, bytes)
       .then(() => file.sync())
       .finally(() => file.close())
-    const summary = await verifyBackup(readBackupFile(draft), path)
+    const summary = await verify(readBackupFile(draft), path)
     await refuseExisting(path)
     await rename(draft, path)
     const parent = await readDirectory(dirname(path))

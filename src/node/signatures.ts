@@ -20,13 +20,21 @@ export function openSignatures(name: string, key: Key, members: Readonly<Record<
   return port
 }
 
+/** Checks the signatures of these members. It has no private key, so its own are empty. @throws TuttiError if a key is invalid */
+export function openVerifier(option: string, members: Readonly<Record<string, Key>>): SignaturePort {
+  const keys = new Map(
+    Object.entries(members).map(([name, key]) => [name, parseKey(`${option}.${name}`, key, 'public')]),
+  )
+  return portOf(undefined, keys)
+}
+
 export const signWith = (key: KeyObject, text: string): Uint8Array =>
   sign('sha256', Buffer.from(text), { key, dsaEncoding })
 
-function portOf(own: KeyObject, keys: ReadonlyMap<string, KeyObject>): SignaturePort {
+function portOf(own: KeyObject | undefined, keys: ReadonlyMap<string, KeyObject>): SignaturePort {
   return {
     fingerprints: mapValues(keys, fingerprintOf),
-    sign: text => signWith(own, text),
+    sign: text => (own === undefined ? new Uint8Array() : signWith(own, text)),
     verify: (member, text, signature) => isSigned(keys.get(member)!, text, signature),
     publicKeys: {
       encoded: mapValues(keys, coordinatesOf),

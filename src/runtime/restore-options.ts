@@ -1,4 +1,5 @@
 import type { GroupTerms } from '../log/backup/restore.js'
+import type { ByzantineRestoreOptions } from './byzantine-backup-options.js'
 import type { JoinOptions } from './join-options.js'
 import { checkKeys, checkOptions } from './options.js'
 
@@ -8,6 +9,8 @@ export interface RestoreOptions
   /** Name of the group. */
   readonly group?: string
   readonly messageBytesMax?: number
+  /** For the backup of a Byzantine group, to which only `group` applies besides. */
+  readonly byzantine?: ByzantineRestoreOptions | undefined
 }
 
 const KNOWN = new Set([
@@ -18,6 +21,7 @@ const KNOWN = new Set([
   'failureTimeoutMs',
   'slowMember',
   'messageBytesMax',
+  'byzantine',
 ])
 
 /** @param group  its name in the backup  @param kept  its terms there  @throws TuttiError that names the invalid option */

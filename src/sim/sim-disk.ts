@@ -69,9 +69,7 @@ export class SimDisk {
   /** Opens the log, as `openFileLog` does for a real directory. Its reserve has only 64 KiB, which saves time, and its segments 4 KiB. */
   async open(settings: LogSettings): Promise<LogPort> {
     warnOfUnknownOptions('disk.open', settings, LOG_SETTINGS)
-    if (this.#mount !== undefined) throw new TuttiError('ERR_TUTTI_LOG_LOCKED', 'Another member uses the log.')
-    const mount = new Mount(this, this.#options)
-    this.#mount = mount
+    const mount = this.mount()
     try {
       return await openLog(mount, mount.timer, {
         reserveBytes: RESERVE_BYTES,
@@ -122,6 +120,13 @@ export class SimDisk {
   /** Number of all changes of the directory so far. */
   get changes(): number {
     return this.#synced + this.#directories.length - 1
+  }
+
+  /** @internal Locks the directory until the result is released. */
+  mount(): Mount {
+    if (this.#mount !== undefined) throw new TuttiError('ERR_TUTTI_LOG_LOCKED', 'Another member uses the log.')
+    this.#mount = new Mount(this, this.#options)
+    return this.#mount
   }
 
   /** @internal */

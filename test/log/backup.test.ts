@@ -31,7 +31,7 @@ describe("the backup of a stopped member's log", () => {
     await expect(backupLog(`${dir}/b`, `${dir}/absent/file`)).rejects.toThrow('cannot be written (ENOENT)')
   })
 
-  test('is refused for a log that is in use, damaged, salvaged, empty or Byzantine, and leaves no file', async () => {
+  test('is refused for a log that is in use, damaged, salvaged, empty or Byzantine without keys, and leaves no file', async () => {
     const dir = stopped()
     const out = temporaryDirectory()
     const codeOf = (name: string) => backupLog(`${dir}/${name}`, `${out}/file`).catch(({ code }) => code)
@@ -45,7 +45,7 @@ describe("the backup of a stopped member's log", () => {
     await (await openFileLog({ dir: `${dir}/empty`, group: 'old-logs' })).close()
     expect(await codeOf('empty')).toBe('ERR_TUTTI_STATE')
     execFileSync('tar', ['-xzf', `${ROOT}test/compat/format-2.tar.gz`, '-C', dir])
-    expect(await codeOf('d')).toBe('ERR_TUTTI_UNSUPPORTED')
+    expect(await codeOf('d')).toBe('ERR_TUTTI_OPTION')
     expect(readdirSync(out)).toEqual([])
   })
 })

@@ -2,6 +2,9 @@ import { type MemberReport, TuttiError } from 'tutti'
 import type { Operator } from './operator.js'
 import { hasQuorum, silentIn } from './reports.js'
 
+export const BYZANTINE_REMEDY =
+  'to back up a Byzantine group, stop one member, and run `tutti backup --log DIR FILE --members KEYS` there'
+
 /**
  * Names of the members that can send a backup, the best one first. The senior comes last, because it orders the messages.
  * @param from  the only one to consider
@@ -11,7 +14,11 @@ export async function backupSources(operator: Operator, from?: string): Promise<
   const { group } = operator
   const stopped = 'stop a member, and run `tutti backup --log DIR FILE` there'
   const isComplete = (reports: readonly MemberReport[]) => reports.some(hasQuorum) && silentIn(reports).length === 0
-  const running = (await operator.find(isComplete)).filter(hasQuorum)
+  const reports = await operator.find(isComplete).catch(error => {
+    if (error.code !== 'ERR_TUTTI_UNSUPPORTED') throw error
+    throw new TuttiError(error.code, `${error.message}: ${BYZANTINE_REMEDY}`)
+  })
+  const running = reports.filter(hasQuorum)
   if (running.length === 0)
     throw new TuttiError('ERR_TUTTI_QUORUM', `${group} has no quorum: start the missing members, or ${stopped}`)
   const apart = running.find(({ place }) => place?.lineage !== running[0].place?.lineage)

@@ -15,6 +15,8 @@ const BLOCK_BYTES = 262_144
 /** The types of records that only a backup has: a `BackupHeader`, and a chunk of the checkpoint. */
 export const HEADER = 128
 export const CHECKPOINT_PART = 129
+/** The first record of the backup of a Byzantine group. */
+export const BYZANTINE_HEADER = 130
 
 /** The bytes of a backup with these records. */
 export async function* encodeBackup(entries: AsyncIterable<LogEntry>): AsyncGenerator<Uint8Array> {

@@ -4,7 +4,7 @@ import { tutti } from '../../wire/generated/control.js'
 import { type AgreedView, decodeView } from '../../wire/view-codec.js'
 import { MESSAGES_HEAD_BYTES, messagesHead } from '../messages-record.js'
 import { typeOf } from '../record.js'
-import { CHECKPOINT_PART, damaged, decodeBackup, HEADER } from './format.js'
+import { BYZANTINE_HEADER, CHECKPOINT_PART, damaged, decodeBackup, HEADER } from './format.js'
 
 /** What a backup has. */
 export interface BackupSummary {
@@ -13,6 +13,8 @@ export interface BackupSummary {
   readonly takenAtMs: number
   /** Index of the last message. */
   readonly index: number
+  /** Of a Byzantine group: the digest of a checkpoint for which the log had no signatures. A restore needs it as `trustCheckpoint`. */
+  readonly unprovenCheckpoint?: string
 }
 
 /** A backup that is being read: first its checkpoint, then its records. Damage shows only when the reading reaches it. */
@@ -28,6 +30,12 @@ export interface OpenBackup {
   readonly removal: { readonly after: number; readonly beginsAfter: number }
   /** Views and messages. */
   readonly records: AsyncIterable<LogRecord>
+}
+
+/** Reads only its beginning. @throws TuttiError  see `decodeBackup` */
+export async function isByzantineBackup(bytes: AsyncIterable<Uint8Array>, name: string): Promise<boolean> {
+  for await (const { type } of decodeBackup(bytes, name)) return type === BYZANTINE_HEADER
+  return false
 }
 
 /** @param name  of the file, for messages  @throws TuttiError  see `decodeBackup` */

@@ -15,8 +15,8 @@ export async function* copyStoppedLog(disk: Disk, timeOfDayMs: number): AsyncGen
   if (scan.fault?.isTorn === false) throw corrupt(disk, scan.fault)
   if (persisted.isByzantine || scan.header?.version === BYZANTINE_LOG_VERSION)
     throw new TuttiError(
-      'ERR_TUTTI_UNSUPPORTED',
-      `${disk.path} has the log of a Byzantine group, which cannot be backed up.`,
+      'ERR_TUTTI_OPTION',
+      `${disk.path} has the log of a Byzantine group, whose signatures must be checked: pass the public keys of its members with --members.`,
     )
   if (persisted.isSalvaged) {
     const remedy = `To accept that, run \`tutti log ${disk.path} --reform\` first.`

@@ -1,0 +1,81 @@
+import type { Key } from '../byzantine/keys.js'
+import { TuttiError } from '../errors.js'
+import { checkKeys, checkMemberList, checkOptions } from './options.js'
+
+type Members = Readonly<Record<string, Key>>
+
+/** What the log of a Byzantine group is checked against. */
+export interface ByzantineBackupOptions {
+  /** The public keys of the members that have signed the log's last decision, by name. */
+  readonly members: Members
+  /** As the group has passed it to `join`. */
+  readonly checkpointBytes?: number | undefined
+  /** As the group has passed it to `join`. */
+  readonly messageBytesMax?: number | undefined
+}
+
+/** What the backup of a Byzantine group is checked against. */
+export interface ByzantineInspectOptions {
+  /** The public keys with which the backup was made. */
+  readonly members: Members
+  /** The `unprovenCheckpoint` that `backupLog` has returned, if any. */
+  readonly trustCheckpoint?: string | undefined
+}
+
+/** All but `name` must be equal at the members of the new group. */
+export interface ByzantineRestoreOptions extends Pick<ByzantineInspectOptions, 'trustCheckpoint'> {
+  /** The member whose log this will be. */
+  readonly name: string
+  /** The public keys of the new group's members, by name. */
+  readonly members: Members
+  /** The public keys with which the backup was made. Default: `members`. */
+  readonly oldMembers?: Members | undefined
+  /** Any text. Pass a new one whenever you restore a backup again for the same members, so that the groups differ. */
+  readonly label?: string | undefined
+}
+
+const BACKUP = new Set(['members', 'checkpointBytes', 'messageBytesMax'])
+const INSPECT = new Set(['members', 'trustCheckpoint'])
+const RESTORE = new Set(['name', 'members', 'oldMembers', 'label', 'trustCheckpoint'])
+
+/** @throws TuttiError that names the invalid option, like the other checks */
+export function checkBackupOptions(options: ByzantineBackupOptions): {
+  checkpointBytes: number
+  messageBytesMax: number
+} {
+  checkKeys('byzantine', options, BACKUP)
+  const { members, checkpointBytes, messageBytesMax } = options
+  const [name] = checkMemberList('members', members)
+  const checked = checkOptions('backup', {
+    name,
+    byzantine: { key: members[name], members, checkpointBytes },
+    limits: { messageBytesMax },
+  })
+  return { checkpointBytes: checked.byzantine!.checkpointBytes, messageBytesMax: checked.messageBytesMax }
+}
+
+export function checkInspectOptions(options: ByzantineInspectOptions): void {
+  checkKeys('byzantine', options, INSPECT)
+  checkMemberList('members', options.members)
+  checkText('trustCheckpoint', options.trustCheckpoint)
+}
+
+export function checkNewGroup(group: string | undefined, options: ByzantineRestoreOptions): void {
+  checkKeys('byzantine', options, RESTORE)
+  const { name, members, oldMembers = members, label, trustCheckpoint } = options
+  const names = checkMemberList('members', members)
+  checkMemberList('oldMembers', oldMembers)
+  checkText('label', label)
+  checkText('trustCheckpoint', trustCheckpoint)
+  if (group !== undefined) checkOptions(group, {})
+  if (!names.includes(name))
+    throw new TuttiError(
+      'ERR_TUTTI_OPTION',
+      `name (--name) must be the member whose log this will be: one of ${names.join(', ')}`,
+    )
+}
+
+function checkText(option: string, value: unknown): void {
+  if (value !== undefined && typeof value !== 'string')
+    throw new TuttiError('ERR_TUTTI_OPTION', `${option} must be a string`)
+}
