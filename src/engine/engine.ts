@@ -134,6 +134,7 @@ export class Engine {
         mayVote: config.mayVote ?? (() => true),
         patienceMs: config.patienceMs ?? (() => 0),
         hasChanges: config.hasChanges ?? (() => false),
+        hasNewChanges: config.hasNewChanges ?? (() => false),
         lineage: before?.lineage ?? null,
         decisions: this.#decisions,
         exclusions: this.#exclusions,

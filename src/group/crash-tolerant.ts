@@ -39,6 +39,7 @@ export class CrashTolerantMode implements Mode {
       mayVote: incarnation => this.#replicas.mayVote(incarnation),
       patienceMs: (incarnation, fromMs) => this.#replicas.loads.patienceMs(incarnation, fromMs),
       hasChanges: () => this.#replicas.hasChanges,
+      hasNewChanges: () => this.#replicas.log?.hasNewChanges === true,
     }
     return new Engine(config, randomId(config.random), nowMs, past?.pastLife)
   }

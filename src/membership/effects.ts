@@ -86,6 +86,8 @@ export interface MembershipOptions {
   readonly patienceMs: (incarnation: string, fromMs: number) => number
   /** Whether a replicated state of the group has been changed. */
   readonly hasChanges: () => boolean
+  /** Whether this member's log has changes that a release without MAP_ENTRIES would skip. */
+  readonly hasNewChanges: () => boolean
   readonly checkBodies: boolean
   readonly messageBytesMax: number
   /** The rules of a group that this member founds. */

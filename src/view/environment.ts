@@ -44,6 +44,8 @@ export interface EngineConfig {
   readonly patienceMs?: (incarnation: string, fromMs: number) => number
   /** Whether a replicated state of the group has been changed. Such a lineage wins a merge with one that has only messages. */
   readonly hasChanges?: () => boolean
+  /** See MembershipOptions. Default: false. */
+  readonly hasNewChanges?: () => boolean
   /** The application has a state, or this member a log, that joiners receive. */
   readonly hasState: boolean
   readonly hasLog: boolean

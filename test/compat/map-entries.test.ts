@@ -1,5 +1,6 @@
 import { ReplicatedMap } from 'tutti/map'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { ReplicaLog } from '../../src/services/replica/replica-log.js'
 import { loadRelease } from '../../src/sim/release.js'
 import { follow, mapWorld } from '../recipes/map-world.js'
 import { FULL } from '../tier.js'
@@ -15,6 +16,12 @@ async function mixedWorld(commit: Release, options = {}, current = {}) {
   const open = async (group: Awaited<ReturnType<typeof join>>) =>
     world.sim.until(release.ReplicatedMap.open<number>(group, 'data'))
   return { ...world, join, open }
+}
+
+/** As if the older member came in by a restart of the group, which refuses nobody. */
+function admitOlderLogs(): void {
+  const spy = vi.spyOn(ReplicaLog.prototype, 'hasNewChanges', 'get').mockReturnValue(false)
+  onTestFinished(() => spy.mockRestore())
 }
 
 describe.runIf(hasRelease(V0_2))('with an older member', () => {
@@ -50,6 +57,7 @@ describe.runIf(hasRelease(V0_2))('with an older member', () => {
   test.each([{}, { log: { dir: 'log' } }])(
     'entries still expire and go, and it cannot open their map (%j)',
     async options => {
+      admitOlderLogs()
       const { sim, join, open, a, c } = await mixedWorld(V0_2, options)
       await sim.until(Promise.all([a.map.set('ttl', 1, { ttl: 5_000 }), c.map.set('own', 1, { ephemeral: true })]))
       await expect(open(await join())).rejects.toThrow('upgrade this member')
@@ -60,6 +68,7 @@ describe.runIf(hasRelease(V0_2))('with an older member', () => {
   )
 
   test('the increments that wait for the window when it joins are refused, also with logs', async () => {
+    admitOlderLogs()
     const { sim, join, open, a } = await mixedWorld(V0_2, { log: { dir: 'log' } }, { bytesPerSecondMax: 100_000 })
     const calls = Promise.allSettled(Array.from({ length: 3_000 }, () => a.map.increment('k')))
     const map = await open(await join())
@@ -69,7 +78,18 @@ describe.runIf(hasRelease(V0_2))('with an older member', () => {
     expect([a.map.get('k'), map.get('k')]).toEqual([confirmed, confirmed])
   })
 
+  test('a group with logs refuses it once they have changes that it would skip', async () => {
+    const { sim, join, a, c } = await mixedWorld(V0_2, { log: { dir: 'log' } })
+    a.map.close()
+    await sim.until(c.map.increment('k'))
+    await expect(join()).rejects.toMatchObject({
+      code: 'ERR_TUTTI_VERSION',
+      message: expect.stringContaining('upgrade this member'),
+    })
+  })
+
   test('that has read the map from its log, a current member reads its own log', async () => {
+    admitOlderLogs()
     const { sim, join, open, a, b, c } = await mixedWorld(V0_2, { log: { dir: 'log' } })
     await sim.until(a.map.increment('k'))
     for (const { map } of [a, b, c]) map.close()

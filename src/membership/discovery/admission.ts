@@ -3,6 +3,7 @@ import type { Endpoint } from '../../types.js'
 import { fromHex, toHex } from '../../wire/bytes.js'
 import type { ControlBody } from '../../wire/control-codec.js'
 import { isSame } from '../../wire/endpoints.js'
+import { hasFeature, MAP_ENTRIES } from '../../wire/features.js'
 import type { tutti } from '../../wire/generated/control.js'
 import { HEADER_BYTES } from '../../wire/header.js'
 import { MEMBERS_MAX, VIEW_META_BYTES_MAX } from '../../wire/limits.js'
@@ -34,6 +35,8 @@ const INVITE_BYTES = HEADER_BYTES + 22
 const AMPLIFICATION_MAX = 8
 /** The bytes of all names in one answer, for the same reason. */
 const NAMES_BYTES_MAX = 512
+
+const SKIPS_CHANGES = "the group's log has changes that this release of tutti would skip: upgrade this member"
 
 /** In place of a lineage. Joiners of every release leave founding only to those that name none. */
 const NEVER_FOUNDS = new Uint8Array(1)
@@ -77,6 +80,7 @@ export class Admission {
   readonly #decisions: DecisionLog
   readonly #random: () => number
   readonly #hasPeers: boolean
+  readonly #hasNewChanges: () => boolean
   /** By other lineage: when a member of it was last invited. */
   readonly #invitedAtMs = new LRUCache<string, number>({ max: INVITED_LINEAGES_MAX })
 
@@ -85,7 +89,8 @@ export class Admission {
   /** By incarnation: when a member received the decision that admitted it again. */
   readonly #decidedAtMs = new Map<string, number>()
 
-  constructor(send: Send, { decisions, random, hasPeers }: MembershipOptions) {
+  constructor(send: Send, { decisions, random, hasPeers, hasNewChanges }: MembershipOptions) {
+    this.#hasNewChanges = hasNewChanges
     this.#hasPeers = hasPeers
     this.#send = send
     this.#decisions = decisions
@@ -115,6 +120,9 @@ export class Admission {
     if (namesake >= 0) watch.detector.doubt(namesake, nowMs)
     const packetBytes = Math.min(view.packetBytes, claimed.packetBytes)
     if ((join.padding?.length ?? 0) * AMPLIFICATION_MAX < packetBytes) return
+    // The coordinator may not have the map open, so every member that knows says so.
+    if (claimed.hasLog && !hasFeature(profile, MAP_ENTRIES) && this.#hasNewChanges())
+      return this.#refuse(incarnation, from, 'ERR_TUTTI_VERSION', SKIPS_CHANGES)
     // A member that cannot decide on a view invites nobody: another group might.
     if (!watch.hasQuorum)
       return this.#wait(incarnation, from, 'no-quorum', watch.waiting(nowMs), watch.quorumLoss.outage(nowMs))

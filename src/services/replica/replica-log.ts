@@ -37,10 +37,16 @@ export class ReplicaLog {
   /** By name. Complete only if `#isScanned`; deliveries keep it up to date. */
   #lastEvents = new Map<string, LastEvent>()
   #isScanned = false
+  #hasNewChanges = false
 
   constructor(journal: Journal, context: MemberContext) {
     this.#journal = journal
     this.#context = context
+  }
+
+  /** This member knows of changes in its log that earlier releases would skip in a replay. */
+  get hasNewChanges(): boolean {
+    return this.#hasNewChanges
   }
 
   delivered(name: string, index: number, isDrop: boolean): void {
@@ -54,6 +60,7 @@ export class ReplicaLog {
 
   /** Takes effect with the next record. */
   raiseFormat(): void {
+    this.#hasNewChanges = true
     this.#journal.port.raiseVersion?.(SEATS_LOG_VERSION)
   }
 
@@ -86,7 +93,7 @@ export class ReplicaLog {
       let loaded = { state, index: saved?.index ?? 0 }
       await this.#scan(firstRecordAfter(checkpoint), upTo, (each, index, change) => {
         if (each !== name) return
-        if (change !== null) applyChange(machine, loaded, change, faults)
+        if (change !== null) this.fitFormat(machine, applyChange(machine, loaded, change, faults))
         else if (index > loaded.index) loaded = { state: machine.initial(), index }
       })
       machine.recalled?.(loaded.state)

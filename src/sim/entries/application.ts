@@ -27,7 +27,13 @@ export class EntryUser implements Application {
     this.process = process
     this.#stage = stage
     this.#note({ type: 'start', host: process.host, isOld: process.isOld })
-    this.#call({ op: 'other' }, async () => this.#joined(await process.join(stage.options), opens))
+    this.#call({ op: 'other' }, async () => {
+      const group = await process.join(stage.options).catch((error: TuttiError) => {
+        // Logs with new changes refuse an older release.
+        if (opens || error.code !== 'ERR_TUTTI_VERSION') throw error
+      })
+      if (group !== undefined) await this.#joined(group, opens)
+    })
   }
 
   get unfinished(): string | undefined {

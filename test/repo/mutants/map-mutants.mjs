@@ -92,6 +92,13 @@ export const mapMutants = [
     tests: ['test/compat/map-entries.test.ts'],
   },
   {
+    name: 'maps: admits an older member to a log with new changes',
+    file: 'src/membership/discovery/admission.ts',
+    find: ' && this.#hasNewChanges())',
+    replace: ' && false)',
+    tests: ['test/compat/map-entries.test.ts'],
+  },
+  {
     name: 'maps: lets an older release open a log with new changes',
     file: 'src/services/replica/replica-log.ts',
     find: 'this.#journal.port.raiseVersion?.(SEATS_LOG_VERSION)',
