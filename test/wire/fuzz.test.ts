@@ -564,6 +564,8 @@ describe('an almost valid control packet', () => {
     ['survey: without a padding', null, { survey: {} }],
     ['instruct: without a ticket', null, { instruct: { action: 3 } }],
     ['instructed: without an instruction', null, { instructed: { outcome: 1 } }],
+    ['approve: in a crash-tolerant group', null, { approve: { nonce: 1, padding: new Uint8Array(448) } }],
+    ['approved: without an approval', null, { approved: { nonce: 1, done: true } }],
     ['surveyed: without a survey', null, { surveyed: { nonce: 0, name: 'x', incarnation: life } }],
     ['surveyed: without a content', null, { surveyed: {} }],
     ['alive: without a probe', null, { alive: { nonce: 0xffffffff, incarnation: life } }],

@@ -367,6 +367,12 @@ function controls(): GoldenControl[] {
       outsider,
     ),
     control('the outcome of an instruction', { instructed: { nonce: 7, outcome: 1 } }, outsider),
+    control(
+      'a request for the subject of an approval',
+      { approve: { nonce: 7, members: [{ name: 'bob', key: base64('0102030405060708') }] } },
+      outsider,
+    ),
+    control('the answer to an approval', { approved: { nonce: 7, missing: 2 } }, outsider),
     control('a report to the head of a section', {
       tally: { origins: [0, 900], received: [12, 4_294_967_295], consumed: [11, 4_294_967_290], urgent: true },
     }),
