@@ -811,7 +811,7 @@ export class ByzantineEngine implements MemberEngine {
       reportsArrivals: true,
       fillsLink: this.#transmitter.fillsLink,
       level: LEVEL,
-      levelSignature: upgrade.announce(this.#nowMs),
+      levelSignature: upgrade.announce(this.#admission.isStandingBy, this.#nowMs),
       isStandingBy: this.#admission.isStandingBy,
       incumbents: this.#peers.incumbents,
       hasLeft: this.#isClosed || this.#handover.isRetired,

@@ -36,9 +36,12 @@ export class Upgrade {
     return this.#signatures.every(each => each !== undefined) ? Buffer.concat(this.#signatures) : undefined
   }
 
-  /** The signature for the next status, or no bytes. A busy member sends up to a hundred a second. */
-  announce(nowMs: number): Uint8Array {
-    if (nowMs < this.#announceAtMs) return NO_BYTES
+  /**
+   * The signature for the next status, or no bytes. A busy member sends up to a hundred a second.
+   * @param isStandingBy  a process of an older release may still run with this key
+   */
+  announce(isStandingBy: boolean, nowMs: number): Uint8Array {
+    if (isStandingBy || nowMs < this.#announceAtMs) return NO_BYTES
     this.#announceAtMs = nowMs + ANNOUNCE_MS
     return this.own
   }

@@ -3,6 +3,7 @@ import { ReplicatedMap } from 'tutti/map'
 import { describe, expect, test, vi } from 'vitest'
 import { ByzantineEngine } from '../../src/byzantine/engine.js'
 import { digestOf } from '../../src/byzantine/roster.js'
+import { Upgrade } from '../../src/byzantine/upgrade.js'
 import { StateTable } from '../../src/services/byzantine/state-table.js'
 import { channelTag, classOfChannel } from '../../src/wire/channel-tags.js'
 import { type App, World } from './world.js'
@@ -145,7 +146,10 @@ describe('replicated states', () => {
     const world = new World()
     const apps = await world.join()
     const maps = await Promise.all(apps.map(open))
+    // The first change carries the certificate of the level, once all have signed it.
+    await world.sim.run(300)
     await world.sim.until(maps[0].set('n', 0))
+    await world.sim.run(20)
     const winners: string[] = []
     maps[0].on('change', (_, __, from) => winners.push(from.name))
     const count = async (map: ReplicatedMap<unknown>) => {
@@ -212,6 +216,29 @@ describe('replicated states', () => {
     await world.sim.run(50)
     expect(new Set(upgrade.mock.contexts).size).toBe(4)
     upgrade.mockRestore()
+  })
+
+  test('B21: a process that stands by does not sign, because an older one may run with its key', async () => {
+    const upgrade = vi.spyOn(StateTable.prototype, 'upgrade')
+    const announce = Upgrade.prototype.announce
+    let older: Upgrade | undefined
+    const withheld = vi.spyOn(Upgrade.prototype, 'announce').mockImplementation(function (this: Upgrade, ...args) {
+      older ??= Object.defineProperty(this, 'certificate', { value: undefined })
+      return this === older ? new Uint8Array() : announce.apply(this, args)
+    })
+    const world = new World()
+    const first = world.start('a')
+    await world.sim.run(100)
+    const [b] = await world.join('bcd')
+    await world.sim.until(first)
+    const map = await open(b)
+    void world.start('a', { host: 'next' }).catch(() => {})
+    await world.sim.run(1_000)
+    await world.sim.until(map.set('k', 1))
+    await world.sim.run(50)
+    const upgrades = upgrade.mock.calls.length
+    for (const spy of [upgrade, withheld]) spy.mockRestore()
+    expect(upgrades).toBe(0)
   })
 
   test('small states get snapshots before they fill a quota, and after the upgrade if they have filled it', () => {

@@ -218,6 +218,13 @@ export const byzantineMutants = [
     tests: ['test/byzantine/admission.test.ts'],
   },
   {
+    name: 'byzantine: B21 a process that stands by signs the level',
+    file: 'src/byzantine/upgrade.ts',
+    find: 'isStandingBy || nowMs',
+    replace: 'nowMs',
+    tests: ['test/byzantine/states.test.ts'],
+  },
+  {
     name: 'byzantine: B21 one signature starts the new rules',
     file: 'src/byzantine/upgrade.ts',
     find: 'this.#names.every((_, rank)',
