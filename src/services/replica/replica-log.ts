@@ -54,8 +54,8 @@ export class ReplicaLog {
   }
 
   /** The log has that change. If earlier releases would skip it in a replay, they must refuse the log. */
-  fitFormat({ extension }: Machine, change: unknown): void {
-    if (typeof change === 'object' && change !== null && extension?.isInChange(change)) this.raiseFormat()
+  fitFormat(machine: Machine, change: unknown): void {
+    if (typeof change === 'object' && change !== null && machine.extension?.isInChange(change)) this.raiseFormat()
   }
 
   /** Takes effect with the next record. */
