@@ -31,6 +31,7 @@ export class EntryUser implements Application {
       const group = await process.join(stage.options).catch((error: TuttiError) => {
         // Logs with new changes refuse an older release.
         if (opens || error.code !== 'ERR_TUTTI_VERSION') throw error
+        process.kill({}, `could not join: ${error.message}`)
       })
       if (group !== undefined) await this.#joined(group, opens)
     })

@@ -127,7 +127,10 @@ class EntriesRun {
     const cluster = this.#cluster
     const host = this.#random.pick(cluster.hosts)
     cluster.start([VISITOR], cluster.options.release)
+    const visitor = cluster.process(VISITOR)!
     await this.#work(this.#random.pick([5, 300]))
+    await cluster.sim.runUntil(() => visitor.group !== undefined || !visitor.isRunning)
+    if (!visitor.isRunning) return cluster.remove(VISITOR)
     await this.#calm()
     if (this.#random.chance(0.5)) await this.#inflict('pause', host)
     await this.#calm()
