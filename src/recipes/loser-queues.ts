@@ -1,6 +1,9 @@
 import type { Group } from 'tutti'
 import { abortable, type Deferred, deferred, onAbort } from '../async.js'
 
+/** In place of a name. */
+const ANYONE = ''
+
 interface Queue {
   /** Names of the members whose last write has lost, in the order of their first loss. */
   readonly losers: string[]
@@ -36,7 +39,7 @@ export class LoserQueues {
 
   won(key: string, member: string): void {
     const losers = this.#queues.get(key)?.losers ?? []
-    if (losers[0] === member) this.#pass(key)
+    if (losers[0] === member || losers[0] === ANYONE) this.#pass(key)
     else if (losers.includes(member)) losers.splice(losers.indexOf(member), 1)
   }
 
@@ -49,6 +52,12 @@ export class LoserQueues {
       const detach = onAbort(this.#group.signal, () => queue.turn.resolve())
       await abortable(queue.turn.promise, signal).finally(detach)
     }
+  }
+
+  /** Waits for the next write of any other member. Only for a key without losers. */
+  yieldTurn(key: string, signal: AbortSignal | undefined): Promise<void> {
+    this.#begin(key, [ANYONE])
+    return this.turn(key, signal)
   }
 
   #begin(key: string, losers: string[]): void {

@@ -14,8 +14,8 @@ const BYZANTINE_TURN_MS = 250
  * Schedules the updates of a map, so that the work is linear and none starves.
  *
  * At one member, the updates of a key run one after the other. Between members they race, and the losers go next (`LoserQueues`). An update that
- * keeps losing all the same claims a lock for its key, and while that lock is claimed, all updates of the key queue for it. The lock triples the
- * round trips, and only provides fairness: every write remains conditional.
+ * keeps losing all the same claims a lock for its key, and while that lock is claimed, each attempt lets another write go first. If they queued for the
+ * lock instead, it would stay claimed for as long as the members compete, and triple the round trips. Every write remains conditional.
  */
 export class UpdateTurns {
   readonly #group: Group
@@ -65,7 +65,7 @@ export class UpdateTurns {
     const lock = `tutti/${this.#state}/${key}`
     for (let losses = 0; losses < OPTIMISTIC_ATTEMPTS || !this.#group.hasLocks; losses++) {
       if (this.#losers.has(key)) await this.#losers.turn(key, signal)
-      if (this.#locks?.isClaimed(lock)) break
+      else if (this.#locks?.isClaimed(lock)) await this.#losers.yieldTurn(key, signal)
       if (await attempt()) return
     }
     const locks = await abortable(this.#openLocks(), signal)
