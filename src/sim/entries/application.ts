@@ -2,6 +2,7 @@ import type { TuttiError } from '../../errors.js'
 import type { Group } from '../../group/group.js'
 import type { ReplicatedMap } from '../../recipes/map.js'
 import type { JoinOptions } from '../../runtime/join-options.js'
+import type { Member } from '../../types.js'
 import type { Application, Process } from '../cluster/process.js'
 import { type Call, COUNTER, type Copy, type Observation, PRIVATE } from './history.js'
 
@@ -20,6 +21,8 @@ export class EntryUser implements Application {
   #pending = 0
   /** The life in which the copy was last known to be current. */
   #currentIn: AbortSignal | undefined
+  /** This member's incarnation at the last 'view' event. */
+  #heardAs: string | undefined
   #isSilent = false
 
   /** @param opens  false: it only joins */
@@ -99,11 +102,8 @@ export class EntryUser implements Application {
   async #joined(group: Group, opens: boolean): Promise<void> {
     group.on('error', ({ code, message }) => this.#note({ type: 'error', message: `${code}: ${message}` }))
     group.on('view', async ({ members }) => {
-      const view = {
-        type: 'view',
-        self: group.self.incarnation,
-        members: members.map(each => each.incarnation),
-      } as const
+      const view = viewOf(group, members)
+      this.#heardAs = view.self
       this.#note(view)
       // The map follows in the same turn, which may bring a further view.
       await Promise.resolve()
@@ -114,12 +114,15 @@ export class EntryUser implements Application {
     const map = await this.process.release.ReplicatedMap.open<number>(group, 'entries')
     this.#map = map
     map.on('discarded', () => this.#note({ type: 'note', text: 'discards its copy' }))
-    if (!this.process.isOld) this.#watch(map).catch(({ message }) => this.#note({ type: 'error', message }))
+    if (!this.process.isOld) this.#watch(group, map).catch(({ message }) => this.#note({ type: 'error', message }))
   }
 
-  async #watch(map: ReplicatedMap<number>): Promise<void> {
-    for await (const { key, value, previous, cause } of map.watch({ initial: true }))
+  async #watch(group: Group, map: ReplicatedMap<number>): Promise<void> {
+    for await (const { key, value, previous, cause } of map.watch({ initial: true })) {
+      // After an exclusion, the listeners get the new view only behind the replay of the log.
+      if (cause === 'left' && this.#heardAs !== group.self.incarnation) this.#note(viewOf(group, group.view.members))
       this.#note({ type: 'event', key, value, previous, cause })
+    }
   }
 
   #call(subject: Call, act: (call: number) => Promise<unknown>): void {
@@ -139,3 +142,9 @@ export class EntryUser implements Application {
     if (!this.#isSilent) this.#stage.record(this.process.id, observation)
   }
 }
+
+const viewOf = ({ self }: Group, members: readonly Member[]): Extract<Observation, { type: 'view' }> => ({
+  type: 'view',
+  self: self.incarnation,
+  members: members.map(each => each.incarnation),
+})
