@@ -39,10 +39,13 @@ export class QuorumReports {
   /** Returns whether `seen` has risen. @param sent  the number of packets so far */
   add(rank: number, seen: number, missed: number, sent: number): boolean {
     const receiver = this.#receivers.get(rank)!
-    if (seen <= receiver.seen || seen > sent) return false
-    receiver.missedLately += Math.max(0, Math.min(distance(missed, receiver.missed), seen - receiver.seen))
-    receiver.seen = seen
-    receiver.missed = missed
+    if (seen < receiver.seen || seen > sent) return false
+    // A repeated report may complete the quorum too, if others have turned out to be exempt since.
+    if (seen > receiver.seen) {
+      receiver.missedLately += Math.max(0, Math.min(distance(missed, receiver.missed), seen - receiver.seen))
+      receiver.seen = seen
+      receiver.missed = missed
+    }
     const all = [...this.#receivers.values()]
     const quorumSeen = all.map(each => (each.peer.isExempt ? sent : each.seen)).sort((a, b) => a - b)[this.#faultsMax]
     if (quorumSeen <= this.seen) return false

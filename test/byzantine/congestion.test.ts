@@ -23,6 +23,15 @@ describe('reports', () => {
     expect(reports).toMatchObject({ seen: 40, missed: 2 })
   })
 
+  test('a repeated report counts when another receiver has turned out to be exempt', () => {
+    const late = { rank: 3, isExempt: false }
+    const reports = new QuorumReports([...peers.slice(0, 2), late], 1)
+    expect(reports.add(1, 100, 0, 100)).toBe(false)
+    late.isExempt = true
+    expect(reports.add(1, 100, 0, 100)).toBe(true)
+    expect(reports.seen).toBe(100)
+  })
+
   test('a liar cannot revive the old losses of an honest receiver', () => {
     const reports = new QuorumReports(peers, 1)
     for (const rank of [1, 2, 3]) reports.add(rank, 100, rank === 1 ? 90 : 0, 100)
