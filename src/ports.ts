@@ -116,6 +116,11 @@ export interface NetworkPort {
    */
   probe(to: Endpoint, bytes: Uint8Array): void
   /**
+   * While the handler has a datagram, returns how long it has waited in this host, or 0 if that is unknown. Congestion
+   * control does not count this time as a queue in the network. A call may cost a system call.
+   */
+  waitedMs?(): number
+  /**
    * Sets the endpoints of the view's members. The list is empty once the member has lost its view; `multicast` then
    * still sends to the endpoints of the last view.
    *

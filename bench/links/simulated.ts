@@ -3,7 +3,7 @@ import type { Group } from '../../src/group/group.js'
 import { openGroup } from '../../src/group/open-group.js'
 import { SeededRandom } from '../../src/sim/random.js'
 import type { Release } from '../../src/sim/release.js'
-import { Simulation } from '../../src/sim/simulation.js'
+import { Simulation, type SimulationOptions } from '../../src/sim/simulation.js'
 import { warnOfUnknownOptions } from '../../src/unknown-options.js'
 import { joinOptionsOf, LinkApplication, type LinkClock, memberName } from './application.js'
 import { figuresOf, type LinkFigures } from './figures.js'
@@ -12,6 +12,8 @@ import { bytesPerMsOf, type LinkScenario } from './scenarios.js'
 export interface SimulatedLinkOptions {
   /** Default: 1. */
   readonly seed?: number | undefined
+  /** As in `SimulationOptions`. */
+  readonly path?: SimulationOptions['path']
   /** Another build, from `loadRelease`, which the last member runs. */
   readonly release?: Pick<Release, 'openGroup'> | undefined
 }
@@ -22,9 +24,9 @@ const QUIET = pino({ enabled: false }, { write() {} })
 
 /** Runs one scenario in the simulator. The figures depend on the seed, and not on the machine. */
 export async function simulateLinks(scenario: LinkScenario, options: SimulatedLinkOptions = {}): Promise<LinkFigures> {
-  warnOfUnknownOptions('simulateLinks', options, new Set(['seed', 'release']))
+  warnOfUnknownOptions('simulateLinks', options, new Set(['seed', 'path', 'release']))
   const names = Array.from({ length: scenario.members }, (_, rank) => memberName(rank))
-  const sim = simulationOf(scenario, options.seed)
+  const sim = simulationOf(scenario, options)
   const groups = await sim.until(Promise.all(names.map((_, rank) => join(sim, scenario, names, rank, options))))
   await sim.run(SETTLE_MS)
 
@@ -45,7 +47,7 @@ export async function simulateLinks(scenario: LinkScenario, options: SimulatedLi
   })
 }
 
-function simulationOf(scenario: LinkScenario, seed: number | undefined): Simulation {
+function simulationOf(scenario: LinkScenario, { seed, path }: SimulatedLinkOptions): Simulation {
   const { members, mbit, slowdown, multicastSlowdown, queueKiB, sendQueueKiB, roundTripMs } = scenario
   const ratesOf = (bytesPerMs: number): { bytesPerMs: number; multicastBytesPerMs: number | undefined } => ({
     bytesPerMs,
@@ -53,6 +55,7 @@ function simulationOf(scenario: LinkScenario, seed: number | undefined): Simulat
   })
   const sim = new Simulation({
     seed,
+    path,
     latencyMs: [roundTripMs / 2, roundTripMs / 2],
     receiveBufferBytes: 2 * 1_024 * scenario.bufferKiB,
     multicast: !scenario.hasPeers,

@@ -127,7 +127,7 @@ export class GroupStream {
   reported(peer: ByzantinePeer, report: ByzantineReport, nowMs: number): void {
     const quorum = this.#quorum
     const { rank } = peer
-    quorum.reported(rank, report)
+    quorum.reported(rank, report, nowMs)
     this.#watch.quorumReported(quorum.control.flight.seen.min, quorum.missed, nowMs)
     const behind = aheadOf(quorum.last, report.seen)
     if (peer.isExempt || behind < 0) return
@@ -136,7 +136,7 @@ export class GroupStream {
     const isOverflowing = this.#watch.isOverflowing(rank, seen, report.missed)
     const straggler = this.#stragglers.get(rank)
     if (straggler !== undefined) {
-      straggler.stream.reported(rank, { ...report, seen: seen - straggler.offset })
+      straggler.stream.reported(rank, { ...report, seen: seen - straggler.offset }, nowMs)
       straggler.isOverflowing = isOverflowing ?? straggler.isOverflowing
       if (isOverflowing === false) straggler.copedAtMs = nowMs
       if (isLate || isOverflowing) straggler.straggledAtMs = nowMs

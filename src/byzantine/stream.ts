@@ -80,10 +80,11 @@ export class PacketStream implements SentPackets {
     return isRequest
   }
 
-  reported(rank: number, { seen, missed }: ByzantineReport): void {
+  /** Reports do not say how long their hosts have delayed them, because a liar could hide a queue that way. */
+  reported(rank: number, { seen, missed }: ByzantineReport, nowMs: number): void {
     const reports = this.#reports
     if (!reports.add(rank, this.#count - aheadOf(this.last, seen), missed, this.#count)) return
-    this.control.flight.reported(0, reports.seen | 0, reports.missed | 0)
+    this.control.flight.reported(0, reports.seen | 0, { missed: reports.missed | 0 }, nowMs)
     this.#ends.splice(0, this.#ends.length - 1 - (this.#count - reports.seen))
     this.#probeAtMs = Number.POSITIVE_INFINITY
     this.#probes = 0

@@ -166,7 +166,7 @@ export class Transmitter {
   }
 
   reported(peer: ByzantinePeer, report: ByzantineReport, nowMs: number): void {
-    if (report.isDirect) this.#backlogs.get(peer.rank)?.stream.reported(peer.rank, report)
+    if (report.isDirect) this.#backlogs.get(peer.rank)?.stream.reported(peer.rank, report, nowMs)
     else this.#group.reported(peer, report, nowMs)
   }
 

@@ -15,7 +15,7 @@ const BURST_MS_MAX = 5
 /** Bounds on the round trip from which the pace and the timeouts are derived. */
 const ROUND_TRIP_MS_MIN = 0.05
 const ROUND_TRIP_MS_MAX = 250
-/** In a large group, a round trip counts as at most this many times the network's delay. */
+/** A round trip counts as at most this many times the network's delay, plus a stall. */
 const ROUND_TRIP_DELAYS_MAX = 2
 /** So many packets may always be in flight, or reports would outnumber them. Pacing holds a smaller window's rate. */
 const FLIGHT_PACKETS_MIN = 4
@@ -144,9 +144,9 @@ export class CongestionControl {
 
   /** How long the reports on the last packet may take. */
   get reportsMs(): number {
-    const { roundTripMs, delayMs } = this.window
-    // In a large group most round trips include the wait for a tail probe, so each wait would lengthen the next one.
-    const boundMs = this.#options.receivers > SMALL_GROUP ? ROUND_TRIP_DELAYS_MAX * delayMs : roundTripMs
+    const { roundTripMs, delayMs, stallMs } = this.window
+    // Under loss most round trips include the wait for a tail probe, so each wait would lengthen the next one.
+    const boundMs = ROUND_TRIP_DELAYS_MAX * delayMs + stallMs
     return Math.min(1.25 * Math.min(roundTripMs, boundMs), ROUND_TRIP_MS_MAX)
   }
 
@@ -183,7 +183,7 @@ export class CongestionControl {
     this.#arrivedBytes = flight.seenBytes
     const roundTripMs = flight.evaluate(nowMs, this.#options.streams.isBehind)
     if (roundTripMs >= 0) window.measured(roundTripMs)
-    const round = flight.takeRound()
+    const round = flight.takeRound(window.isErratic)
     if (round !== null) this.#endRound(round, nowMs)
     if (this.#isBaseProbeDue) this.#baseProbedAtMs = nowMs
     else this.#isBaseProbeDue = nowMs - this.#baseProbedAtMs >= BASE_PROBE_MS

@@ -1,8 +1,12 @@
 import { LowWater } from '../multicast/stability.js'
 import { distance, plus } from '../wire/seqno.js'
+import { UNTIMED } from './host-delay.js'
+import { ReceiverDelays } from './receiver-delays.js'
 
 /** Chance seldom makes a receiver lose more in a round than twice the median of all receivers, plus so many packets. */
 const CHANCE_PACKETS = 2
+/** A longer wait in the hosts counts as a queue, because heartbeats wait in the same sockets. */
+const HOST_MS_MAX = 50
 
 /** The packets of a stream, as far as a `Flight` needs them. */
 export interface SentPackets {
@@ -17,6 +21,13 @@ interface Request {
   /** Bytes of all repairs before it. */
   readonly repairedBytes: number
   sentMs: number
+}
+
+/** What a receiver reports besides the packets that it has: see `Report` in proto/control.proto. */
+export interface Reception {
+  readonly missed?: number | null | undefined
+  readonly behind?: boolean | null | undefined
+  readonly held?: number | null | undefined
 }
 
 /** What the reports of one round trip say about the receiver that fared worst. */
@@ -46,11 +57,13 @@ export class Flight {
   #seenRepairedBytes = 0
   /** By receiver that has reported progress in this turn: what it had seen before. */
   #seenBefore = new Map<number, number>()
-  /** By receiver: its least delay in this round; infinite: it has answered no request. */
+  /** By receiver: its least delay in this round, with all waits; infinite: it has answered no request. */
   readonly #delaysMs: Float64Array
-  /** By receiver: the same without the time for which its reports were held; infinite: none has measured that. */
-  readonly #netDelaysMs: Float64Array
-  /** By receiver: `heldMs` of its last report. */
+  /** The same without the waits for lost reports, and for processes. */
+  readonly #netDelays: ReceiverDelays
+  /** By receiver: the least time that a request and its answer of this turn have spent in the network, or infinite. */
+  readonly #samplesMs: Float64Array
+  /** By receiver: `held` of its last report. */
   readonly #heldMs: Float64Array
   /** By receiver: 1 if it was behind at its last report. */
   readonly #isBehind: Uint8Array
@@ -75,7 +88,8 @@ export class Flight {
     this.#roundFrom = this.#roundUpTo = packets.last
     this.seen = new LowWater(receivers, packets.last)
     this.#delaysMs = new Float64Array(receivers).fill(Number.POSITIVE_INFINITY)
-    this.#netDelaysMs = this.#delaysMs.slice()
+    this.#netDelays = new ReceiverDelays(receivers)
+    this.#samplesMs = this.#delaysMs.slice()
     this.#heldMs = new Float64Array(receivers)
     this.#isBehind = new Uint8Array(receivers)
     this.#isBusy = new Uint8Array(receivers)
@@ -117,25 +131,32 @@ export class Flight {
     return i < requests.length
   }
 
-  /**
-   * @param missed  how many packets of the stream did not reach the receiver in their turn; undefined: unknown
-   * @param heldMs  how much of the report's delay is not the network's; infinite: unknown
-   */
-  reported(receiver: number, seen: number, missed: number | undefined, isBehind = false, heldMs = 0): void {
+  /** @param promptAtMs  as in `HostDelay` */
+  reported(receiver: number, seen: number, reception: Reception | undefined, promptAtMs: number): void {
     const packets = this.#packets
     if (distance(seen, packets.last) > 0) seen = packets.last
     const before = this.seen.of(receiver)
     if (distance(seen, before) <= 0 || distance(packets.last, seen) < 0) return
-    if (missed !== undefined && distance(missed, this.#missed[receiver]) > 0) {
+    const missed = reception?.missed
+    if (missed != null && distance(missed, this.#missed[receiver]) > 0) {
       this.#missed[receiver] = missed
       this.#losers.add(receiver)
     }
-    this.#isBehind[receiver] = isBehind ? 1 : 0
+    const heldMs = reception?.held ?? 0
+    this.#isBehind[receiver] = reception?.behind ? 1 : 0
     this.#heldMs[receiver] = heldMs > 0 ? heldMs : 0
+    if (promptAtMs !== UNTIMED) this.#sample(receiver, before, seen, promptAtMs - this.#heldMs[receiver])
     if (this.#requests.length > 0 && !this.#seenBefore.has(receiver)) this.#seenBefore.set(receiver, before)
     if (!this.seen.raise(receiver, seen)) return
     this.#seenBytes = packets.bytesUpTo(this.seen.min)
     if (this.seen.min === packets.last) this.#seenRepairedBytes = this.#repairedBytes
+  }
+
+  #sample(receiver: number, before: number, seen: number, answeredAtMs: number): void {
+    const request = this.#requests[this.#countUpTo(seen) - 1]
+    if (request === undefined || distance(request.seq, before) <= 0) return
+    const ms = answeredAtMs - request.sentMs
+    if (ms < this.#samplesMs[receiver]) this.#samplesMs[receiver] = ms
   }
 
   /**
@@ -156,9 +177,9 @@ export class Flight {
   }
 
   /**
-   * A receiver has advanced from packet `before` in one turn. A full link spaces requests out, so they are answered one
-   * by one. If several are answered together although none was lost, one of the two processes has stalled, and only the
-   * age of the next request is known to be the network's.
+   * A receiver has advanced from packet `before` in one turn. Not every host knows how long a datagram has waited in
+   * its socket. But a full link spaces requests out, so they are answered one by one. If several are answered together
+   * although none was lost, a process has stalled, and only the age of the next request is known to be the network's.
    */
   #measure(receiver: number, before: number, nowMs: number, isBehind: boolean): void {
     const requests = this.#requests
@@ -168,9 +189,14 @@ export class Flight {
     const hasStalled = to - from > 1 && !this.#losers.has(receiver)
     const delayMs = nowMs - (requests[hasStalled ? to : to - 1]?.sentMs ?? nowMs)
     const silentMs = nowMs - Math.max(this.#answeredAtMs[receiver], requests[from].sentMs)
-    const heldMs = this.#heldMs[receiver]
-    if (hasStalled) this.#stallMs = Math.max(this.#stallMs, silentMs - heldMs)
-    if (Number.isFinite(heldMs)) this.#netDelaysMs[receiver] = Math.min(this.#netDelaysMs[receiver], delayMs - heldMs)
+    const sampleMs = this.#samplesMs[receiver]
+    if (Number.isFinite(sampleMs)) {
+      const heldMs = this.#heldMs[receiver]
+      const wholeMs = nowMs - requests[to - 1].sentMs - heldMs
+      this.#stallMs = Math.max(this.#stallMs, hasStalled ? silentMs - heldMs : Math.min(silentMs, wholeMs - sampleMs))
+      this.#netDelays.add(receiver, Math.min(delayMs - heldMs, Math.max(sampleMs, wholeMs - HOST_MS_MAX)))
+    }
+    this.#samplesMs[receiver] = Number.POSITIVE_INFINITY
     this.#answeredAtMs[receiver] = nowMs
     if (delayMs >= this.#delaysMs[receiver]) return
     this.#delaysMs[receiver] = delayMs
@@ -188,25 +214,28 @@ export class Flight {
   /**
    * Returns the round that is over, and begins the next one.
    *
-   * The wait for a report that replaces a lost one is no delay (Karn's rule). In a large group nearly every round has
-   * such a wait, which would pass for a queue that no smaller window drains. It does count for a receiver that loses
-   * far more than the others: a queue that overflows drops the very requests that would have measured it.
+   * The wait for a report that replaces a lost one is no delay (Karn's rule). Under heavy loss or in a large group,
+   * nearly every round has such a wait, which would pass for a queue that no smaller window drains. It does count for a
+   * receiver that loses far more than the others: a queue that overflows drops the requests that would measure it.
+   * @param isErratic  recent delays have come and gone as no queue does, so only lasting ones count
    */
-  takeRound(): Measurement | null {
+  takeRound(isErratic = false): Measurement | null {
     if (!this.#isRoundOver) return null
     const sent = distance(this.seen.min, this.#roundFrom)
     let [delayMs, lost, isBusy] = [0, 0, true]
     const chanceMax = this.#lostByChanceMax()
     for (let receiver = 0; receiver < this.#missed.length; receiver++) {
       const missed = distance(this.#missed[receiver], this.#missedBefore[receiver])
-      const ms = (missed > chanceMax ? this.#delaysMs : this.#netDelaysMs)[receiver]
+      let ms = this.#netDelays.of(receiver)
+      if (missed > chanceMax && !Number.isFinite(ms)) ms = this.#delaysMs[receiver]
+      else if (isErratic) ms = this.#netDelays.lastingOf(receiver)
       if (Number.isFinite(ms) && ms > delayMs) [delayMs, isBusy] = [ms, this.#isBusy[receiver] === 1]
       lost = Math.max(lost, missed)
     }
     const round = { delayMs, stallMs: this.#stallMs, isBusy, sent, lost: Math.min(lost, sent) }
     this.#stallMs = 0
     this.#delaysMs.fill(Number.POSITIVE_INFINITY)
-    this.#netDelaysMs.fill(Number.POSITIVE_INFINITY)
+    this.#netDelays.endRound()
     this.#missedBefore.set(this.#missed)
     this.#isRoundOver = false
     this.#roundFrom = this.seen.min

@@ -49,6 +49,8 @@ export interface EngineConfig {
   readonly timeOfDayMs: () => number
   /** Returns 32 random bits as an unsigned integer. */
   readonly random: () => number
+  /** How long the datagram that the engine is taking has waited in this host. */
+  readonly waitedMs?: () => number
   /** For this member's reports. */
   readonly sealing?: () => Sealing | undefined
 }

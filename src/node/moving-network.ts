@@ -98,6 +98,10 @@ class MovingNetwork implements NetworkPort {
     this.#current.probe(to, bytes)
   }
 
+  waitedMs(): number {
+    return this.#current.waitedMs()
+  }
+
   setPeers(peers: readonly Endpoint[]): void {
     this.#current.setPeers(peers)
   }

@@ -40,6 +40,8 @@ export interface Libc {
   /** Pointers are numbers here, so that a call allocates no object. */
   recvfrom(fd: number, bytes: number, length: number, flags: number, from: number, fromLength: number): number
   sendto(fd: number, bytes: number, length: number, flags: number, to: number, toLength: number): number
+  ioctl(fd: number, request: number, value: number): number
+  clock_gettime(clock: number, time: number): number
   inet_pton(family: number, text: string, bytes: Uint8Array): number
   /** Only glibc has this function. */
   mallopt: ((option: number, value: number) => number) | undefined
@@ -80,6 +82,8 @@ async function load(): Promise<Libc | undefined> {
       close: lib.func('int close(int)'),
       recvfrom: lib.func('intptr_t recvfrom(int, uintptr_t, size_t, int, uintptr_t, uintptr_t)'),
       sendto: lib.func('intptr_t sendto(int, uintptr_t, size_t, int, uintptr_t, unsigned int)'),
+      ioctl: lib.func('int ioctl(int, unsigned long, uintptr_t)'),
+      clock_gettime: lib.func('int clock_gettime(int, uintptr_t)'),
       inet_pton: lib.func('int inet_pton(int, const char *, void *)'),
       mallopt: optional(() => lib.func('int mallopt(int, int)')),
       pointerBytes: koffi.sizeof('void *'),
@@ -183,7 +187,7 @@ export class NativeSocket {
   }
 }
 
-const LITTLE = new Uint8Array(new Uint16Array([1]).buffer)[0] === 1
+export const LITTLE = new Uint8Array(new Uint16Array([1]).buffer)[0] === 1
 
 /** The structure that describes a filter: a 16-bit count of instructions, and an aligned pointer to them. */
 export function sockFprog(instructions: number, pointer: number, pointerBytes: number): Uint8Array {

@@ -4,6 +4,7 @@ import type { Slab } from '../slab.js'
 import type { Endpoint } from '../types.js'
 import { isSearch } from '../wire/sealed.js'
 import { keepFreedMemory } from './allocator.js'
+import { ArrivalClock } from './arrival-clock.js'
 import { DatagramSender } from './datagram-sender.js'
 import { FailureReports } from './failure-reports.js'
 import {
@@ -124,6 +125,8 @@ export class UdpNetwork implements NetworkPort {
   /** Like `#targets`, but without the peers that are not members. */
   #memberTargets: readonly Endpoint[]
   #handler: NetworkHandler | undefined
+  /** Of the socket that was read last. Undefined without FFI. */
+  #arrivals: ArrivalClock | undefined
   #overflowTimer: NodeJS.Timeout | undefined
   /** Datagrams reported as dropped so far. */
   #overflowed = 0
@@ -287,9 +290,16 @@ export class UdpNetwork implements NetworkPort {
     await Promise.all([this.#sending.promised.close(), this.#receiving?.promised.close()])
   }
 
+  waitedMs(): number {
+    // The descriptor of a closed socket may belong to another file.
+    return this.#handler === undefined ? 0 : (this.#arrivals?.waitedMs() ?? 0)
+  }
+
   #listen({ promised, native }: UdpSocket, multicast: boolean): void {
     const unfiltered = multicast && !this.#ownFiltered
+    const arrivals = native && new ArrivalClock(native)
     const deliver = (bytes: Uint8Array, from: Endpoint, slab?: Slab) => {
+      this.#arrivals = arrivals
       if (unfiltered && this.#isOwn(from)) return
       const packets = this.#search === undefined ? bytes : this.#search.receive(bytes, from, now, this.#handler)
       if (packets !== undefined) this.#handler?.datagram(packets, from, multicast, slab)

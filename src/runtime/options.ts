@@ -229,6 +229,7 @@ export function engineConfigOf(
     hasPeers: options.peers !== undefined,
     timeOfDayMs: () => clock.timeOfDay(),
     random: () => random.next(),
+    waitedMs: () => network.waitedMs?.() ?? 0,
   }
 }
 

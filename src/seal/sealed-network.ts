@@ -154,6 +154,10 @@ export class SealedNetwork implements NetworkPort {
     this.#network.probe(to, sealed)
   }
 
+  waitedMs(): number {
+    return this.#network.waitedMs?.() ?? 0
+  }
+
   reach(endpoints: readonly Endpoint[]): void {
     this.#network.reach(endpoints)
   }

@@ -32,6 +32,8 @@ export interface BufferedPacket {
 export class ReceiveBuffer {
   readonly #bytesMax: number
   #packets: BufferedPacket[] = []
+  /** When each of them arrived. */
+  readonly #arrivedAtMs: number[] = []
   #read = 0
   #bytes = 0
   readonly #pool = new ScribbledPool(SLAB_BYTES, SLABS_MAX, bytes => new Uint8Array(bytes))
@@ -39,6 +41,8 @@ export class ReceiveBuffer {
   #slabUsed = 0
   /** Number of dropped packets since the reader last set it to 0. */
   dropped = 0
+  /** When the last packet that was taken had arrived. */
+  lastArrivedAtMs = 0
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax
@@ -48,13 +52,14 @@ export class ReceiveBuffer {
     return this.#read === this.#packets.length
   }
 
-  put(packet: BufferedPacket): void {
+  put(packet: BufferedPacket, nowMs: number): void {
     if (this.#bytes + packet.length > this.#bytesMax) {
       this.dropped++
       return
     }
     this.#bytes += packet.length
     this.#packets.push(packet)
+    this.#arrivedAtMs.push(nowMs)
   }
 
   /**
@@ -82,8 +87,10 @@ export class ReceiveBuffer {
     }
     this.#bytes -= length
     this.#read = end
+    this.lastArrivedAtMs = this.#arrivedAtMs[end - 1]
     if (this.empty || this.#read >= READ_MAX) {
       this.#packets.splice(0, this.#read)
+      this.#arrivedAtMs.splice(0, this.#read)
       this.#read = 0
     }
     return { bytes, from: first.from, multicast: first.multicast, slab: this.#slab! }

@@ -493,6 +493,10 @@ export class SimNetworkPort implements NetworkPort {
     if (port === undefined && !this.process.stopped && !this.#isClosed) this.#network.misdirected(to)
   }
 
+  waitedMs(): number {
+    return this.process.waitedMs
+  }
+
   probe(to: Endpoint, bytes: Uint8Array): void {
     if (this.process.stopped || this.#isClosed) return
     this.#network.probe(this, to, bytes)

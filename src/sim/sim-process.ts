@@ -30,6 +30,8 @@ export class SimProcess implements ClockHost {
   readonly #onTurn: (process: SimProcess) => void
   /** Called for each packet that reaches a socket. */
   onArrival: ((packet: BufferedPacket) => void) | undefined
+  /** How long the last datagram has waited in its socket. The path `datagrams` has no FFI, and does not know. */
+  waitedMs = 0
   #handler: NetworkHandler | undefined
   #refusals: Endpoint[] = []
   #deferred: (() => void)[] = []
@@ -122,8 +124,8 @@ export class SimProcess implements ClockHost {
   arrive(packet: BufferedPacket): void {
     if (this.#stopped || this.#isDeaf) return
     this.onArrival?.(packet)
-    if (packet.multicast) this.#multicasts.put(packet)
-    else this.#unicasts.put(packet)
+    if (packet.multicast) this.#multicasts.put(packet, this.nowMs)
+    else this.#unicasts.put(packet, this.nowMs)
     this.reschedule()
   }
 
@@ -188,6 +190,7 @@ export class SimProcess implements ClockHost {
     let reads = 0
     for (; reads < READS_MAX && !buffer.empty && !this.#isDeaf; reads++) {
       const { bytes, from, multicast, slab } = buffer.take(this.#coupled)
+      if (this.path === 'trains') this.waitedMs = this.nowMs - buffer.lastArrivedAtMs
       handler.datagram(bytes, from, multicast, slab)
     }
     if (buffer.dropped > 0) {

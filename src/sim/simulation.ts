@@ -50,6 +50,11 @@ export interface SimulationOptions extends Impairment {
    * it gets a new one.
    */
   readonly reusesPorts?: boolean
+  /**
+   * The `path` of every member, as in `stats()`. With `datagrams`, a host also does not know how long a datagram has
+   * waited in its socket. By default, a quarter of the members have that path.
+   */
+  readonly path?: 'trains' | 'datagrams' | undefined
 }
 
 export interface CrashOptions {
@@ -101,15 +106,19 @@ export class Simulation {
   readonly #lifeOf = new Map<SimNetworkPort, Life>()
   readonly #voters: Voters = new Map()
   readonly #disks: Disks
+  readonly #path: SimulationOptions['path']
   #outsider: Outsider | undefined
 
   constructor(options: SimulationOptions = {}) {
-    const { seed = 1, latencyMs = [0.05, 0.5], bytesPerMs = 125_000, ...others } = options
+    const { seed = 1, latencyMs = [0.05, 0.5], bytesPerMs = 125_000, path, ...others } = options
     const { packetBytes = 1400, receiveBufferBytes = 212_992, links, multicast = true, reusesPorts, ...always } = others
     if (!Number.isSafeInteger(seed) || seed < 0)
       throw new RangeError(`seed must be an integer from 0 to 2^53 - 1, not ${seed}`)
     if (typeof multicast !== 'boolean') throw new TypeError(`multicast must be true or false, not ${multicast}`)
+    if (path !== undefined && path !== 'trains' && path !== 'datagrams')
+      throw new TypeError(`path must be 'trains' or 'datagrams', not ${path}`)
     preloadByzantineMode(openByzantineMode)
+    this.#path = path
     this.seed = seed
     this.#random = new SeededRandom(seed)
     this.#world = new SimWorld(() => this.#lives.some(life => life.process.urgent))
@@ -195,7 +204,8 @@ export class Simulation {
   ): { ports: Ports; attach(group: Group): Group } {
     const signatures = options.byzantine && this.#signatures.open(options.name, checkOptions(group, options).byzantine!)
     const random = this.#random.fork()
-    const path = random.chance(0.75) ? 'trains' : 'datagrams'
+    const usualPath = random.chance(0.75) ? 'trains' : 'datagrams'
+    const path = this.#path ?? usualPath
     const { receiveBufferBytes } = this.#network.options
     const ordinal = this.#lives.length
     const process = new SimProcess(name, this.#world, random, path, receiveBufferBytes, () => this.#turn(ordinal))

@@ -121,7 +121,9 @@ export class DirectStream {
     const reader = new StreamReader({ ...shape, rank: 0, messageBytesMax, assembly, readsSwitches: true }, sink)
     const recovery = this.#recovery
     const parkedBytes = () => environment.parked.of('told', peer.incarnation)
-    this.incoming = new ReceiveStream({ ...shape, rank: PEER, reportPackets, recovery, counters, parkedBytes }, reader)
+    const { hostDelay } = environment
+    const options = { rank: PEER, reportPackets, recovery, counters, parkedBytes, hostDelay, ...shape }
+    this.incoming = new ReceiveStream(options, reader)
     this.#probed = this.out.window.last
     this.adopt(environment.view())
   }
@@ -155,9 +157,12 @@ export class DirectStream {
     // A network can return this member's own packets.
     if (viewTagOf(bytes, at) !== this.inTag) return countDrop(this.#environment.counters, 'own')
     incoming.stable(stableOf(bytes, at))
+    if (flagsOf(bytes, at) & ARRIVAL_REQUEST) {
+      this.#isRequested = true
+      incoming.requested(seqOf(bytes, at), nowMs)
+    }
     incoming.receivePacket(seqOf(bytes, at), slab, at, nowMs)
     this.#environment.bulkStreams.received(1, lengthOf(bytes, at))
-    if (flagsOf(bytes, at) & ARRIVAL_REQUEST) this.#isRequested = true
     this.#read()
   }
 
@@ -172,7 +177,8 @@ export class DirectStream {
       const { congestion } = this.out.throttle
       if (congestion !== null && streams) congestion.streamsAtReceiver = Math.min(streams, MEMBERS_MAX)
       this.out.noteBusy(0, report.busy === true)
-      if (this.out.acknowledge(0, serial(received ?? 0), serial(consumed ?? 0), report)) this.#packed()
+      const promptAtMs = this.#environment.hostDelay.promptAtMs(report.waited, nowMs)
+      if (this.out.acknowledge(0, serial(received ?? 0), serial(consumed ?? 0), report, promptAtMs)) this.#packed()
     } else if (nack != null) {
       this.#tailProbe.nacked(nowMs)
       this.#recovery.nacked(PEER, nack, nowMs)
@@ -194,7 +200,7 @@ export class DirectStream {
     if (this.#isRequested) bulkStreams.note(this.inTag, nowMs)
     if (this.#isRequested || incoming.isReportDue) {
       const streams = this.#isRequested ? bulkStreams.count(nowMs) : undefined
-      const report = { streams, behind: bulkStreams.isBehind, busy: reading.isBusy, ...incoming.report }
+      const report = { streams, behind: bulkStreams.isBehind, busy: reading.isBusy, ...incoming.report(nowMs) }
       control(this.peer.endpoint, this.inTag, { report })
       incoming.reported()
       this.#isRequested = false

@@ -1,4 +1,5 @@
 import { BulkStreams } from '../congestion/bulk-streams.js'
+import { HostDelay } from '../congestion/host-delay.js'
 import { RateLimit } from '../congestion/rate-limit.js'
 import type { EngineConfig } from '../contract/config.js'
 import type { Counters } from '../contract/counters.js'
@@ -21,6 +22,7 @@ export interface Environment {
   /** Null: the member has no `bytesPerSecondMax`. */
   readonly rateLimit: RateLimit | null
   readonly bulkStreams: BulkStreams
+  readonly hostDelay: HostDelay
   /** A multicast leaves once for each other member. */
   readonly hasPeers: boolean
   readonly counters: Counters
@@ -46,6 +48,7 @@ export function environmentOf(
     windowBytesMax,
     rateLimit: bytesPerSecondMax === undefined ? null : new RateLimit(bytesPerSecondMax, config.overheadBytes),
     bulkStreams: new BulkStreams(),
+    hostDelay: new HostDelay(config.waitedMs),
     hasPeers,
     counters,
     outbox,

@@ -1,4 +1,5 @@
 import type { BulkStreams } from '../congestion/bulk-streams.js'
+import type { HostDelay } from '../congestion/host-delay.js'
 import type { Counters } from '../contract/counters.js'
 import type { RoundTrip } from '../multicast/round-trip.js'
 import type { Stability } from '../multicast/stability.js'
@@ -28,7 +29,7 @@ export interface Feedback {
   /** A control frame of member `rank`. Returns false if it is of another kind. */
   receive(rank: number, body: Control, nowMs: number): boolean
   /** The report that leaves with a train of so many packets, if one is due now or soon. */
-  piggybackFor(packets: number): (() => ControlBody) | null
+  piggybackFor(packets: number): ((nowMs: number) => ControlBody) | null
   /** Some member is not known to have this one's last packet, or the window is closed. */
   probeTail(nowMs: number): void
   /** Sends what is due at the end of a turn. */
@@ -51,12 +52,8 @@ export interface FeedbackOptions {
   readonly tailProbe: TailProbe
   readonly roundTrip: RoundTrip
   readonly bulkStreams: BulkStreams
+  readonly hostDelay: HostDelay
   readonly reading: BusyWatch
-  /**
-   * Whether reports tell the sender how long they were held back. In a small view, a round seldom depends on a report
-   * that makes up for a lost one.
-   */
-  readonly reportsHeld: boolean
   readonly counters: Counters
   readonly random: () => number
   /** The last packet of `origin` that this member holds in sequence. */
@@ -65,7 +62,7 @@ export interface FeedbackOptions {
   parked(origins: readonly number[]): number[] | undefined
   /** Member `origin` has sent packets up to `last`, according to member `source`. */
   exists(origin: number, last: number, source: number): void
-  /** Member `rank` has received and read this one's stream up to these packets. */
-  acknowledge(rank: number, received: number, consumed: number, arrivals?: ArrivalReport): void
+  /** Member `rank` has received and read this one's stream up to these packets. See `SendStream.acknowledge`. */
+  acknowledge(rank: number, received: number, consumed: number, arrivals?: ArrivalReport, promptAtMs?: number): void
   control(to: Endpoint | null, body: ControlBody): void
 }

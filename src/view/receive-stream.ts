@@ -1,3 +1,4 @@
+import { type HostDelay, UNTIMED } from '../congestion/host-delay.js'
 import { type Counters, countDrop } from '../contract/counters.js'
 import { BEYOND, DUPLICATE, ReceiveWindow } from '../multicast/receive-window.js'
 import type { Slab } from '../slab.js'
@@ -19,6 +20,7 @@ export interface ReceiveStreamOptions {
   readonly reportPackets: number
   readonly recovery: LossRecovery
   readonly counters: Counters
+  readonly hostDelay: HostDelay
   /** See `ParkedBytes.of`. */
   parkedBytes(): number
 }
@@ -32,8 +34,6 @@ export class ReceiveStream {
   wasRepaired = false
   /** The sender waits for a report. */
   isReportWanted = false
-  /** A request for a report has arrived at its first attempt, and no report has left since. */
-  hasFreshRequest = false
   /** The sender has released packets that are missing here. No member can resend them. */
   isBroken = false
   /** Number of packets that did not arrive in their turn. */
@@ -41,6 +41,8 @@ export class ReceiveStream {
   readonly #options: ReceiveStreamOptions
   /** The highest packet that has arrived, or that a later packet of its sender shows to be lost. */
   #seen: number
+  /** When the last request for a report reached this host; UNTIMED: a report has left since. */
+  #requestedAtMs = UNTIMED
   /** Last packet of the last report. */
   #reported: number
   /** Last packet received when the last turn ended. */
@@ -60,12 +62,22 @@ export class ReceiveStream {
     const { window } = this
     const { first, count, offsets, slab } = train
     this.stable(train.stable)
-    if (train.flags & ARRIVAL_REQUEST && distance(plus(first, count - 1), this.#seen) > 0) this.hasFreshRequest = true
+    if (train.flags & ARRIVAL_REQUEST) this.requested(plus(first, count - 1), nowMs)
     const appended = window.append(train)
     if (appended > 0) this.#seen = window.last
     if (first <= 0 && first + appended > 0) this.#options.counters.sequenceWraps++
     for (let i = appended; i < count; i++) this.#insert(plus(first, i), slab, offsets[i], nowMs)
     this.#requestGaps()
+  }
+
+  /** Packet `seq` is about to be added, and requests a report. A resent packet says nothing about the path's delay. */
+  requested(seq: number, nowMs: number): void {
+    if (distance(seq, this.#seen) > 0) this.#requestedAtMs = this.#options.hostDelay.arrivedAtMs(nowMs)
+  }
+
+  /** How long the last request has waited for its report; infinite: none waits. */
+  waitedMs(nowMs: number): number {
+    return nowMs - this.#requestedAtMs
   }
 
   /** Adds one packet, which lies at `offset` in `slab`. */
@@ -153,15 +165,18 @@ export class ReceiveStream {
   }
 
   /** The numbers of a report to the sender. */
-  get report(): tutti.Report.$Properties {
-    const { window, reader, ahead, missed } = this
+  report(nowMs: number): tutti.Report.$Properties {
+    const { window, reader, ahead } = this
+    const missed = this.missed || undefined
     const parked = this.#options.parkedBytes()
-    return { received: window.received, consumed: reader.consumed, ahead, missed: missed || undefined, parked }
+    const waited = this.#requestedAtMs === UNTIMED ? undefined : this.waitedMs(nowMs)
+    return { received: window.received, consumed: reader.consumed, ahead, missed, parked, waited }
   }
 
   reported(): void {
     this.#reported = this.reader.consumed
-    this.isReportWanted = this.hasFreshRequest = false
+    this.isReportWanted = false
+    this.#requestedAtMs = UNTIMED
   }
 
   /** Passes packets in sequence, up to packet `limit`, to their orders. */

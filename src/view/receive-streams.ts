@@ -34,6 +34,12 @@ export class ReceiveStreams {
     }
   }
 
+  /** How long the requests of these streams have waited for a report; undefined if none waits. */
+  waits(origins: readonly number[], nowMs: number): number[] | undefined {
+    const waits = origins.map(origin => this.of(origin)?.waitedMs(nowMs) ?? Number.POSITIVE_INFINITY)
+    return waits.some(Number.isFinite) ? waits : undefined
+  }
+
   #add(rank: number): ReceiveStream {
     const stream = this.#create(rank)
     this.#byRank[rank] = stream

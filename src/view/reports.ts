@@ -69,9 +69,10 @@ export class Reports implements Feedback {
   }
 
   receive(rank: number, { report, announce, beat, tally }: Control, nowMs: number): boolean {
-    const { acknowledge, exists, incoming, stability } = this.#options
+    const { acknowledge, exists, incoming, stability, hostDelay } = this.#options
     if (report) {
-      acknowledge(rank, serial(report.received ?? 0), serial(report.consumed ?? 0), report)
+      const promptAtMs = hostDelay.promptAtMs(report.waited, nowMs)
+      acknowledge(rank, serial(report.received ?? 0), serial(report.consumed ?? 0), report, promptAtMs)
       this.#options.out.noteBusy(rank, report.busy === true)
       if (report.asks) this.#safe.isStableWanted = true
     } else if (announce) {
@@ -86,8 +87,8 @@ export class Reports implements Feedback {
 
   /** A status or an urgent report of member `rank`. */
   #status(rank: number, status: tutti.Beat.$Properties, nowMs: number): void {
-    const { received, consumed, ahead, missed, behind, parked } = status
-    const { topology, counters, exists, stability, acknowledge, rank: self } = this.#options
+    const { received, consumed, ahead, missed, behind, parked, waited } = status
+    const { topology, counters, exists, stability, acknowledge, hostDelay, rank: self } = this.#options
     const { size } = topology
     if (received?.length !== size || consumed?.length !== size) return countDrop(counters, 'malformed')
     // A member that is cut off from a sender learns here which packets exist, and which member can resend them.
@@ -95,18 +96,15 @@ export class Reports implements Feedback {
       exists(origin, serial(last), rank)
       stability.holds(rank, origin, serial(last))
     }
-    acknowledge(rank, serial(received[self]), serial(consumed[self]), {
-      ahead: ahead?.[self],
-      missed: missed?.[self],
-      behind,
-      parked: parked?.[self],
-    })
+    const arrivals = { ahead: ahead?.[self], missed: missed?.[self], behind, parked: parked?.[self] }
+    const promptAtMs = hostDelay.promptAtMs(waited?.[self], nowMs)
+    acknowledge(rank, serial(received[self]), serial(consumed[self]), arrivals, promptAtMs)
     this.#options.out.noteBusy(rank, status.busy === true)
     if (status.asks) this.#safe.isRequested = true
     this.#heartbeats.received(rank, status, nowMs)
   }
 
-  piggybackFor(packets: number): (() => ControlBody) | null {
+  piggybackFor(packets: number): ((nowMs: number) => ControlBody) | null {
     const { delivery, incoming, out } = this.#options
     if (!this.#areToAll || packets < PIGGYBACK_PACKETS_MIN || out.throttle.areBytesScarce) return null
     if (!this.#isPiggybacked && (delivery.hasSafeNews || this.#safe.isRequested)) return this.#piggyback
@@ -114,9 +112,9 @@ export class Reports implements Feedback {
     return null
   }
 
-  readonly #piggyback = (): ControlBody => {
+  readonly #piggyback = (nowMs: number): ControlBody => {
     this.#isPiggybacked = true
-    return { beat: this.#digest() }
+    return { beat: this.#digest(nowMs) }
   }
 
   probeTail(): void {
@@ -131,11 +129,11 @@ export class Reports implements Feedback {
       this.#report(nowMs)
       if (!this.#areToAll && this.#safe.isStableDue(out.received.min, out.lastSafe)) this.probeTail()
     }
-    if (this.#heartbeats.isDue(nowMs)) this.#heartbeats.send(() => this.#digest(), nowMs)
+    if (this.#heartbeats.isDue(nowMs)) this.#heartbeats.send(() => this.#digest(nowMs), nowMs)
   }
 
   #report(nowMs: number): void {
-    const { delivery, incoming, contacts, stability, bulkStreams, reportsHeld, control } = this.#options
+    const { delivery, incoming, contacts, stability, bulkStreams, control } = this.#options
     const safe = this.#safe
     const isSafeReport = safe.due(delivery.hasSafeNews, delivery.isSafeWaiting, nowMs)
     const isSafeDue = isSafeReport && (safe.asks || !this.#isPiggybacked)
@@ -145,7 +143,8 @@ export class Reports implements Feedback {
     for (const each of incoming.all) if (each.isReportDue) due++
     // Spreads come last. On Node.js 20, fields that follow a leading spread give each object a hidden class of its own,
     // which fills the old generation and makes every property access of the encoder miss its inline cache.
-    if (this.#areToAll && (isSafeDue || due > 1)) return control(null, { beat: { asks: safe.asks, ...this.#digest() } })
+    if (this.#areToAll && (isSafeDue || due > 1))
+      return control(null, { beat: { asks: safe.asks, ...this.#digest(nowMs) } })
     if (due === 0 && !isSafeDue) return
     for (const each of incoming.all) {
       const { window, rank } = each
@@ -153,21 +152,21 @@ export class Reports implements Feedback {
       if (!each.isReportDue && !isAwaited) continue
       const asks = isAwaited && safe.asks
       const busy = this.#options.reading.isBusy
-      const held = reportsHeld && !each.hasFreshRequest ? Number.POSITIVE_INFINITY : undefined
-      control(contacts.endpoints[rank], { report: { asks, behind: bulkStreams.isBehind, busy, held, ...each.report } })
+      control(contacts.endpoints[rank], { report: { asks, behind: bulkStreams.isBehind, busy, ...each.report(nowMs) } })
       each.reported()
     }
   }
 
   /** For every stream, the last packet received and the last one that the application has read. */
-  #digest(): tutti.Beat.$Properties {
+  #digest(nowMs: number): tutti.Beat.$Properties {
     const { contacts, incoming, delivery, bulkStreams } = this.#options
     const received = contacts.endpoints.map((_, rank) => this.#options.received(rank))
     const consumed = received.map((_, rank) => delivery.reader(rank).consumed)
-    for (const each of incoming.all) each.reported()
     const origins = [...received.keys()]
+    const waited = incoming.waits(origins, nowMs)
+    for (const each of incoming.all) each.reported()
     const parked = this.#options.parked(origins)
     const busy = this.#options.reading.isBusy
-    return { received, consumed, parked, behind: bulkStreams.isBehind, busy, ...incoming.arrivals(origins) }
+    return { received, consumed, parked, waited, behind: bulkStreams.isBehind, busy, ...incoming.arrivals(origins) }
   }
 }

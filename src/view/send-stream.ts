@@ -1,3 +1,5 @@
+import type { Reception } from '../congestion/flight.js'
+import { UNTIMED } from '../congestion/host-delay.js'
 import type { Throttle } from '../congestion/throttle.js'
 import type { SendProgress } from '../contract/events.js'
 import type { Outbox } from '../contract/outbox.js'
@@ -44,11 +46,8 @@ export interface SendStreamOptions {
 }
 
 /** What a receiver reports besides its two packet numbers: see `Report` in proto/control.proto. */
-export interface ArrivalReport {
+export interface ArrivalReport extends Reception {
   readonly ahead?: number | null | undefined
-  readonly missed?: number | null | undefined
-  readonly behind?: boolean | null | undefined
-  readonly held?: number | null | undefined
   readonly parked?: number | null | undefined
 }
 
@@ -350,8 +349,15 @@ export class SendStream {
   /**
    * Member `rank` has received packets up to `received`, and has read or parked them up to `consumed`. Returns true if
    * the pending message is completely packed now.
+   * @param promptAtMs  as in `HostDelay`
    */
-  acknowledge(rank: number, received: number, consumed: number, arrivals?: ArrivalReport): boolean {
+  acknowledge(
+    rank: number,
+    received: number,
+    consumed: number,
+    arrivals?: ArrivalReport,
+    promptAtMs = UNTIMED,
+  ): boolean {
     const { window } = this
     const { last, capacity } = window
     // A member that reports packets which this one never sent has received forged ones. The real ones still count, or
@@ -361,8 +367,7 @@ export class SendStream {
     const isKept = (seq: number) => distance(last, seq) >= 0 && distance(last, seq) <= capacity
     if (!isKept(received) || !isKept(consumed)) return false
     const seen = plus(received, Math.min(arrivals?.ahead ?? 0, capacity))
-    const flight = this.throttle.congestion?.flight
-    flight?.reported(rank, seen, arrivals?.missed ?? undefined, arrivals?.behind === true, arrivals?.held ?? 0)
+    this.throttle.congestion?.flight.reported(rank, seen, arrivals, promptAtMs)
     this.received.raise(rank, received)
     const hasRisen = this.consumed.raise(rank, consumed)
     if (this.consumed.of(rank) === consumed) this.read.reported(rank, window.bytesUpTo(consumed), arrivals?.parked ?? 0)

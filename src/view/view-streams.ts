@@ -4,7 +4,6 @@ import { countDrop } from '../contract/counters.js'
 import type { SendProgress } from '../contract/events.js'
 import { windowOf } from '../multicast/flow-control.js'
 import type { ReceiveWindow } from '../multicast/receive-window.js'
-import { SMALL_GROUP } from '../multicast/round-trip.js'
 import type { SendWindow } from '../multicast/send-window.js'
 import { Stability } from '../multicast/stability.js'
 import { TailProbe } from '../multicast/tail-probe.js'
@@ -154,7 +153,7 @@ export class ViewStreams {
     this.incoming = new ReceiveStreams(size, rank => {
       const parkedBytes = () => this.#parkedBytes(rank)
       return new ReceiveStream(
-        { ...shape, rank, reportPackets, recovery, counters, parkedBytes },
+        { ...shape, rank, reportPackets, recovery, counters, parkedBytes, hostDelay: environment.hostDelay },
         delivery.reader(rank),
       )
     })
@@ -171,14 +170,14 @@ export class ViewStreams {
         tailProbe: this.#tailProbe,
         roundTrip: recovery.roundTrip,
         bulkStreams: environment.bulkStreams,
+        hostDelay: environment.hostDelay,
         reading: environment.reading,
-        reportsHeld: size > SMALL_GROUP && throttle.congestion !== null,
         counters,
         random: environment.random,
         received: origin => this.#received(origin),
         parked: origins => (environment.parked.isEmpty ? undefined : origins.map(origin => this.#parkedBytes(origin))),
         exists: (origin, last, source) => this.#exists(origin, last, source === origin),
-        acknowledge: (member, received, consumed, arrivals) => this.#acknowledge(member, received, consumed, arrivals),
+        acknowledge: this.#acknowledge.bind(this),
         control,
       },
       nowMs,
@@ -298,7 +297,7 @@ export class ViewStreams {
       const { groupTag } = this.#environment
       const { tag: viewTag, packetBytes } = this.view
       const frame = { groupTag, viewTag, rank: this.rank, packetBytes }
-      for (const packet of encodeControl(status(), frame)) out.piggyback(packet)
+      for (const packet of encodeControl(status(nowMs), frame)) out.piggyback(packet)
     }
     out.emit()
   }
@@ -393,8 +392,8 @@ export class ViewStreams {
     this.#environment.counters.fragmentsRepaired++
   }
 
-  #acknowledge(rank: number, received: number, consumed: number, arrivals?: ArrivalReport): void {
-    const isPacked = this.out.acknowledge(rank, received, consumed, arrivals)
+  #acknowledge(rank: number, received: number, consumed: number, arrivals?: ArrivalReport, promptAtMs?: number): void {
+    const isPacked = this.out.acknowledge(rank, received, consumed, arrivals, promptAtMs)
     this.#stability.told(this.rank, this.out.received.min)
     if (isPacked) this.#packed()
   }

@@ -2,6 +2,8 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import { Flight } from '../../src/congestion/flight.js'
 import { FIRST_SEQ, plus } from '../../src/wire/seqno.js'
 
+const BELATED = { waitedMs: Number.POSITIVE_INFINITY }
+
 const seq = (count: number) => plus(FIRST_SEQ, count - 1)
 let count: number
 let flight: Flight
@@ -14,8 +16,9 @@ function sendTen(nowMs: number): void {
   flight.sent(nowMs)
 }
 
-function report(receiver: number, seen: number, nowMs: number, missed = 0, heldMs = 0): number {
-  flight.reported(receiver, seq(seen), missed, false, heldMs)
+/** @param waitedMs  how long the request and the report have waited in the hosts; infinite: it answers no request */
+function report(receiver: number, seen: number, nowMs: number, missed = 0, { held = 0, waitedMs = 0 } = {}): number {
+  flight.reported(receiver, seq(seen), { missed, held }, nowMs - waitedMs)
   return flight.evaluate(nowMs)
 }
 
@@ -93,7 +96,7 @@ describe('a round', () => {
 
   test('says whether the receiver with the longest delay was behind', () => {
     report(0, 10, 1)
-    flight.reported(1, seq(10), 0, true)
+    flight.reported(1, seq(10), { behind: true }, 9)
     flight.evaluate(9)
     expect(flight.takeRound()).toMatchObject({ delayMs: 9, isBusy: true })
   })
@@ -105,21 +108,51 @@ describe('a round', () => {
   })
 })
 
+describe('a report that has waited in the hosts', () => {
+  test('shows a stall, and only the rest is a delay', () => {
+    report(0, 10, 2)
+    report(1, 10, 20, 0, { waitedMs: 17 })
+    expect(flight.takeRound()).toMatchObject({ delayMs: 3, stallMs: 17 })
+  })
+
+  test('shows a queue too if it has waited for very long', () => {
+    report(0, 10, 2)
+    report(1, 10, 200, 0, { waitedMs: 197 })
+    expect(flight.takeRound()).toMatchObject({ delayMs: 150 })
+  })
+})
+
+test.each([
+  [false, [1, 20, 20, 20]],
+  [true, [1, 1, 1, 20]],
+])('with erratic delays (%s), the rounds of a new queue have the delays %j', (isErratic, expected) => {
+  start(1)
+  report(0, 30, 3)
+  flight.takeRound()
+  const delaysMs = [1, 1, 1, 20, 20, 20].map((ms, round) => {
+    sendTen(100 * (round + 1))
+    report(0, count, 100 * (round + 1) + ms)
+    return flight.takeRound(isErratic)!.delayMs
+  })
+  expect(delaysMs.slice(2)).toEqual(expected)
+})
+
 describe('a report that was held back', () => {
   test.each([
     [17, 3],
-    [Number.POSITIVE_INFINITY, 2],
     [Number.NaN, 20],
     [-5, 20],
-  ])('for %f ms makes a delay of %i ms', (heldMs, delayMs) => {
+  ])('for %f ms makes a delay of %i ms', (held, delayMs) => {
     report(0, 10, 2)
-    report(1, 10, 20, 0, heldMs)
-    expect(flight.takeRound()).toMatchObject({ delayMs })
+    report(1, 10, 20, 0, { held })
+    expect(flight.takeRound()).toMatchObject({ delayMs, stallMs: 0 })
   })
+})
 
-  test('shows no stall', () => {
+describe('a report that replaces a lost one', () => {
+  test('shows neither a delay nor a stall', () => {
     report(0, 10, 2)
-    report(1, 30, 40, 0, Number.POSITIVE_INFINITY)
+    report(1, 30, 40, 0, BELATED)
     expect(flight.takeRound()).toMatchObject({ delayMs: 2, stallMs: 0 })
   })
 
@@ -129,7 +162,7 @@ describe('a report that was held back', () => {
   ])('with five losses, where the others have %i, makes a delay of %i ms', (missed, delayMs) => {
     start(3)
     for (const receiver of [0, 1]) report(receiver, 10, 2, missed)
-    report(2, 10, 20, 5, Number.POSITIVE_INFINITY)
+    report(2, 10, 20, 5, BELATED)
     expect(flight.takeRound()).toMatchObject({ delayMs, lost: 5 })
   })
 })

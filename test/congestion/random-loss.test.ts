@@ -30,7 +30,7 @@ describe.each([
       expect(view.transfer(SENDER, 1_500, 500)).toBeGreaterThan(5_000)
       const { window, reportsMs } = congestionOf(view)
       expect(window.delayMs).toBeLessThan(3)
-      expect(reportsMs).toBeLessThanOrEqual(2.5 * window.delayMs)
+      expect(reportsMs).toBeLessThanOrEqual(1.25 * (2 * window.delayMs + window.stallMs))
     },
     120_000,
   )
@@ -43,4 +43,15 @@ describe.each([
     expect(view.transfer(SENDER, 3_000)).toSatisfy((rate: number) => rate > 7_500 && rate < 10_000)
     expect(congestionOf(view).window.bytes).toBeLessThan(8 * 12_500)
   })
+})
+
+test.each([
+  [4, 0.2],
+  [8, 0.2],
+])('nor does the sender in a view of %i members that lose %f of all packets', (members, loss) => {
+  const view = new BareView(members, undefined)
+  view.run(500)
+  view.transfer(1, 300)
+  for (const host of view.hosts) host.loss = loss
+  expect(view.transfer(1, 3_000, 2_000)).toBeGreaterThan(2_000)
 })

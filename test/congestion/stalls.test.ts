@@ -1,9 +1,13 @@
-import { LINK_SCENARIOS, type LinkScenario, simulateLinks } from 'tutti/bench'
+import { LINK_SCENARIOS, type LinkScenario, type SimulatedLinkOptions, simulateLinks } from 'tutti/bench'
 import { describe, expect, test } from 'vitest'
 import { FULL } from '../tier.js'
 
-async function goodputOf(name: string, changes: Partial<LinkScenario> = {}): Promise<number> {
-  const figures = await simulateLinks({ ...LINK_SCENARIOS.find(each => each.name === name)!, ...changes })
+async function goodputOf(
+  name: string,
+  changes: Partial<LinkScenario> = {},
+  options: SimulatedLinkOptions = {},
+): Promise<number> {
+  const figures = await simulateLinks({ ...LINK_SCENARIOS.find(each => each.name === name)!, ...changes }, options)
   expect(figures).toMatchObject({ exclusions: 0, leaderLosses: 0 })
   return figures.goodput
 }
@@ -13,8 +17,27 @@ describe('while processes wait for a processor', () => {
     expect(await goodputOf('loss1-stalls/8M')).toBeGreaterThan(0.7)
   })
 
+  const LOSSY = { loss: 0.05, stallMsMax: 12, stallShare: 0.5 }
+  const STARVED = { stallMsMax: 16, stallShare: 0.95, measureMs: 2_000 }
+
+  test('hosts that know how long datagrams have waited keep a lossy link busy', async () => {
+    expect(
+      await goodputOf('four/8M', { ...LOSSY, warmUpMs: 1_000, measureMs: 500 }, { path: 'trains' }),
+    ).toBeGreaterThan(0.7)
+  })
+
+  test.runIf(FULL).each([
+    ['four/8M', 'trains', STARVED, 0.8],
+    ['followers-four/8M', 'trains', STARVED, 0.6],
+    ['direct/8M', 'trains', LOSSY, 0.6],
+    ['direct/8M', 'datagrams', LOSSY, 0.45],
+    ['four/8M', 'datagrams', LOSSY, 0.5],
+  ] as const)('%s keeps its rate on the path %s', async (name, path, changes, goodputMin) => {
+    expect(await goodputOf(name, { measureMs: 2_000, ...changes }, { path })).toBeGreaterThan(goodputMin)
+  })
+
   test.runIf(FULL)('senders that run only for moments keep their pace', async () => {
-    expect(await goodputOf('four/8M', { stallMsMax: 16, stallShare: 0.95, measureMs: 2_000 })).toBeGreaterThan(0.55)
+    expect(await goodputOf('four/8M', STARVED)).toBeGreaterThan(0.55)
   })
 
   test.runIf(FULL)('senders with small windows do not take the stalls for a queue', async () => {

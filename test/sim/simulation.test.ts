@@ -182,6 +182,12 @@ it('a join that is refused rejects, and leaves no process behind', async () => {
   expect(() => sim.crash('a')).toThrow('no live member is named a')
 })
 
+it.for(['trains', 'datagrams'] as const)('the option path gives every member the path %s', async path => {
+  const sim = new Simulation({ path })
+  for (const name of 'abcdef') expect((await sim.join('orders', { name })).stats().path).toBe(path)
+  expect(() => new Simulation({ path: 'train' as never })).toThrow("path must be 'trains' or 'datagrams', not train")
+})
+
 it.for([true, false])('a restarted member has its old endpoint only with reusesPorts: %s', async reusesPorts => {
   const sim = new Simulation({ reusesPorts })
   const { endpoint } = (await sim.join('orders', { name: 'a' })).self

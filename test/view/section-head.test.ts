@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { UNTIMED } from '../../src/congestion/host-delay.js'
 import { SeededRandom } from '../../src/sim/random.js'
 import { SectionHead } from '../../src/view/sections/section-head.js'
 import { FIRST_SEQ, plus } from '../../src/wire/seqno.js'
@@ -19,7 +20,16 @@ function reportedLosses(packets: number, loses: (member: number, packet: number)
       head.add(
         member,
         ORIGIN,
-        { received, consumed: received, parked: 0, ahead: 0, missed: count, behind: false, answeredAtMs: 0 },
+        {
+          received,
+          consumed: received,
+          parked: 0,
+          ahead: 0,
+          missed: count,
+          behind: false,
+          answeredAtMs: 0,
+          promptAtMs: 0,
+        },
         true,
       )
     head.endTurn(0)
@@ -43,23 +53,25 @@ test('the earlier losses of one member hide at most four of another', () => {
   expect(reportedLosses(120, loses).slice(-3)).toEqual([100, 106, 116])
 })
 
-test('a report says how long ago the member that has seen least answered', () => {
-  const held: number[] = []
-  const head = new SectionHead(0, 1, (_, __, heldMs) => held.push(heldMs))
-  const tally = (member: number, packets: number, nowMs: number, answeredAtMs = nowMs) => {
+test('a report says how long the answer of the member that has seen least has waited', () => {
+  const waits: (number | undefined)[][] = []
+  const head = new SectionHead(0, 1, (_, { waited, held }) => waits.push([waited, held]))
+  const tally = (member: number, packets: number, nowMs: number, promptAtMs = nowMs) => {
     const received = plus(FIRST_SEQ, packets)
-    const position = { received, consumed: received, parked: 0, ahead: 0, missed: 0, behind: false, answeredAtMs }
+    const times = { promptAtMs, answeredAtMs: promptAtMs === UNTIMED ? UNTIMED : nowMs }
+    const position = { received, consumed: received, parked: 0, ahead: 0, missed: 0, behind: false, ...times }
     head.add(member, ORIGIN, position, true)
     head.endTurn(nowMs)
-    return held.at(-1)
+    return waits.at(-1)
   }
   tally(0, 10, 1)
-  expect(tally(1, 10, 4)).toBe(0)
-  // The next answer of member 1 is lost, and the one after it makes up for that.
+  // Member 1 has waited for a processor.
+  expect(tally(1, 10, 4, 2)).toEqual([2, 0])
+  // Its next answer is lost, and the one after it makes up for that.
   tally(0, 20, 5)
-  expect(tally(1, 30, 8)).toBe(3)
+  expect(tally(1, 30, 8)).toEqual([0, 3])
   // The answer of member 0 is lost too, and it repeats its numbers after a tail probe.
-  expect(tally(0, 30, 15, Number.NEGATIVE_INFINITY)).toBe(7)
-  tally(0, 40, 20, Number.NEGATIVE_INFINITY)
-  expect(tally(1, 40, 20, Number.NEGATIVE_INFINITY)).toBe(Number.POSITIVE_INFINITY)
+  expect(tally(0, 30, 15, UNTIMED)).toEqual([0, 7])
+  tally(0, 40, 20, UNTIMED)
+  expect(tally(1, 40, 20, UNTIMED)).toEqual([undefined, undefined])
 })

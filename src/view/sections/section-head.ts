@@ -1,3 +1,4 @@
+import { UNTIMED } from '../../congestion/host-delay.js'
 import { LowWater } from '../../multicast/stability.js'
 import { distance, FIRST_SEQ, plus } from '../../wire/seqno.js'
 import { UNREAD_BYTES_MAX } from '../read-marks.js'
@@ -16,21 +17,30 @@ export interface ReportedPosition {
   readonly behind: boolean
 }
 
-/** A member's position, and when it answered a request with it; minus infinity: it was not an answer. */
+/** A member's position. Its times are UNTIMED if it answers no request. */
 export interface MemberPosition extends ReportedPosition {
+  /** When the head read it. */
   readonly answeredAtMs: number
+  /** As in `HostDelay`. */
+  readonly promptAtMs: number
 }
 
-/** @param heldMs  how long ago the member that has seen least answered its last request; infinite: unknown */
-type Forward = (origin: number, lowest: ReportedPosition, heldMs: number) => void
+/** The lowest numbers of a section, with the waits of the member that has seen least if it has answered a request. */
+export interface SectionPosition extends ReportedPosition {
+  readonly waited?: number
+  readonly held?: number
+}
+
+type Forward = (origin: number, lowest: SectionPosition, nowMs: number) => void
 
 /** What the members of a section have of one stream, and what its origin has been told. */
 interface Minimum {
   readonly received: LowWater
   readonly consumed: LowWater
   readonly seen: LowWater
-  /** By member: `answeredAtMs` of the report that last raised `seen`. */
+  /** By member: the times of the report that last raised `seen`. */
   readonly answeredAtMs: Float64Array
+  readonly promptAtMs: Float64Array
   /** By member. Until its first report, it may have parked any number of bytes. */
   readonly parked: Uint32Array
   /** By member: how many packets it has missed, and how many of them the reports so far cover. */
@@ -61,7 +71,7 @@ export class SectionHead {
   add(
     member: number,
     origin: number,
-    { received, consumed, parked, ahead, missed, behind, answeredAtMs }: MemberPosition,
+    { received, consumed, parked, ahead, missed, behind, answeredAtMs, promptAtMs }: MemberPosition,
     isUrgent: boolean,
   ): void {
     const minimum = this.#minimumOf(origin)
@@ -71,7 +81,10 @@ export class SectionHead {
     minimum.consumed.raise(place, consumed)
     if (minimum.consumed.of(place) === consumed) minimum.parked[place] = parked
     const seen = plus(received, ahead)
-    if (distance(seen, minimum.seen.of(place)) > 0) minimum.answeredAtMs[place] = answeredAtMs
+    if (distance(seen, minimum.seen.of(place)) > 0) {
+      minimum.answeredAtMs[place] = answeredAtMs
+      minimum.promptAtMs[place] = promptAtMs
+    }
     if (minimum.seen.raise(place, seen)) minimum.behind = behind
     if (distance(missed, minimum.missed[place]) > 0) minimum.missed[place] = missed
     const { told } = minimum
@@ -97,9 +110,7 @@ export class SectionHead {
       const ahead = Math.max(0, distance(seen.min, received.min))
       const numbers = { received: received.min, consumed: consumed.min, parked: Math.max(...minimum.parked) }
       minimum.told = { ahead, missed: plus(told.missed, lost), behind, ...numbers }
-      // The lowest number may have waited here for another member whose tally was lost.
-      const answeredAtMs = Math.max(...seen.lowest.map(place => minimum.answeredAtMs[place]))
-      this.#forward(origin, minimum.told, nowMs - answeredAtMs)
+      this.#forward(origin, Object.assign(waitsOf(minimum, nowMs), minimum.told), nowMs)
     }
     this.#due.clear()
   }
@@ -116,7 +127,8 @@ export class SectionHead {
         received: new LowWater(reporters, BEFORE),
         consumed: new LowWater(reporters, BEFORE),
         seen: new LowWater(reporters, BEFORE),
-        answeredAtMs: new Float64Array(reporters).fill(Number.NEGATIVE_INFINITY),
+        answeredAtMs: new Float64Array(reporters).fill(UNTIMED),
+        promptAtMs: new Float64Array(reporters).fill(UNTIMED),
         parked: new Uint32Array(reporters).fill(UNREAD_BYTES_MAX),
         missed: new Int32Array(reporters),
         covered: new Int32Array(reporters),
@@ -127,6 +139,14 @@ export class SectionHead {
     }
     return minimum
   }
+}
+
+/** The lowest number has waited for processes, and perhaps here for another member whose tally was lost. */
+function waitsOf({ seen, answeredAtMs, promptAtMs }: Minimum, nowMs: number): Pick<SectionPosition, 'waited' | 'held'> {
+  const { lowest } = seen
+  const latestOf = (times: Float64Array): number => Math.max(...lowest.map(place => times[place]))
+  const atMs = latestOf(answeredAtMs)
+  return atMs === UNTIMED ? {} : { waited: atMs - latestOf(promptAtMs), held: nowMs - atMs }
 }
 
 /**

@@ -1,3 +1,4 @@
+import { HostDelay, UNTIMED } from '../../congestion/host-delay.js'
 import { countDrop } from '../../contract/counters.js'
 import { STATUS_MS } from '../../multicast/tail-probe.js'
 import type { Control } from '../../wire/control-codec.js'
@@ -8,11 +9,13 @@ import { Heartbeats } from '../heartbeats.js'
 import { SafeReports } from '../safe-reports.js'
 import type { ArrivalReport } from '../send-stream.js'
 import { OverdueReports } from './overdue-reports.js'
-import { type ReportedPosition, SectionHead } from './section-head.js'
+import { SectionHead, type SectionPosition } from './section-head.js'
 import { UnstableStreams } from './unstable-streams.js'
 
 /** Tail probes are this far apart for each other member that is sending, which bounds their rate in the group. */
 const PROBE_SPACING_MS = 0.5
+/** For the reports that a head passes to itself. */
+const NO_SOCKET = new HostDelay()
 
 /**
  * Feedback in a view with followers: docs/internals/large-groups.md.
@@ -95,7 +98,7 @@ export class SectionReports implements Feedback {
   receive(rank: number, { tally, report, announce, beat }: Control, nowMs: number): boolean {
     let isSound = true
     if (tally) isSound = this.#tallied(rank, tally, nowMs)
-    else if (report) isSound = this.#reported(rank, report)
+    else if (report) isSound = this.#reported(rank, report, nowMs)
     else if (announce) this.#probed(rank, announce)
     else if (beat) isSound = this.#status(rank, beat, nowMs)
     else return false
@@ -108,29 +111,30 @@ export class SectionReports implements Feedback {
     const { topology, rank: self } = this.#options
     if (topology.headOf(rank) !== self || !this.#areStreams(origins!, received!, consumed!)) return false
     if (origins!.includes(rank)) return false
-    this.#collect(rank, tally, nowMs)
+    this.#collect(rank, tally, this.#options.hostDelay, nowMs)
     return true
   }
 
   /** Passes the tally of a member of this one's section to the head. */
-  #collect(rank: number, tally: tutti.Tally.$Properties, nowMs: number): void {
-    const { origins, received, consumed, ahead, missed, behind, belated, parked, urgent } = tally
+  #collect(rank: number, tally: tutti.Tally.$Properties, hostDelay: HostDelay, nowMs: number): void {
+    const { origins, received, consumed, ahead, missed, behind, waited, parked, urgent } = tally
     for (const [i, origin] of origins!.entries()) {
       const arrivals = { ahead: ahead?.[i] ?? 0, missed: serial(missed?.[i] ?? 0), behind: behind === true }
       const position = { received: serial(received![i]), consumed: serial(consumed![i]), ...arrivals }
-      const answeredAtMs = belated?.[i] ? Number.NEGATIVE_INFINITY : nowMs
-      this.#head!.add(rank, origin, { parked: parked?.[i] ?? 0, answeredAtMs, ...position }, urgent === true)
+      const promptAtMs = hostDelay.promptAtMs(waited?.[i], nowMs)
+      const times = { promptAtMs, answeredAtMs: promptAtMs === UNTIMED ? UNTIMED : nowMs }
+      this.#head!.add(rank, origin, { parked: parked?.[i] ?? 0, ...times, ...position }, urgent === true)
     }
   }
 
-  #reported(rank: number, report: tutti.Report.$Properties): boolean {
-    const { topology, acknowledge } = this.#options
+  #reported(rank: number, report: tutti.Report.$Properties, nowMs: number): boolean {
+    const { topology, acknowledge, hostDelay } = this.#options
     const [received, consumed] = [serial(report.received ?? 0), serial(report.consumed ?? 0)]
     if (report.section) {
       if (topology.headOf(rank) !== rank) return false
-      this.#acknowledgeSection(rank, received, consumed, report)
+      this.#acknowledgeSection(rank, received, consumed, report, hostDelay.promptAtMs(report.waited, nowMs))
     } else {
-      acknowledge(rank, received, consumed, { ahead: report.ahead, held: report.held, parked: report.parked })
+      acknowledge(rank, received, consumed, { ahead: report.ahead, parked: report.parked })
       this.#options.out.noteBusy(rank, report.busy === true)
       this.#overdue.answered(rank, received, consumed, report.asks === true)
       if (report.asks) this.#safe.isStableWanted = true
@@ -138,10 +142,16 @@ export class SectionReports implements Feedback {
     return true
   }
 
-  #acknowledgeSection(head: number, received: number, consumed: number, arrivals: ArrivalReport): void {
+  #acknowledgeSection(
+    head: number,
+    received: number,
+    consumed: number,
+    arrivals: ArrivalReport,
+    promptAtMs: number,
+  ): void {
     const { topology, acknowledge, rank: self } = this.#options
     for (let rank = topology.firstOf(head); rank <= head; rank++)
-      if (rank !== self) acknowledge(rank, received, consumed, arrivals)
+      if (rank !== self) acknowledge(rank, received, consumed, arrivals, promptAtMs)
   }
 
   #probed(origin: number, { last, stable, sections, waiting }: tutti.Announce.$Properties): void {
@@ -223,19 +233,19 @@ export class SectionReports implements Feedback {
     this.#safe.due(delivery.hasSafeNews, delivery.isSafeWaiting, nowMs)
     delivery.hasSafeNews = false
     // The core asks on behalf of all, and its heartbeats pass the answers on.
-    if (this.#safe.asks && !this.#isFollower) this.#askOrigins()
+    if (this.#safe.asks && !this.#isFollower) this.#askOrigins(nowMs)
     if (due.size === 0) return
     this.#tally([...due], true, nowMs)
     for (const origin of due) this.#fresh.delete(origin)
     due.clear()
   }
 
-  #askOrigins(): void {
+  #askOrigins(nowMs: number): void {
     const { incoming, stability, contacts, control } = this.#options
     for (const origin of this.#unstable.origins) {
       const stream = incoming.of(origin)
       if (stream === undefined || stability.isStable(origin, stream.window.received)) continue
-      const { received, consumed, parked } = stream.report
+      const { received, consumed, parked } = stream.report(nowMs)
       control(contacts.endpoints[origin], {
         report: { received, consumed, parked, busy: this.#options.reading.isBusy, asks: true },
       })
@@ -244,8 +254,7 @@ export class SectionReports implements Feedback {
 
   #answerDirectly(): void {
     if (this.#dueDirectly.size === 0) return
-    const { out, incoming, delivery, stability, contacts, reportsHeld, control } = this.#options
-    const held = reportsHeld ? Number.POSITIVE_INFINITY : undefined
+    const { out, incoming, delivery, stability, contacts, control } = this.#options
     for (const origin of this.#dueDirectly) {
       // A wedged member reports nothing new (C1), but shows that it is reachable.
       const received = out.isWedged ? stability.of(origin) : this.#options.received(origin)
@@ -253,7 +262,7 @@ export class SectionReports implements Feedback {
       const ahead = out.isWedged ? 0 : incoming.of(origin)?.ahead
       const parked = this.#options.parked([origin])?.[0]
       const busy = this.#options.reading.isBusy
-      control(contacts.endpoints[origin], { report: { received, consumed, ahead, held, parked, busy } })
+      control(contacts.endpoints[origin], { report: { received, consumed, ahead, parked, busy } })
     }
     this.#dueDirectly.clear()
   }
@@ -264,26 +273,17 @@ export class SectionReports implements Feedback {
     const consumed = origins.map(origin => delivery.reader(origin).consumed)
     const parked = this.#options.parked(origins)
     const arrivals = { behind: bulkStreams.isBehind, ...incoming.arrivals(origins) }
-    const tally = { origins, received, consumed, parked, urgent, belated: this.#takeBelated(origins), ...arrivals }
-    if (this.#head === null) control(contacts.endpoints[topology.headOf(rank)], { tally })
-    else this.#collect(rank, tally, nowMs)
-  }
-
-  /** By origin: whether the tally that leaves now answers no request. Undefined: it answers one of each. */
-  #takeBelated(origins: readonly number[]): boolean[] | undefined {
-    const { incoming, reportsHeld } = this.#options
-    if (!reportsHeld) return undefined
-    const belated = origins.map(origin => incoming.of(origin)?.hasFreshRequest !== true)
+    const tally = { origins, received, consumed, parked, urgent, waited: incoming.waits(origins, nowMs), ...arrivals }
     for (const origin of origins) incoming.of(origin)?.reported()
-    return belated.includes(true) ? belated : undefined
+    if (this.#head === null) control(contacts.endpoints[topology.headOf(rank)], { tally })
+    else this.#collect(rank, tally, NO_SOCKET, nowMs)
   }
 
-  #forward(origin: number, lowest: ReportedPosition, heldMs: number): void {
-    const { rank, contacts, reportsHeld, control } = this.#options
-    const held = reportsHeld && heldMs > 0 ? heldMs : undefined
-    const report = { section: true, held, ...lowest, missed: lowest.missed || undefined }
-    if (origin === rank) this.#acknowledgeSection(rank, lowest.received, lowest.consumed, report)
-    else control(contacts.endpoints[origin], { report })
+  #forward(origin: number, lowest: SectionPosition, nowMs: number): void {
+    const { rank, contacts, control } = this.#options
+    const { received, consumed, missed, waited } = lowest
+    if (origin === rank) this.#acknowledgeSection(rank, received, consumed, lowest, NO_SOCKET.promptAtMs(waited, nowMs))
+    else control(contacts.endpoints[origin], { report: { section: true, ...lowest, missed: missed || undefined } })
   }
 
   #endPeriod(nowMs: number): void {
