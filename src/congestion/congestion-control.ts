@@ -183,7 +183,7 @@ export class CongestionControl {
     this.#arrivedBytes = flight.seenBytes
     const roundTripMs = flight.evaluate(nowMs, this.#options.streams.isBehind)
     if (roundTripMs >= 0) window.measured(roundTripMs)
-    const round = flight.takeRound(window.isErratic)
+    const round = flight.takeRound()
     if (round !== null) this.#endRound(round, nowMs)
     if (this.#isBaseProbeDue) this.#baseProbedAtMs = nowMs
     else this.#isBaseProbeDue = nowMs - this.#baseProbedAtMs >= BASE_PROBE_MS

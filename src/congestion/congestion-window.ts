@@ -85,6 +85,8 @@ export class CongestionWindow {
   #yieldedMs = 0
   /** The share of the recent rounds in which the delay fell by more than a queue can. */
   #fallShare = 0
+  /** The part of an erratic delay that has not lasted, and so may be a stall. */
+  #doubtfulMs = 0
   /** The shares of the recent rounds in which the network was the limit, and in which a busy process was. */
   #linkShare = 0
   #busyShare = 0
@@ -145,6 +147,7 @@ export class CongestionWindow {
     const hasFallen = this.#hasQueue && delayMs < ERRATIC_FALL * this.delayMs
     this.#fallShare += ((hasFallen ? 1 : 0) - this.#fallShare) / 32
     this.delayMs = delayMs
+    this.#doubtfulMs = this.isErratic ? Math.max(0, delayMs - round.lastingDelayMs) : 0
     const stallMs = Math.min(round.stallMs, STALL_MS_MAX)
     this.stallMs += (stallMs - this.stallMs) / (stallMs > this.stallMs ? 4 : 16)
   }
@@ -166,7 +169,7 @@ export class CongestionWindow {
    * random loss.
    */
   get #hasSureQueue(): boolean {
-    return this.#queueMs > Math.max(JITTER_MS, this.stallMs)
+    return this.#queueMs - this.#doubtfulMs > Math.max(JITTER_MS, this.stallMs)
   }
 
   get #targetMs(): number {
@@ -214,6 +217,7 @@ export class CongestionWindow {
       this.#leastQueueMs = Math.min(this.#leastQueueMs, LEAST_QUEUE_MARGIN * 2 * this.#queueMs)
       return bytes + this.#increase(streams)
     }
+    if (excessMs <= this.#doubtfulMs) return bytes + this.#packetBytes
     if (this.#longRounds++ === 0) [this.#yieldedBytes, this.#yieldedMs] = [bytes, delayMs]
     const isExcessive = this.#queueMs >= CONTESTED_MS_MAX
     if (isExcessive && this.#longRounds >= NEW_PATH_ROUNDS && bytes <= this.#bytesMin(streams)) return this.#restart()

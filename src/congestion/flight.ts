@@ -35,6 +35,8 @@ export interface Measurement {
   /** The round trip that the network has caused, and for how long a process was seen to stall. */
   readonly delayMs: number
   readonly stallMs: number
+  /** The delay that a receiver has had throughout the last three rounds. */
+  readonly lastingDelayMs: number
   /** The delay is that of a process that has too much to read. */
   readonly isBusy: boolean
   /** In packets. */
@@ -190,13 +192,15 @@ export class Flight {
     const delayMs = nowMs - (requests[hasStalled ? to : to - 1]?.sentMs ?? nowMs)
     const silentMs = nowMs - Math.max(this.#answeredAtMs[receiver], requests[from].sentMs)
     const sampleMs = this.#samplesMs[receiver]
+    this.#samplesMs[receiver] = Number.POSITIVE_INFINITY
     if (Number.isFinite(sampleMs)) {
       const heldMs = this.#heldMs[receiver]
-      const wholeMs = nowMs - requests[to - 1].sentMs - heldMs
-      this.#stallMs = Math.max(this.#stallMs, hasStalled ? silentMs - heldMs : Math.min(silentMs, wholeMs - sampleMs))
-      this.#netDelays.add(receiver, Math.min(delayMs - heldMs, Math.max(sampleMs, wholeMs - HOST_MS_MAX)))
+      const hostMs = nowMs - requests[to - 1].sentMs - heldMs - sampleMs
+      if (hasStalled) this.#stallMs = Math.max(this.#stallMs, silentMs - heldMs)
+      // The link stays busy during a wait that is shorter than its queue.
+      else if (hostMs >= sampleMs) this.#stallMs = Math.max(this.#stallMs, Math.min(silentMs, hostMs))
+      this.#netDelays.add(receiver, Math.min(delayMs - heldMs, sampleMs + Math.max(0, hostMs - HOST_MS_MAX)))
     }
-    this.#samplesMs[receiver] = Number.POSITIVE_INFINITY
     this.#answeredAtMs[receiver] = nowMs
     if (delayMs >= this.#delaysMs[receiver]) return
     this.#delaysMs[receiver] = delayMs
@@ -217,22 +221,22 @@ export class Flight {
    * The wait for a report that replaces a lost one is no delay (Karn's rule). Under heavy loss or in a large group,
    * nearly every round has such a wait, which would pass for a queue that no smaller window drains. It does count for a
    * receiver that loses far more than the others: a queue that overflows drops the requests that would measure it.
-   * @param isErratic  recent delays have come and gone as no queue does, so only lasting ones count
    */
-  takeRound(isErratic = false): Measurement | null {
+  takeRound(): Measurement | null {
     if (!this.#isRoundOver) return null
     const sent = distance(this.seen.min, this.#roundFrom)
-    let [delayMs, lost, isBusy] = [0, 0, true]
+    let [delayMs, lastingDelayMs, lost, isBusy] = [0, 0, 0, true]
     const chanceMax = this.#lostByChanceMax()
     for (let receiver = 0; receiver < this.#missed.length; receiver++) {
       const missed = distance(this.#missed[receiver], this.#missedBefore[receiver])
       let ms = this.#netDelays.of(receiver)
       if (missed > chanceMax && !Number.isFinite(ms)) ms = this.#delaysMs[receiver]
-      else if (isErratic) ms = this.#netDelays.lastingOf(receiver)
       if (Number.isFinite(ms) && ms > delayMs) [delayMs, isBusy] = [ms, this.#isBusy[receiver] === 1]
+      const lastingMs = Math.min(ms, this.#netDelays.lastingOf(receiver))
+      if (Number.isFinite(lastingMs)) lastingDelayMs = Math.max(lastingDelayMs, lastingMs)
       lost = Math.max(lost, missed)
     }
-    const round = { delayMs, stallMs: this.#stallMs, isBusy, sent, lost: Math.min(lost, sent) }
+    const round = { delayMs, lastingDelayMs, stallMs: this.#stallMs, isBusy, sent, lost: Math.min(lost, sent) }
     this.#stallMs = 0
     this.#delaysMs.fill(Number.POSITIVE_INFINITY)
     this.#netDelays.endRound()

@@ -37,7 +37,7 @@ class Path {
       for (let packet = lost; packet < sent; packet++) if (this.#random.chance(this.loss)) lost++
       window.measured(delayMs)
       const round = { delayMs, stallMs, isBusy, sent, lost, wasLimited, streams: 1, bytesPerMs: window.bytes / delayMs }
-      window.adjust(round, 2_097_152)
+      window.adjust({ lastingDelayMs: delayMs, ...round }, 2_097_152)
       sums.share += rate / bytesPerMs / rounds
       sums.delayMs += delayMs / rounds
     }
@@ -132,4 +132,19 @@ describe('the congestion window', () => {
       expect([path.window.bytes, path.window.isLinkLimited]).toEqual([2_097_152, false])
     },
   )
+})
+
+test('among erratic delays, only one that lasts shrinks the window', () => {
+  const window = new CongestionWindow(46 * PACKET, PACKET)
+  window.measured(0.5)
+  const growthAfter = (delayMs: number, lastingDelayMs: number) => {
+    const { bytes } = window
+    const usual = { stallMs: 0, isBusy: false, sent: 40, lost: 0, wasLimited: true, streams: 1, bytesPerMs: 5_000 }
+    window.adjust({ delayMs, lastingDelayMs, ...usual }, 2_097_152)
+    return window.bytes - bytes
+  }
+  for (const delayMs of [20, 1, 20, 1, 20, 1]) growthAfter(delayMs, 1)
+  expect(window.isErratic).toBe(true)
+  expect(growthAfter(20, 1)).toBe(PACKET)
+  expect(growthAfter(20, 20)).toBeLessThan(0)
 })

@@ -71,7 +71,7 @@ describe('a round', () => {
     expect(report(0, 10, 2, 3)).toBeNaN()
     expect(flight.takeRound()).toBeNull()
     expect(report(1, 10, 7, 1)).toBe(7)
-    expect(flight.takeRound()).toEqual({ delayMs: 7, stallMs: 0, isBusy: false, sent: 10, lost: 3 })
+    expect(flight.takeRound()).toEqual({ delayMs: 7, lastingDelayMs: 7, stallMs: 0, isBusy: false, sent: 10, lost: 3 })
   })
 
   test('lasts until a request is answered that was sent in it, and counts the least delay of each receiver', () => {
@@ -115,6 +115,12 @@ describe('a report that has waited in the hosts', () => {
     expect(flight.takeRound()).toMatchObject({ delayMs: 3, stallMs: 17 })
   })
 
+  test('shows no stall if the queue has lasted longer', () => {
+    report(0, 10, 2)
+    report(1, 10, 20, 0, { waitedMs: 8 })
+    expect(flight.takeRound()).toMatchObject({ delayMs: 12, stallMs: 0 })
+  })
+
   test('shows a queue too if it has waited for very long', () => {
     report(0, 10, 2)
     report(1, 10, 200, 0, { waitedMs: 197 })
@@ -122,19 +128,16 @@ describe('a report that has waited in the hosts', () => {
   })
 })
 
-test.each([
-  [false, [1, 20, 20, 20]],
-  [true, [1, 1, 1, 20]],
-])('with erratic delays (%s), the rounds of a new queue have the delays %j', (isErratic, expected) => {
+test('a delay is lasting when a receiver has had it for three rounds', () => {
   start(1)
   report(0, 30, 3)
   flight.takeRound()
-  const delaysMs = [1, 1, 1, 20, 20, 20].map((ms, round) => {
+  const lastingMs = [1, 20, 20, 20, 5].map((ms, round) => {
     sendTen(100 * (round + 1))
     report(0, count, 100 * (round + 1) + ms)
-    return flight.takeRound(isErratic)!.delayMs
+    return flight.takeRound()!.lastingDelayMs
   })
-  expect(delaysMs.slice(2)).toEqual(expected)
+  expect(lastingMs.slice(1)).toEqual([0, 1, 20, 5])
 })
 
 describe('a report that was held back', () => {

@@ -72,9 +72,9 @@ export const congestionMutants = [
   },
   {
     name: 'congestion: takes every erratic delay for a queue',
-    file: 'src/congestion/flight.ts',
-    find: 'else if (isErratic)',
-    replace: 'else if (false)',
-    tests: ['test/congestion/flight.test.ts'],
+    file: 'src/congestion/congestion-window.ts',
+    find: 'if (excessMs <= this.#doubtfulMs)',
+    replace: 'if (false)',
+    tests: ['test/congestion/congestion-window.test.ts'],
   },
 ]
