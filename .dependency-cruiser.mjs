@@ -78,7 +78,10 @@ const LAYERS = {
     node: true,
     packages: ['pino'],
   },
-  index: { layers: [...BELOW_RUNTIME, 'seal', 'byzantine', 'runtime', 'services', 'group', 'node'], node: true },
+  index: {
+    layers: [...BELOW_RUNTIME, 'copies', 'seal', 'byzantine', 'runtime', 'services', 'group', 'node'],
+    node: true,
+  },
   'byzantine-backups': {
     layers: ['errors', 'ports', 'log', 'byzantine', 'runtime', 'services/byzantine/backup', 'node'],
   },

@@ -24,7 +24,7 @@ interface Request {
 }
 
 /** What a receiver reports besides the packets that it has: see `Report` in proto/control.proto. */
-export interface Reception {
+export interface ReportDetails {
   readonly missed?: number | null | undefined
   readonly behind?: boolean | null | undefined
   readonly held?: number | null | undefined
@@ -134,18 +134,18 @@ export class Flight {
   }
 
   /** @param promptAtMs  as in `HostDelay` */
-  reported(receiver: number, seen: number, reception: Reception | undefined, promptAtMs: number): void {
+  reported(receiver: number, seen: number, details: ReportDetails | undefined, promptAtMs: number): void {
     const packets = this.#packets
     if (distance(seen, packets.last) > 0) seen = packets.last
     const before = this.seen.of(receiver)
     if (distance(seen, before) <= 0 || distance(packets.last, seen) < 0) return
-    const missed = reception?.missed
+    const missed = details?.missed
     if (missed != null && distance(missed, this.#missed[receiver]) > 0) {
       this.#missed[receiver] = missed
       this.#losers.add(receiver)
     }
-    const heldMs = reception?.held ?? 0
-    this.#isBehind[receiver] = reception?.behind ? 1 : 0
+    const heldMs = details?.held ?? 0
+    this.#isBehind[receiver] = details?.behind ? 1 : 0
     this.#heldMs[receiver] = heldMs > 0 ? heldMs : 0
     if (promptAtMs !== UNTIMED) this.#sample(receiver, before, seen, promptAtMs - this.#heldMs[receiver])
     if (this.#requests.length > 0 && !this.#seenBefore.has(receiver)) this.#seenBefore.set(receiver, before)

@@ -1,4 +1,4 @@
-import type { Reception } from '../congestion/flight.js'
+import type { ReportDetails } from '../congestion/flight.js'
 import { UNTIMED } from '../congestion/host-delay.js'
 import type { Throttle } from '../congestion/throttle.js'
 import type { SendProgress } from '../contract/events.js'
@@ -46,7 +46,7 @@ export interface SendStreamOptions {
 }
 
 /** What a receiver reports besides its two packet numbers: see `Report` in proto/control.proto. */
-export interface ArrivalReport extends Reception {
+export interface ArrivalReport extends ReportDetails {
   readonly ahead?: number | null | undefined
   readonly parked?: number | null | undefined
 }
