@@ -194,6 +194,7 @@ export class CongestionControl {
   #endRound(round: Measurement, nowMs: number): void {
     const { arrivedBytes } = this.#options.streams
     const bytesPerMs = (arrivedBytes - this.#roundArrivedBytes) / (nowMs - this.#roundAtMs)
+    this.window.bound(this.flight.baseMs)
     this.window.adjust({ bytesPerMs, wasLimited: this.#wasLimited, streams: this.#streams, ...round }, this.#bytesMax)
     this.#wasLimited = false
     this.#roundAtMs = nowMs
@@ -212,9 +213,10 @@ export class CongestionControl {
    */
   get #flowBytesMax(): number {
     const { bytesMax, receivers } = this.#options
-    const { bytes, lossRate, baseMs, delayMs } = this.window
+    const { bytes, lossRate, baseMs, lastingDelayMs } = this.window
     if (receivers <= SMALL_GROUP || lossRate * bytes <= this.#packetBytes) return bytesMax
-    const pathBytes = (bytes * baseMs) / delayMs
+    // Among many receivers, one often seems slow for a round by chance.
+    const pathBytes = (bytes * baseMs) / lastingDelayMs
     return Math.min(bytesMax, Math.max(bytesMax / REPAIR_ROUND_TRIPS, 2 * pathBytes))
   }
 

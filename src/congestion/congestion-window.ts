@@ -61,6 +61,8 @@ export class CongestionWindow {
   /** The delay of the last round, and the smoothed round trip with all stalls; 0: none was measured. */
   delayMs = 0
   roundTripMs = 0
+  /** The least delay of the last three rounds. */
+  lastingDelayMs = 0
   /** For how long the processes of the path tend to stall. The queue must last that long, or the link runs dry. */
   stallMs = 0
   /** The network limits the stream rather than a processor, so bytes on the wire are worth more than time. */
@@ -75,6 +77,9 @@ export class CongestionWindow {
   /** The window and the goodput at which congestion last lost packets; 0: it never did. */
   #peakBytes = 0
   #peakBytesPerMs = 0
+  /** The packets of that round. */
+  #peakSent = 0
+  #peakLost = 0
   #isStarting = true
   #hasNewPath = false
   /** The losses of this round are those of the window before the last decrease. */
@@ -96,7 +101,7 @@ export class CongestionWindow {
     this.#packetBytes = packetBytes
   }
 
-  /** Heartbeats have measured that round trip. They follow a change of the path too slowly to count after one. */
+  /** The round trip has once been as short as that. Such a figure is too old to count after a change of the path. */
   bound(ms: number): void {
     if (!this.#hasNewPath) this.baseMs = Math.min(this.baseMs, ms)
   }
@@ -147,6 +152,7 @@ export class CongestionWindow {
     const hasFallen = this.#hasQueue && delayMs < ERRATIC_FALL * this.delayMs
     this.#fallShare += ((hasFallen ? 1 : 0) - this.#fallShare) / 32
     this.delayMs = delayMs
+    this.lastingDelayMs = Math.max(round.lastingDelayMs, this.baseMs)
     this.#doubtfulMs = this.isErratic ? Math.max(0, delayMs - round.lastingDelayMs) : 0
     const stallMs = Math.min(round.stallMs, STALL_MS_MAX)
     this.stallMs += (stallMs - this.stallMs) / (stallMs > this.stallMs ? 4 : 16)
@@ -169,11 +175,24 @@ export class CongestionWindow {
    * random loss.
    */
   get #hasSureQueue(): boolean {
-    return this.#queueMs - this.#doubtfulMs > Math.max(JITTER_MS, this.stallMs)
+    return this.#queueMs - this.#doubtfulMs > Math.max(JITTER_MS, this.#excusedMs)
+  }
+
+  /**
+   * The queue in which stalls let the window grow fast, and loss pass for random. Long stalls would excuse all that a
+   * port can hold, and the sender would starve TCP. On a lossy path, TCP leaves the link empty anyway.
+   */
+  get #excusedMs(): number {
+    return this.isLossy ? this.stallMs : Math.min(this.stallMs, QUEUE_MS)
   }
 
   get #targetMs(): number {
-    return Math.max(QUEUE_MS, this.baseMs / 4, this.isBusy ? STALL_MS_MAX : this.stallMs, this.#leastQueueMs)
+    return Math.max(this.#steadyTargetMs, this.stallMs)
+  }
+
+  /** The target queue if no process stalls. */
+  get #steadyTargetMs(): number {
+    return Math.max(this.isBusy ? STALL_MS_MAX : QUEUE_MS, this.baseMs / 4, this.#leastQueueMs)
   }
 
   /** Whether more was lost than chance explains. Without a queue, a single packet never is. */
@@ -204,6 +223,8 @@ export class CongestionWindow {
     const drained = this.#hasQueue ? (this.baseMs + JITTER_MS / 2) / this.delayMs : 0
     this.#peakBytes = this.bytes
     this.#peakBytesPerMs = goodputOf(round)
+    this.#peakSent = sent
+    this.#peakLost = lost
     return this.#decrease(Math.min(Math.max(AFTER_LOSS, drained), 1 - lost / sent))
   }
 
@@ -270,8 +291,9 @@ export class CongestionWindow {
     const { bytes } = this
     let fastBytes = 0
     if (!this.#hasQueue) fastBytes = this.#isStarting ? bytes : bytes / 4
-    else if (this.#queueMs < this.#targetMs / 2) fastBytes = bytes / 8
-    if (this.#peakBytes > 0)
+    else if (this.#queueMs < Math.max(this.#steadyTargetMs, this.#excusedMs) / 2) fastBytes = bytes / 8
+    // What was lost before the sender knew the path's loss rate may have been random after all.
+    if (this.#peakBytes > 0 && this.#peakLost > this.#randomLoss.lostMax(this.#peakSent))
       fastBytes = Math.min(fastBytes, Math.max(bytes / 32, Math.abs(bytes - this.#peakBytes) / 4))
     return Math.max(this.#packetBytes / streams, fastBytes)
   }

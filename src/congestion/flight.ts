@@ -65,6 +65,8 @@ export class Flight {
   readonly #netDelays: ReceiverDelays
   /** By receiver: the least time that a request and its answer of this turn have spent in the network, or infinite. */
   readonly #samplesMs: Float64Array
+  /** By receiver: the least of all such samples. */
+  readonly #leastSamplesMs: Float64Array
   /** By receiver: `held` of its last report. */
   readonly #heldMs: Float64Array
   /** By receiver: 1 if it was behind at its last report. */
@@ -92,6 +94,7 @@ export class Flight {
     this.#delaysMs = new Float64Array(receivers).fill(Number.POSITIVE_INFINITY)
     this.#netDelays = new ReceiverDelays(receivers)
     this.#samplesMs = this.#delaysMs.slice()
+    this.#leastSamplesMs = this.#delaysMs.slice()
     this.#heldMs = new Float64Array(receivers)
     this.#isBehind = new Uint8Array(receivers)
     this.#isBusy = new Uint8Array(receivers)
@@ -108,6 +111,11 @@ export class Flight {
   /** Bytes of the repairs that are on their way. */
   get repairBytes(): number {
     return this.#repairedBytes - this.#seenRepairedBytes
+  }
+
+  /** The round trip to the farthest receiver without queues or waits in the hosts; infinite: one is not measured. */
+  get baseMs(): number {
+    return this.#leastSamplesMs.reduce((longestMs, ms) => Math.max(longestMs, ms), 0)
   }
 
   /** The receivers that have not answered the oldest request or, without one, not reported the last packet. */
@@ -159,6 +167,8 @@ export class Flight {
     if (request === undefined || distance(request.seq, before) <= 0) return
     const ms = answeredAtMs - request.sentMs
     if (ms < this.#samplesMs[receiver]) this.#samplesMs[receiver] = ms
+    // A step of the time of day can make a wait seem longer than the round trip.
+    if (ms > 0 && ms < this.#leastSamplesMs[receiver]) this.#leastSamplesMs[receiver] = ms
   }
 
   /**

@@ -74,6 +74,12 @@ describe('the congestion window', () => {
     expect(new Path({ loss, baseMs: 10 }).settled().share).toBeGreaterThan(share)
   })
 
+  test('does not linger at a window at which the loss has turned out to be random', () => {
+    const path = new Path({ loss: 0.1, baseMs: 10 })
+    path.run(10)
+    expect(path.run(20).share).toBeGreaterThan(0.9)
+  })
+
   test('does not take the overflow of such a queue for random loss (C23)', () => {
     const { share, dropped } = new Path({ bytesPerMs: 125_000, queueBytes: 32_768, loss: 0.05 }).settled()
     expect(share).toBeGreaterThan(0.9)
@@ -115,6 +121,23 @@ describe('the congestion window', () => {
 
   test('keeps a queue that lasts as long as processes stall', () => {
     expect(new Path({ stallMs: 20 }).settled().delayMs).toSatisfy((ms: number) => ms > 15 && ms < 22)
+  })
+
+  test('grows like TCP in a queue that only stalls justify', () => {
+    const path = new Path({ stallMs: 40 })
+    path.run(25)
+    const { bytes } = path.window
+    expect(path.run(10).delayMs).toBeLessThan(20)
+    expect(path.window.bytes - bytes).toBe(10 * PACKET)
+  })
+
+  test('does not learn random loss from a port that holds less than a stall', () => {
+    const window = new CongestionWindow(200 * PACKET, PACKET)
+    window.measured(0.5)
+    const usual = { delayMs: 10, lastingDelayMs: 10, stallMs: 40, isBusy: false, wasLimited: true, streams: 1 }
+    for (let round = 0; round < 100; round++)
+      window.adjust({ ...usual, sent: 100, lost: round < 10 ? 0 : 2, bytesPerMs: window.bytes / 10 }, 2_097_152)
+    expect(window.lossRate).toBe(0)
   })
 
   test('does not grow while the sender leaves it unused', () => {

@@ -115,6 +115,20 @@ describe('a report that has waited in the hosts', () => {
     expect(flight.takeRound()).toMatchObject({ delayMs: 3, stallMs: 17 })
   })
 
+  test('measures the base of the path, once every receiver has answered', () => {
+    report(0, 10, 20, 0, { waitedMs: 19 })
+    expect(flight.baseMs).toBe(Number.POSITIVE_INFINITY)
+    report(1, 10, 20, 0, { waitedMs: 17 })
+    report(1, 20, 30, 0, { waitedMs: 17 })
+    expect(flight.baseMs).toBe(3)
+  })
+
+  test('does not measure the base with a wait that exceeds the round trip', () => {
+    for (const receiver of [0, 1]) report(receiver, 10, 5)
+    for (const receiver of [0, 1]) report(receiver, 20, 6, 0, { waitedMs: 1_000 })
+    expect(flight.baseMs).toBe(5)
+  })
+
   test('shows no stall if the queue has lasted longer', () => {
     report(0, 10, 2)
     report(1, 10, 20, 0, { waitedMs: 8 })
