@@ -77,4 +77,25 @@ export const congestionMutants = [
     replace: 'if (false)',
     tests: ['test/congestion/congestion-window.test.ts'],
   },
+  {
+    name: 'congestion: lets long stalls excuse a full port',
+    file: 'src/congestion/congestion-window.ts',
+    find: 'Math.min(this.stallMs, QUEUE_MS)',
+    replace: 'this.stallMs',
+    tests: ['test/congestion/congestion-window.test.ts'],
+  },
+  {
+    name: 'congestion: grows slowly near a window at which the loss was random',
+    file: 'src/congestion/congestion-window.ts',
+    find: ' && this.#peakLost > this.#randomLoss.lostMax(this.#peakSent)',
+    replace: '',
+    tests: ['test/congestion/congestion-window.test.ts'],
+  },
+  {
+    name: 'congestion: takes the base from a wait that exceeds the round trip',
+    file: 'src/congestion/flight.ts',
+    find: 'ms > 0 && ms <',
+    replace: 'ms <',
+    tests: ['test/congestion/flight.test.ts'],
+  },
 ]
