@@ -21,14 +21,14 @@ describe('while processes wait for a processor', () => {
   const STARVED = { stallMsMax: 16, stallShare: 0.95, measureMs: 2_000 }
 
   test('hosts that know how long datagrams have waited keep a lossy link busy', async () => {
-    expect(
-      await goodputOf('four/8M', { ...LOSSY, warmUpMs: 1_000, measureMs: 500 }, { path: 'trains' }),
-    ).toBeGreaterThan(0.7)
+    const changes = { ...LOSSY, stallMsMax: 16, stallShare: 0.9, warmUpMs: 1_000, measureMs: 500 }
+    expect(await goodputOf('four/8M', changes, { path: 'trains' })).toBeGreaterThan(0.7)
   })
 
   test.runIf(FULL).each([
     ['four/8M', 'trains', STARVED, 0.8],
     ['followers-four/8M', 'trains', STARVED, 0.6],
+    ['four/8M', 'trains', LOSSY, 0.7],
     ['direct/8M', 'trains', LOSSY, 0.6],
     ['direct/8M', 'datagrams', LOSSY, 0.45],
     ['four/8M', 'datagrams', LOSSY, 0.5],
