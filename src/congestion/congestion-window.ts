@@ -8,6 +8,8 @@ const SHARED_PACKETS_MIN = 0.25
 /** A sender lets queues grow to this delay, to a quarter of the round trip, or to the length of stalls. */
 const QUEUE_MS = 4
 const STALL_MS_MAX = 50
+/** After a lasting queue above QUEUE_MS has overflowed, stalls justify none for so many rounds. */
+const CAUTIOUS_ROUNDS = 32
 /** If the smallest windows cause a longer queue, it may grow by this factor. */
 const LEAST_QUEUE_MARGIN = 1.5
 /** Bounds on the factor by which a stream's share of the link scales its target queue. */
@@ -84,6 +86,8 @@ export class CongestionWindow {
   #hasNewPath = false
   /** The losses of this round are those of the window before the last decrease. */
   #isRecovering = false
+  /** How many of the CAUTIOUS_ROUNDS are left. */
+  #cautiousRounds = 0
   /** Number of rounds in a row with a long queue, and the window and the delay of the first. */
   #longRounds = 0
   #yieldedBytes = 0
@@ -121,6 +125,8 @@ export class CongestionWindow {
     const isCalm = !this.#isRecovering && !hadQueue && this.#hasBackedOff(round)
     this.#randomLoss.add(sent, lost, isCalm)
     this.#isRecovering = false
+    if (isOverflow && this.lastingDelayMs - this.baseMs > QUEUE_MS) this.#cautiousRounds = CAUTIOUS_ROUNDS
+    else if (this.#cautiousRounds > 0) this.#cautiousRounds--
     if (wasLimited) this.#judgeLink(round, isOverflow)
     let bytes = this.bytes
     if (this.#competition !== null && wasLimited) bytes = this.#compete(this.#competition, round, isOverflow)
@@ -186,8 +192,13 @@ export class CongestionWindow {
     return this.isLossy ? this.stallMs : Math.min(this.stallMs, QUEUE_MS)
   }
 
+  /** The port cannot hold the queue that stalls call for. A sender that kept it full would lock other flows out. */
+  get #isCautious(): boolean {
+    return this.#cautiousRounds > 0 && !this.isLossy
+  }
+
   get #targetMs(): number {
-    return Math.max(this.#steadyTargetMs, this.stallMs)
+    return Math.max(this.#steadyTargetMs, this.#isCautious ? 0 : this.stallMs)
   }
 
   /** The target queue if no process stalls. */
@@ -238,7 +249,7 @@ export class CongestionWindow {
       this.#leastQueueMs = Math.min(this.#leastQueueMs, LEAST_QUEUE_MARGIN * 2 * this.#queueMs)
       return bytes + this.#increase(streams)
     }
-    if (excessMs <= this.#doubtfulMs) return bytes + this.#packetBytes
+    if (excessMs <= this.#doubtfulMs && !this.#isCautious) return bytes + this.#packetBytes
     if (this.#longRounds++ === 0) [this.#yieldedBytes, this.#yieldedMs] = [bytes, delayMs]
     const isExcessive = this.#queueMs >= CONTESTED_MS_MAX
     if (isExcessive && this.#longRounds >= NEW_PATH_ROUNDS && bytes <= this.#bytesMin(streams)) return this.#restart()

@@ -131,6 +131,16 @@ describe('the congestion window', () => {
     expect(path.window.bytes - bytes).toBe(10 * PACKET)
   })
 
+  test('leaves room in a port that has overflowed, and tries the longer queue again later', () => {
+    const path = new Path({ stallMs: 40, queueBytes: 131_072 })
+    expect(Array.from({ length: 100 }).some(() => path.run(1).dropped > 0)).toBe(true)
+    path.queueBytes = 1_048_576
+    path.run(10)
+    expect(path.run(20).delayMs).toBeLessThan(5)
+    path.run(300)
+    expect(path.run(10).delayMs).toBeGreaterThan(30)
+  })
+
   test('does not learn random loss from a port that holds less than a stall', () => {
     const window = new CongestionWindow(200 * PACKET, PACKET)
     window.measured(0.5)

@@ -33,7 +33,10 @@ describe('while processes wait for a processor', () => {
     ['direct/8M', 'datagrams', LOSSY, 0.45],
     ['four/8M', 'datagrams', LOSSY, 0.5],
   ] as const)('%s keeps its rate on the path %s', async (name, path, changes, goodputMin) => {
-    expect(await goodputOf(name, { measureMs: 2_000, ...changes }, { path })).toBeGreaterThan(goodputMin)
+    // With such stalls, single runs differ by a third.
+    let mean = 0
+    for (const seed of [1, 2, 3]) mean += (await goodputOf(name, { measureMs: 2_000, ...changes }, { path, seed })) / 3
+    expect(mean).toBeGreaterThan(goodputMin)
   })
 
   test.runIf(FULL)('senders that run only for moments keep their pace', async () => {

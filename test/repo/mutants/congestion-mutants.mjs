@@ -73,8 +73,15 @@ export const congestionMutants = [
   {
     name: 'congestion: takes every erratic delay for a queue',
     file: 'src/congestion/congestion-window.ts',
-    find: 'if (excessMs <= this.#doubtfulMs)',
+    find: 'if (excessMs <= this.#doubtfulMs && !this.#isCautious)',
     replace: 'if (false)',
+    tests: ['test/congestion/congestion-window.test.ts'],
+  },
+  {
+    name: 'congestion: keeps a port full that has overflowed',
+    file: 'src/congestion/congestion-window.ts',
+    find: 'this.#isCautious ? 0 : this.stallMs',
+    replace: 'this.stallMs',
     tests: ['test/congestion/congestion-window.test.ts'],
   },
   {
