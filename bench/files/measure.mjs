@@ -62,7 +62,6 @@ async function transfer(program, { receivers: count, mbit, queueKiB, lossPercent
     )
     await until(() => receivers.every(({ output }) => program.ready.test(output)), START_MS_MAX, receivers)
     await sleep(SETTLE_MS)
-    lan.lose({ share: lossPercent / 100 })
 
     const startMs = performance.now()
     const sender = new Watched([
@@ -72,6 +71,8 @@ async function transfer(program, { receivers: count, mbit, queueKiB, lossPercent
     const all = [sender, ...receivers]
     await until(() => sender.endMs !== undefined || sender.transmittedBytes > BEGUN_BYTES, START_MS_MAX, all)
     const begunMs = performance.now()
+    // The handshakes are spared: uftp and udpcast lose a receiver that misses the confirmation of its request.
+    lan.lose({ share: lossPercent / 100 })
     await until(() => sender.endMs !== undefined, START_MS_MAX + PATIENCE * linkMs, all, 20 * POLL_MS)
 
     const copies = dirs.map(dir => join(dir, basename(file)))

@@ -14,6 +14,6 @@ export const sectionFor = lossPercent => ({
   },
   method: ({ megabytes, receivers }) =>
     `${megabytes} MB to ${receivers} receivers,
-    ${lossPercent === 0 ? 'without loss' : `each of which loses ${lossPercent} % of the packets`}.`,
+    ${lossPercent === 0 ? 'without loss' : `each of which loses ${lossPercent} % of the packets once the data flows`}.`,
   round: settings => measure(Object.keys(PROGRAMS), settings),
 })

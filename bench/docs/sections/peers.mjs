@@ -9,6 +9,8 @@ import { Tutti } from '../../peers/tutti.mjs'
 
 const SHAPE = { members: 4, senders: 4, bytes: 1_000 }
 const LOSS_PERCENTS = [0, 5]
+/** A run of Corosync also starts and stops its daemons. */
+const COROSYNC_EXTRA_SECONDS = 22
 // Debian's JGroups dates from 2011 and would misrepresent today's.
 const JGROUPS = process.env.JGROUPS_JAR ? [['tuned JGroups', new JGroups(true), 'FIFO']] : []
 const PROGRAMS = [
@@ -20,7 +22,7 @@ const PROGRAMS = [
 ]
 
 export default {
-  roundSeconds: 5.5 * PROGRAMS.length * LOSS_PERCENTS.length,
+  roundSeconds: (5.5 * PROGRAMS.length + COROSYNC_EXTRA_SECONDS) * LOSS_PERCENTS.length,
   // ddsperf reports once a second.
   settings: { seconds: 2, warmUpSeconds: 2 },
   smoke: { seconds: 1, warmUpSeconds: 1 },
