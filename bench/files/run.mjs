@@ -6,6 +6,7 @@ program
   .description('send a file to several receivers on shaped links; needs root')
   .addArgument(new Argument('[programs...]', 'default: all').choices(Object.keys(PROGRAMS)))
   .option('--megabytes <n>', 'size of the file', Number, SETTINGS.megabytes)
+  .option('--receivers <n>', 'number of receiving hosts', Number, SETTINGS.receivers)
   .option('--loss-percent <n>', 'random loss on the way to each host', Number, 0)
   .parse()
 
