@@ -732,9 +732,12 @@ describe('an almost valid data packet with an order', () => {
     const { members, view } = liveGroup(net)
     const [a, b] = members
     const header = { kind: 'data', group: GROUP, tag: view, rank: 0, ...orderRuns, flags: 0 } as const
-    const begin = heldBytes()
     const packets = byTier(4_000, 20_000)
-    for (let i = 1; i <= packets; i++) {
+    // The first packets also take memory for compiled code and buffers, which is needed only once.
+    const warmUp = 6_000
+    let begin = 0
+    for (let i = 1; i <= warmUp + packets; i++) {
+      if (i === warmUp + 1) begin = heldBytes()
       const runs = Array.from({ length: 78 }, (_, n): [number, number] => [1 + (n % 2), (NEXT + 1 + i + n) >>> 0])
       const seq = (NEXT + i) >>> 0
       b.arrive(packet({ ...header, seq, stable: seq - 1 }, Uint8Array.from(runsOf(runs))), a.engine.self.endpoint)
