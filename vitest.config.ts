@@ -60,11 +60,17 @@ class LongestFirst extends BaseSequencer {
   }
 }
 
+/**
+ * Quick tests end before most optimized code has paid for itself: by default, compiling it takes a third of their CPU
+ * time. The other tiers run the code as users do.
+ */
+const LESS_OPTIMIZATION = ['--max-inlined-bytecode-size-cumulative=200', '--max-optimized-bytecode-size=1500']
+
 const everyStage = {
   // A test replaces an import of src/node.
   server: { deps: { external: [/\/build\/(src(?!\/node)|bench)\//, /\/dist\/(src|bench|chunks)\//] } },
   // Simulations allocate much and keep little.
-  execArgv: ['--max-semi-space-size=64'],
+  execArgv: ['--max-semi-space-size=64', ...(process.env.FULL === '1' ? [] : LESS_OPTIMIZATION)],
   // Modules are loaded, and compiled, once a worker and not once a file: that is more than half of all time.
   isolate: false,
   testTimeout: 120_000,
