@@ -316,6 +316,8 @@ export class ViewAgreement {
     this.proposers.add(proposerOf(ballot))
     const proposer = proposerOf(ballot)
     this.#effects.persistVote(0, { ballot, value: decision.next }, () => {
+      // A later promise has not waited for the disk. It has reported this vote, and must remain the last answer.
+      if (ballot < this.#acceptor.promised) return
       if (proposer === this.#self) this.accepted(proposer, ballot)
       else this.#effects.send(proposer, { accepted: { ballot } })
     })

@@ -50,6 +50,13 @@ export const viewMutants = [
     tests: ['test/paxos'],
   },
   {
+    name: 'sends a vote that has waited for the disk after a later promise',
+    file: 'src/membership/agreement/view-agreement.ts',
+    find: 'if (ballot < this.#acceptor.promised) return\n',
+    replace: '',
+    tests: ['test/protocol/recovery/pending-votes.test.ts'],
+  },
+  {
     name: 'uses the round of an earlier ballot again',
     file: 'src/membership/agreement/view-agreement.ts',
     find: 'this.round++\n',
