@@ -13,10 +13,10 @@ import {
 type Step = readonly [process: string, ...StateObservation[]] | number
 
 const state = 'map'
-const view = (lineage: string, voters = 'abc'): StateObservation => ({
+const view = (lineage: string, voters = 'abc', id = 1): StateObservation => ({
   type: 'view',
   lineage,
-  id: 1,
+  id,
   voters: [...voters],
   others: [],
 })
@@ -66,6 +66,10 @@ function check(steps: readonly Step[], scope: Partial<StateScope> = {}) {
 const LOSS: Step = ['a', discarded(1), copy('replaced', 2), copy('final', 2)]
 const REFORM: Step = ['a', { type: 'waiting', reason: 'no-quorum', remedy: '' }, { type: 'reform' }]
 const MAJORITY = { quorumMin: 2 }
+const LONE_CALL: Step = ['a', view('X', 'a', 2), call(1, 'set')]
+const REUNITED = view('X', 'abc', 3)
+const LEAVING: Step = ['a', ...set(1), call(2, 'leave')]
+const OPENS_EMPTY = [call(3, 'open'), copy('opened')]
 
 // biome-ignore format: one history a line
 const BROKEN: [checker: string, title: string, steps: Step[], scope?: Partial<StateScope>][] = [
@@ -80,6 +84,9 @@ const BROKEN: [checker: string, title: string, steps: Step[], scope?: Partial<St
   ['no-lost-write', 'a loss despite logs', [['a', ...set(1), STOP], ['b', copy('final')]], { hasLogs: true }],
   ['no-lost-write', 'a loss despite a witness', [['w', { type: 'start', role: 'witness' }, view('X')], ['a', ...set(1)], 500, ['a', ...set(2), STOP], ['b', copy('final')]]],
   ['no-stale-open', 'an empty map beside a holder', [['a', ...set(1)], ['d', view('X'), copy('opened')]]],
+  ['no-stale-open', 'an empty map beside a holder that is still leaving', [LEAVING, ['d', view('X'), ...OPENS_EMPTY]]],
+  ['no-stale-open', 'an empty map from a call that began before the holder had left', [LEAVING, ['d', view('X'), call(3, 'open')], ['d', view('X', 'bd', 2), copy('opened')]]],
+  ['no-stale-open', 'an empty map while the holder is excluded', [['a', ...set(1)], ['d', view('X', 'bd', 2), ...OPENS_EMPTY]]],
   ['at-most-once', 'a repeated change', [['a', ...set(1), apply(1)]]],
   ['at-most-once', 'a copy with a duplicate', [['a', ...set(1)], ['b', copy('replaced', 1, 1)]]],
   ['at-most-once', 'an invented write', [['a', copy('final', 7)]]],
@@ -97,6 +104,8 @@ const BROKEN: [checker: string, title: string, steps: Step[], scope?: Partial<St
   ['rising-tokens', 'a lower token in a new lineage', [['a', ...lease(2n)], ['a', view('Y')], ['c', grant(1n)]], MAJORITY],
   ['quorum-min', 'a lease of a lone member', [['a', view('X', 'a'), grant(1n)]], MAJORITY],
   ['quorum-min', 'a write of a lone member', [['a', view('X', 'a')], ['a', ...set(1)]], MAJORITY],
+  ['quorum-min', 'a write just before a view with enough voters', [LONE_CALL, ['a', apply(1), done(1)], ['b', REUNITED], ['a', REUNITED]], MAJORITY],
+  ['quorum-min', 'a write beside a view of the others', [LONE_CALL, ['b', view('X', 'bc', 3)], ['a', apply(1), done(1)], ['a', view('X', 'abc', 4)]], MAJORITY],
   ['no-silent-wait', 'a long silence', [['a', call(1, 'open')], 9_000, ['a', done(1)]]],
   ['healing', 'a call that never settles', [['a', call(1, 'lock'), { type: 'end' }]]],
   ['healing', 'a group that never settles', [['sim', { type: 'unsettled' }]]],
@@ -132,6 +141,16 @@ test.each(EXCUSED)('excused and counted: %s', (exception, steps, scope) => {
 test('a call may wait for long if the group reports why', () => {
   const waiting: StateObservation = { type: 'waiting', reason: 'state', remedy: '' }
   expect(check([['a', call(1, 'open')], 2_000, ['a', waiting], 9_000, ['a', done(1)]]).violations).toEqual([])
+})
+
+test('a write may be confirmed in a view whose event the caller has yet to receive', () => {
+  expect(check([LONE_CALL, ['b', REUNITED], ['a', apply(1), done(1)], ['a', REUNITED]], MAJORITY).violations).toEqual(
+    [],
+  )
+})
+
+test('a member that has left is no holder, although its `leave` has not returned yet', () => {
+  expect(check([LEAVING, ['d', call(3, 'open'), view('X', 'bd', 2), copy('opened')]]).violations).toEqual([])
 })
 
 test('every checker and every exception has a history', () => {

@@ -1,4 +1,4 @@
-import { isWrite, STATES, type StateCall, type StateHistory } from '../history.js'
+import { isWrite, STATES, type StateCall, type StateHistory, type StateRecord } from '../history.js'
 import type { StateFinding } from './checker.js'
 import { withHoldings } from './holdings.js'
 import { isLossAccepted } from './no-lost-write.js'
@@ -62,11 +62,20 @@ export function* noStaleOpen(history: StateHistory): Generator<StateFinding> {
         write.outcome!.atMs < (open?.atMs ?? atMs) &&
         history.lineageAt(write.outcome!) === history.lineageAt(entry) &&
         !isLossAccepted(history, write, atMs)
-      const missing = [...holdings.values()]
-        .flat()
+      const missing = [...holdings]
+        .flatMap(([holder, held]) => (open !== undefined && hadLeft(history, holder, open) ? [] : held))
         .find(write => !writes.includes(write) && history.isConfirmed(write) && isOwed(history.calls.get(write)!))
       if (missing !== undefined)
         yield { process, what: `opened the ${state} at ${Math.round(atMs)} ms without ${history.nameOf(missing)}` }
     }
   }
+}
+
+/** Whether a process had left the group before a call of another one. Its own `leave` may return much later. */
+function hadLeft(history: StateHistory, process: string, call: StateRecord<'call'>): boolean {
+  // A call right after `join` precedes the event of the first view.
+  const view = history.all('view', call.process).findLast(({ atMs }) => atMs <= call.atMs)
+  const [name] = process.split('#')
+  if (view === undefined || view.voters.includes(name) || view.others.includes(name)) return false
+  return history.all('call', process).some(({ op, atMs }) => op === 'leave' && atMs < call.atMs)
 }

@@ -66,7 +66,13 @@ export function* quorumMin(history: StateHistory): Generator<StateFinding> {
     if (outcome?.type !== 'return' || !(outcome.won || history.isConfirmed(entry.call))) continue
     // The confirmation of a write may reach its caller after the next view.
     const views = history.all('view', entry.process).filter(({ atMs }) => atMs >= entry.atMs && atMs <= outcome.atMs)
-    if ([history.viewAt(entry), ...views].every(isSmall))
+    if ([history.viewAt(entry), ...views, ...unannouncedView(history, outcome)].every(isSmall))
       yield { process: entry.process, what: `had ${history.nameOf(entry.call)} confirmed with too few voters` }
   }
+}
+
+/** The next view of a process, as others have it already. A member that rejoins writes before its `view` event. */
+function unannouncedView(history: StateHistory, { process, atMs }: StateRecord): StateRecord<'view'>[] {
+  const next = history.all('view', process).find(view => view.atMs > atMs)
+  return history.all('view').filter(view => view.atMs < atMs && view.lineage === next?.lineage && view.id === next.id)
 }
