@@ -244,7 +244,10 @@ class TraceReader {
     reading.caughtUpTo = undefined
     // A member that catches up may get the first messages of this view in a checkpoint, or from its log.
     this.#creditCheckpoint(reading, stay)
-    for (const message of reading.replayed.splice(0)) if (message.view === id) this.#deliver(reading, message)
+    // They end the replay. An earlier lineage may have had a view with the same number.
+    const replayed = reading.replayed.splice(0)
+    const first = replayed.findLastIndex(message => message.view !== id) + 1
+    for (const message of replayed.slice(first)) this.#deliver(reading, message)
   }
 
   /** Counts the messages of a view as delivered that the member has restored as part of a state. */

@@ -134,3 +134,16 @@ it('distinguishes views of two lineages with one id', () => {
   expect(packedIn('2 of y')).toEqual([])
   expect(packedIn('2 of x')).toHaveLength(1)
 })
+
+it('takes only the end of a replay for the messages of the next view, whose number an earlier lineage has used', () => {
+  const afterReplay = (lastSender: string) =>
+    whatIsWrong(`
+      b starts
+      b replays old from c in 3 as 1
+      b replays later from c in 4 as 2
+      b replays new from ${lastSender} in 3 as 3
+      b has recovered
+      b sees 3 of y: a b`)
+  expect(afterReplay('a')).toEqual([])
+  expect(afterReplay('c')).toEqual(['b delivered "new" from c in view 3, which does not include its sender'])
+})
