@@ -3,12 +3,15 @@ import { once } from 'node:events'
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
 import { expect, onTestFinished, test } from 'vitest'
 import manifest from '../../../package.json' with { type: 'json' }
 import { ownGroup } from '../../cli/pipe-process.js'
 
 const root = join(import.meta.dirname, '../../..')
+/** Vite's watcher ignores a change within 50 ms of the previous one to that file. */
+const BETWEEN_EDITS_MS = 250
 
 /** Vite resolves packages by itself, so the project gets a `tutti` that joins on loopback. */
 function install(project: string): void {
@@ -52,6 +55,7 @@ test.runIf(process.env.FULL === '1')('edits under Vite leave one member, listene
   const edit = (file: string, change: (text: string) => string) =>
     writeFileSync(join(project, file), change(readFileSync(join(project, file), 'utf8')))
   const serve = async (version: string, change = (text: string) => text) => {
+    await sleep(BETWEEN_EDITS_MS)
     edit('app.mjs', text => change(text).replace(/VERSION = '\w+'/, `VERSION = '${version}'`))
     await expect.poll(async () => (await get()).version).toBe(version)
   }
