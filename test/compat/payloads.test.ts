@@ -7,7 +7,7 @@ import * as runOnce from 'tutti/run-once'
 import { describe, expect, test } from 'vitest'
 import { FULL } from '../tier.js'
 import { CONVERSATIONS, type Library } from './conversations.js'
-import { hasRelease, importRelease, RELEASES, type Release, ROOT, V0_1 } from './release.js'
+import { hasRelease, importRelease, RELEASES, type Release, ROOT, V0_1, V0_2 } from './release.js'
 import { isPacked, type Payload, Wiretap } from './wiretap.js'
 
 interface Vector extends Payload {
@@ -58,8 +58,12 @@ function isSubjectOf(conversation: string, { channel, means }: Vector): boolean 
 }
 
 /** Later releases find a state in the directory instead of searching, and hand built-in states over earlier. */
-const appliesTo = (commit: Release, { channel, hex }: Payload): boolean =>
-  commit === V0_1 || channel !== 'tutti:replicas' || core.unpack<unknown[]>(bytesOf(hex))[0] === 'change'
+function appliesTo(commit: Release, { channel, hex }: Payload): boolean {
+  if (commit === V0_1 || !isPacked(channel)) return true
+  const [kind] = core.unpack<unknown[]>(bytesOf(hex))
+  // Since 0.3, a joiner asks for the log with 'since'.
+  return channel === 'tutti:replicas' ? kind === 'change' : commit === V0_2 || kind !== 'after'
+}
 
 /** Joins the parts of each snapshot, because a sender may split it anywhere. */
 function withWholeSnapshots(payloads: readonly Payload[], { pack, unpack }: Library): Payload[] {

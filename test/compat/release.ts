@@ -1,15 +1,16 @@
 import { execFileSync, spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, renameSync, rmSync } from 'node:fs'
 import { createRequire } from 'node:module'
-import { join } from 'node:path'
+import { join, relative } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 
 /** Builds an earlier release from the git history, for tests that run it beside the current code. */
 
 export const V0_1 = 'ebd9a3f'
 export const V0_2 = 'eedddce'
+export const V0_3 = '9a62310'
 /** The releases whose members share a group with current ones. The functions below default to the oldest. */
-export const RELEASES = [V0_1, V0_2] as const
+export const RELEASES = [V0_1, V0_2, V0_3] as const
 export type Release = (typeof RELEASES)[number]
 
 export const ROOT = fileURLToPath(new URL('../..', import.meta.url))
@@ -39,9 +40,20 @@ export function buildRelease(commit: Release = V0_1): string {
   return dir
 }
 
+/** The module that a source file of the release has become, such as `src/group/group.js`. */
+export function importModule<Module>(path: string, commit: Release): Promise<Module> {
+  const dir = buildRelease(commit)
+  return import(pathToFileURL(join(dir, isBundled(dir) ? 'build' : 'dist', path)).href)
+}
+
 /** An entry point of the release: `await importRelease<typeof import('tutti/map')>('tutti/map')`. */
-export const importRelease = <Module>(entry: string, commit: Release = V0_1): Promise<Module> =>
-  import(pathToFileURL(requireIn(buildRelease(commit)).resolve(entry)).href)
+export function importRelease<Module>(entry: string, commit: Release = V0_1): Promise<Module> {
+  const dir = realpathSync(buildRelease(commit))
+  return importModule(relative(join(dir, 'dist'), requireIn(dir).resolve(entry)), commit)
+}
+
+/** Since 0.3, dist/ holds a bundle, and build/ the modules. */
+const isBundled = (dir: string): boolean => existsSync(join(dir, 'scripts/compile.mjs'))
 
 function build(commit: string, dir: string): void {
   const run = (command: string, ...args: string[]) => execFileSync(command, args, { cwd: dir, encoding: 'utf8' })
@@ -49,8 +61,11 @@ function build(commit: string, dir: string): void {
   run('tar', '-xf', 'source.tar')
   if (!sharesDependencies(dir)) run('npm', 'ci', '--ignore-scripts', '--include=dev', '--no-audit', '--no-fund')
   run(process.execPath, 'scripts/proto.mjs')
-  run(process.execPath, requireIn(dir).resolve('typescript/bin/tsc'), '-p', 'tsconfig.build.json', '--noCheck')
-  run(process.execPath, 'scripts/complete-dist.mjs')
+  if (isBundled(dir)) run(process.execPath, '-e', "import('./scripts/compile.mjs').then(({ compile }) => compile())")
+  else {
+    run(process.execPath, requireIn(dir).resolve('typescript/bin/tsc'), '-p', 'tsconfig.build.json', '--noCheck')
+    run(process.execPath, 'scripts/complete-dist.mjs')
+  }
 }
 
 function sharesDependencies(dir: string): boolean {

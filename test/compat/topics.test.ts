@@ -2,9 +2,9 @@ import { TopicBus } from 'tutti/bus'
 import { loadRelease, runWorkload, Simulation, topicsWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { byTier, FULL } from '../tier.js'
-import { buildRelease, hasRelease, RELEASES, V0_2 } from './release.js'
+import { buildRelease, hasRelease, V0_1, V0_2 } from './release.js'
 
-for (const commit of FULL ? RELEASES : ([V0_2] as const))
+for (const commit of FULL ? ([V0_1, V0_2] as const) : ([V0_2] as const))
   test.runIf(hasRelease(commit))(
     `a member of ${commit} shares plain messages, and is named while it prevents retained ones`,
     async () => {

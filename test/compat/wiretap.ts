@@ -1,9 +1,7 @@
-import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
 import type { Delivery } from 'tutti'
 import { onTestFinished } from 'vitest'
 import type { Library, Party } from './conversations.js'
-import { buildRelease, type Release, V0_1, V0_2 } from './release.js'
+import { importModule, type Release, V0_1, V0_2, V0_3 } from './release.js'
 
 export interface Payload {
   readonly channel: string
@@ -16,6 +14,12 @@ export const isPacked = (channel: string): boolean => channel !== 'tutti:request
 
 type Place = readonly [file: string, name: string]
 
+const SINCE_V0_2 = {
+  snapshots: ['services/transfer/snapshot-transfer.js', 'SnapshotTransfer'],
+  logs: ['services/transfer/log-transfer.js', 'LogTransfer'],
+  logSender: ['services/transfer/log-sender.js', 'LogSender'],
+} as const
+
 /** The classes of each release into which the tap hooks. */
 const CLASSES: Record<Release, Record<'snapshots' | 'logs' | 'logSender', Place>> = {
   [V0_1]: {
@@ -23,11 +27,8 @@ const CLASSES: Record<Release, Record<'snapshots' | 'logs' | 'logSender', Place>
     logs: ['group/history.js', 'History'],
     logSender: ['group/log-giver.js', 'LogGiver'],
   },
-  [V0_2]: {
-    snapshots: ['services/transfer/snapshot-transfer.js', 'SnapshotTransfer'],
-    logs: ['services/transfer/log-transfer.js', 'LogTransfer'],
-    logSender: ['services/transfer/log-sender.js', 'LogSender'],
-  },
+  [V0_2]: SINCE_V0_2,
+  [V0_3]: SINCE_V0_2,
 }
 
 /** Records what members of the release receive from one member. It hooks into the release only, whose code is frozen. */
@@ -60,7 +61,7 @@ export class Wiretap {
     }
     const { prototype } = await this.#load(logSender)
     intercept(prototype, 'requested', (proceed, _: string, [kind]: string[]) =>
-      kind === 'after' ? this.#beforeLogTransfer().then(proceed) : proceed(),
+      kind === 'after' || kind === 'since' ? this.#beforeLogTransfer().then(proceed) : proceed(),
     )
   }
 
@@ -75,7 +76,7 @@ export class Wiretap {
   }
 
   async #load([file, name]: Place) {
-    return (await import(pathToFileURL(join(buildRelease(this.#commit), 'dist/src', file)).href))[name]
+    return (await importModule(`src/${file}`, this.#commit))[name]
   }
 
   #heard(channel: string, data: Buffer): void {
