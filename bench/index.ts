@@ -2,7 +2,7 @@ export type { Latency, Spread, ThroughputFigures as Figures } from './harness/fi
 export { whyNoNamespaces, whyNoShapedLinks } from './harness/namespaces/availability.js'
 export { type Api, HEADLINE_API, type Program, type Shape, type Way } from './harness/settings.js'
 export { nameOf, type ThroughputOptions, type WorkloadResult } from './harness/throughput.js'
-export type { LinkFigures } from './links/figures.js'
+export type { FeedFigures, LinkFigures } from './links/figures.js'
 export { measureLinks, realScenarios } from './links/real/runner.js'
 export { type LinkResult, type LinkRunner, runLinks } from './links/run.js'
 export { LINK_SCENARIOS, type LinkScenario, linkChanges } from './links/scenarios.js'

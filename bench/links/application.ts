@@ -1,4 +1,5 @@
 import type { Group, JoinOptions, Message } from 'tutti'
+import { dueMsOf, type FeedLatency, FeedMeter, feedMessage, serialOf } from './feed-meter.js'
 import {
   Meter,
   type MeterReading,
@@ -8,7 +9,7 @@ import {
   smallMessage,
   type TrafficSource,
 } from './meter.js'
-import type { LinkScenario } from './scenarios.js'
+import { isFeed, LATER_MS, type LinkScenario } from './scenarios.js'
 
 /** A clock that all members share. */
 export interface LinkClock {
@@ -17,27 +18,48 @@ export interface LinkClock {
 }
 
 export interface MemberReading extends MeterReading {
-  /** The incarnations that were removed from its views. */
+  /** The incarnations of living members that were removed from its views. */
   readonly removed: readonly string[]
   /** How often it was told that the group has no leader. */
   readonly leaderLosses: number
+  /** In a feed: the latency of the senders' messages here, or that of each member's replies. */
+  readonly feeds?: readonly FeedReading[]
 }
+
+export interface FeedReading extends FeedLatency {
+  /** The rank of the member that has received the feed. */
+  readonly receiver: number
+}
+
+type Received = Message<'message'> | Message<'told'>
+
+export const ranksBelow = (count: number): number[] => Array.from({ length: count }, (_, rank) => rank)
 
 export const memberName = (rank: number): string => `m${rank}`
 
 /** Returns undefined for a member that sends no small messages. */
-export function sourceOf({ senders }: LinkScenario, rank: number): TrafficSource | undefined {
-  return rank === 0 ? 'sender' : rank === senders ? 'other' : undefined
+export function sourceOf(scenario: LinkScenario, rank: number): TrafficSource | undefined {
+  if (isFeed(scenario)) return undefined
+  return rank === 0 ? 'sender' : rank === scenario.senders ? 'other' : undefined
 }
+
+/** The host of a member of the rival group. Its senders take the hosts after those of the first group. */
+export const rivalHostOf = ({ members, senders }: LinkScenario, rank: number): number => (rank + senders) % members
+
+/** The rival starts later, and is measured in the same period. */
+export const asRival = (scenario: LinkScenario): LinkScenario => ({
+  ...scenario,
+  warmUpMs: scenario.warmUpMs - LATER_MS,
+})
 
 /** The runner adds the options of the network, and the keys of a Byzantine group. */
 export function joinOptionsOf(scenario: LinkScenario, rank: number): JoinOptions & { name: string } {
-  const { members, order, votersMax, mode } = scenario
+  const { members, order, votersMax, mode, becomesFar } = scenario
   const options = { name: memberName(rank), waiting: () => {} }
   if (mode === 'byzantine') return options
   return {
     ...options,
-    expect: members,
+    expect: becomesFar === 'joining' ? members - 1 : members,
     order,
     votersMax,
     secret: mode === 'sealed' ? 'the secret of a benchmark' : undefined,
@@ -45,14 +67,17 @@ export function joinOptionsOf(scenario: LinkScenario, rank: number): JoinOptions
 }
 
 /**
- * The program of one member. The first sender and the first member that sends no bulk data also send small messages.
+ * The program of one member. At full rate, the first sender and the first member that sends no bulk data also send
+ * small messages.
  */
 export class LinkApplication {
   readonly #group: Group
   readonly #scenario: LinkScenario
   readonly #rank: number
   readonly #clock: LinkClock
+  readonly #startMs: number
   readonly #meter: Meter
+  readonly #feedMeter: FeedMeter
   /** Undefined if this member sends no small messages. */
   readonly #source: TrafficSource | undefined
   readonly #removed: string[] = []
@@ -65,34 +90,79 @@ export class LinkApplication {
     this.#scenario = scenario
     this.#rank = rank
     this.#clock = clock
+    this.#startMs = startMs
     this.#meter = new Meter(startMs, scenario)
+    this.#feedMeter = new FeedMeter(startMs, scenario)
     this.#source = sourceOf(scenario, rank)
     // An excluded member reports its lost messages as errors. The exclusion itself is counted.
     group.on('error', () => {})
-    group.on('view', (_, { left }) => this.#removed.push(...left.map(({ incarnation }) => incarnation)))
+    const dead = scenario.hasDeath ? memberName(scenario.members - 1) : undefined
+    group.on('view', (_, { left }) => {
+      for (const { name, incarnation } of left) if (name !== dead) this.#removed.push(incarnation)
+    })
     group.on('leader', leader => {
       if (leader === undefined) this.#leaderLosses++
     })
-    group.on('message', message => this.#receive(message))
-    group.on('told', message => this.#receive(message))
-    clock.after(startMs - clock.now(), () => this.#start())
+    group.on('message', message => (isFeed(scenario) ? this.#receiveFeed(message) : this.#receive(message)))
+    group.on('told', message => (isFeed(scenario) ? this.#time(message) : this.#receive(message)))
+    clock.after(Math.max(0, startMs - clock.now()), () => this.#start())
   }
 
   /** Call it after the measurement. */
   stop(): MemberReading {
     this.#isStopped = true
-    const reading = this.#meter.read(SOURCES.filter(source => source !== this.#source))
-    return { ...reading, removed: [...this.#removed], leaderLosses: this.#leaderLosses }
+    const views = { removed: [...this.#removed], leaderLosses: this.#leaderLosses }
+    if (isFeed(this.#scenario)) return { ...this.#meter.read([]), ...views, feeds: this.#readFeeds() }
+    return { ...this.#meter.read(SOURCES.filter(source => source !== this.#source)), ...views }
+  }
+
+  #readFeeds(): FeedReading[] {
+    const { members, senders, replyBytes } = this.#scenario
+    const read = (from: number, receiver: number): FeedReading => ({
+      ...this.#feedMeter.read(memberName(from)),
+      receiver,
+    })
+    if (replyBytes === undefined) return ranksBelow(senders).map(sender => read(sender, this.#rank))
+    if (this.#rank >= senders) return []
+    return ranksBelow(members)
+      .filter(rank => rank !== this.#rank)
+      .map(rank => read(rank, rank))
   }
 
   #start(): void {
     if (this.#source !== undefined) this.#sendSmall(this.#source)
     if (this.#rank >= this.#scenario.senders) return
-    if (this.#scenario.mode === 'direct') void this.#tellAll()
+    if (isFeed(this.#scenario)) this.#feed(0)
+    else if (this.#scenario.mode === 'direct') void this.#tellAll()
     else this.#offerAll()
   }
 
-  #receive({ from, data }: Message<'message'> | Message<'told'>): void {
+  /** Sends the batch that begins with `first`, and every later one when it is due. */
+  #feed(first: number): void {
+    if (this.#isStopped) return
+    const { batchMessages = 1, messageBytes } = this.#scenario
+    const next = first + batchMessages
+    // A message that fails counts as one that has not arrived.
+    for (let serial = first; serial < next; serial++)
+      this.#group.send(feedMessage(serial, messageBytes)).catch(() => {})
+    const waitMs = this.#startMs + dueMsOf(next, this.#scenario) - this.#clock.now()
+    this.#clock.after(Math.max(0, waitMs), () => this.#feed(next))
+  }
+
+  #receiveFeed(message: Received): void {
+    const { from, data } = message
+    const { replyBytes } = this.#scenario
+    if (replyBytes === undefined) this.#time(message)
+    if (from.name === this.#group.self.name) return
+    this.#meter.bulk(data.length, this.#clock.now())
+    if (replyBytes !== undefined) this.#group.tell(from, feedMessage(serialOf(data), replyBytes)).catch(() => {})
+  }
+
+  #time({ from, data }: Received): void {
+    this.#feedMeter.arrived(from.name, serialOf(data), this.#clock.now())
+  }
+
+  #receive({ from, data }: Received): void {
     if (from.name === this.#group.self.name) return
     if (data.length === SMALL_BYTES) this.#meter.small(data, this.#clock.now())
     else this.#meter.bulk(data.length, this.#clock.now())

@@ -1,15 +1,26 @@
 import type { MemberReading } from './application.js'
 import type { TrafficSource } from './meter.js'
-import { bottleneckMbitOf, bytesPerMsOf, type LinkScenario } from './scenarios.js'
+import { bottleneckMbitOf, bytesPerMsOf, hasStraggler, isFeed, type LinkScenario } from './scenarios.js'
 
 /** What a runner has counted during the measurement. */
 export interface LinkCounts {
-  /** The reading of each member, by rank. */
+  /** The reading of each member, by rank. A member that has died has none. */
   readonly readings: readonly MemberReading[]
+  /** The same for the rival group. */
+  readonly rivalReadings?: readonly MemberReading[] | undefined
   /** Bytes that the members' hosts have transmitted, with Ethernet headers. */
   readonly wireBytes: number
   /** Payload that the competing TCP flow has delivered. */
   readonly tcpBytes: number
+}
+
+/** The latency of a feed in ms, from when each message was due. One that has not arrived counts with its age. */
+export interface FeedFigures {
+  /** At the worst of the healthy members, which include the sender. */
+  readonly p99Ms: number
+  readonly maxMs: number
+  /** At the last member, if it pauses, dozes, is far away or has a slow or policed port. */
+  readonly stragglerP99Ms: number | undefined
 }
 
 export interface LinkFigures {
@@ -21,11 +32,15 @@ export interface LinkFigures {
    * nothing arrived.
    */
   readonly wireBytesPerByte: number
-  /** Latency of small messages at the worst receiver: those of a bulk sender, and those of another member. */
+  /** Latency of small messages at the worst receiver: those of a bulk sender, and those of another member. A feed has no small messages, and 0 here. */
   readonly senderP99Ms: number
   readonly otherP99Ms: number
   /** Payload of the competing flow as a share of its port's rate. It is undefined if no flow competes. */
   readonly tcpShare: number | undefined
+  /** Only for a feed. */
+  readonly feed?: FeedFigures | undefined
+  /** The `goodput` of the rival group, if there is one. */
+  readonly rivalGoodput?: number | undefined
   /** Members that a view has removed, although all are healthy. */
   readonly exclusions: number
   /** How often a member was told that the group has no leader. */
@@ -37,20 +52,40 @@ export interface LinkFigures {
   readonly overTcp?: LinkFigures
 }
 
-export function figuresOf(scenario: LinkScenario, { readings, wireBytes, tcpBytes }: LinkCounts): LinkFigures {
-  const { members, senders, mode, hasPeers, hasTcp, mbit, slowdown, measureMs } = scenario
-  const receivers = readings.slice(mode === 'direct' ? -1 : senders)
-  const bytes = Math.min(...receivers.map(reading => reading.bytes))
+export function figuresOf(scenario: LinkScenario, counts: LinkCounts): LinkFigures {
+  const { readings, rivalReadings, wireBytes, tcpBytes } = counts
+  const { senders, mode, hasPeers, hasTcp, mbit, slowdown, measureMs } = scenario
+  const bytesOf = (group: readonly MemberReading[]): number =>
+    Math.min(...group.slice(mode === 'direct' ? -1 : senders).map(reading => reading.bytes))
+  const bytes = bytesOf(readings)
+  const rivalBytes = rivalReadings && bytesOf(rivalReadings)
+  const all = [...readings, ...(rivalReadings ?? [])]
   const bottleneckMbit = bottleneckMbitOf(scenario)
+  const shareOf = (payload: number): number => payload / measureMs / bytesPerMsOf(bottleneckMbit)
   const worst = (source: TrafficSource): number => Math.max(...readings.map(({ p99Ms }) => p99Ms[source] ?? 0))
   return {
     bottleneckMbit,
-    goodput: bytes / measureMs / bytesPerMsOf(bottleneckMbit),
-    wireBytesPerByte: bytes === 0 ? Infinity : wireBytes / bytes / (hasPeers ? members - 1 : 1),
+    goodput: shareOf(bytes),
+    wireBytesPerByte:
+      bytes === 0 ? Infinity : wireBytes / (bytes + (rivalBytes ?? 0)) / (hasPeers ? readings.length - 1 : 1),
     senderP99Ms: worst('sender'),
     otherP99Ms: worst('other'),
     tcpShare: hasTcp ? tcpBytes / measureMs / bytesPerMsOf(mbit / slowdown) : undefined,
-    exclusions: new Set(readings.flatMap(({ removed }) => removed)).size,
-    leaderLosses: readings.reduce((sum, { leaderLosses }) => sum + leaderLosses, 0),
+    feed: isFeed(scenario) ? feedFiguresOf(scenario, readings) : undefined,
+    rivalGoodput: rivalBytes && shareOf(rivalBytes),
+    exclusions: new Set(all.flatMap(({ removed }) => removed)).size,
+    leaderLosses: all.reduce((sum, { leaderLosses }) => sum + leaderLosses, 0),
+  }
+}
+
+function feedFiguresOf(scenario: LinkScenario, readings: readonly MemberReading[]): FeedFigures {
+  const straggler = hasStraggler(scenario) ? scenario.members - 1 : undefined
+  const feeds = readings.flatMap(({ feeds = [] }) => feeds)
+  const healthy = feeds.filter(({ receiver }) => receiver !== straggler)
+  const behind = scenario.hasDeath ? [] : feeds.filter(({ receiver }) => receiver === straggler)
+  return {
+    p99Ms: Math.max(0, ...healthy.map(({ p99Ms }) => p99Ms)),
+    maxMs: Math.max(0, ...healthy.map(({ maxMs }) => maxMs)),
+    stragglerP99Ms: behind.length === 0 ? undefined : Math.max(...behind.map(({ p99Ms }) => p99Ms)),
   }
 }

@@ -1,6 +1,7 @@
 import type { Order } from 'tutti'
+import { EVERYDAY_CHANGES } from './everyday.js'
 
-/** A group on one switch. The first `senders` members send as fast as they may. */
+/** A group on one switch. The first `senders` members send as fast as they may, or a feed. */
 export interface LinkScenario {
   readonly name: string
   readonly members: number
@@ -39,9 +40,36 @@ export interface LinkScenario {
   /** The measurement begins this long after the senders have started, and takes `measureMs`. */
   readonly warmUpMs: number
   readonly measureMs: number
+  /** Makes the traffic a feed: each sender sends `batchMessages` (default: 1) at this interval, and nothing else. */
+  readonly intervalMs?: number | undefined
+  readonly batchMessages?: number | undefined
+  /** Every other member answers each message of a feed with `tell`, and latency is that of the round trip. */
+  readonly replyBytes?: number | undefined
+  /** Each packet is delayed by up to this much more. Packets stay in order. */
+  readonly jitterMs?: number | undefined
+  /** The last member's process stops for this long at the start of each second of the measurement. */
+  readonly pauseMs?: number | undefined
+  /** The last member's host is switched off when the measurement begins. */
+  readonly hasDeath?: boolean | undefined
+  /** The last member's access point holds its packets until the next beacon, which comes at this interval. */
+  readonly dozeMs?: number | undefined
+  /** The round trip to the last member is this much longer. */
+  readonly farMs?: number | undefined
+  /** `farMs` begins while the senders send: the member joins only then, or its route changes. */
+  readonly becomesFar?: 'joining' | 'rerouted' | undefined
+  /** A policer with this rate and a bucket of 16 KiB drops the excess at the last member's port. */
+  readonly policerMbit?: number | undefined
+  /** A second group like this one runs on the same hosts. Its senders are on the next hosts, and start later. */
+  readonly hasRival?: boolean | undefined
 }
 
-type Changes = Partial<Omit<LinkScenario, 'name' | 'bufferKiB'>>
+export type LinkChanges = Partial<Omit<LinkScenario, 'name' | 'bufferKiB'>>
+
+/** The interval of the pauses of `pauseMs`. */
+export const PAUSE_INTERVAL_MS = 1_000
+export const POLICER_BURST_BYTES = 16_384
+/** `becomesFar` happens, and a rival starts, this long after the senders have started. */
+export const LATER_MS = 300
 
 const BASE: Omit<LinkScenario, 'name' | 'bufferKiB'> = {
   members: 4,
@@ -71,24 +99,24 @@ const BASE: Omit<LinkScenario, 'name' | 'bufferKiB'> = {
 const BUFFERS_KIB = { '208K': 208, '8M': 8_192 }
 
 // Durations follow the rate of the bottleneck, so that each run has some thousands of packets.
-const LONG: Changes = { warmUpMs: 1_000, measureMs: 5_000 }
-const GIGABIT: Changes = { mbit: 1_000, warmUpMs: 50, measureMs: 100 }
-const FOUR: Changes = { members: 6, senders: 4 }
-const SLOW: Changes = { slowdown: 10, ...LONG }
-const TEN: Changes = { ...GIGABIT, members: 10, queueKiB: 1_024, roundTripMs: 0.55 }
+const LONG: LinkChanges = { warmUpMs: 1_000, measureMs: 5_000 }
+const GIGABIT: LinkChanges = { mbit: 1_000, warmUpMs: 50, measureMs: 100 }
+const FOUR: LinkChanges = { members: 6, senders: 4 }
+const SLOW: LinkChanges = { slowdown: 10, ...LONG }
+const TEN: LinkChanges = { ...GIGABIT, members: 10, queueKiB: 1_024, roundTripMs: 0.55 }
 /** Deliveries wait up to 20 ms for a repair, so a short measurement would be off by a tenth. */
-const TEN_WITH_LOSS: Changes = { ...TEN, loss: 0.01, measureMs: 400 }
+const TEN_WITH_LOSS: LinkChanges = { ...TEN, loss: 0.01, measureMs: 400 }
 /** A Byzantine group delivers megabytes at a time, so a short measurement would be off by a tenth. */
-const BYZANTINE: Changes = { mode: 'byzantine', order: 'total', measureMs: 4_000 }
-const WIFI: Changes = { multicastSlowdown: 16, multicastLoss: 0.05, roundTripMs: 4, queueKiB: 256, ...LONG }
+const BYZANTINE: LinkChanges = { mode: 'byzantine', order: 'total', measureMs: 4_000 }
+const WIFI: LinkChanges = { multicastSlowdown: 16, multicastLoss: 0.05, roundTripMs: 4, queueKiB: 256, ...LONG }
 
-const withQueues = (name: string, changes: Changes, deep: Changes = {}): Record<string, Changes> => ({
+const withQueues = (name: string, changes: LinkChanges, deep: LinkChanges = {}): Record<string, LinkChanges> => ({
   [name]: changes,
   [`${name}-q32`]: { ...changes, queueKiB: 32 },
   [`${name}-q1024`]: { ...changes, queueKiB: 1_024, ...deep },
 })
 
-const CHANGES: Readonly<Record<string, Changes>> = {
+const CHANGES: Readonly<Record<string, LinkChanges>> = {
   ...withQueues('one', {}),
   'one-4000B': { messageBytes: 4_000 },
   'one-10M': { mbit: 10, ...LONG },
@@ -135,15 +163,29 @@ const CHANGES: Readonly<Record<string, Changes>> = {
   'byzantine-slow': { ...BYZANTINE, ...SLOW },
 }
 
+const withBuffers = (table: Readonly<Record<string, LinkChanges>>): LinkScenario[] =>
+  Object.entries(table).flatMap(([name, changes]) =>
+    Object.entries(BUFFERS_KIB).map(([buffer, bufferKiB]) => ({
+      name: `${name}/${buffer}`,
+      ...BASE,
+      ...changes,
+      bufferKiB,
+    })),
+  )
+
+/** Senders at full rate, and members that always answer. */
+export const STEADY_SCENARIOS: readonly LinkScenario[] = withBuffers(CHANGES)
+export const EVERYDAY_SCENARIOS: readonly LinkScenario[] = withBuffers(EVERYDAY_CHANGES)
+
 /** Every scenario with each receive buffer, named like `four-q32/208K`. */
-export const LINK_SCENARIOS: readonly LinkScenario[] = Object.entries(CHANGES).flatMap(([name, changes]) =>
-  Object.entries(BUFFERS_KIB).map(([buffer, bufferKiB]) => ({
-    name: `${name}/${buffer}`,
-    ...BASE,
-    ...changes,
-    bufferKiB,
-  })),
-)
+export const LINK_SCENARIOS: readonly LinkScenario[] = [...STEADY_SCENARIOS, ...EVERYDAY_SCENARIOS]
+
+export const isFeed = ({ intervalMs }: LinkScenario): boolean => intervalMs !== undefined
+
+/** Whether the last member has a fault or a limit that the others do not have. */
+export function hasStraggler({ pauseMs, hasDeath, dozeMs, farMs, policerMbit, slowdown }: LinkScenario): boolean {
+  return Boolean(pauseMs || hasDeath || dozeMs || farMs || policerMbit) || slowdown > 1
+}
 
 /** The fields in which a scenario differs from one sender among four members at 100 Mbit/s, and its buffer. */
 export const linkChanges = ({ name: _, ...fields }: LinkScenario): Partial<LinkScenario> =>
@@ -152,6 +194,7 @@ export const linkChanges = ({ name: _, ...fields }: LinkScenario): Partial<LinkS
 export const bytesPerMsOf = (mbit: number): number => 125 * mbit
 
 /** The highest possible rate at the slowest receiver. With `peers`, a sender's link carries a copy per receiver. */
-export function bottleneckMbitOf({ mbit, slowdown, multicastSlowdown, hasPeers, members }: LinkScenario): number {
-  return mbit / Math.max(slowdown, hasPeers ? members - 1 : multicastSlowdown)
+export function bottleneckMbitOf(scenario: LinkScenario): number {
+  const { mbit, slowdown, multicastSlowdown, hasPeers, members, policerMbit = Infinity } = scenario
+  return Math.min(policerMbit, mbit / Math.max(slowdown, hasPeers ? members - 1 : multicastSlowdown))
 }

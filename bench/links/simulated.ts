@@ -1,13 +1,21 @@
 import { pino } from 'pino'
 import type { Group } from '../../src/group/group.js'
 import { openGroup } from '../../src/group/open-group.js'
-import { SeededRandom } from '../../src/sim/random.js'
 import type { Release } from '../../src/sim/release.js'
 import { Simulation, type SimulationOptions } from '../../src/sim/simulation.js'
 import { warnOfUnknownOptions } from '../../src/unknown-options.js'
-import { joinOptionsOf, LinkApplication, type LinkClock, memberName } from './application.js'
+import {
+  asRival,
+  joinOptionsOf,
+  LinkApplication,
+  type LinkClock,
+  memberName,
+  ranksBelow,
+  rivalHostOf,
+} from './application.js'
 import { figuresOf, type LinkFigures } from './figures.js'
-import { bytesPerMsOf, type LinkScenario } from './scenarios.js'
+import { bytesPerMsOf, LATER_MS, type LinkScenario } from './scenarios.js'
+import { distance, disturb } from './simulated-faults.js'
 
 export interface SimulatedLinkOptions {
   /** Default: 1. */
@@ -16,7 +24,11 @@ export interface SimulatedLinkOptions {
   readonly path?: SimulationOptions['path']
   /** Another build, from `loadRelease`, which the last member runs. */
   readonly release?: Pick<Release, 'openGroup'> | undefined
+  /** Another build, which all members run. If `release` is set too, the last member runs that. */
+  readonly baseline?: Pick<Release, 'openGroup'> | undefined
 }
+
+type Joiner = (group: string, rank: number, host: number) => Promise<Group>
 
 /** Lets the traffic of the joins die down. */
 const SETTLE_MS = 2_000
@@ -24,24 +36,42 @@ const QUIET = pino({ enabled: false }, { write() {} })
 
 /** Runs one scenario in the simulator. The figures depend on the seed, and not on the machine. */
 export async function simulateLinks(scenario: LinkScenario, options: SimulatedLinkOptions = {}): Promise<LinkFigures> {
-  warnOfUnknownOptions('simulateLinks', options, new Set(['seed', 'path', 'release']))
-  const names = Array.from({ length: scenario.members }, (_, rank) => memberName(rank))
+  warnOfUnknownOptions('simulateLinks', options, new Set(['seed', 'path', 'release', 'baseline']))
+  const { members, becomesFar, hasRival, hasDeath, warmUpMs, measureMs } = scenario
   const sim = simulationOf(scenario, options)
-  const groups = await sim.until(Promise.all(names.map((_, rank) => join(sim, scenario, names, rank, options))))
+  const join = joinerOf(sim, scenario, options)
+  const founders = ranksBelow(becomesFar === 'joining' ? members - 1 : members)
+  if (becomesFar !== 'rerouted') distance(sim, scenario)
+  const groups = await sim.until(Promise.all(founders.map(rank => join('links', rank, rank))))
+  const joinRival = (rank: number): Promise<Group> => join('rival', rank, rivalHostOf(scenario, rank))
+  const rivalGroups = hasRival ? await sim.until(Promise.all(founders.map(joinRival))) : undefined
   await sim.run(SETTLE_MS)
 
-  disturb(sim, scenario, names)
+  disturb(sim, scenario)
+  const startMs = sim.nowMs
   const clock: LinkClock = { now: () => sim.nowMs, after: (ms, act) => sim.at(sim.nowMs + ms, act) }
-  const applications = groups.map((group, rank) => new LinkApplication(group, scenario, rank, clock, sim.nowMs))
-  await sim.run(scenario.warmUpMs)
+  const play = (group: Group, rank: number): LinkApplication =>
+    new LinkApplication(group, scenario, rank, clock, startMs)
+  const applications = groups.map(play)
+  const rivals = rivalGroups?.map(
+    (group, rank) => new LinkApplication(group, asRival(scenario), rank, clock, startMs + LATER_MS),
+  )
+  if (becomesFar === 'joining') {
+    await sim.run(LATER_MS)
+    applications.push(play(await sim.until(join('links', members - 1, members - 1)), members - 1))
+  }
+  await sim.run(Math.max(0, warmUpMs - (sim.nowMs - startMs)))
   const before = { ...sim.traffic }
-  await sim.run(scenario.measureMs)
+  await sim.run(measureMs)
 
-  const readings = applications.map(application => application.stop())
+  const living = ranksBelow(hasDeath ? members - 1 : members)
+  const readings = living.map(rank => applications[rank].stop())
+  const rivalReadings = rivals?.map(application => application.stop())
   const { wireBytes, tcpBytes } = sim.traffic
-  for (const name of names) sim.crash(name)
+  for (const rank of living) sim.crash(memberName(rank))
   return figuresOf(scenario, {
     readings,
+    rivalReadings,
     wireBytes: wireBytes - before.wireBytes,
     tcpBytes: tcpBytes - before.tcpBytes,
   })
@@ -65,35 +95,19 @@ function simulationOf(scenario: LinkScenario, { seed, path }: SimulatedLinkOptio
   return sim
 }
 
-async function join(
-  sim: Simulation,
-  scenario: LinkScenario,
-  names: readonly string[],
-  rank: number,
-  { release }: SimulatedLinkOptions,
-): Promise<Group> {
-  // In the simulator, any text stands for a pair of keys.
-  const keys = { key: names[rank], members: Object.fromEntries(names.map(name => [name, name])) }
-  const byzantine = scenario.mode === 'byzantine' ? keys : undefined
-  const open = release !== undefined && rank === names.length - 1 ? release.openGroup : openGroup
-  const group = await sim.start('links', { ...joinOptionsOf(scenario, rank), byzantine, logger: QUIET }, open)
-  // Without a listener, the views of the joins would wait for the application.
-  return group.on('view', () => {})
-}
-
-/** Begins the loss, the TCP flow and the stalls. */
-function disturb(sim: Simulation, scenario: LinkScenario, names: readonly string[]): void {
-  const { loss, burstPackets, multicastLoss, hasTcp, stallMsMax, stallShare } = scenario
-  sim.shape({ loss, burstPackets, multicastLoss })
-  if (hasTcp) sim.compete(names.at(-1)!)
-  if (stallMsMax === 0) return
-  const random = new SeededRandom(sim.seed).fork().fork()
-  const endMs = sim.nowMs + scenario.warmUpMs + scenario.measureMs
-  const stall = (name: string): void => {
-    if (sim.nowMs >= endMs) return
-    const ms = random.between(0, stallMsMax)
-    sim.pause(name, ms)
-    sim.at(sim.nowMs + ms + random.between(0, stallMsMax / stallShare - stallMsMax), () => stall(name))
+/** Returns a function that joins the member of a rank to a group. */
+function joinerOf(sim: Simulation, scenario: LinkScenario, { release, baseline }: SimulatedLinkOptions): Joiner {
+  const names = ranksBelow(scenario.members).map(memberName)
+  return async (groupName, rank, host) => {
+    // In the simulator, any text stands for a pair of keys.
+    const keys = { key: names[rank], members: Object.fromEntries(names.map(name => [name, name])) }
+    const byzantine = scenario.mode === 'byzantine' ? keys : undefined
+    const build = (rank === names.length - 1 ? release : undefined) ?? baseline
+    // A release refuses the options that it does not know, even if they are undefined.
+    const given = Object.entries({ ...joinOptionsOf(scenario, rank), byzantine, logger: QUIET })
+    const options = { ...Object.fromEntries(given.filter(([, value]) => value !== undefined)), name: names[rank] }
+    const group = await sim.start(groupName, options, build?.openGroup ?? openGroup, names[host])
+    // Without a listener, the views of the joins would wait for the application.
+    return group.on('view', () => {})
   }
-  for (const name of names) stall(name)
 }

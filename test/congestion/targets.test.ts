@@ -1,5 +1,6 @@
-import { LINK_SCENARIOS, type LinkScenario, simulateLinks } from 'tutti/bench'
+import { type LinkScenario, simulateLinks } from 'tutti/bench'
 import { expect, test } from 'vitest'
+import { STEADY_SCENARIOS } from '../../bench/links/scenarios.js'
 import { byTier } from '../tier.js'
 
 interface Target {
@@ -29,7 +30,7 @@ const FULL =
 const SOAK = /./
 const isChosen = ({ name }: LinkScenario) => byTier(QUICK, FULL, SOAK).test(name)
 
-test.each(LINK_SCENARIOS.filter(isChosen))('$name fills its link, and stays together', async scenario => {
+test.each(STEADY_SCENARIOS.filter(isChosen))('$name fills its link, and stays together', async scenario => {
   const target = TARGETS.find(([names]) => names.test(scenario.name))?.[1] ?? { goodput: 0.5 }
   const { goodput, wireBytesPerByte = Infinity, p99Ms = Infinity, tcpShare = 0 } = target
   const figures = await simulateLinks(scenario)

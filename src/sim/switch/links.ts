@@ -17,10 +17,19 @@ export interface Link {
   readonly multicastBytesPerMs?: number
   /** Share of the multicast frames towards the host that are lost in addition, from 0 to 1. Default: 0. */
   readonly multicastLoss?: number
+  /**
+   * Puts a policer with this rate before the port's queue: a token bucket that drops the excess and delays nothing.
+   * Default: no policer.
+   */
+  readonly policerBytesPerMs?: number
+  /** Size of the policer's bucket, which is the largest burst that passes. Default: 16,384. */
+  readonly policerBurstBytes?: number
 }
 
+type WithoutDefault = 'multicastBytesPerMs' | 'policerBytesPerMs'
+
 /** A link with its defaults. */
-export type LinkShape = Required<Omit<Link, 'multicastBytesPerMs'>> & Pick<Link, 'multicastBytesPerMs'>
+export type LinkShape = Required<Omit<Link, WithoutDefault>> & Pick<Link, WithoutDefault>
 
 interface ScopedLink {
   readonly link: Link
@@ -28,7 +37,14 @@ interface ScopedLink {
   readonly hosts: ReadonlySet<string> | undefined
 }
 
-const DEFAULTS = { queueBytes: 131_072, sendQueueBytes: Infinity, loss: 0, burstPackets: 1, multicastLoss: 0 }
+const DEFAULTS = {
+  queueBytes: 131_072,
+  sendQueueBytes: Infinity,
+  loss: 0,
+  burstPackets: 1,
+  multicastLoss: 0,
+  policerBurstBytes: 16_384,
+}
 
 /** The links of all hosts. Where several calls of `shape` set the same field of a host, the latest one counts. */
 export class Links {
@@ -86,6 +102,8 @@ const RULES: Readonly<Record<keyof Link, Rule>> = {
   burstPackets: ['a finite number of at least 1', value => value >= 1 && value < Infinity],
   multicastBytesPerMs: RATE,
   multicastLoss: SHARE,
+  policerBytesPerMs: RATE,
+  policerBurstBytes: RATE,
 }
 
 /** Returns the fields that are set. A misspelt name must throw, because the run would use a fast link and pass. */

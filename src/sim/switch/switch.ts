@@ -2,6 +2,7 @@ import type { SeededRandom } from '../random.js'
 import type { SimWorld } from '../sim-world.js'
 import { FrameQueue, type QueuedFrame } from './frame-queue.js'
 import type { LinkShape, Links } from './links.js'
+import { Policer } from './policer.js'
 
 /** The headers of Ethernet, IPv4 and UDP. */
 export const FRAMING_BYTES = 42
@@ -19,14 +20,15 @@ interface Host {
   readonly sending: FrameQueue
   readonly port: FrameQueue
   readonly multicasts: FrameQueue
+  readonly policer: Policer
   isInBurst: boolean
 }
 
 /**
  * One switch that stores and forwards, with all hosts on it.
  *
- *   host ─ send queue ─▶ switch ─ loss ─┬─ port's queue ─────┬─▶ host
- *                                       └─ multicast queue ──┘
+ *   host ─ send queue ─▶ switch ─ loss ─ policer ─┬─ port's queue ─────┬─▶ host
+ *                                                 └─ multicast queue ──┘
  */
 export class Switch {
   readonly #world: SimWorld
@@ -57,6 +59,7 @@ export class Switch {
     const host = this.#host(to)
     const shape = this.#links.of(to)
     if (this.#loses(host, shape) || (multicast && this.#random.chance(shape.multicastLoss))) return 'lost'
+    if (!this.#conforms(host, shape, frame)) return 'dropped'
     const queue = multicast && shape.multicastBytesPerMs !== undefined ? host.multicasts : host.port
     const earlyBytes = this.#random.between(0, Math.min(EARLY_DROP_BYTES_MAX, EARLY_DROP_SHARE_MAX * shape.queueBytes))
     return queue.offer(frame, shape.queueBytes - earlyBytes) ? 'queued' : 'dropped'
@@ -79,6 +82,11 @@ export class Switch {
     return host.isInBurst
   }
 
+  #conforms({ policer }: Host, { policerBytesPerMs, policerBurstBytes }: LinkShape, { bytes }: QueuedFrame): boolean {
+    if (policerBytesPerMs === undefined) return true
+    return policer.admits(bytes, this.#world.nowMs, policerBytesPerMs, policerBurstBytes)
+  }
+
   #host(name: string): Host {
     const known = this.#hosts.get(name)
     if (known !== undefined) return known
@@ -88,6 +96,7 @@ export class Switch {
       sending: new FrameQueue(this.#world, { bytesPerMs, lateness: () => this.#random.between(0, LATENESS_MAX) }),
       port: new FrameQueue(this.#world, { bytesPerMs, lateness: () => 0 }),
       multicasts: new FrameQueue(this.#world, { bytesPerMs: multicastBytesPerMs, lateness: () => 0 }),
+      policer: new Policer(),
       isInBurst: false,
     }
     this.#hosts.set(name, host)
