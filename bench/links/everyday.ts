@@ -9,7 +9,7 @@ const WORKLOADS: Table = {
   feed: { ...LAN, messageBytes: 4_000, intervalMs: 4 },
   frames: { ...LAN, messageBytes: 10_000, intervalMs: 1_000 / 60 },
   bursts: { ...LAN, messageBytes: 4_000, batchMessages: 50, intervalMs: 550, measureMs: 2_500 },
-  requests: { ...LAN, messageBytes: 2_000, intervalMs: 4, replyBytes: 200 },
+  requests: { ...LAN, messageBytes: 4_000, intervalMs: 8, replyBytes: 200 },
 }
 
 const FAULTS: Table = {
@@ -19,7 +19,8 @@ const FAULTS: Table = {
   far: { farMs: 100 },
   jitter: { jitterMs: 5 },
   loss: { loss: 0.05, burstPackets: 10 },
-  policer: { policerMbit: 20 },
+  // The rate is ample, but no message fits into the bucket.
+  policer: { policerMbit: 20, policerKiB: 3 },
 }
 
 const GROUPS: Table = {
@@ -29,7 +30,7 @@ const GROUPS: Table = {
 }
 
 const FULL_RATE: LinkChanges = { messageBytes: 8_000 }
-const JITTER: LinkChanges = { ...FULL_RATE, jitterMs: 5, warmUpMs: 1_000 }
+const JITTER: LinkChanges = { ...FULL_RATE, roundTripMs: 5, jitterMs: 5, warmUpMs: 1_000 }
 const BURST_LOSS: LinkChanges = {
   ...FULL_RATE,
   ...FAULTS.loss,
@@ -38,7 +39,7 @@ const BURST_LOSS: LinkChanges = {
   queueKiB: 256,
   measureMs: 3_000,
 }
-const POLICER: LinkChanges = { ...FULL_RATE, policerMbit: 10, warmUpMs: 1_000, measureMs: 2_000 }
+const POLICER: LinkChanges = { ...FULL_RATE, policerMbit: 10, policerKiB: 16, warmUpMs: 1_000, measureMs: 2_000 }
 const FAR: LinkChanges = { ...FULL_RATE, members: 3, farMs: 10, warmUpMs: 1_000 }
 const LATER: LinkChanges = { ...FAR, warmUpMs: 12_000 }
 

@@ -57,8 +57,10 @@ export interface LinkScenario {
   readonly farMs?: number | undefined
   /** `farMs` begins while the senders send: the member joins only then, or its route changes. */
   readonly becomesFar?: 'joining' | 'rerouted' | undefined
-  /** A policer with this rate and a bucket of 16 KiB drops the excess at the last member's port. */
+  /** A policer with this rate drops the excess at the last member's port. */
   readonly policerMbit?: number | undefined
+  /** The size of its bucket. Default: 16. */
+  readonly policerKiB?: number | undefined
   /** A second group like this one runs on the same hosts. Its senders are on the next hosts, and start later. */
   readonly hasRival?: boolean | undefined
 }
@@ -67,7 +69,6 @@ export type LinkChanges = Partial<Omit<LinkScenario, 'name' | 'bufferKiB'>>
 
 /** The interval of the pauses of `pauseMs`. */
 export const PAUSE_INTERVAL_MS = 1_000
-export const POLICER_BURST_BYTES = 16_384
 /** `becomesFar` happens, and a rival starts, this long after the senders have started. */
 export const LATER_MS = 300
 
@@ -190,6 +191,8 @@ export function hasStraggler({ pauseMs, hasDeath, dozeMs, farMs, policerMbit, sl
 /** The fields in which a scenario differs from one sender among four members at 100 Mbit/s, and its buffer. */
 export const linkChanges = ({ name: _, ...fields }: LinkScenario): Partial<LinkScenario> =>
   Object.fromEntries(Object.entries(fields).filter(([field, value]) => value !== BASE[field as keyof typeof BASE]))
+
+export const policerBytesOf = ({ policerKiB = 16 }: LinkScenario): number => 1_024 * policerKiB
 
 export const bytesPerMsOf = (mbit: number): number => 125 * mbit
 

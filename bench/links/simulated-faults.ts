@@ -1,7 +1,7 @@
 import { SeededRandom } from '../../src/sim/random.js'
 import type { Simulation } from '../../src/sim/simulation.js'
 import { memberName, ranksBelow } from './application.js'
-import { bytesPerMsOf, LATER_MS, type LinkScenario, PAUSE_INTERVAL_MS, POLICER_BURST_BYTES } from './scenarios.js'
+import { bytesPerMsOf, LATER_MS, type LinkScenario, PAUSE_INTERVAL_MS, policerBytesOf } from './scenarios.js'
 
 /** The packets that an access point has held arrive within this time after its beacon. */
 const DOZE_STEP_MS = 2
@@ -18,7 +18,7 @@ export function disturb(sim: Simulation, scenario: LinkScenario): void {
   if (hasTcp) sim.compete(last)
   if (jitterMs) sim.impair({ delayMs: [0, jitterMs] })
   if (policerMbit)
-    sim.shape({ policerBytesPerMs: bytesPerMsOf(policerMbit), policerBurstBytes: POLICER_BURST_BYTES }, last)
+    sim.shape({ policerBytesPerMs: bytesPerMsOf(policerMbit), policerBurstBytes: policerBytesOf(scenario) }, last)
   if (dozeMs) doze(sim, last, dozeMs)
   if (pauseMs) for (let ms = fromMs; ms < untilMs; ms += PAUSE_INTERVAL_MS) sim.at(ms, () => sim.pause(last, pauseMs))
   if (scenario.hasDeath) sim.at(fromMs, () => sim.crash(last, { isSilent: true }))

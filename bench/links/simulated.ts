@@ -1,6 +1,7 @@
 import { pino } from 'pino'
 import type { Group } from '../../src/group/group.js'
 import { openGroup } from '../../src/group/open-group.js'
+import type { JoinOptions } from '../../src/runtime/join-options.js'
 import type { Release } from '../../src/sim/release.js'
 import { Simulation, type SimulationOptions } from '../../src/sim/simulation.js'
 import { warnOfUnknownOptions } from '../../src/unknown-options.js'
@@ -77,6 +78,21 @@ export async function simulateLinks(scenario: LinkScenario, options: SimulatedLi
   })
 }
 
+/** The options of `join` that a scenario needs, and that another build lacks. */
+export function optionsLacking(scenario: LinkScenario, { lacks }: Release): string[] {
+  return Object.keys(optionsOf(scenario, 0)).filter(name => lacks?.has(name))
+}
+
+function optionsOf(scenario: LinkScenario, rank: number): JoinOptions & { name: string } {
+  const names = ranksBelow(scenario.members).map(memberName)
+  // In the simulator, any text stands for a pair of keys.
+  const keys = { key: names[rank], members: Object.fromEntries(names.map(name => [name, name])) }
+  const byzantine = scenario.mode === 'byzantine' ? keys : undefined
+  // A release refuses the options that it does not know, even if they are undefined.
+  const given = Object.entries({ ...joinOptionsOf(scenario, rank), byzantine, logger: QUIET })
+  return { ...Object.fromEntries(given.filter(([, value]) => value !== undefined)), name: names[rank] }
+}
+
 function simulationOf(scenario: LinkScenario, { seed, path }: SimulatedLinkOptions): Simulation {
   const { members, mbit, slowdown, multicastSlowdown, queueKiB, sendQueueKiB, roundTripMs } = scenario
   const ratesOf = (bytesPerMs: number): { bytesPerMs: number; multicastBytesPerMs: number | undefined } => ({
@@ -97,16 +113,9 @@ function simulationOf(scenario: LinkScenario, { seed, path }: SimulatedLinkOptio
 
 /** Returns a function that joins the member of a rank to a group. */
 function joinerOf(sim: Simulation, scenario: LinkScenario, { release, baseline }: SimulatedLinkOptions): Joiner {
-  const names = ranksBelow(scenario.members).map(memberName)
   return async (groupName, rank, host) => {
-    // In the simulator, any text stands for a pair of keys.
-    const keys = { key: names[rank], members: Object.fromEntries(names.map(name => [name, name])) }
-    const byzantine = scenario.mode === 'byzantine' ? keys : undefined
-    const build = (rank === names.length - 1 ? release : undefined) ?? baseline
-    // A release refuses the options that it does not know, even if they are undefined.
-    const given = Object.entries({ ...joinOptionsOf(scenario, rank), byzantine, logger: QUIET })
-    const options = { ...Object.fromEntries(given.filter(([, value]) => value !== undefined)), name: names[rank] }
-    const group = await sim.start(groupName, options, build?.openGroup ?? openGroup, names[host])
+    const build = (rank === scenario.members - 1 ? release : undefined) ?? baseline
+    const group = await sim.start(groupName, optionsOf(scenario, rank), build?.openGroup ?? openGroup, memberName(host))
     // Without a listener, the views of the joins would wait for the application.
     return group.on('view', () => {})
   }

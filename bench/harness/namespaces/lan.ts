@@ -1,6 +1,16 @@
 import { Namespace, run } from './namespace.js'
 import { linkCommands, type ShapedLink } from './queues.js'
-import { blockRules, type Dropped, droppedOf, LIST_LOSS, type LossRule, lossRules, UNBLOCK_RULE } from './rules.js'
+import {
+  blockRules,
+  type Dropped,
+  droppedOf,
+  LIST_LOSS,
+  type LossRule,
+  lossRules,
+  type PolicerRule,
+  policerRules,
+  UNBLOCK_RULE,
+} from './rules.js'
 import { runAll } from './teardown.js'
 
 export interface LanOptions {
@@ -106,6 +116,11 @@ export class Lan<Host extends Namespace = Namespace> {
   lose(loss: LossRule): void {
     const ports = this.hosts.map(host => this.portOf(host))
     this.switch.nft(...lossRules(ports, loss))
+  }
+
+  /** From now on, the switch drops what exceeds a rate on the way to the host, without queueing it. */
+  police(host: Host, policer: PolicerRule): void {
+    this.switch.nft(...policerRules(this.portOf(host), policer))
   }
 
   /** What `lose` has dropped. */

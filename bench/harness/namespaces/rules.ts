@@ -12,6 +12,12 @@ export interface LossRule {
   readonly multicastShare?: number
 }
 
+/** A token bucket that drops the excess on the way to one host. */
+export interface PolicerRule {
+  readonly bitsPerSecond: number
+  readonly burstBytes: number
+}
+
 export interface Dropped {
   readonly packets: number
   readonly bytes: number
@@ -19,6 +25,7 @@ export interface Dropped {
 
 const TABLE = 'bridge tutti'
 const DRAWS = 1_000_000
+const FRAME_BYTES = 1514
 
 export const LIST_LOSS = `nft --json list chain ${TABLE} loss`
 export const UNBLOCK_RULE = [...chain('blocks', 1), `flush chain ${TABLE} blocks`].join('\n')
@@ -41,6 +48,19 @@ export function lossRules(
     return matches.map(match => `add rule ${TABLE} loss oifname ${port} ${match} counter drop`)
   })
   return [...chain('loss', 0), ...rules]
+}
+
+/**
+ * A limit in bytes would admit a whole second's traffic at once. So this one counts packets: those above half a frame
+ * as full ones, and the others not at all.
+ */
+export function policerRules(port: string, { bitsPerSecond, burstBytes }: PolicerRule): string[] {
+  const packetsOf = (bytes: number): number => Math.max(1, Math.round(bytes / FRAME_BYTES))
+  const limit = `limit rate over ${packetsOf(bitsPerSecond / 8)}/second burst ${packetsOf(burstBytes)} packets`
+  return [
+    ...chain('policers', 2),
+    `add rule ${TABLE} policers oifname ${port} meta length > ${FRAME_BYTES / 2} ${limit} drop`,
+  ]
 }
 
 /** @param listing  the output of `LIST_LOSS` */

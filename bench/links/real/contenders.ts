@@ -1,6 +1,6 @@
 import { keysOf } from '../../harness/keys.js'
 import type { Lan } from '../../harness/namespaces/lan.js'
-import { memberName, sourceOf } from '../application.js'
+import { asRival, memberName, ranksBelow, rivalHostOf, sourceOf } from '../application.js'
 import { SOURCES } from '../meter.js'
 import type { LinkScenario } from '../scenarios.js'
 import { forkPlayer, type LinkPlayer } from './player.js'
@@ -13,15 +13,23 @@ export type Contender = (scenario: LinkScenario, lan: Lan) => LinkPlayer[]
 const TCP_PORT = 5_001
 const COMPETITOR_PORT = 5_003
 
-const ranksOf = ({ members }: LinkScenario): number[] => Array.from({ length: members }, (_, rank) => rank)
+export const tutti: Contender = (scenario, lan) => groupOf('links', scenario, lan, rank => rank)
 
-export const tutti: Contender = (scenario, lan) => {
-  const ranks = ranksOf(scenario)
+/** The second group of `hasRival`. */
+export const rivalGroup = (scenario: LinkScenario, lan: Lan): LinkPlayer[] =>
+  groupOf('rival', asRival(scenario), lan, rank => rivalHostOf(scenario, rank))
+
+function groupOf(group: string, scenario: LinkScenario, lan: Lan, hostOf: (rank: number) => number): LinkPlayer[] {
+  const ranks = ranksBelow(scenario.members)
   const peers = scenario.hasPeers ? ranks.map(rank => lan.address(rank)) : undefined
   const keys = scenario.mode === 'byzantine' ? keysOf(ranks.map(memberName)) : undefined
   return ranks.map(rank => {
     const options = { interface: lan.interface, peers, byzantine: keys?.[rank] }
-    return forkPlayer('tutti-process.js', { scenario, rank, options } satisfies TuttiSettings, lan.launcher(rank))
+    return forkPlayer(
+      'tutti-process.js',
+      { scenario, group, rank, options } satisfies TuttiSettings,
+      lan.launcher(hostOf(rank)),
+    )
   })
 }
 
@@ -29,7 +37,7 @@ export const tutti: Contender = (scenario, lan) => {
 export const tcp: Contender = (scenario, lan) => {
   const last = scenario.members - 1
   const expects = SOURCES.filter(source => source !== sourceOf(scenario, last))
-  return ranksOf(scenario).map(rank => {
+  return ranksBelow(scenario.members).map(rank => {
     if (rank === last) return forkTcp(lan, rank, { role: 'receiver', port: TCP_PORT, expects })
     const sends = { sendsBulk: rank < scenario.senders, source: sourceOf(scenario, rank) }
     return forkTcp(lan, rank, { role: 'sender', port: TCP_PORT, to: lan.address(last), ...sends })

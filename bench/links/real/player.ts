@@ -17,6 +17,9 @@ export interface LinkPlayer {
   /** Resolves when it has joined, or listens. */
   readonly ready: Promise<unknown>
   play(schedule: LinkSchedule): Promise<PlayerReading>
+  /** Begins to play, but is not expected to report. */
+  start(schedule: LinkSchedule): void
+  signal(signal: NodeJS.Signals): void
 }
 
 const RESOLUTION_MS = 5
@@ -24,7 +27,12 @@ const RESOLUTION_MS = 5
 /** Starts a file of this folder that calls `perform`. */
 export function forkPlayer(file: string, settings: object, launcher: readonly string[]): LinkPlayer {
   const child = new Forked<PlayerReading>(`../links/real/${file}`, settings, launcher)
-  return { ready: child.next(), play: schedule => child.ask(schedule, schedule.untilMs - schedule.startMs) }
+  return {
+    ready: child.next(),
+    play: schedule => child.ask(schedule, schedule.untilMs - schedule.startMs),
+    start: schedule => child.tell(schedule),
+    signal: signal => child.signal(signal),
+  }
 }
 
 /**

@@ -1,7 +1,7 @@
 import { Lan } from '../../harness/namespaces/lan.js'
 import { figuresOf, type LinkFigures } from '../figures.js'
-import type { LinkScenario } from '../scenarios.js'
-import { asTcp, type Contender, competingFlow, tcp, tutti } from './contenders.js'
+import { isFeed, LATER_MS, type LinkScenario, PAUSE_INTERVAL_MS, policerBytesOf } from '../scenarios.js'
+import { asTcp, type Contender, competingFlow, rivalGroup, tcp, tutti } from './contenders.js'
 import type { LinkPlayer, Stalls } from './player.js'
 import { type LinkSchedule, machineClock, sleepUntil } from './schedule.js'
 
@@ -13,44 +13,81 @@ const SETTLE_MS = 500
 const DELAY_MS_MIN = 1
 
 /**
- * The scenarios that real processes can play, measured for `seconds`. Those about delay and stalls are left out,
- * because the harness adds neither. Wi-Fi stays, without its delay.
+ * The scenarios that real processes can play, measured for `seconds`. Those about stalls and delay, which
+ * includes jitter and dozing, are left out, because the harness adds neither. Wi-Fi and loss in bursts stay, without
+ * their delay.
  */
 export function realScenarios(scenarios: readonly LinkScenario[], seconds: number): LinkScenario[] {
   return scenarios
-    .filter(({ roundTripMs, multicastSlowdown }) => roundTripMs < DELAY_MS_MIN || multicastSlowdown > 1)
-    .filter(({ stallMsMax }) => stallMsMax === 0)
+    .filter(
+      ({ roundTripMs, multicastSlowdown, burstPackets }) =>
+        roundTripMs < DELAY_MS_MIN || multicastSlowdown > 1 || burstPackets > 1,
+    )
+    .filter(({ stallMsMax, jitterMs, dozeMs, farMs }) => !(stallMsMax || jitterMs || dozeMs || farMs))
     .map(scenario => ({ ...scenario, roundTripMs: 0, warmUpMs: WARM_UP_MS, measureMs: 1_000 * seconds }))
 }
 
-/** Runs one of `realScenarios` with processes in network namespaces, and then TCP on equal links. Needs root. */
+/**
+ * Runs one of `realScenarios` with processes in network namespaces, and then TCP on equal links, unless the scenario is
+ * about what only a group has: a feed, a member that fails, or a rival. Needs root.
+ */
 export async function measureLinks(scenario: LinkScenario): Promise<LinkFigures> {
-  return { ...(await measureContender(scenario, tutti)), overTcp: await measureContender(asTcp(scenario), tcp) }
+  const figures = await measureContender(scenario, tutti)
+  if (isFeed(scenario) || scenario.pauseMs || scenario.hasDeath || scenario.hasRival) return figures
+  return { ...figures, overTcp: await measureContender(asTcp(scenario), tcp) }
 }
 
 export async function measureContender(scenario: LinkScenario, contender: Contender): Promise<LinkFigures & Stalls> {
-  const { hasTcp, loss, burstPackets, multicastLoss } = scenario
+  const { hasTcp, hasRival, hasDeath, pauseMs, policerMbit, loss, burstPackets, multicastLoss } = scenario
   const lan = Lan.of(scenario.members + (hasTcp ? 1 : 0))
   try {
     shape(lan, scenario)
     const members = contender(scenario, lan)
     const competitors = hasTcp ? competingFlow(scenario, lan) : []
-    await Promise.all([...members, ...competitors].map(({ ready }) => ready))
+    const rivals = hasRival ? rivalGroup(scenario, lan) : []
+    await Promise.all([...members, ...competitors, ...rivals].map(({ ready }) => ready))
     lan.lose({ share: loss, burstPackets, multicastShare: multicastLoss })
+    if (policerMbit)
+      lan.police(lan.hosts[members.length - 1], {
+        bitsPerSecond: 1e6 * policerMbit,
+        burstBytes: policerBytesOf(scenario),
+      })
 
     const schedule = scheduleOf(scenario)
-    const play = (players: readonly LinkPlayer[]) => Promise.all(players.map(player => player.play(schedule)))
-    const [readings, [flow], wireBytes] = await Promise.all([
-      play(members),
+    const play = (players: readonly LinkPlayer[], startMs = schedule.startMs) =>
+      Promise.all(players.map(player => player.play({ ...schedule, startMs })))
+    const [readings, [flow], rivalReadings, wireBytes] = await Promise.all([
+      play(hasDeath ? members.slice(0, -1) : members),
       play(competitors),
+      hasRival ? play(rivals, schedule.startMs + LATER_MS) : undefined,
       wireBytesOf(lan, scenario, schedule),
+      hasDeath ? playAndDie(members, lan, schedule) : pauseMs && pause(members.at(-1)!, pauseMs, schedule),
     ])
-    const longest = (key: keyof Stalls): number => Math.max(...readings.map(reading => reading[key]))
-    const figures = figuresOf(scenario, { readings, wireBytes, tcpBytes: flow?.bytes ?? 0 })
+    const running = pauseMs ? readings.slice(0, members.length - 1) : readings
+    const longest = (key: keyof Stalls): number => Math.max(...running.map(reading => reading[key]))
+    const figures = figuresOf(scenario, { readings, rivalReadings, wireBytes, tcpBytes: flow?.bytes ?? 0 })
     return { ...figures, stallMs: longest('stallMs'), warmUpStallMs: longest('warmUpStallMs') }
   } finally {
     lan.remove()
   }
+}
+
+async function pause(player: LinkPlayer, pauseMs: number, { fromMs, untilMs }: LinkSchedule): Promise<void> {
+  for (let atMs = fromMs; atMs < untilMs; atMs += PAUSE_INTERVAL_MS) {
+    await sleepUntil(atMs)
+    player.signal('SIGSTOP')
+    await sleepUntil(atMs + pauseMs)
+    player.signal('SIGCONT')
+  }
+}
+
+/** The last member plays until the measurement begins. Its host is cut off first, so that it refuses no datagram. */
+async function playAndDie(members: readonly LinkPlayer[], lan: Lan, schedule: LinkSchedule): Promise<void> {
+  const last = members.length - 1
+  members[last].start(schedule)
+  await sleepUntil(schedule.fromMs)
+  lan.cut(lan.hosts[last])
+  members[last].signal('SIGKILL')
 }
 
 function shape(lan: Lan, { members, mbit, slowdown, multicastSlowdown, queueKiB, sendQueueKiB }: LinkScenario): void {

@@ -12,16 +12,15 @@ import { machineClock } from './schedule.js'
 
 export interface TuttiSettings {
   readonly scenario: LinkScenario
+  readonly group: string
   readonly rank: number
   readonly options: Pick<JoinOptions, 'interface' | 'peers' | 'byzantine'>
 }
 
-const GROUP = 'links'
-
 /** The process of a member. */
-async function main({ scenario, rank, options }: TuttiSettings): Promise<void> {
+async function main({ scenario, group: groupName, rank, options }: TuttiSettings): Promise<void> {
   process.on('disconnect', () => process.exit())
-  const group = await open({ ...joinOptionsOf(scenario, rank), ...options }, 1_024 * scenario.bufferKiB)
+  const group = await open(groupName, { ...joinOptionsOf(scenario, rank), ...options }, 1_024 * scenario.bufferKiB)
   // Without a listener, the views of the joins would wait for the application.
   group.on('view', () => {})
   await perform(({ startMs }) => {
@@ -31,10 +30,10 @@ async function main({ scenario, rank, options }: TuttiSettings): Promise<void> {
 }
 
 /** Joins with the scenario's receive buffer, whereas `join` always requests a large one. */
-async function open(options: JoinOptions, receiveBufferBytes: number): Promise<Group> {
-  const checked = checkOptions(GROUP, options)
+async function open(group: string, options: JoinOptions, receiveBufferBytes: number): Promise<Group> {
+  const checked = checkOptions(group, options)
   const { name, byzantine, keyring } = checked
-  return openGroup(GROUP, options, {
+  return openGroup(group, options, {
     network: await openMovingNetwork({ ...checked, receiveBufferBytes, findsEveryMember: byzantine !== undefined }),
     clock: new NodeClock(),
     random: new NodeRandom(),

@@ -2,28 +2,62 @@ import { type LinkFigures, type LinkResult, type LinkScenario, linkChanges } fro
 import { columns, thousands } from '../columns.js'
 import { styler } from '../terminal.js'
 
-const NAMES = ['links', 'Mbit/s', 'goodput %', 'wire', 'p99 sender', 'p99 other', 'TCP %', 'excluded', 'no leader']
+type Row = readonly (string | number)[]
+
+const TRAFFIC_NAMES = ['Mbit/s', 'goodput %', 'wire', 'p99 sender', 'p99 other', 'TCP %']
+const FEED_NAMES = ['MB/s', 'wire', 'p99', 'max', 'straggler']
+const VIEW_NAMES = ['excluded', 'no leader']
 const REAL_NAMES = ['stall', 'in warm-up']
 
-/** Results of real processes have two more columns, and a second row for TCP. */
+/** One table for senders at full rate, and one for feeds. Results of real processes have two more columns. */
 export function linksTable(results: readonly LinkResult[]): string {
-  const rows = results.flatMap(({ scenario: { name }, overTcp, ...figures }) => [
-    [name, ...trafficCells(figures), figures.exclusions, figures.leaderLosses, ...stallCells(figures)],
-    ...(overTcp === undefined ? [] : [['  over TCP', ...trafficCells(overTcp), '', '', ...stallCells(overTcp)]]),
-  ])
   const isReal = results.some(({ stallMs }) => stallMs !== undefined)
-  const [head, ...rest] = columns([isReal ? [...NAMES, ...REAL_NAMES] : NAMES, ...rows])
+  const lastNames = isReal ? [...VIEW_NAMES, ...REAL_NAMES] : VIEW_NAMES
+  const hasRival = results.some(({ rivalGoodput }) => rivalGoodput !== undefined)
+  const fullRate = results.filter(({ feed }) => feed === undefined)
+  const tables = [
+    [
+      ['links', ...TRAFFIC_NAMES, ...(hasRival ? ['rival %'] : []), ...lastNames],
+      ...fullRate.flatMap(result => fullRateRows(result, hasRival)),
+    ],
+    [['feeds', ...FEED_NAMES, ...lastNames], ...results.flatMap(feedRows)],
+  ]
+  return tables
+    .filter(rows => rows.length > 1)
+    .map(textOf)
+    .join('\n')
+}
+
+function textOf(rows: readonly Row[]): string {
+  const [head, ...rest] = columns(rows)
   return [styler(process.stdout)('bold', head), ...rest].map(line => `${line}\n`).join('')
+}
+
+/** Real processes have a second row for TCP. */
+function fullRateRows({ scenario: { name }, overTcp, ...figures }: LinkResult, hasRival: boolean): Row[] {
+  const cells = (of: LinkFigures): string[] => [...trafficCells(of), ...(hasRival ? [percent(of.rivalGoodput)] : [])]
+  return [
+    [name, ...cells(figures), figures.exclusions, figures.leaderLosses, ...stallCells(figures)],
+    ...(overTcp === undefined ? [] : [['  over TCP', ...cells(overTcp), '', '', ...stallCells(overTcp)]]),
+  ]
+}
+
+function feedRows({ scenario, feed, ...figures }: LinkResult): Row[] {
+  if (feed === undefined) return []
+  const { name, messageBytes, batchMessages = 1, intervalMs } = scenario
+  const traffic = [fixed((messageBytes * batchMessages) / intervalMs! / 1_000, 2), fixed(figures.wireBytesPerByte, 2)]
+  const latencies = [feed.p99Ms, feed.maxMs, feed.stragglerP99Ms].map(ms => (ms === undefined ? '' : fixed(ms, 1)))
+  return [[name, ...traffic, ...latencies, figures.exclusions, figures.leaderLosses, ...stallCells(figures)]]
 }
 
 function trafficCells(figures: LinkFigures): string[] {
   return [
     fixed(figures.bottleneckMbit, 1),
-    fixed(100 * figures.goodput, 1),
+    percent(figures.goodput),
     fixed(figures.wireBytesPerByte, 2),
     fixed(figures.senderP99Ms, 1),
     fixed(figures.otherP99Ms, 1),
-    figures.tcpShare === undefined ? '' : fixed(100 * figures.tcpShare, 1),
+    percent(figures.tcpShare),
   ]
 }
 
@@ -35,10 +69,13 @@ function stallCells({ stallMs, warmUpStallMs }: LinkFigures): string[] {
 export function linksList(scenarios: readonly LinkScenario[]): string {
   const width = Math.max(...scenarios.map(({ name }) => name.length))
   const lineOf = (scenario: LinkScenario): string => {
-    const fields = Object.entries(linkChanges(scenario)).map(([field, value]) => `${field}=${value}`)
+    const fields = Object.entries(linkChanges(scenario)).map(
+      ([field, value]) => `${field}=${typeof value === 'number' ? Number(value.toFixed(3)) : value}`,
+    )
     return `${scenario.name.padEnd(width)}  ${fields.join(' ')}\n`
   }
   return scenarios.map(lineOf).join('')
 }
 
 const fixed = (value: number, digits: number): string => (value >= 100 ? thousands(value) : value.toFixed(digits))
+const percent = (share: number | undefined): string => (share === undefined ? '' : fixed(100 * share, 1))

@@ -5,6 +5,7 @@ import {
   type LinkRunner,
   type LinkScenario,
   measureLinks,
+  optionsLacking,
   realScenarios,
   runLinks,
   simulateLinks,
@@ -22,13 +23,14 @@ interface LinksFlags {
   readonly list?: boolean
   readonly seed: number
   readonly release?: string
+  readonly baseline?: string
   readonly real?: boolean
   readonly seconds: number
   readonly json?: boolean
 }
 
 /** The approximate time that it takes to simulate one scenario. */
-const SCENARIO_SECONDS = 3
+const SCENARIO_SECONDS = 2
 /** The approximate time that a run with real processes takes in addition to its measurement. */
 const SET_UP_SECONDS = 4
 
@@ -39,11 +41,12 @@ export function linksCommand(): Command {
     .option('--list', 'only print the scenarios')
     .option('--seed <n>', 'seed of the simulation', seedOf, 1)
     .option('--release <dir>', 'the last member runs this older build of tutti')
+    .option('--baseline <dir>', 'all members run this older build of tutti')
     .addOption(
       new Option(
         '--real',
         'run processes in network namespaces, and TCP on equal links; needs Linux and root',
-      ).conflicts(['seed', 'release']),
+      ).conflicts(['seed', 'release', 'baseline']),
     )
     .option('--seconds <s>', 'with --real: duration of each measurement', positiveNumber, 5)
     .option('--json', 'print one JSON object')
@@ -62,12 +65,21 @@ p99        latency of the small messages at the worst receiver, in ms
 TCP        what a competing flow gets of the last member's port
 excluded   members that a view has removed, although all are healthy
 no leader  how often a member was told that the group has no leader
+rival      goodput of a second group on the same links
 stall      with --real: longest stall of an event loop in ms, during the
            measurement and in the warm-up before it
+
+The scenarios feed, frames, bursts and requests send at a modest rate, while
+the last member or the network has a fault. They have a table of their own:
+
+MB/s       what each sender offers
+p99, max   latency at the worst healthy member, in ms
+straggler  p99 at the last member, if the fault is its own
 
 Examples:
   tutti bench links --list
   tutti bench links '^(one|four)/'
+  tutti bench links '^feed.*8M' --baseline ../tutti-0.2
   tutti bench links 'loss.*208K' --seed 2 --json
   sudo tutti bench links --real '^four/8M' --seconds 60`,
     )
@@ -82,10 +94,10 @@ async function measure(scenarios: readonly LinkScenario[], flags: LinksFlags): P
   const print = (object: object, text: string): void =>
     void process.stdout.write(flags.json ? `${JSON.stringify(object)}\n` : text)
   if (flags.list) return print({ scenarios }, linksList(scenarios))
-  const runner = await runnerOf(flags)
+  const [runner, playable] = flags.real ? [realRunner(), scenarios] : await simulatedRunner(scenarios, flags)
   const seconds = flags.real ? 2 * (SET_UP_SECONDS + flags.seconds) : SCENARIO_SECONDS
-  const progress = new BenchProgress('links', scenarios.length, seconds * scenarios.length)
-  const links = await runLinks(scenarios, runner, ({ name }) => progress.step(name))
+  const progress = new BenchProgress('links', playable.length, seconds * playable.length)
+  const links = await runLinks(playable, runner, ({ name }) => progress.step(name))
   progress.end()
   print({ version, machine: machine(), seed: flags.real ? undefined : flags.seed, links }, linksTable(links))
 }
@@ -98,15 +110,34 @@ function chosen(scenarios: readonly LinkScenario[], command: Command): readonly 
   if (!real) return scenarios
   const playable = realScenarios(scenarios, seconds)
   if (playable.length > 0) return playable
-  throw new TuttiError('ERR_TUTTI_OPTION', 'only the simulator plays these scenarios; --real --list prints the others')
+  throw new TuttiError(
+    'ERR_TUTTI_OPTION',
+    'only the simulator plays these scenarios, because real links add no delay or stalls; --real --list prints the others',
+  )
 }
 
-async function runnerOf({ real, seed, release: dir }: LinksFlags): Promise<LinkRunner> {
-  const obstacle = real ? whyNoShapedLinks() : undefined
+function realRunner(): LinkRunner {
+  const obstacle = whyNoShapedLinks()
   if (obstacle !== undefined) throw new TuttiError('ERR_TUTTI_UNSUPPORTED', `--real cannot run here: ${obstacle}`)
-  if (real) return measureLinks
-  const release = dir === undefined ? undefined : await releaseIn(dir)
-  return scenario => simulateLinks(scenario, { seed, release })
+  return measureLinks
+}
+
+/** Also returns the scenarios that the older builds can play, and names the others on standard error. */
+async function simulatedRunner(
+  scenarios: readonly LinkScenario[],
+  flags: LinksFlags,
+): Promise<[LinkRunner, readonly LinkScenario[]]> {
+  const release = flags.release === undefined ? undefined : await releaseIn(flags.release)
+  const baseline = flags.baseline === undefined ? undefined : await releaseIn(flags.baseline)
+  const playable = scenarios.filter(scenario => {
+    const [lacking] = [release, baseline].flatMap(build => (build === undefined ? [] : optionsLacking(scenario, build)))
+    if (lacking !== undefined)
+      process.stderr.write(`skipping ${scenario.name}: the older build lacks the option ${lacking}\n`)
+    return lacking === undefined
+  })
+  if (playable.length === 0)
+    throw new TuttiError('ERR_TUTTI_OPTION', 'the older build can play none of these scenarios')
+  return [scenario => simulateLinks(scenario, { seed: flags.seed, release, baseline }), playable]
 }
 
 const releaseIn = (dir: string): Promise<Release> =>
