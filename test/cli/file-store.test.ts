@@ -111,6 +111,16 @@ describe('a store', () => {
     expect(contents()).toEqual({ 'a.txt': 'mine' })
   })
 
+  test('confirms the file of a second sender that has arrived during the transfer', async () => {
+    const source = new PassThrough()
+    const storing = store(source, metaOf('new'))
+    await expect.poll(() => readdirSync(dir)).toHaveLength(1)
+    await store('new', metaOf('new'))
+    source.end('new')
+    expect(await storing).toMatchObject({ isNew: false })
+    expect(contents()).toEqual({ 'a.txt': 'new' })
+  })
+
   test('neither follows a link nor replaces a directory', async () => {
     writeFileSync(join(dir, 'target'), 'mine')
     symlinkSync('target', join(dir, 'a.txt'))

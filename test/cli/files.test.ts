@@ -6,9 +6,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { finished } from 'node:stream/promises'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { type Group, join as joinGroup } from 'tutti'
 import { beforeEach, describe, expect, test } from 'vitest'
+import { buildRelease, hasRelease, V0_3 } from '../compat/release.js'
 import { FULL } from '../tier.js'
 import { ownGroup } from './pipe-process.js'
 import { runHere } from './run-here.js'
@@ -16,6 +18,9 @@ import { runHere } from './run-here.js'
 const MAIN = fileURLToPath(new URL('../../dist/src/cli/main.js', import.meta.url))
 /** Keeps a transfer running until the test interrupts it. */
 const SLOWLY = ['--bytes-per-second-max', '100kB']
+/** With a file of 1.5 MB, leaves the test three seconds to interfere. */
+const STEADILY = ['--bytes-per-second-max', '500kB']
+const IMPATIENT = ['--failure-timeout-ms', '1000']
 
 let dir: string
 let group: string[]
@@ -41,8 +46,8 @@ class Tutti {
   readonly code: Promise<number | null>
   readonly #child: ChildProcess
 
-  constructor(command: string, args: readonly string[], launcher: readonly string[] = []) {
-    const [program, ...all] = [...launcher, process.execPath, MAIN, command, ...group, ...args]
+  constructor(command: string, args: readonly string[], launcher: readonly string[] = [], main = MAIN) {
+    const [program, ...all] = [...launcher, process.execPath, main, command, ...group, ...args]
     this.#child = spawn(program, all, { cwd: dir })
     for (const name of ['stdout', 'stderr'] as const)
       this.#child[name]!.setEncoding('utf8').on('data', text => {
@@ -55,6 +60,16 @@ class Tutti {
   kill(signal: NodeJS.Signals): Promise<number | null> {
     this.#child.kill(signal)
     return this.code
+  }
+
+  /** Stops the process until `during` has settled. */
+  async stall(during: () => Promise<unknown>): Promise<void> {
+    this.#child.kill('SIGSTOP')
+    await during().finally(() => this.#child.kill('SIGCONT'))
+  }
+
+  says(text: string): Promise<void> {
+    return expect.poll(() => this.stdout + this.stderr).toContain(text)
   }
 }
 
@@ -116,6 +131,8 @@ test('wrong usage is refused before a member joins', async () => {
     [['send', '/dev/null'], 'not a regular file'],
     [['send', a, join(other, 'a')], 'under the same name'],
     [['send', a, '--receivers', '0'], 'at least 1'],
+    [['send', a, '--timeout', '0'], 'above 0'],
+    [['receive', other, '--failure-timeout-ms', '10'], '400'],
     [['receive', a], 'must be a directory'],
     [['receive', other, '--count', '0'], 'at least 1'],
   ]
@@ -196,7 +213,72 @@ describe.runIf(FULL)('FULL=1', () => {
     await begun(bob, 'bob')
     expect([await bob.kill('SIGINT'), await alice.code]).toEqual([0, 1])
     expect(filesIn('bob')).toEqual([])
-    expect(alice.stderr).toContain('all receivers have ended')
+    expect(alice.stderr).toContain('bob has not confirmed a.iso: it has left')
+  })
+
+  test('a short stall only pauses a transfer, and a file that vanishes costs no other one', async () => {
+    const content = fileOf('a.iso', 1_500_000)
+    for (const name of ['next', 'later', 'last']) fileOf(name, 1)
+    const [bob, alice] = [receive('bob'), send('a.iso', 'next', 'later', 'last', ...STEADILY)]
+    await begun(bob, 'bob')
+    await alice.stall(async () => {
+      for (const name of ['next', 'later']) rmSync(join(dir, name))
+      await sleep(2_000)
+    })
+    expect(await alice.code).toBe(1)
+    expect(alice.stderr).toContain('not every receiver has next, later (')
+    expect(bob.stderr).not.toContain('is not stored')
+    expect([filesIn('bob'), contentOf('bob', 'a.iso').equals(content)]).toEqual([['a.iso', 'last'], true])
+  })
+
+  test('an excluded receiver gets only what it lacks, also when the others have ended', async () => {
+    fileOf('first', 1)
+    const content = fileOf('a.iso', 1_500_000)
+    const bob = receive('bob', '--count', '2', ...IMPATIENT)
+    await bob.says('waits for files')
+    const carol = receive('carol', '--count', '2', ...IMPATIENT)
+    const alice = send('first', 'a.iso', '--receivers', '2', ...STEADILY)
+    await alice.says('first: 1 B')
+    await begun(carol, 'carol')
+    await carol.stall(() => bob.code)
+    expect([await alice.code, await bob.code, await carol.code], alice.stderr + carol.stderr).toEqual([0, 0, 0])
+    expect(contentOf('carol', 'a.iso').equals(content)).toBe(true)
+    expect(alice.stdout.match(/^first:/gm)).toHaveLength(1)
+  })
+
+  test('a late receiver gets every file, and one that is killed is named', async () => {
+    const content = fileOf('a.iso', 1_500_000)
+    fileOf('last', 1)
+    const [bob, carol] = [receive('bob', '--count', '2'), receive('carol')]
+    const alice = send('a.iso', 'last', '--receivers', '2', '--timeout', '1', ...STEADILY)
+    await begun(carol, 'carol')
+    // Bob holds the transfer up until Dave is there.
+    const dave = receive('dave')
+    await bob.stall(() => dave.says('tutti: wait'))
+    await dave.says('waits for files')
+    await carol.kill('SIGKILL')
+    expect([await alice.code, await bob.code]).toEqual([1, 0])
+    expect(alice.stderr.match(/\w+ has not confirmed .*/g)).toEqual([
+      'carol has not confirmed a.iso, last: it has been out of reach for 1 s',
+    ])
+    expect([filesIn('dave'), contentOf('dave', 'a.iso').equals(content)]).toEqual([['a.iso', 'last'], true])
+  })
+
+  test.runIf(hasRelease(V0_3))('an excluded sender sends again, in a group that release 0.3 has founded', async () => {
+    const content = fileOf('a.iso', 1_500_000)
+    const main = join(buildRelease(V0_3), 'dist/src/cli/main.js')
+    await new Tutti('receive', ['old', '--name', 'old'], [], main).says('waits for files')
+    const bob = receive('bob', '--count', '1')
+    const alice = send('a.iso', '--receivers', '2', ...STEADILY)
+    await begun(bob, 'bob')
+    await alice.stall(() => bob.says('is not stored'))
+    expect([await alice.code, await bob.code], alice.stderr + bob.stderr).toEqual([0, 0])
+    expect(['old', 'bob'].filter(name => !contentOf(name, 'a.iso').equals(content))).toEqual([])
+
+    fileOf('b.iso', 1_000)
+    const carol = receive('carol', '--count', '1')
+    const old = new Tutti('send', ['b.iso', '--receivers', '2'], [], main)
+    expect([await old.code, await carol.code]).toEqual([0, 0])
   })
 
   test('a program sends to the command, but cannot write outside its directory', async () => {

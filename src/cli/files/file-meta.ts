@@ -12,6 +12,19 @@ export type FileMeta = {
   readonly mode?: number | undefined
 }
 
+/** What `tutti send` adds, because it may send a file more than once. */
+export type RepeatMeta = {
+  /** The same for all streams of one command. */
+  readonly transfer: string
+  /** The incarnations of the members that do not need this stream. */
+  readonly skip: readonly string[]
+}
+
+/** Undefined for the stream of a program, or of release 0.3. */
+export function repeatMetaOf({ transfer, skip }: StreamMeta): RepeatMeta | undefined {
+  return typeof transfer === 'string' && Array.isArray(skip) ? { transfer, skip } : undefined
+}
+
 /** @throws Error if the meta does not describe a file */
 export function fileMetaOf({ name, size, sha256, mode }: StreamMeta): FileMeta {
   if (typeof name !== 'string') throw new Error('the stream has no file name in meta.name')
@@ -37,7 +50,11 @@ export interface Digest {
  * Computes the size and checksum of a file.
  * @param progress  called with the number of bytes read so far
  */
-export async function digestOf(path: string, signal: AbortSignal, progress?: (bytes: number) => void): Promise<Digest> {
+export async function digestOf(
+  path: string,
+  signal?: AbortSignal,
+  progress?: (bytes: number) => void,
+): Promise<Digest> {
   const hash = createHash('sha256')
   let size = 0
   for await (const chunk of createReadStream(path, { signal, highWaterMark: FILE_CHUNK_BYTES })) {

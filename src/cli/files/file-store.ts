@@ -1,5 +1,5 @@
 import { createHash, randomBytes } from 'node:crypto'
-import { constants, type Stats } from 'node:fs'
+import { constants } from 'node:fs'
 import { access, link, lstat, mkdir, open, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Readable } from 'node:stream'
@@ -40,14 +40,16 @@ export class FileStore {
     const path = join(this.#dir, localNameOf(meta.name))
     const existing = await lstat(path).catch(error => (error.code === 'ENOENT' ? undefined : Promise.reject(error)))
     if (existing?.isDirectory()) throw new Error('a directory has its name')
-    if (existing !== undefined && !this.#overwrites) return confirm(source, meta, path, existing, progress)
+    if (existing !== undefined && !this.#overwrites) return confirm(source, meta, path, progress)
     const part = join(this.#dir, `.tutti-${randomBytes(8).toString('hex')}.part`)
     try {
       const digest = await write(source, meta, part, progress)
       if (this.#overwrites) await rename(part, path)
-      else await nameUnlessTaken(part, path)
+      const isNew = this.#overwrites || (await nameUnlessTaken(part, path))
+      // Another sender of the same file may have been quicker.
+      if (!isNew) await compare(path, digest)
       await syncDirectory(this.#dir)
-      return { ...digest, path, isNew: true }
+      return { ...digest, path, isNew }
     } finally {
       await rm(part, { force: true })
     }
@@ -114,32 +116,40 @@ async function confirm(
   source: Readable,
   { size, sha256 }: FileMeta,
   path: string,
-  existing: Stats,
   progress: (bytes: number) => void,
 ): Promise<StoredFile> {
-  if (!existing.isFile() || existing.size !== size || sha256 === undefined) throw taken()
+  if (size === undefined || sha256 === undefined) throw taken()
   const over = new AbortController()
-  const comparing = digestOf(path, over.signal).then(own => (own.sha256 === sha256 ? own : Promise.reject(taken())))
+  const comparing = compare(path, { size, sha256 }, over.signal)
   let bytes = 0
   source.on('data', ({ length }: Buffer) => {
     bytes += length
     progress(bytes)
   })
-  const [digest] = await Promise.all([comparing, finished(source)]).finally(() => over.abort())
-  return { ...digest, path, isNew: false }
+  await Promise.all([comparing, finished(source)]).finally(() => over.abort())
+  return { size, sha256, path, isNew: false }
 }
 
-/** Unlike `rename`, a link never replaces a file that has appeared meanwhile. */
-async function nameUnlessTaken(part: string, path: string): Promise<void> {
-  const blame = (error: NodeJS.ErrnoException): never => {
-    throw error.code === 'EEXIST' ? taken() : error
-  }
+/** @throws Error unless `path` is a regular file with that digest */
+async function compare(path: string, { size, sha256 }: Digest, signal?: AbortSignal): Promise<void> {
+  const existing = await lstat(path)
+  if (!existing.isFile() || existing.size !== size) throw taken()
+  const own = await digestOf(path, signal)
+  if (own.sha256 !== sha256) throw taken()
+}
+
+/** Returns false if the name is taken. Unlike `rename`, a link never replaces a file that has appeared meanwhile. */
+async function nameUnlessTaken(part: string, path: string): Promise<boolean> {
   try {
-    await link(part, path)
-  } catch {
-    // Some file systems have no links, such as FAT. An empty file then reserves the name.
-    await writeFile(path, '', { flag: 'wx' }).catch(blame)
-    await rename(part, path)
+    await link(part, path).catch(async () => {
+      // Some file systems have no links, such as FAT. An empty file then reserves the name.
+      await writeFile(path, '', { flag: 'wx' })
+      await rename(part, path)
+    })
+    return true
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false
+    throw error
   }
 }
 

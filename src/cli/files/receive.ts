@@ -1,26 +1,35 @@
 import { Command } from 'commander'
-import { type Group, type GroupReadStream, join, TuttiError } from 'tutti'
+import { type JoinOptions, join, TuttiError } from 'tutti'
 import { FAILED } from '../exit.js'
-import { addMemberOptions, joinOptionsOf, type MemberFlags, wholeNumber } from '../member-options.js'
-import { rateText } from '../rates.js'
-import { fileMetaOf } from './file-meta.js'
-import { FileStore, type StoredFile } from './file-store.js'
+import { addMemberOptions, joinOptionsOf, type MemberFlags, positiveNumber, wholeNumber } from '../member-options.js'
+import { FileCount } from './file-count.js'
+import { type Ending, FileReceiver } from './file-receiver.js'
+import { FileStore } from './file-store.js'
 import { interruption } from './interruption.js'
 import { TransferProgress } from './progress.js'
 
 interface ReceiveFlags extends MemberFlags {
   readonly overwrite?: boolean
   readonly count?: number
+  readonly timeout: number
+  readonly failureTimeoutMs: number
   readonly partition: 'majority' | 'continue'
 }
 
+/** An exclusion costs a whole file, while a dead host costs this time only once. */
+const FAILURE_TIMEOUT_MS = 10_000
+
 export function receiveCommand(): Command {
+  const stall = "longest stall of a member that a transfer waits for; the first receiver's value applies to the group"
+  const timeout = 'with --count: give up on an interrupted file if its sender is away for this time'
   const command = new Command('receive')
     .description('store the files that members send with `tutti send`')
     .argument('<group>', 'name of the group')
     .argument('<dir>', 'directory for the files; it is created if necessary')
     .option('--overwrite', 'replace files of the same name')
     .option('--count <n>', 'exit after this many files (default: run until Ctrl-C or SIGTERM)', wholeNumber)
+    .option('--timeout <seconds>', timeout, positiveNumber, 30)
+    .option('--failure-timeout-ms <ms>', stall, wholeNumber, FAILURE_TIMEOUT_MS)
     .option('--partition <choice>', 'which sides of a partition continue: majority, or all with continue', 'continue')
     .addHelpText(
       'after',
@@ -34,94 +43,32 @@ Without a secret, anybody on the network can send files.`,
 }
 
 async function runReceive(name: string, dir: string, flags: ReceiveFlags): Promise<void> {
-  const { count, partition, overwrite = false } = flags
-  if (count === 0) throw new TuttiError('ERR_TUTTI_OPTION', '--count must be at least 1')
+  const { partition, failureTimeoutMs, overwrite = false } = flags
+  if (flags.count === 0) throw new TuttiError('ERR_TUTTI_OPTION', '--count must be at least 1')
+  const count = flags.count === undefined ? undefined : new FileCount(flags.count)
   const store = await FileStore.open(dir, overwrite)
   const progress = new TransferProgress()
   const interrupted = interruption()
-  const group = await join(name, {
+  const receiving = { store, progress, count, timeoutMs: 1_000 * flags.timeout, incarnations: [] }
+  const options: JoinOptions = {
     ...joinOptionsOf(flags),
     partition,
+    failureTimeoutMs,
     receive: false,
     signal: interrupted,
     waiting: ({ remedy }) => progress.notice(`waiting: ${remedy}`),
-  }).catch(error => (interrupted.aborted ? undefined : Promise.reject(error)))
-  const receiver = group && new FileReceiver(group, store, progress, count)
-  if (group !== undefined) progress.notice(`${group.self.name} waits for files in the group ${name}`)
-  const stored = (await receiver?.run(interrupted)) ?? 0
-  if (count !== undefined && stored < count)
-    throw new TuttiError('ERR_TUTTI_STREAM', `${stored} of ${count} files have arrived`)
-}
-
-class FileReceiver {
-  readonly #group: Group
-  readonly #store: FileStore
-  readonly #progress: TransferProgress
-  readonly #count: number
-  readonly #transfers = new Set<Promise<void>>()
-  #begun = 0
-  #stored = 0
-  #finish = (): void => {}
-
-  constructor(group: Group, store: FileStore, progress: TransferProgress, count = Number.POSITIVE_INFINITY) {
-    this.#group = group
-    this.#store = store
-    this.#progress = progress
-    this.#count = count
   }
-
-  /** Resolves with the number of stored files, when this member has left and no temporary file remains. */
-  async run(interrupted: AbortSignal): Promise<number> {
-    const group = this.#group
-    group.on('stream', stream => this.#begin(stream))
-    group.on('view', () => {})
-    group.on('error', ({ message }) => this.#progress.notice(message))
-    await new Promise<void>(resolve => {
-      this.#finish = resolve
-      group.once('left', resolve)
-      interrupted.addEventListener('abort', () => resolve())
-    })
-    // The member was not asked to leave. It has already reported why it did.
-    if (group.signal.aborted) process.exitCode = FAILED
-    await group.leave().finally(() => Promise.all(this.#transfers))
-    return this.#stored
-  }
-
-  #begin(stream: GroupReadStream): void {
-    if (this.#begun === this.#count) return void stream.destroy(new Error('it has reached its --count of files'))
-    this.#begun++
-    const from = stream.from.name
-    const transfer: Promise<void> = stream
-      .waitUntil(this.#receive(stream))
-      .then(
-        ({ path, size, sha256, isNew }) => {
-          this.#stored++
-          this.#progress.result(
-            `${path}: ${rateText(size)} from ${from}, ${isNew ? '' : 'already here, '}SHA-256 ${sha256}`,
-          )
-        },
-        ({ message }: Error) => {
-          const { name } = stream.meta
-          this.#progress.notice(
-            `${typeof name === 'string' ? name : 'a stream'} from ${from} is not stored: ${message}`,
-          )
-        },
-      )
-      .finally(() => {
-        this.#transfers.delete(transfer)
-        if (this.#begun === this.#count && this.#transfers.size === 0) this.#finish()
-      })
-    this.#transfers.add(transfer)
-  }
-
-  async #receive(stream: GroupReadStream): Promise<StoredFile> {
-    const meta = fileMetaOf(stream.meta)
-    let bytes = 0
-    // The stream may fail before the store reads it. The store still gets the error when it does.
-    stream.on('error', () => {})
-    const storing = this.#store.store(stream, meta, sofar => {
-      bytes = sofar
-    })
-    return this.#progress.during({ label: meta.name, size: meta.size, bytes: () => bytes }, storing)
-  }
+  let ending: Ending
+  do {
+    const group = await join(name, options).catch(error => (interrupted.aborted ? undefined : Promise.reject(error)))
+    if (group === undefined) break
+    // Senders know a receiver by its name.
+    options.name = group.self.name
+    progress.notice(`${group.self.name} waits for files in the group ${name}`)
+    ending = await new FileReceiver(group, receiving).run(interrupted)
+    // The member has already reported why.
+    if (ending === 'failed') process.exitCode = FAILED
+  } while (ending === 'stranded')
+  if (count !== undefined && count.stored < flags.count!)
+    throw new TuttiError('ERR_TUTTI_STREAM', `${count.stored} of ${flags.count} files have arrived`)
 }

@@ -7,12 +7,12 @@ const mutant = (name, file, find, replace) => ({
   tests,
 })
 
-const ofFiles = (name, file, find, replace) => ({
+const ofFiles = (name, file, find, replace, test = 'file-store') => ({
   name: `streams: ${name}`,
   file: `src/cli/files/${file}.ts`,
   find,
   replace,
-  tests: ['test/cli/file-store.test.ts'],
+  tests: [`test/cli/${test}.test.ts`],
 })
 
 /** Edits that break streams; see mutants.mjs. */
@@ -34,6 +34,28 @@ export const streamMutants = [
   mutant('a joiner discards a stream before it can listen', 'inbound', 'if (this.#early === null)', 'if (stream)'),
   ofFiles('a name may be a path', 'file-name', "name.includes('/') || ", ''),
   ofFiles('a wrong checksum passes', 'file-store', ' || sha256 !== (meta.sha256 ?? sha256)', ''),
-  ofFiles('a file that appears is replaced', 'file-store', 'await link(part, path)', 'await rename(part, path)'),
-  ofFiles('another file of the same size counts', 'file-store', 'own.sha256 === sha256', 'own.size === size'),
+  ofFiles('a file that appears is replaced', 'file-store', 'link(part, path).catch', 'rename(part, path).catch'),
+  ofFiles('another file of the same size counts', 'file-store', 'own.sha256 !== sha256', 'own.size !== size'),
+  ofFiles('any file that appears counts', 'file-store', 'if (!isNew) await compare(path, digest)', ''),
+  ofFiles(
+    'enough receivers hide one that lacks a file',
+    'receipts',
+    ' || all.some(receiver => receiver.lacks(file))',
+    '',
+    'file-receipts',
+  ),
+  ofFiles(
+    'a restarted receiver has the files of its name',
+    'receipts',
+    ' && this.incarnations.has(answer.member.incarnation)',
+    '',
+    'file-receipts',
+  ),
+  ofFiles(
+    'a repeated file counts twice',
+    'file-count',
+    'this.#files.set(id, {',
+    'this.#files.set(id + this.#files.size, {',
+    'file-count',
+  ),
 ]

@@ -1,0 +1,135 @@
+import { randomUUID } from 'node:crypto'
+import type { Group, GroupReadStream, TuttiError } from 'tutti'
+import { onAbort } from '../../async.js'
+import { rateText } from '../rates.js'
+import type { FileCount, IncomingFile } from './file-count.js'
+import { fileMetaOf, repeatMetaOf } from './file-meta.js'
+import type { FileStore, StoredFile } from './file-store.js'
+import type { TransferProgress } from './progress.js'
+import { answerWithIncarnations, isSender, sayGoodbye } from './roles.js'
+import { everyTick, TICK_MS } from './ticks.js'
+
+export interface ReceiverOptions {
+  readonly store: FileStore
+  readonly progress: TransferProgress
+  readonly count: FileCount | undefined
+  /** With a count: how long to wait for the sender of an interrupted file. */
+  readonly timeoutMs: number
+  /** The incarnations that this process has had in earlier groups. */
+  readonly incarnations: string[]
+}
+
+/**
+ * Why a receiver has left its group. 'stranded': it was excluded, and the others have ended since. An excluded member
+ * founds no group, and neither does a sender, so the two would wait for each other.
+ */
+export type Ending = 'asked' | 'failed' | 'stranded'
+
+/** Stores the streams of a group as files. */
+export class FileReceiver {
+  readonly #group: Group
+  readonly #options: ReceiverOptions
+  readonly #progress: TransferProgress
+  readonly #transfers = new Set<Promise<void>>()
+  /** With a count: the names of the members that have left on purpose, and so send nothing again. */
+  readonly #departed = new Set<string>()
+  /** For how long the senders of interrupted files have been away. */
+  #waitedMs = 0
+  #finish = (_: Ending): void => {}
+
+  constructor(group: Group, options: ReceiverOptions) {
+    this.#group = group
+    this.#options = options
+    this.#progress = options.progress
+  }
+
+  /** Resolves when this member has left and no temporary file remains. */
+  async run(interrupted: AbortSignal): Promise<Ending> {
+    const group = this.#group
+    const { count, incarnations } = this.#options
+    answerWithIncarnations(group, incarnations)
+    group.on('stream', stream => this.#begin(stream))
+    group.on('view', (_, { joined, departures }) => {
+      for (const { member, reason } of departures) if (count && reason === 'graceful') this.#departed.add(member.name)
+      for (const { name } of joined) this.#departed.delete(name)
+    })
+    group.on('error', ({ message }) => this.#progress.notice(message))
+    const stopTicks = count && everyTick(() => this.#finishIfCounted(TICK_MS))
+    const detach = onAbort(interrupted, () => this.#finish('asked'))
+    const ending = await new Promise<Ending>(resolve => {
+      this.#finish = resolve
+      group.once('left', () => resolve('failed'))
+      group.on('waiting', ({ reason }) => reason === 'search' && group.continuesApart && resolve('stranded'))
+    })
+    detach()
+    stopTicks?.()
+    if (ending === 'asked') sayGoodbye(group)
+    // Leaving times out while another member stalls, which takes nothing away from the stored files.
+    await group.leave().catch(({ message }) => this.#progress.notice(message))
+    await Promise.all(this.#transfers)
+    return ending
+  }
+
+  #begin(stream: GroupReadStream): void {
+    const { count } = this.#options
+    const { from, meta } = stream
+    const { signal, self } = this.#group
+    const repeat = isSender(from) ? repeatMetaOf(meta) : undefined
+    if (repeat?.skip.includes(self.incarnation)) return void stream.destroy()
+    const name = typeof meta.name === 'string' ? meta.name : 'a stream'
+    const incoming: IncomingFile = {
+      id: `${repeat?.transfer ?? randomUUID()} ${name}`,
+      content: typeof meta.sha256 === 'string' ? `${meta.sha256} ${name}` : undefined,
+      sender: from.name,
+    }
+    // The stream may fail before the store reads it. The store still gets the error when it does.
+    stream.on('error', () => {})
+    if (count?.admit(incoming) === false) return void stream.destroy(new Error('it has reached its --count of files'))
+    const transfer: Promise<void> = stream
+      .waitUntil(this.#receive(stream))
+      .then(
+        ({ path, size, sha256, isNew }) => {
+          const isHeard =
+            !signal.aborted && this.#group.view.members.some(({ incarnation }) => incarnation === from.incarnation)
+          count?.ended(incoming, { isStored: true, isInterrupted: repeat !== undefined && !isHeard })
+          this.#progress.result(
+            `${path}: ${rateText(size)} from ${from.name}, ${isNew ? '' : 'already here, '}SHA-256 ${sha256}`,
+          )
+        },
+        ({ code, message }: TuttiError) => {
+          count?.ended(incoming, {
+            isStored: false,
+            isInterrupted: repeat !== undefined && code === 'ERR_TUTTI_STREAM',
+          })
+          this.#progress.notice(`${name} from ${from.name} is not stored: ${message}`)
+        },
+      )
+      .finally(() => {
+        this.#transfers.delete(transfer)
+        this.#waitedMs = 0
+        this.#finishIfCounted(0)
+      })
+    this.#transfers.add(transfer)
+  }
+
+  #finishIfCounted(passedMs: number): void {
+    const { count, timeoutMs } = this.#options
+    const awaited = count?.awaited?.filter(name => !this.#departed.has(name))
+    if (awaited === undefined || this.#transfers.size > 0) return
+    if (awaited.length === 0 || this.#waitedMs >= timeoutMs) return this.#finish('asked')
+    if (passedMs === 0)
+      this.#progress.notice(`waiting: up to ${timeoutMs / 1_000} s for ${awaited.join(', ')} to return`)
+    const { hasQuorum, view } = this.#group
+    const isBack = hasQuorum && view.members.some(({ name }) => awaited.includes(name))
+    this.#waitedMs = isBack ? 0 : this.#waitedMs + passedMs
+  }
+
+  async #receive(stream: GroupReadStream): Promise<StoredFile> {
+    const meta = fileMetaOf(stream.meta)
+    let bytes = 0
+    const storing = this.#options.store.store(stream, meta, sofar => {
+      bytes = sofar
+    })
+    return this.#progress.during({ label: meta.name, size: meta.size, bytes: () => bytes }, storing)
+  }
+}

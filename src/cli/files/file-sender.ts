@@ -1,0 +1,153 @@
+import { randomUUID } from 'node:crypto'
+import { type FileHandle, open } from 'node:fs/promises'
+import { finished, pipeline } from 'node:stream/promises'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { type Departure, type Group, type GroupWriteStream, type StreamReceiver, TuttiError, type View } from 'tutti'
+import { onAbort } from '../../async.js'
+import { table } from '../columns.js'
+import { rateText } from '../rates.js'
+import type { Checksums } from './checksums.js'
+import { type Digest, FILE_CHUNK_BYTES, type FileMeta, type RepeatMeta } from './file-meta.js'
+import type { TransferProgress } from './progress.js'
+import { Receipts } from './receipts.js'
+import { incarnationsOf, isSender, onGoodbye } from './roles.js'
+import type { SourceFile } from './source-files.js'
+import { everyTick, TICK_MS } from './ticks.js'
+
+export interface SenderOptions {
+  readonly sources: readonly SourceFile[]
+  readonly checksums: Checksums
+  readonly progress: TransferProgress
+  readonly receiversMin: number
+  /** How long to wait for a receiver that is out of reach. */
+  readonly timeoutMs: number
+  readonly signal: AbortSignal
+}
+
+const OUTCOMES: Readonly<Record<StreamReceiver['state'], string>> = {
+  done: 'has it',
+  discarded: 'does not receive files',
+  failed: 'failed',
+  left: 'left before it had confirmed the file',
+  reading: 'has not confirmed the file',
+}
+
+/** Sends each file until all receivers have it, or are gone. */
+export class FileSender {
+  readonly #group: Group
+  readonly #options: SenderOptions
+  readonly #progress: TransferProgress
+  readonly #receipts: Receipts
+  readonly #id = randomUUID()
+  #unwatch = (): void => {}
+
+  constructor(group: Group, options: SenderOptions) {
+    const { sources, timeoutMs, progress } = options
+    this.#group = group
+    this.#options = options
+    this.#progress = progress
+    this.#receipts = new Receipts(
+      sources.map(({ name }) => name),
+      timeoutMs,
+    )
+  }
+
+  /** @throws TuttiError unless every receiver has every file */
+  async run(): Promise<void> {
+    this.#viewed(this.#group.view, [])
+    this.#group.on('view', (view, { departures }) => this.#viewed(view, departures))
+    // An exclusion can abort the signal before the last view's event.
+    this.#group.on('excluded', () => this.#receipts.viewed([], []))
+    onGoodbye(this.#group, receiver => this.#receipts.quit(receiver))
+    const stopTicks = everyTick(() => this.#receipts.passed(TICK_MS))
+    await this.#sendAll().finally(stopTicks)
+    for (const { receiver, files, reason } of this.#receipts.shortfalls)
+      this.#progress.notice(`${receiver} has not confirmed ${files.join(', ')}: ${reason}`)
+    const missed = this.#receipts.missed(this.#options.receiversMin)
+    if (missed.length > 0) throw new TuttiError('ERR_TUTTI_STREAM', `not every receiver has ${missed.join(', ')}`)
+  }
+
+  #viewed({ members }: View, departures: readonly Departure[]): void {
+    // This member may be excluded, and gives up a view that has no quorum. All receivers are then out of its reach.
+    this.#unwatch()
+    this.#unwatch = onAbort(this.#group.signal, () => this.#receipts.viewed([], []))
+    for (const member of this.#receipts.viewed(members, departures))
+      void incarnationsOf(this.#group, member).then(incarnations => this.#receipts.identified(member, incarnations))
+  }
+
+  async #sendAll(): Promise<void> {
+    const { signal } = this.#options
+    const sources = new Map(this.#options.sources.map(source => [source.name, source]))
+    let shown = ''
+    for (;;) {
+      signal.throwIfAborted()
+      const { next } = this.#receipts
+      const awaited = next === undefined ? this.#receipts.awaited.join(', ') : ''
+      if (next !== undefined) await this.#attempt(sources.get(next)!)
+      else if (awaited === '') return
+      else {
+        if (awaited !== shown)
+          this.#progress.notice(`waiting: up to ${this.#options.timeoutMs / 1_000} s for ${awaited} to return`)
+        await sleep(TICK_MS)
+      }
+      shown = awaited
+    }
+  }
+
+  async #attempt(source: SourceFile): Promise<void> {
+    let file: FileHandle | undefined
+    try {
+      const digest = await this.#options.checksums.of(source)
+      // Receivers never hear of a file that has vanished.
+      file = await open(source.path)
+      await this.#send(source, file, digest)
+    } catch (error) {
+      this.#options.signal.throwIfAborted()
+      if (error instanceof TuttiError) throw error
+      this.#receipts.unreadable(source.name)
+      this.#progress.notice(`${source.path} cannot be read: ${(error as Error).message}`)
+    } finally {
+      await file?.close()
+    }
+  }
+
+  async #send({ name, mode }: SourceFile, file: FileHandle, { size, sha256 }: Digest): Promise<void> {
+    const { signal } = this.#options
+    signal.throwIfAborted()
+    const startMs = performance.now()
+    const skip = this.#receipts.skippers(name)
+    const meta = { name, size, sha256, mode, transfer: this.#id, skip } satisfies FileMeta & RepeatMeta
+    const stream = this.#group.createWriteStream(meta)
+    // Unlike the option `signal`, this gives the receivers the reason.
+    const detach = onAbort(signal, () => stream.destroy(signal.reason))
+    // Of a growing file, such as a log, send only the part that the checksum covers.
+    const range = { end: size - 1, highWaterMark: FILE_CHUNK_BYTES }
+    const sending = size === 0 ? finished(stream.end()) : pipeline(file.createReadStream(range), stream)
+    try {
+      await this.#progress.during({ label: name, size, bytes: () => slowestOf(stream) }, sending)
+      const seconds = ((performance.now() - startMs) / 1_000).toFixed(1)
+      this.#progress.result(`${name}: ${rateText(size)} in ${seconds} s, SHA-256 ${sha256}`)
+    } catch (error) {
+      this.#progress.result(`${name}: stopped after ${rateText(stream.bytesWritten)} of ${rateText(size)}`)
+      if ((error as TuttiError).code !== 'ERR_TUTTI_STREAM') throw error
+      this.#progress.notice('all receivers have ended, or this member has lost contact with them')
+    } finally {
+      detach()
+      const answers = stream.receivers.filter(({ member }) => !isSender(member) && !skip.includes(member.incarnation))
+      this.#receipts.sent(name, answers)
+      this.#report(answers)
+    }
+  }
+
+  #report(answers: readonly StreamReceiver[]): void {
+    const rows = answers.map(({ member, state, reason }) => [
+      member.name,
+      OUTCOMES[state] + (reason ? `: ${reason}` : ''),
+    ])
+    if (rows.length > 0) for (const line of table(rows)) this.#progress.result(`  ${line}`)
+  }
+}
+
+/** The bytes that the slowest receiver has read. */
+const slowestOf = ({ receivers, bytesWritten }: GroupWriteStream): number =>
+  Math.min(bytesWritten, ...receivers.filter(({ state }) => state === 'reading').map(({ bytesRead }) => bytesRead))

@@ -1,0 +1,43 @@
+import type { Group, Member } from 'tutti'
+
+/** What `tutti send` and `tutti receive` know of each other, apart from the files. */
+
+/** The metadata of the members of `tutti send`, which do not count as receivers. */
+export const SENDER = { tutti: 'send' }
+export const isSender = ({ meta }: Member): boolean => meta?.tutti === SENDER.tutti
+
+const CHANNEL = 'tutti receive'
+
+/**
+ * Lets senders tell this process, when it returns from an exclusion, from a new one with the same name.
+ * @param incarnations  those of this process so far, to which the group's are added
+ */
+export function answerWithIncarnations(group: Group, incarnations: string[]): void {
+  incarnations.push(group.self.incarnation)
+  group.on('rejoining', incarnation => incarnations.push(incarnation))
+  group.channel(CHANNEL).on('request', request => request.reply(incarnations.join()))
+}
+
+/** The incarnations that the member's process has had. None if it does not say, as a program or release 0.3. */
+export const incarnationsOf = (group: Group, member: Member): Promise<string[]> =>
+  group
+    .channel(CHANNEL)
+    .ask(member, '')
+    .then(
+      reply => reply.text().split(','),
+      () => [],
+    )
+
+/** Tells the senders not to wait for this receiver. No view follows the last voter's leave, so none would say that. */
+export function sayGoodbye(group: Group): void {
+  // A sender that misses it waits until its timeout.
+  for (const sender of group.view.members.filter(isSender))
+    group
+      .channel(CHANNEL)
+      .tell(sender, '')
+      .catch(() => {})
+}
+
+export function onGoodbye(group: Group, listener: (receiver: Member) => void): void {
+  group.channel(CHANNEL).on('told', ({ from }) => listener(from))
+}
