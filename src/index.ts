@@ -102,6 +102,7 @@ async function openNetwork(options: CheckedOptions, random: NodeRandom): Promise
   const network = await openMovingNetwork({
     ...options,
     findsEveryMember: options.byzantine !== undefined,
+    isSealed: options.keyring !== undefined,
     warn: message => logger?.warn(message),
     delayed: remedy => waitingToJoin(options, 'peers', remedy),
     unresolved: problem => warn(options, 'TUTTI_PEERS', problem),

@@ -12,7 +12,7 @@ const TRAIN_REFUSED = new Set(['EIO', 'EINVAL', 'EMSGSIZE', 'EOPNOTSUPP', 'ENOTS
 const FULL = new Set(['EAGAIN', 'ENOBUFS'])
 
 /** How long trains to a destination are cut here after the system has refused one. */
-const REFUSED_MS = 60_000
+const REFUSED_MS = 1_000
 /** Datagrams that may wait in dgram for room in the send buffer: more than a window of full packets. */
 export const QUEUED_MAX = 4096
 
@@ -25,7 +25,7 @@ interface NativeDestination {
 
 /**
  * Sends packets and trains through one socket: by FFI if it is available, else by dgram, one packet a call. The system
- * cuts trains into packets. If it refuses a train, this class cuts those to the same destination for a minute. One
+ * cuts trains into packets. If it refuses a train, this class cuts those to the same destination for a second. One
  * destination with a small MTU must not slow down the sends to all others.
  */
 export class DatagramSender {
@@ -58,7 +58,7 @@ export class DatagramSender {
     this.#socket = socket
     this.#native = native
     this.#at = at
-    this.#usesTrains = trains && (native?.cutSends(packetBytes) ?? false)
+    this.#usesTrains = trains && (native?.beginCutting(packetBytes) ?? false)
     this.#cutBytes = this.#usesTrains ? packetBytes : 0
     this.path = this.#usesTrains ? 'trains' : 'datagrams'
     this.#failed = failed
@@ -127,6 +127,8 @@ export class DatagramSender {
   }
 
   #queueEach(bytes: Uint8Array, offset: number, length: number, packetBytes: number, to: Endpoint): void {
+    // The system would cut a queued packet that is longer than those of the last train, or refuse it if the MTU falls.
+    if (this.#cutBytes > 0) this.#cutInto(0)
     const end = offset + length
     for (let at = offset; at < end; at += packetBytes) {
       if (this.#isQueueFull) {

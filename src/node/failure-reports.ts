@@ -6,11 +6,14 @@ const INTERVAL_MS = 1000
 /** Reports failed sends at a bounded rate: the first one at once, then at most one report a second for all of them. */
 export class FailureReports {
   readonly #report: (error: Error) => void
+  readonly #sizeRemedy: () => string
   #count = 0
   #nextAtMs = Number.NEGATIVE_INFINITY
 
-  constructor(report: (error: Error) => void) {
+  /** @param sizeRemedy  what to do about a packet that is too large, as a sentence */
+  constructor(report: (error: Error) => void, sizeRemedy: () => string) {
     this.#report = report
+    this.#sizeRemedy = sizeRemedy
   }
 
   add(cause: Error): void {
@@ -23,19 +26,22 @@ export class FailureReports {
     const times = this.#count === 1 ? '' : ` (${this.#count} times)`
     this.#count = 0
     this.#nextAtMs = nowMs + INTERVAL_MS
-    const { allowTraffic, showRoutes } = remedies()
-    const remedy =
-      code === 'ENOBUFS'
-        ? 'The send queue is full. If this continues, the interface is too slow for the traffic, or has stopped sending.'
-        : `If this continues, ${allowTraffic}, and check ${showRoutes}.`
     this.#report(
       new TuttiError(
         'ERR_TUTTI_NETWORK',
-        `The system refused to send a datagram${times}: ${cause.message}. ${remedy}`,
+        `The system refused to send a datagram${times}: ${cause.message}. ${this.#remedyFor(code)}`,
         {
           cause,
         },
       ),
     )
+  }
+
+  #remedyFor(code: string | undefined): string {
+    if (code === 'EMSGSIZE') return this.#sizeRemedy()
+    if (code === 'ENOBUFS')
+      return 'The send queue is full. If this continues, the interface is too slow for the traffic, or has stopped sending.'
+    const { allowTraffic, showRoutes } = remedies()
+    return `If this continues, ${allowTraffic}, and check ${showRoutes}.`
   }
 }

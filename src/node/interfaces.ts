@@ -50,6 +50,9 @@ export function interfaceTo(address: string): InterfaceAddress | undefined {
   })
 }
 
+/** The name of the device. Linux lists an address with a label, such as eth0:1, as an interface of its own. */
+export const deviceOf = ({ name }: InterfaceAddress): string => name.split(':', 1)[0]
+
 export const isSameAddress = (a: InterfaceAddress, b: InterfaceAddress): boolean =>
   a.name === b.name && a.address === b.address
 
@@ -82,7 +85,8 @@ export async function chooseInterface(
     // An IPv6 interface has a link-local address too, which is valid on one link only.
     const byReach = suitable.sort((a, b) => Number(isLinkLocal(a)) - Number(isLinkLocal(b)))
     const loopback = usable.find(each => each.loopback)
-    const chosen = byReach.find(each => each.name === name) ?? (needsMulticast ? byReach[0] : undefined) ?? loopback
+    const routed = byReach.find(each => each.name === name) ?? byReach.find(each => deviceOf(each) === name)
+    const chosen = routed ?? (needsMulticast ? byReach[0] : undefined) ?? loopback
     if (chosen) return chosen
     throw new TuttiError(
       'ERR_TUTTI_INTERFACE',
@@ -132,19 +136,6 @@ export function scoped(address: string, at: InterfaceAddress): string {
   return at.family === 6 && /^(fe[89ab]|ff.[12])/i.test(address) && !address.includes('%')
     ? `${address}%${zoneOf(at)}`
     : address
-}
-
-/**
- * Size of the largest packet that this interface sends without IP fragments; undefined if the system does not report
- * it. The source is /proc, because /sys/class/net may show the interfaces of another network namespace.
- */
-export function payloadBytesMax(at: InterfaceAddress): number | undefined {
-  try {
-    const mtu = Number(readFileSync(`/proc/sys/net/ipv6/conf/${at.name}/mtu`, 'utf8'))
-    return mtu - (at.family === 6 ? 48 : 28)
-  } catch {
-    return undefined
-  }
 }
 
 /** The name of the interface of the default route, if there is one. */

@@ -23,10 +23,14 @@ const UDP_SEGMENT = 103
 const UDP_GRO = 104
 const IP_MTU_DISCOVER = 10
 const IPV6_MTU_DISCOVER = 23
-const PMTUDISC_INTERFACE = 4
+const PMTUDISC_OMIT = 5
+const SIOCGIFMTU = 0x8921
+/** `ifreq` has the name of an interface, and then the value that a call asks for. */
+const IFNAMSIZ = 16
+const IFREQ_BYTES = 40
 const AF_INET = 2
 const AF_INET6 = 10
-const SOCK_DGRAM_CLOEXEC_NONBLOCK = 2 | 0o2000000 | 0o4000
+export const SOCK_DGRAM_CLOEXEC_NONBLOCK = 2 | 0o2000000 | 0o4000
 /** SO_MEMINFO returns an array of 32-bit words: the index of the drop count, and the length up to it. */
 const MEMINFO_DROPS = 8
 const MEMINFO_WORDS = 9
@@ -110,7 +114,7 @@ export class NativeSocket {
 
   constructor(libc: Libc, family: Family) {
     this.libc = libc
-    this.fd = libc.socket(family === 6 ? AF_INET6 : AF_INET, SOCK_DGRAM_CLOEXEC_NONBLOCK, 0)
+    this.fd = libc.socket(addressFamily(family), SOCK_DGRAM_CLOEXEC_NONBLOCK, 0)
     if (this.fd < 0) throw this.#failure('socket')
     if (family === 6) this.#set(IPPROTO_IPV6, IPV6_V6ONLY, 1)
   }
@@ -141,12 +145,25 @@ export class NativeSocket {
   }
 
   /**
-   * Makes the system use the MTU of the interface, and ignore the MTU of a path. One forged ICMP message could
-   * otherwise reduce the size of the datagrams to a member.
+   * Makes the system fragment only packets that exceed the MTU of the interface, and ignore the MTU of a path. One
+   * forged ICMP message could otherwise end the trains to a member.
    */
   ignorePathMtu(family: Family): void {
-    if (family === 6) this.#set(IPPROTO_IPV6, IPV6_MTU_DISCOVER, PMTUDISC_INTERFACE)
-    else this.#set(IPPROTO_IP, IP_MTU_DISCOVER, PMTUDISC_INTERFACE)
+    if (family === 6) this.#set(IPPROTO_IPV6, IPV6_MTU_DISCOVER, PMTUDISC_OMIT)
+    else this.#set(IPPROTO_IP, IP_MTU_DISCOVER, PMTUDISC_OMIT)
+  }
+
+  /** The MTU of a device in this socket's network namespace; undefined if there is no such device. */
+  mtuOf(device: string): number | undefined {
+    const request = Buffer.from(new ArrayBuffer(IFREQ_BYTES))
+    request.write(device, 0, IFNAMSIZ - 1)
+    if (this.libc.ioctl(this.fd, SIOCGIFMTU, this.libc.addressOf(request)) !== 0) return undefined
+    return new Int32Array(request.buffer, IFNAMSIZ, 1)[0]
+  }
+
+  /** Like `cutSends`, but reads the option back, because a sandbox such as gVisor may accept it and ignore it. */
+  beginCutting(bytes: number): boolean {
+    return this.cutSends(bytes) && this.#get(SOL_UDP, UDP_SEGMENT, 1)?.[0] === bytes
   }
 
   /** Makes the system cut each larger send into datagrams of `bytes`; 0 turns that off. Returns whether it can. */
@@ -168,11 +185,13 @@ export class NativeSocket {
 
   /** Number of datagrams that the system dropped at this socket: because the buffer was full, or by the filter. */
   drops(): number {
-    const words = new Uint32Array(MEMINFO_WORDS)
-    const length = new Uint32Array([words.byteLength])
-    const filled = new Uint8Array(words.buffer)
-    const failed = this.libc.getsockopt(this.fd, SOL_SOCKET, SO_MEMINFO, filled, new Uint8Array(length.buffer))
-    return failed ? 0 : words[MEMINFO_DROPS]
+    return this.#get(SOL_SOCKET, SO_MEMINFO, MEMINFO_WORDS)?.[MEMINFO_DROPS] ?? 0
+  }
+
+  #get(level: number, name: number, count: number): Uint32Array | undefined {
+    const words = new Uint32Array(count)
+    const length = new Uint8Array(new Uint32Array([words.byteLength]).buffer)
+    return this.libc.getsockopt(this.fd, level, name, new Uint8Array(words.buffer), length) === 0 ? words : undefined
   }
 
   #set(level: number, name: number, value: number): boolean {
@@ -202,16 +221,19 @@ export function sockFprog(instructions: number, pointer: number, pointerBytes: n
 export function sockaddr(libc: Libc, to: NativeAddress): Uint8Array {
   const out = new Uint8Array(to.family === 6 ? 28 : 16)
   const view = new DataView(out.buffer)
-  view.setUint16(0, to.family === 6 ? AF_INET6 : AF_INET, LITTLE)
+  view.setUint16(0, addressFamily(to.family), LITTLE)
   view.setUint16(2, to.port)
   out.set(binary(libc, to), to.family === 6 ? 8 : 4)
   if (to.family === 6) view.setUint32(24, to.scopeId, LITTLE)
   return out
 }
 
-function binary(libc: Libc, { family, address }: NativeAddress): Uint8Array {
+export const addressFamily = (family: Family): number => (family === 6 ? AF_INET6 : AF_INET)
+
+/** An IP address in binary form. */
+export function binary(libc: Libc, { family, address }: Pick<NativeAddress, 'family' | 'address'>): Uint8Array {
   const bytes = new Uint8Array(family === 6 ? 16 : 4)
-  libc.inet_pton(family === 6 ? AF_INET6 : AF_INET, address.replace(/%.*$/, ''), bytes)
+  libc.inet_pton(addressFamily(family), address.replace(/%.*$/, ''), bytes)
   return bytes
 }
 

@@ -15,11 +15,12 @@ import {
   type InterfaceAddress,
   interfaceAddresses,
   isSameAddress,
-  payloadBytesMax,
   scoped,
 } from './interfaces.js'
+import { readMtu } from './mtu.js'
 import { NativeReceiver } from './native-receiver.js'
 import { loadNative } from './native-socket.js'
+import { PacketSize } from './packet-size.js'
 import { PeerSearch } from './peer-search.js'
 import { isTaken, portRange } from './port-range.js'
 import { ProbeSockets } from './probe-sockets.js'
@@ -30,13 +31,12 @@ import { checkRoute, multicastInterface, openSocket, type SocketPlan, type UdpSo
 
 export type { UdpNetworkOptions }
 
-const PACKET_BYTES = 1400
 const RECEIVE_BUFFER_BYTES = 8 << 20
 const RECEIVE_BUFFER_BYTES_LOW = 1 << 20
 const TRAIN_BYTES_MAX = 65507
 const TRAIN_PACKETS_MAX = 64
 /** The interval at which `MovingNetwork` checks its interface too, so that an idle process wakes once for both. */
-const OVERFLOW_CHECK_MS = 1_000
+const CHECK_MS = 1_000
 /** How long `close` waits for datagrams that are not sent yet. */
 const CLOSE_MS_MAX = 1000
 
@@ -104,11 +104,11 @@ const now = (): number => performance.now()
 /** The sockets of one member on one interface. */
 export class UdpNetwork implements NetworkPort {
   readonly endpoint: Endpoint
-  readonly packetBytes: number
   readonly receiveBufferBytes: number
   readonly at: InterfaceAddress
   readonly #sending: UdpSocket
   readonly #receiving: UdpSocket | undefined
+  readonly #size: PacketSize
   readonly #sender: DatagramSender
   readonly #receivers: NativeReceiver[] = []
   readonly #failures: FailureReports
@@ -127,7 +127,7 @@ export class UdpNetwork implements NetworkPort {
   #handler: NetworkHandler | undefined
   /** Of the socket that was read last. Undefined without FFI. */
   #arrivals: ArrivalClock | undefined
-  #overflowTimer: NodeJS.Timeout | undefined
+  #checkTimer: NodeJS.Timeout | undefined
   /** Datagrams reported as dropped so far. */
   #overflowed = 0
   /** Whether a filter at the receiving socket drops this member's own multicasts. */
@@ -145,13 +145,16 @@ export class UdpNetwork implements NetworkPort {
   ) {
     const port = sending.promised.address().port
     this.endpoint = { address: local, port }
-    this.packetBytes = Math.min(options.packetBytes ?? PACKET_BYTES, payloadBytesMax(at) ?? TRAIN_BYTES_MAX)
+    this.#size = new PacketSize(options, at, hosts => readMtu(at, sending.native, hosts))
     this.at = at
     this.#sending = sending
     this.#receiving = receiving
     this.receiveBufferBytes = (receiving ?? sending).promised.getRecvBufferSize()
     if (this.receiveBufferBytes < RECEIVE_BUFFER_BYTES_LOW) options.warn?.(smallBuffer(this.receiveBufferBytes))
-    this.#failures = new FailureReports(error => this.#handler?.failed(error))
+    this.#failures = new FailureReports(
+      error => this.#handler?.failed(error),
+      () => this.#size.remedy,
+    )
     this.#probes = new ProbeSockets(
       at,
       endpoint => this.#handler?.refused(endpoint),
@@ -175,6 +178,10 @@ export class UdpNetwork implements NetworkPort {
     this.setPeers(options.peers ?? [])
   }
 
+  get packetBytes(): number {
+    return this.#size.bytes
+  }
+
   get path(): 'trains' | 'datagrams' {
     return this.#sender.path
   }
@@ -183,8 +190,7 @@ export class UdpNetwork implements NetworkPort {
     this.#handler = handler
     this.#listen(this.#sending, false)
     if (this.#receiving) this.#listen(this.#receiving, true)
-    if (!this.#sending.native) return // the count of drops can be read only by FFI
-    this.#overflowTimer = setInterval(() => this.#checkOverflow(), OVERFLOW_CHECK_MS).unref()
+    this.#checkTimer = setInterval(() => this.#check(), CHECK_MS).unref()
   }
 
   multicast(bytes: Uint8Array, offset: number, length: number, packetBytes = this.packetBytes, isData = false): void {
@@ -273,7 +279,7 @@ export class UdpNetwork implements NetworkPort {
   }
 
   async #close(): Promise<void> {
-    clearInterval(this.#overflowTimer)
+    clearInterval(this.#checkTimer)
     this.#handler = undefined
     this.#probes.close()
     this.#sender.closed = true
@@ -316,6 +322,12 @@ export class UdpNetwork implements NetworkPort {
 
   #isOwn(from: Endpoint): boolean {
     return from.port === this.endpoint.port && hostOf(from.address) === hostOf(this.endpoint.address)
+  }
+
+  #check(): void {
+    // The count of drops can be read only by FFI.
+    if (this.#sending.native) this.#checkOverflow()
+    this.#size.follow(this.#search && this.#targets)
   }
 
   #checkOverflow(): void {

@@ -13,8 +13,10 @@ export interface UdpNetworkOptions {
   readonly ttl?: number
   /** For networks without multicast: the members' endpoints, by address. They may include this member's. */
   readonly peers?: readonly Endpoint[]
-  /** Size of a full packet. Default 1,400, or less if the interface's MTU is smaller. */
+  /** Size of a full packet, unless the MTU is smaller. Default 1,400. */
   readonly packetBytes?: number
+  /** Whether packets have a seal, for which even the smallest one needs room. Default: false. */
+  readonly isSealed?: boolean
   /** Default 8 MiB. The system may grant less. */
   readonly receiveBufferBytes?: number
   /** Whether one system call may send or receive a train. Default: true, where the system supports it. */

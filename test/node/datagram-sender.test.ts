@@ -48,6 +48,7 @@ describe('a datagram sender', () => {
     const native = {
       libc,
       fd: 3,
+      beginCutting: (bytes: number): boolean => native.cutSends(bytes),
       cutSends(bytes: number) {
         segment = bytes
         return true
@@ -84,7 +85,7 @@ describe('a datagram sender', () => {
     expect(taken).toEqual([1500, 800, 100])
   })
 
-  it('cuts trains to one destination for a minute after the system has refused one there', () => {
+  it('cuts trains to one destination for a second after the system has refused one there', () => {
     vi.useFakeTimers({ toFake: ['performance'] })
     refuse = length => (segment && length > 1000 ? EINVAL : 0)
     send(2500)
@@ -92,7 +93,7 @@ describe('a datagram sender', () => {
     sender.send(new Uint8Array(2500), 0, 2500, 1000, { address: '127.0.0.2', port: 2 })
     expect(taken).toEqual([1000, 1000, 500, 2500])
     send(2000)
-    vi.advanceTimersByTime(60_001)
+    vi.advanceTimersByTime(1_001)
     send(2000)
     expect(taken.slice(4)).toEqual([1000, 1000, 2000])
     vi.useRealTimers()
@@ -124,6 +125,13 @@ describe('a datagram sender', () => {
     expect(sender.pending).toBe(0)
     send(700)
     expect(taken).toEqual([700])
+  })
+
+  it('does not let the system cut a packet that waits in the queue', () => {
+    refuse = () => EAGAIN
+    send(2500)
+    sender.send(new Uint8Array(1400), 0, 1400, 1400, to)
+    expect([queued.map(({ length }) => length), segment]).toEqual([[1000, 1000, 500, 1400], 0])
   })
 
   it('drops and reports each datagram that does not fit into the queue, until it has room again', () => {

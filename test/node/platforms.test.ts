@@ -118,7 +118,7 @@ test.each([
 test('on macOS, a failed send names the permission', () => {
   pretend('darwin')
   const report = vi.fn()
-  new FailureReports(report).add(failure('EHOSTUNREACH'))
+  new FailureReports(report, () => '').add(failure('EHOSTUNREACH'))
   expect(report.mock.calls[0][0].message).toContain('Local Network')
 })
 

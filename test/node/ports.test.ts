@@ -83,7 +83,10 @@ it('failed sends are reported at most once a second, and sends to closed ports n
   vi.useFakeTimers({ toFake: ['performance'] })
   onTestFinished(() => void vi.useRealTimers())
   const reported: Error[] = []
-  const reports = new FailureReports(error => reported.push(error))
+  const reports = new FailureReports(
+    error => reported.push(error),
+    () => '',
+  )
   const failure = (code: string) => Object.assign(new Error(`send ${code}`), { code })
   for (let i = 0; i < 1000; i++) reports.add(failure('ECONNREFUSED'))
   expect(reported).toEqual([])

@@ -2,6 +2,7 @@ import { addresses } from './addresses.js'
 import { containers } from './containers.js'
 import { firewalls } from './firewalls.js'
 import { links } from './links.js'
+import { mtus } from './mtus.js'
 import { names } from './names.js'
 import { partitions } from './partitions.js'
 import { peers } from './peers.js'
@@ -15,6 +16,7 @@ import { slowHosts } from './slow-hosts.js'
 export const scenarios: readonly Scenario[] = [
   ...addresses,
   ...links,
+  ...mtus,
   ...firewalls,
   ...peers,
   ...probes,

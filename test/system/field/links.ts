@@ -1,72 +1,11 @@
-import { fileURLToPath } from 'node:url'
-import { expect } from 'vitest'
 import type { Lan } from '../../../bench/harness/namespaces/lan.js'
 import type { Scenario } from './scenario.js'
 
 const LARGE = 'x'.repeat(1_000)
 const BURST = 300
 
-/** VXLAN, WireGuard and Tailscale. */
-const smallMtus = [1450, 1420, 1280].map(
-  (mtu): Scenario => ({
-    name: `a host with an MTU of ${mtu} joins a group of hosts with 1500`,
-    seconds: 3,
-    inFull: mtu === 1280,
-    async play(lab) {
-      const { hosts } = lab.lan(2)
-      hosts[1].sh(`ip link set eth0 mtu ${mtu}`)
-      const x = lab.member(hosts[0], 'x')
-      await x.sees(1)
-      await lab.inOneView([x, lab.member(hosts[1], 'y')])
-    },
-  }),
-)
-
-/** MTUs, checksums, and switches that do not pass every packet. */
+/** Checksums, slow links, and switches that do not pass every packet. */
 export const links: Scenario[] = [
-  ...smallMtus,
-  {
-    name: 'a forged ICMP report of a small MTU does not end trains',
-    needs: ['python3'],
-    seconds: 3,
-    inFull: true,
-    async play(lab) {
-      const { hosts } = lab.lan(2)
-      const [x, y] = [lab.member(hosts[0], 'x'), lab.member(hosts[1], 'y')]
-      await lab.inOneView([x, y])
-      const { path } = await x.stats()
-      const addresses = hosts.map(host => /inet ([\d.]+)/.exec(host.sh('ip -4 address show eth0'))![1])
-      hosts[1].sh(`python3 ${fileURLToPath(new URL('programs/icmp.py', import.meta.url))} ${addresses.join(' ')}`)
-      x.command({ op: 'tell', to: 'y', data: LARGE.repeat(20) })
-      await y.first('told')
-      expect((await x.stats()).path).toBe(path)
-    },
-  },
-  {
-    name: 'packetBytes above the MTU does not keep a member out',
-    seconds: 3,
-    inFull: false,
-    async play(lab) {
-      const { hosts } = lab.lan(2)
-      hosts[1].sh('ip link set eth0 mtu 1420')
-      const x = lab.member(hosts[0], 'x')
-      await x.sees(1)
-      const y = lab.program(hosts[1], 'y', 'member.mjs', { join: { packetBytes: 1400 } })
-      await lab.inOneView([x, y])
-    },
-  },
-  {
-    name: 'a host with an MTU of 1500 joins a group of a host with 1420',
-    seconds: 3,
-    inFull: false,
-    async play(lab) {
-      const { hosts } = lab.lan(2)
-      hosts[0].sh('ip link set eth0 mtu 1420')
-      const x = lab.member(hosts[0], 'x')
-      await x.sees(1)
-      await lab.inOneView([x, lab.member(hosts[1], 'y')])
-    },
-  },
   {
     // A usual remedy for checksum errors of virtual networks.
     name: 'checksum offload may be switched off at any time',
