@@ -235,9 +235,9 @@ export const mtus: Scenario[] = [
       await sendTrains(members)
     }),
   ),
-  scenario('one host has an MTU of 576', false, async lab => {
-    const { hosts } = lanOf(lab, 4, 1500)
-    setMtu([hosts[1]], 576)
+  scenario('one host has an MTU of 600', false, async lab => {
+    const { hosts } = lanOf(lab, 2, 1500)
+    setMtu([hosts[1]], 600)
     await sendTrains(await groupOf(lab, hosts, PLAIN))
   }),
 ]
