@@ -85,6 +85,8 @@ export interface NetworkHandler {
   refused(endpoint: Endpoint): void
   /** The port's endpoint has changed. */
   moved?(endpoint: Endpoint): void
+  /** The port's `packetBytes` may have changed. */
+  resized?(): void
   /** The receive buffer was full, and the system dropped this many datagrams since the last call. */
   overflowed(datagrams: number): void
 }
@@ -92,7 +94,7 @@ export interface NetworkHandler {
 export interface NetworkPort {
   /** The address and port at which other members reach this one by unicast. */
   readonly endpoint: Endpoint
-  /** The largest packet that this port can send, header included. */
+  /** The largest packet that this port can send without IP fragments, header included. */
   readonly packetBytes: number
   /** Size of the receive buffer that the system granted. */
   readonly receiveBufferBytes: number

@@ -103,7 +103,7 @@ export class ByzantineEngine implements MemberEngine {
   readonly isLogged: boolean
   /** Votes wait for a block that has just arrived. */
   isTurnDue = false
-  readonly #config: EngineConfig
+  #config: EngineConfig
   readonly #session: string
   readonly #groupTag: number
   readonly #writer: PacketWriter
@@ -233,6 +233,13 @@ export class ByzantineEngine implements MemberEngine {
 
   moved(endpoint: Endpoint): void {
     this.self.endpoint = endpoint
+    this.#announce()
+  }
+
+  resize(packetBytes: number): void {
+    this.#config = { ...this.#config, packetBytes }
+    this.#writer.resize(packetBytes)
+    this.#writer.fit(this.#peers.packetBytes)
     this.#announce()
   }
 
@@ -522,10 +529,10 @@ export class ByzantineEngine implements MemberEngine {
     else if (!isOtherEpoch) upgrade.add(peer.rank, status.levelSignature)
     if (this.#ledger.height === 1 && this.#admission.wantsHistory(peer))
       this.#send(peer, { sync: { height: peer.status!.height - 1 } })
+    this.#writer.fit(this.#peers.packetBytes)
     if (!heard.isNew) return
     this.#windowBytes = this.#window()
     this.#transmitter.refit()
-    this.#writer.fit(this.#peers.packetBytes)
     this.outbox.events.push({ type: 'reach', endpoints: this.#peers.all.flatMap(({ endpoints }) => endpoints) })
     this.#announce()
   }

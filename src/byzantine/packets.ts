@@ -76,8 +76,9 @@ type WriterConfig = Pick<EngineConfig, 'group' | 'packetBytes' | 'overheadBytes'
 export class PacketWriter {
   readonly #outbox: Outbox
   readonly #groupTag: number
-  readonly #packetBytes: number
-  readonly #controlBytes: number
+  readonly #overheadBytes: number | undefined
+  #packetBytes!: number
+  #controlBytes!: number
   readonly #dataFlags: number
   /** Memory for trains. It is used again once the outbox is empty. */
   readonly #trains: Uint8Array[] = []
@@ -88,10 +89,16 @@ export class PacketWriter {
   constructor(outbox: Outbox, { group, packetBytes, overheadBytes, checkBodies }: WriterConfig) {
     this.#outbox = outbox
     this.#groupTag = byzantineTagOf(group)
-    this.#packetBytes = packetBytes
-    this.#controlBytes = controlBytesOf(packetBytes, overheadBytes)
+    this.#overheadBytes = overheadBytes
+    this.resize(packetBytes)
     this.#dataBytes = dataBytesOf(packetBytes)
     this.#dataFlags = checkBodies ? BODY_CHECKED : 0
+  }
+
+  /** Sets this member's own packet size. Data packets take it at the next `fit`. */
+  resize(packetBytes: number): void {
+    this.#packetBytes = packetBytes
+    this.#controlBytes = controlBytesOf(packetBytes, this.#overheadBytes)
   }
 
   /**

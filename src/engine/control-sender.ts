@@ -25,9 +25,10 @@ interface Encoded {
 /** Puts control frames into the outbox, each in as many packets as it needs. */
 export class ControlSender {
   /** The size of control packets, which reach members with a smaller MTU too. */
-  readonly controlBytes: number
+  controlBytes!: number
   readonly #groupTag: number
-  readonly #packetBytes: number
+  readonly #overheadBytes: number | undefined
+  #packetBytes!: number
   readonly #outbox: Outbox
   /** By source of beacons: how many bytes of requests to join it may still receive. */
   readonly #allowances = new Map<string, number>()
@@ -38,10 +39,15 @@ export class ControlSender {
   #lastAnswer: Encoded | undefined
 
   constructor(groupTag: number, { packetBytes, overheadBytes }: EngineConfig, outbox: Outbox) {
-    this.controlBytes = controlBytesOf(packetBytes, overheadBytes)
     this.#groupTag = groupTag
-    this.#packetBytes = packetBytes
+    this.#overheadBytes = overheadBytes
     this.#outbox = outbox
+    this.resize(packetBytes)
+  }
+
+  resize(packetBytes: number): void {
+    this.controlBytes = controlBytesOf(packetBytes, this.#overheadBytes)
+    this.#packetBytes = packetBytes
   }
 
   /**

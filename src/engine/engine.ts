@@ -65,7 +65,7 @@ export type { Blocker } from './member-status.js'
 export class Engine {
   readonly outbox = new Outbox()
   readonly counters: Counters
-  readonly self: Peer & { endpoint: Endpoint; state: Peer['state'] }
+  readonly self: Peer & { endpoint: Endpoint; packetBytes: number; state: Peer['state'] }
   readonly status: MemberStatus
   readonly surveys: Surveys
   readonly #config: EngineConfig
@@ -83,6 +83,9 @@ export class Engine {
   readonly #sends: SendWatch
   readonly #blocks = new BlockWatch()
   readonly #departure = new LeaveProcedure()
+  /** The largest packet size that this member has had. */
+  #packetBytesMax: number
+  #isResized = false
   #isClosed = false
   #nowMs: number
   /** When the application last read a parked message. */
@@ -97,6 +100,7 @@ export class Engine {
     const { memory } = config
     this.#config = config
     this.#nowMs = nowMs
+    this.#packetBytesMax = packetBytes
     const state = config.hasState ? 'awaited' : 'none'
     this.self = {
       name,
@@ -126,6 +130,7 @@ export class Engine {
     const control = (to: Endpoint, tag: number, body: ControlBody) => sender.send(to, tag, NO_RANK, body)
     this.#direct = new DirectStreams({ ...environment, self, control })
     this.#views = new Views(incarnation, environment, sender, this.#direct, before)
+    const newPacketBytes = () => (this.#isResized ? self.packetBytes : undefined)
     this.#membership = new Membership(
       {
         self,
@@ -140,6 +145,9 @@ export class Engine {
               (memory && highestBallot({ promised: memory.promised, vote: memory.vote, view: memory.last?.view })) ||
               undefined
             )
+          },
+          get packetBytes() {
+            return newPacketBytes()
           },
           get isBacklogged() {
             return parked.isBacklogged || undefined
@@ -184,7 +192,7 @@ export class Engine {
     this.surveys = new Surveys(this, this.#blocks, views.changes, sender, random)
     const instructions = new Instructions(this, membership, sender, random)
     this.#router = new Router(
-      { groupTag, incarnation, counters, packetBytes, isOpen: () => !this.#isClosed },
+      { groupTag, incarnation, counters, packetBytes: () => this.#packetBytesMax, isOpen: () => !this.#isClosed },
       { views, direct, membership, sender, surveys: this.surveys, instructions },
     )
   }
@@ -295,6 +303,16 @@ export class Engine {
     this.#membership.moved(nowMs)
   }
 
+  /** The MTU has changed. The next view takes the new size, and this one goes on with its own. */
+  resize(packetBytes: number, nowMs: number): void {
+    if (this.#isClosed || packetBytes === this.self.packetBytes) return
+    this.self.packetBytes = packetBytes
+    this.#packetBytesMax = Math.max(this.#packetBytesMax, packetBytes)
+    this.#isResized = true
+    this.#sender.resize(packetBytes)
+    this.#membership.watch?.resized(nowMs)
+  }
+
   /** The host was suspended, and the clock stood still meanwhile. */
   resumed(nowMs: number): void {
     this.#membership.watch?.resumed(nowMs)
@@ -383,6 +401,8 @@ export class Engine {
     for (const stream of this.#direct.all) {
       stream.endTurn(nowMs)
       stream.out.emitDrain()
+      // A direct stream outlasts views and keeps its packet size, which may no longer reach this member.
+      if (stream.isStarved && current !== null && this.self.packetBytes < this.#packetBytesMax) current.isBroken = true
     }
     this.#current?.out.emitDrain()
     this.#watchBlocks(nowMs)

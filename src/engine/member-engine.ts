@@ -15,7 +15,7 @@ type State =
   | 'isTurnDue'
   | 'isStranded'
   | 'isLogged'
-type Inputs = 'receive' | 'submit' | 'progress' | 'consume' | 'moved' | 'overflowed' | 'leave' | 'endTurn'
+type Inputs = 'receive' | 'submit' | 'progress' | 'consume' | 'moved' | 'resize' | 'overflowed' | 'leave' | 'endTurn'
 /** What only an engine with changing views has. */
 type ViewChanges =
   | 'wasProbe'

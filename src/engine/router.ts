@@ -27,8 +27,8 @@ export interface RouterOptions {
   readonly groupTag: number
   readonly incarnation: string
   readonly counters: Counters
-  /** Packet size of this member, which counts while it has no view. */
-  readonly packetBytes: number
+  /** The largest packet size that this member has had, which counts while it has no view. */
+  packetBytes(): number
   /** Whether this incarnation continues. One packet of a datagram may end it. */
   isOpen(): boolean
 }
@@ -50,7 +50,7 @@ export class Router {
     const { groupTag, incarnation, counters, packetBytes, isOpen } = options
     this.#arrivals = new PacketParser({
       groupTag,
-      packetBytes: () => to.views.current?.view.packetBytes ?? packetBytes,
+      packetBytes: () => to.views.current?.view.packetBytes ?? packetBytes(),
       counters,
       isOpen,
       received: (bytes, at, from) => this.#isAllowed(bytes, at, from),
@@ -95,7 +95,7 @@ export class Router {
     const { counters, incarnation, packetBytes } = this.#options
     const { views, direct, membership, sender, surveys, instructions } = this.#to
     // Invitations and their answers are the longest ones, and fit the packets of both sides.
-    if (lengthOf(bytes, at) > Math.max(packetBytes, CONTROL_BYTES_MAX)) return countDrop(counters, 'malformed')
+    if (lengthOf(bytes, at) > Math.max(packetBytes(), CONTROL_BYTES_MAX)) return countDrop(counters, 'malformed')
     const body = this.#controls.read(bytes, at, from, views.current?.view.members.length)
     if (body === null) return countDrop(counters, 'malformed')
     if (body === undefined) return

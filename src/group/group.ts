@@ -22,6 +22,7 @@ import {
   checkName,
   engineConfigOf,
   LOG_TIMEOUT_MS,
+  packetBytesOf,
 } from '../runtime/options.js'
 import { Parking } from '../runtime/parking.js'
 import { ReadAhead } from '../runtime/read-ahead.js'
@@ -474,6 +475,7 @@ export class Group extends Messenger<GroupEvents> {
       deliver: (batch, hasView) => outsideHandlers(() => this.#deliver(batch, hasView)),
       event: event => outsideHandlers(() => this.#handle(event)),
       failed: error => this.#diagnostics.networkFailed(error),
+      resized: () => this.#driver.resize(packetBytesOf(options, this.#ports.network)),
       disk: this.#disk,
       dropped: watchStrangers(options, this.#ports, this.#mismatches),
       logFailed: error => this.#close(error),

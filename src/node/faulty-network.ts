@@ -108,6 +108,7 @@ export class FaultyNetwork implements NetworkPort {
       overflowed: datagrams => handler.overflowed(datagrams),
       refused: endpoint => handler.refused(endpoint),
       moved: endpoint => handler.moved?.(endpoint),
+      resized: () => handler.resized?.(),
     })
   }
 

@@ -138,6 +138,7 @@ class MovingNetwork implements NetworkPort {
       failed: error => handler.failed(error),
       refused: endpoint => handler.refused(endpoint),
       overflowed: datagrams => handler.overflowed(datagrams),
+      resized: () => handler.resized?.(),
     })
     try {
       if (this.#mayChoose && this.#isAlone) current.listenOn(otherInterfaces(current.at))
@@ -214,6 +215,7 @@ class MovingNetwork implements NetworkPort {
       this.#startCurrent()
       next.reach(this.#endpoints)
       if (this.#isAlone) next.reach([])
+      this.#handler.resized?.()
       this.#handler.moved?.(next.endpoint)
     } catch (error) {
       this.#lookFailed(error)

@@ -27,16 +27,17 @@ export class PacketSize {
   }
 
   /**
-   * Reads the MTU again.
+   * Reads the MTU again, and returns whether the size has changed.
    * @param targets  undefined: the port uses multicast
    */
-  follow(targets: readonly Endpoint[] | undefined): void {
+  follow(targets: readonly Endpoint[] | undefined): boolean {
     const before = this.bytes
     this.bytes = this.#measure(targets)
-    if (this.bytes >= before) return
-    this.#options.warn?.(
-      `The MTU on ${deviceOf(this.#at)} has fallen to ${this.#mtu}. Larger packets are sent in fragments, which is slower, and may not reach this member.`,
-    )
+    if (this.bytes < before)
+      this.#options.warn?.(
+        `The MTU on ${deviceOf(this.#at)} has fallen to ${this.#mtu}. This member asks the group for packets of ${this.bytes} bytes.`,
+      )
+    return this.bytes !== before
   }
 
   /** What to do if the system refuses a packet as too large. */

@@ -327,7 +327,7 @@ export class UdpNetwork implements NetworkPort {
   #check(): void {
     // The count of drops can be read only by FFI.
     if (this.#sending.native) this.#checkOverflow()
-    this.#size.follow(this.#search && this.#targets)
+    if (this.#size.follow(this.#search && this.#targets)) this.#handler?.resized?.()
   }
 
   #checkOverflow(): void {

@@ -30,6 +30,8 @@ export interface DriverSink {
   failed(error: Error): void
   /** The engine has dropped this datagram, or a part of it. */
   dropped?(bytes: Uint8Array, from: Endpoint): void
+  /** The packet size of the network port may have changed. */
+  resized?(): void
   /** Is told when the disk of the log is full or stalls. */
   readonly disk?: DiskWatch
   /** The log cannot be written any more. A member that forgets its votes can harm the group, so it ends now. */
@@ -108,6 +110,7 @@ export class Driver {
       overflowed: datagrams => this.#engine.overflowed(datagrams),
       refused: endpoint => this.#refused(endpoint),
       moved: endpoint => this.#moved(endpoint),
+      resized: () => this.#sink.resized?.(),
     })
     this.#wake()
   }
@@ -140,6 +143,12 @@ export class Driver {
 
   #consume(delivery: Delivery): void {
     this.#engine.consume(delivery)
+    this.#wake()
+  }
+
+  /** Sets the size of the largest packet that this member can send and receive. */
+  resize(packetBytes: number): void {
+    this.#engine.resize(packetBytes, this.#ports.clock.now())
     this.#wake()
   }
 

@@ -190,6 +190,10 @@ export function checkRoomForSeal({ keyring, packetBytes }: CheckedOptions, { net
   if (keyring) whole('with a secret, packetBytes', bytes, PACKET_BYTES_MIN + SEAL_BYTES, TRAIN_BYTES_MAX)
 }
 
+/** The size of the engine's packets, which leaves room for a seal. */
+export const packetBytesOf = ({ packetBytes, keyring }: CheckedOptions, network: Ports['network']): number =>
+  Math.min(packetBytes, network.packetBytes) - (keyring ? SEAL_BYTES : 0)
+
 /** The configuration of the engine, from a member's options and its ports. */
 export function engineConfigOf(
   options: CheckedOptions,
@@ -203,7 +207,7 @@ export function engineConfigOf(
     group,
     name,
     endpoint,
-    packetBytes: Math.min(options.packetBytes, network.packetBytes) - overheadBytes,
+    packetBytes: packetBytesOf(options, network),
     overheadBytes,
     receiveBufferBytes,
     checkBodies: payloadChecksum,

@@ -133,6 +133,7 @@ export class SealedNetwork implements NetworkPort {
       overflowed: datagrams => handler.overflowed(datagrams),
       refused: endpoint => handler.refused(endpoint),
       moved: endpoint => handler.moved?.(endpoint),
+      resized: () => handler.resized?.(),
     })
   }
 

@@ -1,7 +1,7 @@
 import { CongestionControl } from '../congestion/congestion-control.js'
 import { countDrop } from '../contract/counters.js'
 import type { SendProgress } from '../contract/events.js'
-import { TailProbe } from '../multicast/tail-probe.js'
+import { STATUS_MS, TailProbe } from '../multicast/tail-probe.js'
 import type { Slab } from '../slab.js'
 import type { Endpoint } from '../types.js'
 import { fromHex } from '../wire/bytes.js'
@@ -40,6 +40,8 @@ const WINDOW_BYTES_MAX = 1_048_576
 const WINDOW_PACKETS = 1_024
 /** The part of a receiver's buffer that one stream may fill. */
 const BUFFER_SHARE = 8
+/** As long as a member of a view may request one packet before it is excluded. */
+const STARVED_MS = 3_500
 
 /** A direct stream has two members: this one and its peer. In frames the sender's packets always have rank 0. */
 const SELF = 0
@@ -81,6 +83,8 @@ export class DirectStream {
   #probed: number
   /** A packet has requested a report on its arrival. */
   #isRequested = false
+  /** At the peer's last tail probe: the packet before the first gap, and for how long the peer has probed it. */
+  #gap: { readonly after: number; readonly atMs: number; readonly probedMs: number } | undefined
   readonly #environment: DirectEnvironment
 
   /** @param lineage  the one in which the two members have met */
@@ -147,6 +151,12 @@ export class DirectStream {
     return this.out.progressIn(this.#environment.view())
   }
 
+  /** The peer runs, but the same packet of it has been missing for STARVED_MS. */
+  get isStarved(): boolean {
+    const gap = this.#gap
+    return gap !== undefined && gap.probedMs >= STARVED_MS && gap.after === this.incoming.window.received
+  }
+
   get deadlineMs(): number {
     return Math.min(this.#tailProbe.deadlineMs, this.#recovery.deadlineMs, this.out.deadlineMs)
   }
@@ -172,6 +182,7 @@ export class DirectStream {
       if (announce == null) return
       this.incoming.exists(serial(announce.last ?? 0), true)
       this.incoming.isReportWanted = true
+      this.#watchGap(nowMs)
     } else if (report != null) {
       const { received, consumed, streams } = report
       const { congestion } = this.out.throttle
@@ -211,6 +222,14 @@ export class DirectStream {
       if (out.consumed.min === out.window.last && !out.isFlowHeld) this.#tailProbe.stop()
       else control(this.peer.endpoint, this.outTag, { announce: { last: out.window.last } })
     }
+  }
+
+  #watchGap(nowMs: number): void {
+    const { hasGap, received } = this.incoming.window
+    const gap = this.#gap
+    // A longer interval is a pause of one of the two members.
+    const probedMs = gap?.after === received ? gap.probedMs + Math.min(nowMs - gap.atMs, STATUS_MS) : 0
+    this.#gap = hasGap ? { after: received, atMs: nowMs, probedMs } : undefined
   }
 
   #read(): void {

@@ -20,6 +20,8 @@ export const MESSAGE_BYTES_MAX = 1_073_741_824
 export const TRAIN_PACKETS_MAX = 64
 export const TRAIN_BYTES_MAX = 65_507
 export const PACKET_BYTES_MIN = 512
+export const isPacketSize = (bytes: number | null | undefined): bytes is number =>
+  bytes != null && bytes >= PACKET_BYTES_MIN && bytes <= TRAIN_BYTES_MAX
 /** Number of ranges in one NACK. A member requests further ranges once these are filled. */
 export const NACK_RANGES_MAX = 256
 /**

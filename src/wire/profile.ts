@@ -1,5 +1,5 @@
 import type { tutti } from './generated/control.js'
-import { MEMBERS_MAX, SERVERS_MAX, VOTERS_MAX_MIN } from './limits.js'
+import { isPacketSize, MEMBERS_MAX, SERVERS_MAX, VOTERS_MAX_MIN } from './limits.js'
 import type { MemberMeta } from './members.js'
 import { decodeMeta, encodeMeta } from './meta.js'
 import { decodeSeatId, encodeSeatId } from './seats.js'
@@ -35,6 +35,8 @@ export interface Profile {
   readonly expect?: number | undefined
   /** Present if the member has parked more bytes than its limit; see `ParkedBytes`. */
   readonly isBacklogged?: true | undefined
+  /** The size of its packets, if that has changed since it began. */
+  readonly packetBytes?: number | undefined
   /** The member's metadata. It is left out once the view has it. */
   readonly meta?: MemberMeta | undefined
 }
@@ -52,6 +54,7 @@ export function encodeProfile(profile: Profile): tutti.Profile.$Properties {
     seat,
     promised,
     backlogged: isBacklogged,
+    packetBytes: profile.packetBytes,
     meta: encodeMeta(profile.meta),
   }
 }
@@ -69,6 +72,7 @@ export function decodeProfile(profile: tutti.Profile.$Properties | null | undefi
     promised: Number.isSafeInteger(promised) && promised! > 0 ? promised! : undefined,
     expect: expect || undefined,
     isBacklogged: backlogged || undefined,
+    packetBytes: isPacketSize(profile?.packetBytes) ? profile.packetBytes : undefined,
     meta: decodeMeta(profile?.meta),
   }
 }

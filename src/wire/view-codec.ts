@@ -1,14 +1,7 @@
 import { fromHex, toHex } from './bytes.js'
 import { tutti } from './generated/control.js'
 import { VERSION } from './header.js'
-import {
-  FAILURE_TIMEOUT_MS_MIN,
-  MEMBERS_MAX,
-  MESSAGE_BYTES_MAX,
-  NAME_BYTES_MAX,
-  PACKET_BYTES_MIN,
-  TRAIN_BYTES_MAX,
-} from './limits.js'
+import { FAILURE_TIMEOUT_MS_MIN, isPacketSize, MEMBERS_MAX, MESSAGE_BYTES_MAX, NAME_BYTES_MAX } from './limits.js'
 import type { Member, View } from './members.js'
 import { decodeMeta, encodeMeta } from './meta.js'
 import { decodeRole, decodeServers, decodeVotersMax, encodeRole, type Role } from './profile.js'
@@ -163,9 +156,6 @@ export function peerOf(identity: tutti.Identity.$Properties | null | undefined):
 /** A UTF-16 unit takes at most three bytes, so most names need not be encoded. */
 const isTooLong = (name: string): boolean =>
   3 * name.length > NAME_BYTES_MAX && utf8.encode(name).length > NAME_BYTES_MAX
-
-const isPacketSize = (bytes: number | null | undefined): bytes is number =>
-  bytes != null && bytes >= PACKET_BYTES_MIN && bytes <= TRAIN_BYTES_MAX
 
 export function encodeView(view: AgreedView): tutti.View.$Properties {
   return {

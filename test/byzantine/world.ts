@@ -5,6 +5,7 @@ import { SeededRandom, Simulation, type SimulationOptions } from 'tutti/sim'
 import { rosterOf } from '../../src/group/byzantine.js'
 import { checkOptions } from '../../src/runtime/options.js'
 import { Liar } from '../../src/sim/byzantine/liar.js'
+import { resizable } from '../protocol/scenarios/resizable.js'
 
 export const members: Readonly<Record<string, string>> = { a: 'a', b: 'b', c: 'c', d: 'd' }
 
@@ -12,6 +13,7 @@ export interface App {
   group: Group
   /** Its port, which is honest until a test gives it lies. */
   liar: Liar
+  resize(packetBytes: number): void
   texts: string[]
   readonly faults: FaultyEvent[]
   readonly errors: TuttiError[]
@@ -65,6 +67,7 @@ export class World {
     }
     app.group = await this.sim.launch(host, 'g', options, (group, _, ports) => {
       app.liar = new Liar(this.sim, ports, rosterOf(checkOptions(group, options), ports), name, new SeededRandom(1))
+      app.resize = resizable(app.liar)
       return openGroup(group, options, { ...ports, network: app.liar })
     })
     if (reads) app.group.on('message', message => app.texts.push(message.text()))

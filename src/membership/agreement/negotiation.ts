@@ -91,6 +91,10 @@ function highest(
   return Math.max(0, ...announced(members, profiles, joining).map(profile => profile?.[term] ?? 0)) || undefined
 }
 
+/** Whether the member announces another packet size than its view has for it. */
+export const isResized = (member: Peer, { packetBytes = member.packetBytes }: Profile): boolean =>
+  packetBytes !== member.packetBytes
+
 /** The profiles of `members`, as far as they are known. */
 export function announced(
   members: readonly Peer[],

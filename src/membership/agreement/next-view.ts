@@ -80,7 +80,7 @@ export function nextView(
     )
   const withRole = (peer: Peer): Peer => {
     const profile = profiles.get(peer.incarnation)
-    return described({ ...peer, role: profile?.role }, profile)
+    return described({ ...peer, role: profile?.role, packetBytes: profile?.packetBytes ?? peer.packetBytes }, profile)
   }
   const known = view.members.length === 1 ? remaining.map(peer => asSeenBy(joining, peer)) : remaining
   const entering = assignState(
@@ -238,6 +238,7 @@ export function moved({ view, streams }: Closed, options: MembershipOptions): Ag
     hasMessages: streams.hasMessages || undefined,
     id: view.id + 1,
     tag: options.random() || 1,
+    packetBytes: options.self.packetBytes,
     members: [withMeta(alone(options), hasFeature(view, PRESENCE) ? options.profile.meta : undefined)],
   }
 }

@@ -7,7 +7,7 @@ import type { Joiner } from '../discovery/invitations.js'
 import type { MembershipOptions } from '../effects.js'
 import { wouldReseat } from '../quorum/seating.js'
 import { isAbleToVote, spreadVotes } from '../quorum/voters.js'
-import { nextFeatures, nextTerms } from './negotiation.js'
+import { isResized, nextFeatures, nextTerms } from './negotiation.js'
 import { isLogLeaving, nextView } from './next-view.js'
 
 /**
@@ -131,10 +131,14 @@ export class RequestedChanges {
     return state === 'awaited' || !hasFeature(this.#view, SHARED_STATE) || this.#options.mayVote(incarnation)
   }
 
-  /** A member has sent its profile. Once all have a feature that the view lacks, the next view switches it on. */
+  /**
+   * A member has sent its profile. Once all have a feature that the view lacks, the next view switches it on.
+   * The next view also takes a new packet size.
+   */
   announced(rank: number, profile: Profile, nowMs: number): void {
     const view = this.#view
     this.#profiles.set(view.members[rank].incarnation, profile)
+    if (isResized(view.members[rank], profile)) this.#request(nowMs + COLLECT_MS)
     const waitsForExpect = view.expect > 0 && !(view.logged && view.servers !== undefined)
     if (waitsForExpect && nextTerms(view, view.members, this.#profiles, []).expect === 0) this.#request(nowMs)
     if (this.#profiles.size < view.members.length) return

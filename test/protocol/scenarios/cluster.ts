@@ -11,6 +11,8 @@ export class Cluster {
   readonly waits: Record<string, Waiting> = {}
   /** By name: the views of its last process. */
   readonly views: Record<string, ViewEvent[]> = {}
+  /** By name: the messages and exclusions of its last process. */
+  readonly logs: Record<string, string[]> = {}
   readonly warnings: { readonly name: string; readonly code: string }[] = []
   readonly #common: JoinOptions
 
@@ -29,7 +31,8 @@ export class Cluster {
     const group = await this.sim.start('shop', { logger, ...this.#common, ...options, name, waiting }, open)
     this.groups[name] = group
     this.views[name] = []
-    void collectViews(group, this.views[name])
+    this.logs[name] = []
+    void collectEvents(group, this.views[name], this.logs[name])
     return group
   }
 
@@ -77,6 +80,11 @@ export class Cluster {
   }
 }
 
-async function collectViews(group: Group, views: ViewEvent[]): Promise<void> {
-  for await (const event of group) if (event.type === 'view') views.push(event)
+async function collectEvents(group: Group, views: ViewEvent[], log: string[]): Promise<void> {
+  for await (const event of group) {
+    if (event.type === 'view') views.push(event)
+    else if (event.type === 'excluded') log.push('excluded')
+    else if (event.type === 'message') log.push(`${event.from.name}: ${event.text()}`)
+    else if (event.type === 'told') log.push(`${event.from.name} to me: ${event.text()}`)
+  }
 }

@@ -520,4 +520,18 @@ export const viewMutants = [
     replace: '',
     tests: ['test/group/idle.test.ts'],
   },
+  {
+    name: 'keeps the packet size of a member whose MTU has changed',
+    file: 'src/membership/agreement/next-view.ts',
+    find: 'profile?.packetBytes ?? peer.packetBytes',
+    replace: 'peer.packetBytes',
+    tests: ['test/protocol/scenarios/mtu.test.ts'],
+  },
+  {
+    name: 'waits forever for direct packets that exceed its MTU',
+    file: 'src/view/direct-stream.ts',
+    find: 'gap.probedMs >= STARVED_MS',
+    replace: 'gap.probedMs < 0',
+    tests: ['test/protocol/scenarios/mtu.test.ts'],
+  },
 ]

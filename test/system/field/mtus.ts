@@ -107,10 +107,10 @@ const changes = KINDS.map(kind =>
   scenario(`the MTU of all hosts falls and rises again, with ${kind.name}`, kind === IPV6, async lab => {
     const { hosts } = lanOf(lab, kind.size ?? 2, 1500)
     const members = await groupOf(lab, hosts, kind)
-    setMtu(hosts, 1280)
-    await exchange(members)
-    setMtu(hosts, 1500)
-    await (kind.hasKoffi === false ? exchange(members) : sendTrains(members))
+    for (const mtu of [1280, 1500]) {
+      setMtu(hosts, mtu)
+      await (kind.hasKoffi === false ? exchange(members) : sendTrains(members))
+    }
     lab.expectNoExclusion(members)
     expect(members.flatMap(member => member.of('error'))).toEqual([])
   }),
@@ -221,20 +221,37 @@ export const mtus: Scenario[] = [
     await Promise.all(members.map(more))
     lab.expectNoExclusion(members)
   }),
-  ...[0, 1].map(rank =>
-    scenario(`the MTU of member ${rank + 1} of 3 falls, and it receives no full packets`, false, async lab => {
-      const { hosts } = lanOf(lab, 3, 1500)
-      const members = await groupOf(lab, hosts, PLAIN)
-      await members[0].seesVoters()
-      const [small, other] = [rank, 1 - rank].map(each => NAMES.indexOf(members[0].names[each]))
-      setMtu([hosts[small]], 1280)
-      const timer = setInterval(() => members[other].command({ op: 'send', data: LARGE.repeat(5) }), 200)
-      lab.atEnd(() => clearInterval(timer))
-      await members[small].deliversInAll(1)
-      await lab.inOneView(members)
-      await sendTrains(members)
-    }),
+  ...[2, 3].flatMap(size =>
+    [0, 1].map(rank =>
+      scenario(`the MTU of member ${rank + 1} of ${size} falls, and it receives no full packets`, false, async lab => {
+        const { hosts } = lanOf(lab, size, 1500)
+        const members = await groupOf(lab, hosts, PLAIN)
+        await members[0].seesVoters()
+        const [small, other] = [rank, 1 - rank].map(each => NAMES.indexOf(members[0].names[each]))
+        setMtu([hosts[small]], 1280)
+        const timer = setInterval(() => members[other].command({ op: 'send', data: LARGE.repeat(5) }), 200)
+        lab.atEnd(() => clearInterval(timer))
+        await members[small].deliversInAll(1)
+        await lab.inOneView(members)
+        await sendTrains(members)
+      }),
+    ),
   ),
+  scenario('a member joins one whose MTU has fallen while it was alone', false, async lab => {
+    const { hosts } = lanOf(lab, 2, 1500)
+    const x = lab.member(hosts[0], 'x')
+    await x.sees(1)
+    setMtu([hosts[0]], 1280)
+    const members = [x, lab.member(hosts[1], 'y')]
+    await lab.inOneView(members)
+    await sendTrains(members)
+  }),
+  scenario('the MTU of one Byzantine member falls', false, async lab => {
+    const { hosts } = lanOf(lab, 4, 1500)
+    const members = await groupOf(lab, hosts, BYZANTINE)
+    setMtu([hosts[1]], 1280)
+    await sendTrains(members)
+  }),
   scenario('one host has an MTU of 600', false, async lab => {
     const { hosts } = lanOf(lab, 2, 1500)
     setMtu([hosts[1]], 600)

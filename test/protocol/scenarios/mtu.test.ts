@@ -1,0 +1,151 @@
+import { type Group, type JoinOptions, openGroup } from 'tutti'
+import { beforeAll, describe, expect, test } from 'vitest'
+import { SEAL_BYTES } from '../../../src/wire/sealed.js'
+import { World } from '../../byzantine/world.js'
+import { hasRelease, importRelease } from '../../compat/release.js'
+import { FULL } from '../../tier.js'
+import { Cluster } from './cluster.js'
+import { resizable } from './resizable.js'
+
+const LONG = 'x'.repeat(5_000)
+
+/** Members whose interfaces drop longer packets than they send. */
+class Hosts extends Cluster {
+  readonly #resize = new Map<string, (packetBytes: number) => void>()
+  readonly #undo = new Map<string, () => void>()
+
+  override start(name: string, options: JoinOptions = {}, open = openGroup): Promise<Group> {
+    return super.start(name, options, (group, options, ports) => {
+      this.#resize.set(name, resizable(ports.network))
+      return open(group, options, ports)
+    })
+  }
+
+  async addAll(names: string): Promise<void> {
+    for (const name of names) await this.add(name)
+  }
+
+  resize(name: string, packetBytes: number): void {
+    this.#undo.get(name)?.()
+    this.#undo.set(name, this.sim.impair({ bytesMax: packetBytes }, { to: name }))
+    this.#resize.get(name)!(packetBytes)
+  }
+
+  packetBytesOf(name: string): number {
+    return this.lastView(name).agreed!.packetBytes
+  }
+}
+
+test.each([
+  ['the coordinator', 'a', {}],
+  ['another voter', 'c', {}],
+  ['a follower', 'd', { votersMax: 3 }],
+  ['a member with a secret', 'b', { secret: 'the secret of this test' }],
+])('the view follows the MTU of %s, and nobody is excluded', async (_, name, options: JoinOptions) => {
+  const hosts = new Hosts(1, options)
+  await hosts.addAll('abcd')
+  const log = hosts.logs[name]
+  const { id } = hosts.groups.a.view
+  for (const packetBytes of [1252, 1400]) {
+    hosts.resize(name, packetBytes)
+    await hosts.sim.run(500)
+    expect(hosts.packetBytesOf('a')).toBe(packetBytes - (options.secret ? SEAL_BYTES : 0))
+    await hosts.sim.until(hosts.groups[name === 'a' ? 'b' : 'a'].send(LONG))
+  }
+  await hosts.sim.run(1_000)
+  expect(hosts.groups.a.view.id).toBe(id + 2)
+  expect(log.filter(line => line.endsWith(LONG))).toHaveLength(2)
+  expect(log).not.toContain('excluded')
+})
+
+test('a member that is alone admits a joiner after its MTU has fallen', async () => {
+  const hosts = new Hosts(1)
+  await hosts.add('a')
+  hosts.resize('a', 1252)
+  await hosts.add('b')
+  await hosts.untilOne('a', 'b')
+  expect(hosts.packetBytesOf('b')).toBe(1252)
+})
+
+test('a joiner enters once it knows the MTU that has kept it out', async () => {
+  const hosts = new Hosts(1)
+  await hosts.add('a')
+  hosts.sim.impair({ bytesMax: 1252 }, { to: 'b' })
+  await hosts.add('b')
+  expect(hosts.groups.b).toBeUndefined()
+  hosts.resize('b', 1252)
+  await hosts.untilOne('a', 'b')
+  expect(hosts.packetBytesOf('a')).toBe(1252)
+})
+
+test.each([
+  ['ab', 'a', 'b'],
+  ['ab', 'b', 'a'],
+  ['abc', 'a', 'b'],
+  ['abc', 'c', 'b'],
+])('%s recover if %s can no longer receive packets that %s has sent', async (names, small, sender) => {
+  const hosts = new Hosts(1)
+  await hosts.addAll(names)
+  const log = hosts.logs[small]
+  hosts.groups[sender].offer(LONG)
+  hosts.resize(small, 1252)
+  await hosts.sim.run(5_000)
+  await hosts.untilOne(...names)
+  await hosts.sim.until(hosts.groups[sender].send(`${LONG}!`))
+  await hosts.sim.run(100)
+  expect(log).toContain(`${sender}: ${LONG}!`)
+})
+
+test('a member rejoins if a direct stream from before its MTU fell no longer reaches it', async () => {
+  const hosts = new Hosts(1)
+  await hosts.addAll('abc')
+  const { a } = hosts.groups
+  const log = hosts.logs.b
+  await hosts.sim.until(a.tell('b', 'first'))
+  hosts.resize('b', 1252)
+  await hosts.sim.run(5_000)
+  expect(log).not.toContain('excluded')
+  a.tell('b', LONG).catch(() => {})
+  await hosts.sim.runUntil(() => log.includes('excluded'), 5_000)
+  await hosts.sim.run(1_000)
+  await hosts.untilOne('a', 'b', 'c')
+  await hosts.sim.until(a.tell('b', `${LONG}!`))
+  await hosts.sim.run(100)
+  expect(log).toContain(`a to me: ${LONG}!`)
+})
+
+test('Byzantine members send smaller packets after the MTU of one has fallen', async () => {
+  const world = new World()
+  const [a, , , d] = await world.join()
+  world.sim.impair({ bytesMax: 1252 }, { to: 'd' })
+  await world.sim.until(a.group.send(LONG))
+  await world.sim.run(500)
+  expect(d.texts).toEqual([])
+  d.resize(1252)
+  await world.sim.runUntil(() => d.texts.length > 0, 2_000)
+  expect(d.texts).toEqual([LONG])
+})
+
+describe.runIf(FULL && hasRelease())('beside a member of the last release (FULL=1)', () => {
+  let old: typeof openGroup
+  beforeAll(async () => {
+    old = (await importRelease<typeof import('tutti')>('tutti')).openGroup
+  }, 120_000)
+
+  test('the size changes once the coordinator is a new member', async () => {
+    const hosts = new Hosts(1)
+    await hosts.add('o', {}, old)
+    await hosts.addAll('ab')
+    await hosts.add('p', {}, old)
+    const { id } = hosts.groups.a.view
+    hosts.resize('b', 1252)
+    await hosts.sim.run(3_000)
+    expect(hosts.groups.a.view.id).toBe(id)
+    await hosts.leave('o')
+    await hosts.sim.run(3_000)
+    const log = hosts.logs.b
+    await hosts.sim.until(hosts.groups.p.send(LONG))
+    await hosts.sim.run(100)
+    expect([hosts.packetBytesOf('a'), log.at(-1)]).toEqual([1252, `p: ${LONG}`])
+  })
+})
