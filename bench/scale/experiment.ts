@@ -37,7 +37,8 @@ export interface ScalePoint extends ScaleOptions {
 export const SCALE_STEPS = ['start', 'idle', 'no loss', '1 % loss', 'failure'] as const
 export type ScaleStep = (typeof SCALE_STEPS)[number]
 
-const MESSAGES = 1_000
+/** A much shorter transfer would mostly measure how the window opens, and the wait for the last repairs. */
+const MESSAGES = 5_000
 const MESSAGE_BYTES = 1_000
 const IDLE_MS = 2_000
 /** Lets the traffic of the step before die down. */
@@ -95,7 +96,7 @@ class Experiment {
     const { members, votersMax } = this.#options
     const joining = this.#names.map(async name => {
       const group = await this.#sim.start('scale', { name, votersMax, waiting: () => {}, logger: QUIET }, openGroup)
-      group.on('message', () => this.#deliveries++)
+      group.on('message', () => this.#delivered())
       group.on('view', view => this.#complete[view.members.length === this.#expected ? 'add' : 'delete'](group))
       this.#groups.push(group)
     })
@@ -143,6 +144,12 @@ class Experiment {
     sim.crash(this.#middle.self.name, { isSilent: true })
     await sim.runUntil(() => this.#complete.size === this.#expected)
     return sim.nowMs - startMs
+  }
+
+  #delivered(): void {
+    this.#deliveries++
+    // Nothing reads the trace, which would keep a line for each of millions of deliveries.
+    if (this.#deliveries % MESSAGES === 0) this.#sim.trace.length = 0
   }
 
   /** An ordinary member, from the junior half of the view. */

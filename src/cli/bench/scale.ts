@@ -4,7 +4,7 @@ import { styler } from '../terminal.js'
 import { BenchProgress } from './progress.js'
 
 /** The approximate time that it takes to simulate one member. */
-const MEMBER_SECONDS = 0.15
+const MEMBER_SECONDS = 0.7
 
 export async function scale(sizes: readonly number[], votersMax: number): Promise<ScalePoint[]> {
   const runs = scaleRuns({ sizes, votersMax })
