@@ -1,7 +1,7 @@
 import { NackScheduler, type NackTiming } from '../../src/multicast/nack-scheduler.js'
 import { ReceiveWindow } from '../../src/multicast/receive-window.js'
 import { Repair } from '../../src/multicast/repair.js'
-import { RoundTrip } from '../../src/multicast/round-trip.js'
+import { nackRoundTrips, RoundTrip } from '../../src/multicast/round-trip.js'
 import { SeededRandom } from '../../src/sim/random.js'
 import { NOT_REUSED } from '../../src/slab.js'
 import { plus } from '../../src/wire/seqno.js'
@@ -207,10 +207,17 @@ export function summary(
 }
 
 /**
- * Expected number of NACKs if all receivers lose a packet and wait for up to K round trips (RFC 5401, section 3.2.2).
+ * Expected number of NACKs if `losers` of the receivers lose a packet. A receiver sends one unless another has drawn a
+ * shorter wait.
  */
-export function expectedNacks(groupSize: number, k: number): number {
-  return Math.exp((1.2 * (Math.log(groupSize) + 1)) / (2 * k))
+export function expectedNacks(receivers: number, losers = receivers): number {
+  const slots = nackRoundTrips(receivers) + 1
+  const lambda = Math.log(receivers) + 1
+  const shareBefore = (slot: number) => Math.expm1((lambda * slot) / slots) / Math.expm1(lambda)
+  let nacks = 0
+  for (let slot = 0; slot < slots; slot++)
+    nacks += losers * (shareBefore(slot + 1) - shareBefore(slot)) * (1 - shareBefore(slot)) ** (losers - 1)
+  return nacks
 }
 
 function mean(values: readonly number[]): number {

@@ -18,7 +18,6 @@ import { curve } from './svg.js'
  *
  *     node build/bench/suppression/run.js [FILE.svg]
  */
-const K = 4
 const TRIALS = 500
 const SEED = 1
 
@@ -28,17 +27,16 @@ function table(head: string[], rows: (string | number)[][]): void {
   console.log()
 }
 
-/**
- * Waits that fit an expected number of receivers that lose the same packet. They are long enough to give as many NACKs
- * as the product's waits do if a hundred receivers lose it.
- */
-function sizedBy(losers: number): { k: number; timingOf: (product: RoundTrip) => ReceiverTiming } {
-  const k = (0.6 * (Math.log(losers) + 1)) / Math.log(expectedNacks(100, K))
+/** The waits of a group that has only as many receivers as are expected to lose the same packet. */
+function sizedBy(losers: number): (product: RoundTrip) => ReceiverTiming {
   const random = new SeededRandom(SEED)
   const sized = new RoundTrip(losers + 1, () => random.next())
-  sized.measured((ROUND_TRIP_MS * k) / K)
-  return { k, timingOf: product => waiting(product, () => sized.backoffMs()) }
+  sized.measured(ROUND_TRIP_MS)
+  return product => waiting(product, () => sized.backoffMs())
 }
+
+/** The waits that RFC 5401 recommends, which the product uses before a repair for another member. */
+const recommended = (product: RoundTrip): ReceiverTiming => waiting(product, () => product.repairBackoffMs())
 
 /** Sends a NACK without delay if no other receiver lost the previous packet that this one lost. */
 function learning(product: RoundTrip): ReceiverTiming {
@@ -60,39 +58,32 @@ function bySize(): void {
     const one = summary(new SuppressionExperiment(receivers, SEED), trials, () => 1)
     const none = summary(new SuppressionExperiment(receivers, SEED, withoutSuppression), 1, () => receivers)
     measured.push([receivers, all.nacks])
-    const nacks = [expectedNacks(receivers, K), all.nacks, `${all.nacksMax}`, `${none.nacks}`]
+    const nacks = [expectedNacks(receivers), all.nacks, `${all.nacksMax}`, `${none.nacks}`]
     return [`${receivers}`, ...nacks, all.medianRecovery, one.meanRecovery, one.medianRecovery]
   })
   console.log(
-    `One packet lost, K = ${K}, ${TRIALS} trials (${TRIALS / 5} above 1,000 receivers), round trip ${ROUND_TRIP_MS} ms:\n`,
+    `One packet lost, ${TRIALS} trials (${TRIALS / 5} above 1,000 receivers), round trip ${ROUND_TRIP_MS} ms:\n`,
   )
   const head = 'receivers, expected NACKs, NACKs, most, without suppression, all lose: median recovery'
   table([...head.split(', '), 'one loses: mean recovery', 'median'], rows)
   const file = process.argv[2]
-  if (file !== undefined)
-    writeFileSync(
-      file,
-      curve(measured, receivers => expectedNacks(receivers, K)),
-    )
+  if (file !== undefined) writeFileSync(file, curve(measured, expectedNacks))
 }
 
 function bySizeOfTimers(): void {
   const receivers = 1000
   const losers = [1, 10, 100, 1000]
-  const row = (name: string, k: number, timingOf?: (product: RoundTrip) => ReceiverTiming) => {
+  const row = (name: string, timingOf?: (product: RoundTrip) => ReceiverTiming) => {
     const results = losers.map(count =>
       summary(new SuppressionExperiment(receivers, SEED, timingOf), TRIALS / 5, () => count),
     )
-    return [name, k, results[0].meanRecovery, ...results.map(({ nacks }) => nacks)]
+    return [name, results[0].meanRecovery, ...results.map(({ nacks }) => nacks)]
   }
-  const rows = losers.map(expected => {
-    const { k, timingOf } = sizedBy(expected)
-    return row(`${expected}`, k, timingOf)
-  })
+  const rows = [10, 100].map(expected => row(`for ${expected} losers`, sizedBy(expected)))
   console.log(`${receivers} receivers, waits that fit the expected number of receivers that lose the packet:\n`)
   table(
-    ['expected losers', 'K', 'one loses: mean recovery', ...losers.map(count => `NACKs if ${count} lose`)],
-    [...rows, row('the group (the product)', K)],
+    ['waits', 'one loses: mean recovery', ...losers.map(count => `NACKs if ${count} lose`)],
+    [...rows, row('for the group (the product)'), row('RFC 5401, K = 4', recommended)],
   )
 }
 

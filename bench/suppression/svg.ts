@@ -8,7 +8,7 @@ const RECEIVERS_MIN = 10
 const RECEIVERS_MAX = 10_000
 
 /**
- * Draws the number of NACKs for one loss against the group size: measured, expected by RFC 5401, and without
+ * Draws the number of NACKs for one loss against the group size: measured, expected, and without
  * suppression. Both axes are logarithmic.
  */
 export function curve(measured: readonly [number, number][], expected: (receivers: number) => number): string {
@@ -46,7 +46,7 @@ ${dots.join('\n')}
 <text x="14" y="${(TOP + BOTTOM) / 2}" text-anchor="middle" transform="rotate(-90 14 ${(TOP + BOTTOM) / 2})">NACKs for one loss (mean)</text>
 <text x="84" y="64" style="fill:#c33">without suppression: one for each receiver</text>
 <text x="300" y="228" style="fill:#15c">● measured</text>
-<text x="300" y="248" style="fill:#1a6">— expected: exp(1.2 (ln N + 1) / 2K), K = 4</text>
+<text x="300" y="248" style="fill:#1a6">— expected</text>
 </svg>
 `
 }

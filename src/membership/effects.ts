@@ -35,8 +35,11 @@ export interface ClosableStreams {
    * Stops sending and delivering. Returns the last packet that this member holds in sequence, by rank of the sender.
    */
   wedge(): readonly number[]
-  /** Requests the packets that are missing up to `cut`. */
-  fill(cut: readonly number[]): void
+  /**
+   * Requests the packets that are missing up to `cut`.
+   * @param standIns  by rank of an excluded sender: the member that resends its packets in its place
+   */
+  fill(cut: readonly number[], standIns?: ReadonlyMap<number, number>): void
   /** Whether this member holds every packet up to `cut`. */
   isFilled(cut: readonly number[]): boolean
   /**

@@ -26,7 +26,7 @@ export interface RepairTiming {
   /** Whether a member that misses a packet may stay silent because another member requested it. */
   readonly suppresses: boolean
   readonly groupMs: number
-  backoffMs(): number
+  repairBackoffMs(): number
 }
 
 /**
@@ -61,6 +61,7 @@ interface PendingRepair {
  *   so the repair is multicast.
  * - After SENDER_ROUNDS rounds, every member that holds the packet waits for a random time and then resends it,
  *   unless another member was faster.
+ * - In a flush, a stand-in takes the place of a sender that is being excluded.
  * - A repair is remembered for a round trip. Requests that were sent before it arrived are ignored. A request of a
  *   higher round means that the repair was lost.
  * - Each requester has a budget, because a NACK of 50 bytes can request megabytes.
@@ -72,6 +73,8 @@ export class Repair {
   queuedMs = 0
   readonly #self: number
   readonly #timing: RepairTiming
+  /** Ranks of the origins for which this member stands in. */
+  #standsInFor: readonly number[] = []
   readonly #pending = new Map<number, PendingRepair>()
   /** By origin and requester. */
   readonly #budgets = new Map<number, Budget>()
@@ -83,6 +86,20 @@ export class Repair {
     this.#timing = timing
   }
 
+  /** From now on, this member resends the packets of these origins as their sender would. */
+  standIn(ranks: readonly number[]): void {
+    this.#standsInFor = ranks
+    // A request may have overtaken this news.
+    for (const pending of this.#pending.values()) {
+      if (ranks.includes(pending.rank)) this.deadlineMs = pending.atMs = Number.NEGATIVE_INFINITY
+    }
+  }
+
+  /** Whether this member is the sender of the packets of origin `rank`, or stands in for it. */
+  answersFor(rank: number): boolean {
+    return rank === this.#self || this.#standsInFor.includes(rank)
+  }
+
   /** The member `requester` misses `ranges` (first, count, ...) of origin `rank`. `source` has the origin's packets. */
   requested(
     rank: number,
@@ -92,11 +109,11 @@ export class Repair {
     ranges: readonly number[],
     nowMs: number,
   ): void {
-    const isSender = rank === this.#self
+    const isSender = this.answersFor(rank)
     if (!isSender && round < SENDER_ROUNDS) return
     // One random wait for all packets of a NACK. With a wait for each packet, every holder would be the first for some
     // of them.
-    const atMs = isSender ? Number.NEGATIVE_INFINITY : nowMs + this.#timing.backoffMs()
+    const atMs = isSender ? Number.NEGATIVE_INFINITY : nowMs + this.#timing.repairBackoffMs()
     const isHeardByAll = this.#timing.suppresses || round >= SENDER_ROUNDS
     const to = isHeardByAll ? null : requester
     // Relative to this number, a range is limited to packets that exist before the loop walks through it. The numbers

@@ -1,5 +1,5 @@
-/** Longest random wait before feedback, in round trips: K of RFC 5401. */
-const BACKOFF_ROUND_TRIPS = 4
+/** Longest random wait before a member resends another one's packet, in round trips: K of RFC 5401. */
+const REPAIR_ROUND_TRIPS = 4
 /** Up to this size of a group, a random wait before a NACK costs more than the duplicate NACKs that it saves. */
 export const SMALL_GROUP = 8
 
@@ -22,6 +22,15 @@ const ROUNDS_AT_ONE_TIMEOUT = 3
 const TIMEOUTS_A_DOUBLING = 8
 
 /**
+ * Longest random wait before a NACK, in round trips. It is as short as keeps the NACKs for a shared loss at about five
+ * on average, however many of the receivers share it.
+ */
+export function nackRoundTrips(receivers: number): number {
+  if (receivers <= 15) return 1
+  return receivers <= 300 ? 2 : 3
+}
+
+/**
  * Estimates how long things take in one view, and derives the waiting times. The group's greatest round trip (GRTT of
  * RFC 5401) is measured with the echoes of status messages. The time from a NACK to its repair is measured with
  * repairs, and estimated as in RFC 6298.
@@ -31,6 +40,7 @@ export class RoundTrip {
   readonly suppresses: boolean
   readonly #measuredPaths: number
   readonly #lambda: number
+  readonly #nackRoundTrips: number
   readonly #random: () => number
   #groupMs = GROUP_MS_INITIAL
   #isMeasured = false
@@ -49,7 +59,9 @@ export class RoundTrip {
     this.#measuredPaths = Math.max(1, beating - 1)
     this.#random = random
     // The sender cannot lose its own packet, so the group that may answer at once is one smaller.
-    this.#lambda = Math.log(Math.max(1, members - 1)) + 1
+    const receivers = Math.max(1, members - 1)
+    this.#lambda = Math.log(receivers) + 1
+    this.#nackRoundTrips = nackRoundTrips(receivers)
   }
 
   /** The greatest round trip of the group in milliseconds, at least one tick of the timers. */
@@ -125,12 +137,25 @@ export class RoundTrip {
   }
 
   /**
-   * A random time from the truncated exponential distribution of RFC 5401, section 3.2.2. Few draws are early and most
-   * are late, so the first NACK arrives before most other members would send theirs.
+   * The random wait before a NACK, a whole number of round trips. A NACK needs up to one to suppress the others, so
+   * waits that differ by less would only add delay. And where the round trip is one tick, a fraction would end with the
+   * next tick at all members alike.
    */
   backoffMs(): number {
-    const maxMs = BACKOFF_ROUND_TRIPS * this.groupMs
+    return Math.floor((this.#nackRoundTrips + 1) * this.#draw()) * this.groupMs
+  }
+
+  /** The random wait before a repair for another member. It is longer, because a duplicate can be a whole window. */
+  repairBackoffMs(): number {
+    return REPAIR_ROUND_TRIPS * this.#draw() * this.groupMs
+  }
+
+  /**
+   * A number from 0 to below 1, with the truncated exponential distribution of RFC 5401, section 3.2.2. Few draws are
+   * early and most are late, so the first member is heard before most others would send.
+   */
+  #draw(): number {
     const uniform = this.#random() / 2 ** 32
-    return (maxMs / this.#lambda) * Math.log1p(uniform * Math.expm1(this.#lambda))
+    return Math.log1p(uniform * Math.expm1(this.#lambda)) / this.#lambda
   }
 }

@@ -70,6 +70,17 @@ export class LossRecovery {
     this.#nacks.gap(rank, window)
   }
 
+  /**
+   * The flush excludes these origins, and names a holder of each one's packets. The rounds that only the sender answers
+   * are skipped. So if the stand-in fails too, or does not know its part, the other holders answer the same request.
+   */
+  replaceSenders(standIns: ReadonlyMap<number, number>, windowOf: (rank: number) => GapSource): void {
+    const { rank } = this.#options
+    const origins = [...standIns.keys()].filter(origin => origin !== rank)
+    this.#repair.standIn(origins.filter(origin => standIns.get(origin) === rank))
+    for (const origin of origins) this.#nacks.skipTo(origin, windowOf(origin), SENDER_ROUNDS)
+  }
+
   /** A missing packet arrived. */
   filled(rank: number, seq: number, nowMs: number): void {
     this.#nacks.filled(rank, seq, nowMs)
@@ -121,13 +132,13 @@ export class LossRecovery {
   }
 
   /**
-   * Whether this member leaves a packet of its own to others. If it was requested so often, the requester may be cut
-   * off from this member alone. But other members wait before they resend, and do nothing if somebody was faster, as
-   * the sender always is. So the sender stands back in every second round.
+   * Whether the sender, or its stand-in, leaves a packet to others. If it was requested so often, the requester may be
+   * cut off from this member alone. But other members wait before they resend, and do nothing if somebody was faster,
+   * as the sender always is. So the sender stands back in every second round.
    */
   #leavesToOthers(origin: number, round: number): boolean {
-    const { rank, endpoints } = this.#options
-    return origin === rank && endpoints.length > 2 && round >= 2 * SENDER_ROUNDS && round % 2 === 0
+    const hasOthers = this.#options.endpoints.length > 2
+    return this.#repair.answersFor(origin) && hasOthers && round >= 2 * SENDER_ROUNDS && round % 2 === 0
   }
 
   #request(nowMs: number): void {

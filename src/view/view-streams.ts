@@ -324,8 +324,9 @@ export class ViewStreams {
     return this.view.members.map((_, rank) => this.#received(rank))
   }
 
-  /** Requests the packets that are missing up to the cut. */
-  fill(cut: readonly number[]): void {
+  /** See ClosableStreams. */
+  fill(cut: readonly number[], standIns?: ReadonlyMap<number, number>): void {
+    if (standIns) this.recovery.replaceSenders(standIns, rank => this.incoming.open(rank).window)
     for (const [rank, last] of cut.entries()) this.#exists(rank, last, false)
   }
 

@@ -103,6 +103,19 @@ describe('in a small group', () => {
     expect(nacks.deadlineMs).toBe(Number.POSITIVE_INFINITY)
   })
 
+  test('skipped rounds end at once for a gap that was requested, and never begin for a new one', () => {
+    arrive(A, a, 2)
+    arrive(B, b, 2)
+    expect(due(100)).toEqual(['0/0: 1+1', '1/0: 1+1'])
+    nacks.skipTo(A, a, 2)
+    expect(due(101)).toEqual(['0/2: 1+1', '1/0: 1+1'])
+    expect(timing.timeouts).toBe(0)
+    nacks.skipTo(A, a, 2)
+    expect(due(102)).toEqual([])
+    arrive(A, a, 1, 4)
+    expect(due(103)).toEqual(['0/2: 3+1'])
+  })
+
   test('a gap is requested once in each round, and each round is one higher', () => {
     arrive(A, a, 2)
     expect(due(100)).toEqual(['0/0: 1+1'])

@@ -14,7 +14,7 @@ function source(first: number, last: number, lost: number[] = []) {
   return { released, last, has }
 }
 
-const timing = { suppresses: false, groupMs: 10, backoffMs: () => 7 }
+const timing = { suppresses: false, groupMs: 10, repairBackoffMs: () => 7 }
 const window = source(1, 100)
 let repair: Repair
 
@@ -42,6 +42,16 @@ test('a packet that several members miss is multicast once; a packet that one me
   repair.requested(SELF, window, B, 0, [5, 2], 100)
   repair.requested(SELF, window, C, 0, [6, 2], 100)
   expect(due(100)).toEqual(['0:5>2', '0:6>all', '0:7>3'])
+})
+
+test('a stand-in resends without a wait, also what was requested before it knew its part', () => {
+  repair.requested(B, window, C, 2, [5, 1], 100)
+  repair.requested(C, window, B, 2, [9, 1], 100)
+  expect(due(100)).toEqual([])
+  repair.standIn([B])
+  expect(due(101)).toEqual([`${B}:5>all`])
+  repair.requested(B, window, C, 2, [6, 1], 102)
+  expect(due(102)).toEqual([`${B}:6>all`])
 })
 
 test('two equal requests in one turn count as one', () => {

@@ -114,21 +114,37 @@ describe('the random wait', () => {
     return (maxTime / lambda) * Math.log(x * (Math.exp(lambda) - 1) * (maxTime / lambda))
   }
 
-  test('is that of RFC 5401 with K = 4', () => {
+  test('before a repair is that of RFC 5401 with K = 4', () => {
     for (const members of [2, 11, 101, 1001]) {
       for (const word of [0, 1, 2 ** 30, 2 ** 31, 2 ** 32 - 1]) {
         const roundTrip = new RoundTrip(members, () => word)
         roundTrip.measured(20)
-        expect(roundTrip.backoffMs()).toBeCloseTo(rfc5401(word / 2 ** 32, 80, members - 1), 6)
+        expect(roundTrip.repairBackoffMs()).toBeCloseTo(rfc5401(word / 2 ** 32, 80, members - 1), 6)
       }
     }
   })
 
-  test('is between 0 and four round trips, and usually long', () => {
+  test.each([
+    [9, [0, 20]],
+    [16, [0, 20]],
+    [17, [0, 20, 40]],
+    [301, [0, 20, 40]],
+    [302, [0, 20, 40, 60]],
+    [4096, [0, 20, 40, 60]],
+  ])('before a NACK among %i members is a whole number of round trips', (members, waitsMs) => {
+    const draws = [0, 2 ** 24, 2 ** 26, 2 ** 28, 2 ** 30, 2 ** 32 - 1].map(word => {
+      const roundTrip = new RoundTrip(members, () => word)
+      roundTrip.measured(20)
+      return roundTrip.backoffMs()
+    })
+    expect([...new Set(draws)]).toEqual(waitsMs)
+  })
+
+  test('before a repair is between 0 and four round trips, and usually long', () => {
     const draws = Array.from({ length: 1000 }, (_, i) => {
       const roundTrip = new RoundTrip(101, () => Math.floor(((i + 0.5) / 1000) * 2 ** 32))
       roundTrip.measured(20)
-      return roundTrip.backoffMs()
+      return roundTrip.repairBackoffMs()
     })
     expect(draws[0]).toBeGreaterThanOrEqual(0)
     expect(draws[0]).toBeLessThan(5)

@@ -8,20 +8,32 @@ import {
 import { byTier } from '../tier.js'
 
 const TRIALS = 500
-const K = 4
 
-test('the formula of RFC 5401 gives 1.6, 2.3 and 3.3 NACKs for 10, 100 and 1,000 receivers', () => {
-  expect([10, 100, 1000].map(receivers => expectedNacks(receivers, K).toFixed(1))).toEqual(['1.6', '2.3', '3.3'])
+test('fewer than six NACKs are expected for one loss, however many members of the largest view share it', () => {
+  for (const receivers of [8, 15, 16, 30, 100, 300, 301, 1000, 4095]) {
+    const nacks = Array.from({ length: receivers }, (_, i) => expectedNacks(receivers, i + 1))
+    expect(nacks[0]).toBeCloseTo(1)
+    expect(Math.max(...nacks)).toBeLessThan(6)
+  }
 })
 
-describe.each(byTier([10, 100], [10, 100, 1000]))('%i receivers', receivers => {
-  test('that all lose one packet send as many NACKs as RFC 5401 expects, and wait for two round trips', () => {
+const SIZES: [receivers: number, roundTrips: number][] = [
+  [10, 1],
+  [100, 2],
+  [1000, 3],
+]
+
+describe.each(SIZES.slice(0, byTier(2, 3)))('%i receivers', (receivers, roundTrips) => {
+  test('that all lose one packet send the expected NACKs, and usually wait for one round trip', () => {
     const { nacks, medianRecovery } = summary(new SuppressionExperiment(receivers, 1), TRIALS, () => receivers)
-    const expected = expectedNacks(receivers, K)
-    expect(nacks).toBeGreaterThan(0.75 * expected)
-    expect(nacks).toBeLessThan(1.25 * expected)
-    expect(medianRecovery).toBeGreaterThan(1.4)
-    expect(medianRecovery).toBeLessThan(2.4)
+    expect(Math.abs(nacks / expectedNacks(receivers) - 1)).toBeLessThan(0.2)
+    expect(medianRecovery).toBe(1)
+  })
+
+  test('of which a third loses one packet send the expected NACKs', () => {
+    const losers = Math.round(receivers / 3)
+    const { nacks } = summary(new SuppressionExperiment(receivers, 1), TRIALS / 2, () => losers)
+    expect(Math.abs(nacks / expectedNacks(receivers, losers) - 1)).toBeLessThan(0.2)
   })
 
   test('without suppression send one NACK each, and wait for one round trip', () => {
@@ -36,8 +48,8 @@ describe.each(byTier([10, 100], [10, 100, 1000]))('%i receivers', receivers => {
   test('of which one loses a packet send one NACK, after most of the longest wait', () => {
     const { nacks, nacksMax, meanRecovery } = summary(new SuppressionExperiment(receivers, 1), TRIALS, () => 1)
     expect([nacks, nacksMax]).toEqual([1, 1])
-    expect(meanRecovery).toBeGreaterThan(3.8)
-    expect(meanRecovery).toBeLessThan(4.7)
+    expect(meanRecovery).toBeGreaterThan(roundTrips + 0.7)
+    expect(meanRecovery).toBeLessThan(roundTrips + 1)
   })
 })
 

@@ -227,6 +227,10 @@ class Fuzzer {
       () => this.control({ promise: this.brokenPromise() }, tag, rank),
       () => this.control({ fill: { ballot: 65_536 + rank, cut: this.numbers(2) } }, tag, rank),
       () => this.control({ fill: { ballot: this.noBallot(), cut: [1, 2, 3] } }, tag, rank),
+      () => {
+        const standIns = [this.random.chance(0.5) ? { origin: 3, holder: 0 } : { origin: 0, holder: 3 }]
+        return this.control({ fill: { ballot: 65_536 + rank, cut: [1, 2, 3], standIns } }, tag, rank)
+      },
       () => this.control({ filled: { ballot: this.ballot(rank) } }, tag, rank),
       () => this.control({ accept: { ballot: 65_536 + rank, value: this.brokenValue() } }, tag, rank),
       () => this.control({ accept: { ballot: this.ballot(rank), value: this.brokenValue() } }, tag, rank),
@@ -309,7 +313,11 @@ class Fuzzer {
           rank,
         )
       },
-      () => this.control({ fill: { ballot: this.ballot(rank), cut: [n(), n(), n()], heard: ranks() } }, tag, rank),
+      () => {
+        const standIns = ranks().map(origin => ({ origin, holder: this.random.below(3) }))
+        const fill = { ballot: this.ballot(rank), cut: [n(), n(), n()], heard: ranks(), standIns }
+        return this.control({ fill }, tag, rank)
+      },
       () => this.control({ filled: { ballot: this.ballot(rank) } }, tag, rank),
       () =>
         this.control({ accept: { ballot: this.ballot(rank), value: this.value(members), heard: ranks() } }, tag, rank),

@@ -5,6 +5,7 @@ import { serial } from '../../wire/seqno.js'
 import { decodeDecision, type ViewDecision } from '../../wire/view-codec.js'
 import type { ClosableStreams } from '../effects.js'
 import { decodeHeld } from './held-packets.js'
+import { decodeStandIns } from './stand-ins.js'
 import type { ViewAgreement } from './view-agreement.js'
 
 /** The highest round that a frame can have. The rounds above it remain for this member's own ballots. */
@@ -50,10 +51,8 @@ export class AgreementFrames {
     this.#roundMax = Math.min(ROUND_MAX, ROUNDS_AT_ONCE + (nowMs - this.#installedAtMs) / ROUND_MS)
     if (prepare) return this.#prepare(rank, prepare, nowMs)
     if (promise) return this.#promise(rank, promise)
-    if (fill) {
-      if (fill.cut?.length !== this.#size || !this.#isBallot(fill.ballot, rank)) return false
-      agreement.fill(fill.ballot, fill.cut.map(serial), fill.heard ?? [], nowMs)
-    } else if (filled) agreement.filled(rank, filled.ballot ?? 0)
+    if (fill) return this.#fill(rank, fill, nowMs)
+    if (filled) agreement.filled(rank, filled.ballot ?? 0)
     else if (accept) {
       const decision = decodeDecision(accept.value, this.#size)
       if (decision === undefined || !this.#isBallot(accept.ballot, rank)) return false
@@ -84,6 +83,14 @@ export class AgreementFrames {
       accepted = { ballot: acceptedBallot, value }
     }
     this.#agreement.promise(rank, ballot, received, accepted)
+    return true
+  }
+
+  #fill(rank: number, fill: tutti.Fill.$Properties, nowMs: number): boolean {
+    const { ballot, cut, heard } = fill
+    const standIns = decodeStandIns(fill.standIns ?? [], this.#size)
+    if (cut?.length !== this.#size || !this.#isBallot(ballot, rank) || standIns === undefined) return false
+    this.#agreement.fill(ballot, cut.map(serial), standIns, heard ?? [], nowMs)
     return true
   }
 

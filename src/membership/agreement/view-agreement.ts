@@ -10,6 +10,7 @@ import type { ClosableStreams, MembershipCounters } from '../effects.js'
 import { electorateOf } from '../quorum/voters.js'
 import { ResendTimer } from '../resend-timer.js'
 import { encodeHeld } from './held-packets.js'
+import { chooseStandIns, encodeStandIns, type StandIns } from './stand-ins.js'
 
 const RESEND_MS_MIN = 15
 const RESEND_MS_MAX = 150
@@ -51,6 +52,7 @@ interface OwnBallot {
   readonly digests: Map<number, readonly number[]>
   phase: 'prepare' | 'fill' | 'accept'
   cut: readonly number[]
+  standIns: StandIns
   /** Ranks of the members that continue, as far as this ballot knows. */
   staying: readonly number[]
   /** Ranks of the members that may still miss packets up to the cut. */
@@ -165,6 +167,7 @@ export class ViewAgreement {
       digests: new Map(),
       phase: 'prepare',
       cut: [],
+      standIns: new Map(),
       staying: [],
       lacking: new Set(),
       heard: new Set(),
@@ -223,9 +226,9 @@ export class ViewAgreement {
     own.proposer.promised(rank, own.survivors ? null : accepted)
   }
 
-  fill(ballot: Ballot, cut: readonly number[], heard: readonly number[], nowMs: number): void {
+  fill(ballot: Ballot, cut: readonly number[], standIns: StandIns, heard: readonly number[], nowMs: number): void {
     if (!this.#isFresh(ballot) || ballot !== this.#acceptor.promised) return
-    this.#fetch(ballot, cut)
+    this.#fetch(ballot, cut, standIns)
     this.#progress(heard.includes(this.#self), nowMs)
   }
 
@@ -295,9 +298,9 @@ export class ViewAgreement {
     })
   }
 
-  #fetch(ballot: Ballot, cut: readonly number[]): void {
+  #fetch(ballot: Ballot, cut: readonly number[], standIns: StandIns): void {
     this.#filling = { ballot, cut }
-    this.#streams.fill(cut)
+    this.#streams.fill(cut, standIns)
     this.#answerFill()
   }
 
@@ -386,7 +389,8 @@ export class ViewAgreement {
     if (own.lacking.size === 0) return
     this.#counters.fills++
     own.timer.restart(nowMs)
-    this.#fetch(own.proposer.ballot, own.cut)
+    own.standIns = chooseStandIns(cut, own.digests, own.staying, this.#self)
+    this.#fetch(own.proposer.ballot, cut, own.standIns)
   }
 
   #propose(own: OwnBallot, decision: ViewDecision, nowMs: number): void {
@@ -402,7 +406,8 @@ export class ViewAgreement {
     const heard = [...own.heard]
     let body: ControlBody
     if (own.phase === 'prepare') body = { prepare: { ballot, accused: [...excluded], heard } }
-    else if (own.phase === 'fill') body = { fill: { ballot, cut: [...own.cut], heard } }
+    else if (own.phase === 'fill')
+      body = { fill: { ballot, cut: [...own.cut], heard, standIns: encodeStandIns(own.standIns) } }
     else body = { accept: { ballot, value: encodeDecision(proposed!), heard } }
     // Followers need the next view, which is large, only once it is decided.
     const isForVoters = own.phase === 'accept' && this.#streams.topology.hasFollowers

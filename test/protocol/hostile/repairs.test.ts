@@ -5,7 +5,7 @@ const WINDOW = 1_000
 
 /** A sender with a full window, and a function that returns the number of its repairs after a request for all of it. */
 function sender() {
-  const repair = new Repair(0, { suppresses: false, groupMs: 1, backoffMs: () => 0 })
+  const repair = new Repair(0, { suppresses: false, groupMs: 1, repairBackoffMs: () => 0 })
   const source = { released: 0, last: WINDOW, has: () => true }
   const request = (requester: number, round: number, nowMs: number) => {
     let repairs = 0

@@ -69,8 +69,8 @@ export const mutants = [
   {
     name: 'sends NACKs without a random wait',
     file: 'src/multicast/round-trip.ts',
-    find: 'return (maxMs / this.#lambda) * Math.log1p(uniform * Math.expm1(this.#lambda))',
-    replace: 'return 0 * maxMs * uniform',
+    find: 'return Math.log1p(uniform * Math.expm1(this.#lambda)) / this.#lambda',
+    replace: 'return 0 * uniform',
     tests: ['test/multicast', 'test/engine'],
   },
   {

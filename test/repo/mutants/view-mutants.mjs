@@ -534,4 +534,25 @@ export const viewMutants = [
     replace: 'gap.probedMs < 0',
     tests: ['test/protocol/scenarios/mtu.test.ts'],
   },
+  {
+    name: 'asks the excluded sender in a flush',
+    file: 'src/view/loss-recovery.ts',
+    find: 'windowOf(origin), SENDER_ROUNDS)',
+    replace: 'windowOf(origin), 0)',
+    tests: ['test/protocol/scenarios/stand-ins.test.ts'],
+  },
+  {
+    name: 'names a stand-in that lacks the packets',
+    file: 'src/membership/agreement/stand-ins.ts',
+    find: 'holds(proposer) ? proposer : staying.find(holds)!',
+    replace: 'proposer',
+    tests: ['test/protocol/scenarios/stand-ins.test.ts'],
+  },
+  {
+    name: 'lets a stand-in wait like any holder',
+    file: 'src/multicast/repair.ts',
+    find: ' || this.#standsInFor.includes(rank)',
+    replace: '',
+    tests: ['test/protocol/scenarios/stand-ins.test.ts'],
+  },
 ]
