@@ -9,7 +9,7 @@ import {
   smallMessage,
   type TrafficSource,
 } from './meter.js'
-import { isFeed, LATER_MS, type LinkScenario } from './scenarios.js'
+import { foundersOf, isFeed, LATER_MS, type LinkScenario } from './scenarios.js'
 
 /** A clock that all members share. */
 export interface LinkClock {
@@ -54,12 +54,12 @@ export const asRival = (scenario: LinkScenario): LinkScenario => ({
 
 /** The runner adds the options of the network, and the keys of a Byzantine group. */
 export function joinOptionsOf(scenario: LinkScenario, rank: number): JoinOptions & { name: string } {
-  const { members, order, votersMax, mode, becomesFar } = scenario
+  const { order, votersMax, mode } = scenario
   const options = { name: memberName(rank), waiting: () => {} }
   if (mode === 'byzantine') return options
   return {
     ...options,
-    expect: becomesFar === 'joining' ? members - 1 : members,
+    expect: foundersOf(scenario),
     order,
     votersMax,
     secret: mode === 'sealed' ? 'the secret of a benchmark' : undefined,

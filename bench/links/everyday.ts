@@ -26,7 +26,7 @@ const FAULTS: Table = {
 const GROUPS: Table = {
   peers: { hasPeers: true },
   pair: { members: 2 },
-  followers: { members: 6, votersMax: 3 },
+  followers: { members: 6, votersMax: 3, joinsLast: true },
 }
 
 const FULL_RATE: LinkChanges = { messageBytes: 8_000 }

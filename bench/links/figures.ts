@@ -41,7 +41,7 @@ export interface LinkFigures {
   readonly feed?: FeedFigures | undefined
   /** The `goodput` of the rival group, if there is one. */
   readonly rivalGoodput?: number | undefined
-  /** Members that a view has removed, although all are healthy. */
+  /** Members that a view has removed, although they are alive. */
   readonly exclusions: number
   /** How often a member was told that the group has no leader. */
   readonly leaderLosses: number

@@ -47,6 +47,8 @@ export interface LinkScenario {
   readonly replyBytes?: number | undefined
   /** Each packet is delayed by up to this much more. Packets stay in order. */
   readonly jitterMs?: number | undefined
+  /** The last member joins after the others have founded the group. With `votersMax`, it is then a follower. */
+  readonly joinsLast?: boolean | undefined
   /** The last member's process stops for this long at the start of each second of the measurement. */
   readonly pauseMs?: number | undefined
   /** The last member's host is switched off when the measurement begins. */
@@ -182,6 +184,9 @@ export const EVERYDAY_SCENARIOS: readonly LinkScenario[] = withBuffers(EVERYDAY_
 export const LINK_SCENARIOS: readonly LinkScenario[] = [...STEADY_SCENARIOS, ...EVERYDAY_SCENARIOS]
 
 export const isFeed = ({ intervalMs }: LinkScenario): boolean => intervalMs !== undefined
+
+export const foundersOf = ({ members, joinsLast, becomesFar }: LinkScenario): number =>
+  joinsLast || becomesFar === 'joining' ? members - 1 : members
 
 /** Whether the last member has a fault or a limit that the others do not have. */
 export function hasStraggler({ pauseMs, hasDeath, dozeMs, farMs, policerMbit, slowdown }: LinkScenario): boolean {

@@ -15,7 +15,7 @@ import {
   rivalHostOf,
 } from './application.js'
 import { figuresOf, type LinkFigures } from './figures.js'
-import { bytesPerMsOf, LATER_MS, type LinkScenario } from './scenarios.js'
+import { bytesPerMsOf, foundersOf, LATER_MS, type LinkScenario } from './scenarios.js'
 import { distance, disturb } from './simulated-faults.js'
 
 export interface SimulatedLinkOptions {
@@ -41,11 +41,17 @@ export async function simulateLinks(scenario: LinkScenario, options: SimulatedLi
   const { members, becomesFar, hasRival, hasDeath, warmUpMs, measureMs } = scenario
   const sim = simulationOf(scenario, options)
   const join = joinerOf(sim, scenario, options)
-  const founders = ranksBelow(becomesFar === 'joining' ? members - 1 : members)
+  const last = members - 1
+  const form = async (name: string, hostOf: (rank: number) => number): Promise<Group[]> => {
+    const joined = await sim.until(
+      Promise.all(ranksBelow(foundersOf(scenario)).map(rank => join(name, rank, hostOf(rank)))),
+    )
+    if (scenario.joinsLast && becomesFar !== 'joining') joined.push(await sim.until(join(name, last, hostOf(last))))
+    return joined
+  }
   if (becomesFar !== 'rerouted') distance(sim, scenario)
-  const groups = await sim.until(Promise.all(founders.map(rank => join('links', rank, rank))))
-  const joinRival = (rank: number): Promise<Group> => join('rival', rank, rivalHostOf(scenario, rank))
-  const rivalGroups = hasRival ? await sim.until(Promise.all(founders.map(joinRival))) : undefined
+  const groups = await form('links', rank => rank)
+  const rivalGroups = hasRival ? await form('rival', rank => rivalHostOf(scenario, rank)) : undefined
   await sim.run(SETTLE_MS)
 
   disturb(sim, scenario)
@@ -59,7 +65,7 @@ export async function simulateLinks(scenario: LinkScenario, options: SimulatedLi
   )
   if (becomesFar === 'joining') {
     await sim.run(LATER_MS)
-    applications.push(play(await sim.until(join('links', members - 1, members - 1)), members - 1))
+    applications.push(play(await sim.until(join('links', last, last)), last))
   }
   await sim.run(Math.max(0, warmUpMs - (sim.nowMs - startMs)))
   const before = { ...sim.traffic }

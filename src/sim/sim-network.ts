@@ -51,7 +51,7 @@ export interface NetworkTotals {
   bytes: number
   /** Bytes that have left the members' hosts, with the headers of Ethernet, IP and UDP. */
   wireBytes: number
-  /** Packets of members that did not fit into the queue of a port. */
+  /** Packets of members that did not fit into the queue or the policer of a port. */
   portDrops: number
   /** Packets that did not fit into the send queue of their host. */
   sendDrops: number

@@ -1,7 +1,9 @@
-import { LINK_SCENARIOS, simulateLinks } from 'tutti/bench'
-import { expect, test } from 'vitest'
-import { FULL } from '../tier.js'
-import { hasRelease, importRelease, V0_2 } from './release.js'
+import { LINK_SCENARIOS, type LinkScenario, optionsLacking, simulateLinks } from 'tutti/bench'
+import { loadRelease } from 'tutti/sim'
+import { describe, expect, test } from 'vitest'
+import { FULL, SOAK } from '../tier.js'
+import { COMPARED, digestOf, measure, type Recorded, readRecords, writeRecords } from './link-records.js'
+import { buildRelease, hasRelease, importRelease, RELEASES, V0_2 } from './release.js'
 
 /** The goodput of a group of 0.2 alone. */
 const RELEASED = { 'one/208K': 0.69, 'four/208K': 0.68, 'loss1/208K': 0.65 }
@@ -15,3 +17,44 @@ test.runIf(FULL && hasRelease(V0_2)).each(Object.entries(RELEASED))(
     expect(figures.exclusions).toBe(0)
   },
 )
+
+describe('the recorded figures of the releases', () => {
+  const { RECORD_LINKS } = process.env
+  const RECORD = 'RECORD_LINKS=1 npm test -- compat/links && npm run format'
+
+  async function recordOf(scenario: LinkScenario): Promise<Recorded> {
+    const releases: Recorded['releases'] = {}
+    for (const commit of RELEASES) {
+      const baseline = await loadRelease(buildRelease(commit))
+      releases[commit] = optionsLacking(scenario, baseline).length > 0 ? null : await measure(scenario, baseline)
+    }
+    return { digest: digestOf(scenario), releases }
+  }
+
+  function isCurrent(scenario: LinkScenario): boolean {
+    const recorded = readRecords()[scenario.name]
+    return recorded?.digest === digestOf(scenario) && RELEASES.every(commit => commit in recorded.releases)
+  }
+
+  if (RECORD_LINKS !== undefined)
+    test.each(COMPARED)('$name is recorded', { timeout: 600_000 }, async scenario => {
+      const isKept = RECORD_LINKS !== 'all' && isCurrent(scenario)
+      writeRecords({ ...readRecords(), ...(!isKept && { [scenario.name]: await recordOf(scenario) }) })
+      expect(isCurrent(scenario)).toBe(true)
+    })
+
+  test('cover every scenario as it is defined now, and every release', () => {
+    expect(
+      COMPARED.filter(scenario => !isCurrent(scenario)).map(({ name }) => name),
+      RECORD,
+    ).toEqual([])
+    expect(Object.keys(readRecords()), RECORD).toEqual(COMPARED.map(({ name }) => name))
+  })
+
+  test.runIf(SOAK && RELEASES.every(commit => hasRelease(commit))).each(COMPARED)(
+    'are what they reach in $name with this simulator',
+    async scenario => {
+      expect(await recordOf(scenario), RECORD.replace('=1', '=all')).toEqual(readRecords()[scenario.name])
+    },
+  )
+})

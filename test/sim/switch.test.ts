@@ -56,6 +56,28 @@ it('a slow port delays and drops only the packets of its own host', async () => 
   expect(lastMs(c)).toBeGreaterThan(270)
 })
 
+it('a policer passes its bucket and then its rate without delay, and fills no further while it is idle', async () => {
+  const { bench, hosts } = lan({ links: SLOW })
+  const [a, b, c] = hosts
+  bench.network.links.shape({ policerBytesPerMs: 100, policerBurstBytes: 5_000 }, 'c')
+  for (const round of [1, 2]) {
+    send(a, 196)
+    await bench.run(1_000)
+    expect(b.arrivals).toHaveLength(196 * round)
+    expect(c.arrivals).toHaveLength((5 + 19) * round)
+  }
+  expect(c.packets(PACKET_BYTES).slice(0, 5)).toEqual(numbers(5))
+  expect(lastMs(c)).toBeLessThanOrEqual(lastMs(b))
+  expect(bench.network.traffic.portDrops).toBe(2 * (196 - 24))
+})
+
+it('a policer keeps its rate with a bucket that is smaller than a packet', async () => {
+  const { bench, hosts } = lan({ links: { ...SLOW, policerBytesPerMs: 10, policerBurstBytes: 100 } })
+  send(hosts[0], 450, hosts[1])
+  await bench.run(1_000)
+  expect(hosts[1].arrivals).toHaveLength(5)
+})
+
 it('a host drops what does not fit into its send queue, and loses the queue when it goes down', async () => {
   const { bench, hosts } = lan({ links: { ...SLOW, sendQueueBytes: 10_000 } })
   const [a, b] = hosts
@@ -189,6 +211,7 @@ it.each<[unknown, string]>([
   [{ loss: 5 }, 'loss of a link must be a number from 0 to 1, not 5'],
   [{ burstPackets: 0.5 }, 'at least 1'],
   [{ multicastBytesPerMs: Number.NaN }, 'not NaN'],
+  [{ policerBytesPerMs: 0 }, 'policerBytesPerMs of a link must be'],
   [100, 'a link is an object'],
   [null, 'a link is an object'],
 ])('refuses the link %j', (link, message) => {

@@ -2,8 +2,8 @@ import { keysOf } from '../../harness/keys.js'
 import type { Lan } from '../../harness/namespaces/lan.js'
 import { asRival, memberName, ranksBelow, rivalHostOf, sourceOf } from '../application.js'
 import { SOURCES } from '../meter.js'
-import type { LinkScenario } from '../scenarios.js'
-import { forkPlayer, type LinkPlayer } from './player.js'
+import { foundersOf, type LinkScenario } from '../scenarios.js'
+import { forkPlayer, type LinkPlayer, playerAfter } from './player.js'
 import type { TcpSettings } from './tcp-process.js'
 import type { TuttiSettings } from './tutti-process.js'
 
@@ -23,14 +23,16 @@ function groupOf(group: string, scenario: LinkScenario, lan: Lan, hostOf: (rank:
   const ranks = ranksBelow(scenario.members)
   const peers = scenario.hasPeers ? ranks.map(rank => lan.address(rank)) : undefined
   const keys = scenario.mode === 'byzantine' ? keysOf(ranks.map(memberName)) : undefined
-  return ranks.map(rank => {
+  const fork = (rank: number): LinkPlayer => {
     const options = { interface: lan.interface, peers, byzantine: keys?.[rank] }
     return forkPlayer(
       'tutti-process.js',
       { scenario, group, rank, options } satisfies TuttiSettings,
       lan.launcher(hostOf(rank)),
     )
-  })
+  }
+  const founders = ranksBelow(foundersOf(scenario)).map(fork)
+  return [...founders, ...ranks.slice(founders.length).map(rank => playerAfter(founders, () => fork(rank)))]
 }
 
 /** The best case for TCP: each sender serves only the last member. Measure it in the scenario `asTcp`. */

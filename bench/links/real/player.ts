@@ -35,6 +35,20 @@ export function forkPlayer(file: string, settings: object, launcher: readonly st
   }
 }
 
+/** A player that is started only when `others` are ready. */
+export function playerAfter(others: readonly LinkPlayer[], fork: () => LinkPlayer): LinkPlayer {
+  let player: LinkPlayer
+  return {
+    ready: Promise.all(others.map(({ ready }) => ready)).then(() => {
+      player = fork()
+      return player.ready
+    }),
+    play: schedule => player.play(schedule),
+    start: schedule => player.start(schedule),
+    signal: signal => player.signal(signal),
+  }
+}
+
 /**
  * The process's side of a `Player`. The process keeps running after it has reported, because the others may still need
  * it.

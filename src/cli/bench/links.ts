@@ -63,7 +63,7 @@ goodput    payload at the slowest receiver; headers allow about 94 %
 wire       bytes that all hosts transmit for each byte of that payload
 p99        latency of the small messages at the worst receiver, in ms
 TCP        what a competing flow gets of the last member's port
-excluded   members that a view has removed, although all are healthy
+excluded   members that a view has removed, although they are alive
 no leader  how often a member was told that the group has no leader
 rival      goodput of a second group on the same links
 stall      with --real: longest stall of an event loop in ms, during the

@@ -1,10 +1,14 @@
-import { LINK_SCENARIOS, type LinkScenario, simulateLinks } from 'tutti/bench'
+import { LINK_SCENARIOS, type LinkScenario, optionsLacking, simulateLinks } from 'tutti/bench'
 import { expect, test, vi } from 'vitest'
+import { FeedMeter } from '../../../bench/links/feed-meter.js'
 import { figuresOf } from '../../../bench/links/figures.js'
 import { Meter, smallMessage } from '../../../bench/links/meter.js'
 import { openGroup } from '../../../src/group/open-group.js'
+import { THIS_RELEASE } from '../../../src/sim/release.js'
+import { linksTable } from '../../../src/cli/bench/links-table.js'
 import { runHere } from '../../cli/run-here.js'
-import { casesByTier } from '../../tier.js'
+import { buildRelease, hasRelease, V0_1 } from '../../compat/release.js'
+import { casesByTier, FULL } from '../../tier.js'
 
 const scenario = (name: string): LinkScenario => LINK_SCENARIOS.find(each => each.name === name)!
 const brief = (name: string): LinkScenario => ({ ...scenario(name), warmUpMs: 20, measureMs: 60 })
@@ -14,6 +18,55 @@ test('the meter counts within its period, and small messages that have not arriv
   for (const nowMs of [1_099, 1_100, 2_099, 2_100]) meter.bulk(10, nowMs)
   for (let ms = 1_000; ms < 2_100; ms += 10) meter.small(smallMessage('other', ms), ms + 3)
   expect(meter.read(['sender', 'other'])).toEqual({ bytes: 20, p99Ms: { sender: 1_070, other: 3 } })
+})
+
+test('the meter of a feed times messages from when they were due, and missing ones with their age', () => {
+  const meter = new FeedMeter(1_000, { intervalMs: 10, batchMessages: 2, warmUpMs: 100, measureMs: 1_000 })
+  for (let serial = 0; serial < 220; serial++) {
+    const dueMs = 1_000 + 10 * Math.floor(serial / 2)
+    meter.arrived('late at first', serial, dueMs + (serial < 20 ? 500 : 3))
+    if (serial !== 120) meter.arrived('one missing', serial, dueMs + 3)
+    meter.arrived('after the end', serial, 9_000)
+  }
+  expect(meter.read('late at first')).toEqual({ p99Ms: 3, maxMs: 3 })
+  expect(meter.read('one missing')).toEqual({ p99Ms: 3, maxMs: 500 })
+  for (const from of ['after the end', 'silent']) expect(meter.read(from)).toEqual({ p99Ms: 990, maxMs: 1_000 })
+})
+
+test('the figures of a feed keep the straggler apart, and have a table of their own', () => {
+  const readings = [1, 3, 2, 190].map((ms, receiver) => ({
+    ...{ bytes: 2e6, p99Ms: {}, removed: [], leaderLosses: 0 },
+    feeds: [{ receiver, p99Ms: ms, maxMs: ms + 10 }],
+  }))
+  const resultOf = (name: string, rivalReadings?: typeof readings) => ({
+    scenario: scenario(name),
+    ...figuresOf(scenario(name), { readings, rivalReadings, wireBytes: 6e6, tcpBytes: 0 }),
+  })
+  const results = [resultOf('feed-pause/8M'), resultOf('feed-loss/8M'), resultOf('two-groups/8M', readings)]
+  expect(linksTable(results).replace(/ +/g, ' ').split('\n')).toEqual([
+    'links Mbit/s goodput % wire p99 sender p99 other TCP % rival % excluded no leader',
+    'two-groups/8M 100 8.0 1.50 0.0 0.0 8.0 0 0',
+    '',
+    'feeds MB/s wire p99 max straggler excluded no leader',
+    'feed-pause/8M 1.00 3.00 3.0 13.0 190 0 0',
+    'feed-loss/8M 1.00 3.00 190 200 0 0',
+    '',
+  ])
+})
+
+test.each(casesByTier([
+  ['a pause', { pauseMs: 80 }, 80],
+  ['dozing', { dozeMs: 50 }, 45],
+  ['distance', { farMs: 60 }, 30],
+  ['distance of a replier', { farMs: 60, replyBytes: 100 }, 60],
+  ['a longer route', { farMs: 60, becomesFar: 'rerouted', warmUpMs: 350 }, 30],
+  ['distance of a joiner', { farMs: 60, becomesFar: 'joining', warmUpMs: 1_500 }, 30],
+] as const, [0, 3]))('%s delays a light feed only at the last member', async (_, changes, ms) => {
+  const light = { ...scenario('feed/8M'), members: 3, messageBytes: 100, intervalMs: 1, warmUpMs: 0, measureMs: 200 }
+  const { feed } = await simulateLinks({ ...light, ...changes })
+  expect(feed!.maxMs).toBeLessThan(5)
+  expect(feed!.stragglerP99Ms).toBeGreaterThan(ms - 5)
+  expect(feed!.stragglerP99Ms).toBeLessThan(ms + 10)
 })
 
 test('the figures are those of the worst receiver, and count each copy with peers', () => {
@@ -52,6 +105,25 @@ test('the seed determines the figures, and only the last member runs the other b
   expect(await run(2)).not.toEqual(first)
 })
 
+test('all members run the baseline, except a last one with another release', async () => {
+  const [baseline, release] = [0, 1].map(() => ({ openGroup: vi.fn(openGroup) }))
+  await simulateLinks(brief('frames/8M'), { baseline })
+  await simulateLinks(brief('frames/8M'), { baseline, release })
+  expect(baseline.openGroup.mock.calls.map(([, { name }]) => name).join()).toBe('m0,m1,m2,m3,m0,m1,m2')
+  expect(release.openGroup).toHaveBeenCalledOnce()
+  const older = { ...THIS_RELEASE, lacks: new Set(['votersMax', 'secret']) }
+  expect(['one/8M', 'followers/8M'].map(name => optionsLacking(scenario(name), older))).toEqual([[], ['votersMax']])
+})
+
+test.runIf(FULL && hasRelease(V0_1))('the command skips what the baseline cannot play', async () => {
+  const run = (pattern: string) => runHere('bench', 'links', pattern, '--baseline', buildRelease(V0_1))
+  const { code, stdout, stderr } = await run('^frames-doze(-followers)?/8M')
+  expect(code).toBe(0)
+  expect(stdout).toMatch(/\nframes-doze\/8M +0.60 +\S+ +0.2 .*\n$/)
+  expect(stderr).toContain('skipping frames-doze-followers/8M: the older build lacks the option votersMax')
+  expect(await run('^followers/8M')).toMatchObject({ code: 2, stderr: expect.stringContaining('can play none') })
+})
+
 test('the command lists scenarios, and prints the figures of those that match', async () => {
   expect((await runHere('bench', 'links', '--list', '^slow/')).stdout).toMatch(
     /^slow\/208K +slowdown=10 .*\nslow\/8M .*\n$/,
@@ -69,6 +141,7 @@ test.each([
   ['(', 'regular expression'],
   ['--seed x', 'whole number'],
   ['--members 3', '--members is not an option of `tutti bench links`'],
+  ['--baseline nowhere', 'nowhere is not a build of tutti'],
   ['--release nowhere', 'nowhere is not a build of tutti'],
 ])('the command refuses %s', async (args, message) => {
   const refusal = { code: 2, stderr: expect.stringContaining(message) }

@@ -6,15 +6,17 @@ import { FULL } from '../../tier.js'
 
 describe('tutti bench links --real', () => {
   it('lists the scenarios without delay or stalls, with the duration', async () => {
-    const args = ['bench', 'links', '^(one|one-stalls|rtt2|wifi)/8M', '--real', '--seconds', '60', '--list', '--json']
+    const args = ['bench', 'links', '^(one|one-stalls|rtt2|wifi|feed-(pause|doze|far|jitter))/8M', '--real', '--seconds', '60', '--list', '--json']
     expect(JSON.parse((await runHere(...args)).stdout).scenarios).toMatchObject([
       { name: 'one/8M', measureMs: 60_000 },
       { name: 'wifi/8M', measureMs: 60_000, roundTripMs: 0 },
+      { name: 'feed-pause/8M' },
     ])
   })
 
   it.each([
     [['rtt2/', '--real'], 'only the simulator'],
+    [['one/', '--real', '--baseline', '.'], 'cannot be used with'],
     [['one/', '--seconds', '1'], '--seconds needs --real'],
     [['one/', '--real', '--seed', '2'], 'cannot be used with'],
   ])('refuses %j', async (args, reason) => {
@@ -52,4 +54,14 @@ describe('tutti bench links --real', () => {
       }
     },
   )
+
+  it.runIf(FULL && whyNoShapedLinks() === undefined)('stops one receiver of a feed (FULL=1, root)', async () => {
+    const args = ['bench', 'links', '^feed-pause/8M', '--real', '--seconds', '1', '--json']
+    const { code, stdout, stderr } = await runTutti(args)
+    expect(code, stderr).toBe(0)
+    const [{ feed, overTcp }] = JSON.parse(stdout).links
+    expect(feed.stragglerP99Ms).toBeGreaterThan(100)
+    expect(feed.maxMs).toBeGreaterThan(0)
+    expect(overTcp).toBeUndefined()
+  })
 })

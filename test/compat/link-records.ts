@@ -1,0 +1,55 @@
+import { createHash } from 'node:crypto'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { type LinkFigures, type LinkScenario, type SimulatedLinkOptions, simulateLinks } from 'tutti/bench'
+import { median } from '../../bench/harness/figures.js'
+import { EVERYDAY_SCENARIOS, isFeed } from '../../bench/links/scenarios.js'
+import type { Release } from './release.js'
+
+/** What the releases reach in the everyday scenarios. They are frozen and the simulator is deterministic, so it is recorded. */
+
+export const COMPARED = EVERYDAY_SCENARIOS.filter(({ name }) => name.endsWith('/8M'))
+
+/** Named like the columns of `tutti bench links`. `goodput` is in percent, and that of the slower of two groups. */
+export type Figure = 'goodput' | 'wire' | 'p99' | 'max' | 'straggler' | 'excluded'
+export type Score = Partial<Record<Figure, number>>
+
+export interface Recorded {
+  /** Of the scenario's definition. */
+  readonly digest: string
+  /** Null for a release that lacks an option of the scenario. */
+  readonly releases: Partial<Record<Release, Score | null>>
+}
+
+const FILE = new URL('link-records.json', import.meta.url)
+/** JSON has no Infinity, which is the `wire` of a run in which nothing arrived. */
+const FIGURE_MAX = 1e6
+
+export const readRecords = (): Record<string, Recorded> => JSON.parse(readFileSync(FILE, 'utf8'))
+
+/** Writes one line for each release, and drops the scenarios that no longer exist. */
+export function writeRecords(records: Record<string, Recorded>): void {
+  const kept = Object.fromEntries(COMPARED.map(({ name }) => [name, records[name]]))
+  const text = JSON.stringify(kept, null, 2).replace(/\{[^{}]*\}/g, score => score.replace(/\s+/g, ' '))
+  writeFileSync(FILE, `${text}\n`)
+}
+
+export const digestOf = (scenario: LinkScenario): string =>
+  createHash('sha256')
+    .update(JSON.stringify(Object.entries(scenario).sort()))
+    .digest('hex')
+    .slice(0, 8)
+
+/** The latency of a feed under loss depends on a few long bursts, so it is the median of several seeds. */
+export async function measure(scenario: LinkScenario, baseline?: SimulatedLinkOptions['baseline']): Promise<Score> {
+  const scores: Score[] = []
+  for (const seed of isFeed(scenario) && scenario.loss > 0 ? [1, 2, 3, 4, 5] : [1])
+    scores.push(scoreOf(await simulateLinks(scenario, { seed, baseline })))
+  const figures = (Object.keys(scores[0]) as Figure[]).filter(figure => scores[0][figure] !== undefined)
+  const middle = (figure: Figure): number => median(scores.map(score => Math.min(score[figure]!, FIGURE_MAX)))
+  return Object.fromEntries(figures.map(figure => [figure, Number(middle(figure).toPrecision(3))]))
+}
+
+function scoreOf({ goodput, rivalGoodput = Infinity, wireBytesPerByte: wire, feed, exclusions }: LinkFigures): Score {
+  if (feed === undefined) return { goodput: 100 * Math.min(goodput, rivalGoodput), wire, excluded: exclusions }
+  return { p99: feed.p99Ms, max: feed.maxMs, straggler: feed.stragglerP99Ms, wire, excluded: exclusions }
+}
