@@ -37,6 +37,7 @@ const BURST_LOSS: LinkChanges = {
   mbit: 50,
   roundTripMs: 4,
   queueKiB: 256,
+  warmUpMs: 2_000,
   measureMs: 3_000,
 }
 const POLICER: LinkChanges = { ...FULL_RATE, policerMbit: 10, policerKiB: 16, warmUpMs: 1_000, measureMs: 2_000 }

@@ -19,7 +19,9 @@ export default {
   settings: { seeds: [1, 2, 3, 4, 5] },
   smoke: { seeds: [1] },
   columns: WORKLOADS,
-  method: ({ seeds }) => `The 99th percentile of the latency at the worst healthy member, in ms, with ${seeds.length} seeds.
+  method: ({
+    seeds,
+  }) => `The 99th percentile of the latency at the worst healthy member, in ms, with ${seeds.length} seeds.
     It counts from when a message was due, and one that has not arrived counts with its age.`,
   async *round({ seeds }) {
     for (const [fault, label] of Object.entries(FAULTS))

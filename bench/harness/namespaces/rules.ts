@@ -42,7 +42,7 @@ export function lossRules(
   const rules = ports.flatMap((port, i) => {
     const matches = [
       // A share of 0 has its rule too, so that the switch does the same work at every rate of loss.
-      burstPackets === 1 || share === 0 ? atRandom(share) : inBursts(share, burstPackets, i / ports.length),
+      burstPackets === 1 || share === 0 ? atRandom(share) : inBursts(share, burstPackets, (i + 1) / ports.length),
       ...(multicastShare > 0 ? [`ip daddr 224.0.0.0/4 ${atRandom(multicastShare)}`] : []),
     ]
     return matches.map(match => `add rule ${TABLE} loss oifname ${port} ${match} counter drop`)
@@ -80,7 +80,10 @@ function atRandom(share: number): string {
   return `numgen random mod ${DRAWS} < ${Math.round(share * DRAWS)}`
 }
 
-/** @param phase  from 0 to 1. Ports with the same phase would all lose the same multicasts */
+/**
+ * @param phase  above 0, and at most 1. Ports with the same phase would all lose the same multicasts, and with 0 the
+ *   first burst would take every attempt of ARP
+ */
 function inBursts(share: number, burstPackets: number, phase: number): string {
   const period = Math.round(burstPackets / share)
   const first = Math.floor(phase * (period - burstPackets))

@@ -3,9 +3,9 @@ import { expect, test, vi } from 'vitest'
 import { FeedMeter } from '../../../bench/links/feed-meter.js'
 import { figuresOf } from '../../../bench/links/figures.js'
 import { Meter, smallMessage } from '../../../bench/links/meter.js'
+import { linksTable } from '../../../src/cli/bench/links-table.js'
 import { openGroup } from '../../../src/group/open-group.js'
 import { THIS_RELEASE } from '../../../src/sim/release.js'
-import { linksTable } from '../../../src/cli/bench/links-table.js'
 import { runHere } from '../../cli/run-here.js'
 import { buildRelease, hasRelease, V0_1 } from '../../compat/release.js'
 import { casesByTier, FULL } from '../../tier.js'
@@ -54,14 +54,19 @@ test('the figures of a feed keep the straggler apart, and have a table of their 
   ])
 })
 
-test.each(casesByTier([
-  ['a pause', { pauseMs: 80 }, 80],
-  ['dozing', { dozeMs: 50 }, 45],
-  ['distance', { farMs: 60 }, 30],
-  ['distance of a replier', { farMs: 60, replyBytes: 100 }, 60],
-  ['a longer route', { farMs: 60, becomesFar: 'rerouted', warmUpMs: 350 }, 30],
-  ['distance of a joiner', { farMs: 60, becomesFar: 'joining', warmUpMs: 1_500 }, 30],
-] as const, [0, 3]))('%s delays a light feed only at the last member', async (_, changes, ms) => {
+test.each(
+  casesByTier(
+    [
+      ['a pause', { pauseMs: 80 }, 80],
+      ['dozing', { dozeMs: 50 }, 45],
+      ['distance', { farMs: 60 }, 30],
+      ['distance of a replier', { farMs: 60, replyBytes: 100 }, 60],
+      ['a longer route', { farMs: 60, becomesFar: 'rerouted', warmUpMs: 350 }, 30],
+      ['distance of a joiner', { farMs: 60, becomesFar: 'joining', warmUpMs: 1_500 }, 30],
+    ] as const,
+    [0, 3],
+  ),
+)('%s delays a light feed only at the last member', async (_, changes, ms) => {
   const light = { ...scenario('feed/8M'), members: 3, messageBytes: 100, intervalMs: 1, warmUpMs: 0, measureMs: 200 }
   const { feed } = await simulateLinks({ ...light, ...changes })
   expect(feed!.maxMs).toBeLessThan(5)

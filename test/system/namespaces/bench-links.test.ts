@@ -6,7 +6,16 @@ import { FULL } from '../../tier.js'
 
 describe('tutti bench links --real', () => {
   it('lists the scenarios without delay or stalls, with the duration', async () => {
-    const args = ['bench', 'links', '^(one|one-stalls|rtt2|wifi|feed-(pause|doze|far|jitter))/8M', '--real', '--seconds', '60', '--list', '--json']
+    const args = [
+      'bench',
+      'links',
+      '^(one|one-stalls|rtt2|wifi|feed-(pause|doze|far|jitter))/8M',
+      '--real',
+      '--seconds',
+      '60',
+      '--list',
+      '--json',
+    ]
     expect(JSON.parse((await runHere(...args)).stdout).scenarios).toMatchObject([
       { name: 'one/8M', measureMs: 60_000 },
       { name: 'wifi/8M', measureMs: 60_000, roundTripMs: 0 },
