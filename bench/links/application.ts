@@ -137,16 +137,17 @@ export class LinkApplication {
     else this.#offerAll()
   }
 
-  /** Sends the batch that begins with `first`, and every later one when it is due. */
+  /** Sends the message `first`, and every later one when it is due. After a late timer, that may be several batches. */
   #feed(first: number): void {
     if (this.#isStopped) return
-    const { batchMessages = 1, messageBytes } = this.#scenario
-    const next = first + batchMessages
+    const { messageBytes } = this.#scenario
+    const dueMs = (serial: number): number => this.#startMs + dueMsOf(serial, this.#scenario)
+    const nowMs = this.#clock.now()
+    let serial = first
     // A message that fails counts as one that has not arrived.
-    for (let serial = first; serial < next; serial++)
-      this.#group.send(feedMessage(serial, messageBytes)).catch(() => {})
-    const waitMs = this.#startMs + dueMsOf(next, this.#scenario) - this.#clock.now()
-    this.#clock.after(Math.max(0, waitMs), () => this.#feed(next))
+    while (dueMs(serial) <= Math.max(nowMs, dueMs(first)))
+      this.#group.send(feedMessage(serial++, messageBytes)).catch(() => {})
+    this.#clock.after(Math.max(0, dueMs(serial) - this.#clock.now()), () => this.#feed(serial))
   }
 
   #receiveFeed(message: Received): void {

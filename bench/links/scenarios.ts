@@ -1,4 +1,4 @@
-import type { Order } from 'tutti'
+import { type Order, TuttiError } from 'tutti'
 import { EVERYDAY_CHANGES } from './everyday.js'
 
 /** A group on one switch. The first `senders` members send as fast as they may, or a feed. */
@@ -184,6 +184,30 @@ export const EVERYDAY_SCENARIOS: readonly LinkScenario[] = withBuffers(EVERYDAY_
 export const LINK_SCENARIOS: readonly LinkScenario[] = [...STEADY_SCENARIOS, ...EVERYDAY_SCENARIOS]
 
 export const isFeed = ({ intervalMs }: LinkScenario): boolean => intervalMs !== undefined
+
+/** Throws if the fields of the everyday scenarios would make a run hang, or measure something else than they say. */
+export function checkScenario(scenario: LinkScenario): void {
+  const { name, intervalMs, batchMessages = 1, replyBytes, messageBytes, mode, becomesFar, farMs } = scenario
+  const demand = (holds: boolean, rule: string): void => {
+    if (!holds) throw new TuttiError('ERR_TUTTI_OPTION', `the scenario ${name} is invalid: ${rule}`)
+  }
+  for (const field of ['jitterMs', 'pauseMs', 'dozeMs', 'farMs', 'policerMbit'] as const) {
+    const value = scenario[field] ?? 0
+    demand(value >= 0 && value < Infinity, `${field} must be a finite number of at least 0`)
+  }
+  demand(becomesFar === undefined || Boolean(farMs), 'becomesFar needs farMs')
+  demand(!(scenario.pauseMs && scenario.hasDeath), 'the last member cannot both pause and die')
+  demand(!((becomesFar || scenario.hasRival) && scenario.warmUpMs < LATER_MS), `warmUpMs must be at least ${LATER_MS}`)
+  if (intervalMs === undefined) return demand(replyBytes === undefined, 'replyBytes needs intervalMs')
+  demand(intervalMs > 0 && intervalMs < Infinity, 'intervalMs must be a finite number above 0')
+  demand(Number.isInteger(batchMessages) && batchMessages > 0, 'batchMessages must be a whole number above 0')
+  demand(
+    Math.min(messageBytes, replyBytes ?? Infinity) >= 4,
+    'the messages and replies of a feed need at least 4 bytes',
+  )
+  demand(mode !== 'direct', 'a feed goes to all members, so its mode cannot be direct')
+  demand(mode !== 'byzantine' || replyBytes === undefined, 'a Byzantine group has no `tell` for replies')
+}
 
 export const foundersOf = ({ members, joinsLast, becomesFar }: LinkScenario): number =>
   joinsLast || becomesFar === 'joining' ? members - 1 : members

@@ -15,7 +15,7 @@ import {
   rivalHostOf,
 } from './application.js'
 import { figuresOf, type LinkFigures } from './figures.js'
-import { bytesPerMsOf, foundersOf, LATER_MS, type LinkScenario } from './scenarios.js'
+import { bytesPerMsOf, checkScenario, foundersOf, LATER_MS, type LinkScenario } from './scenarios.js'
 import { distance, disturb } from './simulated-faults.js'
 
 export interface SimulatedLinkOptions {
@@ -38,6 +38,7 @@ const QUIET = pino({ enabled: false }, { write() {} })
 /** Runs one scenario in the simulator. The figures depend on the seed, and not on the machine. */
 export async function simulateLinks(scenario: LinkScenario, options: SimulatedLinkOptions = {}): Promise<LinkFigures> {
   warnOfUnknownOptions('simulateLinks', options, new Set(['seed', 'path', 'release', 'baseline']))
+  checkScenario(scenario)
   const { members, becomesFar, hasRival, hasDeath, warmUpMs, measureMs } = scenario
   const sim = simulationOf(scenario, options)
   const join = joinerOf(sim, scenario, options)

@@ -1,6 +1,7 @@
+import { TuttiError } from 'tutti'
 import { Lan } from '../../harness/namespaces/lan.js'
 import { figuresOf, type LinkFigures } from '../figures.js'
-import { isFeed, LATER_MS, type LinkScenario, PAUSE_INTERVAL_MS, policerBytesOf } from '../scenarios.js'
+import { checkScenario, isFeed, LATER_MS, type LinkScenario, PAUSE_INTERVAL_MS, policerBytesOf } from '../scenarios.js'
 import { asTcp, type Contender, competingFlow, rivalGroup, tcp, tutti } from './contenders.js'
 import type { LinkPlayer, Stalls } from './player.js'
 import { type LinkSchedule, machineClock, sleepUntil } from './schedule.js'
@@ -11,6 +12,8 @@ const WARM_UP_MS = 2_000
 const SETTLE_MS = 500
 /** A round trip between namespaces is shorter than this. */
 const DELAY_MS_MIN = 1
+
+const needsDelay = ({ jitterMs, dozeMs, farMs }: LinkScenario): boolean => Boolean(jitterMs || dozeMs || farMs)
 
 /**
  * The scenarios that real processes can play, measured for `seconds`. Those about stalls and delay, which
@@ -23,7 +26,7 @@ export function realScenarios(scenarios: readonly LinkScenario[], seconds: numbe
       ({ roundTripMs, multicastSlowdown, burstPackets }) =>
         roundTripMs < DELAY_MS_MIN || multicastSlowdown > 1 || burstPackets > 1,
     )
-    .filter(({ stallMsMax, jitterMs, dozeMs, farMs }) => !(stallMsMax || jitterMs || dozeMs || farMs))
+    .filter(scenario => scenario.stallMsMax === 0 && !needsDelay(scenario))
     .map(scenario => ({ ...scenario, roundTripMs: 0, warmUpMs: WARM_UP_MS, measureMs: 1_000 * seconds }))
 }
 
@@ -32,6 +35,9 @@ export function realScenarios(scenarios: readonly LinkScenario[], seconds: numbe
  * about what only a group has: a feed, a member that fails, or a rival. Needs root.
  */
 export async function measureLinks(scenario: LinkScenario): Promise<LinkFigures> {
+  checkScenario(scenario)
+  if (needsDelay(scenario))
+    throw new TuttiError('ERR_TUTTI_UNSUPPORTED', `only the simulator plays ${scenario.name}: real links add no delay`)
   const figures = await measureContender(scenario, tutti)
   if (isFeed(scenario) || scenario.pauseMs || scenario.hasDeath || scenario.hasRival) return figures
   return { ...figures, overTcp: await measureContender(asTcp(scenario), tcp) }

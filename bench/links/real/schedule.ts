@@ -13,7 +13,8 @@ export interface LinkSchedule {
 /** CLOCK_MONOTONIC, which all processes of a machine share. */
 export const machineClock: LinkClock = {
   now: () => Number(process.hrtime.bigint()) / 1e6,
-  after: (ms, act) => void setTimeout(act, ms),
+  // `setTimeout` may be a millisecond early, and a feed would send a message before it is due.
+  after: (ms, act) => void sleepUntil(machineClock.now() + ms).then(act),
 }
 
 export async function sleepUntil(atMs: number): Promise<void> {

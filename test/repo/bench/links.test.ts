@@ -1,4 +1,4 @@
-import { LINK_SCENARIOS, type LinkScenario, optionsLacking, simulateLinks } from 'tutti/bench'
+import { LINK_SCENARIOS, type LinkScenario, measureLinks, optionsLacking, simulateLinks } from 'tutti/bench'
 import { expect, test, vi } from 'vitest'
 import { FeedMeter } from '../../../bench/links/feed-meter.js'
 import { figuresOf } from '../../../bench/links/figures.js'
@@ -108,6 +108,22 @@ test('the seed determines the figures, and only the last member runs the other b
   expect(first.tcpShare).toBeGreaterThan(0)
   expect(await run(1)).toEqual(first)
   expect(await run(2)).not.toEqual(first)
+})
+
+test.each([
+  [{ intervalMs: 0 }, 'intervalMs must be'],
+  [{ batchMessages: 0 }, 'batchMessages must be'],
+  [{ dozeMs: -1 }, 'dozeMs must be'],
+  [{ messageBytes: 3 }, 'at least 4 bytes'],
+  [{ intervalMs: undefined, replyBytes: 10 }, 'replyBytes needs intervalMs'],
+  [{ becomesFar: 'joining' }, 'becomesFar needs farMs'],
+  [{ hasRival: true, warmUpMs: 10 }, 'warmUpMs must be'],
+] as const)('a feed with %j is refused', async (changes, message) => {
+  await expect(simulateLinks({ ...scenario('feed/8M'), ...changes })).rejects.toThrow(message)
+})
+
+test('real processes refuse a scenario that needs delay', async () => {
+  await expect(measureLinks(scenario('feed-doze/8M'))).rejects.toThrow('real links add no delay')
 })
 
 test('all members run the baseline, except a last one with another release', async () => {
