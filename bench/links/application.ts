@@ -9,7 +9,7 @@ import {
   smallMessage,
   type TrafficSource,
 } from './meter.js'
-import { foundersOf, isFeed, LATER_MS, type LinkScenario } from './scenarios.js'
+import { foundersOf, isFeed, LATER_MS, type LinkScenario } from './scenario.js'
 
 /** A clock that all members share. */
 export interface LinkClock {

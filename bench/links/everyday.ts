@@ -1,4 +1,4 @@
-import type { LinkChanges } from './scenarios.js'
+import type { LinkChanges } from './scenario.js'
 
 type Table = Readonly<Record<string, LinkChanges>>
 

@@ -1,4 +1,4 @@
-import type { LinkScenario } from './scenarios.js'
+import type { LinkScenario } from './scenario.js'
 
 /** The latency of a feed's messages at one member, in ms. */
 export interface FeedLatency {

@@ -1,6 +1,6 @@
 import type { MemberReading } from './application.js'
 import type { TrafficSource } from './meter.js'
-import { bottleneckMbitOf, bytesPerMsOf, hasStraggler, isFeed, type LinkScenario } from './scenarios.js'
+import { bottleneckMbitOf, bytesPerMsOf, hasStraggler, isFeed, type LinkScenario } from './scenario.js'
 
 /** What a runner has counted during the measurement. */
 export interface LinkCounts {

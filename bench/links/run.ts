@@ -1,5 +1,5 @@
 import type { LinkFigures } from './figures.js'
-import type { LinkScenario } from './scenarios.js'
+import type { LinkScenario } from './scenario.js'
 
 /** Measures one scenario on some network. */
 export type LinkRunner = (scenario: LinkScenario) => Promise<LinkFigures>

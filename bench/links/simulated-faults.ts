@@ -1,7 +1,7 @@
 import { SeededRandom } from '../../src/sim/random.js'
 import type { Simulation } from '../../src/sim/simulation.js'
 import { memberName, ranksBelow } from './application.js'
-import { bytesPerMsOf, LATER_MS, type LinkScenario, PAUSE_INTERVAL_MS, policerBytesOf } from './scenarios.js'
+import { bytesPerMsOf, LATER_MS, type LinkScenario, PAUSE_INTERVAL_MS, policerBytesOf } from './scenario.js'
 
 /** The packets that an access point has held arrive within this time after its beacon. */
 const DOZE_STEP_MS = 2

@@ -15,7 +15,7 @@ import {
   rivalHostOf,
 } from './application.js'
 import { figuresOf, type LinkFigures } from './figures.js'
-import { bytesPerMsOf, checkScenario, foundersOf, LATER_MS, type LinkScenario } from './scenarios.js'
+import { bytesPerMsOf, checkScenario, foundersOf, LATER_MS, type LinkScenario } from './scenario.js'
 import { distance, disturb } from './simulated-faults.js'
 
 export interface SimulatedLinkOptions {

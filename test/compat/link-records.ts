@@ -2,7 +2,8 @@ import { createHash } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { type LinkFigures, type LinkScenario, type SimulatedLinkOptions, simulateLinks } from 'tutti/bench'
 import { median } from '../../bench/harness/figures.js'
-import { EVERYDAY_SCENARIOS, isFeed } from '../../bench/links/scenarios.js'
+import { isFeed } from '../../bench/links/scenario.js'
+import { EVERYDAY_SCENARIOS } from '../../bench/links/scenarios.js'
 import type { Release } from './release.js'
 
 /** What the releases reach in the everyday scenarios. They are frozen and the simulator is deterministic, so it is recorded. */

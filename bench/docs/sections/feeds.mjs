@@ -15,7 +15,7 @@ const FAULTS = {
 
 export default {
   isSimulated: true,
-  roundSeconds: 60,
+  roundSeconds: 100,
   settings: { seeds: [1, 2, 3, 4, 5] },
   smoke: { seeds: [1] },
   columns: WORKLOADS,

@@ -14,7 +14,7 @@ const ROWS = {
 
 export default {
   isSimulated: true,
-  roundSeconds: 60,
+  roundSeconds: 100,
   settings: { seeds: [1, 2, 3] },
   smoke: { seeds: [1] },
   columns: { goodput: 'goodput, %', wire: 'bytes on the wire per byte' },

@@ -1,7 +1,7 @@
 import { TuttiError } from 'tutti'
 import { Lan } from '../../harness/namespaces/lan.js'
 import { figuresOf, type LinkFigures } from '../figures.js'
-import { checkScenario, isFeed, LATER_MS, type LinkScenario, PAUSE_INTERVAL_MS, policerBytesOf } from '../scenarios.js'
+import { checkScenario, isFeed, LATER_MS, type LinkScenario, PAUSE_INTERVAL_MS, policerBytesOf } from '../scenario.js'
 import { asTcp, type Contender, competingFlow, rivalGroup, tcp, tutti } from './contenders.js'
 import type { LinkPlayer, Stalls } from './player.js'
 import { type LinkSchedule, machineClock, sleepUntil } from './schedule.js'

@@ -6,7 +6,7 @@ import { NodeRandom } from '../../../src/node/node-random.js'
 import { openSignatures } from '../../../src/node/signatures.js'
 import { checkOptions } from '../../../src/runtime/options.js'
 import { joinOptionsOf, LinkApplication } from '../application.js'
-import type { LinkScenario } from '../scenarios.js'
+import type { LinkScenario } from '../scenario.js'
 import { perform } from './player.js'
 import { machineClock } from './schedule.js'
 
