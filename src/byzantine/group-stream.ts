@@ -199,7 +199,7 @@ export class GroupStream {
   #follow(peer: ByzantinePeer, nowMs: number): void {
     if (nowMs < (this.#leftOutUntilMs.get(peer.rank) ?? 0)) return
     const stream = this.#host.newStream(peer, this.#streams)
-    stream.control.window.bound(this.#watch.baseMsOf(peer.rank))
+    stream.control.path.estimate.bound(this.#watch.baseMsOf(peer.rank))
     this.#stragglers.set(peer.rank, {
       peer,
       stream,

@@ -9,7 +9,7 @@ import type { QuorumReports } from './quorum-reports.js'
 const PROBE_MS_MIN = 2
 const PROBE_MS_MAX = 50
 
-type Path = Omit<CongestionControlOptions, 'packets' | 'receivers' | 'bufferBytes'>
+type StreamOptions = Omit<CongestionControlOptions, 'packets' | 'receivers' | 'bufferBytes' | 'isTrusting'>
 
 /** The numbered DATA packets from this member to all others or to one, and the congestion control on their reports. */
 export class PacketStream implements SentPackets {
@@ -25,12 +25,13 @@ export class PacketStream implements SentPackets {
   /** The number of probes since the last progress. */
   #probes = 0
 
-  constructor(reports: QuorumReports, path: Path, bufferBytes: () => number) {
+  constructor(reports: QuorumReports, options: StreamOptions, bufferBytes: () => number) {
     this.#reports = reports
     this.control = new CongestionControl({
-      ...path,
+      ...options,
       packets: this,
       receivers: 1,
+      isTrusting: false,
       // Members come and go while a stream lasts.
       get bufferBytes() {
         return bufferBytes()
@@ -92,7 +93,7 @@ export class PacketStream implements SentPackets {
 
   beginTurn(nowMs: number): void {
     this.isControlled = this.#reports.areAvailable
-    if (this.isControlled) this.control.beginTurn(nowMs)
+    if (this.isControlled) this.control.beginTurn(nowMs, true)
   }
 
   /**

@@ -6,10 +6,10 @@
 // A direct stream follows the reports of its one receiver, which can lie. Its bytes therefore count against the group
 // stream too: empty multicast requests follow them through this member's interface, and a quorum answers those.
 import { BulkStreams, streamOfRank } from '../congestion/bulk-streams.js'
+import { Path } from '../congestion/path.js'
 import { Allowance, RateLimit } from '../congestion/rate-limit.js'
 import type { EngineConfig } from '../contract/config.js'
 import type { Endpoint, SendLimit } from '../types.js'
-import { initialWindow } from '../view/throttles.js'
 import { RepairBacklog } from './backlog.js'
 import { GroupStream, type GroupStreamHost } from './group-stream.js'
 import type { ByzantineReport } from './messages.js'
@@ -101,7 +101,7 @@ export class Transmitter {
 
   /** Whether a link, rather than a processor, limits this member. */
   get isLinkLimited(): boolean {
-    return this.#quorum.control.window.isLinkLimited || this.#group.hasStragglers
+    return this.#quorum.control.path.isLinkLimited || this.#group.hasStragglers
   }
 
   /** Whether a link has lately limited this member's blocks, and its rate cap has not. */
@@ -129,7 +129,7 @@ export class Transmitter {
 
   /** The round trip of the data to a quorum, rounded to microseconds. Null until one is measured. */
   get roundTripMs(): number | null {
-    return Math.round(1_000 * this.#quorum.control.window.roundTripMs) / 1_000 || null
+    return Math.round(1_000 * this.#quorum.control.path.estimate.roundTripMs) / 1_000 || null
   }
 
   isPushing(digest: string): boolean {
@@ -146,7 +146,7 @@ export class Transmitter {
   backlogOf(peer: ByzantinePeer, to: Endpoint, nowMs: number): RepairBacklog {
     const backlog = this.#backlogs.get(peer.rank) ?? new RepairBacklog(this.#newStreamTo(peer, this.#streams), to)
     this.#backlogs.set(peer.rank, backlog)
-    backlog.stream.control.window.bound(this.#quorum.control.window.baseMs)
+    backlog.stream.control.path.estimate.bound(this.#quorum.control.path.estimate.leastMs)
     backlog.to = to
     backlog.requestedAtMs = nowMs
     return backlog
@@ -227,7 +227,7 @@ export class Transmitter {
 
   /** Without a full link there is no queue to avoid. */
   #isResting(backlog: RepairBacklog): boolean {
-    return this.#nowMs < this.rests.endMs && this.#quorum.control.window.isLinkLimited && backlog.isBulk
+    return this.#nowMs < this.rests.endMs && this.#quorum.control.path.isLinkLimited && backlog.isBulk
   }
 
   #admits(): boolean {
@@ -287,7 +287,7 @@ export class Transmitter {
     return new PacketStream(
       reports,
       {
-        window: initialWindow(FIRST_WINDOW_BYTES, packetBytes),
+        path: new Path(FIRST_WINDOW_BYTES, packetBytes),
         packetBytes,
         bytesMax: windowBytesMax,
         streams,

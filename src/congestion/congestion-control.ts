@@ -1,17 +1,20 @@
 import { SMALL_GROUP } from '../multicast/round-trip.js'
 import type { BulkStreams } from './bulk-streams.js'
-import type { CongestionWindow } from './congestion-window.js'
 import { Flight, type Measurement, type SentPackets } from './flight.js'
 import { Pacer } from './pacer.js'
+import type { Path } from './path.js'
 
 /** Packets leave this much faster than a window per round trip, so that the window sets the rate (RFC 9002, 7.7). */
 const PACING_GAIN = 1.25
 /** Timers tick once a millisecond, and may be a tick late. */
 const BURST_MS = 2
-/** A sender that waits for a processor has fewer turns, so a burst may last this part of a stall. */
-const BURST_STALLS = 1 / 3
-/** Longer bursts of several senders overflow a port's queue. */
-const BURST_MS_MAX = 5
+/** A sender that nothing has held back for a round trip and this time may send its whole window at once. */
+const RESTED_MS = 10
+/** An answer is overdue after so many times the network's delay, plus the time of a late timer. */
+const OVERDUE_DELAYS = 2
+const OVERDUE_MS = 2
+/** The same before the first round has ended. A slow port takes long for the packets between two requests. */
+const FIRST_OVERDUE_MS = 50
 /** Bounds on the round trip from which the pace and the timeouts are derived. */
 const ROUND_TRIP_MS_MIN = 0.05
 const ROUND_TRIP_MS_MAX = 250
@@ -21,18 +24,15 @@ const ROUND_TRIP_DELAYS_MAX = 2
 const FLIGHT_PACKETS_MIN = 4
 /** A small window has two requests, and a large one four, but only if they are this many packets apart. */
 const REQUEST_PACKETS = 8
-/**
- * The part of a small window that lies between two requests while other streams are active. With a larger part, the
- * streams fall into step and wait together.
- */
-const SHARED_SPACING = 0.6
 /** Where NACKs are suppressed, a gap lasts up to so many round trips. */
 const REPAIR_ROUND_TRIPS = 8
 /** The first packet of a burst measures the round trip without a queue, at most this often. */
 const BASE_PROBE_MS = 1_000
 
 export interface CongestionControlOptions {
-  readonly window: CongestionWindow
+  readonly path: Path
+  /** False: the receivers may lie. The stream then waits for silent ones, and no claim of loss limits its rate. */
+  readonly isTrusting: boolean
   readonly packets: SentPackets
   readonly receivers: number
   readonly packetBytes: number
@@ -47,7 +47,7 @@ export interface CongestionControlOptions {
 
 /** Decides when the packets and repairs of one stream may leave: within its congestion window, and at its pace. */
 export class CongestionControl {
-  readonly window: CongestionWindow
+  readonly path: Path
   readonly flight: Flight
   /** Number of streams at the receiver, if there is only one and it has reported that. */
   streamsAtReceiver = 1
@@ -71,19 +71,23 @@ export class CongestionControl {
   #roundArrivedBytes = 0
   /** How many bytes of this stream have been added to `streams.arrivedBytes`. */
   #arrivedBytes: number
+  /** Of this round. */
   #wasLimited = false
+  #hasRested = false
+  #turnAtMs = 0
+  #heldAtMs = Number.NEGATIVE_INFINITY
 
   constructor(options: CongestionControlOptions) {
-    const { window, packets, receivers, packetBytes } = options
-    this.window = window
+    const { path, packets, receivers, packetBytes } = options
+    this.path = path
     this.flight = new Flight(packets, receivers)
     this.#options = options
     this.#packets = packets
     this.#packetBytes = packetBytes
     this.#requestedBytes = this.#arrivedBytes = packets.packedBytes
-    this.#pacer = new Pacer(window.bytes)
-    this.#repairPacer = new Pacer(window.bytes)
-    this.#resize()
+    this.#pacer = new Pacer(path.controller.windowBytes)
+    this.#repairPacer = new Pacer(path.controller.windowBytes)
+    this.#resize(0)
   }
 
   /** Whether another packet may be opened. */
@@ -113,10 +117,14 @@ export class CongestionControl {
     return this.#repairPacer.hasCredit
   }
 
-  /** The window has too little room to wake a writer, and only reports can open it. */
+  /** The window has too little room to wake a writer, until reports arrive or are overdue. */
   get awaitsReports(): boolean {
     const roomBytes = this.#packedBytesMax + this.#packetBytes - this.#packets.packedBytes
-    return roomBytes < Math.max(this.#packetBytes, this.#flightBytesMax / 8)
+    return roomBytes < this.#wakeBytes
+  }
+
+  get #wakeBytes(): number {
+    return Math.max(this.#packetBytes, this.#flightBytesMax / 8)
   }
 
   get isOpen(): boolean {
@@ -125,12 +133,15 @@ export class CongestionControl {
 
   /** The window is as large as the receivers allow, so it is not the network that fills it. */
   get isAtMax(): boolean {
-    return this.window.bytes >= this.#bytesMax && !this.window.isLinkLimited
+    return this.path.controller.windowBytes >= this.#bytesMax && !this.path.isLinkLimited
   }
 
-  /** When the pace admits a packet again; infinite: it does now. */
+  /** When time alone may admit a packet again; infinite: one is admitted now, or only reports can do that. */
   get packetAtMs(): number {
-    return this.#pacer.hasCredit ? Number.POSITIVE_INFINITY : this.#pacer.readyAtMs
+    if (!this.#pacer.hasCredit) return this.#pacer.readyAtMs
+    if (!this.awaitsReports) return Number.POSITIVE_INFINITY
+    const creditMs = Math.max(1, this.#wakeBytes / this.#silentBytesPerMs)
+    return Math.max(this.#turnAtMs, this.flight.owedSinceMs + this.#overdueMs) + creditMs
   }
 
   get repairAtMs(): number {
@@ -139,12 +150,12 @@ export class CongestionControl {
 
   /** How long a repair takes at least, until a request shows that it was lost. */
   get repairMs(): number {
-    return Math.min(this.window.delayMs, ROUND_TRIP_MS_MAX)
+    return Math.min(this.path.estimate.delayMs, ROUND_TRIP_MS_MAX)
   }
 
   /** How long the reports on the last packet may take. */
   get reportsMs(): number {
-    const { roundTripMs, delayMs, stallMs } = this.window
+    const { roundTripMs, delayMs, stallMs } = this.path.estimate
     // Under loss most round trips include the wait for a tail probe, so each wait would lengthen the next one.
     const boundMs = ROUND_TRIP_DELAYS_MAX * delayMs + stallMs
     return Math.min(1.25 * Math.min(roundTripMs, boundMs), ROUND_TRIP_MS_MAX)
@@ -163,9 +174,10 @@ export class CongestionControl {
     return true
   }
 
-  /** A packet was resent. */
+  /** A packet was resent. It takes its time from the new packets, which therefore cannot hold repairs back. */
   repaired(bytes: number): void {
     this.#repairPacer.spend(bytes)
+    this.#pacer.spend(bytes)
     this.flight.repaired(bytes)
   }
 
@@ -174,37 +186,49 @@ export class CongestionControl {
     if (this.flight.sent(nowMs)) this.#options.streams.note(this.#options.stream, nowMs)
   }
 
-  /** Takes the reports and the time since the last turn into account. */
-  beginTurn(nowMs: number): void {
-    const { window, flight } = this
+  /** Takes the reports and the time since the last turn into account. @param isHeld  messages may be waiting */
+  beginTurn(nowMs: number, isHeld: boolean): void {
+    const { path, flight } = this
+    this.#turnAtMs = nowMs
+    if (isHeld) this.#heldAtMs = nowMs
+    this.#hasRested ||= this.#isRested
     this.sent(nowMs)
     this.#streams = Math.max(this.#options.streams.count(nowMs), this.streamsAtReceiver)
-    this.#options.streams.arrivedBytes += flight.seenBytes - this.#arrivedBytes
-    this.#arrivedBytes = flight.seenBytes
+    this.#options.streams.arrivedBytes += flight.arrivedBytes - this.#arrivedBytes
+    this.#arrivedBytes = flight.arrivedBytes
     const roundTripMs = flight.evaluate(nowMs, this.#options.streams.isBehind)
-    if (roundTripMs >= 0) window.measured(roundTripMs)
+    if (roundTripMs >= 0) path.estimate.measured(roundTripMs)
     const round = flight.takeRound()
     if (round !== null) this.#endRound(round, nowMs)
     if (this.#isBaseProbeDue) this.#baseProbedAtMs = nowMs
     else this.#isBaseProbeDue = nowMs - this.#baseProbedAtMs >= BASE_PROBE_MS
-    this.#resize()
+    this.#resize(nowMs)
     this.#refill(nowMs)
   }
 
   #endRound(round: Measurement, nowMs: number): void {
     const { arrivedBytes } = this.#options.streams
-    const bytesPerMs = (arrivedBytes - this.#roundArrivedBytes) / (nowMs - this.#roundAtMs)
-    this.window.bound(this.flight.baseMs)
-    this.window.adjust({ bytesPerMs, wasLimited: this.#wasLimited, streams: this.#streams, ...round }, this.#bytesMax)
-    this.#wasLimited = false
+    const durationMs = Math.max(ROUND_TRIP_MS_MIN, nowMs - this.#roundAtMs)
+    const bytesPerMs = (arrivedBytes - this.#roundArrivedBytes) / durationMs
+    this.path.estimate.bound(this.flight.baseMs)
+    const load = { streams: this.#streams, knowsAllStreams: this.streamsAtReceiver === 1 }
+    const sender = { wasLimited: this.#wasLimited, hasRested: this.#hasRested }
+    this.path.endRound({ bytesPerMs, durationMs, ...load, ...sender, ...round }, this.#bytesMax)
+    this.#wasLimited = this.#hasRested = false
     this.#roundAtMs = nowMs
     this.#roundArrivedBytes = arrivedBytes
+  }
+
+  get #isRested(): boolean {
+    return this.#turnAtMs - this.#heldAtMs > this.path.estimate.delayMs + RESTED_MS
   }
 
   get #bytesMax(): number {
     const bytesMax = this.#flowBytesMax
     // In a queue that other traffic keeps long, the packets wait at the switch and not in a receive buffer.
-    return this.window.isCompeting ? bytesMax : Math.min(bytesMax, this.#options.bufferBytes / this.#streams)
+    return this.path.controller.hasForeignDelay
+      ? bytesMax
+      : Math.min(bytesMax, this.#options.bufferBytes / this.#streams)
   }
 
   /**
@@ -213,39 +237,59 @@ export class CongestionControl {
    */
   get #flowBytesMax(): number {
     const { bytesMax, receivers } = this.#options
-    const { bytes, lossRate, baseMs, lastingDelayMs } = this.window
-    if (receivers <= SMALL_GROUP || lossRate * bytes <= this.#packetBytes) return bytesMax
-    // Among many receivers, one often seems slow for a round by chance.
-    const pathBytes = (bytes * baseMs) / lastingDelayMs
+    const { windowBytes, randomLossRate } = this.path.controller
+    const { leastMs, delayMs } = this.path.estimate
+    if (receivers <= SMALL_GROUP || randomLossRate * windowBytes <= this.#packetBytes) return bytesMax
+    const pathBytes = (windowBytes * leastMs) / Math.max(ROUND_TRIP_MS_MIN, delayMs)
     return Math.min(bytesMax, Math.max(bytesMax / REPAIR_ROUND_TRIPS, 2 * pathBytes))
   }
 
-  #resize(): void {
-    const { window, flight } = this
+  #resize(nowMs: number): void {
+    const { path, flight } = this
     const packetBytes = this.#packetBytes
-    const bytes = Math.max(FLIGHT_PACKETS_MIN * packetBytes, Math.min(window.bytes, this.#bytesMax))
+    const bytes = Math.max(FLIGHT_PACKETS_MIN * packetBytes, Math.min(path.controller.windowBytes, this.#bytesMax))
     this.#flightBytesMax = bytes
     // New packets keep half of the window, because only their reports show that the repairs have arrived.
-    this.#packedBytesMax = flight.seenBytes + bytes - Math.min(flight.repairBytes, bytes / 2) - packetBytes
+    this.#packedBytesMax = this.#leftBytes(nowMs) + bytes - Math.min(flight.repairBytes, bytes / 2) - packetBytes
     const packets = bytes / packetBytes
-    this.#spacingBytes = packetBytes * Math.floor(Math.max(packets / 4, this.#spacingMin(packets)))
+    this.#spacingBytes = packetBytes * Math.floor(Math.max(packets / 4, Math.min(packets / 2, REQUEST_PACKETS)))
   }
 
-  /** The least number of packets between two requests in a window of `packets`. It keeps the reports few. */
-  #spacingMin(packets: number): number {
-    // While this stream waits for its reports, the others keep the link busy. But it takes two requests in flight to
-    // tell a stall from a queue, and stalls that count as a queue keep a small window small.
-    if (this.#streams > 1 && !this.window.isErratic) return Math.min(SHARED_SPACING * packets, REQUEST_PACKETS)
-    return Math.min(packets / 2, this.window.isLossy ? REQUEST_PACKETS / 2 : REQUEST_PACKETS)
+  /** After how long an answer is overdue. */
+  get #overdueMs(): number {
+    const { delayMs } = this.path.estimate
+    if (!this.#options.isTrusting) return Number.POSITIVE_INFINITY
+    if (delayMs > 0) return OVERDUE_DELAYS * delayMs + OVERDUE_MS
+    // Streams that begin together overflow a slow port, which then drops their requests.
+    return this.#streams === 1 ? FIRST_OVERDUE_MS : Number.POSITIVE_INFINITY
+  }
+
+  /** The rate that the stream keeps while a receiver is silent. */
+  get #silentBytesPerMs(): number {
+    const { provenBytesPerMs, controller, estimate } = this.path
+    return Math.min(provenBytesPerMs, controller.windowBytes / estimate.delayMs)
+  }
+
+  /** How many bytes of the stream are no longer in flight. */
+  #leftBytes(nowMs: number): number {
+    const { flight } = this
+    const overdueMs = this.#overdueMs
+    if (!flight.hasAbsent && nowMs <= flight.owedSinceMs + overdueMs) return flight.seenBytes
+    const sizes = { windowBytes: this.#flightBytesMax, bufferBytes: this.#options.bufferBytes / this.#streams }
+    return flight.leftBytes({ overdueMs, bytesPerMs: this.#silentBytesPerMs, ...sizes }, nowMs)
   }
 
   #refill(nowMs: number): void {
-    const { bytes, delayMs, roundTripMs, stallMs, isBusy } = this.window
+    const { windowBytes } = this.path.controller
+    const bytesPerMsMax = this.#options.isTrusting ? this.path.controller.bytesPerMsMax : Number.POSITIVE_INFINITY
+    const { delayMs, roundTripMs, isBusy } = this.path.estimate
     // Busy processes handle large bursts best, and their delay says nothing about the rate of the path.
-    const bytesPerMs = (PACING_GAIN * bytes) / Math.max(ROUND_TRIP_MS_MIN, isBusy ? 0 : delayMs)
-    const burstMs = Math.max(BURST_MS, Math.min(BURST_STALLS * stallMs, BURST_MS_MAX))
-    this.#pacer.refill(bytesPerMs, Math.max(2 * this.#packetBytes, burstMs * bytesPerMs), nowMs)
+    const pathMs = Math.max(ROUND_TRIP_MS_MIN, isBusy ? 0 : delayMs)
+    const bytesPerMs = Math.min((PACING_GAIN * windowBytes) / pathMs, bytesPerMsMax)
+    // Otherwise the round trip to the farthest member would spread each frame of a feed out for the near ones too.
+    const restedBytes = this.#isRested ? Math.min(windowBytes, bytesPerMs * pathMs) : 0
+    this.#pacer.refill(bytesPerMs, Math.max(2 * this.#packetBytes, BURST_MS * bytesPerMs, restedBytes), nowMs)
     const windowMs = Math.max(ROUND_TRIP_MS_MIN, Math.min(roundTripMs, ROUND_TRIP_MS_MAX))
-    this.#repairPacer.refill(bytes / windowMs, this.#flightBytesMax, nowMs)
+    this.#repairPacer.refill(Math.min(windowBytes / windowMs, bytesPerMsMax), this.#flightBytesMax, nowMs)
   }
 }

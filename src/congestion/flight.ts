@@ -1,12 +1,15 @@
 import { LowWater } from '../multicast/stability.js'
-import { distance, plus } from '../wire/seqno.js'
+import { distance, later, plus } from '../wire/seqno.js'
 import { UNTIMED } from './host-delay.js'
-import { ReceiverDelays } from './receiver-delays.js'
+import { Jitter } from './jitter.js'
+import { type Patience, SilentReceivers } from './silent-receivers.js'
 
 /** Chance seldom makes a receiver lose more in a round than twice the median of all receivers, plus so many packets. */
 const CHANCE_PACKETS = 2
 /** A longer wait in the hosts counts as a queue, because heartbeats wait in the same sockets. */
 const HOST_MS_MAX = 50
+/** A younger request may have just missed the beacon at which a dozing receiver has woken up. */
+const FRESH_MS = 5
 
 /** The packets of a stream, as far as a `Flight` needs them. */
 export interface SentPackets {
@@ -23,6 +26,13 @@ interface Request {
   sentMs: number
 }
 
+/** The end of a silence. The receiver has taken `drainMs` from `atMs` to answer the requests up to packet `upTo`. */
+interface Return {
+  readonly atMs: number
+  readonly upTo: number
+  drainMs: number
+}
+
 /** What a receiver reports besides the packets that it has: see `Report` in proto/control.proto. */
 export interface ReportDetails {
   readonly missed?: number | null | undefined
@@ -35,13 +45,18 @@ export interface Measurement {
   /** The round trip that the network has caused, and for how long a process was seen to stall. */
   readonly delayMs: number
   readonly stallMs: number
-  /** The delay that a receiver has had throughout the last three rounds. */
-  readonly lastingDelayMs: number
+  /** The delay if receivers that were silent count like the others. */
+  readonly leastDelayMs: number
+  /** As in `Jitter`. */
+  readonly jitterMs: number
   /** The delay is that of a process that has too much to read. */
   readonly isBusy: boolean
   /** In packets. */
   readonly sent: number
   readonly lost: number
+  /** The bytes of these packets and of repairs, and for how long some receiver has owed an answer on them. */
+  readonly sentBytes: number
+  readonly awaitedMs: number
 }
 
 /**
@@ -54,6 +69,7 @@ export class Flight {
   readonly #packets: SentPackets
   /** The requests that some receiver has not answered, oldest first. */
   readonly #requests: Request[] = []
+  readonly #silent = new SilentReceivers()
   #seenBytes: number
   #repairedBytes = 0
   #seenRepairedBytes = 0
@@ -61,8 +77,11 @@ export class Flight {
   #seenBefore = new Map<number, number>()
   /** By receiver: its least delay in this round, with all waits; infinite: it has answered no request. */
   readonly #delaysMs: Float64Array
-  /** The same without the waits for lost reports, and for processes. */
-  readonly #netDelays: ReceiverDelays
+  /** The same without the waits for lost reports and for processes. */
+  readonly #netDelaysMs: Float64Array
+  /** By receiver that has ended a silence in this round. */
+  readonly #returns = new Map<number, Return>()
+  readonly #jitter: Jitter
   /** By receiver: the least time that a request and its answer of this turn have spent in the network, or infinite. */
   readonly #samplesMs: Float64Array
   /** By receiver: the least of all such samples. */
@@ -75,6 +94,8 @@ export class Flight {
   readonly #isBusy: Uint8Array
   /** By receiver: when it last answered a request. */
   readonly #answeredAtMs: Float64Array
+  #answeredByAllAtMs = Number.NEGATIVE_INFINITY
+  #awaitedMs = 0
   #stallMs = 0
   /** The receivers that have reported a loss in this turn. */
   readonly #losers = new Set<number>()
@@ -83,16 +104,18 @@ export class Flight {
   readonly #missedBefore: Int32Array
   /** All had seen `#roundFrom` when the round began. It ends when they answer a request after `#roundUpTo`. */
   #roundFrom: number
+  #roundFromBytes: number
   #roundUpTo: number
   #isRoundOver = false
 
   constructor(packets: SentPackets, receivers: number) {
     this.#packets = packets
-    this.#seenBytes = packets.packedBytes
+    this.#seenBytes = this.#roundFromBytes = packets.packedBytes
     this.#roundFrom = this.#roundUpTo = packets.last
     this.seen = new LowWater(receivers, packets.last)
     this.#delaysMs = new Float64Array(receivers).fill(Number.POSITIVE_INFINITY)
-    this.#netDelays = new ReceiverDelays(receivers)
+    this.#netDelaysMs = this.#delaysMs.slice()
+    this.#jitter = new Jitter(receivers)
     this.#samplesMs = this.#delaysMs.slice()
     this.#leastSamplesMs = this.#delaysMs.slice()
     this.#heldMs = new Float64Array(receivers)
@@ -108,6 +131,11 @@ export class Flight {
     return this.#seenBytes
   }
 
+  /** The same with the repairs. */
+  get arrivedBytes(): number {
+    return this.#seenBytes + this.#seenRepairedBytes
+  }
+
   /** Bytes of the repairs that are on their way. */
   get repairBytes(): number {
     return this.#repairedBytes - this.#seenRepairedBytes
@@ -118,10 +146,38 @@ export class Flight {
     return this.#leastSamplesMs.reduce((longestMs, ms) => Math.max(longestMs, ms), 0)
   }
 
-  /** The receivers that have not answered the oldest request or, without one, not reported the last packet. */
+  /**
+   * The receivers that have not answered the oldest request. Without one, or if a silent receiver keeps old ones open:
+   * those that have not reported the last packet.
+   */
   get late(): number[] {
-    const seq = this.#requests[0]?.seq ?? this.#packets.last
+    const seq = (this.#silent.isEmpty ? this.#requests[0]?.seq : undefined) ?? this.#packets.last
     return [...this.#missed.keys()].filter(receiver => distance(seq, this.seen.of(receiver)) > 0)
+  }
+
+  /** When the oldest open request was sent; infinite: there is none. */
+  get owedSinceMs(): number {
+    const sentMs = this.#requests[0]?.sentMs
+    return sentMs === undefined || Number.isNaN(sentMs) ? Number.POSITIVE_INFINITY : sentMs
+  }
+
+  /** Some receiver is silent, or has not caught up since. */
+  get hasAbsent(): boolean {
+    return !this.#silent.isEmpty
+  }
+
+  /** So many bytes of the stream count as having left the network, although silent receivers have not reported them. */
+  leftBytes(patience: Patience, nowMs: number): number {
+    const { packedBytes } = this.#packets
+    let leftBytes = packedBytes
+    for (let receiver = 0; receiver < this.#missed.length; receiver++) {
+      const seen = this.seen.of(receiver)
+      const seenBytes = this.#packets.bytesUpTo(seen)
+      const owedSinceMs = Math.max(this.#answeredAtMs[receiver], this.#requests[this.#countUpTo(seen)]?.sentMs ?? nowMs)
+      const bytes = this.#silent.leftBytesOf(receiver, seenBytes, packedBytes, owedSinceMs, patience, nowMs)
+      leftBytes = Math.min(leftBytes, bytes)
+    }
+    return leftBytes
   }
 
   /** The packet after the last one requests a report. */
@@ -181,8 +237,11 @@ export class Flight {
     // `clear` would allocate the new table in the old generation, in every turn.
     this.#seenBefore = new Map()
     if (this.#losers.size > 0) this.#losers.clear()
-    const answered = this.#requests.splice(0, this.#countUpTo(this.seen.min)).at(-1)
+    const done = this.#requests.splice(0, this.#countUpTo(this.seen.min))
+    const answered = done.at(-1)
     if (answered === undefined) return Number.NaN
+    this.#awaitedMs += nowMs - Math.max(this.#answeredByAllAtMs, done[0].sentMs)
+    this.#answeredByAllAtMs = nowMs
     this.#seenRepairedBytes = Math.max(this.#seenRepairedBytes, answered.repairedBytes)
     this.#isRoundOver = distance(answered.seq, this.#roundUpTo) > 0
     return nowMs - answered.sentMs
@@ -198,6 +257,7 @@ export class Flight {
     const from = this.#countUpTo(before)
     const to = this.#countUpTo(this.seen.of(receiver))
     if (to === from) return
+    if (!this.#silent.isEmpty || this.#returns.size > 0) this.#noteReturn(receiver, before, nowMs)
     const hasStalled = to - from > 1 && !this.#losers.has(receiver)
     const delayMs = nowMs - (requests[hasStalled ? to : to - 1]?.sentMs ?? nowMs)
     const silentMs = nowMs - Math.max(this.#answeredAtMs[receiver], requests[from].sentMs)
@@ -209,7 +269,9 @@ export class Flight {
       if (hasStalled) this.#stallMs = Math.max(this.#stallMs, silentMs - heldMs)
       // The link stays busy during a wait that is shorter than its queue.
       else if (hostMs >= sampleMs) this.#stallMs = Math.max(this.#stallMs, Math.min(silentMs, hostMs))
-      this.#netDelays.add(receiver, Math.min(delayMs - heldMs, sampleMs + Math.max(0, hostMs - HOST_MS_MAX)))
+      const netMs = Math.min(delayMs - heldMs, sampleMs + Math.max(0, hostMs - HOST_MS_MAX))
+      this.#netDelaysMs[receiver] = Math.min(this.#netDelaysMs[receiver], netMs)
+      this.#jitter.add(receiver, sampleMs)
     }
     this.#answeredAtMs[receiver] = nowMs
     if (delayMs >= this.#delaysMs[receiver]) return
@@ -217,11 +279,32 @@ export class Flight {
     this.#isBusy[receiver] = isBehind || hasStalled ? 1 : this.#isBehind[receiver]
   }
 
-  /** Number of the open requests up to packet `seq`. */
+  /**
+   * The answers after a silence are old, whatever has caused it. But a receiver that has paused or dozed catches up at
+   * once, and one behind a queue does not. So the round waits for that, and its duration counts as the delay.
+   */
+  #noteReturn(receiver: number, before: number, nowMs: number): void {
+    const seen = this.seen.of(receiver)
+    const wasSilent = this.#silent.answered(receiver, this.#packets.bytesUpTo(seen))
+    const known = this.#returns.get(receiver)
+    if (known !== undefined) {
+      if (distance(known.upTo, before) > 0) known.drainMs = Math.min(nowMs - known.atMs, this.#samplesMs[receiver])
+    } else if (wasSilent) {
+      const upTo = this.#requests.findLast(({ sentMs }) => sentMs <= nowMs - FRESH_MS)?.seq ?? seen
+      this.#returns.set(receiver, { atMs: nowMs, upTo, drainMs: 0 })
+      this.#roundUpTo = later(this.#roundUpTo, plus(upTo, -1))
+    }
+  }
+
+  /** Number of the open requests up to packet `seq`. Hundreds may wait for a silent receiver. */
   #countUpTo(seq: number): number {
     const requests = this.#requests
     let count = 0
-    while (count < requests.length && distance(seq, requests[count].seq) >= 0) count++
+    for (let end = requests.length; count < end; ) {
+      const middle = (count + end) >> 1
+      if (distance(seq, requests[middle].seq) >= 0) count = middle + 1
+      else end = middle
+    }
     return count
   }
 
@@ -235,26 +318,33 @@ export class Flight {
   takeRound(): Measurement | null {
     if (!this.#isRoundOver) return null
     const sent = distance(this.seen.min, this.#roundFrom)
-    let [delayMs, lastingDelayMs, lost, isBusy] = [0, 0, 0, true]
+    let [delayMs, leastDelayMs, lost, isBusy] = [0, 0, 0, true]
     const chanceMax = this.#lostByChanceMax()
     for (let receiver = 0; receiver < this.#missed.length; receiver++) {
       const missed = distance(this.#missed[receiver], this.#missedBefore[receiver])
-      let ms = this.#netDelays.of(receiver)
+      let ms = this.#netDelaysMs[receiver]
+      if (Number.isFinite(ms)) leastDelayMs = Math.max(leastDelayMs, ms)
+      ms = this.#returns.get(receiver)?.drainMs ?? ms
       if (missed > chanceMax && !Number.isFinite(ms)) ms = this.#delaysMs[receiver]
       if (Number.isFinite(ms) && ms > delayMs) [delayMs, isBusy] = [ms, this.#isBusy[receiver] === 1]
-      const lastingMs = Math.min(ms, this.#netDelays.lastingOf(receiver))
-      if (Number.isFinite(lastingMs)) lastingDelayMs = Math.max(lastingDelayMs, lastingMs)
       lost = Math.max(lost, missed)
     }
-    const round = { delayMs, lastingDelayMs, stallMs: this.#stallMs, isBusy, sent, lost: Math.min(lost, sent) }
-    this.#stallMs = 0
+    const sentBytes = this.arrivedBytes - this.#roundFromBytes
+    const [stallMs, jitterMs, awaitedMs] = [this.#stallMs, this.#jitter.ms, this.#awaitedMs]
+    this.#beginRound()
+    return { delayMs, leastDelayMs, stallMs, jitterMs, isBusy, sent, lost: Math.min(lost, sent), sentBytes, awaitedMs }
+  }
+
+  #beginRound(): void {
+    this.#stallMs = this.#awaitedMs = 0
     this.#delaysMs.fill(Number.POSITIVE_INFINITY)
-    this.#netDelays.endRound()
+    this.#netDelaysMs.fill(Number.POSITIVE_INFINITY)
+    if (this.#returns.size > 0) this.#returns.clear()
     this.#missedBefore.set(this.#missed)
     this.#isRoundOver = false
     this.#roundFrom = this.seen.min
+    this.#roundFromBytes = this.arrivedBytes
     this.#roundUpTo = this.#packets.last
-    return round
   }
 
   /** The most packets that a receiver has missed in this round if it fares like the others. */

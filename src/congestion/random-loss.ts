@@ -8,6 +8,8 @@ const MEMORY_PACKETS = 1_000
 const PRIOR_PACKETS = 50
 /** A round that is not calm counts with this weight, as if it had lost nothing. */
 const FADING = 0.035
+/** The length of bursts rests on about so many lost packets. */
+const BURST_MEMORY_PACKETS = 30
 
 class LossRate {
   #sent = PRIOR_PACKETS
@@ -29,10 +31,16 @@ export class RandomLoss {
   readonly #calm = new LossRate()
   /** The rate of all rounds. It lowers the estimate once a path has recovered, when calm rounds no longer occur. */
   readonly #overall = new LossRate()
+  /** How many packets are lost together. Chance decides on such bursts, and not on each packet. */
+  #burstPackets = 1
 
   /** @param isCalm  the sender has backed off until the link was not full, so it has not caused these losses */
   add(sent: number, lost: number, isCalm: boolean): void {
     this.#overall.add(sent, lost)
+    if (isCalm && lost > 0) {
+      const together = Math.max(1, lost - sent * this.rate)
+      this.#burstPackets += ((together - this.#burstPackets) * lost) / (lost + BURST_MEMORY_PACKETS)
+    }
     // The estimate fades unless calm rounds renew it, or losses of other flows' making could count as random for ever.
     if (isCalm) this.#calm.add(sent, lost)
     else this.#calm.add(FADING * sent, 0)
@@ -43,9 +51,14 @@ export class RandomLoss {
     return Math.min(RANDOM_MAX, this.#calm.value, this.#overall.value)
   }
 
-  /** How many of so many packets chance may lose, with a margin for the estimate and three standard deviations. */
-  lostMax(sent: number): number {
+  /**
+   * How many of so many packets chance may lose, with a margin for the estimate and three standard deviations.
+   * @param isAlone  no other stream is active. Several streams overflow a short queue in bursts too
+   */
+  lostMax(sent: number, isAlone: boolean): number {
     const { rate } = this
-    return sent * (rate + Math.min(rate / 2, MARGIN_MAX)) + 3 * Math.sqrt(sent * rate)
+    return (
+      sent * (rate + Math.min(rate / 2, MARGIN_MAX)) + 3 * Math.sqrt(sent * rate * (isAlone ? this.#burstPackets : 1))
+    )
   }
 }

@@ -13,7 +13,7 @@ export class Throttle {
   readonly allowance: Allowance | null
   /** The view is closing. All members wait for the last repairs, so `bytesPerSecondMax` does not apply to them. */
   isClosing = false
-  /** As in `CongestionWindow`. */
+  /** As in `Path`. */
   isLinkLimited = false
   /** Every byte on the wire takes the place of one of a message. */
   areBytesScarce: boolean
@@ -36,7 +36,7 @@ export class Throttle {
 
   /** The round trip of the stream's packets; 0: it sends too little to measure one. */
   bulkRoundTripMs(nowMs: number): number {
-    return nowMs - this.#requestedBeforeMs < BULK_MS ? this.congestion!.window.roundTripMs : 0
+    return nowMs - this.#requestedBeforeMs < BULK_MS ? this.congestion!.path.estimate.roundTripMs : 0
   }
 
   /** Whether another packet may be opened. */
@@ -106,12 +106,13 @@ export class Throttle {
     this.congestion?.repaired(bytes)
   }
 
-  beginTurn(nowMs: number): void {
+  /** @param isHeld  messages wait for a window */
+  beginTurn(nowMs: number, isHeld: boolean): void {
     const { allowance, congestion } = this
     this.#settle()
     allowance?.refill(nowMs)
-    congestion?.beginTurn(nowMs)
-    this.isLinkLimited = congestion?.window.isLinkLimited === true
+    congestion?.beginTurn(nowMs, isHeld)
+    this.isLinkLimited = congestion?.path.isLinkLimited === true
     this.areBytesScarce = allowance !== null || this.isLinkLimited
   }
 

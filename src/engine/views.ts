@@ -79,10 +79,10 @@ export class Views {
     const control = (to: Endpoint | null, { view: { tag }, rank }: ViewStreams, body: ControlBody) =>
       this.#sender.send(to, tag, rank, body)
     last?.out.throttle.allowance?.release()
-    const congestionWindow = last?.out.throttle.congestion?.window
+    const path = last?.out.throttle.congestion?.path
     const unreadBytes = view.isBacklogged ? UNREAD_BYTES_MAX : (before?.out.unreadBytes ?? 0)
     const slowCounts = before?.view.slowMs === view.slowMs ? before.slow.counts : undefined
-    const environment = { ...this.#environment, control, congestionWindow, unreadBytes, slowCounts }
+    const environment = { ...this.#environment, control, path, unreadBytes, slowCounts }
     environment.parked.install(view)
     const streams = new ViewStreams(view, this.#incarnation, index ?? before!.index, environment, nowMs)
     this.current = streams

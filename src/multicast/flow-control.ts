@@ -69,6 +69,8 @@ export interface WindowShape {
   readonly windowBytes: number
   /** How many bytes all members together may be ahead, if they have the same limits as this one. */
   readonly totalBytes: number
+  /** With followers: the window of a sender that does not count as active. All members may use theirs at once. */
+  readonly idleBytes: number
   /** Packets that a ring holds, a power of two. */
   readonly capacity: number
   /** A receiver sends a report after it has consumed this many packets: a quarter of the window. */
@@ -94,6 +96,7 @@ export function windowOf(view: AgreedView, windowBytesMax: number): WindowShape 
   return {
     windowBytes,
     totalBytes: isShared ? bytesFor(Number.POSITIVE_INFINITY) : members.length * windowBytes,
+    idleBytes: roomBytes === 0 ? 0 : REPAIR_ROOM_TOTAL_BYTES / members.length,
     capacity: 2 ** Math.ceil(Math.log2(Math.max(64, sharePackets * 1.25))),
     reportPackets: Math.max(1, Math.floor(windowBytes / packetBytes / 4)),
     bufferBytes: receiveBufferBytes / 2,

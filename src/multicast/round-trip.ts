@@ -26,7 +26,7 @@ const TIMEOUTS_A_DOUBLING = 8
  * on average, however many of the receivers share it.
  */
 export function nackRoundTrips(receivers: number): number {
-  if (receivers <= 15) return 1
+  if (receivers <= 12) return 1
   return receivers <= 300 ? 2 : 3
 }
 

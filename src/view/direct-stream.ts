@@ -1,4 +1,5 @@
 import { CongestionControl } from '../congestion/congestion-control.js'
+import { Path } from '../congestion/path.js'
 import { countDrop } from '../contract/counters.js'
 import type { SendProgress } from '../contract/events.js'
 import { STATUS_MS, TailProbe } from '../multicast/tail-probe.js'
@@ -31,7 +32,7 @@ import { UNREAD_BYTES_MAX } from './read-marks.js'
 import { StreamReader } from './reader.js'
 import { ReceiveStream } from './receive-stream.js'
 import { SendStream } from './send-stream.js'
-import { initialWindow, throttleOf } from './throttles.js'
+import { throttleOf } from './throttles.js'
 
 /** Smallest window of a direct stream. */
 export const DIRECT_WINDOW_BYTES = 262_144
@@ -142,9 +143,9 @@ export class DirectStream {
     if (throttle.congestion !== null || !hasFeature(view, CONGESTION)) return
     const { packetBytes, bulkStreams } = this.#environment
     const bufferBytes = this.peer.receiveBufferBytes / 2
-    const window = initialWindow(bufferBytes / view.members.length, packetBytes)
-    const path = { window, receivers: 1, bufferBytes, streams: bulkStreams, stream: this.outTag }
-    throttle.congestion = new CongestionControl({ ...path, packets, packetBytes, bytesMax: flow.windowBytes })
+    const path = new Path(bufferBytes / view.members.length, packetBytes)
+    const stream = { receivers: 1, bufferBytes, streams: bulkStreams, stream: this.outTag, isTrusting: true }
+    throttle.congestion = new CongestionControl({ path, packets, packetBytes, bytesMax: flow.windowBytes, ...stream })
   }
 
   get progress(): SendProgress {

@@ -232,7 +232,7 @@ export class SendStream {
    * packed now.
    */
   beginTurn(nowMs: number): boolean {
-    this.throttle.beginTurn(nowMs)
+    this.throttle.beginTurn(nowMs, this.isHeld)
     return this.#pending !== null && !this.isWedged && this.#pump()
   }
 

@@ -1,5 +1,5 @@
 import { streamOfRank } from '../congestion/bulk-streams.js'
-import type { CongestionWindow } from '../congestion/congestion-window.js'
+import type { Path } from '../congestion/path.js'
 import { countDrop } from '../contract/counters.js'
 import type { SendProgress } from '../contract/events.js'
 import { windowOf } from '../multicast/flow-control.js'
@@ -35,8 +35,8 @@ import { congestionControlOf, throttleOf } from './throttles.js'
 const BEFORE = plus(FIRST_SEQ, -1)
 
 export interface ViewEnvironment extends Environment {
-  /** The window of the last view with congestion control, if there was one. */
-  readonly congestionWindow: CongestionWindow | undefined
+  /** The path of the last view with congestion control, if there was one. */
+  readonly path: Path | undefined
   /** What counts as unread of this member's earlier messages until the others report. */
   readonly unreadBytes: number
   /** The counts of the view before, if this member was in it. */
@@ -218,7 +218,7 @@ export class ViewStreams {
     const { nack, announce, beat, suspect } = body
     if (announce || beat || suspect) this.contacts.multicast(rank, nowMs)
     // Heartbeats know the round trip from before the load, which a sender that begins later could not measure.
-    if (beat) this.out.throttle.congestion?.window.bound(this.recovery.roundTrip.measuredMs)
+    if (beat) this.out.throttle.congestion?.path.estimate.bound(this.#reportTrips * this.recovery.roundTrip.measuredMs)
     if (!nack) return this.#feedback.receive(rank, body, nowMs)
     this.#tailProbe.nacked(nowMs)
     this.contacts.nacked(rank, nack, nowMs)
@@ -371,6 +371,11 @@ export class ViewStreams {
   /** The last packet of this member that all members hold and that it has delivered itself. */
   get settled(): number {
     return earlier(this.out.received.min, this.delivery.deliveredUpTo(this.rank))
+  }
+
+  /** The round trips until a request is answered. A follower's answer passes the head of its section. */
+  get #reportTrips(): number {
+    return this.topology.hasFollowers ? 1.5 : 1
   }
 
   get #isQuiet(): boolean {

@@ -69,7 +69,7 @@ export class BareView {
     this.hosts = members.map(({ incarnation }, rank) => {
       const environment: ViewEnvironment = {
         ...environmentOf(config, newCounters(), new Outbox(), new ParkedBytes(Number.POSITIVE_INFINITY)),
-        congestionWindow: undefined,
+        path: undefined,
         unreadBytes: 0,
         slowCounts: undefined,
         control: (to, _, body) => this.#send(this.hosts[rank], to, [{ rank, body: body as Control }]),

@@ -71,7 +71,17 @@ describe('a round', () => {
     expect(report(0, 10, 2, 3)).toBeNaN()
     expect(flight.takeRound()).toBeNull()
     expect(report(1, 10, 7, 1)).toBe(7)
-    expect(flight.takeRound()).toEqual({ delayMs: 7, lastingDelayMs: 7, stallMs: 0, isBusy: false, sent: 10, lost: 3 })
+    expect(flight.takeRound()).toEqual({
+      delayMs: 7,
+      leastDelayMs: 7,
+      stallMs: 0,
+      jitterMs: 0,
+      isBusy: false,
+      sent: 10,
+      lost: 3,
+      sentBytes: 1_000,
+      awaitedMs: 7,
+    })
   })
 
   test('lasts until a request is answered that was sent in it, and counts the least delay of each receiver', () => {
@@ -142,16 +152,77 @@ describe('a report that has waited in the hosts', () => {
   })
 })
 
-test('a delay is lasting when a receiver has had it for three rounds', () => {
-  start(1)
-  report(0, 30, 3)
-  flight.takeRound()
-  const lastingMs = [1, 20, 20, 20, 5].map((ms, round) => {
-    sendTen(100 * (round + 1))
-    report(0, count, 100 * (round + 1) + ms)
-    return flight.takeRound()!.lastingDelayMs
+describe('jitter', () => {
+  function jitterOf(delayOf: (i: number) => number): number {
+    start(1)
+    report(0, 30, 3)
+    for (let i = 1; i < 200; i++) {
+      sendTen(1_000 * i)
+      report(0, count, 1_000 * i + delayOf(i))
+    }
+    return flight.takeRound()!.jitterMs
+  }
+
+  test('is how far round trips zigzag', () => {
+    expect(jitterOf(i => 5 + 2 * (i % 2))).toBeCloseTo(2, 1)
   })
-  expect(lastingMs.slice(1)).toEqual([0, 1, 20, 5])
+
+  test('is neither a queue that grows nor a single stall', () => {
+    expect(jitterOf(i => 5 + i)).toBe(0)
+    expect(jitterOf(i => (i === 190 ? 40 : 5))).toBeLessThan(0.02)
+  })
+})
+
+describe('a receiver whose answer is overdue', () => {
+  const PATIENCE = { overdueMs: 10, bytesPerMs: 100, windowBytes: 1_000, bufferBytes: Infinity }
+  const leftBytes = (nowMs: number, changes = {}) => flight.leftBytes({ ...PATIENCE, ...changes }, nowMs)
+
+  beforeEach(() => {
+    for (let ms = 3; ms < 10; ms++) sendTen(ms)
+    report(0, 100, 10)
+  })
+
+  test('lets packets leave the network at the rate from before', () => {
+    expect([10, 15, 30, 1_000].map(ms => leftBytes(ms))).toEqual([0, 500, 2_000, 10_000])
+  })
+
+  test('does not excuse the others', () => {
+    sendTen(995)
+    expect(leftBytes(1_000)).toBe(10_000)
+  })
+
+  test('gets no more than its buffer holds during a brief silence', () => {
+    expect([100, 111].map(ms => leftBytes(ms, { bufferBytes: 3_000 }))).toEqual([2_000, 3_100])
+  })
+
+  test('works off its backlog at half of its rate once it answers, and is not excused meanwhile', () => {
+    expect(leftBytes(60)).toBe(5_000)
+    report(1, 10, 60)
+    expect(leftBytes(500)).toBe(5_000)
+    report(1, 30, 500)
+    expect(leftBytes(500)).toBe(6_000)
+    report(1, 100, 501)
+    expect([leftBytes(501), flight.hasAbsent]).toEqual([10_000, false])
+  })
+
+  test('stays silent if it only reports packets that requested nothing', () => {
+    leftBytes(20)
+    report(1, 5, 20, 0, BELATED)
+    expect(leftBytes(60)).toBe(5_000)
+  })
+
+  test.each([
+    ['has dozed', 0.1, 0.9],
+    ['is behind a queue', 20, 180],
+  ])('and that %s has the delay of its catching up', (_, stepMs, delayMs) => {
+    leftBytes(300)
+    for (let i = 0; i < 10; i++) {
+      expect(flight.takeRound()).toBeNull()
+      report(1, 10 * (i + 1), 300 + i * stepMs)
+    }
+    // The other receiver has no delay beyond its stall.
+    expect(flight.takeRound()!.delayMs).toBeCloseTo(delayMs)
+  })
 })
 
 describe('a report that was held back', () => {

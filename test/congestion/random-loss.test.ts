@@ -28,9 +28,10 @@ describe.each([
       for (const host of view.hosts) host.loss = loss
       // A sender that has backed off for good delivers a few hundred messages a second.
       expect(view.transfer(SENDER, 1_500, 500)).toBeGreaterThan(5_000)
-      const { window, reportsMs } = congestionOf(view)
-      expect(window.delayMs).toBeLessThan(3)
-      expect(reportsMs).toBeLessThanOrEqual(1.25 * (2 * window.delayMs + window.stallMs))
+      const { path, reportsMs } = congestionOf(view)
+      const { delayMs, stallMs } = path.estimate
+      expect(delayMs).toBeLessThan(3)
+      expect(reportsMs).toBeLessThanOrEqual(1.25 * (2 * delayMs + stallMs))
     },
     120_000,
   )
@@ -41,7 +42,7 @@ describe.each([
     view.hosts[8].port = { bytesPerMs: 12_500, queueBytes: 1_000_000 }
     // Repairs take a quarter of the port.
     expect(view.transfer(SENDER, 3_000)).toSatisfy((rate: number) => rate > 7_500 && rate < 10_000)
-    expect(congestionOf(view).window.bytes).toBeLessThan(8 * 12_500)
+    expect(congestionOf(view).path.controller.windowBytes).toBeLessThan(8 * 12_500)
   })
 })
 

@@ -10,7 +10,7 @@ import { byTier } from '../tier.js'
 const TRIALS = 500
 
 test('fewer than six NACKs are expected for one loss, however many members of the largest view share it', () => {
-  for (const receivers of [8, 15, 16, 30, 100, 300, 301, 1000, 4095]) {
+  for (const receivers of [8, 12, 13, 30, 100, 300, 301, 1000, 4095]) {
     const nacks = Array.from({ length: receivers }, (_, i) => expectedNacks(receivers, i + 1))
     expect(nacks[0]).toBeCloseTo(1)
     expect(Math.max(...nacks)).toBeLessThan(6)

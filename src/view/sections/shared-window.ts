@@ -1,4 +1,3 @@
-import type { Throttle } from '../../congestion/throttle.js'
 import type { FlowControl, WindowShape } from '../../multicast/flow-control.js'
 import type { SendWindow } from '../../multicast/send-window.js'
 import { distance, later, plus } from '../../wire/seqno.js'
@@ -14,14 +13,13 @@ const PACKETS_MIN = 4
 interface Stream {
   readonly flow: FlowControl
   readonly window: SendWindow
-  readonly throttle: Throttle
 }
 
 /**
  * Divides the receive buffers among the members that are sending, rather than among all members.
  *
  * Receivers do not know a sender's window, so the sender requests a report after each quarter of it. The same requests
- * show who is active. A window begins small, and grows by the bytes that are read, up to its share.
+ * show who is active. A window begins at what all members may use at once, and grows by the bytes that are read, up to its share.
  */
 export class SharedWindow {
   readonly #flow: FlowControl
@@ -37,14 +35,14 @@ export class SharedWindow {
   #requested: number
   #consumedBytes = 0
 
-  constructor({ flow, window: packets, throttle }: Stream, shape: WindowShape, packetBytes: number, self: number) {
+  constructor({ flow, window: packets }: Stream, shape: WindowShape, packetBytes: number, self: number) {
     this.#flow = flow
     this.#packets = packets
     this.#shape = shape
     this.#packetBytes = packetBytes
     this.#self = self
     this.#requested = packets.last
-    this.#initialBytes = Math.max(INITIAL_PACKETS * packetBytes, throttle.congestion?.window.bytes ?? 0)
+    this.#initialBytes = Math.max(INITIAL_PACKETS * packetBytes, shape.idleBytes)
     this.#resize(this.#initialBytes)
   }
 
