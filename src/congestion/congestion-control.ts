@@ -13,7 +13,9 @@ const RESTED_MS = 10
 /** An answer is overdue after so many times the network's delay, plus the time of a late timer. */
 const OVERDUE_DELAYS = 2
 const OVERDUE_MS = 2
-/** The same before the first round has ended. A slow port takes long for the packets between two requests. */
+/** That time beside other streams, unless processes are known to stall. */
+const SHARED_OVERDUE_MS = 8
+/** The whole wait before the first round has ended. A slow port takes long for the packets between two requests. */
 const FIRST_OVERDUE_MS = 50
 /** Bounds on the round trip from which the pace and the timeouts are derived. */
 const ROUND_TRIP_MS_MIN = 0.05
@@ -51,6 +53,8 @@ export class CongestionControl {
   readonly flight: Flight
   /** Number of streams at the receiver, if there is only one and it has reported that. */
   streamsAtReceiver = 1
+  /** Some receiver's application blocks its event loop. More packets would only bury the heartbeats in its socket. */
+  hasBusyReader = false
   readonly #options: CongestionControlOptions
   readonly #packets: SentPackets
   readonly #packetBytes: number
@@ -257,11 +261,11 @@ export class CongestionControl {
 
   /** After how long an answer is overdue. */
   get #overdueMs(): number {
-    const { delayMs } = this.path.estimate
-    if (!this.#options.isTrusting) return Number.POSITIVE_INFINITY
-    if (delayMs > 0) return OVERDUE_DELAYS * delayMs + OVERDUE_MS
-    // Streams that begin together overflow a slow port, which then drops their requests.
-    return this.#streams === 1 ? FIRST_OVERDUE_MS : Number.POSITIVE_INFINITY
+    const { delayMs, stallMs } = this.path.estimate
+    if (!this.#options.isTrusting || this.hasBusyReader) return Number.POSITIVE_INFINITY
+    // Several streams overflow a port, which then drops their requests. Going on would add to that.
+    if (delayMs === 0) return this.#streams === 1 ? FIRST_OVERDUE_MS : Number.POSITIVE_INFINITY
+    return OVERDUE_DELAYS * delayMs + (this.#streams > 1 && stallMs < OVERDUE_MS ? SHARED_OVERDUE_MS : OVERDUE_MS)
   }
 
   /** The rate that the stream keeps while a receiver is silent. */

@@ -1,7 +1,7 @@
 import type { Controller, Round } from './controller.js'
 import { ForeignDelay } from './foreign-delay.js'
 import { type PathEstimate, STALL_MS_MAX } from './path-estimate.js'
-import { Policer } from './policer.js'
+import { PolicerLimit } from './policer-limit.js'
 import { RandomLoss } from './random-loss.js'
 
 /** The smallest window of all streams together, and the smallest one of a single stream among many. */
@@ -20,6 +20,8 @@ const CLAIM = 0.3
 const FOREIGN_MS_MAX = 150
 /** Packets stay in order, so one that jitter delays holds up the next ones. So many times the jitter is no queue. */
 const JITTERS = 6
+/** The jitter that the bursts of several streams cause on any link. */
+const SHARED_JITTER_MS = 0.3
 /** The part of the window that is left after a loss from congestion (RFC 9438), and the least after any round. */
 const AFTER_LOSS = 0.7
 const DECREASE_MAX = 0.5
@@ -43,16 +45,16 @@ export class DelayController implements Controller {
   readonly #estimate: PathEstimate
   readonly #foreign = new ForeignDelay()
   readonly #randomLoss = new RandomLoss()
-  readonly #policer = new Policer()
+  readonly #policer = new PolicerLimit()
   /** The window and the goodput at which congestion last lost packets; 0: it never did. */
   #peakBytes = 0
   #peakBytesPerMs = 0
   #isStarting = true
   /** The next round still shows the window before the last decrease. */
   #isRecovering = false
-  /** Of the last round. */
+  /** In the last round. */
   #hadQueue = false
-  #wasLimited = false
+  #wasLong = false
 
   constructor(initialBytes: number, packetBytes: number, estimate: PathEstimate) {
     this.windowBytes = initialBytes
@@ -82,7 +84,7 @@ export class DelayController implements Controller {
     let bytes = this.windowBytes
     if (isOverflow) bytes = this.#afterLoss(round)
     else if (round.wasLimited) bytes = this.#afterDelay(round, isRecovering)
-    // Behind a policer nothing stops the window, which would flood the path once the policer has gone.
+    // Under the limit for a policer, nothing else stops the window. It would flood the path once the policer has gone.
     const usableBytes = Math.min(bytesMax, 2 * this.bytesPerMsMax * Math.max(NOISE_MS, this.#estimate.delayMs))
     this.windowBytes = Math.max(bytesMin, Math.min(bytes, usableBytes))
     return isOverflow
@@ -108,11 +110,10 @@ export class DelayController implements Controller {
 
   #judgeDelay(round: Round): void {
     this.#foreign.endRound(round, this.#estimate)
-    // The only sender has not filled a queue if it had not even filled its window when the round began.
-    const wasLight = round.streams === 1 && !(round.wasLimited && this.#wasLimited)
+    // The only sender has caused no queue while nothing held it back.
+    const wasLight = round.streams === 1 && round.hasRested
     const addedMs = round.leastDelayMs - this.#estimate.leastMs - this.#foreign.ms
     if (wasLight && addedMs > QUEUE_MS) this.#foreign.accept(round.leastDelayMs, this.#estimate)
-    this.#wasLimited = round.wasLimited
   }
 
   /** Whether congestion has lost packets. Without a queue, a single packet is no sign of it. */
@@ -125,10 +126,10 @@ export class DelayController implements Controller {
     const isExcessive = lost > this.#randomLoss.lostMax(sent, isAlone) + (hasQueue ? 0 : 1)
     this.#randomLoss.add(sent, lost, isCalm)
     this.#hadQueue = hasQueue
-    return isExcessive && !isRecovering && !isCalm
+    return isExcessive && !isRecovering && !(isCalm && isAlone)
   }
 
-  /** A short queue overflows without a delay that could be measured. But the link is not full if the rate has fallen. */
+  /** A short queue overflows without a measurable delay. But the link is not full if the rate has fallen. */
   #hasBackedOff(round: Round): boolean {
     if (this.windowBytes >= BACKED_OFF * this.#peakBytes) return false
     return goodputOf(round) < BACKED_OFF * this.#peakBytesPerMs || this.windowBytes <= 2 * this.#bytesMin(round)
@@ -149,11 +150,14 @@ export class DelayController implements Controller {
     // The queue must last as long as processes stall, or the link runs dry.
     const excessMs = queueMs - Math.max(targetMs, stallMs) * this.#toleranceOf(round)
     const foreign = this.#foreign
+    // A small window has few requests in each round, so a single stall can make the whole round seem long.
+    const isDoubtful = !this.#wasLong && round.streams > 1 && round.jitterMs > NOISE_MS
+    this.#wasLong = excessMs > 0
     if (excessMs <= 0) {
       foreign.settle()
       return bytes + this.#increase(round, queueMs, targetMs)
     }
-    if (isRecovering) return bytes
+    if (isRecovering || isDoubtful) return bytes
     const isInVain = foreign.isInVain(round, bytes)
     if (!isInVain && bytes > this.#bytesMin(round)) return this.#decrease(Math.min(0.9, 1 - excessMs / delayMs))
     const { yieldedBytes } = foreign
@@ -171,7 +175,7 @@ export class DelayController implements Controller {
 
   /** The delay that jitter explains. Packets and the bursts of other streams make a queue zigzag too. */
   #slackMs({ streams, jitterMs, bytesPerMs }: Round): number {
-    const netMs = streams > 1 ? 0 : jitterMs - this.#packetBytes / 2 / bytesPerMs
+    const netMs = jitterMs - (streams * this.#packetBytes) / 2 / bytesPerMs - (streams > 1 ? SHARED_JITTER_MS : 0)
     return Math.max(0, JITTERS * netMs - this.#foreign.ms)
   }
 
@@ -183,14 +187,15 @@ export class DelayController implements Controller {
     return Math.max(isBusy ? STALL_MS_MAX : QUEUE_MS - foreignMs, 2 * NOISE_MS, leastMs / 4, claimMs)
   }
 
-  /** All streams together add a packet, like one TCP flow. They add more while the queue is short, except near a loss. */
-  #increase({ streams, sentBytes }: Round, queueMs: number, targetMs: number): number {
+  /** All streams together add a packet, like one TCP flow. A short queue allows more, except near a loss. */
+  #increase({ streams, sentBytes, hasRested }: Round, queueMs: number, targetMs: number): number {
     const bytes = this.windowBytes
     let fastBytes = 0
     const shortMs = Math.max(targetMs - QUEUE_MS / 2, Math.max(targetMs, this.#excusedMs) / 2)
-    if (this.#isStarting && queueMs < Math.min(shortMs, QUEUE_MS / 2)) fastBytes = sentBytes
+    if (this.#isStarting && queueMs < Math.min(shortMs, QUEUE_MS / 2)) fastBytes = hasRested ? sentBytes : bytes
     else if (queueMs < shortMs) fastBytes = bytes / (queueMs <= NOISE_MS ? 4 : 8)
-    if (this.#peakBytes > 0) {
+    // On a lossy path, the last loss says little about the link.
+    if (this.#peakBytes > 0 && (streams > 1 || this.#randomLoss.rate <= LOSSY)) {
       const creepBytes = bytes * Math.max(CREEP_MIN, this.#estimate.delayMs / CREEP_MS)
       fastBytes = Math.min(fastBytes, Math.max(creepBytes, Math.abs(bytes - this.#peakBytes) / 4))
     }

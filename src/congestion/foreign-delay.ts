@@ -24,7 +24,7 @@ export class ForeignDelay {
   ms = 0
   /** The window before the sender began to back off; 0: the delay is not too long. */
   yieldedBytes = 0
-  /** The highest rate since then. */
+  /** The rate at that time. */
   #yieldedBytesPerMs = 0
   #smoothedMs = 0
   /** The part of the lifetime that is left. */
@@ -40,7 +40,7 @@ export class ForeignDelay {
   /** The delay of that round is too long. Returns whether backing off has lowered the rate instead. */
   isInVain({ bytesPerMs, streams, knowsAllStreams }: Round, windowBytes: number): boolean {
     this.yieldedBytes = Math.max(this.yieldedBytes, windowBytes)
-    this.#yieldedBytesPerMs = Math.max(this.#yieldedBytesPerMs, bytesPerMs)
+    this.#yieldedBytesPerMs ||= bytesPerMs
     const hasSlowed =
       knowsAllStreams && bytesPerMs < (streams === 1 ? VAIN_RATE : VAIN_SHARED_RATE) * this.#yieldedBytesPerMs
     return hasSlowed && windowBytes < VAIN_WINDOW * this.yieldedBytes

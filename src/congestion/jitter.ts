@@ -1,6 +1,6 @@
 /** One sample moves the estimate by at most as much as this many times the estimate, plus OUTLIER_MS, would. */
 const OUTLIER = 3
-const OUTLIER_MS = 0.5
+const OUTLIER_MS = 2
 
 /**
  * Measures by how much the round trips to each receiver zigzag: how far one lies outside of the range between its two
@@ -31,6 +31,6 @@ export class Jitter {
     if (Number.isNaN(firstMs)) return
     const meanMs = this.#meansMs[receiver]
     const outsideMs = Math.max(0, middleMs - Math.max(firstMs, ms), Math.min(firstMs, ms) - middleMs)
-    this.#meansMs[receiver] += (Math.min(outsideMs, OUTLIER * meanMs + OUTLIER_MS) - meanMs) / 32
+    this.#meansMs[receiver] += (Math.min(outsideMs, OUTLIER * meanMs + OUTLIER_MS) - meanMs) / 16
   }
 }

@@ -181,6 +181,8 @@ export class SendStream {
   noteBusy(rank: number, isBusy: boolean): void {
     if (isBusy) this.#busy.add(rank)
     else if (this.hasBusy) this.#busy.delete(rank)
+    const { congestion } = this.throttle
+    if (congestion !== null) congestion.hasBusyReader = this.hasBusy
   }
 
   /** Whether most of what that member has not read has arrived. The rest is on its way, or behind a gap. */

@@ -68,7 +68,13 @@ class Link {
         if (this.#random.chance(this.loss / burstPackets)) lost += burstPackets
       path.estimate.measured(delayMs)
       const times = { stallMs, jitterMs, durationMs: trips * delayMs, bytesPerMs: bytes / delayMs }
-      const round = roundOf(trips * bytes, delayMs, { isBusy, lost: Math.min(lost, sent), wasLimited, ...times })
+      const round = roundOf(trips * bytes, delayMs, {
+        isBusy,
+        lost: Math.min(lost, sent),
+        wasLimited,
+        hasRested: !wasLimited,
+        ...times,
+      })
       path.endRound(round, BYTES_MAX)
       sums.share += rate / bytesPerMs / rounds
       sums.delayMs += delayMs / rounds

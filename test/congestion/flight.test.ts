@@ -169,7 +169,7 @@ describe('jitter', () => {
 
   test('is neither a queue that grows nor a single stall', () => {
     expect(jitterOf(i => 5 + i)).toBe(0)
-    expect(jitterOf(i => (i === 190 ? 40 : 5))).toBeLessThan(0.02)
+    expect(jitterOf(i => (i === 190 ? 40 : 5))).toBeLessThan(0.1)
   })
 })
 

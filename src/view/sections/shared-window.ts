@@ -3,7 +3,7 @@ import type { SendWindow } from '../../multicast/send-window.js'
 import { distance, later, plus } from '../../wire/seqno.js'
 
 /**
- * The first window without congestion control. Many senders may begin at once, and none of them knows of the others
+ * The least first window. Many senders may begin at once, and none of them knows of the others
  * yet.
  */
 const INITIAL_PACKETS = 8
@@ -19,7 +19,8 @@ interface Stream {
  * Divides the receive buffers among the members that are sending, rather than among all members.
  *
  * Receivers do not know a sender's window, so the sender requests a report after each quarter of it. The same requests
- * show who is active. A window begins at what all members may use at once, and grows by the bytes that are read, up to its share.
+ * show who is active. A window begins at what all members may use at once, and grows by the
+ * bytes that are read, up to its share.
  */
 export class SharedWindow {
   readonly #flow: FlowControl

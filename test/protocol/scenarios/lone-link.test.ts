@@ -144,7 +144,8 @@ describe('one path of two (C26)', () => {
     const before = viewsOf(a).length
     story.run(20_000)
     expect(viewsOf(a)).toHaveLength(before)
-    expect(a.log.filter(line => line.includes('blocked')).at(-1)).toMatch(/^unblocked/)
+    expect(a.log.findLast(line => line.includes('blocked')) ?? 'never blocked').not.toMatch(/^blocked/)
+    expect(a.fill()).toBeGreaterThan(0)
     story.heal()
     story.untilOne('a', 'b', 'c')
     expect(story.faults).toEqual([])

@@ -73,8 +73,8 @@ export const congestionMutants = [
   {
     name: 'congestion: lets long stalls excuse a full port',
     file: 'src/congestion/delay-controller.ts',
-    find: 'Math.min(this.stallMs, QUEUE_MS)',
-    replace: 'this.stallMs',
+    find: 'Math.min(stallMs, QUEUE_MS)',
+    replace: 'stallMs',
     tests: ['test/congestion/delay-controller.test.ts'],
   },
   {
@@ -128,7 +128,7 @@ export const congestionMutants = [
   },
   {
     name: 'congestion: floods a policer',
-    file: 'src/congestion/policer.ts',
+    file: 'src/congestion/policer-limit.ts',
     find: 'this.#evidence < 1',
     replace: 'true',
     tests: ['test/congestion/delay-controller.test.ts'],

@@ -25,7 +25,7 @@ const NONE = Number.POSITIVE_INFINITY
  * even the smallest window can be many times too fast. Under lasting heavy loss, the sender limits itself to the rate
  * that has arrived. It raises the limit in growing steps until packets are lost again, or the policer is gone.
  */
-export class Policer {
+export class PolicerLimit {
   /** The limit; infinite: there is no sign of a policer. */
   bytesPerMs = NONE
   #interval = { sent: 0, lost: 0, bytes: 0, ms: 0, hasRested: false }
