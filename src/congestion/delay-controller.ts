@@ -49,6 +49,9 @@ export class DelayController implements Controller {
   /** The window and the goodput at which congestion last lost packets; 0: it never did. */
   #peakBytes = 0
   #peakBytesPerMs = 0
+  /** The packets of that round. */
+  #peakSent = 0
+  #peakLost = 0
   #isStarting = true
   /** The next round still shows the window before the last decrease. */
   #isRecovering = false
@@ -138,6 +141,8 @@ export class DelayController implements Controller {
   #afterLoss(round: Round): number {
     this.#peakBytes = this.windowBytes
     this.#peakBytesPerMs = goodputOf(round)
+    this.#peakSent = round.sent
+    this.#peakLost = round.lost
     return this.#decrease(Math.min(AFTER_LOSS, 1 - round.lost / round.sent))
   }
 
@@ -175,7 +180,8 @@ export class DelayController implements Controller {
 
   /** The delay that jitter explains. Packets and the bursts of other streams make a queue zigzag too. */
   #slackMs({ streams, jitterMs, bytesPerMs }: Round): number {
-    const netMs = jitterMs - (streams * this.#packetBytes) / 2 / bytesPerMs - (streams > 1 ? SHARED_JITTER_MS : 0)
+    const netMs =
+      jitterMs - (Math.max(1, streams / 2) * this.#packetBytes) / bytesPerMs - (streams > 1 ? SHARED_JITTER_MS : 0)
     return Math.max(0, JITTERS * netMs - this.#foreign.ms)
   }
 
@@ -194,8 +200,8 @@ export class DelayController implements Controller {
     const shortMs = Math.max(targetMs - QUEUE_MS / 2, Math.max(targetMs, this.#excusedMs) / 2)
     if (this.#isStarting && queueMs < Math.min(shortMs, QUEUE_MS / 2)) fastBytes = hasRested ? sentBytes : bytes
     else if (queueMs < shortMs) fastBytes = bytes / (queueMs <= NOISE_MS ? 4 : 8)
-    // On a lossy path, the last loss says little about the link.
-    if (this.#peakBytes > 0 && (streams > 1 || this.#randomLoss.rate <= LOSSY)) {
+    // What was lost before the sender knew the path's loss rate may have been random after all.
+    if (this.#peakLost > this.#randomLoss.lostMax(this.#peakSent, streams === 1)) {
       const creepBytes = bytes * Math.max(CREEP_MIN, this.#estimate.delayMs / CREEP_MS)
       fastBytes = Math.min(fastBytes, Math.max(creepBytes, Math.abs(bytes - this.#peakBytes) / 4))
     }

@@ -94,8 +94,8 @@ describe('a member that stands still for 100 ms again and again', () => {
     const story = new Story({ config: { rules: { ...RULES, slowMs: 1_000 } } })
     const [a, , c] = story.group('a', 'b', 'c')
     a.post(10_000, 100)
-    // The time for which the sender only paces its packets does not count, so the exclusion takes 1.6 to 2.3 s.
-    for (let i = 0; i < 25 && c.exclusions.length === 0; i++) {
+    // The time for which the sender only paces its packets does not count, so the exclusion takes 1.6 to 2.5 s.
+    for (let i = 0; i < 30 && c.exclusions.length === 0; i++) {
       c.isReading = !isBusy
       story.run(1)
       c.pausedUntilMs = story.nowMs + 100
