@@ -143,7 +143,8 @@ export class DelayController implements Controller {
     this.#peakBytesPerMs = goodputOf(round)
     this.#peakSent = round.sent
     this.#peakLost = round.lost
-    return this.#decrease(Math.min(AFTER_LOSS, 1 - round.lost / round.sent))
+    const mayBeBurst = round.streams === 1 && this.#randomLoss.isBursty
+    return this.#decrease(mayBeBurst ? AFTER_LOSS : Math.min(AFTER_LOSS, 1 - round.lost / round.sent))
   }
 
   /** The window after a round that used all of it, and lost no more than usual. */
@@ -200,12 +201,17 @@ export class DelayController implements Controller {
     const shortMs = Math.max(targetMs - QUEUE_MS / 2, Math.max(targetMs, this.#excusedMs) / 2)
     if (this.#isStarting && queueMs < Math.min(shortMs, QUEUE_MS / 2)) fastBytes = hasRested ? sentBytes : bytes
     else if (queueMs < shortMs) fastBytes = bytes / (queueMs <= NOISE_MS ? 4 : 8)
-    // What was lost before the sender knew the path's loss rate may have been random after all.
-    if (this.#peakLost > this.#randomLoss.lostMax(this.#peakSent, streams === 1)) {
+    if (this.#isPeakReal(streams === 1)) {
       const creepBytes = bytes * Math.max(CREEP_MIN, this.#estimate.delayMs / CREEP_MS)
       fastBytes = Math.min(fastBytes, Math.max(creepBytes, Math.abs(bytes - this.#peakBytes) / 4))
     }
     return Math.max(this.#packetBytes / streams, fastBytes)
+  }
+
+  /** The last loss may have been a long random burst, or have come before the sender knew the path's loss rate. */
+  #isPeakReal(isAlone: boolean): boolean {
+    const loss = this.#randomLoss
+    return !(isAlone && loss.rate > LOSSY && loss.isBursty) && this.#peakLost > loss.lostMax(this.#peakSent, isAlone)
   }
 
   #decrease(factor: number): number {

@@ -1,7 +1,7 @@
 import type { Round } from './controller.js'
 
 /** Loss is judged over so many packets. */
-const INTERVAL_PACKETS = 128
+const INTERVAL_PACKETS = 96
 /** Intervals in a row that lose more than HEAVY show a policer once their loss rates add up to 1. */
 const HEAVY = 0.2
 /** No path loses so much at random. */

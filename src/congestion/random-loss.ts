@@ -10,6 +10,8 @@ const PRIOR_PACKETS = 50
 const FADING = 0.035
 /** The length of bursts rests on about so many lost packets. */
 const BURST_MEMORY_PACKETS = 30
+/** Independent losses do not look like longer bursts. */
+const BURSTY_PACKETS = 3
 
 class LossRate {
   #sent = PRIOR_PACKETS
@@ -49,6 +51,10 @@ export class RandomLoss {
   /** The share of the packets that are lost at random. */
   get rate(): number {
     return Math.min(RANDOM_MAX, this.#calm.value, this.#overall.value)
+  }
+
+  get isBursty(): boolean {
+    return this.#burstPackets > BURSTY_PACKETS
   }
 
   /**

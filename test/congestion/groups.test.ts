@@ -107,14 +107,16 @@ test.runIf(FULL)('one NACK serves a large group when the port of a busy sender l
   flood(groups[3])
   await lan.sim.run(100)
   const total = (counter: 'nacksSent' | 'repairsSent') => groups.reduce((sum, each) => sum + each.stats()[counter], 0)
-  for (let i = 0; i < 5; i++) {
+  // Now and then all members draw the same wait, so it takes many losses to see the mean.
+  const losses = 15
+  for (let i = 0; i < losses; i++) {
     const end = lan.sim.impair({ loss: 1 }, { from: 'm3' })
     await lan.sim.run(1.5)
     end()
-    await lan.sim.run(40)
+    await lan.sim.run(25)
   }
   expect(total('repairsSent')).toBeGreaterThan(10)
-  expect(total('nacksSent') / 5).toBeLessThan(groups.length / 3)
+  expect(total('nacksSent') / losses).toBeLessThan(groups.length / 3)
 })
 
 test.runIf(FULL)('a member that was deaf for a while is not buried under its repairs', async () => {
