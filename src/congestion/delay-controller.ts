@@ -143,7 +143,7 @@ export class DelayController implements Controller {
     this.#peakBytesPerMs = goodputOf(round)
     this.#peakSent = round.sent
     this.#peakLost = round.lost
-    const mayBeBurst = round.streams === 1 && this.#randomLoss.isBursty
+    const mayBeBurst = this.#mayBeBurst(round.streams === 1)
     return this.#decrease(mayBeBurst ? AFTER_LOSS : Math.min(AFTER_LOSS, 1 - round.lost / round.sent))
   }
 
@@ -210,8 +210,11 @@ export class DelayController implements Controller {
 
   /** The last loss may have been a long random burst, or have come before the sender knew the path's loss rate. */
   #isPeakReal(isAlone: boolean): boolean {
-    const loss = this.#randomLoss
-    return !(isAlone && loss.rate > LOSSY && loss.isBursty) && this.#peakLost > loss.lostMax(this.#peakSent, isAlone)
+    return !this.#mayBeBurst(isAlone) && this.#peakLost > this.#randomLoss.lostMax(this.#peakSent, isAlone)
+  }
+
+  #mayBeBurst(isAlone: boolean): boolean {
+    return isAlone && this.#randomLoss.rate > LOSSY && this.#randomLoss.isBursty
   }
 
   #decrease(factor: number): number {

@@ -32,7 +32,8 @@ export class PolicerLimit {
   #evidence = 0
   /** The rate that arrived when the policer was found. */
   #foundBytesPerMs = 0
-  #step = 0
+  #step = STEP_MIN
+  #hasRisen = false
 
   /** @param isWindowSmall  a smaller window cannot end the loss */
   endRound({ sent, lost, sentBytes, durationMs, hasRested }: Round, isWindowSmall: boolean): void {
@@ -61,6 +62,7 @@ export class PolicerLimit {
     if (lossRate <= LIGHT) {
       this.bytesPerMs = bytesPerMs > UNUSED * sentBytesPerMs ? NONE : bytesPerMs * (1 + this.#step)
       this.#step = Math.min(2 * this.#step, STEP_MAX)
+      this.#hasRisen = true
     } else if (lossRate < EXCESSIVE && bytesPerMs < DISPROVED * this.#foundBytesPerMs) this.bytesPerMs = NONE
     else {
       this.#lower(lossRate, bytesPerMs)
@@ -71,6 +73,8 @@ export class PolicerLimit {
   /** Heavy loss also loses reports, and the waits for them make the rate seem too low. So the limit rises faster. */
   #lower(lossRate: number, bytesPerMs: number): void {
     this.bytesPerMs = Math.max(BYTES_PER_MS_MIN, bytesPerMs * (1 - lossRate))
-    this.#step = Math.max(STEP_MIN, lossRate ** 2 / 2)
+    // Until the limit has risen, a loss may still be that of the packets before it.
+    this.#step = Math.max(this.#hasRisen ? STEP_MIN : this.#step, lossRate ** 2 / 2)
+    this.#hasRisen = false
   }
 }

@@ -36,6 +36,9 @@ function listen({ groups }: Cluster, names = NAMES): Record<string, string[]> {
 const flood = ({ groups }: Cluster, name: string, count = 600) =>
   Promise.all(Array.from({ length: count }, () => groups[name].channel('c').send('x'.repeat(1_000))))
 
+/** More messages than the flow-control window holds. */
+const BEYOND_WINDOW = 2_500
+
 describe('votes', () => {
   test.runIf(FULL)('only so many members vote, and every member has a quorum and knows the leader', async () => {
     const cluster = await largeGroup()
@@ -245,7 +248,7 @@ describe('reports', () => {
     const cluster = await largeGroup()
     listen(cluster)
     for (const name of 'el') cluster.sim.cut('i', name)
-    await cluster.sim.until(flood(cluster, 'e'))
+    await cluster.sim.until(flood(cluster, 'e', BEYOND_WINDOW))
     expect(namesAt(cluster, 'a')).toBe('abcdefghjkl')
   })
 
@@ -261,7 +264,7 @@ describe('reports', () => {
     cluster.groups.f.channel('c')
     const blamed: unknown[] = []
     cluster.groups.j.on('blocked', (_, waiting) => blamed.push(waiting))
-    await cluster.sim.until(flood(cluster, 'j'))
+    await cluster.sim.until(flood(cluster, 'j', BEYOND_WINDOW))
     expect(blamed[0]).toEqual(named)
     expect(NAMES.filter(name => cluster.groups[name].stats().exclusions > 0)).toEqual(['f'])
   })
