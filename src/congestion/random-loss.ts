@@ -11,7 +11,7 @@ const FADING = 0.035
 /** The length of bursts rests on about so many lost packets. */
 const BURST_MEMORY_PACKETS = 30
 /** Independent losses do not look like longer bursts. */
-const BURSTY_PACKETS = 7
+const BURSTY_PACKETS = 5
 
 class LossRate {
   #sent = PRIOR_PACKETS

@@ -126,6 +126,8 @@ describe('the congestion window', () => {
     const link = new Link({ bytesPerMs: 125_000, queueBytes: 32_768, loss: 0.1 })
     link.settled()
     link.loss = 0
+    // The estimate of random loss fades over some hundred rounds.
+    link.run(300)
     expect(link.settled().dropped).toBeLessThan(0.03)
   })
 
