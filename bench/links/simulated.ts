@@ -86,8 +86,8 @@ export async function simulateLinks(scenario: LinkScenario, options: SimulatedLi
 }
 
 /** The options of `join` that a scenario needs, and that another build lacks. */
-export function optionsLacking(scenario: LinkScenario, { lacks }: Release): string[] {
-  return Object.keys(optionsOf(scenario, 0)).filter(name => lacks?.has(name))
+export function optionsLacking(scenario: LinkScenario, release: Release): string[] {
+  return Object.keys(optionsOf(scenario, 0)).filter(name => release.lacks?.has(name))
 }
 
 function optionsOf(scenario: LinkScenario, rank: number): JoinOptions & { name: string } {
