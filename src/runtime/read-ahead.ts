@@ -13,6 +13,7 @@ import type { SendManager } from './send-manager.js'
  * those that a call waits for, each have a separate allowance of that size.
  */
 const WINDOWS_MAX = 4
+const ALLOWANCES = 3
 /**
  * After how long without progress more bytes may count. Progress is an event that was read, or a message that was
  * accepted.
@@ -164,8 +165,16 @@ export class ReadAhead {
   }
 
   #allowMore(): void {
-    const bytesMax = Math.max(WINDOWS_MAX * this.#context.options.windowBytesMax, 2 * this.#windowsBytes)
-    this.#allowedBytes = Math.min(2 * this.#allowedBytes, bytesMax)
+    this.#allowedBytes = Math.min(2 * this.#allowedBytes, this.#allowedBytesMax)
+  }
+
+  get #allowedBytesMax(): number {
+    return Math.max(WINDOWS_MAX * this.#context.options.windowBytesMax, 2 * this.#windowsBytes)
+  }
+
+  /** The most that this member reads ahead, in all allowances together. */
+  get bytesMax(): number {
+    return ALLOWANCES * this.#allowedBytesMax
   }
 
   #watchCalls(): void {

@@ -100,6 +100,11 @@ export class ServiceChannel {
     return this.#readAhead.during(call)
   }
 
+  /** See `ReadAhead.bytesMax`. */
+  get readAheadBytesMax(): number {
+    return this.#readAhead.bytesMax
+  }
+
   /** These messages are processed, so their sender's window can open. */
   consume(delivery: Delivery): void {
     this.#readAhead.consume(delivery)

@@ -222,6 +222,25 @@ test('messages that wait for the state hold no window closed up to the limit (C1
   await sim.runUntil(() => b.lines.length === sent)
 })
 
+test("a joiner without room for messages does not deadlock with a provider's loop that awaits its sends", async () => {
+  const state = { snapshot: () => 'state', restore: async chunks => void (await chunks.next()) }
+  const limits = { ...SMALL_WINDOW, heldBytesMax: 0 }
+  const a = await sim.join('orders', { name: 'a', state, limits })
+  const chunks = (3 * limits.windowBytesMax) / 1_000
+  let sent = 0
+  const loop = async () => {
+    for await (const event of a) {
+      if (event.type !== 'message' || event.text() !== 'begin') continue
+      while (a.view.members.length < 2) await sim.sleep(1)
+      for (; sent < chunks; sent++) await a.send('x'.repeat(1_000))
+    }
+  }
+  void loop()
+  await a.send('begin')
+  await sim.join('orders', { name: 'b', state, limits })
+  expect(sent).toBeGreaterThanOrEqual(chunks)
+})
+
 describe('a joiner gets the state in spite of changes of the view', () => {
   /** Makes `restore` wait after the last part has arrived. */
   function slowly(journal: Journal): () => void {

@@ -29,6 +29,8 @@ interface Incoming {
   readonly inbox: Inbox<Buffer>
   /** The sender is gone, or this member is. */
   isLost: boolean
+  /** A part is here, so the sender has taken its snapshot. */
+  isTaken: boolean
   /** The application has received a part. */
   isBegun: boolean
   /** All parts are here, so the sender is no longer needed. */
@@ -122,14 +124,16 @@ export class SnapshotTransfer implements Transfer {
   /** Keeps events that follow a state which has not arrived. Returns false if there is none. */
   hold(batch: readonly DeliveredEvent[]): boolean {
     if (this.#incoming === null) return false
+    const { heldBytesMax } = this.#context.options
+    // The snapshot waits for the provider's loop, which may await a send. So this member must not close the windows
+    // before the provider's own read-ahead has ended.
+    const bytesMax = this.#incoming.isTaken ? heldBytesMax : Math.max(heldBytesMax, this.#channel.readAheadBytesMax)
     for (const event of batch) {
       // The sequence begins with a view.
       if (event.type === 'view' && this.#held.every(isTold)) this.#held.unshift(event)
       else this.#held.push(event)
       // Beyond the bound the messages keep the senders' windows closed, because this member could never catch up.
-      if (event instanceof Delivery && this.#heldBytes < this.#context.options.heldBytesMax) {
-        this.#heldBytes += this.#channel.setAside(event)
-      }
+      if (event instanceof Delivery && this.#heldBytes < bytesMax) this.#heldBytes += this.#channel.setAside(event)
     }
     return true
   }
@@ -152,6 +156,7 @@ export class SnapshotTransfer implements Transfer {
 
   #take(part: Delivery, incoming: Incoming): void {
     const messages = part.messages().map(({ data }) => data)
+    incoming.isTaken = true
     incoming.isWhole ||= messages.some(data => data[0] === END)
     incoming.inbox.add(messages, () => this.#channel.consume(part))
   }
@@ -224,6 +229,7 @@ export class SnapshotTransfer implements Transfer {
       from,
       inbox: new Inbox(),
       isLost: false,
+      isTaken: false,
       isBegun: false,
       isWhole: false,
     }

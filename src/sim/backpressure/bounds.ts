@@ -18,7 +18,11 @@ export function unreadBytesMax(plan: BackpressurePlan, name: string, members: nu
   const sharedBytes = plan.votersMax === undefined ? windowsBytes : SHARED_WINDOW_BYTES
   const readsAhead = readers.some(reader => reader.name === name) && !passive.includes(name)
   // Its own messages, and those that are in the way of a call, may each fill the allowance once more.
-  const aheadBytes = readsAhead ? 3 * Math.max(readAheadBytes(plan), 2 * sharedBytes) + excessBytes : 0
+  const allowancesBytes = 3 * Math.max(readAheadBytes(plan), 2 * sharedBytes) + excessBytes
+  // A joiner keeps as much while the snapshot waits for a reader.
+  const awaitsReader =
+    plan.hasState && !plan.founders.includes(name) && readers.some(({ stream }) => stream === 'group')
+  const aheadBytes = readsAhead || awaitsReader ? allowancesBytes : 0
   // Two windows of each sender: of this view, and of earlier ones. `heldBytesMax` is for a joiner, and for former
   // members.
   return 2 * (windowsBytes + excessBytes) + directBytes + aheadBytes + limits.heldBytesMax
