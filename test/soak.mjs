@@ -5,7 +5,7 @@ import { Argument, program } from 'commander'
 import { createViteServer } from 'vitest/node'
 import { WORKLOADS } from '../build/src/cli/sim.js'
 
-/** The flags of `tutti sim` for each variant of a workload. */
+/** The flags of `tutti sim` for each variant of a workload. `releaseDir` replaces the value of `--release`. */
 const VARIANTS = {
   '': [],
   congested: ['--congested'],
@@ -16,8 +16,10 @@ const VARIANTS = {
   servers: ['--servers', '3', '--no-logs'],
   seats: ['--servers', '3', '--logs'],
   everything: ['--servers', '3', '--logs', '--voters-max', '3', '--sealed', '--congested'],
-  mixed: ['--release'],
-  'mixed-seats': ['--servers', '3', '--logs', '--release'],
+  mixed: ['--release', 'newest'],
+  'mixed-seats': ['--servers', '3', '--logs', '--release', 'newest'],
+  'mixed-0.2': ['--release', '0.2'],
+  'mixed-seats-0.2': ['--servers', '3', '--logs', '--release', '0.2'],
 }
 
 /** Byzantine groups have neither followers nor `servers`, and the members of `recovery` always keep logs. */
@@ -30,18 +32,18 @@ const sim =
   (workload, variant) =>
   async ({ seed, seeds }) => {
     const count = (variant === '' ? 2_000 : 500) / (workload === 'backpressure' ? 4 : 1)
-    const flags = VARIANTS[variant]
-    const release = flags.at(-1) === '--release' ? [await previousRelease()] : []
+    const flags = [...VARIANTS[variant]]
+    if (flags.at(-2) === '--release') flags.push(await releaseDir(flags.pop()))
     const run = ['--workload', workload, '--seed', seed, '--seeds', seeds ?? String(count)]
-    return ['dist/src/cli/main.js', 'sim', ...run, ...flags, ...release]
+    return ['dist/src/cli/main.js', 'sim', ...run, ...flags]
   }
 
-/** Builds the previous release from the git history, and returns its directory. */
-async function previousRelease() {
+/** Builds the newest release or 0.2 from the git history, and returns its directory. */
+async function releaseDir(name) {
   const server = await createViteServer({ configFile: false, server: { middlewareMode: true, ws: false, watch: null } })
   try {
-    const { buildRelease, RELEASES } = await server.ssrLoadModule(join(import.meta.dirname, 'compat/release.ts'))
-    return buildRelease(RELEASES.at(-1))
+    const { buildRelease, RELEASES, V0_2 } = await server.ssrLoadModule(join(import.meta.dirname, 'compat/release.ts'))
+    return buildRelease({ newest: RELEASES.at(-1), 0.2: V0_2 }[name])
   } finally {
     await server.close()
   }

@@ -1,4 +1,5 @@
 import type { TuttiError } from '../errors.js'
+import { lacks } from './abilities.js'
 import type { Actor } from './actor.js'
 import type { Violation } from './checkers/index.js'
 import { unblocking } from './checkers/unblocking.js'
@@ -44,8 +45,8 @@ export class SimOperator {
    */
   get #mustWait(): boolean {
     const { options, processes } = this.#cluster
-    // An older member in a view switches the rules of recovery off.
-    if (options.release !== undefined) return true
+    // A member that lacks the rules of recovery switches them off in its view.
+    if (lacks(options.release, 'recovery')) return true
     // A schedule keeps a majority of the servers.
     if (options.servers !== undefined) return false
     const gone = this.#actors

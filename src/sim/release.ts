@@ -10,6 +10,7 @@ import { leader } from '../recipes/leader.js'
 import { lock } from '../recipes/lock.js'
 import { ReplicatedMap } from '../recipes/map.js'
 import { runOnce } from '../recipes/run-once.js'
+import { shards } from '../recipes/shards.js'
 import { transactions } from '../recipes/transactions.js'
 import type { JoinOptions } from '../runtime/join-options.js'
 import { checkOptions } from '../runtime/options.js'
@@ -22,6 +23,8 @@ export interface Release {
   readonly leader: typeof leader
   readonly runOnce: typeof runOnce
   /** @internal */
+  readonly shards?: typeof shards
+  /** @internal */
   readonly transactions?: typeof transactions
   /** @internal */
   readonly TopicBus?: typeof TopicBus
@@ -31,7 +34,7 @@ export interface Release {
   readonly checkOptions?: typeof checkOptions
   /**
    * @internal What the current release has and this build lacks: options of `join` and of `log`, methods of a group,
-   *   and recipes.
+   *   a map and a bus, and recipes.
    */
   readonly lacks?: ReadonlySet<string>
 }
@@ -42,6 +45,7 @@ export const THIS_RELEASE: Release = {
   lock,
   leader,
   runOnce,
+  shards,
   transactions,
   TopicBus,
   openChecked,
@@ -78,7 +82,11 @@ export async function loadRelease(dir: string): Promise<Release> {
 async function importBuild(dir: string): Promise<Build> {
   const pathOf = (name: string): string => resolve(dir, `dist/src/${name}.js`)
   const load = (path: string) => import(pathToFileURL(path).href)
-  if (existsSync(resolve(dir, 'dist/chunks'))) return (await load(pathOf('sim/release'))).exportBuild()
+  if (existsSync(resolve(dir, 'dist/chunks'))) {
+    // The `exportBuild` of 0.3 leaves out `shards`.
+    const { shards } = await load(pathOf('recipes/shards'))
+    return { shards, ...(await load(pathOf('sim/release'))).exportBuild() }
+  }
   const paths = [...MODULES.map(pathOf), ...LATER_MODULES.map(pathOf).filter(existsSync)]
   return Object.assign({}, ...(await Promise.all(paths.map(load))))
 }
@@ -96,6 +104,8 @@ async function abilitiesOf(build: Build): Promise<string[]> {
     ...(await known({ unknown: true })),
     ...(await known({ log: { unknown: true } })).map(name => `log.${name}`),
     ...membersOf(build.Group.prototype).map(name => `group.${name}`),
+    ...membersOf(build.ReplicatedMap.prototype).map(name => `map.${name}`),
+    ...membersOf(build.TopicBus?.prototype ?? null).map(name => `bus.${name}`),
     ...Object.keys(build),
   ]
 }

@@ -43,7 +43,7 @@ const rejected = (code: string, message: string): Line[] => [
   ['a', { type: 'reject', call: 1, code, message }],
 ]
 
-const refused = (change = {}): Line => ['z', { type: 'refused', isOld: true, hasLog: true, ...change }]
+const refused = (change = {}): Line => ['z', { type: 'refused', lacksEntries: true, hasLog: true, ...change }]
 
 /** Each line takes 100 ms, apart from those of a calm group. */
 function violationsOf(lines: readonly Line[]): string[] {
@@ -89,7 +89,7 @@ const BROKEN: [string, string, Line[]][] = [
   ['refusal', 'could not join', [...set(1, 'k'), refused(), ...count(2, 1)]],
   ['refusal', 'could not join', [...rejected('ERR_TUTTI_UNSUPPORTED', 'upgrade b'), refused()]],
   ['refusal', 'could not join', [...count(1, 1), refused({ hasLog: false })]],
-  ['refusal', 'could not join', [...count(1, 1), refused({ isOld: false })]],
+  ['refusal', 'could not join', [...count(1, 1), refused({ lacksEntries: false })]],
   ['no-errors', 'broken', rejected('ERR_TUTTI_STATE', 'broken')],
 ]
 

@@ -9,7 +9,7 @@ type Line = readonly [process: string, observation: ShardsObservation]
 type Seen = Extract<ShardsObservation, { type: 'view' }>
 
 const member = (name: string) => ({ name, incarnation: name, meta: { name } })
-const start = (name: string): Line => [name, { type: 'start', isOld: false, meta: { name } }]
+const start = (name: string): Line => [name, { type: 'start', lacksPresence: false, meta: { name } }]
 const work = (name: string, isOn = true): Line => [name, { type: 'work', isOn }]
 const view = (self: string, more: Partial<Seen> = {}): Line => [
   self,

@@ -19,7 +19,7 @@ function history() {
     const options = { pattern: '*', overflow: 'wait', highWaterMark: 2 } as const
     const result = { yields: [got(1, true), got(5), got(6)], dropped: 0, unreadMax: 2, isComplete: true }
     const subscription: SubscriptionRecord = { ...options, begin: 4, segment: 0, isStartCalm: true, ...result }
-    return { id, isOld: false, receipts, subscriptions: [subscription], life: 0, isFinal: true }
+    return { id, isPlain: false, receipts, subscriptions: [subscription], life: 0, isFinal: true }
   })
   const [subscription] = b.subscriptions
   return { calls, processes: [a, b], got, receipts: b.receipts, subscription, yields: subscription.yields }

@@ -1,4 +1,5 @@
 import { deferred } from '../../async.js'
+import { lacks } from '../abilities.js'
 import { SimCluster } from '../cluster/cluster.js'
 import { type ClusterOptions, checkClusterOptions, warnOfWorkloadOptions } from '../cluster/options.js'
 import { SeededRandom } from '../random.js'
@@ -18,8 +19,8 @@ const SETTLING_MS_MAX = 60_000
 /** More than the packets of a sender's ring, so that no fixed reserve suffices. */
 const MARATHON_CALLS = 2_200
 /**
- * The guarantees that an older release gives too. With one of its members in the view, protocols cannot overtake unread
- * messages.
+ * The guarantees that a release without parking gives too. With one of its members in the view, protocols cannot
+ * overtake unread messages.
  */
 const MIXED_GUARANTEES = ['write-order', 'handover', 'delivery']
 
@@ -30,7 +31,7 @@ const MIXED_GUARANTEES = ['write-order', 'handover', 'delivery']
 export function backpressureWorkload(options: ClusterOptions = {}): Workload {
   warnOfWorkloadOptions('backpressure', options)
   checkClusterOptions(options, ['group.call', 'transactions'])
-  const guarantees = options.release === undefined ? Object.keys(BACKPRESSURE_CHECKERS) : MIXED_GUARANTEES
+  const guarantees = lacks(options.release, 'parking') ? MIXED_GUARANTEES : Object.keys(BACKPRESSURE_CHECKERS)
   return { guarantees, run: seed => new BackpressureRun(seed, options).play(guarantees) }
 }
 

@@ -32,8 +32,8 @@ export class ChainHost implements Application {
   readonly name: string
   /** Whether a change of members has added this host. */
   isNewcomer = false
-  /** Whether its process runs an older release. */
-  isOld = false
+  /** Whether its process runs a release that cannot change the members. */
+  isOutdated = false
   /** Undefined while the member is down or joining. */
   group: Group | undefined
   replica: Replica<string, string> | undefined
@@ -72,13 +72,13 @@ export class ChainHost implements Application {
   run(process: HostProcess): this {
     const { list, isChanging, hasLogs, checkpointBytes, random } = this.#stage
     const { name } = this
-    // Only a log of this release tells a member that starts with a later list which one applies.
-    const mayKnow = this.isIn(list) && this.#hasJoined && (!isChanging || (hasLogs && !this.isOld))
+    // Only the log of a release with `reconfigure` tells a member that starts with a later list which one applies.
+    const mayKnow = this.isIn(list) && this.#hasJoined && (!isChanging || (hasLogs && !this.isOutdated))
     const members = mayKnow && list !== this.#list && random.chance(0.5) ? list : this.#list
     const firstStart = this.isNewcomer && !this.#hasJoined ? { firstStart: true } : {}
-    this.isOld = process.isOld && !this.#isLiar
-    // An older release does not know the option, and joins anyway.
-    const twin = this.#isTwin && !process.isOld ? { twin: true } : {}
+    this.isOutdated = process.lacks('reconfigure') && !this.#isLiar
+    // Such a release does not know the option, and joins anyway.
+    const twin = this.#isTwin && !process.lacks('reconfigure') ? { twin: true } : {}
     const options = {
       name,
       byzantine: { key: members[name], members, checkpointBytes, ...twin, ...firstStart },
@@ -116,7 +116,7 @@ export class ChainHost implements Application {
   /** Approves the list of the change that is under way. */
   approve(): void {
     const { list, isChanging } = this.#stage
-    if (isChanging && !this.isOld) this.#track(this.group?.reconfigure({ members: list }))
+    if (isChanging && !this.isOutdated) this.#track(this.group?.reconfigure({ members: list }))
   }
 
   readonly #lie = (group: string, options: JoinOptions, ports: Ports): Liar => {

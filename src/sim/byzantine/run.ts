@@ -1,10 +1,11 @@
 import { MEMBERS_MAX } from '../../byzantine/roster.js'
 import type { TuttiError } from '../../errors.js'
+import { lacks } from '../abilities.js'
 import type { Violation } from '../checkers/index.js'
 import { SimCluster } from '../cluster/cluster.js'
 import { type ClusterOptions, checkClusterOptions, warnOfWorkloadOptions } from '../cluster/options.js'
 import { SeededRandom } from '../random.js'
-import { THIS_RELEASE } from '../release.js'
+import { type Release, THIS_RELEASE } from '../release.js'
 import type { Simulation } from '../simulation.js'
 import { traceText } from '../trace.js'
 import type { Verdict, Workload } from '../workload.js'
@@ -162,6 +163,15 @@ class ByzantineRun implements ByzantineStage {
     return this.#all.at(-1)!
   }
 
+  get #mayBeOutdated(): boolean {
+    return lacks(this.#options.release, 'reconfigure')
+  }
+
+  /** What a new host must run. Undefined if either build will do, so that the cluster chooses. */
+  get #newcomerRelease(): Release | undefined {
+    return this.#mayBeOutdated ? THIS_RELEASE : undefined
+  }
+
   #faults(list: List): number {
     return Object.keys(list).filter(name => this.sim.auditor.faulty.has(name)).length
   }
@@ -171,7 +181,7 @@ class ByzantineRun implements ByzantineStage {
     const room = Math.min(...lists.map(list => faultsMaxOf(list) - this.#faults(list)))
     const spare = this.#honest.slice(0, Math.max(0, room))
     this.#restartable = this.hasLogs ? [...this.#honest] : spare
-    this.#movable = this.#options.upgrade === false ? [] : [...spare]
+    this.#movable = this.#options.upgrade === false && this.#mayBeOutdated ? [] : [...spare]
   }
 
   /** Draws the next list. Returns undefined if members of an older release stand in its way. */
@@ -182,11 +192,11 @@ class ByzantineRun implements ByzantineStage {
     sim.heal()
     await sim.runUntil(() => this.#honest.every(({ group }) => group !== undefined), SETTLE_MS)
     const needed = [...this.#hosts, ...this.#twins].filter(host => host.isIn(next) || this.#honest.includes(host))
-    const outdated = needed.filter(({ isOld }) => isOld)
-    if (this.#options.release === undefined) return next
+    const outdated = needed.filter(({ isOutdated }) => isOutdated)
+    if (!this.#mayBeOutdated) return next
     await sim.run(600)
     const obstacle = outdated.find(host => host.isIn(next) && this.#honest.includes(host))
-    const caller = this.#honest.find(({ isOld }) => !isOld)
+    const caller = this.#honest.find(({ isOutdated }) => !isOutdated)
     if (obstacle !== undefined && caller !== undefined) {
       const refusal = await sim.until(caller.group!.reconfigure({ members: next }).catch((error: TuttiError) => error))
       if (refusal?.code !== 'ERR_TUTTI_VERSION' || !refusal.message.includes(obstacle.name))
@@ -216,7 +226,7 @@ class ByzantineRun implements ByzantineStage {
       host.isNewcomer = true
       this.#hosts.push(host)
       if (!(name in before)) this.#names++
-      if (this.random.chance(0.6)) this.#cluster.start([host.host], THIS_RELEASE)
+      if (this.random.chance(0.6)) this.#cluster.start([host.host], this.#newcomerRelease)
     }
   }
 
@@ -229,7 +239,7 @@ class ByzantineRun implements ByzantineStage {
     sim.heal()
     this.#cluster.start(
       newcomers.map(({ host }) => host),
-      THIS_RELEASE,
+      this.#newcomerRelease,
     )
     this.#honest = [...this.#honest.filter(host => host.isIn(list)), ...newcomers]
     const hasChanged = ({ group }: ChainHost): boolean => group?.view.id === this.#changes + 1
@@ -276,7 +286,7 @@ class ByzantineRun implements ByzantineStage {
     await sim.runUntil(() => old.group !== undefined, SETTLE_MS)
     await sim.run(300)
     const next = this.#newHost(old.name, 'plain', `${old.name}.${++this.#overlaps}`)
-    this.#cluster.start([next.host], THIS_RELEASE)
+    this.#cluster.start([next.host], this.#newcomerRelease)
     for (let step = 0; step < 3; step++) {
       await sim.run(random.between(0, 700))
       for (const host of [old, next]) host.send()

@@ -3,6 +3,7 @@ import type { Group } from '../../group/group.js'
 import { openGroup } from '../../group/open-group.js'
 import type { NetworkPort, Ports } from '../../ports.js'
 import type { JoinOptions } from '../../runtime/join-options.js'
+import { type Ability, lacks } from '../abilities.js'
 import { type Release, THIS_RELEASE } from '../release.js'
 import { rotating, rotatingNetwork } from '../rotation.js'
 import type { CrashOptions, Simulation } from '../simulation.js'
@@ -56,8 +57,13 @@ export class HostProcess {
     this.#onStop = onStop
   }
 
+  /** Whether it runs the older build. That may be as able as the current one, so ask `lacks` what it can do. */
   get isOld(): boolean {
     return this.release !== THIS_RELEASE
+  }
+
+  lacks(ability: Ability): boolean {
+    return lacks(this.release, ability)
   }
 
   /** Whether it can make a call now: it has joined, and is neither paused nor leaving. */

@@ -29,11 +29,11 @@ export class EntryUser implements Application {
   constructor(process: HostProcess, stage: EntriesStage, opens: boolean) {
     this.process = process
     this.#stage = stage
-    this.#note({ type: 'start', host: process.host, isOld: process.isOld })
+    this.#note({ type: 'start', host: process.host, lacksEntries: process.lacks('entries') })
     this.#call({ op: 'other' }, async () => {
       const group = await process.join(stage.options).catch((error: TuttiError) => {
         if (opens || error.code !== 'ERR_TUTTI_VERSION') throw error
-        this.#note({ type: 'refused', isOld: process.isOld, hasLog: stage.options.log !== undefined })
+        this.#note({ type: 'refused', lacksEntries: process.lacks('entries'), hasLog: stage.options.log !== undefined })
         process.kill({}, `could not join: ${error.message}`)
       })
       if (group !== undefined) await this.#joined(group, opens)
@@ -114,7 +114,8 @@ export class EntryUser implements Application {
     const map = await this.process.release.ReplicatedMap.open<number>(group, 'entries')
     this.#map = map
     map.on('discarded', () => this.#note({ type: 'note', text: 'discards its copy' }))
-    if (!this.process.isOld) this.#watch(group, map).catch(({ message }) => this.#note({ type: 'error', message }))
+    if (!this.process.lacks('entries'))
+      this.#watch(group, map).catch(({ message }) => this.#note({ type: 'error', message }))
   }
 
   async #watch(group: Group, map: ReplicatedMap<number>): Promise<void> {

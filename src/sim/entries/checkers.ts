@@ -142,7 +142,7 @@ function* sync(run: Run): Generator<Finding> {
 }
 
 function* watch({ history }: Run): Generator<Finding> {
-  const old = new Set(all(history, 'start').flatMap(({ process, isOld }) => (isOld ? process : [])))
+  const old = new Set(all(history, 'start').flatMap(({ process, lacksEntries }) => (lacksEntries ? process : [])))
   const copies = new Map<string, Record<string, number>>()
   for (const entry of history) {
     const copy = copies.get(entry.process) ?? {}
@@ -164,9 +164,10 @@ const isExtended = ({ op, ttl, ephemeral, rejected }: Operation): boolean =>
 function* refusal({ history, calls }: Run): Generator<Finding> {
   for (const entry of all(history, 'refused')) {
     const wouldSkip = [...calls.values()].some(call => isExtended(call) && isBefore(call, entry))
-    if (!(entry.isOld && entry.hasLog && wouldSkip)) yield [entry, 'could not join, although it would skip no change']
+    if (!(entry.lacksEntries && entry.hasLog && wouldSkip))
+      yield [entry, 'could not join, although it would skip no change']
   }
-  const old = new Set(all(history, 'start').flatMap(({ host, isOld }) => (isOld ? host : [])))
+  const old = new Set(all(history, 'start').flatMap(({ host, lacksEntries }) => (lacksEntries ? host : [])))
   for (const entry of all(history, 'reject')) {
     const names = /upgrade (.*)/.exec(entry.message)?.[1].split(', ') ?? ['']
     const isRight = names.every(name => old.has(name) || (old.size > 0 && name.includes('tutti 0.1')))

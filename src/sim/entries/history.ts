@@ -18,11 +18,11 @@ export interface EntriesCall {
 }
 
 export type EntriesObservation =
-  | { readonly type: 'start'; readonly host: string; readonly isOld: boolean }
+  | { readonly type: 'start'; readonly host: string; readonly lacksEntries: boolean }
   | { readonly type: 'stop' | 'note'; readonly text: string }
   | { readonly type: 'error'; readonly message: string }
   /** `join` has rejected with ERR_TUTTI_VERSION. */
-  | { readonly type: 'refused'; readonly isOld: boolean; readonly hasLog: boolean }
+  | { readonly type: 'refused'; readonly lacksEntries: boolean; readonly hasLog: boolean }
   /** `members` are incarnations. `copy` is the map at that view, if it is certain to be current. */
   | {
       readonly type: 'view'
@@ -46,8 +46,8 @@ export type EntriesObservation =
       readonly cause: WatchCause
     }
   /**
-   * The group is calm. All members record this at the same time. `isMixed` says whether one of them runs an older
-   * release.
+   * The group is calm. All members record this at the same time. `isMixed` says whether one of them runs a release
+   * without ephemeral entries.
    */
   | { readonly type: 'calm'; readonly copy: MapContents; readonly isMixed: boolean }
 

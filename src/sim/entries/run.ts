@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
+import { lacks } from '../abilities.js'
 import { checkers } from '../checkers/index.js'
 import { SimCluster } from '../cluster/cluster.js'
 import {
@@ -58,9 +59,9 @@ class EntriesRun {
       group: 'app',
       hosts,
       network: { latencyMs: random.chance(0.3) ? [2, 10] : [0.05, 0.5] },
-      upgradesByHand: true,
-      // An older member cannot open a map that has had lifetimes.
-      run: process => new EntryUser(process, stage, !(process.isOld && process.host === VISITOR)),
+      upgradesByHand: lacks(options.release, 'entries'),
+      // A member that lacks lifetimes cannot open a map that has had them.
+      run: process => new EntryUser(process, stage, !(process.lacks('entries') && process.host === VISITOR)),
       note: text => this.#record('sim', { type: 'note', text }),
     })
   }
@@ -92,7 +93,7 @@ class EntriesRun {
     const [random, cluster] = [this.#random, this.#cluster]
     const { release, upgrade = true } = cluster.options
     await this.#calm()
-    for (const host of release !== undefined && upgrade ? cluster.shuffled(random) : []) {
+    for (const host of lacks(release, 'entries') && upgrade ? cluster.shuffled(random) : []) {
       cluster.upgrade(host)
       await this.#inflict(random.pick(['restart', 'graceful restart'] as const), host)
       await this.#calm()
@@ -147,7 +148,7 @@ class EntriesRun {
     await this.#leave(VISITOR)
     cluster.crash([VISITOR])
     cluster.remove(VISITOR)
-    if (cluster.options.release !== undefined) await this.#work(RETURN_MS)
+    if (lacks(cluster.options.release, 'entries')) await this.#work(RETURN_MS)
   }
 
   async #leave(host: string): Promise<void> {
@@ -173,7 +174,7 @@ class EntriesRun {
   #act(user: EntryUser, key: string): void {
     const random = this.#random
     const ttl = random.pick([5, 100, 1_500, 3_000])
-    if (user.process.isOld) return user.setOwn(false)
+    if (user.process.lacks('entries')) return user.setOwn(false)
     random.pick([
       () => user.set(key, { ttl }),
       () => user.set(key),
@@ -198,7 +199,7 @@ class EntriesRun {
     }
     // An expiry may still be in flight.
     for (let ms = 0; ms < 2_000 && !isEqual(); ms += 10) await cluster.sim.run(10)
-    const isMixed = cluster.processes.some(({ isOld }) => isOld)
+    const isMixed = cluster.processes.some(process => process.lacks('entries'))
     for (const user of cluster.applications) user.calm(isMixed)
   }
 

@@ -53,7 +53,8 @@ export class OutageApplication implements Application {
     this.name = stage.plan.hasNewNames ? id.replace('#', '-') : host
     this.#stage = stage
     this.#dir = dir
-    this.#note({ type: 'start', host, name: this.name, role, disk: dir && `${host}/${dir}`, isOld })
+    const lacksRecovery = process.lacks('recovery')
+    this.#note({ type: 'start', host, name: this.name, role, disk: dir && `${host}/${dir}`, isOld, lacksRecovery })
     subscribe(VIEWS, this.#installed)
     void this.#run()
   }

@@ -1,3 +1,4 @@
+import { lacks } from '../abilities.js'
 import { SimCluster } from '../cluster/cluster.js'
 import { type ClusterOptions, majorityOf } from '../cluster/options.js'
 import type { HostProcess } from '../cluster/process.js'
@@ -77,7 +78,8 @@ export class Deployment {
   /** Whether one more empty log is safe. Enough of them found a second history, which the rules cannot prevent. */
   get takesBlankDisk(): boolean {
     const { hasLogs, size, servers } = this.plan
-    const founders = size === 'servers' && this.cluster.options.release === undefined ? servers : majorityOf(servers)
+    const founders =
+      size === 'servers' && !lacks(this.cluster.options.release, 'recovery') ? servers : majorityOf(servers)
     return !hasLogs || this.voters.filter(({ isBlank }) => isBlank).length + 1 < founders
   }
 

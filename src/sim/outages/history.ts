@@ -8,7 +8,7 @@ export interface OutageScope {
   /** How the members state it: with `servers`, with `expect` and `quorumMin` of a majority, or not at all. */
   readonly size: 'servers' | 'quorumMin' | 'none'
   readonly hasLogs: boolean
-  /** Members of an older release take part in a rolling upgrade, so views may lack seats. */
+  /** Members that lack the rules of recovery take part in a rolling upgrade, so views may lack seats. */
   readonly isMixed: boolean
 }
 
@@ -30,7 +30,15 @@ export interface StoredView {
 
 /** What a process does and sees. Writes and messages are identified by the number of their call. */
 export type OutageObservation =
-  | { type: 'start'; host: string; name: string; role: HostRole; disk?: string | undefined; isOld: boolean }
+  | {
+      type: 'start'
+      host: string
+      name: string
+      role: HostRole
+      disk?: string | undefined
+      isOld: boolean
+      lacksRecovery: boolean
+    }
   | { type: 'stop'; how: string }
   | { type: 'view'; lineage: string; id: number; voters: readonly string[]; others: readonly string[] }
   | { type: 'excluded' }

@@ -58,7 +58,7 @@ function ruleWithLogs(history: OutageHistory, voters: Processes, healthy: Proces
   const everyDisk = new Set(history.all('start').flatMap(({ disk }) => disk ?? []))
   if (!ledger.viewsKnownTo(everyDisk).some(mayDecide)) return ruling('wait', `${votesOf} is missing`)
   if (healthy.length < history.quorumMin) return ruling('open', 'too few disks work')
-  if (healthy.length < voters.length && isMixed && history.running().some(({ isOld }) => isOld))
+  if (healthy.length < voters.length && isMixed && history.running().some(({ lacksRecovery }) => lacksRecovery))
     return ruling('open', 'an older member waits for a bad disk')
   return ledger.viewsKnownTo(working).every(canDecide)
     ? ruling('continue', `${votesOf} is there`)
@@ -86,7 +86,7 @@ function ruleWithoutLogs(history: OutageHistory, voters: Processes): Ruling {
   const former = related.flatMap(view => votersOf(history, view))
   if (!newest.some(holds) && former.some(start => isSilent(history, start)))
     return ruling('open', 'the host of a former holder of the map is silent')
-  if (history.scope.isMixed && [...history.running(), ...missing].some(({ isOld }) => isOld))
+  if (history.scope.isMixed && [...history.running(), ...missing].some(({ lacksRecovery }) => lacksRecovery))
     return ruling('open', 'older members need a living quorum')
   const needed =
     history.quorumMin > 1 ? history.quorumMin : Math.max(...newest.map(view => view.voters.length + view.others.length))

@@ -1,10 +1,13 @@
 import type { LogOptions } from '../../runtime/join-options.js'
+import { lacks } from '../abilities.js'
 import type { ClusterOptions } from '../cluster/options.js'
 import type { SeededRandom } from '../random.js'
 import type { OutageScope } from './history.js'
 
 /** The deployment of one run. */
 export interface OutagePlan extends OutageScope {
+  /** Hosts move from an older release to the current one. */
+  readonly hasUpgrade: boolean
   /** The last of the servers is a witness. */
   readonly hasWitness: boolean
   /** A member with `voter: false` and without a log uses the map and the lock too. */
@@ -31,7 +34,8 @@ export function planOf(random: SeededRandom, options: ClusterOptions): OutagePla
     servers,
     size,
     hasLogs,
-    isMixed: release !== undefined && upgrade,
+    isMixed: lacks(release, 'recovery') && upgrade,
+    hasUpgrade: release !== undefined && upgrade,
     hasWitness: servers > 2 && random.chance(0.25),
     hasClient: random.chance(0.25),
     extraPods: votersMax === undefined ? Number(random.chance(0.2)) : votersMax - servers + 1 + random.below(3),

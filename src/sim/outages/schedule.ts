@@ -105,8 +105,8 @@ export class OutageSchedule {
       'hung disk': plan.hasLogs,
       'full disk': plan.hasLogs,
       'lost disk': plan.hasLogs && takesBlankDisk,
-      'rolling upgrade': plan.isMixed && hasOld,
-      'older joiner': plan.isMixed && !hasOld && mayGrow,
+      'rolling upgrade': plan.hasUpgrade && hasOld,
+      'older joiner': plan.hasUpgrade && !hasOld && mayGrow,
     }
     const possible = OUTAGE_FAULTS.filter(fault => isPossible[fault] ?? true)
     return possible.flatMap(fault => Array<OutageFault>(WEIGHTS[fault] ?? 1).fill(fault))

@@ -1,8 +1,7 @@
 import { onAbort } from '../../async.js'
 import type { TuttiError } from '../../errors.js'
 import type { Group } from '../../group/group.js'
-import { type Lease, lock } from '../../recipes/lock.js'
-import { shards } from '../../recipes/shards.js'
+import type { Lease } from '../../recipes/lock.js'
 import type { JoinOptions } from '../../runtime/join-options.js'
 import type { ShardList } from '../../services/machines/shards.js'
 import type { MemberMeta, View, ViewChange } from '../../types.js'
@@ -15,7 +14,7 @@ export interface ShardsStage {
   readonly random: SeededRandom
   readonly shards: ShardList
   readonly options: JoinOptions
-  /** Whether some hosts run an older release. */
+  /** Whether some hosts run a release that lacks metadata. */
   readonly isMixed: boolean
   /** A new number for a call or a lease. */
   nextId(): number
@@ -26,8 +25,8 @@ export interface ShardsStage {
 const CLEANUP_MS = [0, 0, 5, 40, 250]
 
 /**
- * One process. It works on shards and contends for a lock through the public API. With an older release, it only takes
- * the lock.
+ * One process. It works on shards and contends for a lock through the public API. With a release before 0.3, it only
+ * takes the lock.
  */
 export class ShardUser implements Application {
   readonly process: HostProcess
@@ -40,11 +39,11 @@ export class ShardUser implements Application {
   constructor(process: HostProcess, stage: ShardsStage, meta: MemberMeta | undefined, isWorker: boolean) {
     this.process = process
     this.#stage = stage
-    this.#note({ type: 'start', isOld: process.isOld, meta })
+    this.#note({ type: 'start', lacksPresence: process.lacks('presence'), meta })
     process.join({ ...stage.options, meta }).then(
       group => this.#joined(group, isWorker),
       (error: TuttiError) => {
-        // A group cannot have both metadata and a member of an older release.
+        // A group cannot have both metadata and a member that lacks it.
         if (!(stage.isMixed && error.code === 'ERR_TUTTI_VERSION')) this.#failed(error)
         process.kill({}, `could not join: ${error.message}`)
       },
@@ -60,11 +59,12 @@ export class ShardUser implements Application {
   }
 
   startWork(): void {
-    if (this.isWorking || this.#pending > 0 || this.process.isOld) return
+    if (this.isWorking || this.#pending > 0 || this.process.lacks('shards')) return
     this.#working = new AbortController()
     const { signal } = this.#working
     this.#note({ type: 'work', isOn: true })
     const work = (shard: number | string, lease: Lease) => this.#own(String(shard), lease)
+    const shards = this.process.release.shards!
     const [group, list] = [this.process.group!, this.#stage.shards]
     const call =
       typeof list === 'number'
@@ -82,9 +82,9 @@ export class ShardUser implements Application {
   }
 
   lock(holdMs: number, isTry: boolean): void {
-    const { group, isOld, release } = this.process
+    const { group, release } = this.process
     const call = this.#stage.nextId()
-    const ifAvailable = isTry && !isOld
+    const ifAvailable = isTry && !this.process.lacks('ifAvailable')
     this.#note({ type: 'call', call, ifAvailable })
     const hold = async (lease: Lease | null) => {
       if (lease === null) return 'taken'
@@ -97,7 +97,7 @@ export class ShardUser implements Application {
       this.#note({ type: 'finish', term })
       return 'held'
     }
-    const result = ifAvailable ? lock(group!, LOCK, hold, { ifAvailable }) : release.lock(group!, LOCK, hold)
+    const result = ifAvailable ? release.lock(group!, LOCK, hold, { ifAvailable }) : release.lock(group!, LOCK, hold)
     const failed = (error: TuttiError) => {
       if (!(this.process.isLeaving && error.code === 'ERR_TUTTI_LEFT')) this.#failed(error)
       return 'failed' as const
@@ -123,7 +123,7 @@ export class ShardUser implements Application {
   }
 
   #joined(group: Group, isWorker: boolean): void {
-    if (!this.process.isOld) group.on('view', (view, change) => this.#view(group, view, change))
+    if (!this.process.lacks('presence')) group.on('view', (view, change) => this.#view(group, view, change))
     group.on('message', () => {})
     group.on('error', error => this.#failed(error))
     this.#watchLife(group)

@@ -177,7 +177,7 @@ function* ifAvailable(history: ShardsHistory): Generator<Finding> {
 const processesOf = (history: ShardsHistory): Map<string, string> =>
   new Map(all(history, 'view').map(({ self, process }) => [self, process]))
 
-const isMixed = (history: ShardsHistory): boolean => all(history, 'start').some(({ isOld }) => isOld)
+const isMixed = (history: ShardsHistory): boolean => all(history, 'start').some(({ lacksPresence }) => lacksPresence)
 
 /** Members that change views together give the same reasons. Only a leaver is graceful, and in a calm group it is. */
 function* departures(history: ShardsHistory): Generator<Finding> {
@@ -213,8 +213,8 @@ function* departures(history: ShardsHistory): Generator<Finding> {
 }
 
 /**
- * Every view shows the metadata that each member has passed. Beside an older release it may show none at all, but then
- * everywhere.
+ * Every view shows the metadata that each member has passed. Beside a release that lacks it, it may show none at all,
+ * but then everywhere.
  */
 function* metadata(history: ShardsHistory): Generator<Finding> {
   const processes = processesOf(history)

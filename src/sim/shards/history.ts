@@ -15,7 +15,7 @@ export type ShardsStep = 'join' | 'leave' | 'crash' | 'start of work' | 'end of 
 
 /** What an application does or sees. */
 export type ShardsObservation =
-  | { type: 'start'; isOld: boolean; meta: MemberMeta | undefined }
+  | { type: 'start'; lacksPresence: boolean; meta: MemberMeta | undefined }
   | { type: 'leave' }
   | { type: 'stop'; how: string }
   | { type: 'pause'; ms: number }

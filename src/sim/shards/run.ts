@@ -1,4 +1,5 @@
 import { countOf, shardAt } from '../../services/machines/shards.js'
+import { lacks } from '../abilities.js'
 import { checkers } from '../checkers/index.js'
 import { SimCluster } from '../cluster/cluster.js'
 import {
@@ -73,7 +74,7 @@ class ShardsRun {
         expect: majorityOf(hosts.length),
         ...(this.#hasLogs && { log: { dir: 'log', checkpointBytes: 4_096 } }),
       },
-      isMixed: options.release !== undefined,
+      isMixed: lacks(options.release, 'presence'),
       nextId: () => ++ids,
       record: (process, observation) => this.#record(process, observation),
     }
@@ -111,8 +112,8 @@ class ShardsRun {
     const random = this.#random
     // A few processes pass metadata before the upgrade is complete, and must be refused.
     const isEarly =
-      this.#stage.isMixed && (this.#cluster.processes.some(({ isOld }) => isOld) || this.#faults.length === 0)
-    const hasMeta = !process.isOld && random.chance(isEarly ? 0.1 : 0.8)
+      this.#stage.isMixed && (this.#cluster.processes.some(each => each.lacks('presence')) || this.#faults.length === 0)
+    const hasMeta = !process.lacks('presence') && random.chance(isEarly ? 0.1 : 0.8)
     const meta = hasMeta ? { process: process.id, filler: '.'.repeat(random.pick([0, 400])) } : undefined
     return new ShardUser(process, this.#stage, meta, random.chance(0.85))
   }
@@ -121,7 +122,7 @@ class ShardsRun {
     const random = this.#random
     await this.#calm()
     for (let rounds = random.pick([1, 1, 2]); rounds > 0; rounds--) {
-      // Without logs, a group with an older release survives only one fault at a time.
+      // Without logs, a group that lacks the rules of recovery survives only one fault at a time.
       for (let faults = this.#isFragile ? 1 : random.pick([1, 1, 2]); faults > 0; faults--) {
         this.#cluster.congest()
         await this.#inflict(random.pick(FAULTS.filter(fault => fault !== 'restart of all' || !this.#isFragile)))
@@ -133,7 +134,7 @@ class ShardsRun {
   }
 
   get #isFragile(): boolean {
-    return this.#stage.isMixed && !this.#hasLogs
+    return lacks(this.#cluster.options.release, 'recovery') && !this.#hasLogs
   }
 
   async #inflict(fault: Fault): Promise<void> {
@@ -215,7 +216,7 @@ class ShardsRun {
       holder.lock(CONTEST_MS, false)
       await this.#cluster.sim.run(this.#random.pick([0, 1, 100]))
     }
-    for (const user of this.#users) if (!user.process.isOld) user.lock(CONTEST_MS, true)
+    for (const user of this.#users) if (!user.process.lacks('ifAvailable')) user.lock(CONTEST_MS, true)
   }
 
   /** Waits until the hosts are in one view and the shards are spread, or for as long as that may take. */

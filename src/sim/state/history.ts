@@ -46,7 +46,7 @@ export interface StateScope {
   readonly hosts: number
   readonly hasLogs: boolean
   readonly quorumMin: number
-  /** Whether members of an older release take part. */
+  /** Whether members of a release before 0.3 take part. */
   readonly isMixed?: boolean
   readonly options?: { readonly expect?: number | undefined }
 }

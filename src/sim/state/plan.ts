@@ -1,12 +1,13 @@
 import type { JoinOptions } from '../../runtime/join-options.js'
+import { lacks } from '../abilities.js'
 import { type ClusterOptions, majorityOf, sizeOf } from '../cluster/options.js'
 import type { SeededRandom } from '../random.js'
 import { namesOf } from '../schedule.js'
 import { STATES, type StateName, type StateScope } from './history.js'
 
 /**
- * Options of `stateWorkload`. With `release`, the whole group starts with the older build, and is upgraded member by
- * member.
+ * Options of `stateWorkload`. With a `release` before 0.3, the whole group starts with the older build, and is upgraded
+ * member by member.
  */
 export interface StateOptions extends ClusterOptions {}
 
@@ -23,7 +24,7 @@ export interface HostPlan {
 
 /** The configuration of one run. */
 export interface StatePlan extends StateScope {
-  /** Whether the run begins with a rolling upgrade. */
+  /** Whether the run begins with a rolling upgrade, because the older release does not survive all faults. */
   readonly isMixed: boolean
   readonly members: readonly HostPlan[]
   /** The options that every release knows. */
@@ -39,7 +40,7 @@ const SMALL_LIMITS = { messageBytesMax: 4_096, windowBytesMax: 65_536, heldBytes
 
 export function planOf(random: SeededRandom, options: StateOptions): StatePlan {
   const { release, upgrade = true, votersMax, servers, logs } = options
-  const isMixed = release !== undefined && upgrade
+  const isMixed = lacks(release, 'recovery') && upgrade
   const hosts = sizeOf(options, random, isMixed ? [3, 3, 4] : [2, 3, 3, 3, 3, 3, 4, 5])
   const majority = majorityOf(hosts)
   const hasLogs = logs ?? random.chance(0.3)

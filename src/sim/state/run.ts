@@ -1,3 +1,4 @@
+import { lacks } from '../abilities.js'
 import { checkers } from '../checkers/index.js'
 import { SimCluster } from '../cluster/cluster.js'
 import { checkClusterOptions, warnOfWorkloadOptions } from '../cluster/options.js'
@@ -30,7 +31,7 @@ const FAULTS = [
 ] as const
 type Fault = (typeof FAULTS)[number]
 
-/** The faults that a group with older members must survive, one at a time. */
+/** The faults that a group with members before 0.3 must survive, one at a time. */
 const MIXED_FAULTS: readonly Fault[] = ['restart', 'graceful restart', 'pause', 'packet loss']
 
 /**
@@ -58,7 +59,7 @@ class StateRun {
       group: 'app',
       hosts: plan.members.map(({ name }) => name),
       network: { latencyMs: plan.latencyMs },
-      upgradesByHand: true,
+      upgradesByHand: plan.isMixed,
       run: process => new StateUser(process, plan.members.find(({ name }) => name === process.host)!, this.#stage),
       note: text => this.#say(text),
     })
@@ -246,8 +247,8 @@ class StateRun {
     const isLed = (): boolean =>
       cluster.applications.some(({ isLeader }) => isLeader) ||
       !cluster.applications.some(({ host }) => host.isCandidate)
-    // All hosts return, so only a group with an older release may need an operator.
-    let mayReform = cluster.options.release !== undefined
+    // All hosts return, so only a group that lacks the rules of recovery may need an operator.
+    let mayReform = lacks(cluster.options.release, 'recovery')
     for (let ms = 0; ms < SETTLE_MS; ms += REFORM_MS) {
       if (await cluster.settle({ calmMs: 300, msMax: REFORM_MS, also: isLed })) return true
       if (mayReform) mayReform = !this.#reform()

@@ -58,7 +58,7 @@ export class Streamer implements Application {
   constructor(process: HostProcess, stage: StreamsStage, options: JoinOptions) {
     this.process = process
     this.#stage = stage
-    this.listensOn = process.isOld ? [] : ['', CHANNEL].filter(() => stage.random.chance(0.85))
+    this.listensOn = process.lacks('streams') ? [] : ['', CHANNEL].filter(() => stage.random.chance(0.85))
     this.#join(options).catch(error => stage.failed(process.host, error))
   }
 
@@ -72,10 +72,10 @@ export class Streamer implements Application {
 
   /** Starts a stream, between two ordinary messages. */
   act(isCalm: boolean): void {
-    const { group, isActive, isOld } = this.process
+    const { group, isActive } = this.process
     if (!isActive) return
     group!.offer('before')
-    if (!isOld) this.#write(group!, isCalm)
+    if (!this.process.lacks('streams')) this.#write(group!, isCalm)
     group!.offer('after')
   }
 
@@ -130,7 +130,8 @@ export class Streamer implements Application {
     const look = (): void => {
       const others = group.view.members.filter(({ incarnation }) => incarnation !== group.self.incarnation)
       record.views.push(others.map(idOf))
-      for (const member of others) if (this.#stage.applicationOf(member)?.process.isOld) record.older.push(member.name)
+      for (const member of others)
+        if (this.#stage.applicationOf(member)?.process.lacks('streams')) record.older.push(member.name)
     }
     look()
     return this.#stage.onView(group, look)

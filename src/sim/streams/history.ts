@@ -47,7 +47,7 @@ export interface StreamRecord {
   isEnded: boolean
   /** The other members of the sender's views, from the call on. */
   readonly views: (readonly string[])[]
-  /** The names of the members of an older release in any of these views. */
+  /** The names of the members without streams in any of these views. */
   readonly older: string[]
   /** Undefined if the sender never saw the stream start. */
   receivers?: readonly string[]

@@ -125,9 +125,9 @@ class StreamsRun implements StreamsStage {
     await cluster.mustSettle()
   }
 
-  /** Replaces the members of the older release one by one. Streams begin just when the last one has left. */
+  /** Replaces the members that lack streams one by one. Streams begin just when the last one has left. */
   async #upgrade(): Promise<void> {
-    for (const process of this.#cluster.processes.filter(({ isOld }) => isOld)) {
+    for (const process of this.#cluster.processes.filter(each => each.lacks('streams'))) {
       await this.#sim.until(process.leave())
       await this.#work(2)
       this.#cluster.start([process.host], THIS_RELEASE)

@@ -28,10 +28,10 @@ export interface TopicsStage {
    * again.
    */
   era: number
-  /** The incarnations of the processes of an older release. */
+  /** The incarnations of the processes whose release lacks retained values. */
   readonly oldIncarnations: Set<string>
   /**
-   * Whether that host has a process of an older release that is still joining, and so does not know its incarnation.
+   * Whether that host has such a process that is still joining, and so does not know its incarnation.
    */
   isOldJoining(host: string): boolean
   /**
@@ -53,8 +53,8 @@ interface Reader {
 }
 
 /**
- * Publishes and subscribes in one process, and records what it sees. An older release has only callbacks and plain
- * messages.
+ * Publishes and subscribes in one process, and records what it sees. A release before 0.3 has only callbacks and
+ * plain messages.
  */
 export class TopicsApplication implements Application {
   readonly process: HostProcess
@@ -74,7 +74,14 @@ export class TopicsApplication implements Application {
   constructor(process: HostProcess, options: JoinOptions, scene: TopicsStage) {
     this.process = process
     this.#scene = scene
-    this.record = { id: process.id, isOld: process.isOld, receipts: [], subscriptions: [], life: 0, isFinal: false }
+    this.record = {
+      id: process.id,
+      isPlain: process.lacks('topics'),
+      receipts: [],
+      subscriptions: [],
+      life: 0,
+      isFinal: false,
+    }
     process
       .join(options)
       .then(group => this.#open(group))
@@ -97,7 +104,7 @@ export class TopicsApplication implements Application {
   act(): void {
     const { random } = this.#scene
     if (!this.process.isActive || this.#bus === undefined) return
-    if (this.process.isOld || random.chance(0.7))
+    if (this.record.isPlain || random.chance(0.7))
       for (let left = random.pick([1, 1, 3, 8]); left > 0; left--) this.#publishAny()
     else if (this.#readers.size < SUBSCRIPTIONS_MAX) this.#subscribeAny()
     else this.#unsubscribe(random.pick([...this.#readers]))
@@ -111,13 +118,13 @@ export class TopicsApplication implements Application {
 
   /** Makes calls of every kind, which must succeed. */
   publishLast(): void {
-    if (!this.process.isOld) this.#call('retain', 'news', {})
+    if (!this.record.isPlain) this.#call('retain', 'news', {})
     this.#call('plain', 'q.a', {})
   }
 
   /** Reads the final retained values. */
   subscribeLast(): void {
-    if (!this.process.isOld) this.#subscribe('>', 'wait', 1_000, 0)
+    if (!this.record.isPlain) this.#subscribe('>', 'wait', 1_000, 0)
   }
 
   /** Ends the retained values of `subscribeLast`. */
@@ -132,7 +139,8 @@ export class TopicsApplication implements Application {
   }
 
   #open(group: Group): void {
-    const { id, release, isOld } = this.process
+    const { id, release } = this.process
+    const { isPlain } = this.record
     const scene = this.#scene
     const bus = new release.TopicBus!(group)
     const era = BigInt(scene.era)
@@ -149,7 +157,7 @@ export class TopicsApplication implements Application {
       scene.note(id, 'separations')
     })
     const watchLife = (): void => {
-      if (isOld) scene.oldIncarnations.add(group.self.incarnation)
+      if (isPlain) scene.oldIncarnations.add(group.self.incarnation)
       const { signal } = group
       if (!signal.aborted) signal.addEventListener('abort', separated)
     }
@@ -159,13 +167,13 @@ export class TopicsApplication implements Application {
       queueMicrotask(watchLife)
     }
     watchLife()
-    group.on('view', () => isOld && scene.oldIncarnations.add(group.self.incarnation))
+    group.on('view', () => isPlain && scene.oldIncarnations.add(group.self.incarnation))
     group.on('message', () => {})
     group.on('blocked', reason => reason === 'no-quorum' && this.#quorumLosses++)
     group.on('quorum', () => this.#quorumLosses++)
     group.on('error', error => this.#failedLate(error))
     this.#bus = bus
-    if (!isOld && scene.random.chance(0.8)) this.#subscribeAny()
+    if (!isPlain && scene.random.chance(0.8)) this.#subscribeAny()
     if (scene.random.chance(0.5)) this.act()
   }
 
@@ -203,7 +211,7 @@ export class TopicsApplication implements Application {
   #publishAny(): void {
     const { random } = this.#scene
     const topic = random.pick(TOPICS)
-    const draw = this.process.isOld ? 0 : random.below(20)
+    const draw = this.record.isPlain ? 0 : random.below(20)
     if (draw < 7) this.#call('plain', topic, {})
     else if (draw < 15) this.#call('retain', topic, {})
     else if (draw < 16) this.#call('retain', UNSAFE_TOPIC, { safe: false })
@@ -216,7 +224,7 @@ export class TopicsApplication implements Application {
 
   #call(kind: TopicCall['kind'], topic: string, { order = 'total', safe = true }: PublishOptions): void {
     const { calls } = this.#scene
-    const { id: process, host, isOld } = this.process
+    const { id: process, host } = this.process
     const bus = this.#bus!
     const id = calls.length
     const step = this.#scene.note(process, `calls: ${kind}`, `${id} on ${topic}, ${order}${safe ? ', safe' : ''}`)
@@ -248,7 +256,7 @@ export class TopicsApplication implements Application {
     }
     calls.push(call)
     this.#pending.add(call)
-    const options = isOld ? undefined : { retain: kind === 'retain', order, safe }
+    const options = this.record.isPlain ? undefined : { retain: kind === 'retain', order, safe }
     const result = kind === 'clear' ? bus.clear(topic) : bus.publish(topic, id, options)
     result.then(
       () => end(losses === this.#quorumLosses && life === this.record.life ? 'confirmed' : 'resolved'),

@@ -58,9 +58,9 @@ export const TOPIC_CHECKERS: Readonly<Record<string, Checker>> = {
   },
 
   /** Between two events 'missed', a subscriber gets every message that another one gets. */
-  *'topic-no-gap'({ receipts, isOld }, history) {
+  *'topic-no-gap'({ receipts, isPlain }, history) {
     const own = receipts.filter(({ id }) => isOrdered(history.calls[id]))
-    const all = history.ordered.filter(({ id }) => !isOld || history.calls[id].kind === 'plain')
+    const all = history.ordered.filter(({ id }) => !isPlain || history.calls[id].kind === 'plain')
     const places = new Map(all.map(({ token }, place) => [token, place]))
     for (const [i, { token, segment }] of own.entries()) {
       const next = all[places.get(token)! + 1]
@@ -152,10 +152,10 @@ export const TOPIC_CHECKERS: Readonly<Record<string, Checker>> = {
   },
 
   /** Every call ends, and in a healthy group every member gets every message. */
-  *'topic-termination'({ id, isFinal, isOld, receipts }, { calls }) {
+  *'topic-termination'({ id, isFinal, isPlain, receipts }, { calls }) {
     for (const call of calls) {
       if (call.process === id && call.outcome === undefined) yield `still waits for ${call.id}`
-      const isDue = isFinal && call.isCalm && (isOld ? call.kind === 'plain' : call.kind !== 'clear')
+      const isDue = isFinal && call.isCalm && (isPlain ? call.kind === 'plain' : call.kind !== 'clear')
       if (isDue && !isRefused(call) && !receipts.some(({ id }) => id === call.id)) yield `never received ${call.id}`
     }
   },

@@ -25,7 +25,7 @@ export interface TopicCall {
    * with its process, or an error.
    */
   outcome?: string
-  /** Members of an older release that were in the view when it was made, or when it ended. */
+  /** Members without retained values that were in the view when it was made, or when it ended. */
   oldMembers: { readonly some: readonly string[]; readonly throughout: readonly string[] }
 }
 
@@ -58,7 +58,7 @@ export interface SubscriptionRecord {
   /** Whether its process stayed in the group from the start until the first message that is not a retained value. */
   isStartCalm?: boolean
   dropped: number
-  /** The most messages that were unread while no member of an older release was in the group. */
+  /** The most messages that were unread while every member of the group had retained values. */
   unreadMax: number
   /** Whether it was open at the end of the run, and was read to its end. */
   isComplete: boolean
@@ -66,7 +66,8 @@ export interface SubscriptionRecord {
 
 export interface ProcessRecord {
   readonly id: string
-  readonly isOld: boolean
+  /** Whether its release has only plain messages. */
+  readonly isPlain: boolean
   readonly receipts: TopicReceipt[]
   readonly subscriptions: SubscriptionRecord[]
   /** How many separations have begun. */

@@ -1,3 +1,4 @@
+import { lacks } from '../abilities.js'
 import type { Violation } from '../checkers/index.js'
 import { SimCluster } from '../cluster/cluster.js'
 import {
@@ -55,7 +56,8 @@ class TopicsRun {
       calls: [],
       era: 0,
       oldIncarnations: new Set(),
-      isOldJoining: host => this.#cluster.process(host)?.isOld === true && !this.#cluster.process(host)!.group,
+      isOldJoining: host =>
+        this.#cluster.process(host)?.lacks('topics') === true && !this.#cluster.process(host)!.group,
       note: (process, figure, detail) => this.#note(process, figure, detail),
       failed: (process, error) => this.#failed(process, error),
     }
@@ -98,7 +100,7 @@ class TopicsRun {
     const faults: Fault[] = [random.pick(FAULTS), random.pick(FAULTS)]
     if (this.#hasLogs && random.chance(0.7)) faults.splice(random.below(3), 0, 'crash of all')
     // No value can be retained before the upgrade.
-    if (release !== undefined && upgrade !== false) faults.splice(random.below(2), 0, 'upgrade', 'join')
+    if (lacks(release, 'topics') && upgrade !== false) faults.splice(random.below(2), 0, 'upgrade', 'join')
     return faults
   }
 
@@ -137,7 +139,7 @@ class TopicsRun {
   }
 
   async #upgrade(): Promise<void> {
-    for (const { host } of this.#cluster.processes.filter(({ isOld }) => isOld)) {
+    for (const { host } of this.#cluster.processes.filter(process => process.lacks('topics'))) {
       await this.#leave(host)
       this.#cluster.start([host], THIS_RELEASE)
       await this.#work(30)

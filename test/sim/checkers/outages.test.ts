@@ -32,7 +32,7 @@ function historyOf(scope: OutageScope, steps: readonly Step[]): OutageHistory {
 }
 
 function start(process: string, { role = 'server' as HostRole, disk = process[0], isOld = false } = {}): Step {
-  return [process, { type: 'start', host: process[0], name: process[0], role, disk, isOld }]
+  return [process, { type: 'start', host: process[0], name: process[0], role, disk, isOld, lacksRecovery: isOld }]
 }
 const kill = (...processes: string[]): Step[] => processes.map(process => [process, { type: 'stop', how: 'killed' }])
 const cut = (...processes: string[]): Step[] => [

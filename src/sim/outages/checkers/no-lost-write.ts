@@ -46,7 +46,7 @@ function excuseOf(history: OutageHistory, write: Confirmed, read: OutageRecord<'
   if (hasRival(history, write, read, holders)) return 'write lost to a group that wrote behind a partition'
   if (
     history.scope.isMixed &&
-    history.all('start').some(({ process, isOld }) => isOld && history.stopMs(process) > write.atMs)
+    history.all('start').some(({ process, lacksRecovery }) => lacksRecovery && history.stopMs(process) > write.atMs)
   )
     return 'write lost beside an older release'
   const keeps = (process: string): boolean =>

@@ -1,0 +1,29 @@
+import type { Release } from './release.js'
+
+/**
+ * The abilities that workloads ask about, each with its name in `Release.lacks`. One that the API does not show has
+ * the name of something that came with it.
+ */
+const NAMES = {
+  /** `ttl`, `ephemeral`, `increment`, `delete` with `if`, `sync` and `watch` of a map. */
+  entries: 'map.increment',
+  ifAvailable: 'shards',
+  /** Protocols pass unread messages. */
+  parking: 'group.readAheadDuring',
+  /** Metadata, and the reasons of departures. */
+  presence: 'meta',
+  /** Changes of a Byzantine group's members, and the options `firstStart` and `twin`. */
+  reconfigure: 'group.reconfigure',
+  /** Seats, and the rules by which a group regains a lost quorum without an operator. */
+  recovery: 'servers',
+  shards: 'shards',
+  streams: 'group.createWriteStream',
+  /** Retained values, patterns and subscriptions. */
+  topics: 'bus.clear',
+} as const
+
+export type Ability = keyof typeof NAMES
+
+/** Whether there is an older build, and it lacks that ability. */
+export const lacks = (release: Release | undefined, ability: Ability): boolean =>
+  release?.lacks?.has(NAMES[ability]) === true

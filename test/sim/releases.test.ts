@@ -1,0 +1,79 @@
+import {
+  backpressureWorkload,
+  byzantineWorkload,
+  type ClusterOptions,
+  entriesWorkload,
+  loadRelease,
+  outagesWorkload,
+  runWorkload,
+  shardsWorkload,
+  stateWorkload,
+  streamsWorkload,
+  topicsWorkload,
+  type Workload,
+} from 'tutti/sim'
+import { describe, expect, test } from 'vitest'
+import { type Ability, lacks } from '../../src/sim/abilities.js'
+import { buildRelease, hasRelease, RELEASES, V0_1, V0_2, V0_3 } from '../compat/release.js'
+import { byTier, FULL } from '../tier.js'
+
+const SEEDS = byTier(1, 1, 20)
+const timeout = SEEDS * 120_000
+
+const ABILITIES: readonly Ability[] = [
+  'entries',
+  'ifAvailable',
+  'parking',
+  'presence',
+  'reconfigure',
+  'recovery',
+  'shards',
+  'streams',
+  'topics',
+]
+
+type WorkloadOf = (options: ClusterOptions) => Workload
+
+async function figuresOf(workloadOf: WorkloadOf, options: ClusterOptions = {}): Promise<Record<string, number>> {
+  const release = await loadRelease(buildRelease(V0_3))
+  const { failed, figures } = await runWorkload(workloadOf({ ...options, release, congested: false }), 1, SEEDS)
+  expect(failed).toEqual([])
+  return figures
+}
+
+describe.runIf(FULL && RELEASES.every(commit => hasRelease(commit)))('workloads with an older build', () => {
+  test.each([
+    [V0_1, ABILITIES],
+    [V0_2, ABILITIES],
+    [V0_3, []],
+  ] as const)('know what %s lacks', { timeout }, async (commit, lacking) => {
+    const release = await loadRelease(buildRelease(commit))
+    expect(ABILITIES.filter(ability => lacks(release, ability))).toEqual(lacking)
+  })
+
+  test.each<[string, WorkloadOf]>([
+    ['topics', options => topicsWorkload({ ...options, logs: false, servers: 3 })],
+    ['streams', streamsWorkload],
+    ['shards', options => shardsWorkload({ ...options, logs: false, servers: 3 })],
+    ['entries', entriesWorkload],
+    ['state', stateWorkload],
+    ['outages', options => outagesWorkload({ ...options, logs: false, servers: 3 })],
+    ['byzantine', options => byzantineWorkload({ ...options, logs: false, members: 4 })],
+  ])('%s holds beside 0.3', { timeout }, async (_, workloadOf) => {
+    expect((await figuresOf(workloadOf))['processes of the older release']).toBeGreaterThan(0)
+  })
+
+  test.each<[string, WorkloadOf]>([
+    ['calls: retain', topicsWorkload],
+    ['writers: finished', streamsWorkload],
+    ['leases of shards', shardsWorkload],
+    ['event: expired', entriesWorkload],
+  ])('members of 0.3 alone reach "%s"', { timeout }, async (figure, workloadOf) => {
+    expect((await figuresOf(workloadOf, { upgrade: false }))[figure]).toBeGreaterThan(0)
+  })
+
+  test('backpressure holds 0.3 to all its guarantees', { timeout }, async () => {
+    const release = await loadRelease(buildRelease(V0_3))
+    expect(backpressureWorkload({ release }).guarantees).toEqual(backpressureWorkload().guarantees)
+  })
+})
