@@ -18,6 +18,7 @@ const COPIED = [
   'test',
   'proto',
   'examples',
+  'docs',
   'package.json',
   'tsconfig.json',
   'vitest.config.ts',
