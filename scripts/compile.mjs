@@ -9,6 +9,7 @@ import { commands, entryPoints, manifest, sourceOfImport } from './entry-points.
 const LOADED_BY_PATH = [
   'src/sim/release.ts',
   'bench/ceiling/member.ts',
+  'bench/feed/process.ts',
   'bench/harness/byzantine-member.ts',
   'bench/harness/echo-process.ts',
   'bench/harness/failover-member.ts',
@@ -18,6 +19,7 @@ const LOADED_BY_PATH = [
   'bench/links/real/tcp-process.ts',
   'bench/links/real/tutti-process.ts',
   'bench/scale/worker.ts',
+  'bench/wire/host.ts',
 ]
 
 /** The web pages. `shared` names the modules beside a page's folder that run in the browser as well as in Node.js. */

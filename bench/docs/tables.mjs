@@ -1,9 +1,19 @@
 import { median } from '../../build/bench/harness/figures.js'
 
-/** The README's figures: description, section, row and column. */
+/**
+ * The README's figures: description, section, row and column, and perhaps a system to compare with. Its row has that
+ * name in place of tutti's.
+ */
+// biome-ignore format: one figure a line
 const HEADLINE = [
-  ['Goodput of one sender on 100 Mbit/s links, % of the link', 'links', 'tutti', 'one'],
-  ['The same with 1 % loss at each receiver', 'links', 'tutti', 'loss1'],
+  ['Receiving 100 Mbit/s from a link: CPU, % of a core', 'wire', 'tutti, 100 Mbit/s', 'receiverPercent', 'TCP'],
+  ['Receiving from a 1 Gbit/s link: CPU per packet, µs', 'wire', 'tutti, 1 Gbit/s', 'receiverMicros', 'TCP'],
+  ['Goodput on that link, % of the link', 'wire', 'tutti, 1 Gbit/s', 'goodput', 'TCP'],
+  ['A feed of 1,000 messages/s: CPU of all processes per message, µs', 'feed-cost', 'tutti, 1,000 messages/s', 'totalMicros', 'NATS'],
+  ['Latency of that feed: p99, ms', 'feed-cost', 'tutti, 1,000 messages/s', 'p99Ms', 'NATS'],
+  ['A feed of 100 messages/s: CPU of all processes per message, µs', 'feed-cost', 'tutti, 100 messages/s', 'totalMicros', 'NATS'],
+  ['Goodput of one sender on 100 Mbit/s links, % of the link', 'links', 'tutti', 'one', 'TCP'],
+  ['The same with 1 % loss at each receiver', 'links', 'tutti', 'loss1', 'TCP'],
   ['FIFO order on loopback, 100 B: messages/s at each member', 'throughput', 'FIFO, 100 B', 'messagesPerSecond'],
   ['FIFO order on loopback, 1,000 B: messages/s', 'throughput', 'FIFO, 1,000 B', 'messagesPerSecond'],
   ['Total order on loopback, 1,000 B: messages/s', 'throughput', 'total, 1,000 B', 'messagesPerSecond'],
@@ -27,11 +37,14 @@ export function sectionTable(name, result) {
 export function headlineTable(results) {
   const measured = HEADLINE.filter(([, name]) => name in results)
   if (measured.length === 0) return 'No results: run `npm run bench:docs`.\n'
-  const lines = measured.map(([text, name, row, key]) => [text, cell(results[name].rows[row][key])])
+  const lines = measured.map(([text, name, row, key, other]) => {
+    const cellOf = label => cell(results[name].rows[label][key])
+    return [text, cellOf(row), other === undefined ? '' : `${other}: ${cellOf(row.replace('tutti', other))}`]
+  })
   const machines = [...new Set(measured.map(([, name]) => results[name].machine))].join('; ')
-  const method = `Four processes on one machine: ${machines}. The links are shaped with \`tc\`
-    between network namespaces. The other rows use loopback multicast, where the CPU is the limit.`
-  return `${table(['', 'median (range)'], lines)}\n${wrapped(method)}`
+  const method = `Medians and ranges, with all processes on one machine: ${machines}. The links are shaped with \`tc\`
+    between network namespaces. The other rows use loopback. Rates, total order and views are those of four members.`
+  return `${table(['', 'tutti', 'for comparison'], lines)}\n${wrapped(method)}`
 }
 
 /** Where and when the sections were measured. They are named only if their conditions differ. */

@@ -42,3 +42,5 @@ export function median(values: readonly number[]): number {
   const middle = Math.floor(sorted.length / 2)
   return sorted.length % 2 === 1 ? sorted[middle] : (sorted[middle - 1] + sorted[middle]) / 2
 }
+
+export const mean = (values: readonly number[]): number => values.reduce((sum, value) => sum + value) / values.length

@@ -1,11 +1,9 @@
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { getHeapSpaceStatistics } from 'node:v8'
 import { type Group, type JoinOptions, join, openGroup } from 'tutti'
-import { watchBlocks } from '../../src/copies.js'
 import { openMovingNetwork } from '../../src/node/moving-network.js'
 import { NodeClock } from '../../src/node/node-clock.js'
 import { NodeRandom } from '../../src/node/node-random.js'
-import { scavengeFor } from '../../src/node/scavenger.js'
 import { checkOptions } from '../../src/runtime/options.js'
 import { type Program, programOf, type RunSettings, type Sample } from './settings.js'
 
@@ -67,7 +65,6 @@ async function main(settings: RunSettings & { readonly rank: number }): Promise<
 /** `join` always requests a large buffer, so a smaller one needs explicit ports. */
 async function open({ group, receiveBufferBytes }: RunSettings, options: JoinOptions): Promise<Group> {
   if (receiveBufferBytes === undefined) return join(group, options)
-  watchBlocks(scavengeFor)
   const network = await openMovingNetwork({ ...checkOptions(group, options), receiveBufferBytes })
   return openGroup(group, options, { network, clock: new NodeClock(), random: new NodeRandom() })
 }

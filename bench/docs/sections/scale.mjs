@@ -2,7 +2,7 @@ import { runScale, SCALE_SIZES } from '../../../build/bench/workloads/scale.js'
 
 export default {
   isSimulated: true,
-  roundSeconds: 1_200,
+  roundSeconds: 1_800,
   settings: { sizes: SCALE_SIZES, votersMax: 7 },
   smoke: { sizes: [10] },
   columns: {

@@ -1,5 +1,4 @@
-import { existsSync } from 'node:fs'
-import { delimiter, join } from 'node:path'
+import { findProgram } from '../programs.js'
 import { Lan } from './lan.js'
 
 /** The reason why network namespaces are not available here, or undefined. */
@@ -13,11 +12,15 @@ export function whyNoShapedLinks(): string | undefined {
   return whyNoNamespaces() ?? whyNot('the queues of tc (tbf, ifb)', ['tc'], lan => lan.shape(lan.hosts[0], link))
 }
 
+/** The reason why a host in a network namespace cannot be given a rate here, or undefined. */
+export function whyNoWire(): string | undefined {
+  return whyNot('network namespaces', ['ip', 'tc', 'ethtool'], lan => lan.throttle(lan.hosts[0], 1e8))
+}
+
 function whyNot(what: string, programs: readonly string[], attempt: (lan: Lan) => void): string | undefined {
   if (process.platform !== 'linux') return `${what} need Linux`
   if (process.getuid?.() !== 0) return `${what} need root`
-  const folders = [...(process.env.PATH ?? '').split(delimiter), '/usr/sbin', '/sbin']
-  const missing = programs.filter(program => !folders.some(folder => existsSync(join(folder, program))))
+  const missing = programs.filter(program => findProgram(program) === undefined)
   if (missing.length > 0) return `not installed: ${missing.join(', ')} (Debian: iproute2, nftables, ethtool)`
   let lan: Lan | undefined
   try {

@@ -1,5 +1,5 @@
 import { Namespace, run } from './namespace.js'
-import { linkCommands, type ShapedLink } from './queues.js'
+import { linkCommands, type ShapedLink, throttleCommand } from './queues.js'
 import {
   blockRules,
   type Dropped,
@@ -110,6 +110,11 @@ export class Lan<Host extends Namespace = Namespace> {
     const { atHost, atSwitch } = linkCommands(this.portOf(host), link)
     host.sh(...atHost)
     this.switch.sh(...atSwitch)
+  }
+
+  /** Limits only the rate at which a host sends. It takes less CPU time than `shape`, and drops nothing. */
+  throttle(host: Host, bitsPerSecond: number): void {
+    host.sh(throttleCommand(bitsPerSecond))
   }
 
   /** From now on, the switch drops packets on the way to each host. */

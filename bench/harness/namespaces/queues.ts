@@ -22,6 +22,12 @@ const FRAME_BYTES = 1514
 const SEND_QUEUE_BYTES = 64 << 20
 /** A link that was idle may send this long at once. With less, late timers of the kernel would lower the rate. */
 const BURST_SECONDS = 0.001
+/** Less than a train takes at 1 Gbit/s, so that the queue splits it into packets and spaces them. */
+const THROTTLE_BURST_SECONDS = 0.000_24
+
+export function throttleCommand(bitsPerSecond: number): string {
+  return `tc qdisc add dev eth0 root ${tokenBucket(bitsPerSecond, SEND_QUEUE_BYTES, THROTTLE_BURST_SECONDS)}`
+}
 
 export function linkCommands(port: string, link: ShapedLink): { atHost: string[]; atSwitch: string[] } {
   const queue = `q-${port}`
@@ -57,11 +63,11 @@ function portQueues(device: string, { bitsPerSecond, queueBytes, multicastBitsPe
   ]
 }
 
-function tokenBucket(bitsPerSecond: number, queueBytes: number): string {
-  return `tbf ${rateAndBurst(bitsPerSecond)} limit ${queueBytes}`
+function tokenBucket(bitsPerSecond: number, queueBytes: number, burstSeconds = BURST_SECONDS): string {
+  return `tbf ${rateAndBurst(bitsPerSecond, burstSeconds)} limit ${queueBytes}`
 }
 
-function rateAndBurst(bitsPerSecond: number): string {
-  const burstBytes = Math.max(2 * FRAME_BYTES, (bitsPerSecond / 8) * BURST_SECONDS)
+function rateAndBurst(bitsPerSecond: number, burstSeconds = BURST_SECONDS): string {
+  const burstBytes = Math.max(2 * FRAME_BYTES, (bitsPerSecond / 8) * burstSeconds)
   return `rate ${Math.round(bitsPerSecond)}bit burst ${Math.round(burstBytes)}`
 }

@@ -8,11 +8,14 @@ import { positiveNumber, wholeNumber } from '../member-options.js'
 import { styler } from '../terminal.js'
 import { version } from '../version.js'
 import { byzantineTable } from './byzantine.js'
+import { feedCommand } from './feed.js'
+import { atLeastOne, listWithin, within } from './flags.js'
 import { linksCommand } from './links.js'
 import { machine } from './machine.js'
 import { type BenchFlags, runWorkloads, WORKLOADS, type WorkloadName } from './run.js'
 import { scaleTable } from './scale.js'
 import { latencyTable, logTable, lossTable, programTable, throughputTable, transactionTable } from './tables.js'
+import { wireCommand } from './wire.js'
 
 const cells = ({ median, worst }: Spread): string[] => [median.toFixed(0), worst.toFixed(0)]
 
@@ -41,6 +44,8 @@ export function benchCommand(): Command {
     .option('--no-trains', 'send one packet per system call in w1 and w2, as on systems without UDP segmentation')
     .option('--json', 'print one JSON object')
     .option('--svg <file>', 'draw the results of w0, w1 or w2, w3, w5 and scale')
+    .addCommand(wireCommand().exitOverride())
+    .addCommand(feedCommand().exitOverride())
     .addCommand(linksCommand().exitOverride())
     .addHelpText(
       'after',
@@ -88,6 +93,8 @@ Examples:
   tutti bench w4 --members 8
   tutti bench scale --groups 10,30,100 --svg scale.svg
   tutti bench links '^(one|four)/'
+  tutti bench feed
+  sudo tutti bench wire
   sudo tutti bench w5 --loss 0,5
   sudo tutti bench --svg results.svg`,
     )
@@ -151,22 +158,9 @@ function lossesOf(text: string): number[] {
 /** The largest group that fits into the memory of the simulation. */
 const GROUP_MAX = 1_500
 
-const groupsOf = (text: string): number[] =>
-  [...new Set(text.split(',').map(size => within(size.trim(), 3, GROUP_MAX)))].sort((a, b) => a - b)
+const groupsOf = (text: string): number[] => listWithin(text, 3, GROUP_MAX).sort((a, b) => a - b)
 
 const membersOf = (text: string): number => within(text, 2, 32)
-
-function within(text: string, min: number, max: number): number {
-  const value = wholeNumber(text)
-  if (value < min || value > max) throw new InvalidArgumentError(`It must be a whole number from ${min} to ${max}.`)
-  return value
-}
-
-function atLeastOne(text: string): number {
-  const count = wholeNumber(text)
-  if (count < 1) throw new InvalidArgumentError('It must be at least 1.')
-  return count
-}
 
 /** Table of W4. Times are in milliseconds. */
 function failoverTable(result: FailoverResult): string {

@@ -1,8 +1,5 @@
 import { type LinkFigures, type LinkResult, type LinkScenario, linkChanges } from 'tutti/bench'
-import { columns, thousands } from '../columns.js'
-import { styler } from '../terminal.js'
-
-type Row = readonly (string | number)[]
+import { fixed, percent, type TableRow, textOf } from './table-text.js'
 
 const TRAFFIC_NAMES = ['Mbit/s', 'goodput %', 'wire', 'p99 sender', 'p99 other', 'TCP %']
 const FEED_NAMES = ['MB/s', 'wire', 'p99', 'max', 'straggler']
@@ -28,13 +25,8 @@ export function linksTable(results: readonly LinkResult[]): string {
     .join('\n')
 }
 
-function textOf(rows: readonly Row[]): string {
-  const [head, ...rest] = columns(rows)
-  return [styler(process.stdout)('bold', head), ...rest].map(line => `${line}\n`).join('')
-}
-
 /** Real processes have a second row for TCP. */
-function fullRateRows({ scenario: { name }, overTcp, ...figures }: LinkResult, hasRival: boolean): Row[] {
+function fullRateRows({ scenario: { name }, overTcp, ...figures }: LinkResult, hasRival: boolean): TableRow[] {
   const cells = (of: LinkFigures): string[] => [...trafficCells(of), ...(hasRival ? [percent(of.rivalGoodput)] : [])]
   return [
     [name, ...cells(figures), figures.exclusions, figures.leaderLosses, ...stallCells(figures)],
@@ -42,7 +34,7 @@ function fullRateRows({ scenario: { name }, overTcp, ...figures }: LinkResult, h
   ]
 }
 
-function feedRows({ scenario, feed, ...figures }: LinkResult): Row[] {
+function feedRows({ scenario, feed, ...figures }: LinkResult): TableRow[] {
   if (feed === undefined) return []
   const { name, messageBytes, batchMessages = 1, intervalMs } = scenario
   const traffic = [fixed((messageBytes * batchMessages) / intervalMs! / 1_000, 2), fixed(figures.wireBytesPerByte, 2)]
@@ -76,6 +68,3 @@ export function linksList(scenarios: readonly LinkScenario[]): string {
   }
   return scenarios.map(lineOf).join('')
 }
-
-const fixed = (value: number, digits: number): string => (value >= 100 ? thousands(value) : value.toFixed(digits))
-const percent = (share: number | undefined): string => (share === undefined ? '' : fixed(100 * share, 1))

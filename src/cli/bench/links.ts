@@ -11,10 +11,10 @@ import {
   simulateLinks,
   whyNoShapedLinks,
 } from 'tutti/bench'
-import { loadRelease, type Release } from 'tutti/sim'
 import { endWithReader } from '../exit.js'
 import { positiveNumber, wholeNumber } from '../member-options.js'
 import { version } from '../version.js'
+import { refuseFlagsOfParent, releaseIn } from './flags.js'
 import { linksList, linksTable } from './links-table.js'
 import { machine } from './machine.js'
 import { BenchProgress } from './progress.js'
@@ -138,21 +138,6 @@ async function simulatedRunner(
   if (playable.length === 0)
     throw new TuttiError('ERR_TUTTI_OPTION', 'the older build can play none of these scenarios')
   return [scenario => simulateLinks(scenario, { seed: flags.seed, release, baseline }), playable]
-}
-
-const releaseIn = (dir: string): Promise<Release> =>
-  loadRelease(dir).catch((cause: Error) => {
-    throw new TuttiError('ERR_TUTTI_OPTION', cause.message, { cause })
-  })
-
-/** Rejects the options of `bench`. It accepts them anywhere on the line, but they would have no effect here. */
-function refuseFlagsOfParent(command: Command): void {
-  const bench = command.parent!
-  for (const option of bench.options) {
-    const isShared = command.options.some(({ long }) => long === option.long)
-    if (!isShared && bench.getOptionValueSource(option.attributeName()) === 'cli')
-      throw new TuttiError('ERR_TUTTI_OPTION', `${option.long} is not an option of \`tutti bench links\``)
-  }
 }
 
 function scenariosOf(text: string): LinkScenario[] {

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { documents, readResults, SECTIONS } from '../../../bench/docs/documents.mjs'
 import { measureSections } from '../../../bench/docs/measure.mjs'
-import { conditionList, sectionTable } from '../../../bench/docs/tables.mjs'
+import { conditionList, headlineTable, sectionTable } from '../../../bench/docs/tables.mjs'
 
 const latency = {
   version: '1.0.0',
@@ -38,6 +38,20 @@ describe('the published figures', () => {
       'Timed.',
       '3 rounds of `npm run bench:docs -- latency`; 1 more did not finish.',
     ])
+  })
+
+  it('begin in the README with the cost of a link beside TCP, and leave out a section without results', () => {
+    const row = (value: number) => ({ receiverPercent: [value], receiverMicros: [1], goodput: [1] })
+    const rows = {
+      'tutti, 100 Mbit/s': row(20),
+      'TCP, 100 Mbit/s': row(25),
+      'tutti, 1 Gbit/s': row(1),
+      'TCP, 1 Gbit/s': row(1),
+    }
+    const firstLine = (results: object) => headlineTable(results).split('\n')[2]
+    expect(firstLine({ latency, wire: { ...latency, rows } })).toMatch(/100 Mbit\/s.* \| 20 \| TCP: 25 \|$/)
+    expect(firstLine({ latency })).toMatch(/^\| Latency in total order/)
+    expect(sectionTable('wire', undefined)).toBe('No results: run `npm run bench:docs -- wire`.\n')
   })
 
   it('say which section ran on which machine', () => {

@@ -1,0 +1,39 @@
+import { runWire, whyNoWire } from 'tutti/bench'
+
+const CASES = [
+  ['tutti, 100 Mbit/s', { system: 'tutti', mbit: 100, receivers: 1 }],
+  ['TCP, 100 Mbit/s', { system: 'TCP', mbit: 100, receivers: 1 }],
+  ['tutti, 1 Gbit/s', { system: 'tutti', mbit: 1_000, receivers: 1 }],
+  ['TCP, 1 Gbit/s', { system: 'TCP', mbit: 1_000, receivers: 1 }],
+  ['tutti, 1 Gbit/s, five receivers', { system: 'tutti', mbit: 1_000, receivers: 5 }],
+]
+
+export default {
+  roundSeconds: 29,
+  settings: { bytes: 1_000, warmUpSeconds: 3, seconds: 2 },
+  smoke: { warmUpSeconds: 0.3, seconds: 0.5 },
+  columns: {
+    goodput: 'goodput, %',
+    receiverPercent: 'receiver, % of a core',
+    receiverMicros: 'receiver, µs per packet',
+    senderPercent: 'sender, % of a core',
+    senderMicros: 'sender, µs per packet',
+  },
+  method: ({ bytes, warmUpSeconds, seconds }) =>
+    `Messages have ${bytes.toLocaleString('en-US')} B. Each run lasts ${seconds} s after a warm-up of ${warmUpSeconds} s.`,
+  async *round(settings) {
+    const obstacle = whyNoWire()
+    if (obstacle !== undefined) throw new Error(obstacle)
+    for (const [label, each] of CASES) {
+      const [result] = await runWire([each], { ...settings, repetitions: 1 })
+      const figures = {
+        goodput: 100 * result.goodput,
+        receiverPercent: 100 * result.receiverCores,
+        receiverMicros: result.receiverMicrosPerPacket,
+        senderPercent: 100 * result.senderCores,
+        senderMicros: result.senderMicrosPerPacket,
+      }
+      yield [label, figures]
+    }
+  },
+}
