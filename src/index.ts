@@ -1,6 +1,5 @@
 import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
-import { watchBlocks } from './copies.js'
 import { waitingToJoin, warn } from './group/diagnostics.js'
 import type { Group } from './group/group.js'
 import { Observer } from './group/observer.js'
@@ -15,7 +14,6 @@ import { openMovingNetwork } from './node/moving-network.js'
 import { loadCipher } from './node/native-cipher.js'
 import { NodeClock } from './node/node-clock.js'
 import { NodeRandom } from './node/node-random.js'
-import { scavengeFor } from './node/scavenger.js'
 import { openSignatures } from './node/signatures.js'
 import type { NetworkPort } from './ports.js'
 import type { JoinOptions } from './runtime/join-options.js'
@@ -96,7 +94,6 @@ const defaultName = (): string => `${hostname()}-${randomBytes(3).toString('hex'
 const defaultAddress = (group: string): string => (familyOfHost() === 6 ? address6Of(group) : addressOf(group))
 
 async function openNetwork(options: CheckedOptions, random: NodeRandom): Promise<NetworkPort> {
-  watchBlocks(scavengeFor)
   const { logger, seed } = options
   const faults = options.faults === undefined ? undefined : parseFaults(options.faults)
   const network = await openMovingNetwork({

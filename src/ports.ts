@@ -1,6 +1,6 @@
 import type { TuttiError } from './errors.js'
 import type { Slab } from './slab.js'
-import type { Endpoint } from './types.js'
+import type { Endpoint, ReadPath } from './types.js'
 
 /**
  * Everything that a member needs from its environment: a network, a clock and random bits. `src/node` has the real
@@ -72,8 +72,10 @@ export interface NetworkHandler {
    * @param multicast  true if the sender used the group's address, false if it used this member's own
    * @param slab   the memory of `bytes`. A reader that keeps the bytes holds the slab; the port writes to a slab again
    *   once nobody holds it. Without a slab, the port never writes to `bytes` again
+   * @param isLast  no further datagram seems to wait in this socket, so the handler need not wait for the end of the
+   *   turn. Default: false
    */
-  datagram(bytes: Uint8Array, from: Endpoint, multicast: boolean, slab?: Slab): void
+  datagram(bytes: Uint8Array, from: Endpoint, multicast: boolean, slab?: Slab, isLast?: boolean): void
   /**
    * In an encrypted group, returns whether a holder of the secret wrote this datagram. A port must ask before it acts
    * on a datagram itself.
@@ -98,8 +100,10 @@ export interface NetworkPort {
   readonly packetBytes: number
   /** Size of the receive buffer that the system granted. */
   readonly receiveBufferBytes: number
-  /** Whether one system call sends a whole train, or only one packet. */
+  /** Whether one system call sends or receives a whole train, or only one packet. */
   readonly path: 'trains' | 'datagrams'
+  /** How the port reads its sockets. Default: 'datagrams'. */
+  readonly readPath?: ReadPath | undefined
   /** Starts receiving. Called once. */
   start(handler: NetworkHandler): void
   /**
@@ -120,16 +124,20 @@ export interface NetworkPort {
   /**
    * While the handler has a datagram, returns how long it has waited in this host, or 0 if that is unknown. Congestion
    * control does not count this time as a queue in the network. A call may cost a system call.
+   * @param packet  the index of a packet in the train
    */
-  waitedMs?(): number
+  waitedMs?(packet?: number): number
+  /** The member awaits an answer to what it has just sent. A port that polls should watch its sockets for a while. */
+  hurry?(): void
   /**
    * Sets the endpoints of the view's members. The list is empty once the member has lost its view; `multicast` then
    * still sends to the endpoints of the last view.
    *
    * On a network without multicast, `multicast` sends to each of these endpoints. A port may also look for the group on
    * other interfaces while the member is alone.
+   * @param packetBytes  the size of a full packet in that view. Default: the port's
    */
-  reach(endpoints: readonly Endpoint[]): void
+  reach(endpoints: readonly Endpoint[], packetBytes?: number): void
   /** Sends what the port has copied, then closes the sockets. */
   close(): Promise<void>
 }

@@ -302,6 +302,12 @@ export interface Sending {
 }
 
 /**
+ * How a member reads its sockets. `batches`: it wakes when packets arrive, and reads all of them in one system call;
+ * `polling`: it does that once a millisecond, because a stream is running; `datagrams`: one packet in each call.
+ */
+export type ReadPath = 'batches' | 'polling' | 'datagrams'
+
+/**
  * Counters since the member started, and its current sending rate. `dropped` counts malformed and foreign packets by
  * cause.
  */
@@ -372,8 +378,9 @@ export interface Stats extends Sending {
   safeAtClose: number
   /** Messages assembled from several packets of which at least one was resent. */
   fragmentsRepaired: number
-  /** `trains`: up to 64 KB of packets in one system call; `datagrams`: one packet in each call. */
+  /** `trains`: one system call sends or receives up to 64 KB of packets; `datagrams`: one packet in each call. */
   path: 'trains' | 'datagrams'
+  readPath: ReadPath
   /** Whether this member sends and accepts only encrypted packets: it has a `secret`, and no `plaintext`. */
   sealed: boolean
 }

@@ -533,7 +533,8 @@ export class ByzantineEngine implements MemberEngine {
     if (!heard.isNew) return
     this.#windowBytes = this.#window()
     this.#transmitter.refit()
-    this.outbox.events.push({ type: 'reach', endpoints: this.#peers.all.flatMap(({ endpoints }) => endpoints) })
+    const endpoints = this.#peers.all.flatMap(peer => peer.endpoints)
+    this.outbox.events.push({ type: 'reach', endpoints, packetBytes: this.#writer.fullBytes })
     this.#announce()
   }
 

@@ -109,6 +109,11 @@ export class PacketWriter {
     this.#dataBytes = dataBytesOf(Math.min(this.#packetBytes, Math.max(this.#controlBytes, packetBytes)))
   }
 
+  /** The size of a full data packet. */
+  get fullBytes(): number {
+    return HEADER_BYTES + this.#dataBytes
+  }
+
   /**
    * Sends a frame, and returns the size of its packets in bytes.
    * @param to  null for all members
@@ -134,7 +139,7 @@ export class PacketWriter {
   train(to: Endpoint | null, part: Part, gate: Gate): void {
     const { digest, bytes, end } = part
     const [high, low] = [tagOf(digest, 0), tagOf(digest, 1)]
-    const packetBytes = HEADER_BYTES + this.#dataBytes
+    const packetBytes = this.fullBytes
     const packets = Math.min(trainBytes(packetBytes) / packetBytes, Math.ceil((end - part.begin) / this.#dataBytes))
     const train = this.#reserve(packets * packetBytes)
     const at = this.#at

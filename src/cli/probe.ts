@@ -58,6 +58,7 @@ function linesOf(each: ProbeReport['interfaces'][number]): string[] {
       `  other probes:   ${heard === '' ? 'none (run `tutti probe` on another host at the same time)' : heard}`,
       `  their answers:  ${list(each.answered) || 'none'}`,
       `  trains:         ${trains} (several packets in one system call); GRO forwarding ${each.groForwarding}`,
+      `  reads:          ${each.batchedReads ? 'in batches (all waiting packets in one system call)' : 'one by one'}`,
       `  packet size:    ${each.packetBytes} bytes`,
       `  receive buffer: ${each.receiveBufferBytes} bytes`,
     )

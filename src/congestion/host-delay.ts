@@ -6,16 +6,18 @@ export const UNTIMED = Number.NEGATIVE_INFINITY
  * remains is the delay of the network, however long the processes wait for a processor.
  */
 export class HostDelay {
-  readonly #waitedMs: () => number
+  /** The index in its datagram of the packet that is being read. Those of a train may have arrived one by one. */
+  packet = 0
+  readonly #waitedMs: (packet: number) => number
 
-  /** @param waitedMs  how long the datagram that is being read has waited in its socket */
-  constructor(waitedMs: () => number = () => 0) {
+  /** @param waitedMs  how long a packet of the datagram that is being read has waited in its socket */
+  constructor(waitedMs: (packet: number) => number = () => 0) {
     this.#waitedMs = waitedMs
   }
 
-  /** When the datagram that is being read reached this host. */
+  /** When the packet that is being read reached this host. */
   arrivedAtMs(nowMs: number): number {
-    return nowMs - this.#waitedMs()
+    return nowMs - this.#waitedMs(this.packet)
   }
 
   /**

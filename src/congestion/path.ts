@@ -24,7 +24,10 @@ export class Path {
   readonly controller: Controller
   /** The network limits the stream rather than a processor, so bytes on the wire are worth more than time. */
   isLinkLimited = false
-  /** The shares of the recent rounds in which the network was the limit, and in which a busy process was. */
+  /** The rate is within that of a gigabit link, whatever limits it. */
+  isSlow = false
+  /** The shares of the recent rounds in which that was so, the network was the limit, and a busy process was. */
+  #slowShare = 0
   #linkShare = 0
   #busyShare = 0
   /** What is missing of the first window. */
@@ -58,6 +61,8 @@ export class Path {
   #judgeLimit(bytesPerMs: number, isBusy: boolean): void {
     const isLink = bytesPerMs < (isBusy ? BUSY_BYTES_PER_MS_MIN : LINK_BYTES_PER_MS_MAX)
     this.#linkShare += ((isLink ? 1 : 0) - this.#linkShare) / 8
+    this.#slowShare += ((bytesPerMs < LINK_BYTES_PER_MS_MAX ? 1 : 0) - this.#slowShare) / 8
+    this.isSlow = this.#slowShare > (this.isSlow ? 0.2 : 0.5)
     this.#busyShare += ((isBusy ? 1 : 0) - this.#busyShare) / 8
     this.isLinkLimited = this.#linkShare > (this.isLinkLimited ? 0.2 : 0.5)
     this.estimate.isBusy = !this.isLinkLimited && this.#busyShare > 0.3

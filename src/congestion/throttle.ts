@@ -29,8 +29,12 @@ export class Throttle {
   #requestedAtMs = Number.NEGATIVE_INFINITY
   #requestedBeforeMs = Number.NEGATIVE_INFINITY
 
-  constructor(allowance: Allowance | null) {
+  readonly #isLocal: boolean
+
+  /** @param isLocal  all receivers are on this host, so trains reach them whole */
+  constructor(allowance: Allowance | null, isLocal = false) {
     this.allowance = allowance
+    this.#isLocal = isLocal
     this.areBytesScarce = allowance !== null
   }
 
@@ -42,6 +46,11 @@ export class Throttle {
   /** Whether another packet may be opened. */
   admitsPacket(): boolean {
     return this.#freeBytes > 0 || this.#askForPacket()
+  }
+
+  /** Whether a packet may leave without `beginTurn`: the grant covers it, and less than that has been used of it. */
+  hasGranted(packetBytes: number): boolean {
+    return this.#freeBytes > packetBytes && this.#grantedBytes - this.#freeBytes < packetBytes
   }
 
   #askForPacket(): boolean {
@@ -113,7 +122,8 @@ export class Throttle {
     allowance?.refill(nowMs)
     congestion?.beginTurn(nowMs, isHeld)
     this.isLinkLimited = congestion?.path.isLinkLimited === true
-    this.areBytesScarce = allowance !== null || this.isLinkLimited
+    // Between hosts, a busy process pays for each packet more than padding would save it.
+    this.areBytesScarce = allowance !== null || (this.#isLocal ? this.isLinkLimited : congestion?.path.isSlow === true)
   }
 
   /** The packets of the turn have left. */

@@ -50,7 +50,7 @@ export interface EngineConfig {
   /** Returns 32 random bits as an unsigned integer. */
   readonly random: () => number
   /** How long the datagram that the engine is taking has waited in this host. */
-  readonly waitedMs?: () => number
+  readonly waitedMs?: (packet: number) => number
   /** For this member's reports. */
   readonly sealing?: () => Sealing | undefined
 }

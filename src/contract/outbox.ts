@@ -61,12 +61,13 @@ export class Outbox {
   }
 
   clearDatagrams(): void {
-    if (this.bytes.length === 0) return
     this.#hasFrames = false
-    this.bytes.length = 0
-    this.offsets.length = 0
-    this.lengths.length = 0
-    this.to.length = 0
+    // Setting the length to 0 would free the arrays' memory, in a call to V8's runtime.
+    while (this.bytes.pop() !== undefined) {
+      this.offsets.pop()
+      this.lengths.pop()
+      this.to.pop()
+    }
   }
 
   /** Returns the deliveries so far, and begins a new batch. */

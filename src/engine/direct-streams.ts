@@ -64,6 +64,7 @@ export class DirectStreams {
 
   /** What holds direct messages back now, or null. */
   get sendLimit(): SendLimit | null {
+    if (this.#streams.size === 0 && !this.#isSelfAwaited) return null
     for (const { out } of this.#streams.values()) {
       const limit = sendLimitOf(out)
       if (limit !== null) return limit

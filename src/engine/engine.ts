@@ -85,6 +85,10 @@ export class Engine {
   readonly #departure = new LeaveProcedure()
   /** The largest packet size that this member has had. */
   #packetBytesMax: number
+  /** The streams of a settled view while nothing but they has anything to do; otherwise null. */
+  #calm: ViewStreams | null = null
+  /** After `endShortTurn`: the earliest deadline that it may have brought forward. */
+  shortDeadlineMs = Number.POSITIVE_INFINITY
   #isResized = false
   #isClosed = false
   #nowMs: number
@@ -122,7 +126,7 @@ export class Engine {
     const parked = before?.parked ?? new ParkedBytes(config.heldBytesMax ?? Number.POSITIVE_INFINITY)
     this.#parked = parked
     const environment = environmentOf(config, counters, outbox, parked)
-    const { groupTag } = environment
+    const { groupTag, hostDelay } = environment
     this.#bulkStreams = environment.bulkStreams
     this.#reading = environment.reading
     const sender = new ControlSender(groupTag, config, outbox)
@@ -192,7 +196,14 @@ export class Engine {
     this.surveys = new Surveys(this, this.#blocks, views.changes, sender, random)
     const instructions = new Instructions(this, membership, sender, random)
     this.#router = new Router(
-      { groupTag, incarnation, counters, packetBytes: () => this.#packetBytesMax, isOpen: () => !this.#isClosed },
+      {
+        groupTag,
+        incarnation,
+        counters,
+        hostDelay,
+        packetBytes: () => this.#packetBytesMax,
+        isOpen: () => !this.#isClosed,
+      },
       { views, direct, membership, sender, surveys: this.surveys, instructions },
     )
   }
@@ -238,7 +249,7 @@ export class Engine {
    * get a report. If this member first emptied the socket, the senders would wait with closed windows meanwhile.
    */
   get isTurnDue(): boolean {
-    return this.#current?.isTurnDue ?? false
+    return this.#views.current?.isTurnDue ?? false
   }
 
   /**
@@ -248,6 +259,14 @@ export class Engine {
    *   'room' event follows; REFUSED without an event if `to` is not in the view
    */
   submit(data: Uint8Array, to: string | null, messageClass: number, lane: Lane = APPLICATION): number {
+    if (to !== null || this.#views.current?.out.append(data, messageClass, lane) !== true)
+      return this.#submit(data, to, messageClass, lane)
+    this.counters.messagesOut++
+    return TAKEN
+  }
+
+  #submit(data: Uint8Array, to: string | null, messageClass: number, lane: Lane): number {
+    if (to !== null) this.#calm = null
     if (to === this.self.incarnation) return this.#direct.sendToSelf(data, messageClass, lane) ? TAKEN : REFUSED
     const out = to === null ? this.#views.current?.out : this.#direct.to(to)?.out
     if (out === undefined) {
@@ -257,7 +276,7 @@ export class Engine {
     const wasHeld = out.isHeld
     const fate = out.submit(data, messageClass, lane)
     if (fate !== REFUSED) this.counters.messagesOut++
-    if (out.isHeld && !wasHeld && !out.isWedged) this.counters.windowClosings++
+    if (fate !== TAKEN && out.isHeld && !wasHeld && !out.isWedged) this.counters.windowClosings++
     return fate
   }
 
@@ -266,10 +285,13 @@ export class Engine {
     const { type, from, rank, first } = delivery
     delivery.release()
     this.#reading.read()
-    if (type === 'told') this.#direct.consume(delivery)
-    // Compares the member objects, because each belongs to one view alone. The number of a view can repeat in another
-    // lineage.
-    else if (from === this.#current?.published.members[rank]) this.#current.consume(rank, first)
+    const { current } = this.#views
+    if (type === 'told') {
+      this.#calm = null
+      this.#direct.consume(delivery)
+      // Compares the member objects, because each belongs to one view alone. The number of a view can repeat in another
+      // lineage.
+    } else if (from === current?.published.members[rank]) current.consume(rank, first)
   }
 
   get parked(): Pick<ParkedBytes, 'of' | 'excess'> {
@@ -361,7 +383,7 @@ export class Engine {
 
   /** The position of the stream to the group (`to` null) or to a member; undefined if there is none. */
   progress(to: string | null): SendProgress | undefined {
-    return to === null ? this.#current?.progress : this.#direct.progress(to)
+    return to === null ? this.#views.current?.progress : this.#direct.progress(to)
   }
 
   /** Why messages to the member with that incarnation wait for the window. */
@@ -384,6 +406,8 @@ export class Engine {
   }
 
   endTurn(nowMs: number): void {
+    this.#calm = null
+    this.#router.hasOtherNews = false
     if (this.#isClosed) return
     this.#nowMs = nowMs
     this.#reading.beginTurn(nowMs)
@@ -406,7 +430,40 @@ export class Engine {
     }
     this.#current?.out.emitDrain()
     this.#watchBlocks(nowMs)
+    this.outbox.events.push(...this.status.look(nowMs))
     this.#sends.endTurn(this.#current, nowMs)
+    if (this.#isSettled && this.#blocks.reported === null && !this.#direct.isHeld) this.#calm = this.#current
+  }
+
+  get #isSettled(): boolean {
+    return !this.#departure.hasBegun && this.status.isSettled && this.#membership.watch?.isPeaceful === true
+  }
+
+  /**
+   * Ends a turn before `deadlineMs` that had no input but `receive`, `submit` and `consume`. If these concern only the
+   * streams of a settled view, nothing else runs, like TCP's header prediction. Otherwise it returns false, and
+   * `endTurn` must follow.
+   */
+  endShortTurn(nowMs: number): boolean {
+    const streams = this.#calm
+    if (streams === null || this.#router.hasOtherNews || streams.isTroubled || !this.#membership.endShortTurn(nowMs))
+      return false
+    this.#nowMs = nowMs
+    this.#reading.beginTurn(nowMs)
+    this.status.ran(nowMs)
+    this.#bulkStreams.endTurn()
+    if (streams.endExpectedTurn(nowMs)) {
+      if (this.outbox.bytes.length > 0) this.#sends.endTurn(streams, nowMs)
+      this.shortDeadlineMs = streams.probeAtMs
+      return true
+    }
+    streams.endTurn(nowMs)
+    if (streams.isTroubled) return false
+    streams.out.emitDrain()
+    this.#watchBlocks(nowMs)
+    this.#sends.endTurn(streams, nowMs)
+    this.shortDeadlineMs = Math.min(streams.deadlineMs, this.#blocks.deadlineMs)
+    return true
   }
 
   /** Whether the last datagram was nothing but a probe or the answer to one. */
@@ -422,7 +479,8 @@ export class Engine {
     if (this.#isClosed || this.#departure.hasBegun || !this.status.isSettled) return false
     this.#reading.beginTurn(nowMs)
     this.status.ran(nowMs)
-    return this.#membership.probe(nowMs)
+    this.#router.hasOtherNews = !this.#membership.probe(nowMs)
+    return !this.#router.hasOtherNews
   }
 
   /** How this member has sent in the last second. */
@@ -511,12 +569,12 @@ export class Engine {
   readonly #waitingFor = (reason: SendBlockReason): readonly string[] => this.status.waitingFor(reason, this.#nowMs)
 
   #watchBlocks(nowMs: number): void {
-    const out = this.#current?.out
+    const { current } = this.#views
+    const out = current?.out
     const reason = reasonOf(this.#membership.hasQuorum, out)
-    const event = this.#blocks.look(reason, out?.consumed.min ?? 0, nowMs, this.#waitingFor, this.#current?.slow.names)
+    const event = this.#blocks.look(reason, out?.consumed.min ?? 0, nowMs, this.#waitingFor, current?.slow.names)
     if (event?.type === 'blocked') this.counters.blocks++
     if (event !== null) this.outbox.events.push(event)
-    this.outbox.events.push(...this.status.look(nowMs))
   }
 
   #close(code?: ErrorCode, reason?: string): void {

@@ -20,6 +20,8 @@ type Inputs = 'receive' | 'submit' | 'progress' | 'consume' | 'moved' | 'resize'
 type ViewChanges =
   | 'wasProbe'
   | 'endQuietTurn'
+  | 'endShortTurn'
+  | 'shortDeadlineMs'
   | 'refused'
   | 'resumed'
   | 'probe'

@@ -1,12 +1,15 @@
+import type { HostDelay } from '../congestion/host-delay.js'
 import { type Counters, countDrop } from '../contract/counters.js'
 import type { Slab } from '../slab.js'
 import type { Endpoint } from '../types.js'
 import {
+  ARRIVAL_REQUEST,
   CONTROL,
   CORRUPT,
   DATA,
   DROP_CAUSES,
   FOREIGN,
+  flagsOf,
   judge,
   kindOf,
   lengthOf,
@@ -21,6 +24,8 @@ export interface ArrivalsOptions {
   /** Size of the packets of a train. */
   packetBytes(): number
   readonly counters: Counters
+  /** Is told which packet is timed: the last request of a train, or a packet of another kind. */
+  readonly hostDelay: Pick<HostDelay, 'packet'>
   /** Whether this incarnation continues. One packet of a datagram may end it. */
   isOpen(): boolean
   /**
@@ -52,7 +57,7 @@ export class PacketParser {
 
   /** Takes a packet or a train of packets, which lies in `slab`. */
   take(datagram: Uint8Array, slab: Slab, from: Endpoint): void {
-    const { counters } = this.#options
+    const { counters, hostDelay } = this.#options
     const { bytes } = slab
     // As a signed 32-bit integer: V8 would otherwise allocate an object for each call, and calculate with
     // floating-point numbers.
@@ -61,7 +66,7 @@ export class PacketParser {
     const end = (begin + datagram.length) | 0
     const train = this.#train
     train.begin(slab)
-    for (let at = begin; at < end; ) {
+    for (let at = begin, packet = 0; at < end; packet++) {
       const verdict = judge(bytes, at, end, groupTag)
       if (verdict !== OK) {
         countDrop(counters, DROP_CAUSES[verdict])
@@ -79,11 +84,17 @@ export class PacketParser {
         if (!this.#options.isOpen()) return
         // Not only for the first packet: an outsider may put a packet of another kind or view before forged data.
         if (!this.#options.received(bytes, at, from)) return countDrop(counters, 'source')
+        hostDelay.packet = packet
         if (kind === DATA) train.add(at)
         else if (kind === CONTROL) this.#options.control(bytes, at, from)
         else this.#options.tell(slab, at, from)
-      }
+      } else if (flagsOf(bytes, at) & ARRIVAL_REQUEST) hostDelay.packet = packet
       at += lengthOf(bytes, at)
+      if (kind !== DATA || at === end) continue
+      const { count } = train
+      at = train.extend(at, end)
+      packet += train.count - count
+      counters.packetsIn += train.count - count
     }
     this.#flush()
   }

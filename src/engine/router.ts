@@ -1,3 +1,4 @@
+import type { HostDelay } from '../congestion/host-delay.js'
 import { type Counters, countDrop } from '../contract/counters.js'
 import type { Membership } from '../membership/membership.js'
 import type { Slab } from '../slab.js'
@@ -27,6 +28,7 @@ export interface RouterOptions {
   readonly groupTag: number
   readonly incarnation: string
   readonly counters: Counters
+  readonly hostDelay: HostDelay
   /** The largest packet size that this member has had, which counts while it has no view. */
   packetBytes(): number
   /** Whether this incarnation continues. One packet of a datagram may end it. */
@@ -37,6 +39,8 @@ export interface RouterOptions {
 export class Router {
   /** Whether the last datagram was nothing but a probe or the answer to one. */
   wasProbe = false
+  /** A packet has come that was not for the streams of the current view alone. The engine resets this. */
+  hasOtherNews = false
   readonly #options: RouterOptions
   readonly #to: Destinations
   readonly #arrivals: PacketParser
@@ -47,18 +51,22 @@ export class Router {
   constructor(options: RouterOptions, to: Destinations) {
     this.#options = options
     this.#to = to
-    const { groupTag, incarnation, counters, packetBytes, isOpen } = options
+    const { groupTag, incarnation, counters, hostDelay, packetBytes, isOpen } = options
     this.#arrivals = new PacketParser({
       groupTag,
       packetBytes: () => to.views.current?.view.packetBytes ?? packetBytes(),
       counters,
+      hostDelay,
       isOpen,
       received: (bytes, at, from) => this.#isAllowed(bytes, at, from),
       data: train => this.#data(train),
       control: (bytes, at, from) => this.#control(bytes, at, from),
       tell: (slab, at, from) => this.#tell(slab, at, from),
       foreign: (bytes, at, end, from) => to.sender.answerForeign(bytes, at, end, incarnation, from),
-      otherVersion: (version, from) => to.membership.otherVersionReceived(version, from, this.#nowMs),
+      otherVersion: (version, from) => {
+        this.hasOtherNews = true
+        to.membership.otherVersionReceived(version, from, this.#nowMs)
+      },
     })
   }
 
@@ -79,6 +87,7 @@ export class Router {
   #data(train: Train): void {
     const { current } = this.#to.views
     if (current !== null && (current.view.tag | 0) === train.tag) return current.data(train, this.#nowMs)
+    this.hasOtherNews = true
     countDrop(this.#options.counters, 'view', train.count)
     // NO_RANK, because late data alone is no reason to send the decision to its sender. A sender that does not know the
     // next view sends control frames too.
@@ -86,6 +95,7 @@ export class Router {
   }
 
   #tell(slab: Slab, at: number, from: Endpoint): void {
+    this.hasOtherNews = true
     const stream = this.#to.direct.of(viewTagOf(slab.bytes, at), from)
     if (stream === undefined) countDrop(this.#options.counters, 'view')
     else stream.data(slab, at, this.#nowMs)
@@ -104,6 +114,8 @@ export class Router {
     const nowMs = this.#nowMs
     const { current } = views
     const isOurs = current !== null && current.view.tag === tag
+    // A status without a stamp is a report to all members. The stamps of heartbeats extend leases.
+    if (!isOurs || !(body.report || body.announce || (body.beat && !body.beat.stamp))) this.hasOtherNews = true
     const stream = isOurs ? undefined : direct.of(tag, from)
     if (stream !== undefined) return stream.control(tag, body, nowMs)
     if (body.survey) return surveys.answer(body.survey, lengthOf(bytes, at), from, nowMs)

@@ -94,7 +94,8 @@ export class Views {
     this.changes.add(streams.published, change, nowMs)
     outbox.deliveries.push(viewEvent(streams.published, change, view, gone))
     outbox.hasView = true
-    outbox.events.push({ type: 'reach', endpoints: view.members.map(member => member.endpoint) })
+    const endpoints = view.members.map(member => member.endpoint)
+    outbox.events.push({ type: 'reach', endpoints, packetBytes: view.packetBytes })
     this.#direct.install(view, streams.published)
     this.#resume(before?.out.pending ?? this.#pending, streams)
     streams.out.flow.isAwaited ||= this.isAwaited || (last?.out.flow.isAwaited ?? false)

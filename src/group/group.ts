@@ -510,13 +510,14 @@ export class Group extends Messenger<GroupEvents> {
   }
 
   #dispatch(batch: (DeliveredEvent | StateEvent)[], hasView: boolean): void {
-    const views = hasView ? batch.filter(event => event.type === 'view') : []
+    const views = hasView ? batch.filter(event => event.type === 'view') : undefined
     // A member of a Byzantine group skips to a checkpoint with the same engine, and gets its view again.
-    for (const event of hasView ? batch : [])
-      if (event.type === 'excluded') this.#diagnostics.rejoining(event.incarnation, event.reason)
+    if (hasView)
+      for (const event of batch)
+        if (event.type === 'excluded') this.#diagnostics.rejoining(event.incarnation, event.reason)
     this.#services.trusting?.durability.delivered(batch)
     this.#dispatcher.push(batch)
-    for (const view of views) this.#installed(view)
+    if (views !== undefined) for (const view of views) this.#installed(view)
     this.#begin()
     // Flush even before `join` has resolved, because other members need the answers of the replicated states.
     this.#dispatcher.flush()

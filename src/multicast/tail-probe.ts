@@ -3,6 +3,10 @@ export const STATUS_MS = 250
 
 /** Delay of the first probe on a path that loses nothing. Each probe wakes every receiver. */
 export const LOSSLESS_PROBE_MS = 10
+/** In a steady feed the next packet reveals a loss. The probe waits for it, but for no longer than this. */
+const FEED_PROBE_MS_MAX = 50
+/** It allows for so many of the feed's intervals. */
+const FEED_INTERVALS = 1.5
 /** How long a path counts as lossy after a NACK. */
 export const LOSSY_MS = 10_000
 /** How long a path counts as lossy after the first packet, which may arrive before its receiver knows the stream. */
@@ -11,12 +15,16 @@ export const UNTRIED_MS = 1_000
 /**
  * Finds lost packets at the end of a burst, which no later packet reveals. The sender sends its last packet number
  * after 1, 2, 4, ... milliseconds, and at most STATUS_MS apart, until every receiver is known to have that packet
- * (compare the tail loss probe of RFC 8985). Without recent loss, the intervals begin at LOSSLESS_PROBE_MS.
+ * (compare the tail loss probe of RFC 8985). Without recent loss, the intervals begin at LOSSLESS_PROBE_MS, or
+ * later in a steady feed.
  */
 export class TailProbe {
   deadlineMs = Number.POSITIVE_INFINITY
   #stepMs = 1
   #lossyUntilMs: number | undefined
+  /** When packets were last sent, and how long before that. */
+  #sentAtMs = Number.NEGATIVE_INFINITY
+  #intervalMs = Number.POSITIVE_INFINITY
 
   get isStopped(): boolean {
     return this.deadlineMs === Number.POSITIVE_INFINITY
@@ -29,7 +37,11 @@ export class TailProbe {
    */
   sent(nowMs: number, isHeld = false, reportsMs = 0): void {
     this.#lossyUntilMs ??= nowMs + UNTRIED_MS
-    this.#stepMs = isHeld || nowMs < this.#lossyUntilMs ? 1 : LOSSLESS_PROBE_MS
+    const feedMs = FEED_INTERVALS * Math.max(this.#intervalMs, nowMs - this.#sentAtMs)
+    this.#intervalMs = nowMs - this.#sentAtMs
+    this.#sentAtMs = nowMs
+    if (isHeld || nowMs < this.#lossyUntilMs) this.#stepMs = 1
+    else this.#stepMs = feedMs > FEED_PROBE_MS_MAX ? LOSSLESS_PROBE_MS : Math.max(LOSSLESS_PROBE_MS, feedMs)
     this.deadlineMs = nowMs + Math.max(this.#stepMs, reportsMs)
   }
 

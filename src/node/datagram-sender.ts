@@ -2,10 +2,10 @@ import type { Socket } from 'node:dgram'
 import { getSystemErrorName } from 'node:util'
 import type { Endpoint } from '../types.js'
 import { textOf } from '../wire/endpoints.js'
+import { FanOut, type SocketAddress } from './fan-out.js'
 import type { InterfaceAddress } from './interfaces.js'
-import { type NativeSocket, sockaddr } from './native-socket.js'
+import { MSG_DONTWAIT, type NativeSocket, sockaddr } from './native-socket.js'
 
-const MSG_DONTWAIT = 0x40
 /** Errors by which the system refuses to cut trains: no checksum offload, or an MTU smaller than a packet. */
 const TRAIN_REFUSED = new Set(['EIO', 'EINVAL', 'EMSGSIZE', 'EOPNOTSUPP', 'ENOTSUP'])
 /** Errors by which the system reports a full send buffer. */
@@ -16,12 +16,13 @@ const REFUSED_MS = 1_000
 /** Datagrams that may wait in dgram for room in the send buffer: more than a window of full packets. */
 export const QUEUED_MAX = 4096
 
-interface NativeDestination {
-  readonly bytes: Uint8Array
-  readonly pointer: number
+interface NativeDestination extends SocketAddress {
   /** Until then the trains to this destination are cut here; 0: the system cuts them. */
   refusedUntilMs: number
 }
+
+const isRefused = ({ refusedUntilMs }: NativeDestination): boolean =>
+  refusedUntilMs > 0 && performance.now() < refusedUntilMs
 
 /**
  * Sends packets and trains through one socket: by FFI if it is available, else by dgram, one packet a call. The system
@@ -43,9 +44,12 @@ export class DatagramSender {
   readonly #at: InterfaceAddress
   readonly #failed: (error: Error) => void
   readonly #destinations = new WeakMap<Endpoint, NativeDestination>()
+  readonly #fanOuts = new WeakMap<readonly Endpoint[], FanOut<NativeDestination>>()
   readonly #usesTrains: boolean
   /** Size of the datagrams into which the system cuts larger sends; 0: it cuts none. */
   #cutBytes: number
+  #lastBytes: Uint8Array | undefined
+  #lastAddress = 0
 
   constructor(
     socket: Socket,
@@ -73,17 +77,41 @@ export class DatagramSender {
     // Datagrams in dgram's queue are older, so they leave first.
     if (!this.#native || this.pending > 0) return this.#queueEach(bytes, offset, length, packetBytes, to)
     const destination = this.#destination(to)
-    const isRefused = destination.refusedUntilMs > 0 && performance.now() < destination.refusedUntilMs
-    if (!this.#usesTrains || isRefused) return this.#sendEach(bytes, offset, length, packetBytes, to)
-    const isTrain = length > packetBytes
-    // Views have different packet sizes. A single packet must not be cut.
-    if (isTrain ? packetBytes !== this.#cutBytes : length > this.#cutBytes) this.#cutInto(packetBytes)
-    if (isTrain) this.path = 'trains'
+    if (!this.#usesTrains || isRefused(destination)) return this.#sendEach(bytes, offset, length, packetBytes, to)
+    this.#prepare(length, packetBytes)
     const code = this.#sendOne(bytes, offset, length, to)
     if (code === undefined || !TRAIN_REFUSED.has(code))
       return this.#settle(code, bytes, offset, length, packetBytes, to)
     destination.refusedUntilMs = performance.now() + REFUSED_MS
     this.#sendEach(bytes, offset, length, packetBytes, to)
+  }
+
+  /** Like `send`, to each endpoint of a list that does not change: in one system call, as far as that succeeds. */
+  sendToAll(bytes: Uint8Array, offset: number, length: number, packetBytes: number, all: readonly Endpoint[]): void {
+    const sent = all.length > 1 ? this.#fanOut(bytes, offset, length, packetBytes, all) : 0
+    this.sent += sent
+    for (let i = sent; i < all.length; i++) this.send(bytes, offset, length, packetBytes, all[i])
+  }
+
+  /** Returns the number of endpoints that were served. */
+  #fanOut(bytes: Uint8Array, offset: number, length: number, packetBytes: number, all: readonly Endpoint[]): number {
+    if (this.closed || this.pending > 0 || !this.#usesTrains) return 0
+    let fanOut = this.#fanOuts.get(all)
+    if (fanOut === undefined) {
+      const destinations = all.map(to => this.#destination(to))
+      fanOut = new FanOut(this.#native!, destinations)
+      this.#fanOuts.set(all, fanOut)
+    }
+    if (fanOut.destinations.some(isRefused)) return 0
+    this.#prepare(length, packetBytes)
+    return fanOut.send(this.#addressOf(bytes) + offset, length)
+  }
+
+  /** Views have different packet sizes. A single packet must not be cut. */
+  #prepare(length: number, packetBytes: number): void {
+    const isTrain = length > packetBytes
+    if (isTrain ? packetBytes !== this.#cutBytes : length > this.#cutBytes) this.#cutInto(packetBytes)
+    if (isTrain) this.path = 'trains'
   }
 
   #sendEach(bytes: Uint8Array, offset: number, length: number, packetBytes: number, to: Endpoint): void {
@@ -101,11 +129,19 @@ export class DatagramSender {
   #sendOne(bytes: Uint8Array, offset: number, length: number, to: Endpoint): string | undefined {
     const { libc, fd } = this.#native!
     const { bytes: address, pointer } = this.#destination(to)
-    const from = libc.addressOf(bytes) + offset
-    if (libc.sendto(fd, from, length, MSG_DONTWAIT, pointer, address.length) < 0)
+    if (libc.sendto(fd, this.#addressOf(bytes) + offset, length, MSG_DONTWAIT, pointer, address.length) < 0)
       return getSystemErrorName(-libc.errno())
     this.sent++
     return undefined
+  }
+
+  /** Most sends come from the same slab as the one before, and asking for its address costs a call through FFI. */
+  #addressOf(bytes: Uint8Array): number {
+    if (bytes !== this.#lastBytes) {
+      this.#lastBytes = bytes
+      this.#lastAddress = this.#native!.libc.addressOf(bytes)
+    }
+    return this.#lastAddress
   }
 
   /** Queues the bytes if the send buffer was full, and reports any other error. */

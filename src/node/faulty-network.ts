@@ -1,6 +1,6 @@
 import { TuttiError } from '../errors.js'
 import type { NetworkHandler, NetworkPort } from '../ports.js'
-import type { Endpoint } from '../types.js'
+import type { Endpoint, ReadPath } from '../types.js'
 import { HEADER_BYTES, lengthOf } from '../wire/header.js'
 
 /**
@@ -98,6 +98,10 @@ export class FaultyNetwork implements NetworkPort {
     return this.#network.path
   }
 
+  get readPath(): ReadPath | undefined {
+    return this.#network.readPath
+  }
+
   start(handler: NetworkHandler): void {
     this.#network.start({
       datagram: (bytes, from, multicast) => {
@@ -124,8 +128,12 @@ export class FaultyNetwork implements NetworkPort {
     this.#network.probe(to, bytes)
   }
 
-  reach(endpoints: readonly Endpoint[]): void {
-    this.#network.reach(endpoints)
+  hurry(): void {
+    this.#network.hurry?.()
+  }
+
+  reach(endpoints: readonly Endpoint[], packetBytes?: number): void {
+    this.#network.reach(endpoints, packetBytes)
   }
 
   close(): Promise<void> {

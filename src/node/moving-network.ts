@@ -1,6 +1,5 @@
 import type { NetworkHandler, NetworkPort } from '../ports.js'
-import type { Slab } from '../slab.js'
-import type { Endpoint } from '../types.js'
+import type { Endpoint, ReadPath } from '../types.js'
 import { MEMBERS_MAX } from '../wire/limits.js'
 import { chooseInterface, type InterfaceAddress, interfaceAddresses, interfaceTo, isSameAddress } from './interfaces.js'
 import { PeerResolver, type PeerResolverOptions } from './peer-resolver.js'
@@ -79,6 +78,10 @@ class MovingNetwork implements NetworkPort {
     return this.#current.path
   }
 
+  get readPath(): ReadPath {
+    return this.#current.readPath
+  }
+
   start(handler: NetworkHandler): void {
     this.#handler = handler
     this.#startCurrent()
@@ -98,19 +101,23 @@ class MovingNetwork implements NetworkPort {
     this.#current.probe(to, bytes)
   }
 
-  waitedMs(): number {
-    return this.#current.waitedMs()
+  waitedMs(packet?: number): number {
+    return this.#current.waitedMs(packet)
+  }
+
+  hurry(): void {
+    this.#current.hurry()
   }
 
   setPeers(peers: readonly Endpoint[]): void {
     this.#current.setPeers(peers)
   }
 
-  reach(endpoints: readonly Endpoint[]): void {
+  reach(endpoints: readonly Endpoint[], packetBytes?: number): void {
     this.#isAlone = endpoints.length <= 1
     this.#resolver?.viewChanged(this.#isAlone)
     if (endpoints.length > 0) this.#endpoints = endpoints
-    this.#current.reach(endpoints)
+    this.#current.reach(endpoints, packetBytes)
     if (!this.#isAlone) {
       this.#next = null
       this.#current.listenOn([])
@@ -133,7 +140,7 @@ class MovingNetwork implements NetworkPort {
     const current = this.#current
     const handler = this.#handler
     current.start({
-      datagram: (bytes, from, isMulticast, slab) => this.#receive(bytes, from, isMulticast, slab),
+      datagram: this.#receive,
       isAuthentic: bytes => handler.isAuthentic?.(bytes) ?? true,
       failed: error => handler.failed(error),
       refused: endpoint => handler.refused(endpoint),
@@ -147,12 +154,12 @@ class MovingNetwork implements NetworkPort {
     }
   }
 
-  #receive(bytes: Uint8Array, from: Endpoint, isMulticast: boolean, slab: Slab | undefined): void {
+  readonly #receive: NetworkHandler['datagram'] = (bytes, from, isMulticast, slab, isLast) => {
     if (isMulticast) {
       this.#multicasts++
       if (this.#isAlone && this.#mayChoose && this.#isElsewhere(bytes, from)) return
     }
-    this.#handler.datagram(bytes, from, isMulticast, slab)
+    this.#handler.datagram(bytes, from, isMulticast, slab, isLast)
   }
 
   /** Whether the datagram came from another interface. If so, the port moves there soon. */

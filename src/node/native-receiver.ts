@@ -1,87 +1,172 @@
 import { type Slab, SlabPool } from '../slab.js'
 import type { Endpoint } from '../types.js'
-import { canonical, type InterfaceAddress, scoped } from './interfaces.js'
+import { HEADER_BYTES, lengthOf } from '../wire/header.js'
+import { TRAIN_BYTES_MAX } from '../wire/limits.js'
+import { PREFIX_BYTES } from '../wire/packer.js'
+import { BatchReader, DATAGRAM_BYTES_MAX, SLOTS } from './batch-reader.js'
+import type { InterfaceAddress } from './interfaces.js'
 import type { NativeSocket } from './native-socket.js'
+import { PollPolicy } from './poll-policy.js'
+import type { SocketWatcher } from './socket-watcher.js'
+import { SourceAddresses } from './source-addresses.js'
 
-/*
- * dgram allocates 64 KB for each datagram, fills them with zeros, and copies the datagram into a second allocation.
- * That costs more than the system's own work. So dgram reads only the first datagram of a burst, which wakes this
- * process; `drain` reads the others by FFI into memory that is used again.
- */
-const MSG_DONTWAIT = 0x40
-const DATAGRAM_BYTES_MAX = 65536
+const EINTR = 4
+const EAGAIN = 11
 /** A compromise: a reader that keeps one packet keeps its whole slab, but small slabs cost more allocations. */
 const SLAB_BYTES = 4 * DATAGRAM_BYTES_MAX
 /** Number of free slabs that are kept: enough for the packets of receive windows of some megabytes. */
 const SLABS_MAX = 64
-/** Number of datagrams read in one burst. */
-const BURST_MAX = 32
-/**
- * How long bursts may follow each other in one turn of the event loop. libuv begins up to 32 of them before it runs a
- * timer. Their thousand datagrams would delay heartbeats by hundreds of milliseconds on a busy host, or before V8 has
- * optimized the code. A limit that ordinary turns reach would double the cost of receiving: dgram reads the rest of its
- * 32, and allocates 64 KB for each.
- */
-const TURN_MS_MAX = 150
-const SENDERS_MAX = 1024
-const SOCKADDR_BYTES_MAX = 28
+/** The most system calls before the event loop runs its timers and reads the other sockets. */
+const CALLS_MAX = 32
+/** A longer datagram is a batch by itself. The next few are read one by one, straight into the slab. */
+const LONG_BYTES = 16_384
+const LONG_READS = 8
 
+export interface ReceiverEffects {
+  /** As `NetworkHandler.datagram`. */
+  deliver(bytes: Uint8Array, from: Endpoint, slab: Slab, isLast: boolean): void
+  /** The system refuses to read or watch the socket in this way. Unread datagrams stay in it. */
+  refused(): void
+}
+
+/**
+ * Reads a socket in batches, into memory that is used again. A network card hands over packets one by one; this class
+ * joins those of one sender into trains again, as UDP_GRO would.
+ */
 export class NativeReceiver {
-  closed = false
+  /** The size of the group's packets. */
+  packetBytes: number
   readonly #socket: NativeSocket
-  readonly #at: InterfaceAddress
-  readonly #deliver: (bytes: Uint8Array, from: Endpoint, slab: Slab) => void
+  readonly #watcher: SocketWatcher
+  readonly #effects: ReceiverEffects
+  readonly #reader: BatchReader
+  readonly #sources: SourceAddresses
+  readonly #policy: PollPolicy
   /** Datagrams lie side by side in a slab. */
   readonly #pool = new SlabPool(SLAB_BYTES, SLABS_MAX, unfilled)
   #slab: Slab | null = null
   #memory!: ArrayBufferLike
   #slabAddress!: number
   #slabAt = SLAB_BYTES
-  /** The system writes the sender's address here, and the length of the address behind it. */
-  readonly #from = Buffer.from(new ArrayBuffer(32))
-  readonly #fromLength = new Uint32Array(this.#from.buffer, SOCKADDR_BYTES_MAX, 1)
-  readonly #fromAddress: number
-  readonly #senders = new Map<string, Endpoint>()
-  /** When the bursts of this turn must end; undefined: none of them was full. */
-  #deadlineMs: number | undefined
+  /** The slots of the train that is being delivered. */
+  #first = 0
+  #last = 0
+  #longReads = 0
+  /** For the policy, of this wake-up or poll. */
+  #bytes = 0
+  #full = 0
+  #endsFull = false
+  #isStamping = false
+  #isClosed = false
 
   constructor(
     socket: NativeSocket,
-    at: InterfaceAddress,
-    deliver: (bytes: Uint8Array, from: Endpoint, slab: Slab) => void,
+    watcher: SocketWatcher,
+    { at, packetBytes, bufferBytes }: { at: InterfaceAddress; packetBytes: number; bufferBytes: number },
+    effects: ReceiverEffects,
   ) {
+    this.packetBytes = packetBytes
     this.#socket = socket
-    this.#at = at
-    this.#deliver = deliver
-    this.#fromAddress = socket.libc.addressOf(this.#from)
+    this.#watcher = watcher
+    this.#effects = effects
+    this.#reader = BatchReader.of(socket.libc)
+    this.#sources = new SourceAddresses(at)
+    this.#policy = new PollPolicy(bufferBytes)
   }
 
-  /** Reads and delivers the datagrams that wait in the socket, up to BURST_MAX; none if this turn has had its time. */
-  drain(): void {
-    if (this.#deadlineMs !== undefined && performance.now() > this.#deadlineMs) return
-    const { libc, fd } = this.#socket
-    const from = this.#fromAddress
-    // A delivery can close the port. Then the descriptor may already belong to another file, and must not be read.
-    for (let i = 0; i < BURST_MAX && !this.closed; i++) {
-      if (SLAB_BYTES - this.#slabAt < DATAGRAM_BYTES_MAX) this.#renewSlab()
-      this.#fromLength[0] = SOCKADDR_BYTES_MAX
-      const at = this.#slabAt
-      const room = SLAB_BYTES - at
-      const length = libc.recvfrom(fd, this.#slabAddress + at, room, MSG_DONTWAIT, from, from + SOCKADDR_BYTES_MAX)
-      if (length < 0) return // the socket is empty; a real failure is reported by dgram
-      // The next datagram begins at a multiple of 8 bytes, because aligned memory is cheaper to read.
-      this.#slabAt = (at + length + 7) & ~7
-      this.#deliver(new Uint8Array(this.#memory, at, length), this.#sender(), this.#slab!)
+  get isPolling(): boolean {
+    return this.#policy.isPolling
+  }
+
+  start(): void {
+    this.#watcher.start(
+      () => this.#read(),
+      () => this.#giveUp(),
+    )
+  }
+
+  /** An answer is awaited, which must not wait for a poll. */
+  hurry(nowMs: number): void {
+    this.#policy.watch(nowMs)
+    this.#watcher.poll(false)
+  }
+
+  /** How long that packet of the train that is being delivered has waited. The system stamps only from now on. */
+  waitedMs(packet: number): number {
+    if (this.#isClosed) return 0
+    if (!this.#isStamping) this.#socket.stampArrivals()
+    this.#isStamping = true
+    return this.#reader.waitedMs(Math.min(this.#first + packet, this.#last))
+  }
+
+  /** After this the descriptor is not used again. */
+  close(): void {
+    this.#isClosed = true
+    this.#watcher.close()
+  }
+
+  #read(): void {
+    const policy = this.#policy
+    this.#bytes = this.#full = 0
+    this.#endsFull = false
+    // A delivery can close the port.
+    for (let calls = 0; calls < CALLS_MAX && this.#readBatch() && !this.#isClosed; calls++);
+    if (this.#full === 0 && !policy.isPolling) return
+    policy.read(this.#bytes, this.#full, this.#endsFull, performance.now())
+    this.#watcher.poll(policy.isPolling)
+  }
+
+  /** Returns whether more datagrams may be waiting. */
+  #readBatch(): boolean {
+    if (SLAB_BYTES - this.#slabAt < DATAGRAM_BYTES_MAX) this.#renewSlab()
+    const slots = this.#longReads > 0 ? 1 : SLOTS
+    const count = this.#reader.read(this.#socket.fd, this.#slabAddress + this.#slabAt, slots)
+    if (count < 0) {
+      const errno = this.#socket.libc.errno()
+      if (errno !== EAGAIN && errno !== EINTR) this.#giveUp()
+      return false
     }
-    this.#limitTurn()
+    if (this.#longReads > 0) this.#longReads--
+    for (let slot = 0; slot < count && !this.#isClosed; slot = this.#last + 1) this.#deliverTrain(slot, count, slots)
+    return count === slots
   }
 
-  #limitTurn(): void {
-    if (this.#deadlineMs !== undefined) return
-    this.#deadlineMs = performance.now() + TURN_MS_MAX
-    setImmediate(() => {
-      this.#deadlineMs = undefined
-    })
+  /** Delivers the datagram in slot `first`, and those after it that continue it as a train. */
+  #deliverTrain(first: number, count: number, slots: number): void {
+    const reader = this.#reader
+    const { words } = reader
+    const firstBytes = reader.lengthOf(first)
+    if (first > 0) {
+      if (SLAB_BYTES - this.#slabAt < DATAGRAM_BYTES_MAX) this.#renewSlab()
+      this.#slab!.bytes.set(reader.bytesOf(first), this.#slabAt)
+    }
+    const slab = this.#slab!
+    const at = this.#slabAt
+    const name = reader.nameAt(first)
+    const packetBytes = firstBytes < this.packetBytes - PREFIX_BYTES ? 0 : lengthOf(slab.bytes, at)
+    let last = first
+    let length = firstBytes
+    // Only whole packets are joined, so that a malformed datagram cannot take the next one with it.
+    for (let lastBytes = firstBytes; lastBytes === packetBytes && lastBytes > 0 && last + 1 < count; last++) {
+      lastBytes = reader.lengthOf(last + 1)
+      if (lastBytes > packetBytes || length + lastBytes > TRAIN_BYTES_MAX) break
+      if (!this.#sources.isSame(words, name, words, reader.nameAt(last + 1))) break
+      const next = reader.bytesOf(last + 1)
+      if (!isPacket(next)) break
+      slab.bytes.set(next, at + length)
+      length += lastBytes
+    }
+    this.#endsFull =
+      firstBytes <= LONG_BYTES && packetBytes >= this.packetBytes - PREFIX_BYTES && length % packetBytes === 0
+    this.#full += last - first + (this.#endsFull ? 1 : 0)
+    this.#bytes += length
+    if (firstBytes > LONG_BYTES && firstBytes !== packetBytes) this.#longReads = LONG_READS
+    this.#first = first
+    this.#last = last
+    // The next datagram begins at a multiple of 8 bytes, because aligned memory is cheaper to read.
+    this.#slabAt = (at + length + 7) & ~7
+    const from = this.#sources.endpointOf(words, name)
+    this.#effects.deliver(new Uint8Array(this.#memory, at, length), from, slab, last + 1 === count && count < slots)
   }
 
   #renewSlab(): void {
@@ -92,27 +177,13 @@ export class NativeReceiver {
     this.#slabAt = 0
   }
 
-  #sender(): Endpoint {
-    const key = this.#from.toString('latin1', 0, this.#fromLength[0])
-    const known = this.#senders.get(key)
-    if (known) return known
-    if (this.#senders.size >= SENDERS_MAX) this.#senders.clear()
-    const sender = endpointOf(this.#from, this.#at)
-    this.#senders.set(key, sender)
-    return sender
+  #giveUp(): void {
+    this.close()
+    this.#effects.refused()
   }
 }
 
+const isPacket = (bytes: Uint8Array): boolean => bytes.length >= HEADER_BYTES && lengthOf(bytes, 0) === bytes.length
+
 /** A plain Uint8Array, because V8 compiles slower code for functions that see both it and Buffer. */
 const unfilled = (bytes: number): Uint8Array => new Uint8Array(Buffer.allocUnsafeSlow(bytes).buffer)
-
-function endpointOf(from: Buffer, at: InterfaceAddress): Endpoint {
-  const port = from.readUInt16BE(2)
-  if (at.family === 4) return { address: from.subarray(4, 8).join('.'), port }
-  return { address: scoped(textOf(from.subarray(8, 24)), at), port }
-}
-
-function textOf(bytes: Buffer): string {
-  const groups = Array.from({ length: 8 }, (_, i) => bytes.readUInt16BE(2 * i).toString(16))
-  return canonical(groups.join(':'))
-}

@@ -12,6 +12,7 @@ const SO_RCVBUF = 8
 const SO_ATTACH_FILTER = 26
 const SO_SNDBUFFORCE = 32
 const SO_RCVBUFFORCE = 33
+const SO_TIMESTAMPNS = 35
 const SO_MEMINFO = 55
 const IPPROTO_IP = 0
 const IP_MULTICAST_ALL = 49
@@ -24,16 +25,25 @@ const UDP_GRO = 104
 const IP_MTU_DISCOVER = 10
 const IPV6_MTU_DISCOVER = 23
 const PMTUDISC_OMIT = 5
+const F_DUPFD_CLOEXEC = 1030
 const SIOCGIFMTU = 0x8921
 /** `ifreq` has the name of an interface, and then the value that a call asks for. */
 const IFNAMSIZ = 16
 const IFREQ_BYTES = 40
 const AF_INET = 2
 const AF_INET6 = 10
+export const MSG_DONTWAIT = 0x40
 export const SOCK_DGRAM_CLOEXEC_NONBLOCK = 2 | 0o2000000 | 0o4000
 /** SO_MEMINFO returns an array of 32-bit words: the index of the drop count, and the length up to it. */
 const MEMINFO_DROPS = 8
 const MEMINFO_WORDS = 9
+
+/** A descriptor that libuv watches. */
+export interface PollHandle {
+  start(events: { readonly readable: boolean }, ready: (status: number) => void): void
+  stop(): void
+  close(): void
+}
 
 export interface Libc {
   socket(domain: number, type: number, protocol: number): number
@@ -41,14 +51,18 @@ export interface Libc {
   setsockopt(fd: number, level: number, name: number, value: Uint8Array, length: number): number
   getsockopt(fd: number, level: number, name: number, value: Uint8Array, length: Uint8Array): number
   close(fd: number): number
+  fcntl(fd: number, command: number, value: number): number
+  /** koffi calls this interface unstable, so its version is pinned. */
+  watch(fd: number, ...how: Parameters<PollHandle['start']>): PollHandle
   /** Pointers are numbers here, so that a call allocates no object. */
   recvfrom(fd: number, bytes: number, length: number, flags: number, from: number, fromLength: number): number
+  /** These two are undefined if the C library lacks them. */
+  recvmmsg: ((fd: number, headers: number, count: number, flags: number, timeout: number) => number) | undefined
+  sendmmsg: ((fd: number, headers: number, count: number, flags: number) => number) | undefined
   sendto(fd: number, bytes: number, length: number, flags: number, to: number, toLength: number): number
   ioctl(fd: number, request: number, value: number): number
   clock_gettime(clock: number, time: number): number
   inet_pton(family: number, text: string, bytes: Uint8Array): number
-  /** Only glibc has this function. */
-  mallopt: ((option: number, value: number) => number) | undefined
   readonly pointerBytes: number
   errno(): number
   /** The address of `bytes` in memory. The caller must keep a reference to them for as long as it uses the address. */
@@ -84,12 +98,16 @@ async function load(): Promise<Libc | undefined> {
       setsockopt: lib.func('int setsockopt(int, int, int, const void *, unsigned int)'),
       getsockopt: lib.func('int getsockopt(int, int, int, void *, void *)'),
       close: lib.func('int close(int)'),
+      fcntl: lib.func('int fcntl(int, int, long)'),
+      // koffi's declaration omits the status, which is the first argument of the callback.
+      watch: koffi.node.poll as never,
+      recvmmsg: optional(() => lib.func('int recvmmsg(int, uintptr_t, unsigned int, int, uintptr_t)')),
+      sendmmsg: optional(() => lib.func('int sendmmsg(int, uintptr_t, unsigned int, int)')),
       recvfrom: lib.func('intptr_t recvfrom(int, uintptr_t, size_t, int, uintptr_t, uintptr_t)'),
       sendto: lib.func('intptr_t sendto(int, uintptr_t, size_t, int, uintptr_t, unsigned int)'),
       ioctl: lib.func('int ioctl(int, unsigned long, uintptr_t)'),
       clock_gettime: lib.func('int clock_gettime(int, uintptr_t)'),
       inet_pton: lib.func('int inet_pton(int, const char *, void *)'),
-      mallopt: optional(() => lib.func('int mallopt(int, int)')),
       pointerBytes: koffi.sizeof('void *'),
       errno: () => koffi.errno(),
       addressOf: bytes => Number(koffi.address(bytes)),
@@ -174,6 +192,16 @@ export class NativeSocket {
   /** Makes the system join received packets into trains. Returns whether it can. */
   joinReceived(): boolean {
     return this.#set(SOL_UDP, UDP_GRO, 1)
+  }
+
+  /** Makes the system note when each datagram arrives. It then stamps every packet of the host, as for `tcpdump`. */
+  stampArrivals(): void {
+    this.#set(SOL_SOCKET, SO_TIMESTAMPNS, 1)
+  }
+
+  /** Returns a second descriptor of this socket, or -1. */
+  duplicate(): number {
+    return this.libc.fcntl(this.fd, F_DUPFD_CLOEXEC, 0)
   }
 
   /** Makes the system drop datagrams from `sender` before it copies them to this process. Returns whether it can. */

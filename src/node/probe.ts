@@ -3,7 +3,6 @@ import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { TuttiError } from '../errors.js'
-import type { NetworkPort } from '../ports.js'
 import type { Endpoint } from '../types.js'
 import { unknownOption } from '../unknown-options.js'
 import {
@@ -17,7 +16,7 @@ import {
 } from './interfaces.js'
 import { loadNative } from './native-socket.js'
 import { remedies } from './remedies.js'
-import { openUdpNetwork } from './udp-network.js'
+import { openUdpNetwork, type UdpNetwork } from './udp-network.js'
 import { checkUdpOptions, optionError } from './udp-options.js'
 
 export interface ProbeOptions {
@@ -49,6 +48,8 @@ export interface InterfaceReport {
   readonly trainsCut: boolean
   /** Whether one system call can receive several packets (UDP generic receive offload). */
   readonly trainsJoined: boolean
+  /** Whether one system call can read all packets that wait, even if they arrive one by one (recvmmsg). */
+  readonly batchedReads: boolean
   /** State of rx-udp-gro-forwarding. If it is off, multicast packets from other hosts are received one at a time. */
   readonly groForwarding: 'on' | 'off' | 'unknown'
   readonly packetBytes: number
@@ -138,7 +139,7 @@ async function probeInterface(at: InterfaceAddress, options: ProbeOptions, nativ
     isChosen: await isChosen(at),
     groForwarding: at.loopback ? 'unknown' : await groForwarding(at.name),
   } as const
-  const ports: NetworkPort[] = []
+  const ports: UdpNetwork[] = []
   try {
     // Two ports, because a port does not receive its own multicasts.
     for (let i = 0; i < 2; i++) ports.push(await openUdpNetwork(settings))
@@ -148,7 +149,14 @@ async function probeInterface(at: InterfaceAddress, options: ProbeOptions, nativ
     return { ...report, advice: adviceFor(report, at, native, options) }
   } catch (error) {
     const advice = [error instanceof TuttiError ? error.message : String(error)]
-    const nothing = { multicast: false, heard: [], answered: [], trainsCut: false, trainsJoined: false }
+    const nothing = {
+      multicast: false,
+      heard: [],
+      answered: [],
+      trainsCut: false,
+      trainsJoined: false,
+      batchedReads: false,
+    }
     return { ...found, ...nothing, packetBytes: 0, receiveBufferBytes: 0, advice }
   } finally {
     await Promise.all(ports.map(port => port.close()))
@@ -164,10 +172,10 @@ async function isChosen(at: InterfaceAddress): Promise<boolean> {
   }
 }
 
-type Seen = Pick<InterfaceReport, 'multicast' | 'heard' | 'answered' | 'trainsCut' | 'trainsJoined'>
+type Seen = Pick<InterfaceReport, 'multicast' | 'heard' | 'answered' | 'trainsCut' | 'trainsJoined' | 'batchedReads'>
 
 /** Sends trains from one port at intervals and records the arrivals at the other. */
-async function exchange(sender: NetworkPort, listener: NetworkPort, listenMs: number): Promise<Seen> {
+async function exchange(sender: UdpNetwork, listener: UdpNetwork, listenMs: number): Promise<Seen> {
   const id = randomBytes(ID_BYTES)
   const packet = Buffer.alloc(sender.packetBytes)
   MARK.copy(packet)
@@ -220,8 +228,9 @@ async function exchange(sender: NetworkPort, listener: NetworkPort, listenMs: nu
     multicast,
     heard: [...heard.values()],
     answered: [...answered.values()],
-    trainsCut: sender.path === 'trains',
+    trainsCut: sender.cutsTrains,
     trainsJoined,
+    batchedReads: listener.readPath !== 'datagrams',
   }
 }
 
@@ -259,6 +268,11 @@ function adviceFor(
   } else if (native && !seen.trainsCut) {
     advice.push(
       `The system cannot send several packets in one call on ${at.name}: check the MTU with \`ip link show ${at.name}\`, and try \`ethtool -K ${at.name} tx-checksum-ip-generic on\`.`,
+    )
+  }
+  if (native && !seen.batchedReads) {
+    advice.push(
+      'Each packet is read by its own system call, at three times the cost: allow `recvmmsg` in the sandbox, and use Node.js.',
     )
   }
   if (seen.groForwarding === 'off') {

@@ -1,10 +1,9 @@
 import { invariant, TuttiError } from '../errors.js'
 import type { NetworkHandler, NetworkPort } from '../ports.js'
 import type { Slab } from '../slab.js'
-import type { Endpoint } from '../types.js'
+import type { Endpoint, ReadPath } from '../types.js'
+import { PREFIX_BYTES } from '../wire/packer.js'
 import { isSearch } from '../wire/sealed.js'
-import { keepFreedMemory } from './allocator.js'
-import { ArrivalClock } from './arrival-clock.js'
 import { DatagramSender } from './datagram-sender.js'
 import { FailureReports } from './failure-reports.js'
 import {
@@ -37,6 +36,8 @@ const TRAIN_BYTES_MAX = 65507
 const TRAIN_PACKETS_MAX = 64
 /** The interval at which `MovingNetwork` checks its interface too, so that an idle process wakes once for both. */
 const CHECK_MS = 1_000
+/** dgram reads a datagram that was waiting within this time after the one before it. */
+const TOGETHER_MS = 0.05
 /** How long `close` waits for datagrams that are not sent yet. */
 const CLOSE_MS_MAX = 1000
 
@@ -51,7 +52,6 @@ export async function openUdpNetwork(options: UdpNetworkOptions): Promise<UdpNet
   const opened: UdpSocket[] = []
   try {
     const libc = await loadNative()
-    if (libc) keepFreedMemory(libc)
     const receiveBufferBytes = options.receiveBufferBytes ?? RECEIVE_BUFFER_BYTES
     const local = scoped(at.address, at)
     const plan: SocketPlan = { at, libc, receiveBufferBytes, address: local, port: 0, shared: false }
@@ -75,7 +75,7 @@ export async function openUdpNetwork(options: UdpNetworkOptions): Promise<UdpNet
     receiving.promised.addMembership(group, multicastInterface(at))
     return new UdpNetwork(options, at, local, sending, receiving)
   } catch (error) {
-    await Promise.all(opened.map(each => each.promised.close()))
+    await Promise.all(opened.map(each => each.close()))
     throw explain(error, { at, group, port: options.port })
   }
 }
@@ -98,6 +98,9 @@ async function openInRange(plan: SocketPlan, { port, peers, warn }: UdpNetworkOp
   warn?.(`${problem}, so this member takes another one: a firewall may block it.`)
   return openSocket(plan)
 }
+
+const checkTrain = (length: number, packetBytes: number): void =>
+  invariant(length <= TRAIN_BYTES_MAX && length <= TRAIN_PACKETS_MAX * packetBytes, 'a train is within its bounds')
 
 const now = (): number => performance.now()
 
@@ -125,8 +128,9 @@ export class UdpNetwork implements NetworkPort {
   /** Like `#targets`, but without the peers that are not members. */
   #memberTargets: readonly Endpoint[]
   #handler: NetworkHandler | undefined
-  /** Of the socket that was read last. Undefined without FFI. */
-  #arrivals: ArrivalClock | undefined
+  /** The receiver of the last datagram; undefined: dgram has read it. */
+  #delivering: NativeReceiver | undefined
+  #isReadByDgram: boolean
   #checkTimer: NodeJS.Timeout | undefined
   /** Datagrams reported as dropped so far. */
   #overflowed = 0
@@ -149,6 +153,7 @@ export class UdpNetwork implements NetworkPort {
     this.at = at
     this.#sending = sending
     this.#receiving = receiving
+    this.#isReadByDgram = sending.watcher === undefined || (receiving !== undefined && receiving.watcher === undefined)
     this.receiveBufferBytes = (receiving ?? sending).promised.getRecvBufferSize()
     if (this.receiveBufferBytes < RECEIVE_BUFFER_BYTES_LOW) options.warn?.(smallBuffer(this.receiveBufferBytes))
     this.#failures = new FailureReports(
@@ -183,7 +188,17 @@ export class UdpNetwork implements NetworkPort {
   }
 
   get path(): 'trains' | 'datagrams' {
-    return this.#sender.path
+    return this.#isReadByDgram ? 'datagrams' : this.#sender.path
+  }
+
+  /** Whether one system call has sent the last train. */
+  get cutsTrains(): boolean {
+    return this.#sender.path === 'trains'
+  }
+
+  get readPath(): ReadPath {
+    if (this.#isReadByDgram) return 'datagrams'
+    return this.#receivers.some(each => each.isPolling) ? 'polling' : 'batches'
   }
 
   start(handler: NetworkHandler): void {
@@ -195,7 +210,8 @@ export class UdpNetwork implements NetworkPort {
 
   multicast(bytes: Uint8Array, offset: number, length: number, packetBytes = this.packetBytes, isData = false): void {
     const sent = this.#sender.sent
-    for (const to of isData ? this.#memberTargets : this.#targets) this.unicast(to, bytes, offset, length, packetBytes)
+    checkTrain(length, packetBytes)
+    this.#sender.sendToAll(bytes, offset, length, packetBytes, isData ? this.#memberTargets : this.#targets)
     if (this.#ownFiltered) this.#multicasts += this.#sender.sent - sent
     if (this.#search === undefined || length > packetBytes || !isSearch(bytes, offset, length)) return
     this.#search.search(bytes.subarray(offset, offset + length), now(), (to, envelope) =>
@@ -204,7 +220,7 @@ export class UdpNetwork implements NetworkPort {
   }
 
   unicast(to: Endpoint, bytes: Uint8Array, offset: number, length: number, packetBytes = this.packetBytes): void {
-    invariant(length <= TRAIN_BYTES_MAX && length <= TRAIN_PACKETS_MAX * packetBytes, 'a train is within its bounds')
+    checkTrain(length, packetBytes)
     this.#sender.send(bytes, offset, length, packetBytes, to)
   }
 
@@ -243,7 +259,13 @@ export class UdpNetwork implements NetworkPort {
     }
   }
 
-  reach(endpoints: readonly Endpoint[]): void {
+  hurry(): void {
+    const nowMs = now()
+    for (const each of this.#receivers) each.hurry(nowMs)
+  }
+
+  reach(endpoints: readonly Endpoint[], packetBytes = this.packetBytes): void {
+    for (const each of this.#receivers) each.packetBytes = packetBytes
     if (this.#search === undefined) return
     this.#search.isAlone = endpoints.length <= 1
     // A member that has lost its view still asks the members of that view.
@@ -283,7 +305,7 @@ export class UdpNetwork implements NetworkPort {
     this.#handler = undefined
     this.#probes.close()
     this.#sender.closed = true
-    for (const each of this.#receivers) each.closed = true
+    for (const each of this.#receivers) each.close()
     if (this.#sender.pending > 0) {
       await new Promise<void>(resolve => {
         const timer = setTimeout(resolve, CLOSE_MS_MAX)
@@ -293,31 +315,40 @@ export class UdpNetwork implements NetworkPort {
         }
       })
     }
-    await Promise.all([this.#sending.promised.close(), this.#receiving?.promised.close()])
+    await Promise.all([this.#sending.close(), this.#receiving?.close()])
   }
 
-  waitedMs(): number {
-    // The descriptor of a closed socket may belong to another file.
-    return this.#handler === undefined ? 0 : (this.#arrivals?.waitedMs() ?? 0)
+  waitedMs(packet = 0): number {
+    return this.#delivering?.waitedMs(packet) ?? 0
   }
 
-  #listen({ promised, native }: UdpSocket, multicast: boolean): void {
+  #listen(socket: UdpSocket, multicast: boolean): void {
+    const { promised, native, watcher } = socket
     const unfiltered = multicast && !this.#ownFiltered
-    const arrivals = native && new ArrivalClock(native)
-    const deliver = (bytes: Uint8Array, from: Endpoint, slab?: Slab) => {
-      this.#arrivals = arrivals
+    const deliver = (bytes: Uint8Array, from: Endpoint, slab: Slab | undefined, isLast: boolean): void => {
+      this.#delivering = slab && receiver
       if (unfiltered && this.#isOwn(from)) return
       const packets = this.#search === undefined ? bytes : this.#search.receive(bytes, from, now, this.#handler)
-      if (packets !== undefined) this.#handler?.datagram(packets, from, multicast, slab)
+      if (packets !== undefined) this.#handler?.datagram(packets, from, multicast, slab, isLast)
     }
-    const receiver = native && new NativeReceiver(native, this.at, deliver)
-    if (receiver) this.#receivers.push(receiver)
+    const refused = (): void => {
+      this.#isReadByDgram = true
+      socket.readByDgram()
+    }
+    const shape = { at: this.at, packetBytes: this.packetBytes, bufferBytes: this.receiveBufferBytes }
+    const receiver = watcher && new NativeReceiver(native!, watcher, shape, { deliver, refused })
+    let readAtMs = 0
     promised.socket.on('message', (bytes, from) => {
       // A plain Uint8Array, because V8 compiles slower code for functions that see both it and Buffer.
-      deliver(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length), from)
-      receiver?.drain()
+      const plain = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length)
+      // dgram does not tell whether more is waiting. More usually follows a full packet, or two that came together.
+      deliver(plain, from, undefined, bytes.length < this.packetBytes - PREFIX_BYTES && now() - readAtMs > TOGETHER_MS)
+      readAtMs = now()
     })
     promised.socket.on('error', error => this.#failures.add(error))
+    if (receiver === undefined) return
+    this.#receivers.push(receiver)
+    receiver.start()
   }
 
   #isOwn(from: Endpoint): boolean {

@@ -1,6 +1,7 @@
 import { DgramAsPromised, type SocketAsPromised } from 'dgram-as-promised'
 import { type Family, type InterfaceAddress, zoneOf } from './interfaces.js'
 import { type Libc, NativeSocket } from './native-socket.js'
+import { handleOf, SocketWatcher } from './socket-watcher.js'
 
 /*
  * dgram-as-promised creates, binds, configures and closes the sockets. Datagrams go through its `.socket`, because of
@@ -30,6 +31,10 @@ export interface SocketPlan {
 export interface UdpSocket {
   readonly promised: SocketAsPromised
   readonly native: NativeSocket | undefined
+  /** Undefined: only dgram can read this socket. Otherwise dgram does not, until `readByDgram` is called. */
+  readonly watcher: SocketWatcher | undefined
+  readByDgram(): void
+  close(): Promise<void>
 }
 
 export async function openSocket(plan: SocketPlan): Promise<UdpSocket> {
@@ -39,7 +44,7 @@ export async function openSocket(plan: SocketPlan): Promise<UdpSocket> {
       await promised.bind({ address: plan.address, port: plan.port, exclusive: true })
       requestBuffer(plan.receiveBufferBytes, bytes => promised.setRecvBufferSize(bytes))
       requestBuffer(SEND_BUFFER_BYTES, bytes => promised.setSendBufferSize(bytes))
-      return { promised, native: undefined }
+      return readByDgram(promised, undefined)
     }
     const native = new NativeSocket(plan.libc, plan.at.family)
     try {
@@ -53,11 +58,48 @@ export async function openSocket(plan: SocketPlan): Promise<UdpSocket> {
       throw error
     }
     await promised.bind({ fd: native.fd, exclusive: true })
-    return { promised, native }
+    return (await watched(promised, native, plan.at.family)) ?? readByDgram(promised, native)
   } catch (error) {
     await promised.close()
     throw error
   }
+}
+
+function readByDgram(promised: SocketAsPromised, native: NativeSocket | undefined): UdpSocket {
+  return {
+    promised,
+    native,
+    watcher: undefined,
+    readByDgram: () => {},
+    close: async () => void (await promised.close()),
+  }
+}
+
+/** Takes the reading from dgram. Undefined if the system or the runtime does not allow that. */
+async function watched(
+  promised: SocketAsPromised,
+  native: NativeSocket,
+  family: Family,
+): Promise<UdpSocket | undefined> {
+  const handle = handleOf(promised.socket)
+  const fd = handle && native.libc.recvmmsg ? native.duplicate() : -1
+  if (handle === undefined || fd < 0) return undefined
+  const owner = create(family, false)
+  try {
+    await owner.bind({ fd, exclusive: true })
+  } catch {
+    native.libc.close(fd)
+    await new Promise<void>(resolve => owner.socket.close(resolve))
+    return undefined
+  }
+  handleOf(owner.socket)!.recvStop()
+  handle.recvStop()
+  const watcher = new SocketWatcher(native.libc, fd)
+  const close = async (): Promise<void> => {
+    watcher.close()
+    await Promise.all([promised.close(), owner.close()])
+  }
+  return { promised, native, watcher, readByDgram: () => void handle.recvStart(), close }
 }
 
 /** Linux grants a smaller buffer by itself. macOS before 14.4 and the BSDs refuse one above their limit. */

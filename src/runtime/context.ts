@@ -102,6 +102,9 @@ export class MemberContext {
     this.rank = view.members.findIndex(({ incarnation }) => incarnation === this.#incarnation)
   }
 
-  /** Resolves in a later turn of the event loop, even if the member closes meanwhile. */
-  readonly nextTurn = (): Promise<void> => new Promise(resolve => this.clock.defer(resolve))
+  /**
+   * Resolves in a later turn of the event loop, even if the member closes meanwhile. Without the microtask, the
+   * simulator would run a callback that a listener defers before any promise.
+   */
+  readonly nextTurn = (): Promise<void> => new Promise(resolve => queueMicrotask(() => this.clock.defer(resolve)))
 }

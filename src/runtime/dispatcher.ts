@@ -80,6 +80,7 @@ export class Dispatcher {
   flush(): void {
     this.#events.flush()
     this.#services.flush()
+    if (this.#queues.size === 1) return
     for (const queue of this.#queues.values()) if (queue !== this.#events) queue.flush()
   }
 

@@ -1,16 +1,18 @@
 import { countDrop, noteSource } from '../contract/counters.js'
 import type { EngineEvent } from '../contract/events.js'
+import type { Outbox } from '../contract/outbox.js'
 import type { DeliveredEvent, Delivery, StateEvent } from '../delivery.js'
 import type { Blocker } from '../engine/engine.js'
 import type { MemberEngine } from '../engine/member-engine.js'
 import { TuttiError } from '../errors.js'
 import type { PersistentState } from '../log/persistent-state.js'
-import type { Lane } from '../multicast/lane.js'
+import { type Lane, PROTOCOL, SERVICE } from '../multicast/lane.js'
 import type { Ports } from '../ports.js'
 import type { Slab } from '../slab.js'
 import type { Endpoint, MemberReport, Stats } from '../types.js'
 import { isSame } from '../wire/endpoints.js'
 import { DATA, kindOf, lengthOf } from '../wire/header.js'
+import { isSafeClass } from '../wire/order.js'
 import type { DiskWatch } from './disk-watch.js'
 import { Journal } from './journal.js'
 
@@ -20,6 +22,9 @@ const SUSPENDED_MS = 50
 const PROBE_MS = 2_000
 /** If a timer is later than this, packets may be waiting, and must be read before a member is judged to be silent. */
 const LATE_MS = 10
+
+const earlierOf = (one: number | undefined, other: number | undefined): number | undefined =>
+  one === undefined || other === undefined ? undefined : Math.min(one, other)
 
 /** Receives deliveries and events: the group, or a test. */
 export interface DriverSink {
@@ -40,7 +45,9 @@ export interface DriverSink {
 
 /**
  * Connects the engine to its ports. Inputs are collected until the turn of the event loop ends. Then the effects leave
- * in the order that `Outbox` defines.
+ * in the order that `Outbox` defines. A lone datagram ends its turn at once.
+ *
+ * A turn whose only inputs were packets, sends and reads may take the engine's short path.
  */
 export class Driver {
   #engine: MemberEngine
@@ -48,6 +55,12 @@ export class Driver {
   readonly #journal: Journal | undefined
   readonly #sink: DriverSink
   #isAwake = false
+  /** An input that the short path does not handle has come since the last long one. */
+  #isLong = true
+  /** Listeners are running, and the engine runs again after them. */
+  #isDelivering = false
+  /** A message that awaits an answer has not left yet. */
+  #isAsking = false
   #isClosed = false
   /** Messages have waited for so long that the engine has reported it. */
   #isBlocked = false
@@ -105,7 +118,7 @@ export class Driver {
       this.#ports.network.reach([])
     }
     this.#ports.network.start({
-      datagram: (bytes, from, _multicast, slab) => this.#receive(bytes, from, slab),
+      datagram: (bytes, from, _multicast, slab, isLast) => this.#receive(bytes, from, slab, isLast === true),
       failed: error => this.#sink.failed(error),
       overflowed: datagrams => this.#engine.overflowed(datagrams),
       refused: endpoint => this.#refused(endpoint),
@@ -125,9 +138,10 @@ export class Driver {
   /** Submits a message for the group or for one member; see Engine. */
   submit(data: Uint8Array, to: string | null, messageClass: number, lane: Lane): number {
     const fate = this.#engine.submit(data, to, messageClass, lane)
+    if (lane === SERVICE || isSafeClass(messageClass) || (lane === PROTOCOL && to === null)) this.#isAsking = true
     // Full trains leave before the end of the turn, so that receivers can begin to read them.
     if (this.#engine.outbox.mayLeaveEarly) this.#sendDatagrams()
-    this.#wake()
+    this.#defer()
     return fate
   }
 
@@ -143,7 +157,7 @@ export class Driver {
 
   #consume(delivery: Delivery): void {
     this.#engine.consume(delivery)
-    this.#wake()
+    this.#defer()
   }
 
   /** Sets the size of the largest packet that this member can send and receive. */
@@ -220,7 +234,15 @@ export class Driver {
     const disks = { diskFault: this.#sink.disk?.fault ?? null, awaitedDisks: status.awaitedDisks?.(clock.now()) ?? [] }
     const health = this.#engine.health?.(clock.now()) ?? null
     const drops = { dropped: { ...dropped }, droppedFrom: { ...droppedFrom } }
-    return { ...counters, ...sending, ...disks, ...drops, health, path: network.path }
+    return {
+      ...counters,
+      ...sending,
+      ...disks,
+      ...drops,
+      health,
+      path: network.path,
+      readPath: network.readPath ?? 'datagrams',
+    }
   }
 
   /** Returns this member's report, and requests those of the others. */
@@ -244,15 +266,18 @@ export class Driver {
     return Promise.race([closed, this.#sink.disk?.whenHung.then(() => false) ?? closed])
   }
 
-  #receive(bytes: Uint8Array, from: Endpoint, slab: Slab | undefined): void {
+  #receive(bytes: Uint8Array, from: Endpoint, slab: Slab | undefined, isLast: boolean): void {
     if (this.#isClosed) return
     const { counters } = this.#engine
     const { droppedPackets } = counters
-    this.#engine.receive(bytes, from, this.#ports.clock.now(), slab)
+    const nowMs = this.#ports.clock.now()
+    this.#engine.receive(bytes, from, nowMs, slab)
     if (counters.droppedPackets > droppedPackets) this.#sink.dropped?.(bytes, from)
     if (this.#engine.isTurnDue) this.#endTurn()
     else if (this.#engine.wasProbe) this.#endQuietTurn()
-    else this.#wake()
+    // Once a deadline has passed, the other socket is read first: it may hold a sign of life.
+    else if (isLast && !this.#isAwake && nowMs < this.#armedAtMs) this.#endTurn(nowMs)
+    else this.#defer()
   }
 
   #refused(endpoint: Endpoint): void {
@@ -273,39 +298,59 @@ export class Driver {
   }
 
   #wake(): void {
-    if (this.#isAwake || this.#isClosed) return
+    this.#isLong = true
+    this.#defer()
+  }
+
+  #defer(): void {
+    if (this.#isAwake || this.#isDelivering || this.#isClosed) return
     this.#isAwake = true
     this.#ports.clock.defer(this.#turn)
   }
 
-  #endTurn(): void {
+  #endTurn(nowMs = this.#ports.clock.now()): void {
     if (this.#isClosed) return
-    const { clock } = this.#ports
     const { outbox } = this.#engine
-    this.#noteSuspension()
-    if (this.#alarms.length > 0) this.#ring(clock.now())
-    this.#engine.endTurn(clock.now())
-    this.#log()
-    this.#sendDatagrams()
+    this.#noteSuspension(nowMs)
+    if (this.#alarms.length > 0) this.#ring(nowMs)
+    let atMs = this.#run(nowMs)
     if (outbox.deliveries.length > 0 || outbox.events.length > 0) {
-      const { hasView } = outbox
-      this.#sink.deliver(outbox.takeDeliveries(), hasView)
-      for (const event of outbox.events.splice(0)) this.#handle(event)
+      this.#deliver(outbox)
       if (this.#isClosed) return
       // The listeners may have sent messages and consumed others. Both are sent now, not one turn later.
-      this.#engine.endTurn(clock.now())
-      this.#log()
-      this.#sendDatagrams()
-      if (!outbox.isEmpty) this.#wake()
+      atMs = earlierOf(atMs, this.#run(this.#ports.clock.now()))
+      if (!outbox.isEmpty || !this.#engine.outbox.isEmpty) this.#defer()
     }
-    this.#arm(this.#deadlineMs)
+    this.#arm(atMs ?? this.#deadlineMs)
+  }
+
+  /** Runs the engine, and sends its datagrams. Returns `shortDeadlineMs` if it took the short path. */
+  #run(nowMs: number): number | undefined {
+    const engine = this.#engine
+    const isShort = !this.#isLong && nowMs < this.#armedAtMs && engine.endShortTurn?.(nowMs) === true
+    this.#isLong = false
+    if (!isShort) engine.endTurn(nowMs)
+    if (this.#journal !== undefined) this.#log(this.#journal)
+    this.#sendDatagrams()
+    return isShort ? engine.shortDeadlineMs : undefined
+  }
+
+  #deliver(outbox: Outbox): void {
+    const { hasView } = outbox
+    this.#isDelivering = true
+    try {
+      this.#sink.deliver(outbox.takeDeliveries(), hasView)
+      if (outbox.events.length > 0) for (const event of outbox.events.splice(0)) this.#handle(event)
+    } finally {
+      this.#isDelivering = false
+    }
   }
 
   /** Ends a turn with no input but a probe, its answer or the timer. Most turns of an idle member are of this kind. */
   #endQuietTurn(): void {
-    if (this.#isAwake || this.#isClosed) return
-    this.#noteSuspension()
+    if (this.#isAwake || this.#isClosed) return this.#wake()
     const nowMs = this.#ports.clock.now()
+    this.#noteSuspension(nowMs)
     const atMs = this.#engine.endQuietTurn?.(nowMs) ? this.#deadlineMs : nowMs
     if (atMs <= nowMs) return this.#wake()
     this.#sendDatagrams()
@@ -313,11 +358,10 @@ export class Driver {
   }
 
   /** Records come before the datagrams that depend on them, and before the deliveries that they contain. */
-  #log(): void {
+  #log(journal: Journal): void {
     const { outbox, self } = this.#engine
-    if (this.#journal === undefined) return
     const { deliveries } = outbox
-    this.#journal.take(deliveries.slice(outbox.logged), outbox.pendingVotes.splice(0), self.incarnation)
+    journal.take(deliveries.slice(outbox.logged), outbox.pendingVotes.splice(0), self.incarnation)
     outbox.logged = deliveries.length
   }
 
@@ -325,22 +369,25 @@ export class Driver {
    * The clock stands still while the host is suspended; the time of day does not. Someone may also have set the time of
    * day.
    */
-  #noteSuspension(): void {
-    const nowMs = this.#ports.clock.now()
+  #noteSuspension(nowMs: number): void {
     const offsetMs = this.#ports.clock.timeOfDay() - nowMs
-    if (offsetMs - this.#offsetMs > SUSPENDED_MS) this.#engine.resumed?.(nowMs)
+    if (offsetMs - this.#offsetMs > SUSPENDED_MS) {
+      this.#engine.resumed?.(nowMs)
+      this.#isLong = true
+    }
     this.#offsetMs = offsetMs
   }
 
   #ring(nowMs: number): void {
     const due = this.#alarms.filter(({ atMs }) => atMs <= nowMs)
     if (due.length === 0) return
+    this.#isLong = true
     this.#alarms = this.#alarms.filter(({ atMs }) => atMs > nowMs)
     for (const { fire } of due) fire()
   }
 
   #handle(event: EngineEvent): void {
-    if (event.type === 'reach') return this.#ports.network.reach(event.endpoints)
+    if (event.type === 'reach') return this.#ports.network.reach(event.endpoints, event.packetBytes)
     if (event.type === 'blocked' || event.type === 'unblocked') this.#isBlocked = event.type === 'blocked'
     this.#sink.event(event)
   }
@@ -349,6 +396,8 @@ export class Driver {
     const { bytes, offsets, lengths, to, probes } = this.#engine.outbox
     if (bytes.length + probes.length === 0) return
     const { network } = this.#ports
+    if (this.#isAsking) network.hurry?.()
+    this.#isAsking = false
     let packets = 0
     for (let i = 0; i < bytes.length; i++) {
       const endpoint = to[i]
@@ -360,7 +409,7 @@ export class Driver {
       if (endpoint === null) network.multicast(bytes[i], offsets[i], lengths[i], packetBytes, isData)
       else network.unicast(endpoint, bytes[i], offsets[i], lengths[i], packetBytes)
     }
-    for (const { to, bytes } of probes.splice(0)) network.probe(to, bytes)
+    if (probes.length > 0) for (const { to, bytes } of probes.splice(0)) network.probe(to, bytes)
     const { counters } = this.#engine
     counters.datagramsOut += bytes.length
     counters.packetsOut += packets

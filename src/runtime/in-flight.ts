@@ -2,8 +2,9 @@ import type { SendProgress } from '../contract/events.js'
 import type { DeliveredEvent, StateEvent } from '../delivery.js'
 import { TuttiError } from '../errors.js'
 import type { Order, View } from '../types.js'
+import { isSafeClass } from '../wire/order.js'
 import { distance, later } from '../wire/seqno.js'
-import { isSafeClass, orderNameOf } from './send-options.js'
+import { orderNameOf } from './send-options.js'
 import type { PendingSend, Sent } from './send-queue.js'
 
 const PRUNE_MIN = 1_024

@@ -233,7 +233,7 @@ export function engineConfigOf(
     hasPeers: options.peers !== undefined,
     timeOfDayMs: () => clock.timeOfDay(),
     random: () => random.next(),
-    waitedMs: () => network.waitedMs?.() ?? 0,
+    waitedMs: packet => network.waitedMs?.(packet) ?? 0,
   }
 }
 

@@ -53,8 +53,6 @@ export function classWith(
 
 export const orderNameOf = (messageClass: number): Order => ORDERS[orderOfClass(messageClass)]
 
-export const isSafeClass = (messageClass: number): boolean => (messageClass & SAFE_CLASS) !== 0
-
 const encoder = new TextEncoder()
 
 /** The bytes of a message. @throws TuttiError if `data` has another type, or more than `bytesMax` bytes */

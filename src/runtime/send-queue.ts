@@ -2,7 +2,7 @@ import { aborted, onAbort } from '../async.js'
 import type { SendProgress } from '../contract/events.js'
 import { TuttiError } from '../errors.js'
 import { type Lane, PROTOCOL } from '../multicast/lane.js'
-import { isSafeClass } from './send-options.js'
+import { isSafeClass } from '../wire/order.js'
 import { MESSAGE, type Traffic } from './traffic.js'
 import { WaitingLine } from './waiting-line.js'
 

@@ -1,7 +1,7 @@
 import type { Mismatch, Mismatches } from '../mismatches.js'
 import type { CipherPort, ClockPort, NetworkHandler, NetworkPort } from '../ports.js'
 import { SlabPool } from '../slab.js'
-import type { Endpoint, Sealing } from '../types.js'
+import type { Endpoint, ReadPath, Sealing } from '../types.js'
 import { groupTagOf, HEADER_BYTES, judge, kindOf, lengthOf, OK, readU32, versionOf, writeU32 } from '../wire/header.js'
 import { TRAIN_BYTES_MAX } from '../wire/limits.js'
 import {
@@ -104,6 +104,10 @@ export class SealedNetwork implements NetworkPort {
     return this.#network.path
   }
 
+  get readPath(): ReadPath | undefined {
+    return this.#network.readPath
+  }
+
   /** Whether it sends and accepts sealed packets only. */
   get isSealed(): boolean {
     return this.#keyring.plaintext === undefined
@@ -123,8 +127,8 @@ export class SealedNetwork implements NetworkPort {
   start(handler: NetworkHandler): void {
     this.#handler = handler
     this.#network.start({
-      datagram: (bytes, from, isMulticast) => {
-        this.#receive(bytes, from, isMulticast)
+      datagram: (bytes, from, isMulticast, _slab, isLast) => {
+        this.#receive(bytes, from, isMulticast, isLast)
         if (this.#released.length === 0) return
         for (const held of this.#released.splice(0)) this.#receive(held.bytes, held.from, held.isMulticast)
       },
@@ -155,12 +159,16 @@ export class SealedNetwork implements NetworkPort {
     this.#network.probe(to, sealed)
   }
 
-  waitedMs(): number {
-    return this.#network.waitedMs?.() ?? 0
+  waitedMs(packet?: number): number {
+    return this.#network.waitedMs?.(packet) ?? 0
   }
 
-  reach(endpoints: readonly Endpoint[]): void {
-    this.#network.reach(endpoints)
+  hurry(): void {
+    this.#network.hurry?.()
+  }
+
+  reach(endpoints: readonly Endpoint[], packetBytes = this.packetBytes): void {
+    this.#network.reach(endpoints, packetBytes + (this.#keyring.plaintext === 'send' ? 0 : SEAL_BYTES))
   }
 
   close(): Promise<void> {
@@ -193,7 +201,7 @@ export class SealedNetwork implements NetworkPort {
     }
   }
 
-  #receive(bytes: Uint8Array, from: Endpoint, isMulticast: boolean): void {
+  #receive(bytes: Uint8Array, from: Endpoint, isMulticast: boolean, isLast = false): void {
     // Nothing can be sent to this port, and dgram throws at the attempt.
     if (from.port === 0) return void this.#drop('source', from)
     if (this.#filled + bytes.length > SLAB_BYTES) {
@@ -210,7 +218,7 @@ export class SealedNetwork implements NetworkPort {
       this.#filled += taken
     }
     if (this.#filled > begin)
-      this.#handler?.datagram(this.#slab.bytes.subarray(begin, this.#filled), from, isMulticast, this.#slab)
+      this.#handler?.datagram(this.#slab.bytes.subarray(begin, this.#filled), from, isMulticast, this.#slab, isLast)
   }
 
   /** Like `#takeSealed`, it returns the number of bytes to pass on from the slab, or STOP. */

@@ -191,7 +191,7 @@ export class SimProcess implements ClockHost {
     for (; reads < READS_MAX && !buffer.empty && !this.#isDeaf; reads++) {
       const { bytes, from, multicast, slab } = buffer.take(this.#coupled)
       if (this.path === 'trains') this.waitedMs = this.nowMs - buffer.lastArrivedAtMs
-      handler.datagram(bytes, from, multicast, slab)
+      handler.datagram(bytes, from, multicast, slab, buffer.empty)
     }
     if (buffer.dropped > 0) {
       handler.overflowed(buffer.dropped)

@@ -99,7 +99,7 @@ export class DirectStream {
     this.#environment = environment
     const frame = { kind: TELL, groupTag, tag: this.outTag, rank: NO_RANK, packetBytes, flags: BODY_CHECKED }
     const shape = { firstSeq: FIRST_SEQ, capacity: WINDOW_PACKETS }
-    const throttle = throttleOf(environment, packetBytes)
+    const throttle = throttleOf(environment, [self, peer], packetBytes)
     const unreadBytes = isBacklogged ? UNREAD_BYTES_MAX : 0
     this.out = new SendStream(
       { ...shape, frame, receivers: 1, windowBytes: windowBytesTo(peer), unreadBytes, to: endpoint, pool, throttle },

@@ -10,9 +10,10 @@ import type { Slab } from '../slab.js'
 import type { Order, View } from '../types.js'
 import { addVector, behindVector } from '../wire/causal-vector.js'
 import type { Assembly, DeliverySink } from '../wire/fragments.js'
-import { BULK, flagsOf, orderOf, REPORT_REQUEST, SAFE } from '../wire/header.js'
+import { BULK, flagsOf, HEADER_BYTES, isPlain, orderOf, REPORT_REQUEST, SAFE } from '../wire/header.js'
 import { CAUSAL, FIFO, ORDER_RUNS, ORDERS, TOTAL } from '../wire/order.js'
 import { readRuns } from '../wire/order-runs.js'
+import { PADDING, PREFIX_BYTES } from '../wire/packer.js'
 import { distance, earlier, isMilestone, plus } from '../wire/seqno.js'
 import { AnswerDelay } from './answer-delay.js'
 import { OpenDeliveries } from './open-deliveries.js'
@@ -62,6 +63,8 @@ export class OrderedDelivery implements DeliverySink {
   index: number
   /** A safe packet of another member has arrived, and the others wait for a report of it. */
   hasSafeNews = false
+  /** Some packet waits in its order, or has come for it since `endTurn`. */
+  hasWaiting = false
   readonly answers = new AnswerDelay()
   /** The same news, while `answers` holds them back. */
   #hasSafeArrived = false
@@ -73,6 +76,8 @@ export class OrderedDelivery implements DeliverySink {
   readonly #orders: readonly OrderClass[]
   readonly #isSequencer: boolean
   #isClosing = false
+  /** Number of packets that wait in their order, and of the safe ones among them. */
+  #waiting = 0
   #safeWaiting = 0
   /** Order and safety of the packet that is being read. */
   #order = FIFO
@@ -133,6 +138,11 @@ export class OrderedDelivery implements DeliverySink {
     return this.#readers.some(reader => reader !== undefined && distance(reader.upTo, reader.consumed) > 0)
   }
 
+  /** The orders are drained, and what they owe is sent or has a deadline. */
+  endTurn(): void {
+    this.hasWaiting = this.#waiting > 0 || this.sequencer.hasNews
+  }
+
   /** A safe packet waits here. */
   get isSafeWaiting(): boolean {
     return this.#safeWaiting > 0
@@ -145,8 +155,42 @@ export class OrderedDelivery implements DeliverySink {
       const seq = plus(reader.upTo, 1)
       this.#left = left
       this.packet(rank, seq, source.slabOf(seq), source.offsetOf(seq))
+      if (left > 1) left -= this.#readAlike(reader, rank, left - 1, source)
     }
     this.#left = undefined
+  }
+
+  /**
+   * Adds up to `max` further packets to the delivery of the last one, as long as `packet` would do nothing else: they
+   * are plain FIFO packets of whole messages. Returns their number.
+   */
+  #readAlike(reader: StreamReader, rank: number, max: number, source: PacketSource): number {
+    const delivery = this.#open.of(0)
+    if (delivery === null || delivery.last !== reader.upTo || reader.isWithinMessage || this.#fifo.holds(rank)) return 0
+    const { counters, messageBytesMax } = this.#options
+    let packets = 0
+    for (; packets < max; packets++) {
+      const seq = plus(reader.upTo, 1)
+      const slab = source.slabOf(seq)
+      if (!delivery.mayAdd(rank, 'fifo', false, 0, slab) || isMilestone(seq)) break
+      const { view } = slab
+      const at = source.offsetOf(seq)
+      if (!isPlain(view, at)) break
+      const end = at + view.getUint16(at + 14)
+      let to = at + HEADER_BYTES
+      let count = 0
+      let length = PADDING
+      for (; end - to >= PREFIX_BYTES; count++) {
+        length = view.getInt32(to)
+        if (length < 0 || length > end - to - PREFIX_BYTES || length > messageBytesMax) break
+        to += PREFIX_BYTES + length
+      }
+      if (count === 0 || (end - to >= PREFIX_BYTES && length !== PADDING)) break
+      reader.upTo = seq
+      counters.messagesIn += count
+      delivery.add(seq, at + HEADER_BYTES, to, count)
+    }
+    return packets
   }
 
   /** The next packet of `rank` in sequence. */
@@ -165,12 +209,14 @@ export class OrderedDelivery implements DeliverySink {
       if (!reader.read(FIFO, slab, at, seq)) this.#malformed()
       return
     }
+    this.hasWaiting = true
     const isSafeNews = isSafe && rank !== this.#options.rank
     if (isSafeNews) this.#hasSafeArrived = true
     if (isSafeNews || (order === TOTAL && this.#isSequencer)) this.answers.owe((flags & BULK) !== 0)
     if (order === ORDER_RUNS) return this.#orderRuns(rank, seq, bytes, at)
     if (order >= ORDERS.length || (order === CAUSAL && behindVector(bytes, at) < 0)) return this.#malformed()
     reader.waits(seq)
+    this.#waiting++
     if (isSafe) this.#safeWaiting++
     this.#orders[order].add(rank, seq, isSafe)
     if (order === TOTAL && this.#isSequencer) this.sequencer.note(rank, seq, isSafe)
@@ -231,6 +277,7 @@ export class OrderedDelivery implements DeliverySink {
     const { counters } = this.#options
     const reader = this.reader(rank)
     const source = this.#options.source(rank)
+    this.#waiting--
     this.#order = order
     this.#safe = isSafe && this.#isClosing ? 'close' : isSafe
     if (isSafe) {

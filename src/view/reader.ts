@@ -3,7 +3,7 @@ import { behindVector } from '../wire/causal-vector.js'
 import { readTag, TAG_BYTES } from '../wire/channel-tags.js'
 import { type Assembly, type DeliverySink, Fragments, type SwitchSink } from '../wire/fragments.js'
 import { CHANNEL, flagsOf, HEADER_BYTES } from '../wire/header.js'
-import { CAUSAL, ORDERS } from '../wire/order.js'
+import { CAUSAL, FIFO, ORDERS } from '../wire/order.js'
 import { distance, plus } from '../wire/seqno.js'
 
 export interface ReaderOptions {
@@ -75,6 +75,11 @@ export class StreamReader implements SwitchSink {
       this.#fragments[order] = fragments
     }
     return fragments.read(slab, at, body, seq)
+  }
+
+  /** A message in FIFO order continues in the next packet. */
+  get isWithinMessage(): boolean {
+    return this.#fragments[FIFO]?.isPartial === true
   }
 
   switched(tag: number): void {

@@ -12,7 +12,7 @@ import type { Slab, SlabPool } from '../slab.js'
 import type { Endpoint, View } from '../types.js'
 import { areAlikeButForChannel, SWITCH_BYTES, TAG_BYTES, writeTag } from '../wire/channel-tags.js'
 import { ARRIVAL_REQUEST, BULK, HEADER_BYTES, REPORT_REQUEST } from '../wire/header.js'
-import { CAUSAL, CHANNEL_CLASS, ORDER_RUNS, orderOfClass, SAFE_CLASS, TOTAL } from '../wire/order.js'
+import { CAUSAL, CHANNEL_CLASS, FIFO, ORDER_RUNS, orderOfClass, SAFE_CLASS, TOTAL } from '../wire/order.js'
 import { runsBytes, runsIn, writeRuns } from '../wire/order-runs.js'
 import { Packer, type PackerFrame, PREFIX_BYTES } from '../wire/packer.js'
 import { distance, earlier, isMilestone, later, plus } from '../wire/seqno.js'
@@ -133,6 +133,19 @@ export class SendStream {
     return this.#lanes.awaited !== 0 || this.#pending !== null
   }
 
+  /** Messages wait in the open packet for the end of the turn. */
+  get isPacking(): boolean {
+    return this.#packer.isOpen
+  }
+
+  /** No message waits, and the open packet, if there is one, needs neither an order nor the throttle's attention. */
+  get isLight(): boolean {
+    if (this.isHeld) return false
+    if (!this.#packer.isOpen) return true
+    const isFifo = orderOfClass(this.#class) === FIFO && (this.#class & SAFE_CLASS) === 0
+    return isFifo && this.throttle.hasGranted(this.#packetBytes)
+  }
+
   /** Every accepted message has been sent, and every receiver holds it. */
   get isDrained(): boolean {
     return this.#pending === null && !this.#packer.isOpen && this.received.min === this.window.last
@@ -238,6 +251,21 @@ export class SendStream {
     return this.#pending !== null && !this.isWedged && this.#pump()
   }
 
+  /**
+   * Adds a message to the open packet, if it is like the one before it and leaves room for another. Otherwise returns
+   * false, and the caller submits it. This is all that most small messages need.
+   */
+  append(data: Uint8Array, messageClass: number, lane: Lane): boolean {
+    const packer = this.#packer
+    const length = data.length | 0
+    if (!packer.isOpen || packer.room < length + 2 * PREFIX_BYTES || messageClass !== this.#class) return false
+    if (this.isPaused || this.#pending !== null || this.#isUnfit(messageClass) || !this.#lanes.mayShare(lane))
+      return false
+    packer.begin(length)
+    packer.write(data, 0)
+    return true
+  }
+
   submit(data: Uint8Array, messageClass: number, lane: Lane = APPLICATION): number {
     const packer = this.#packer
     if (packer.isOpen && this.#isUnfit(messageClass)) this.#fill()
@@ -272,10 +300,11 @@ export class SendStream {
 
   /** Packs the rest of a message, of which `written` bytes were in the last packet. */
   #continue(data: Uint8Array, messageClass: number, lane: Lane, written: number): number {
-    this.#pending = { data, class: messageClass, lane: lane === APPLICATION ? SERVICE : lane, at: written }
-    if (this.#pump()) return TAKEN
+    const restLane = lane === APPLICATION ? SERVICE : lane
+    const at = this.#pack(data, messageClass, restLane, written)
+    if (at === data.length) return TAKEN
     // The caller may change its bytes after this call.
-    this.#pending = { ...this.#pending, data: new Uint8Array(data) }
+    this.#pending = { data: new Uint8Array(data), class: messageClass, lane: restLane, at }
     return PENDING
   }
 
@@ -433,15 +462,19 @@ export class SendStream {
   /** Packs more of the pending message. Returns true once all of it is packed. */
   #pump(): boolean {
     const pending = this.#pending!
-    while (this.#makeRoom(pending.class, pending.lane)) {
-      pending.at += this.#packer.write(pending.data, pending.at)
+    pending.at = this.#pack(pending.data, pending.class, pending.lane, pending.at)
+    if (pending.at < pending.data.length) return false
+    this.#pending = null
+    return true
+  }
+
+  /** Packs a message from byte `at` on, until the window closes. Returns the first byte that is left. */
+  #pack(data: Uint8Array, messageClass: number, lane: Lane, at: number): number {
+    while (at < data.length && this.#makeRoom(messageClass, lane)) {
+      at += this.#packer.write(data, at)
       if (this.#packer.room < PREFIX_BYTES) this.#close()
-      if (pending.at === pending.data.length) {
-        this.#pending = null
-        return true
-      }
     }
-    return false
+    return at
   }
 
   /**

@@ -32,7 +32,7 @@ export class SlowWatch {
   #closedAtMs = 0
   #isStalled = false
   /** The window was closed at the last update, or some count had not fallen to zero. Usually neither is the case. */
-  #isCounting = true
+  isCounting = true
 
   /**
    * @param isExact  whether the numbers of another member in `out` come from itself
@@ -58,7 +58,7 @@ export class SlowWatch {
   }
 
   get deadlineMs(): number {
-    return this.#isCounting ? this.#nextLookMs : Number.POSITIVE_INFINITY
+    return this.isCounting ? this.#nextLookMs : Number.POSITIVE_INFINITY
   }
 
   get #nextLookMs(): number {
@@ -67,7 +67,7 @@ export class SlowWatch {
 
   /** Names of the members for which this one has lately waited for most of the time. It may be among them. */
   get names(): readonly string[] {
-    return this.#isCounting ? this.counts.naming.slow : NOBODY
+    return this.isCounting ? this.counts.naming.slow : NOBODY
   }
 
   /** Ranks of the members that keep the window closed now, and have done so for longer than the view allows. */
@@ -79,18 +79,18 @@ export class SlowWatch {
 
   endTurn(nowMs: number): void {
     const { isFlowHeld, hasBusy } = this.#out
-    if (isFlowHeld || hasBusy || this.#isCounting) this.#look(isFlowHeld, nowMs)
+    if (isFlowHeld || hasBusy || this.isCounting) this.#look(isFlowHeld, nowMs)
   }
 
   #look(isFlowHeld: boolean, nowMs: number): void {
     const { consumed } = this.#out
-    this.#isCounting = isFlowHeld
+    this.isCounting = isFlowHeld
     if (!isFlowHeld || consumed.min !== this.#consumed) this.#closedAtMs = nowMs
     this.#consumed = isFlowHeld ? consumed.min : Number.NaN
     this.#isStalled = nowMs - this.#closedAtMs >= STALL_MS
     const ranks = this.#readers
     if (ranks.length === 0 && this.#nextLookMs === Number.POSITIVE_INFINITY) return
-    this.#isCounting = true
+    this.isCounting = true
     // The counts hardly fall during a view change, and while it is not yet known whose messages are unread.
     const isClosed =
       ranks.length > 0 || this.#out.isWedged || (!this.#out.isPaused && isFlowHeld && holdOf(this.#out) === 'window')

@@ -6,15 +6,23 @@ import { Throttle } from '../congestion/throttle.js'
 import type { WindowShape } from '../multicast/flow-control.js'
 import type { SendWindow } from '../multicast/send-window.js'
 import { CONGESTION, hasFeature } from '../wire/features.js'
-import type { AgreedView } from '../wire/view-codec.js'
+import type { AgreedView, Peer } from '../wire/view-codec.js'
 import type { Environment } from './environment.js'
 
 /**
  * The throttle of a new stream, as yet without congestion control.
+ * @param ends  the sender and the receivers
  * @param copies  how often each packet leaves the host
  */
-export const throttleOf = ({ rateLimit }: Environment, packetBytes: number, copies = 1): Throttle =>
-  new Throttle(rateLimit && new Allowance(rateLimit, packetBytes, copies))
+export function throttleOf(
+  { rateLimit }: Environment,
+  ends: readonly Peer[],
+  packetBytes: number,
+  copies = 1,
+): Throttle {
+  const isLocal = ends.every(({ endpoint }) => endpoint.address === ends[0].endpoint.address)
+  return new Throttle(rateLimit && new Allowance(rateLimit, packetBytes, copies), isLocal)
+}
 
 /**
  * The congestion control of the stream from member `rank` to its view. Null: the member is alone, or some other member

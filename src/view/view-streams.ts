@@ -10,7 +10,7 @@ import { TailProbe } from '../multicast/tail-probe.js'
 import type { Endpoint, View } from '../types.js'
 import { type Control, type ControlBody, encodeControl } from '../wire/control-codec.js'
 import { CHANNEL_SWITCHES, hasFeature, PARKING } from '../wire/features.js'
-import { ARRIVAL_REQUEST, BODY_CHECKED, DATA } from '../wire/header.js'
+import { ARRIVAL_REQUEST, BODY_CHECKED, DATA, REPORT_REQUEST } from '../wire/header.js'
 import { distance, earlier, FIRST_SEQ, plus } from '../wire/seqno.js'
 import { Topology } from '../wire/topology.js'
 import type { Train } from '../wire/train.js'
@@ -33,6 +33,8 @@ import { congestionControlOf, throttleOf } from './throttles.js'
 
 /** The position of a stream without packets. */
 const BEFORE = plus(FIRST_SEQ, -1)
+/** The flags of a packet that needs an answer. */
+const ANSWERED = ARRIVAL_REQUEST | REPORT_REQUEST
 
 export interface ViewEnvironment extends Environment {
   /** The path of the last view with congestion control, if there was one. */
@@ -68,6 +70,8 @@ export class ViewStreams {
   isBroken = false
   /** Delivered up to the cut. The packets stay for members that still need them. */
   isOver = false
+  /** Nothing has arrived since the last `endTurn` but packets in sequence that were delivered at once. */
+  #isExpected = false
   readonly #tailProbe = new TailProbe()
   /** The last packet that the tail probe knows of. */
   #probed: number
@@ -120,7 +124,7 @@ export class ViewStreams {
     const reader = this.delivery.reader(this.rank)
     const flags = checkBodies ? BODY_CHECKED : 0
     const frame = { kind: DATA, groupTag, tag, rank: this.rank, packetBytes, flags }
-    const throttle = throttleOf(environment, packetBytes, environment.hasPeers ? Math.max(1, size - 1) : 1)
+    const throttle = throttleOf(environment, members, packetBytes, environment.hasPeers ? Math.max(1, size - 1) : 1)
     this.out = new SendStream(
       { ...shape, frame, receivers: size, windowBytes, unreadBytes, to: null, pool, throttle },
       outbox,
@@ -204,6 +208,7 @@ export class ViewStreams {
     const incoming = this.incoming.open(rank)
     if (this.#receiving.at(-1) !== incoming) this.#receiving.push(incoming)
     const isNew = !incoming.window.has(train.first) || train.count > 1
+    if (train.first !== incoming.window.next || train.flags & ANSWERED) this.#isExpected = false
     incoming.receive(train, nowMs)
     if (train.flags & ARRIVAL_REQUEST && isNew && this.#requesting.at(-1) !== rank) this.#requesting.push(rank)
     this.#feedback.heard(rank)
@@ -216,6 +221,7 @@ export class ViewStreams {
   /** A control frame of the reliable multicast. Returns false if it is of another kind. */
   control(rank: number, body: Control, nowMs: number): boolean {
     const { nack, announce, beat, suspect } = body
+    this.#isExpected = false
     if (announce || beat || suspect) this.contacts.multicast(rank, nowMs)
     // Heartbeats know the round trip from before the load, which a sender that begins later could not measure.
     if (beat) this.out.throttle.congestion?.path.estimate.bound(this.#reportTrips * this.recovery.roundTrip.measuredMs)
@@ -234,6 +240,41 @@ export class ViewStreams {
     incoming.exists(last, isFromSender)
     if (incoming.isBroken) this.isBroken = true
     if (incoming.window.last !== before) this.#feedback.heard(rank)
+  }
+
+  /** Whether the rest of the engine has to look at these streams in each turn. */
+  get isTroubled(): boolean {
+    return this.isBroken || this.isWedged || this.slow.isCounting
+  }
+
+  /** Ends a turn in which `endTurn` would only send a lone FIFO packet, or do nothing. Otherwise returns false. */
+  endExpectedTurn(nowMs: number): boolean {
+    const { out, delivery } = this
+    if (!this.#isExpected || delivery.hasWaiting || out.window.last !== this.#probed || !out.isLight) return false
+    const streams = this.incoming.all
+    for (let i = 0; i < streams.length; i++) if (streams[i].isReportDue) return false
+    while (this.#receiving.length > 0) this.#receiving.pop()!.turnEnded()
+    this.isTurnDue = false
+    if (out.isPacking) {
+      out.closePacket()
+      out.emit()
+      this.#noteSent(nowMs)
+    }
+    const { consumed } = delivery.reader(this.rank)
+    if (consumed !== out.consumed.of(this.rank) || out.window.last !== out.received.of(this.rank))
+      this.#acknowledgeOwn()
+    return true
+  }
+
+  /** The only deadline that `endExpectedTurn` can bring forward. */
+  get probeAtMs(): number {
+    return this.#tailProbe.deadlineMs
+  }
+
+  #noteSent(nowMs: number): void {
+    const { out } = this
+    this.#probed = out.window.last
+    if (this.view.members.length > 1) this.#tailProbe.sent(nowMs, out.isHeld, out.reportsMs)
   }
 
   /** Ends a turn: sends what was packed, requests what is missing, and resends what was requested. */
@@ -255,10 +296,7 @@ export class ViewStreams {
         this.#acknowledgeOwn()
       }
       // Parked messages can keep the window closed before the first packet.
-      if (out.window.last !== this.#probed || (this.#tailProbe.isStopped && out.isFlowHeld)) {
-        this.#probed = out.window.last
-        if (this.view.members.length > 1) this.#tailProbe.sent(nowMs, out.isHeld, out.reportsMs)
-      }
+      if (out.window.last !== this.#probed || (this.#tailProbe.isStopped && out.isFlowHeld)) this.#noteSent(nowMs)
     }
     this.recovery.due(nowMs)
     out.throttle.endTurn(nowMs)
@@ -269,6 +307,8 @@ export class ViewStreams {
     if (!this.#isQuiet) this.#feedback.endTurn(nowMs)
     if (isReportEarly) this.#answerRequests(nowMs)
     this.slow.endTurn(nowMs)
+    this.#isExpected = !this.topology.hasFollowers && this.recovery.deadlineMs === Number.POSITIVE_INFINITY
+    delivery.endTurn()
   }
 
   #answerRequests(nowMs: number): void {

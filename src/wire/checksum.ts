@@ -5,16 +5,26 @@
 export function mix(state: number, bytes: Uint8Array, from: number, to: number): number {
   let h = state
   let i = from
-  for (; i + 4 <= to; i += 4) {
-    h ^= scramble(bytes[i] | (bytes[i + 1] << 8) | (bytes[i + 2] << 16) | (bytes[i + 3] << 24))
-    h = (Math.imul((h << 13) | (h >>> 19), 5) + 0xe6546b64) | 0
-  }
+  for (; i + 4 <= to; i += 4)
+    h = mixWord(h, bytes[i] | (bytes[i + 1] << 8) | (bytes[i + 2] << 16) | (bytes[i + 3] << 24))
   if (i < to) {
     let k = 0
     for (let shift = 0; i < to; i++, shift += 8) k |= bytes[i] << shift
     h ^= scramble(k)
   }
   return h
+}
+
+/** Like `mix`, for a whole number of words. */
+export function mixWords(state: number, view: DataView, from: number, to: number): number {
+  let h = state
+  for (let i = from; i < to; i += 4) h = mixWord(h, view.getInt32(i, true))
+  return h
+}
+
+function mixWord(state: number, word: number): number {
+  const h = state ^ scramble(word)
+  return (Math.imul((h << 13) | (h >>> 19), 5) + 0xe6546b64) | 0
 }
 
 function scramble(word: number): number {

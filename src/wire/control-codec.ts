@@ -19,6 +19,23 @@ export interface ControlFrame {
   readonly packetBytes: number
 }
 
+/** Reports and heartbeats share blocks of memory, because allocating a block costs more than encoding one of them. */
+const BLOCK_BYTES = 4_096
+const CARVED_BYTES_MAX = 256
+let block = new ArrayBuffer(0)
+let carvedBytes = 0
+
+/** Returns zeroed memory that is never used again. */
+function carve(length: number): Uint8Array {
+  if (length > CARVED_BYTES_MAX) return new Uint8Array(length)
+  if (carvedBytes + length > block.byteLength) {
+    block = new ArrayBuffer(BLOCK_BYTES)
+    carvedBytes = 0
+  }
+  carvedBytes += length
+  return new Uint8Array(block, carvedBytes - length, length)
+}
+
 /**
  * The packets that carry `body`: one, or several of at most CONTROL_BYTES_MAX. Each of them is sent as a datagram of
  * its own.
@@ -33,7 +50,7 @@ export function encodeControl(body: ControlBody, frame: ControlFrame): Uint8Arra
   const packets: Uint8Array[] = []
   for (let index = 0; index < count; index++) {
     const part = bytes.subarray(index * room, (index + 1) * room)
-    const packet = new Uint8Array(HEADER_BYTES + part.length)
+    const packet = carve(HEADER_BYTES + part.length)
     const fragment = (index << 16) | count
     writeHeader(packet, 0, CONTROL, frame.groupTag, frame.viewTag, frame.rank, number, fragment, 0, 0, BODY_CHECKED)
     packet.set(part, HEADER_BYTES)
@@ -91,7 +108,9 @@ export class ControlReader {
     const index = fragment >>> 16
     const count = fragment & 0xffff
     // A copy, because the decoded message refers to these bytes, and the memory of the datagram is reused.
-    const body = b.slice(at + HEADER_BYTES, at + lengthOf(b, at))
+    const bodyBytes = lengthOf(b, at) - HEADER_BYTES
+    const body = count === 1 ? carve(bodyBytes) : new Uint8Array(bodyBytes)
+    body.set(b.subarray(at + HEADER_BYTES, at + HEADER_BYTES + bodyBytes))
     if (count === 1 && index === 0) return decode(body)
     if (index >= count || count > fragmentsMax(members) || lengthOf(b, at) > CONTROL_BYTES_MAX) return null
     const key = `${from.address} ${from.port} ${seqOf(b, at)} ${count}`

@@ -85,6 +85,8 @@ export class Assembly {
  * one slab, as one delivery.
  */
 export class Fragments {
+  /** A message continues in the next packet. */
+  isPartial = false
   readonly #rank: number
   readonly #messageBytesMax: number
   readonly #sink: DeliverySink
@@ -94,7 +96,6 @@ export class Fragments {
   #start = 0
   #filled = 0
   #length = 0
-  #isPartial = false
   /** Offset in the packet from which its bytes already lie at the next place of the assembly. */
   #copiedFrom = NOT_COPIED
 
@@ -123,9 +124,9 @@ export class Fragments {
     const first = firstOf(b, at)
     let i = body
     this.#copiedFrom = NOT_COPIED
-    if (this.#isPartial) {
+    if (this.isPartial) {
       i = this.#continue(b, i, end, seq)
-      if (this.#isPartial) return i === end
+      if (this.isPartial) return i === end
     }
     if (first === NO_FIRST) return end - i < PREFIX_BYTES || readI32(b, i) === PADDING
     if (first !== i - body) return false
@@ -145,7 +146,7 @@ export class Fragments {
   #continue(b: Uint8Array, from: number, end: number, seq: number): number {
     const to = this.#append(b, from, end)
     if (this.#filled < this.#length) return to
-    this.#isPartial = false
+    this.isPartial = false
     const start = this.#start
     this.#sink.delivered(this.#slab, start, start + this.#length, 1, this.#rank, seq, true)
     return to
@@ -193,7 +194,7 @@ export class Fragments {
     writeU32(this.#slab.bytes, this.#start, length)
     this.#filled = PREFIX_BYTES
     this.#length = PREFIX_BYTES + length
-    this.#isPartial = true
+    this.isPartial = true
   }
 
   #append(b: Uint8Array, from: number, end: number): number {

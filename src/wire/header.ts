@@ -1,4 +1,4 @@
-import { finish, mix } from './checksum.js'
+import { finish, mix, mixWords } from './checksum.js'
 
 /**
  * The fixed header of every packet: 32 bytes, integers in network order. The table is in `proto/wire.md`. The functions
@@ -91,6 +91,10 @@ export const firstOf = (b: Uint8Array, at: number): number => readU16(b, at + 24
 export const orderOf = (b: Uint8Array, at: number): number => b[at + 26]
 export const flagsOf = (b: Uint8Array, at: number): number => b[at + 27]
 
+/** DATA: the packet begins with a message in FIFO order, and has no flag that concerns its delivery. */
+export const isPlain = (view: DataView, at: number): boolean =>
+  (view.getInt32(at + 24) & ~(BODY_CHECKED | ARRIVAL_REQUEST | BULK)) === 0
+
 /** Writes the header without its length and checksum. `finishPacket` adds these once the body is complete. */
 export function writeHeader(
   b: Uint8Array,
@@ -124,12 +128,22 @@ export function finishPacket(b: Uint8Array, at: number, length: number): void {
   writeU32(b, at + 28, checksumOf(b, at, length))
 }
 
+/** The same, faster, for a packet without BODY_CHECKED. */
+export function finishHeader(view: DataView, at: number, length: number): void {
+  view.setUint16(at + 14, length)
+  view.setInt32(at + 28, headerChecksumOf(view, at))
+}
+
 function checksumOf(b: Uint8Array, at: number, length: number): number {
   const state = mix(MAGIC, b, at, at + 28)
   return b[at + 27] & BODY_CHECKED
     ? finish(mix(state, b, at + HEADER_BYTES, at + length), length)
     : finish(state, HEADER_BYTES)
 }
+
+/** The checksum of a packet without BODY_CHECKED. */
+export const headerChecksumOf = (view: DataView, at: number): number =>
+  finish(mixWords(MAGIC, view, at, at + 28), HEADER_BYTES)
 
 /**
  * Checks the packet at `at` in a datagram that ends at `end`. Returns OK, or why the packet must be dropped. After OK,

@@ -24,3 +24,4 @@ export const CHANNEL_CLASS = 0x800
 
 export const orderOfClass = (messageClass: number): number => messageClass & 0xff
 export const flagsOfClass = (messageClass: number): number => (messageClass >>> 8) & 0xff
+export const isSafeClass = (messageClass: number): boolean => (messageClass & SAFE_CLASS) !== 0

@@ -1,6 +1,15 @@
 import { NOT_REUSED, type Slab, SlabPool } from '../slab.js'
 import { SWITCH, SWITCH_BYTES, writeTag } from './channel-tags.js'
-import { finishPacket, HEADER_BYTES, NO_FIRST, writeHeader, writeU16, writeU32 } from './header.js'
+import {
+  BODY_CHECKED,
+  finishHeader,
+  finishPacket,
+  HEADER_BYTES,
+  NO_FIRST,
+  writeHeader,
+  writeU16,
+  writeU32,
+} from './header.js'
 import { TRAIN_BYTES_MAX, TRAIN_PACKETS_MAX } from './limits.js'
 import { flagsOfClass, orderOfClass } from './order.js'
 
@@ -13,6 +22,8 @@ export const PADDING = -1
  * costs both ends more than sending that much unused space (figures: docs/internals/reliable-multicast.md).
  */
 const PADDED_SHARE_MAX = 1 / 3
+
+const ZEROS = new Uint8Array(TRAIN_BYTES_MAX)
 
 export interface PackerFrame {
   readonly kind: number
@@ -52,6 +63,8 @@ export class Packer {
   #at = 0
   #end = 0
   #hasFirst = false
+  /** The last padding. Messages of one size leave the same room in each packet. */
+  #zeros = ZEROS
 
   /** @param pool  has slabs for one train each: `trainSlabs` */
   constructor(frame: PackerFrame, pool: SlabPool) {
@@ -143,7 +156,9 @@ export class Packer {
       writeU32(this.#bytes, this.#at, PADDING)
       this.#at += PREFIX_BYTES
     }
-    this.#bytes.fill(0, this.#at, this.#end)
+    // `fill` calls into V8's runtime, and takes several times as long as a copy.
+    if (this.#zeros.length !== this.room) this.#zeros = ZEROS.subarray(0, this.room)
+    this.#bytes.set(this.#zeros, this.#at)
     this.#at = this.#end
   }
 
@@ -190,7 +205,8 @@ export class Packer {
     const { room } = this
     if (room > 0 && room < PREFIX_BYTES) this.pad()
     const length = this.#at - this.packetAt
-    finishPacket(this.#bytes, this.packetAt, length)
+    if (this.#frame.flags & BODY_CHECKED) finishPacket(this.#bytes, this.packetAt, length)
+    else finishHeader(this.slab.view, this.packetAt, length)
     this.packetAt += length
     this.isOpen = false
     return length

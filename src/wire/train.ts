@@ -1,5 +1,15 @@
 import { NOT_REUSED, type Slab } from '../slab.js'
-import { flagsOf, lengthOf, rankOf, seqOf, signedViewTagOf, stableOf } from './header.js'
+import {
+  ARRIVAL_REQUEST,
+  BODY_CHECKED,
+  flagsOf,
+  headerChecksumOf,
+  lengthOf,
+  rankOf,
+  seqOf,
+  signedViewTagOf,
+  stableOf,
+} from './header.js'
 import { TRAIN_PACKETS_MAX } from './limits.js'
 import { plus } from './seqno.js'
 
@@ -55,5 +65,28 @@ export class Train {
     this.offsets[count] = at
     this.count = count + 1
     return true
+  }
+
+  /**
+   * Adds the packets from `at` up to `end` whose headers are predictable: they begin like that of the last packet,
+   * which `judge` has accepted, and have the next number, a sound checksum and no request. Returns where they end.
+   */
+  extend(at: number, end: number): number {
+    const { view } = this.slab
+    const last = this.offsets[this.count - 1]
+    const length = view.getUint16(last + 14)
+    let { count } = this
+    for (; end - at >= length && count < TRAIN_PACKETS_MAX; at += length) {
+      if (view.getInt32(at) !== view.getInt32(last) || view.getInt32(at + 4) !== view.getInt32(last + 4)) break
+      if (view.getInt32(at + 8) !== this.tag || view.getInt32(at + 12) !== view.getInt32(last + 12)) break
+      const flags = view.getUint8(at + 27)
+      if (view.getInt32(at + 16) !== plus(this.first, count) || flags & (ARRIVAL_REQUEST | BODY_CHECKED)) break
+      if (view.getInt32(at + 28) !== headerChecksumOf(view, at)) break
+      this.stable = view.getInt32(at + 20)
+      this.flags |= flags
+      this.offsets[count++] = at
+    }
+    this.count = count
+    return at
   }
 }

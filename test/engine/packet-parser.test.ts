@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { newCounters } from '../../src/contract/counters.js'
 import { type ArrivalsOptions, PacketParser } from '../../src/engine/packet-parser.js'
 import { Slab } from '../../src/slab.js'
-import { CONTROL, DATA, finishPacket, HEADER_BYTES, TELL, writeHeader } from '../../src/wire/header.js'
+import { ARRIVAL_REQUEST, CONTROL, DATA, finishPacket, HEADER_BYTES, TELL, writeHeader } from '../../src/wire/header.js'
 import { TRAIN_PACKETS_MAX } from '../../src/wire/limits.js'
 import { plus } from '../../src/wire/seqno.js'
 
@@ -85,6 +85,7 @@ function handedOn(
       got.push(...offsets.map(at => ({ kind: DATA, at })))
     },
     control: (_bytes, at) => checked.push(at) && got.push({ kind: CONTROL, at }),
+    hostDelay: { packet: 0 },
     tell: (_slab, at) => checked.push(at) && got.push({ kind: TELL, at }),
   }
   new PacketParser(options).take(datagram, slab, FROM)
@@ -155,6 +156,7 @@ test('a datagram is dropped from the first truncated packet on', () => {
       received: () => true,
       control: ignore,
       tell: ignore,
+      hostDelay: { packet: 0 },
       otherVersion: ignore,
       foreign: ignore,
       isOpen: () => true,
@@ -170,4 +172,24 @@ test('a datagram is dropped from the first truncated packet on', () => {
     }).take(datagram.subarray(0, PACKET_BYTES + length), slab, FROM)
     expect([taken, counters.dropped]).toEqual([1, { truncated: 1 }])
   }
+})
+
+test('the packet of a train that requests a report is the one that is timed', () => {
+  const { slab, datagram, sent } = arrive(data(6), 0, 0)
+  slab.bytes[sent[3].at + 27] = ARRIVAL_REQUEST
+  finishPacket(slab.bytes, sent[3].at, PACKET_BYTES)
+  const hostDelay = { packet: 0 }
+  const trains: number[][] = []
+  const never = () => expect.unreachable()
+  new PacketParser({
+    groupTag: GROUP_TAG,
+    packetBytes: () => PACKET_BYTES,
+    counters: newCounters(),
+    hostDelay,
+    isOpen: () => true,
+    received: () => true,
+    data: ({ count, flags }) => trains.push([count, flags, hostDelay.packet]),
+    ...{ control: never, tell: never, otherVersion: never, foreign: never },
+  }).take(datagram, slab, FROM)
+  expect(trains).toEqual([[6, ARRIVAL_REQUEST, 3]])
 })

@@ -1,8 +1,9 @@
 import { Message } from '../../src/delivery.js'
-import { isSafeClass, orderNameOf } from '../../src/runtime/send-options.js'
+import { orderNameOf } from '../../src/runtime/send-options.js'
 import { AgreementTap, type Voters } from '../../src/sim/agreement-tap.js'
 import type { TraceLine } from '../../src/sim/trace.js'
 import { hash32 } from '../../src/wire/checksum.js'
+import { isSafeClass } from '../../src/wire/order.js'
 import type { Entry, Member } from './member.js'
 
 /** A control datagram, and the process that sent it. */

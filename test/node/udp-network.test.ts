@@ -225,7 +225,7 @@ describe.runIf(process.platform === 'linux')('closing a port', () => {
     const { a, b } = await pairOf(options)
     a.start({ datagram: () => {}, failed: () => {}, refused: () => {}, overflowed: () => {} })
     a.multicast(new Uint8Array(20_000), 0, 20_000)
-    expect(sockets().length).toBe(before.length + 4)
+    expect(new Set(sockets()).size).toBe(new Set(before).size + 4)
     await Promise.all([a.close(), b.close()])
     expect(sockets()).toEqual(before)
   })

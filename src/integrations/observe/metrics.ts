@@ -26,6 +26,7 @@ const COUNTERS: Record<
     | 'droppedPackets'
     | 'droppedFrom'
     | 'path'
+    | 'readPath'
     | 'sealed'
     | 'slowReaders'
     | 'diskFault'

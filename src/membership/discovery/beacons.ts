@@ -52,8 +52,9 @@ interface Wanted {
  */
 export class Beacons {
   deadlineMs = Number.POSITIVE_INFINITY
+  /** From then on `due` acts, even before the deadline. */
+  earliestMs = Number.POSITIVE_INFINITY
   #lastMs = 0
-  #earliestMs = Number.POSITIVE_INFINITY
   readonly #options: MembershipOptions
   readonly #send: MembershipEffects['send']
   readonly #hasPeers: boolean
@@ -83,9 +84,9 @@ export class Beacons {
 
   /** Sends the beacon or the referrals, if they are due. */
   due(watch: ViewWatch, nowMs: number): void {
-    if (nowMs < this.deadlineMs && nowMs < this.#earliestMs) return
+    if (nowMs < this.deadlineMs && nowMs < this.earliestMs) return
     this.#lastMs = nowMs
-    this.#earliestMs = nowMs + EARLIEST_MS
+    this.earliestMs = nowMs + EARLIEST_MS
     this.deadlineMs = nowMs + this.#intervalMs
     const { contacts } = watch.streams
     const unknownPeers = this.#unknownPeers.take().filter(from => !contacts.isMember(from))

@@ -30,6 +30,7 @@ const counted = (): number[] => {
     droppedFrom,
     droppedPackets,
     path,
+    readPath,
     sealed,
     bytesPerSecond,
     roundTripMs,

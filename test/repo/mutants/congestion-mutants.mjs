@@ -66,7 +66,7 @@ export const congestionMutants = [
   {
     name: 'congestion: takes the wait for a processor for a queue',
     file: 'src/runtime/options.ts',
-    find: 'network.waitedMs?.() ?? 0',
+    find: 'network.waitedMs?.(packet) ?? 0',
     replace: '0',
     tests: ['test/congestion/stalls.test.ts'],
   },
@@ -138,6 +138,6 @@ export const congestionMutants = [
     file: 'src/congestion/random-loss.ts',
     find: 'isAlone ? this.#burstPackets : 1',
     replace: '1',
-    tests: ['test/congestion/delay-controller.test.ts'],
+    tests: ['test/congestion/loss-bursts.test.ts'],
   },
 ]

@@ -18,6 +18,7 @@ import { restoreMutants } from './restore-mutants.mjs'
 import { sealMutants } from './seal-mutants.mjs'
 import { seatMutants } from './seat-mutants.mjs'
 import { shardMutants } from './shard-mutants.mjs'
+import { shortPathMutants } from './short-path-mutants.mjs'
 import { stateMutants } from './state-mutants.mjs'
 import { streamMutants } from './stream-mutants.mjs'
 import { topicMutants } from './topic-mutants.mjs'
@@ -32,6 +33,7 @@ export const mutants = [
   ...restoreMutants,
   ...epochMutants,
   ...viewMutants,
+  ...shortPathMutants,
   ...followerMutants,
   ...groupMutants,
   ...operatorMutants,
@@ -97,8 +99,8 @@ export const mutants = [
   {
     name: 'never sends a tail probe',
     file: 'src/multicast/tail-probe.ts',
-    find: 'LOSSLESS_PROBE_MS\n    this.deadlineMs = nowMs + Math.max(this.#stepMs, reportsMs)\n',
-    replace: 'LOSSLESS_PROBE_MS\n',
+    find: '    this.deadlineMs = nowMs + Math.max(this.#stepMs, reportsMs)\n',
+    replace: '',
     tests: ['test/multicast', 'test/engine'],
   },
   {
@@ -209,8 +211,8 @@ export const mutants = [
   {
     name: 'counts only the last packet of a delivery as consumed',
     file: 'src/engine/engine.ts',
-    find: 'this.#current.consume(rank, first)',
-    replace: 'this.#current.consume(rank, delivery.last)',
+    find: 'current.consume(rank, first)',
+    replace: 'current.consume(rank, delivery.last)',
     tests: ['test/engine/window.test.ts'],
   },
   {

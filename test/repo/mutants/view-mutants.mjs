@@ -509,8 +509,8 @@ export const viewMutants = [
   {
     name: 'overlooks a suspension of its host in a quiet turn',
     file: 'src/runtime/driver.ts',
-    find: 'if (this.#isAwake || this.#isClosed) return\n    this.#noteSuspension()',
-    replace: 'if (this.#isAwake || this.#isClosed) return',
+    find: 'this.#noteSuspension(nowMs)\n    const atMs',
+    replace: 'const atMs',
     tests: ['test/group/idle.test.ts'],
   },
   {

@@ -52,6 +52,19 @@ const STEPS = {
     await (await start()).leave()
   },
 
+  async 'a transfer arrives whole, by the fastest path that the system has'() {
+    const [a, b] = await Promise.all([0, 1].map(i => join('bulk', { ...options, expect: 2, receive: i === 1 })))
+    const messages = Array.from({ length: 300 }, (_, i) => Buffer.alloc(1 + 97 * i, i))
+    const sending = Promise.all(messages.map(data => a.send(data)))
+    const received = []
+    for await (const event of b) if (event.type === 'message' && received.push(event.data) === messages.length) break
+    await sending
+    assert.deepEqual(received, messages)
+    const hasKoffi = process.platform === 'linux' && (await import('koffi').then(Boolean, () => false))
+    assert.equal(b.stats().readPath !== 'datagrams', hasKoffi)
+    for (const group of [a, b]) await group.leave()
+  },
+
   async 'the pipe reaches a member through peers'() {
     const group = await join('orders', { ...options, peers: '127.0.0.1' })
     const received = once(group, 'message')

@@ -1,0 +1,78 @@
+import type { Socket } from 'node:dgram'
+import type { Libc, PollHandle } from './native-socket.js'
+
+/** The part of dgram's handle that Node has no public call for. */
+interface DgramHandle {
+  recvStart(): number
+  recvStop(): number
+}
+
+const READABLE = { readable: true }
+const POLL_MS = 1
+
+/** Undefined if this runtime's dgram is built differently. */
+export function handleOf(socket: Socket): DgramHandle | undefined {
+  // Bun imitates Node's handle, but ends the process when an addon asks libuv to watch a descriptor.
+  if (process.versions.bun !== undefined) return undefined
+  const state = Object.getOwnPropertySymbols(socket).find(({ description }) => description === 'state symbol')
+  const handle = state && (socket as never as Record<symbol, { handle?: DgramHandle }>)[state]?.handle
+  return typeof handle?.recvStop === 'function' && typeof handle.recvStart === 'function' ? handle : undefined
+}
+
+/**
+ * Calls a reader when a socket has datagrams, or once a millisecond, while dgram does not read that socket.
+ *
+ * libuv allows one watcher for a descriptor, and dgram needs its own to send. So this one watches a duplicate. A second
+ * dgram socket owns that duplicate, and closes it even if a worker thread is terminated.
+ */
+export class SocketWatcher {
+  readonly #libc: Libc
+  readonly #fd: number
+  #handle: PollHandle | undefined
+  #timer: NodeJS.Timeout | undefined
+  #read!: () => void
+  #failed!: () => void
+
+  constructor(libc: Libc, duplicate: number) {
+    this.#libc = libc
+    this.#fd = duplicate
+  }
+
+  /** @param failed  the descriptor cannot be watched */
+  start(read: () => void, failed: () => void): void {
+    this.#read = read
+    this.#failed = failed
+    try {
+      this.#handle = this.#libc.watch(this.#fd, READABLE, this.#ready)
+    } catch {
+      failed()
+    }
+  }
+
+  poll(isPolling: boolean): void {
+    if (this.#handle === undefined || isPolling === (this.#timer !== undefined)) return
+    clearInterval(this.#timer)
+    this.#timer = isPolling ? setInterval(this.#read, POLL_MS) : undefined
+    if (isPolling) this.#handle.stop()
+    else this.#handle.start(READABLE, this.#ready)
+  }
+
+  close(): void {
+    clearInterval(this.#timer)
+    this.#handle?.close()
+    this.#timer = this.#handle = undefined
+  }
+
+  /** koffi calls this outside Node's scope for callbacks. Microtasks run before this turn of the event loop ends. */
+  readonly #ready = (status: number): void => {
+    try {
+      if (status < 0) this.#failed()
+      else this.#read()
+    } catch (error) {
+      // koffi would leave the exception pending, and not report it.
+      process.nextTick(() => {
+        throw error
+      })
+    }
+  }
+}
