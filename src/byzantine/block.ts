@@ -8,9 +8,7 @@ const RUN_HEADER_BYTES = 8
 const RUNS_MAX = 4_096
 /** A span is copied as a whole when the application reads its messages as objects. */
 const SPAN_BYTES = 4_096
-/**
- * Only a block with a single message is larger. From 1 MiB on, each block would cost page faults (node/allocator.ts).
- */
+/** Only a block with a single message is larger. */
 export const BLOCK_BYTES = 1_024_000
 
 export const blockBytesMax = (messageBytesMax: number): number =>
