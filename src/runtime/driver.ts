@@ -275,9 +275,16 @@ export class Driver {
     if (counters.droppedPackets > droppedPackets) this.#sink.dropped?.(bytes, from)
     if (this.#engine.isTurnDue) this.#endTurn()
     else if (this.#engine.wasProbe) this.#endQuietTurn()
-    // Once a deadline has passed, the other socket is read first: it may hold a sign of life.
-    else if (isLast && !this.#isAwake && nowMs < this.#armedAtMs) this.#endTurn(nowMs)
+    else if (isLast && this.#mayEndAtOnce(nowMs)) this.#endTurn(nowMs)
     else this.#defer()
+  }
+
+  /**
+   * Without a short path, a turn costs so much that the datagrams of both sockets should share it. Once a deadline has
+   * passed, the other socket is read first too: it may hold a sign of life.
+   */
+  #mayEndAtOnce(nowMs: number): boolean {
+    return this.#engine.endShortTurn !== undefined && !this.#isAwake && nowMs < this.#armedAtMs
   }
 
   #refused(endpoint: Endpoint): void {
