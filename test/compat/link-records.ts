@@ -40,10 +40,16 @@ export const digestOf = (scenario: LinkScenario): string =>
     .digest('hex')
     .slice(0, 8)
 
-/** The latency of a feed under loss depends on a few long bursts, so it is the median of several seeds. */
+/** Under loss, and for a feed behind a policer, a few bursts decide a figure. It varies severalfold between seeds. */
+function seedsOf(scenario: LinkScenario): number {
+  if (isFeed(scenario)) return scenario.loss > 0 || scenario.policerMbit !== undefined ? 9 : 1
+  return scenario.loss > 0 ? 5 : 1
+}
+
+/** Each figure is the median of the scenario's seeds. */
 export async function measure(scenario: LinkScenario, baseline?: SimulatedLinkOptions['baseline']): Promise<Score> {
   const scores: Score[] = []
-  for (const seed of isFeed(scenario) && scenario.loss > 0 ? [1, 2, 3, 4, 5] : [1])
+  for (let seed = 1; seed <= seedsOf(scenario); seed++)
     scores.push(scoreOf(await simulateLinks(scenario, { seed, baseline })))
   const figures = (Object.keys(scores[0]) as Figure[]).filter(figure => scores[0][figure] !== undefined)
   const middle = (figure: Figure): number => median(scores.map(score => Math.min(score[figure]!, FIGURE_MAX)))
