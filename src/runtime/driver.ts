@@ -57,7 +57,7 @@ export class Driver {
   #isAwake = false
   /** An input that the short path does not handle has come since the last long one. */
   #isLong = true
-  /** Listeners are running, and the engine runs again after them. */
+  /** Listeners are running, and the short path after them handles their calls, so these need no further turn. */
   #isDelivering = false
   /** A message that awaits an answer has not left yet. */
   #isAsking = false
@@ -284,7 +284,7 @@ export class Driver {
    * passed, the other socket is read first too: it may hold a sign of life.
    */
   #mayEndAtOnce(nowMs: number): boolean {
-    return this.#engine.endShortTurn !== undefined && !this.#isAwake && nowMs < this.#armedAtMs
+    return this.#hasShortPath && !this.#isAwake && nowMs < this.#armedAtMs
   }
 
   #refused(endpoint: Endpoint): void {
@@ -302,6 +302,10 @@ export class Driver {
     if (this.#isClosed) return
     this.#engine.moved(endpoint, this.#ports.clock.now())
     this.#wake()
+  }
+
+  get #hasShortPath(): boolean {
+    return this.#engine.endShortTurn !== undefined
   }
 
   #wake(): void {
@@ -344,7 +348,7 @@ export class Driver {
 
   #deliver(outbox: Outbox): void {
     const { hasView } = outbox
-    this.#isDelivering = true
+    this.#isDelivering = this.#hasShortPath
     try {
       this.#sink.deliver(outbox.takeDeliveries(), hasView)
       if (outbox.events.length > 0) for (const event of outbox.events.splice(0)) this.#handle(event)
