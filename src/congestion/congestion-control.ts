@@ -270,7 +270,9 @@ export class CongestionControl {
 
   /** The rate that the stream keeps while a receiver is silent. */
   get #silentBytesPerMs(): number {
-    const { provenBytesPerMs, controller, estimate } = this.path
+    const { isProven, provenBytesPerMs, controller, estimate } = this.path
+    // The first window can fill a slow port, where it also holds up the ARP reply that a receiver needs to answer.
+    if (this.#wasLimited && !isProven) return 0
     return Math.min(provenBytesPerMs, controller.windowBytes / estimate.delayMs)
   }
 

@@ -116,7 +116,7 @@ export class DelayController implements Controller {
     // The only sender has caused no queue while nothing held it back.
     const wasLight = round.streams === 1 && round.hasRested
     const addedMs = round.leastDelayMs - this.#estimate.leastMs - this.#foreign.ms
-    if (wasLight && addedMs > QUEUE_MS) this.#foreign.accept(round.leastDelayMs, this.#estimate)
+    if (wasLight && addedMs > QUEUE_MS) this.#foreign.accept(round.leastDelayMs, this.#estimate, round.wasLimited)
   }
 
   /** Whether congestion has lost packets. Without a queue, a single packet is no sign of it. */

@@ -29,9 +29,12 @@ export class ForeignDelay {
   #smoothedMs = 0
   /** The part of the lifetime that is left. */
   #life = 0
+  /** The estimate may be the queue of a single burst, so it ends as soon as the sender has a lasting backlog. */
+  #isTentative = false
 
-  endRound({ wasLimited }: Round, { delayMs, leastMs }: PathEstimate): void {
+  endRound({ wasLimited, hasRested }: Round, { delayMs, leastMs }: PathEstimate): void {
     this.#smoothedMs += (delayMs - this.#smoothedMs) / 4
+    if (this.#isTentative && !hasRested) this.#life = 0
     if (wasLimited)
       this.#life -= Math.max(1 / LIFETIME_ROUNDS_MAX, Math.min(delayMs / LIFETIME_MS, 1 / LIFETIME_ROUNDS_MIN))
     this.ms = this.#life > 0 ? Math.max(0, Math.min(this.ms, this.#smoothedMs - leastMs)) : 0
@@ -41,9 +44,10 @@ export class ForeignDelay {
   isInVain({ bytesPerMs, streams, knowsAllStreams }: Round, windowBytes: number): boolean {
     this.yieldedBytes = Math.max(this.yieldedBytes, windowBytes)
     this.#yieldedBytesPerMs ||= bytesPerMs
-    const hasSlowed =
-      knowsAllStreams && bytesPerMs < (streams === 1 ? VAIN_RATE : VAIN_SHARED_RATE) * this.#yieldedBytesPerMs
-    return hasSlowed && windowBytes < VAIN_WINDOW * this.yieldedBytes
+    const windowShare = windowBytes / this.yieldedBytes
+    // On a foreign delay the rate follows the window, and on the sender's own it stays. The bound lies between the two.
+    const rateShare = streams === 1 ? Math.min(VAIN_RATE, Math.sqrt(windowShare)) : VAIN_SHARED_RATE
+    return knowsAllStreams && bytesPerMs < rateShare * this.#yieldedBytesPerMs && windowShare < VAIN_WINDOW
   }
 
   /** The delay is no longer too long. */
@@ -52,8 +56,9 @@ export class ForeignDelay {
   }
 
   /** None of that delay is the sender's to shorten. */
-  accept(delayMs: number, { leastMs }: PathEstimate): void {
+  accept(delayMs: number, { leastMs }: PathEstimate, isTentative = false): void {
     this.ms = delayMs - leastMs
+    this.#isTentative = isTentative
     this.#smoothedMs = delayMs
     this.#life = 1
     this.settle()

@@ -42,9 +42,14 @@ export class Path {
     this.controller = new DelayController(packets * packetBytes, packetBytes, this.estimate)
   }
 
+  /** The first window has arrived. */
+  get isProven(): boolean {
+    return this.#unprovenBytes <= 0
+  }
+
   /** The rate at which all receivers have lately taken packets while they had some to report. */
   get provenBytesPerMs(): number {
-    return this.#unprovenBytes > 0 ? UNPROVEN_BYTES_PER_MS : this.#provenBytes / (this.#provenMs + PRIOR_MS)
+    return this.isProven ? this.#provenBytes / (this.#provenMs + PRIOR_MS) : UNPROVEN_BYTES_PER_MS
   }
 
   /** @param bytesMax  this stream's share of the receive buffers */

@@ -40,6 +40,10 @@ interface Host {
   /** The share of the packets to it that are lost. */
   loss: number
   port?: Port
+  /** When it knows the addresses of the others. The ARP reply to its first unicast waits in its port. */
+  resolvedAtMs?: number
+  /** The packets that its port has dropped. */
+  overflowed: number
   isTurnDue: boolean
   deadlineMs: number
 }
@@ -75,7 +79,16 @@ export class BareView {
         control: (to, _, body) => this.#send(this.hosts[rank], to, [{ rank, body: body as Control }]),
       }
       const streams = new ViewStreams(view, incarnation, 0, environment, 0)
-      return { streams, environment, sentAtMs: 0, passedAtMs: 0, loss: 0, isTurnDue: false, deadlineMs: 0 }
+      return {
+        streams,
+        environment,
+        sentAtMs: 0,
+        passedAtMs: 0,
+        loss: 0,
+        overflowed: 0,
+        isTurnDue: false,
+        deadlineMs: 0,
+      }
     })
   }
 
@@ -140,10 +153,12 @@ export class BareView {
   #send(from: Host, to: Endpoint | null, packets: readonly Packet[]): void {
     const bytes = packets.reduce((sum, packet) => sum + bytesOf(packet), 0)
     from.sentAtMs = Math.max(from.sentAtMs, this.nowMs) + bytes / LINK_BYTES_PER_MS
+    if (to !== null) from.resolvedAtMs ??= from.passedAtMs
+    const leftAtMs = Math.max(from.sentAtMs, to === null ? 0 : from.resolvedAtMs!)
     for (const host of to === null ? this.hosts : [this.hosts[to.port]]) {
       if (host === from) continue
       // The delay of a path is constant, so that it keeps the order: 0.1 to 0.5 ms.
-      const atMs = from.sentAtMs + TICK_MS * (1 + ((from.streams.rank + host.streams.rank) % 5))
+      const atMs = leftAtMs + TICK_MS * (1 + ((from.streams.rank + host.streams.rank) % 5))
       for (const packet of packets) if (!this.#random.chance(host.loss)) this.#pass(host, packet, atMs)
     }
   }
@@ -151,7 +166,7 @@ export class BareView {
   #pass(host: Host, packet: Packet, atMs: number): void {
     const { port } = host
     if (port !== undefined) {
-      if ((host.passedAtMs - atMs) * port.bytesPerMs > port.queueBytes) return
+      if ((host.passedAtMs - atMs) * port.bytesPerMs > port.queueBytes) return void host.overflowed++
       atMs = host.passedAtMs = Math.max(host.passedAtMs, atMs) + bytesOf(packet) / port.bytesPerMs
     }
     const tick = Math.round(atMs / TICK_MS)

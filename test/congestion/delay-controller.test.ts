@@ -204,6 +204,27 @@ describe('the congestion window', () => {
     expect(link.path.controller.bytesPerMsMax).toBe(Infinity)
   })
 
+  test('takes the delay of a burst for foreign only until the sender has a lasting backlog', () => {
+    const path = new Path(Infinity, PACKET)
+    const { controller } = path
+    path.estimate.measured(20)
+    for (const hasRested of [true, true, false]) {
+      path.endRound(roundOf(controller.windowBytes, 200, { hasRested }), BYTES_MAX)
+      expect(controller.hasForeignDelay).toBe(hasRested)
+    }
+  })
+
+  test.each([
+    [200, false],
+    [130, true],
+  ])('has backed off in vain if half the window lowers a rate of 255 to %i: %s', (bytesPerMs, isInVain) => {
+    const path = new Path(Infinity, PACKET)
+    path.estimate.measured(9)
+    for (const rate of [255, bytesPerMs, bytesPerMs])
+      path.endRound(roundOf(path.controller.windowBytes, 150, { bytesPerMs: rate }), BYTES_MAX)
+    expect(path.controller.hasForeignDelay).toBe(isInVain)
+  })
+
   test('does not grow while the sender leaves it unused', () => {
     const link = new Link({ bytesPerMs: 125_000, wasLimited: false })
     const bytes = link.windowBytes
