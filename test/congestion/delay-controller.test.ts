@@ -204,6 +204,16 @@ describe('the congestion window', () => {
     expect(link.path.controller.bytesPerMsMax).toBe(Infinity)
   })
 
+  test.each([
+    [0.5, true],
+    [200, false],
+  ])('takes heavy loss at a delay of %f ms for a policer: %s', (delayMs, isPolicer) => {
+    const { path } = new Link()
+    for (let round = 0; round < 60; round++)
+      path.endRound(roundOf(12 * PACKET, delayMs, { streams: 3, lost: 7 }), BYTES_MAX)
+    expect(Number.isFinite(path.controller.bytesPerMsMax)).toBe(isPolicer)
+  })
+
   test('takes the delay of a burst for foreign only until the sender has a lasting backlog', () => {
     const path = new Path(Infinity, PACKET)
     const { controller } = path
