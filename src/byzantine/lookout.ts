@@ -1,6 +1,6 @@
-import type { ByzantineStatus, RosterEpoch, SignedStatus, Succession } from './messages.js'
+import type { ByzantineStatus, SignedStatus, Succession } from './messages.js'
 import { statusText } from './peers.js'
-import { epochOf, type Roster } from './roster.js'
+import { epochOf, isSameEpoch, type Roster } from './roster.js'
 import { approvedBy, listDigest } from './succession.js'
 
 interface Trusted {
@@ -11,9 +11,6 @@ interface Trusted {
   /** By name: the latest status of a later epoch than this member's. */
   readonly statuses: Map<string, ByzantineStatus>
 }
-
-const isSameEpoch = (a: RosterEpoch, b: RosterEpoch): boolean =>
-  a.number === b.number && a.id === b.id && a.base === b.base
 
 /**
  * Finds the group in a later epoch. A member trusts its own roster, and each one that 2k + 1 members of a trusted one

@@ -30,6 +30,8 @@ export const FIRST_EPOCH: Epoch = Object.freeze({ number: 0, id: '', base: 0 })
 
 export const epochOf = ({ epoch }: { readonly epoch?: Epoch | undefined }): Epoch => epoch ?? FIRST_EPOCH
 
+export const isSameEpoch = (a: Epoch, b: Epoch): boolean => a.number === b.number && a.id === b.id && a.base === b.base
+
 export const isSameMember = (a: ListedMember, b: ListedMember): boolean =>
   a.name === b.name && Buffer.compare(a.key, b.key) === 0
 

@@ -4,7 +4,7 @@ import { TuttiError } from '../errors.js'
 import { NAME_BYTES_MAX } from '../wire/limits.js'
 import { PURPOSE } from './equivocation.js'
 import type { ListedMember, Succession } from './messages.js'
-import { digestOf, FIRST_EPOCH, isSameMember, MEMBERS_MAX, type Roster } from './roster.js'
+import { digestOf, FIRST_EPOCH, isSameEpoch, isSameMember, MEMBERS_MAX, type Roster } from './roster.js'
 import { Notary } from './statements.js'
 
 /** Unlike the digest of a roster, it leaves out the settings, which an operator's command does not know. */
@@ -64,8 +64,11 @@ export function approvedBy(roster: Roster, succession: Succession): Roster | und
   }
 }
 
-/** Whether the succession is about that epoch of that history. */
+/**
+ * Whether the succession is about that epoch of that history. The approvals do not show this: the scope of the first
+ * epoch leaves out its `id` and `base`.
+ */
 export const concerns = ({ roster, epoch, lineage }: Succession, current: Roster, currentLineage: string): boolean =>
-  roster === current.digest && lineage === currentLineage && current.at(epoch).scope === current.scope
+  roster === current.digest && lineage === currentLineage && isSameEpoch(epoch, current.epoch)
 
 const refused = (problem: string): TuttiError => new TuttiError('ERR_TUTTI_OPTION', problem)

@@ -12,6 +12,7 @@ import { digestOf, FIRST_EPOCH, Roster } from '../../src/byzantine/roster.js'
 import { Notary } from '../../src/byzantine/statements.js'
 import { approvalText, approvedBy, listDigest } from '../../src/byzantine/succession.js'
 import { StateTable } from '../../src/services/byzantine/state-table.js'
+import { tamperedCopiesOf } from '../../src/sim/byzantine/liar.js'
 import { SimSignatures } from '../../src/sim/byzantine/signatures.js'
 import { SETTINGS } from './council.js'
 
@@ -86,6 +87,12 @@ test('B23: a statement counts in no other epoch or history, even with the same m
   expect(contradict(voteIn(again, 12, 'x'), voteIn(first, 3, 'y'))).toBe(false)
   // B17: a newcomer without a log may vote twice at the first two heights.
   expect(contradict(voteIn(again, 11, 'x'), voteIn(again, 11, 'y'))).toBe(false)
+})
+
+test.each([0, 2])('B23: a primary can change no field of a succession in epoch %i', epoch => {
+  const honest = successionOf('abcd', 'abce', 'abc', epoch)
+  const accepted = [honest, ...tamperedCopiesOf(honest)].filter(each => isValid(each, rosterOf('abcd', epoch)))
+  expect(accepted).toEqual([honest])
 })
 
 test('B25: not even 2k + 1 approvals replace more members than can be handed the state', () => {

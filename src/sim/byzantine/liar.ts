@@ -32,9 +32,28 @@ export const LIES = [
   'false-status',
   'greedy',
   'usurp',
+  'tamper',
 ] as const
 
 export type Lie = (typeof LIES)[number]
+
+/** For each field of a succession, ways to change it while the approvals remain those of honest members. */
+const TAMPERINGS: { readonly [Field in keyof Succession]-?: (honest: Succession) => Succession[Field][] } = {
+  roster: ({ roster }) => [digestOf(roster)],
+  epoch: ({ epoch }) => [
+    { ...epoch, number: epoch.number + 1 },
+    { ...epoch, id: digestOf(epoch.id) },
+    { ...epoch, base: epoch.base + 1e9 },
+  ],
+  lineage: ({ lineage }) => ['', digestOf(lineage).slice(0, 16)],
+  members: ({ members }) => [members.toReversed(), members.map(each => ({ ...each, name: `${each.name}'` }))],
+  approvals: ({ approvals }) => [approvals.slice(1), approvals.map(each => ({ ...each, signer: 0 }))],
+  restoration: ({ roster }) => [{ group: 'planted', source: roster }],
+}
+
+/** The successions that differ from this one in a single field. */
+export const tamperedCopiesOf = (honest: Succession): Succession[] =>
+  Object.entries(TAMPERINGS).flatMap(([field, vary]) => vary(honest).map(value => ({ ...honest, [field]: value })))
 
 /** Just under the default round timeout. */
 const SLOW_MS = 230
@@ -167,7 +186,12 @@ export class Liar implements NetworkPort {
     if (!frame) return
     this.#capture(frame)
     if (frame.status) this.send(to, this.#status(STATUS.decode(frame.status.status)!))
-    else if (frame.proposal && this.#tells('usurp', 0.5)) this.send(to, this.#coup(frame.proposal))
+    else if (frame.proposal?.batch.succession && this.#tells('tamper'))
+      this.send(to, this.#propose(frame.proposal, this.#random.pick(tamperedCopiesOf(frame.proposal.batch.succession))))
+    else if (frame.succession && this.#tells('tamper'))
+      this.send(to, { succession: this.#random.pick(tamperedCopiesOf(frame.succession)) })
+    else if (frame.proposal && this.#tells('usurp', 0.5))
+      this.send(to, this.#propose(frame.proposal, this.#usurpation()))
     else if (this.#tells('slow')) this.#sim.at(this.#sim.nowMs + SLOW_MS, () => this.send(to, frame))
     else if (to === null && this.#tells('equivocate'))
       for (const each of this.#others.values()) this.send(each, each.port % 2 === 0 ? frame : this.#rival(frame))
@@ -226,9 +250,10 @@ export class Liar implements NetworkPort {
     return { roster: digest, epoch, lineage: this.#lineage, members, approvals }
   }
 
-  #coup(proposal: Proposal): ByzantineFrame {
+  /** The proposal, with that succession as its content. */
+  #propose(proposal: Proposal, succession: Succession): ByzantineFrame {
     const { notary } = this
-    const batch = { ...proposal.batch, claims: [], succession: this.#usurpation() }
+    const batch = { ...proposal.batch, claims: [], succession }
     const vote = { ...proposal.vote, digest: batchDigest(batch) }
     return { proposal: { ...proposal, batch, vote: { ...vote, signature: notary.sign(notary.voteText(vote)) } } }
   }

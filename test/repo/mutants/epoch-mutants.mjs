@@ -46,6 +46,13 @@ export const epochMutants = [
     tests: RULES,
   },
   {
+    name: 'epochs: B23 a primary chooses the base of the first epoch',
+    file: 'src/byzantine/succession.ts',
+    find: 'isSameEpoch(epoch, current.epoch)',
+    replace: 'current.at(epoch).scope === current.scope',
+    tests: RULES,
+  },
+  {
     name: 'epochs: B24 a removed member votes on',
     file: 'src/byzantine/agreement.ts',
     find: 'this.ledger.roster.epoch.number === this.#setup',
