@@ -36,6 +36,8 @@ export interface EngineConfig {
   readonly hasChanges?: () => boolean
   /** See MembershipOptions. Default: false. */
   readonly hasNewChanges?: () => boolean
+  /** See MembershipOptions. Default: 0. */
+  readonly writeIndex?: () => number
   /** The application has a state, or this member a log, that joiners receive. */
   readonly hasState: boolean
   readonly hasLog: boolean

@@ -162,6 +162,7 @@ export class Engine {
         patienceMs: config.patienceMs ?? (() => 0),
         hasChanges: config.hasChanges ?? (() => false),
         hasNewChanges: config.hasNewChanges ?? (() => false),
+        writeIndex: config.writeIndex ?? (() => 0),
         lineage: before?.lineage ?? null,
         decisions: this.#decisions,
         exclusions: this.#exclusions,

@@ -18,6 +18,7 @@ import { LOG_CHANNEL } from '../services/transfer/log-messages.js'
 import { LogTransfer } from '../services/transfer/log-transfer.js'
 import { SNAPSHOT_CHANNEL, SnapshotTransfer } from '../services/transfer/snapshot-transfer.js'
 import { randomId } from '../wire/bytes.js'
+import { channelTag } from '../wire/channel-tags.js'
 import { LeaseWaiter } from './lease-waiter.js'
 import type { Mode, ModeHost, ModeServices } from './mode.js'
 import { SizeWarnings } from './size-warnings.js'
@@ -41,6 +42,9 @@ export class CrashTolerantMode implements Mode {
       patienceMs: (incarnation, fromMs) => this.#replicas.loads.patienceMs(incarnation, fromMs),
       hasChanges: () => this.#replicas.hasChanges,
       hasNewChanges: () => this.#replicas.log?.hasNewChanges === true,
+      // The channel of the replicated states also carries the reports with which each view begins.
+      writeIndex: () =>
+        Math.max(this.persisted?.indexOutside(channelTag(REPLICAS_CHANNEL)) ?? 0, this.#replicas.changeIndex),
     }
     return new Engine(config, randomId(config.random), nowMs, past?.carriedOver)
   }

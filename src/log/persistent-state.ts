@@ -69,6 +69,8 @@ export class PersistentState {
   dueUndo: LogEntry | undefined
 
   #index = 0
+  /** By tag of a channel: the index of its last message. */
+  readonly #channelIndexes = new Map<number, number>()
   #lastNumber = 0
   #staged: Staged | undefined
   /** The records of replacements that were interrupted, by their first and last number. */
@@ -79,6 +81,11 @@ export class PersistentState {
   /** Index of the last message. */
   get index(): number {
     return Math.max(this.#index, this.from)
+  }
+
+  /** Index of the last message that is not of the channel with that tag, or 0 if the log shows none. */
+  indexOutside(tag: number): number {
+    return [...this.#channelIndexes].reduce((max, [channel, last]) => (channel === tag ? max : Math.max(max, last)), 0)
   }
 
   /** The views since the log was last void. The log has no gap between them. */
@@ -142,6 +149,7 @@ export class PersistentState {
     if (typeOf(record) === 'messages') {
       const { index, count, channel } = messagesHead(record)
       this.#index = index + count - 1
+      this.#channelIndexes.set(channel, this.#index)
       if (channel === 0) this.applicationIndex = this.#index
       return
     }
@@ -159,6 +167,7 @@ export class PersistentState {
     if (undoes) return this.#undo(undoes, number)
     if (this.#index === 0) this.from = this.saved = 0
     this.applicationIndex = Math.min(this.applicationIndex, this.#index)
+    for (const [channel, last] of this.#channelIndexes) if (last > this.#index) this.#channelIndexes.delete(channel)
     this.cuts.push({ number, index: this.#index })
   }
 

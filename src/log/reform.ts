@@ -1,5 +1,6 @@
 import { TuttiError } from '../errors.js'
 import { fromHex, randomId } from '../wire/bytes.js'
+import { reformedAfter } from '../wire/reforms.js'
 import { encodeView, type Peer } from '../wire/view-codec.js'
 import type { Disk, StartTimer } from './disk.js'
 import { openLog } from './disk-log.js'
@@ -68,6 +69,7 @@ export async function reform(disk: Disk, timer: StartTimer, { random, timeOfDayM
       replaced: [],
       seats: undefined,
       formerSeats: undefined,
+      ...reformedAfter(last.view, index, persisted.applicationIndex),
     }
     const record = encodeRecord('view', { view: encodeView(view), index, incarnation: fromHex(incarnation) })
     await writer.write(persisted.dueUndo ? [persisted.dueUndo, record] : [record])

@@ -106,6 +106,8 @@ export interface MembershipOptions {
   readonly hasChanges: () => boolean
   /** Whether this member's log has changes that a release without MAP_ENTRIES would skip. */
   readonly hasNewChanges: () => boolean
+  /** With logs: index of the last message of the application, or of the last change of a replicated state. */
+  readonly writeIndex: () => number
   readonly checkBodies: boolean
   readonly messageBytesMax: number
   /** The rules of a group that this member founds. */

@@ -55,6 +55,9 @@ export const PRESENCE = 1 << 16
  */
 export const MAP_ENTRIES = 1 << 15
 
+/** Logged views count their re-forms, which decide merges (reforms.ts). */
+export const REFORMS = 1 << 19
+
 /** The features of this release. */
 export const FEATURES =
   SHARED_STATE |
@@ -70,6 +73,7 @@ export const FEATURES =
   TOPICS |
   STREAMS |
   PRESENCE |
+  REFORMS |
   MAP_ENTRIES
 
 export const hasFeature = ({ features }: { readonly features: number }, feature: number): boolean =>

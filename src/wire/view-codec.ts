@@ -73,6 +73,10 @@ export interface AgreedView extends View, GroupRules, Seating {
   readonly expect: number
   /** See `weightOf`; this view does not count yet. Known in views with the feature WEIGHT. */
   readonly weight?: number | undefined
+  /** The number of re-forms that count; see `reformsOf`. */
+  readonly reforms?: number | undefined
+  /** Index of the last message before the latest re-form, until that one counts. */
+  readonly reformedAt?: number | undefined
   /** A message was sent to the group in an earlier view. Known in views with the feature SHARED_STATE. */
   readonly hasMessages?: true | undefined
   /** A member has parked more than its limit, so the window of a new stream is closed until its receivers report. */
@@ -183,6 +187,8 @@ export function encodeView(view: AgreedView): tutti.View.$Properties {
     ...encodeSeating(view),
     expect: view.expect || undefined,
     weight: view.weight,
+    reforms: view.reforms,
+    reformedAt: view.reformedAt,
     hasMessages: view.hasMessages,
     backlogged: view.isBacklogged,
   }
@@ -201,7 +207,8 @@ export function decodeView(view: tutti.View.$Properties | null | undefined, dept
   if (!isPacketSize(packetBytes) || !failureTimeoutMs || failureTimeoutMs < FAILURE_TIMEOUT_MS_MIN) return undefined
   const tokenBase = view?.tokenBase ?? 0
   const era = view?.era ?? 0
-  if (![tokenBase, era].every(number => Number.isSafeInteger(number) && number >= 0)) return undefined
+  const reformedAt = view?.reformedAt ?? undefined
+  if (![tokenBase, era, reformedAt ?? 0].every(number => Number.isSafeInteger(number) && number >= 0)) return undefined
   const replaced = depth > 0 ? [] : (view?.replaced ?? []).map(each => decodeView(each, 1))
   if (replaced.includes(undefined)) return undefined
   const members = (view?.members ?? []).map(peerOf)
@@ -233,6 +240,8 @@ export function decodeView(view: tutti.View.$Properties | null | undefined, dept
     ...seating,
     expect: view?.expect ?? 0,
     weight: view?.weight || undefined,
+    reforms: view?.reforms || undefined,
+    reformedAt,
     hasMessages: view?.hasMessages || undefined,
     isBacklogged: view?.backlogged || undefined,
   }

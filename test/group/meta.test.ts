@@ -96,8 +96,14 @@ function membersAfter(size: number, profiles: readonly Profile[]): readonly Peer
     peer: { ...peerOf(`${'xyz'[i]}1`), name: 'xyz'[i] },
   }))
   const knowledge = { received: new Set<string>(), profiles: new Map(), index: 0, isEmpty: true, token: 0 }
-  return nextView(view, peers, peers[0], joiners, { ...knowledge, mayVote: () => true, hasChanges: () => false }, 1)
-    .next!.members
+  return nextView(
+    view,
+    peers,
+    peers[0],
+    joiners,
+    { ...knowledge, mayVote: () => true, hasChanges: () => false, writeIndex: () => 0 },
+    1,
+  ).next!.members
 }
 
 test('a view admits only the joiners whose metadata it has room for', () => {

@@ -1,9 +1,10 @@
 import { randomId } from '../../wire/bytes.js'
 import { isSame } from '../../wire/endpoints.js'
-import { hasFeature, PRESENCE, SHARED_STATE, WEIGHT } from '../../wire/features.js'
+import { hasFeature, PRESENCE, REFORMS, SHARED_STATE, WEIGHT } from '../../wire/features.js'
 import { MEMBERS_MAX, VIEW_META_BYTES_MAX } from '../../wire/limits.js'
 import { metaBytes, totalMetaBytes, withMeta } from '../../wire/meta.js'
 import type { Profile } from '../../wire/profile.js'
+import { type Reforms, reformsOf } from '../../wire/reforms.js'
 import { allSeats } from '../../wire/seats.js'
 import type { AgreedView, Peer, ViewDecision } from '../../wire/view-codec.js'
 import type { Joiner } from '../discovery/invitations.js'
@@ -31,7 +32,7 @@ import {
 const JOINERS_MAX_MIN = 64
 
 /** What the proposer of a view knows. */
-export interface Knowledge extends Pick<MembershipOptions, 'mayVote' | 'hasChanges'> {
+export interface Knowledge extends Pick<MembershipOptions, 'mayVote' | 'hasChanges' | 'writeIndex'> {
   /** Incarnations of the members that have received the state. */
   readonly received: ReadonlySet<string>
   readonly profiles: Profiles
@@ -109,6 +110,7 @@ export function nextView(
   const floor = terms.quorumMin > 1 ? Math.max(seen, knowledge.token) - knowledge.index : seen
   const tokenBase = Math.max(view.tokenBase, floor)
   const hasMessages = (isShared && (view.hasMessages || !knowledge.isEmpty)) || undefined
+  const { reforms, reformedAt }: Reforms = hasFeature(terms, REFORMS) ? reformsOf(view, knowledge.writeIndex()) : {}
   const next = {
     ...view,
     ...terms,
@@ -118,6 +120,8 @@ export function nextView(
     era: isSeated ? nextEra(view, announced(members, profiles, joining), tag) : view.era,
     votersMax,
     weight: (hasFeature(terms, WEIGHT) && weightOf(view, knowledge.hasChanges())) || undefined,
+    reforms,
+    reformedAt,
     hasMessages,
     isBacklogged: isNextBacklogged(view, members, profiles, joining),
     id: view.id + 1,

@@ -35,7 +35,10 @@ export interface Joiners {
   take(nowMs: number): readonly Joiner[]
 }
 
-export type RequestedChangesOptions = Pick<MembershipOptions, 'random' | 'mayVote' | 'hasChanges' | 'tokens'>
+export type RequestedChangesOptions = Pick<
+  MembershipOptions,
+  'random' | 'mayVote' | 'hasChanges' | 'writeIndex' | 'tokens'
+>
 
 /** The plan to end a lineage in favour of another one. */
 export interface Merge {
@@ -167,13 +170,14 @@ export class RequestedChanges {
     if (this.isGivingWay(nowMs)) return { next: null, cut, into: this.#merge!.into, merged: [], gone: [] }
     const staying = promised.filter(rank => !this.#leaving.has(rank)).map(rank => members[rank])
     const joiners = this.#joiners.take(nowMs)
-    const { random, mayVote, hasChanges, tokens } = this.#options
+    const { random, mayVote, hasChanges, writeIndex, tokens } = this.#options
     const knowledge = {
       received: this.#received,
       profiles: this.#profiles,
       givenUp: this.#givenUp,
       mayVote,
       hasChanges,
+      writeIndex,
       index,
       isEmpty,
       token: tokens.base,

@@ -3,9 +3,10 @@ import { fromHex, toHex } from '../../wire/bytes.js'
 import { hash32 } from '../../wire/checksum.js'
 import type { ControlBody } from '../../wire/control-codec.js'
 import { keyOf } from '../../wire/endpoints.js'
-import { hasFeature, SHARED_STATE, WEIGHT } from '../../wire/features.js'
+import { hasFeature, REFORMS, SHARED_STATE, WEIGHT } from '../../wire/features.js'
 import { tutti } from '../../wire/generated/control.js'
 import { MEMBERS_MAX } from '../../wire/limits.js'
+import { reformsOf } from '../../wire/reforms.js'
 import { isEnrolled } from '../../wire/topology.js'
 import { lacksVoters, originOf } from '../../wire/view-codec.js'
 import type { Merge } from '../agreement/requested-changes.js'
@@ -228,7 +229,9 @@ export class Beacons {
         weight: weightOf(view, hasChanges),
         confirms: hasChanges && view.quorumMin > 1 && !lacksVoters(view),
       }
-    const substance = { history: this.#history(watch), voters, logged: view.logged, ...weighed }
+    const isCounted = hasFeature(view, REFORMS) && view.logged
+    const reforms = isCounted ? (reformsOf(view, this.#options.writeIndex()).reforms ?? 0) : undefined
+    const substance = { history: this.#history(watch), voters, logged: view.logged, reforms, ...weighed }
     const { lineage, origin } = view
     return { lineage, origin, forks, substance: hasFeature(view, SHARED_STATE) ? substance : undefined }
   }

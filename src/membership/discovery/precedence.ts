@@ -29,12 +29,17 @@ export function weightOf(view: AgreedView, hasChanges: boolean): number {
 export function precedes(a: LineageClaim, b: LineageClaim): boolean {
   const lead =
     Number(b.forks === PROVISIONAL_FORKS) - Number(a.forks === PROVISIONAL_FORKS) ||
+    compareReforms(a.substance?.reforms, b.substance?.reforms) ||
     compareConfirmed(a, b) ||
     (areSides(a, b) ? 0 : compareWeight(a, b)) ||
     b.forks - a.forks ||
     compareSubstance(a.substance, b.substance)
   return lead === 0 ? a.lineage < b.lineage : lead > 0
 }
+
+/** A lineage without logs, or with members of an older release, states no count. */
+const compareReforms = (a: number | null | undefined, b: number | null | undefined): number =>
+  a == null || b == null ? 0 : a - b
 
 /** Both sides must apply the same rule, and a lineage with members of an older release states no weight. */
 const areWeighed = (a: LineageClaim, b: LineageClaim): boolean =>

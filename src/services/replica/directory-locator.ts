@@ -247,8 +247,10 @@ export class DirectoryLocator implements Locator {
     }
   }
 
-  get hasChanges(): boolean {
-    return [...(this.round?.directory?.entries.values() ?? this.#last.known)].some(({ version }) => version.count > 0)
+  /** The highest count among the versions of the states. */
+  get changeCount(): number {
+    const states = [...(this.round?.directory?.entries.values() ?? this.#last.known)]
+    return states.reduce((count, { version }) => Math.max(count, version.count), 0)
   }
 
   /** A joiner votes once it knows the states and has the tables, so that every quorum does. */

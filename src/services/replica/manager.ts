@@ -158,7 +158,12 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
 
   /** Whether the group has changed any state. */
   get hasChanges(): boolean {
-    return this.#directory.hasChanges
+    return this.#directory.changeCount > 0
+  }
+
+  /** With logs: index of the last change of any state. */
+  get changeIndex(): number {
+    return this.#directory.changeCount
   }
 
   collect(): Promise<CollectedStates> {

@@ -14,6 +14,7 @@ import { operatorMutants } from './operator-mutants.mjs'
 import { orderMutants } from './order-mutants.mjs'
 import { outageMutants } from './outage-mutants.mjs'
 import { rateLimitMutants } from './rate-limit-mutants.mjs'
+import { restartMutants } from './restart-mutants.mjs'
 import { restoreMutants } from './restore-mutants.mjs'
 import { sealMutants } from './seal-mutants.mjs'
 import { seatMutants } from './seat-mutants.mjs'
@@ -30,6 +31,7 @@ import { viewMutants } from './view-mutants.mjs'
  */
 export const mutants = [
   ...byzantineMutants,
+  ...restartMutants,
   ...restoreMutants,
   ...epochMutants,
   ...viewMutants,

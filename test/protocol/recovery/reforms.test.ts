@@ -1,0 +1,86 @@
+import { describe, expect, test } from 'vitest'
+import { precedes } from '../../../src/membership/discovery/precedence.js'
+import { FULL } from '../../tier.js'
+import { namesIn, SeatedWorld } from './seated-world.js'
+import { type Application, World } from './world.js'
+
+describe('servers that have restarted the old group lose against a re-formed one', () => {
+  const writes: Record<string, (world: SeatedWorld, member: Application) => Promise<unknown>> = {
+    'a message': (world, member) => world.write(member, 'after'),
+    'a message on a channel': (world, { group }) => world.until(group.channel('news').send('after', { durable: true })),
+    'a change of a map': async (world, member) => world.until((await world.openMap(member)).set('after', 1)),
+  }
+
+  /** c re-forms the group, and writes with d. a and b restart it behind a partition, with more voters. */
+  async function meet(write: string, restartsNew: boolean): Promise<void> {
+    const world = new SeatedWorld()
+    const old = await world.found()
+    await world.write(old[0], 'before')
+    await world.until((await world.openMap(old[0])).set('before', 1))
+    world.cutPower('a', 'b')
+    await world.run(2_000)
+    let c = old[2]
+    c.group.reform()
+    await world.start('d')
+    await world.run(2_000)
+    await writes[write](world, c)
+    if (restartsNew) {
+      world.cutPower('c', 'd')
+      c = (await world.restart('c', 'd'))[0]
+      await world.openMap(c)
+    }
+    const { lineage } = c.group.view
+    const heal = world.partition(['a', 'b', 'e'])
+    const [a] = await world.restart('a', 'b', 'e')
+    await world.openMap(a)
+    await world.write(a, 'apart')
+    heal()
+    await world.runUntil(() => namesIn(c).length === 5)
+    await world.run(500)
+    expect([a.group.view.lineage, c.group.view.lineage]).toEqual([lineage, lineage])
+    expect(a.texts).toEqual(write === 'a message' ? ['before', 'after'] : ['before'])
+  }
+
+  test.each(Object.keys(writes))('that has confirmed %s', write => meet(write, false))
+  test.runIf(FULL).each(Object.keys(writes))('that has confirmed %s, and restarted', write => meet(write, true))
+})
+
+describe('a member that re-forms a running group by mistake loses', () => {
+  async function reformApart(world: World, [a, , c]: Application[], meanwhile = async () => {}): Promise<void> {
+    const [map] = [await world.openMap(a), await world.openMap(c)]
+    await world.until(map.set('before', 1))
+    const heal = world.partition(['c'])
+    await world.run(2_000)
+    c.group.reform()
+    await meanwhile()
+    await world.confirm(a, 'real')
+    await world.run(2_000)
+    heal()
+    await world.runUntil(() => namesIn(a).length === 3)
+    await world.run(500)
+    expect([a.texts, c.texts]).toEqual([['real'], ['real']])
+  }
+
+  test('if it has written nothing', async () => {
+    const world = new World()
+    await reformApart(world, await world.startThree())
+  })
+
+  test('if it lacks the voters to confirm a write', async () => {
+    const world = new SeatedWorld()
+    const members = await world.found()
+    await reformApart(world, members, async () => void (await world.until(members[2].group.send('alone'))))
+  })
+})
+
+test('re-forms count only if both lineages state them', () => {
+  const claim = (lineage: string, voters: number, reforms?: number) => ({
+    lineage,
+    origin: 'a',
+    forks: 0,
+    substance: { logged: true, voters, reforms },
+  })
+  const reformed = claim('b', 2, 1)
+  expect([precedes(reformed, claim('a', 3, 0)), precedes(reformed, claim('a', 3))]).toEqual([true, false])
+  expect([precedes(claim('a', 3, 0), reformed), precedes(claim('a', 3), reformed)]).toEqual([false, true])
+})

@@ -1,0 +1,20 @@
+const mutant = (name, file, find, replace, test) => ({
+  name: `restarts: ${name}`,
+  file: `src/${file}`,
+  find,
+  replace,
+  tests: [`test/protocol/${test}.test.ts`],
+})
+
+/** Edits that break the rules for re-forms, first starts, slow restarts and broken links; see mutants.mjs. */
+export const restartMutants = [
+  mutant(
+    'a merge ignores re-forms',
+    'membership/discovery/precedence.ts',
+    '? 0 : a - b',
+    '? 0 : 0',
+    'recovery/reforms',
+  ),
+  mutant('a re-form counts without a write', 'wire/reforms.ts', ' && writeIndex > reformedAt', '', 'recovery/reforms'),
+  mutant('a re-form counts without its voters', 'wire/reforms.ts', ' && !lacksVoters(view)', '', 'recovery/reforms'),
+]
