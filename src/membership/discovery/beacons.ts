@@ -35,6 +35,14 @@ const IGNORED_MAX = 5
 /** A beacon with the marks of this many members fits into the smallest packet. */
 const MARKED_MEMBERS_MAX = 48
 
+/** What a member without a quorum knows of those that could continue the group. */
+export interface Survivors {
+  /** Present if this member is one of them. */
+  readonly survivor: tutti.Survivor.$Properties | undefined
+  /** The endpoint of the one that continues in its place. */
+  readonly newer: Endpoint | undefined
+}
+
 interface Wanted {
   readonly lineage: string
   readonly beacon: tutti.Hail.$Properties
@@ -53,7 +61,7 @@ interface Wanted {
  */
 export class Beacons {
   deadlineMs = Number.POSITIVE_INFINITY
-  /** From then on `due` acts, even before the deadline. */
+  /** From then on a beacon is due, even before the deadline. */
   earliestMs = Number.POSITIVE_INFINITY
   #lastMs = 0
   readonly #options: MembershipOptions
@@ -83,24 +91,26 @@ export class Beacons {
     this.deadlineMs = Math.min(this.deadlineMs, nowMs + this.#intervalMs)
   }
 
-  /** Sends the beacon or the referrals, if they are due. */
-  due(watch: ViewWatch, nowMs: number): void {
-    if (nowMs < this.deadlineMs && nowMs < this.earliestMs) return
+  isDue(nowMs: number): boolean {
+    return nowMs >= this.deadlineMs || nowMs >= this.earliestMs
+  }
+
+  /** Sends the beacon or the referrals. */
+  send(watch: ViewWatch, { survivor, newer }: Survivors, nowMs: number): void {
     this.#lastMs = nowMs
     this.earliestMs = nowMs + EARLIEST_MS
     this.deadlineMs = nowMs + this.#intervalMs
     const { contacts } = watch.streams
     const unknownPeers = this.#unknownPeers.take().filter(from => !contacts.isMember(from))
     const coordinator = watch.coordinator(nowMs)
-    const isSurvivor = watch.quorumLoss.survivor !== undefined
-    const newer = watch.quorumLoss.newerSurvivor(nowMs)
+    const isSurvivor = survivor !== undefined
     if (coordinator === watch.rank || (isSurvivor && newer === undefined)) {
-      const beacon = this.#beaconOf(watch, nowMs)
+      const beacon = this.#beaconOf(watch, survivor, nowMs)
       for (const to of [null, ...unknownPeers]) this.#send(to, 0, 0, beacon)
       return
     }
     // Followers are many, so only the newest survivor multicasts.
-    if (isSurvivor) this.#send(newer!, 0, 0, this.#beaconOf(watch, nowMs))
+    if (isSurvivor) this.#send(newer!, 0, 0, this.#beaconOf(watch, survivor, nowMs))
     if (coordinator !== undefined) {
       for (const refer of unknownPeers)
         this.#send(contacts.endpoints[coordinator], watch.view.tag, watch.rank, { refer })
@@ -139,6 +149,11 @@ export class Beacons {
     this.deadlineMs = Math.min(this.deadlineMs, Math.max(nowMs, this.#lastMs + HASTENED_MS))
   }
 
+  /** How much heavier this member's lineage is than that of the beacon. */
+  leadOver(beacon: tutti.Hail.$Properties, watch: ViewWatch): number {
+    return compareWeight(this.#claimOf(watch), claimIn(beacon))
+  }
+
   /**
    * A beacon arrived. Returns 'join' to request to join that lineage, 'excluded' if this member's own lineage has
    * excluded it, and 'conflict' if each side has logged messages that the other one lacks, so that neither may end.
@@ -146,14 +161,11 @@ export class Beacons {
    */
   received(
     beacon: tutti.Hail.$Properties,
-    from: Endpoint,
     watch: ViewWatch,
+    areMissingDead: boolean,
     nowMs: number,
   ): 'ignore' | 'join' | 'excluded' | 'conflict' | 'outdated' {
-    if (beacon.lineage?.length !== 8) return 'ignore'
     const claim = claimIn(beacon)
-    if (!watch.hasQuorum)
-      watch.quorumLoss.beaconReceived(beacon, compareWeight(this.#claimOf(watch), claim), from, nowMs)
     const theirs = claim.lineage
     const { lineage: ours, origin, id, logged, seats } = watch.view
     // A later view without a quorum may need this member's seat for a restart.
@@ -170,7 +182,7 @@ export class Beacons {
     const wanted = { lineage: theirs, beacon, isForeign, untilMs: nowMs + WANTED_MS }
     const isWanted = watch.hasQuorum
       ? watch.isCoordinator(nowMs) && this.#yields(wanted, watch)
-      : this.#mayMove(beacon, watch)
+      : this.#mayMove(beacon, watch, areMissingDead)
     if (!isWanted) return losesQuorumMin(beacon, watch) && this.#mayReport(nowMs) ? 'outdated' : 'ignore'
     this.#wanted = wanted
     return 'join'
@@ -184,12 +196,12 @@ export class Beacons {
    * decides for both: a lineage does not end for one that it has invited, and invites nobody once it is about to end
    * (admission.ts).
    */
-  invited(into: string, watch: ViewWatch, nowMs: number): Merge | 'stay' | 'go' {
+  invited(into: string, watch: ViewWatch, areMissingDead: boolean, nowMs: number): Merge | 'stay' | 'go' {
     const wanted = this.#wanted
     if (wanted?.lineage !== into || nowMs >= wanted.untilMs) return 'stay'
     const { beacon, isForeign } = wanted
     if (isForeign && historyOf(watch)) return 'stay'
-    if (!watch.hasQuorum) return this.#mayMove(beacon, watch) ? 'go' : 'stay'
+    if (!watch.hasQuorum) return this.#mayMove(beacon, watch, areMissingDead) ? 'go' : 'stay'
     if (!this.#yields(wanted, watch)) return 'stay'
     return { into, isDue: isEmpty => (isEmpty || !isForeign) && this.#yields(wanted, watch) }
   }
@@ -207,9 +219,9 @@ export class Beacons {
    * voter may continue: 1. A partition separates {a, b}, and a continues. 2. c starts, and waits for a second member.
    * 3. b joins c. 4. Both sides lead.
    */
-  #mayMove(beacon: tutti.Hail.$Properties, watch: ViewWatch): boolean {
+  #mayMove(beacon: tutti.Hail.$Properties, watch: ViewWatch, areMissingDead: boolean): boolean {
     if (losesQuorumMin(beacon, watch) || compareWeight(claimIn(beacon), this.#claimOf(watch)) < 0) return false
-    return beacon.forks !== PROVISIONAL_FORKS || isProvisional(watch) || watch.quorumLoss.areMissingDead
+    return beacon.forks !== PROVISIONAL_FORKS || isProvisional(watch) || areMissingDead
   }
 
   /** Limits the reports about a lineage that cannot merge with this one. */
@@ -242,7 +254,7 @@ export class Beacons {
     return streams.hasMessages ? History.MESSAGES : History.EMPTY
   }
 
-  #beaconOf(watch: ViewWatch, nowMs: number): ControlBody {
+  #beaconOf(watch: ViewWatch, survivor: Survivors['survivor'], nowMs: number): ControlBody {
     const { view } = watch
     const { lineage, forks, substance } = this.#claimOf(watch)
     const canDecide = watch.hasProvenQuorum && !watch.isGivingWay(nowMs)
@@ -258,7 +270,7 @@ export class Beacons {
         hasHistory,
         substance,
         marks,
-        survivor: watch.quorumLoss.survivor,
+        survivor,
       },
     }
   }

@@ -411,8 +411,8 @@ export const viewMutants = [
   {
     name: 'moves to a provisional lineage while a missing voter may be alive',
     file: 'src/membership/discovery/beacons.ts',
-    find: 'watch.quorumLoss.areMissingDead',
-    replace: 'true',
+    find: '|| areMissingDead',
+    replace: '|| true',
     tests: ['test/protocol/scenarios/precedence.test.ts'],
   },
   {
