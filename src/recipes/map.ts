@@ -191,7 +191,7 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
    * Computes a new value from the current one, and tries again if another change of the key came first, so no change is
    * lost. The entry keeps its time to live and its owner, unless the options replace them.
    * @param change  gets a copy of the current value, or undefined, and may be called several times. Other updates of
-   *   the key wait for it, so it must not wait for them.
+   *   the key wait for it, so it must not wait for them. If it throws, the call rejects, unless it got a stale value.
    * @returns the value that was written
    */
   async update(
@@ -207,12 +207,21 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     const lifetime = () => lifetimeOf(this.#group, { ttl, ephemeral }, true)
     lifetime()
     let value!: V
-    const attempt = async () => {
+    let isSynced = false
+    const attempt = async (): Promise<boolean> => {
       throwIfAborted(signal)
       const { state } = this.#replica
       const entry = state.get(key)
-      const result = change(copyValue(entry?.value as V | undefined))
-      value = isThenable(result) ? await this.#awaitCallback(key, result, signal) : result
+      try {
+        const result = change(copyValue(entry?.value as V | undefined))
+        value = isThenable(result) ? await this.#awaitCallback(key, result, signal) : result
+      } catch (error) {
+        if (isSynced) throw error
+        await this.sync({ signal })
+        isSynced = true
+        if (this.#replica.state.get(key) === entry) throw error
+        return attempt()
+      }
       // The versions of a replaced copy mean nothing in the new one. A write that has merely lost a race is sent, so
       // that the winner learns of the conflict.
       return (
@@ -224,7 +233,7 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     return value
   }
 
-  /** Writes a value only if the key has none. Returns whether it was written. */
+  /** Writes a value only if the key has none. Returns whether it was written; `false` never rests on a stale copy. */
   async add(key: string, value: V, options: WriteOptions = {}): Promise<boolean> {
     warnOfUnknownOptions('map.add', options, WRITE_OPTIONS)
     const { signal } = options
@@ -232,11 +241,13 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     const lifetime = lifetimeOf(this.#group, options)
     // A second attempt must not see what the caller has done to the value since.
     const original = copyValue({ value })
-    while (!this.has(key)) {
+    for (;;) {
+      // This copy may lack a deletion that was confirmed before the call.
+      if (this.has(key)) await this.sync({ signal })
+      if (this.has(key)) return false
       const outcome = await this.#setIf(key, original.value, 0, lifetime, signal)
       if (outcome !== 'unsent') return outcome === 'written'
     }
-    return false
   }
 
   /**

@@ -85,6 +85,20 @@ export const mapMutants = [
     tests: ['test/compat/map-entries.test.ts'],
   },
   {
+    name: 'maps: add refuses from a stale copy',
+    file: 'src/recipes/map.ts',
+    find: 'if (this.has(key)) await this.sync({ signal })',
+    replace: '',
+    tests: ['test/recipes/map-refusals.test.ts'],
+  },
+  {
+    name: 'maps: update rejects because of a stale copy',
+    file: 'src/recipes/map.ts',
+    find: 'if (isSynced) throw error',
+    replace: 'throw error',
+    tests: ['test/recipes/map-refusals.test.ts'],
+  },
+  {
     name: 'maps: takes a map from an older member that has skipped changes',
     file: 'src/services/replica/directory-locator.ts',
     find: ' && isSound(incarnation)',
