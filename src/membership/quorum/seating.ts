@@ -35,7 +35,7 @@ export function nextSeating(
   if (view.formerSeats !== undefined && !isChangeStored(view)) return { seats, formerSeats: view.formerSeats }
   const gone = absentSeats(seats, members).filter(({ id }) => givenUp.has(id))
   const kept = seats.filter(seat => !gone.includes(seat))
-  const wanted = filled(trimmed(kept, members, servers), members, servers)
+  const wanted = spread(filled(trimmed(kept, members, servers), members, servers), members)
   const change = { seats: wanted, formerSeats: seats }
   return isSameSeats(wanted, seats) || !isSeatMajority(change, members) ? { seats, formerSeats: undefined } : change
 }
@@ -65,21 +65,40 @@ function trimmed(seats: readonly Seat[], members: readonly Peer[], servers: numb
   return seats.filter(seat => kept.includes(seat))
 }
 
+/** The members that have the log and no seat. */
+const sparesOf = (seats: readonly Seat[], members: readonly Peer[]): Peer[] =>
+  members.filter(peer => peer.seat !== undefined && isAbleToVote({ logged: true }, peer) && !holdsSeat({ seats }, peer))
+
+/** The number of seats that members hold on the host of `peer`. */
+const seatsAt = (peer: Peer, seats: readonly Seat[], members: readonly Peer[]): number =>
+  members.filter(each => each.endpoint.address === peer.endpoint.address && holdsSeat({ seats }, each)).length
+
+/**
+ * Moves one seat from the most junior member on the host with the most seats to a spare, if the spare's host has at
+ * least two fewer. Otherwise a host that has rebooted would never get its seat back.
+ */
+function spread(seats: readonly Seat[], members: readonly Peer[]): Seat[] {
+  const spares = sparesOf(seats, members)
+  const holders = members.filter(peer => holdsSeat({ seats }, peer))
+  if (spares.length === 0 || holders.length === 0) return [...seats]
+  const load = (peer: Peer): number => seatsAt(peer, seats, holders)
+  const crowded = holders.reduce((a, b) => (load(b) >= load(a) ? b : a))
+  const spare = spares.reduce((a, b) => (load(b) < load(a) ? b : a))
+  const isUneven = load(spare) + 1 < load(crowded)
+  return seats.map(seat => (isUneven && seat.id === crowded.seat ? { id: spare.seat!, name: spare.name } : seat))
+}
+
 /** Gives free and absent seats to members that have the log and no seat, first to those on hosts with few seats. */
 function filled(before: readonly Seat[], members: readonly Peer[], servers: number): Seat[] {
   const seats = [...before]
-  const holders = (): Peer[] => members.filter(peer => holdsSeat({ seats }, peer))
-  const seatsAt = ({ endpoint }: Peer): number =>
-    holders().filter(each => each.endpoint.address === endpoint.address).length
-  const spares = members.filter(
-    peer => peer.seat !== undefined && isAbleToVote({ logged: true }, peer) && !holdsSeat({ seats }, peer),
-  )
+  const load = (peer: Peer): number => seatsAt(peer, seats, members)
+  const spares = sparesOf(seats, members)
   while (spares.length > 0) {
     const absent = absentSeats(seats, members)
     if (seats.length >= servers && absent.length === 0) break
     // A server that has lost its disk takes its own seat again.
     const namesake = spares.find(peer => absent.some(({ name }) => name === peer.name))
-    const peer = namesake ?? spares.reduce((a, b) => (seatsAt(b) < seatsAt(a) ? b : a))
+    const peer = namesake ?? spares.reduce((a, b) => (load(b) < load(a) ? b : a))
     const replaced = absent.find(({ name }) => name === peer.name) ?? (seats.length < servers ? undefined : absent[0])
     seats[replaced === undefined ? seats.length : seats.indexOf(replaced)] = { id: peer.seat!, name: peer.name }
     spares.splice(spares.indexOf(peer), 1)
