@@ -132,7 +132,7 @@ export class Discovery {
     const send = (to: Endpoint | null, body: ControlBody) => this.#send(to, body)
     const persistVote: MembershipEffects['persistVote'] = (...args) => effects.persistVote(...args)
     this.#groupRestart = new GroupRestart(
-      { self, profile, memory, hasPeers: options.hasPeers, random, send, persistVote },
+      { self, profile, memory, hasPeers: options.hasPeers, tokens: options.tokens, random, send, persistVote },
       nowMs,
     )
     // Otherwise this member could restart the lineage that it has just ended, before the other one admits it.

@@ -2,9 +2,9 @@
  * Fencing tokens: numbers that grow with each message in total order, also beyond the end of a lineage. A resource that
  * refuses older tokens is safe from a member that has lost its lock without knowing it.
  *
- * The founder of a lineage takes its time of day in microseconds as the base. Joiners report the highest token that
- * they have seen, and the next view raises the base above it. So a token falls only if all members restart after the
- * clock was set back, or after a million messages a second.
+ * The founder of a lineage takes its time of day in microseconds as the base, and so does a restart from logs. Joiners
+ * report the highest token that they have seen, and the next view raises the base above it. So a token falls only if
+ * all members restart after the clock was set back, or after a million messages a second.
  */
 export class Tokens {
   readonly #timeOfDayMs: () => number

@@ -7,6 +7,7 @@ import { tutti } from '../../wire/generated/control.js'
 import { encodeProfile, type Profile } from '../../wire/profile.js'
 import { holdsSeat } from '../../wire/seats.js'
 import { type AgreedView, compareViews, decodeView, encodeView, identityOf, type Peer } from '../../wire/view-codec.js'
+import type { Tokens } from '../leases/tokens.js'
 import { best, foundingView, highestBallot, isEnough, missing, newest, type Returned } from './restart-rules.js'
 import { FRESH_MS, ReturnedLogs, returnedOf } from './returned-logs.js'
 import { RESTART_RANKS } from './seating.js'
@@ -58,6 +59,7 @@ export interface RevivalOptions {
   readonly memory: LoggedKnowledge
   /** Multicasts reach only the peers and the view; see `MembershipOptions`. */
   readonly hasPeers: boolean
+  readonly tokens: Pick<Tokens, 'base'>
   readonly random: () => number
   readonly send: (to: Endpoint | null, body: ControlBody) => void
   /** Stores a promise or a vote, and calls `act` when it is on disk. */
@@ -230,7 +232,7 @@ export class GroupRestart {
         this.#ballot = 0
         return null
       }
-      const next = foundingView(self, promised, this.#ballot, this.#options.random() || 1)
+      const next = foundingView(self, promised, this.#ballot, this.#options.random() || 1, this.#options.tokens.base)
       this.#next = next
       const ballot = this.#ballot
       if (self.promised > ballot) this.#ballot = 0

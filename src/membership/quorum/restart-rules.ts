@@ -95,8 +95,18 @@ export function missing(present: readonly Returned[]): string[] {
   return [...new Set(views.flatMap(absentFrom).map(({ name }) => name))]
 }
 
-/** The view with which `founder` continues the group. Without seats it is alone there. @param tag  random, not 0 */
-export function foundingView(founder: Returned, promised: readonly Returned[], era: Ballot, tag: number): AgreedView {
+/**
+ * The view with which `founder` continues the group. Without seats it is alone there.
+ * @param tag  random, not 0
+ * @param token  with which a lineage would begin now
+ */
+export function foundingView(
+  founder: Returned,
+  promised: readonly Returned[],
+  era: Ballot,
+  tag: number,
+  token: number,
+): AgreedView {
   const { view } = founder
   const lastId = Math.max(...promised.flatMap(({ view, vote }) => [view.id, vote?.value.id ?? 0]))
   const self: Peer = { ...founder.peer!, voter: true, state: 'held', provider: null }
@@ -105,7 +115,9 @@ export function foundingView(founder: Returned, promised: readonly Returned[], e
     members: each.members.map(peer => withMeta(peer, undefined)),
     replaced: [],
   }))
-  const alone = { ...view, id: lastId + 1, tag, ...soleTerms(self, founder.profile!, view), era, replaced }
+  // Messages that were delivered, but reached no disk, have used the tokens that follow those of the log.
+  const tokenBase = Math.max(view.tokenBase, token - founder.index)
+  const alone = { ...view, id: lastId + 1, tag, tokenBase, ...soleTerms(self, founder.profile!, view), era, replaced }
   if (!hasSeats(view)) return { ...alone, packetBytes: self.packetBytes }
   const others = seatHolders(founder, promised)
   const endpoint = others.find(({ askedFrom }) => askedFrom !== undefined)?.askedFrom ?? self.endpoint

@@ -19,6 +19,7 @@ function start(life: string, log: LogEntry[]) {
       self,
       profile: { features: 0 },
       memory: standingOf(...log),
+      tokens: { base: 0 },
       random: () => 7,
       send: (_, { revive }) => sent.push(revive!),
       persistVote: (_, __, act) => act(),

@@ -84,7 +84,7 @@ test('a log that has voted for an era enters no view with seats of an older one 
   const era = ballotOf(3, 1)
   const memory = standingOf(installed('b1', view), voted('b1', { ...view, id: 9, era }))
   const parts = { profile: { features: 0 }, hasPeers: false, random: () => 7, send() {}, persistVote() {} }
-  const restart = new GroupRestart({ self: peerOf('b2'), memory, ...parts }, 0)
+  const restart = new GroupRestart({ self: peerOf('b2'), memory, tokens: { base: 0 }, ...parts }, 0)
   expect([0, era].map(era => restart.forbids({ ...view, id: 10, era }))).toEqual([true, false])
 })
 
