@@ -1,5 +1,5 @@
 /**
- * One of three pods. The manifests beside this file set the variables.
+ * One pod. The manifests beside this file set the variables.
  *
  *     PEERS=127.0.0.1 TUTTI_SECRET=$(tutti key --secret) node member.mjs
  */
@@ -7,14 +7,14 @@ import { createServer } from 'node:http'
 import { join } from 'tutti'
 import { observe } from 'tutti/observe'
 
-const { PEERS = '', TUTTI_SECRET = '', POD_NAME, LOG_DIR, STATUS_PORT = '7476' } = process.env
+const { PEERS = '', SERVERS = '3', TUTTI_SECRET = '', POD_NAME, LOG_DIR, STATUS_PORT = '7476' } = process.env
 
 const joining = join('orders', {
   name: POD_NAME,
   peers: PEERS,
   secret: TUTTI_SECRET,
   log: LOG_DIR ? { dir: LOG_DIR } : undefined,
-  servers: 3,
+  servers: Number(SERVERS),
   failureTimeoutMs: 3_000, // a busy node can stall a pod for longer than the default
   leaveOn: ['SIGINT', 'SIGTERM'],
 })
