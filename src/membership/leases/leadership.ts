@@ -1,5 +1,5 @@
 import type { Electorate } from '../../paxos/quorum.js'
-import type { AgreedView } from '../../wire/view-codec.js'
+import { type AgreedView, lacksVoters } from '../../wire/view-codec.js'
 import { NEVER } from '../failure/failure-detector.js'
 
 /**
@@ -52,6 +52,8 @@ export interface FormerLeases {
   readonly allMs: number
   /** The end of this member's own lease, if it was a follower in the view before. */
   readonly ownMs: number
+  /** With seats: the last time at which `quorumMin` voters supported this member in an earlier view. */
+  readonly supportedAtMs: number
   /** The tenures of the core of the view before, by incarnation. */
   readonly tenures: ReadonlyMap<string, Tenure>
 }
@@ -68,6 +70,7 @@ export const unknownLeases = (view: AgreedView, nowMs: number): FormerLeases => 
   leadersMs: leaderOf(view) === 0 ? nowMs : nowMs + HANDOVER_MS,
   allMs: nowMs + HANDOVER_MS,
   ownMs: NEVER,
+  supportedAtMs: Number.NEGATIVE_INFINITY,
   tenures: new Map(),
 })
 
@@ -137,7 +140,7 @@ export class Leadership {
     const times = voters
       .filter(rank => nowMs >= this.#tenures[rank].sinceMs + PROBATION_MS)
       .map(rank => (rank === self ? nowMs : Math.min(reachedAtMs(rank), this.#echoedAtMs(rank) + BRIDGE_MS)))
-    return times.sort((a, b) => b - a)[quorumMin - 1] ?? Number.NEGATIVE_INFINITY
+    return Math.max(times.sort((a, b) => b - a)[quorumMin - 1] ?? Number.NEGATIVE_INFINITY, this.former.supportedAtMs)
   }
 
   #echoedAtMs(rank: number): number {
@@ -156,11 +159,23 @@ export class Leadership {
     const stayingAs = view.members.findIndex(({ incarnation }) => incarnation === members[this.#leader]?.incarnation)
     const isDeposed = stayingAs >= 0 && stayingAs !== leaderOf(view)
     const tenureOf = (rank: number): Tenure => ({ ...this.#tenures[rank], echoedAtMs: this.#echoedAtMs(rank) })
+    const tenures = new Map(
+      members.slice(0, this.#view.votersMax).map(({ incarnation }, rank) => [incarnation, tenureOf(rank)]),
+    )
+    const hasSeats = this.#view.seats !== undefined && view.seats !== undefined
+    // A majority of the seats has promised this era before any member entered it, and has extended no older lease
+    // since. So a newcomer's probation ends with that of the others.
+    if (hasSeats) {
+      const sinceMs = Math.max(...this.#tenures.map(tenure => tenure.sinceMs))
+      for (const { incarnation } of view.members.slice(0, view.votersMax))
+        if (!tenures.has(incarnation)) tenures.set(incarnation, { sinceMs, echoedAtMs: NEVER })
+    }
     return {
       ownMs: this.#following.borrowed?.untilMs ?? NEVER,
-      tenures: new Map(
-        members.slice(0, this.#view.votersMax).map(({ incarnation }, rank) => [incarnation, tenureOf(rank)]),
-      ),
+      // The supporters may leave before a newcomer has echoed anything.
+      supportedAtMs:
+        hasSeats && !lacksVoters(view) ? Math.min(this.#supportedAtMs(nowMs), nowMs) : Number.NEGATIVE_INFINITY,
+      tenures,
       leadersMs: remaining.includes(this.#leader) || isDeposed ? untilMs : leadersMs,
       allMs: remaining.length > 0 ? untilMs : allMs,
     }

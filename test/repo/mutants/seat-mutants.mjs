@@ -7,6 +7,7 @@ const mutant = (name, file, find, replace, test) => ({
 })
 
 const SCENARIOS = 'protocol/recovery/seats'
+const MOVES = 'protocol/recovery/seat-moves'
 const RULES = 'protocol/recovery/seat-rules'
 
 /** Edits that break the rules of docs/internals/seats.md. */
@@ -94,5 +95,19 @@ export const seatMutants = [
     'view.expect > 0 ? servers : ',
     '',
     SCENARIOS,
+  ),
+  mutant(
+    'a restart continues the tokens of its log',
+    'membership/quorum/restart-rules.ts',
+    'token - founder.index',
+    'token * 0',
+    MOVES,
+  ),
+  mutant(
+    'a newcomer counts for a lease before the others do',
+    'membership/leases/leadership.ts',
+    'Math.max(...this.#tenures.map(tenure => tenure.sinceMs))',
+    'NEVER',
+    MOVES,
   ),
 ]
