@@ -1,9 +1,9 @@
 // `npm run soak [-- PART ...] [--seeds N] [--seed FIRST]` runs the long campaigns. It continues after a part has failed.
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
-import { Argument, program } from 'commander'
-import { createViteServer } from 'vitest/node'
+import { Argument, Option, program } from 'commander'
 import { WORKLOADS } from '../build/src/cli/sim.js'
+import { withReleases } from './compat/load-releases.mjs'
 
 /** The flags of `tutti sim` for each variant of a workload. `releaseDir` replaces the value of `--release`. */
 const VARIANTS = {
@@ -39,15 +39,8 @@ const sim =
   }
 
 /** Builds the newest release or 0.2 from the git history, and returns its directory. */
-async function releaseDir(name) {
-  const server = await createViteServer({ configFile: false, server: { middlewareMode: true, ws: false, watch: null } })
-  try {
-    const { buildRelease, RELEASES, V0_2 } = await server.ssrLoadModule(join(import.meta.dirname, 'compat/release.ts'))
-    return buildRelease({ newest: RELEASES.at(-1), 0.2: V0_2 }[name])
-  } finally {
-    await server.close()
-  }
-}
+const releaseDir = name =>
+  withReleases(({ buildRelease, RELEASES, V0_2 }) => buildRelease({ newest: RELEASES.at(-1), 0.2: V0_2 }[name]))
 
 /** For each part, the arguments of `node`. */
 const PARTS = {
@@ -76,10 +69,15 @@ program
     'number of seeds for each workload (default: 2000, and 500 of a variant; backpressure: a quarter)',
   )
   .option('--seed <first>', 'the first seed', '1')
+  .addOption(
+    new Option('--workload <name>', 'run only the seeds of this workload, in every variant').choices(WORKLOADS),
+  )
   .parse()
 
 const { args } = program
-const isChosen = name => args.length === 0 || args.includes(name) || args.includes(name.split(':')[0])
+const { workload } = program.opts()
+const isNamed = name => args.length === 0 || args.includes(name) || args.includes(name.split(':')[0])
+const isChosen = name => isNamed(name) && (workload === undefined || name.split('-')[0] === `seeds:${workload}`)
 const summary = []
 for (const name of Object.keys(PARTS).filter(isChosen)) {
   console.log(`\n== ${name}`)
