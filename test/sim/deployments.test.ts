@@ -5,6 +5,7 @@ import {
   callsWorkload,
   loadRelease,
   messageWorkload,
+  outagesWorkload,
   recoveryWorkload,
   replayOf,
   runWorkload,
@@ -41,8 +42,15 @@ test.each(casesByTier(WORKLOADS, [0]))(
   },
 )
 
-test('the workloads of calls, transactions and state also run the checkers of messages', () => {
-  for (const workloadOf of [callsWorkload, transactionsWorkload, stateWorkload])
+test('the workloads also run the checkers of messages', () => {
+  for (const workloadOf of [
+    callsWorkload,
+    transactionsWorkload,
+    stateWorkload,
+    topicsWorkload,
+    outagesWorkload,
+    backpressureWorkload,
+  ])
     expect(workloadOf().guarantees).toEqual(expect.arrayContaining([...messageWorkload().guarantees]))
 })
 

@@ -1,5 +1,6 @@
 import { entriesWorkload, loadRelease, runWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
+import { WorkloadHistory } from '../../src/sim/cluster/history.js'
 import { checkEntries, ENTRY_CHECKERS } from '../../src/sim/entries/checkers.js'
 import {
   COUNTER,
@@ -52,7 +53,9 @@ function violationsOf(lines: readonly Line[]): string[] {
     if (observation.type !== 'calm' || all[i - 1][1].type !== 'calm') atMs += 100
     return { ...observation, process, atMs }
   })
-  return checkEntries(history).map(({ checker, what }) => `${checker}: ${what}`)
+  return checkEntries(new WorkloadHistory<EntriesObservation>(history)).map(
+    ({ checker, what }) => `${checker}: ${what}`,
+  )
 }
 
 test('a correct history passes', () => {

@@ -1,7 +1,7 @@
 import { loadRelease, runWorkload, shardsWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { checkShards, SHARD_CHECKERS } from '../../src/sim/shards/checkers.js'
-import { LOCK, type ShardsObservation } from '../../src/sim/shards/history.js'
+import { LOCK, ShardsHistory, type ShardsObservation } from '../../src/sim/shards/history.js'
 import { buildRelease, hasRelease, V0_2 } from '../compat/release.js'
 import { byTier, FULL } from '../tier.js'
 
@@ -57,7 +57,7 @@ function violationsOf(lines: readonly Line[]): string[] {
     CALM,
   ]
   const entries = [...before, ...lines].map(([process, observation], atMs) => ({ ...observation, process, atMs }))
-  const { violations } = checkShards({ shards: ['0', '1'], isExclusive: false, entries })
+  const { violations } = checkShards(new ShardsHistory({ shards: ['0', '1'], isExclusive: false }, entries))
   return violations.map(({ checker, what }) => `${checker}: ${what}`)
 }
 
@@ -68,7 +68,7 @@ test('a correct history passes', () => {
 })
 
 const BROKEN: [string, string, Line[]][] = [
-  ['one-owner', 'while a owned it', [grant('b', '1', 3)]],
+  ['one-owner', 'while a held it', [grant('b', '1', 3)]],
   ['rising-tokens', 'after a had 2', [...end('a', 2), grant('b', '1', 3, 2n)]],
   ['handover', 'before a had stopped', [revoke('a', 2), grant('b', '1', 3)]],
   [

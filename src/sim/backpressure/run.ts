@@ -1,5 +1,6 @@
 import { deferred } from '../../async.js'
 import { lacks } from '../abilities.js'
+import { guaranteesOf } from '../cluster/checker.js'
 import { SimCluster } from '../cluster/cluster.js'
 import { type ClusterOptions, checkClusterOptions, warnOfWorkloadOptions } from '../cluster/options.js'
 import { SeededRandom } from '../random.js'
@@ -31,7 +32,9 @@ const MIXED_GUARANTEES = ['write-order', 'handover', 'delivery']
 export function backpressureWorkload(options: ClusterOptions = {}): Workload {
   warnOfWorkloadOptions('backpressure', options)
   checkClusterOptions(options, ['group.call', 'transactions'])
-  const guarantees = lacks(options.release, 'parking') ? MIXED_GUARANTEES : Object.keys(BACKPRESSURE_CHECKERS)
+  const guarantees = guaranteesOf(BACKPRESSURE_CHECKERS).filter(
+    name => !(name in BACKPRESSURE_CHECKERS && lacks(options.release, 'parking')) || MIXED_GUARANTEES.includes(name),
+  )
   return { guarantees, run: seed => new BackpressureRun(seed, options).play(guarantees) }
 }
 
@@ -61,8 +64,6 @@ class BackpressureRun {
         group: 'shop',
         hosts: founders,
         network: { loss },
-        // The floods would fill the memory.
-        isTraced: false,
         run: process => new Shop(process, this.#stage, this.#slowJoiners.has(process.host)),
         note: text => this.#note(text),
       },
@@ -98,7 +99,9 @@ class BackpressureRun {
     }
     for (const reception of history.receptions)
       reception.unreadBytesMax = unreadBytesMax(plan, reception.member, this.#membersMax)
-    const violations = checkBackpressure(history).filter(({ checker }) => guarantees.includes(checker))
+    const violations = [...checkBackpressure(history), ...sim.check()].filter(({ checker }) =>
+      guarantees.includes(checker),
+    )
     return { seed: sim.seed, hash: sim.hash, violations, figures: this.#figures(), lines: () => this.#lines() }
   }
 

@@ -1,4 +1,5 @@
 import type { Violation } from '../checkers/index.js'
+import { type Finding, forEachSubject, judge } from '../cluster/checker.js'
 
 /** One run of a handler. Replicas are identified by name and incarnation. */
 export interface Execution {
@@ -30,9 +31,13 @@ export interface CallRecord {
   readonly isCalm: boolean
 }
 
-type Checker = (call: CallRecord, history: readonly CallRecord[]) => Iterable<string>
+const subjectsOf = (history: readonly CallRecord[]): readonly CallRecord[] => history
+const findingOf = ({ caller, request }: CallRecord, what: string): Finding => ({
+  process: caller,
+  what: `${what} (${request})`,
+})
 
-export const CALL_CHECKERS: Readonly<Record<string, Checker>> = {
+export const CALL_CHECKERS = forEachSubject(subjectsOf, findingOf, {
   *majority({ mode, reply, executions, electorateMin, correct, required }) {
     if (reply === undefined) return
     const electorate = new Set([...reply.electorate, ...required, ...executions.map(({ replica }) => replica)])
@@ -70,12 +75,6 @@ export const CALL_CHECKERS: Readonly<Record<string, Checker>> = {
     else if (isCalm && outcome !== 'resolved') yield `failed with ${outcome} in a healthy group`
     else if (outcome === 'resolved' && reply !== undefined && tally === undefined) yield 'has no final tally'
   },
-}
+})
 
-export function checkCalls(history: readonly CallRecord[]): Violation[] {
-  return Object.entries(CALL_CHECKERS).flatMap(([checker, check]) =>
-    history.flatMap(call =>
-      [...check(call, history)].map(what => ({ checker, process: call.caller, what: `${what} (${call.request})` })),
-    ),
-  )
-}
+export const checkCalls = (history: readonly CallRecord[]): Violation[] => judge(CALL_CHECKERS, history).violations

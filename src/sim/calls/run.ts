@@ -1,8 +1,10 @@
 import type { TuttiError } from '../../errors.js'
 import type { Group } from '../../group/group.js'
 import type { GroupState, Member } from '../../types.js'
-import { checkers, type Violation } from '../checkers/index.js'
+import type { Violation } from '../checkers/index.js'
+import { guaranteesOf } from '../cluster/checker.js'
 import { SimCluster } from '../cluster/cluster.js'
+import { FaultInjector } from '../cluster/faults.js'
 import { type ClusterOptions, checkClusterOptions, warnOfWorkloadOptions } from '../cluster/options.js'
 import type { Application, HostProcess } from '../cluster/process.js'
 import { SeededRandom } from '../random.js'
@@ -16,7 +18,6 @@ export interface CallsOptions extends ClusterOptions {
   readonly tooManyWrong?: boolean
 }
 
-const FAULTS = ['crash of k', 'new client', 'graceful restart', 'partition', 'pause', 'packet loss'] as const
 const CLIENT = 'client'
 
 /** The application of a replica, or of the client. */
@@ -42,8 +43,7 @@ export function callsWorkload(options: CallsOptions = {}): Workload {
   warnOfWorkloadOptions('calls', options, ['tooManyWrong'])
   checkClusterOptions(options, ['group.call'])
   if (options.servers === 2) throw new RangeError('the workload calls needs at least 3 servers, to outvote a wrong one')
-  const guarantees = [...Object.keys(CALL_CHECKERS), ...checkers.map(({ name }) => name)]
-  return { guarantees, run: seed => new CallsRun(seed, options).play() }
+  return { guarantees: guaranteesOf(CALL_CHECKERS), run: seed => new CallsRun(seed, options).play() }
 }
 
 class CallsRun {
@@ -51,6 +51,7 @@ class CallsRun {
   readonly #random: SeededRandom
   readonly #replicas: readonly string[]
   readonly #correct: string[]
+  readonly #faults: FaultInjector<'crash of k' | 'new client'>
   readonly #cluster: SimCluster<Caller>
   /** How many replicas may crash together, so that a quorum remains. */
   readonly #crashesMax: number
@@ -80,6 +81,15 @@ class CallsRun {
       note: text => this.#lines.push(traceLine(this.#sim.nowMs, 'sim', text)),
     })
     this.#sim = this.#cluster.sim
+    this.#faults = new FaultInjector(this.#cluster, random, {
+      logOf: host => (logs && !(host === CLIENT && this.#isClientGuest) ? 'log' : undefined),
+      durationsMs: [100, 900, 900],
+      work: ms => this.#work(ms),
+      own: {
+        'crash of k': { weight: 6, inflict: () => this.#crash(this.#correct.slice(1, 1 + this.#crashesMax)) },
+        'new client': { weight: 4, inflict: () => this.#crash([CLIENT]) },
+      },
+    })
     this.#correct = [...this.#replicas]
     while (this.#correct.length > (tooManyWrong ? k : k + 1))
       this.#correct.splice(random.below(this.#correct.length), 1)
@@ -91,7 +101,7 @@ class CallsRun {
       // Logs of groups that were founded apart never merge.
       if (this.#random.chance(0.2) && !this.#cluster.options.logs) await this.#foundApart()
       await this.#cluster.mustSettle()
-      for (let left = this.#random.pick([1, 1, 1, 2]); left > 0; left--) await this.#inflict(this.#random.pick(FAULTS))
+      for (let left = this.#random.pick([1, 1, 1, 2]); left > 0; left--) await this.#round()
       if (this.#cluster.isCongested) await this.#congest()
       await sim.run(100)
       await this.#cluster.mustSettle()
@@ -101,7 +111,7 @@ class CallsRun {
       this.#failed('sim', error)
     }
     const violations = [...this.#errors, ...checkCalls(this.#history), ...sim.check()]
-    const figures = { ...this.#figures, ...this.#cluster.figures }
+    const figures = { ...this.#figures, ...this.#faults.figures, ...this.#cluster.figures }
     return { seed: sim.seed, hash: sim.hash, violations, figures, lines: () => this.#lines }
   }
 
@@ -117,19 +127,8 @@ class CallsRun {
     this.#cluster.heal()
   }
 
-  async #inflict(fault: (typeof FAULTS)[number]): Promise<void> {
-    const sim = this.#sim
-    const random = this.#random
-    const victim = random.pick(this.#cluster.hosts)
-    await this.#work(random.pick([0.3, 2, 10]))
-    this.#note(victim, `fault: ${fault}`)
-    if (fault === 'crash of k') for (const name of this.#correct.slice(1, 1 + this.#crashesMax)) this.#crash(name)
-    else if (fault === 'new client') this.#crash(CLIENT)
-    else if (fault === 'partition') sim.partition([...new Set([victim, random.pick(this.#replicas)])])
-    else if (fault === 'pause') sim.pause(victim, 800)
-    else if (fault === 'packet loss') sim.impair({ loss: 0.1 })
-    else await sim.until(this.#cluster.process(victim)!.leave())
-    await this.#work(fault === 'partition' || fault === 'pause' ? 900 : 100)
+  async #round(): Promise<void> {
+    await this.#faults.inflict()
     this.#cluster.heal()
     await this.#cluster.mustSettle()
   }
@@ -145,11 +144,11 @@ class CallsRun {
     await this.#cluster.mustSettle()
   }
 
-  async #work(ms: number): Promise<void> {
-    for (let i = 0; i < 4; i++) {
-      this.#act(this.#random.pick(this.#cluster.applications))
-      await this.#sim.run(ms / 4)
-    }
+  #work(ms: number): Promise<void> {
+    return this.#cluster.work(this.#random, ms, 4, () => {
+      const { applications } = this.#cluster
+      if (applications.length > 0) this.#act(this.#random.pick(applications))
+    })
   }
 
   /** Makes a call between two changes of the state. */
@@ -161,8 +160,9 @@ class CallsRun {
     group.offer(String(this.#random.below(1_000)))
   }
 
-  #crash(name: string): void {
-    this.#cluster.crash([name], { isSilent: this.#random.chance(0.2) })
+  #crash(hosts: readonly string[]): Promise<void> {
+    for (const host of hosts) this.#cluster.crash([host], { isSilent: this.#random.chance(0.2) })
+    return this.#work(100)
   }
 
   #run(process: HostProcess): Caller {
@@ -198,7 +198,7 @@ class CallsRun {
     group.on('message', message => {
       application.state = (application.state * 31 + Number(message.text())) % 1_000_003
     })
-    group.on('error', error => this.#failed(name, error))
+    group.on('error', error => application.process.isRunning && this.#failed(name, error))
     group.on('excluded', () => this.#note(name, 'exclusions'))
     group.on('merged', (_, won) => won || this.#note(name, 'lost merges'))
     group.on('dissent', ({ from }) => this.#note(name, 'outvoted answers', from.name))

@@ -247,6 +247,8 @@ class TraceReader {
     // They end the replay. An earlier lineage may have had a view with the same number.
     const replayed = reading.replayed.splice(0)
     const first = replayed.findLastIndex(message => message.view !== id) + 1
+    for (const { incarnation, data } of life.stays.length === 1 ? replayed.slice(0, first) : [])
+      if (incarnation === life.incarnation) life.ownReplayed.push(this.#keys.of(data))
     for (const message of replayed.slice(first)) this.#deliver(reading, message)
   }
 
@@ -323,7 +325,7 @@ function begun(id: string): Reading {
 function born(process: TracedProcess, incarnation: string): Life {
   const ordinal = process.lives.length
   const endLine = Number.POSITIVE_INFINITY
-  const history = { sends: [], deliveries: [], told: [], stays: [], blockedBy: new Set<string>() }
+  const history = { sends: [], deliveries: [], ownReplayed: [], told: [], stays: [], blockedBy: new Set<string>() }
   return { process, ordinal, incarnation, fate: 'live', endLine, ...history }
 }
 

@@ -117,6 +117,8 @@ export interface Life {
   endLine: number
   readonly sends: SentMessage[]
   readonly deliveries: TracedDelivery[]
+  /** Its own messages from before its first view event, which an application that reads late gets in the replay. */
+  readonly ownReplayed: string[]
   readonly told: Told[]
   readonly stays: Stay[]
   /** Why it is blocked when the trace ends. A closed window does not count: an application may never read. */

@@ -15,10 +15,8 @@ export const selfDelivery: Checker = {
     for (const process of processes) {
       const incarnations = new Set(process.lives.map(({ incarnation }) => incarnation))
       const deliveries = process.lives.flatMap(life => life.deliveries)
-      const own = counted(
-        deliveries.filter(({ incarnation }) => incarnations.has(incarnation)),
-        ({ key }) => key,
-      )
+      const keys = deliveries.filter(({ incarnation }) => incarnations.has(incarnation)).map(({ key }) => key)
+      const own = counted([...keys, ...process.lives.flatMap(life => life.ownReplayed)], key => key)
       for (const life of process.lives) {
         for (const send of life.sends) {
           if (!isOwed(process, life, send)) continue

@@ -15,14 +15,12 @@ export interface ClusterPlan<App extends Application> {
   /** Starts the application in a new process. It must call `process.join` at once. */
   run(process: HostProcess): App
   readonly network?: Omit<SimulationOptions, 'seed'>
-  /** Whether the calls and events of the members go into `sim.trace`. Default: true. */
-  readonly isTraced?: boolean
   /**
    * If true, all hosts keep the older build until `upgrade` is called. By default some begin with it, and a restart may
    * upgrade them.
    */
   readonly upgradesByHand?: boolean
-  /** Gets a line of text for each change of the network. */
+  /** Gets a line of text for each fault, and each change of the network. */
   note?(text: string): void
 }
 
@@ -48,7 +46,7 @@ const LOOK_MS = 50
 /**
  * The hosts of one simulated group. Each runs one process at a time, and keeps its disk in between. The cluster starts,
  * kills and upgrades the processes, gives them the options of the deployment, and knows when they have settled. What
- * they do, and when faults strike, is up to the workload.
+ * they do, and when a `FaultInjector` strikes, is up to the workload.
  */
 export class SimCluster<App extends Application = Application> {
   readonly sim: Simulation
@@ -64,11 +62,11 @@ export class SimCluster<App extends Application = Application> {
   #oldStarts = 0
 
   constructor(seed: number, options: ClusterOptions, plan: ClusterPlan<App>) {
-    const { group, hosts, network, isTraced = true } = plan
+    const { group, hosts, network } = plan
     this.sim = new Simulation({ ...network, seed })
     this.options = options
     this.#plan = plan
-    this.#site = { sim: this.sim, group, options, isTraced }
+    this.#site = { sim: this.sim, group, options }
     this.#congester = new Congester(this.sim, hosts, options)
     this.#upgrades = new SeededRandom(seed).fork().fork().fork().fork()
     const old = this.#upgradesByItself ? this.some(this.#upgrades, hosts) : hosts
@@ -91,6 +89,11 @@ export class SimCluster<App extends Application = Application> {
     return this.hosts.flatMap(host => this.application(host) ?? [])
   }
 
+  /** Whether a host has the older build. */
+  get runsOlderRelease(): boolean {
+    return [...this.#hosts.values()].some(({ release }) => release !== THIS_RELEASE)
+  }
+
   get isCongested(): boolean {
     return this.#congester.isCongested
   }
@@ -108,6 +111,28 @@ export class SimCluster<App extends Application = Application> {
 
   application(host: string): App | undefined {
     return this.process(host) && this.#hosts.get(host)!.application
+  }
+
+  /** Whether the application on that host can make calls. */
+  isReady(host: string): boolean {
+    return this.process(host)?.isActive === true && this.application(host)!.isReady !== false
+  }
+
+  /** Adds a line to the timeline of the run. */
+  note(text: string): void {
+    this.#plan.note?.(text)
+  }
+
+  /** Lets `ms` pass, and calls `act` at `count` random moments meanwhile. */
+  async work(random: SeededRandom, ms: number, count: number, act: () => void): Promise<void> {
+    const { sim } = this
+    const startMs = sim.nowMs
+    const moments = Array.from({ length: count }, () => startMs + random.between(0, ms))
+    for (const atMs of moments.sort((a, b) => a - b)) {
+      await sim.run(atMs - sim.nowMs)
+      act()
+    }
+    await sim.run(startMs + ms - sim.nowMs)
   }
 
   /** The hosts in a random order. */
@@ -163,17 +188,17 @@ export class SimCluster<App extends Application = Application> {
 
   /** Separates these hosts from the others. Returns a function that ends the partition. */
   partition(side: readonly string[]): () => void {
-    this.#plan.note?.(`partition: ${side.join(' ')} | the others`)
+    this.note(`partition: ${side.join(' ')} | the others`)
     return this.sim.partition(side)
   }
 
   /** In a congested seed, replaces the last faults of the switch by one or two new ones, until `heal`. */
   congest(): void {
-    this.#congester.strike(text => this.#plan.note?.(`FAULT ${text}`))
+    this.#congester.strike(text => this.note(`FAULT ${text}`))
   }
 
   heal(): void {
-    this.#plan.note?.('the network heals')
+    this.note('the network heals')
     this.sim.heal()
   }
 

@@ -13,6 +13,12 @@ import { type ClusterOptions, joinOptionsOf } from './options.js'
 export interface Application {
   /** What it still waits for, such as "waits for 2 calls". The cluster is not settled until this is undefined. */
   readonly unfinished?: string | undefined
+  /** Whether it has joined, and opened what it uses. */
+  readonly isReady?: boolean
+  /** Leaves the group, and records a failure to do so. Default: `process.leave()`. */
+  leave?(): void
+  /** Pauses the process, and records that. Default: `process.pause(ms)`. */
+  pause?(ms: number): void
   /**
    * Called when its process has ended.
    * @param how  the cause, such as "killed"
@@ -25,7 +31,6 @@ export interface ClusterSite {
   readonly sim: Simulation
   readonly group: string
   readonly options: ClusterOptions
-  readonly isTraced: boolean
 }
 
 /** Faults cause warnings, such as those about late packets with another secret. */
@@ -103,13 +108,11 @@ export class HostProcess {
   }
 
   async #join(own: JoinOptions, opener: typeof openGroup): Promise<Group> {
-    const { sim, group: name, options: cluster, isTraced } = this.#site
+    const { sim, group: name, options: cluster } = this.#site
     const options = { name: this.host, logger: SILENT, ...joinOptionsOf(cluster, own, this.release) }
     this.options = options
     this.#hasLife = true
-    const group = await (isTraced
-      ? sim.launch(this.host, name, options, opener)
-      : sim.start(name, options, opener, this.host))
+    const group = await sim.launch(this.host, name, options, opener)
     this.group = group
     // The application first gets the results of its last calls.
     group.on('left', () => sim.at(sim.nowMs + 1, () => this.#stop('has left')))

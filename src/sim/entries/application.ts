@@ -115,7 +115,10 @@ export class EntryUser implements Application {
     this.#map = map
     map.on('discarded', () => this.#note({ type: 'note', text: 'discards its copy' }))
     if (!this.process.lacks('entries'))
-      this.#watch(group, map).catch(({ message }) => this.#note({ type: 'error', message }))
+      this.#watch(group, map).catch(({ code, message }: TuttiError) => {
+        // A member that stops by itself emits the cause as `error`.
+        if (code !== 'ERR_TUTTI_LEFT') this.#note({ type: 'error', message })
+      })
   }
 
   async #watch(group: Group, map: ReplicatedMap<number>): Promise<void> {

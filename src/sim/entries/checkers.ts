@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Violation } from '../checkers/index.js'
-import { all, COUNTER, type EntriesHistory, type EntriesRecord, PRIVATE } from './history.js'
+import { type Finding, judge, type WorkloadCheckers } from '../cluster/checker.js'
+import { COUNTER, type EntriesHistory, type EntriesRecord, PRIVATE } from './history.js'
 
 /** A member that is paused while it receives the map starts its timers late. */
 const LATE_MS_MAX = 1_500
 const EXPECTED_CODES = ['ERR_TUTTI_EXCLUDED', 'ERR_TUTTI_FATE_UNKNOWN', 'ERR_TUTTI_LEFT', 'ERR_TUTTI_UNSUPPORTED']
 
-type Finding = readonly [at: EntriesRecord, what: string]
 type Operation = EntriesRecord<'call'> & { returned?: EntriesRecord<'return'>; rejected?: EntriesRecord<'reject'> }
 
 /** A history, with its calls by number. */
@@ -14,6 +14,11 @@ interface Run {
   readonly history: EntriesHistory
   readonly calls: ReadonlyMap<number, Operation>
 }
+
+const found = ({ process, atMs }: EntriesRecord, what: string): Finding => ({
+  process,
+  what: `${what} (at ${atMs.toFixed(1)} ms)`,
+})
 
 const callsOf = ({ calls }: Run, op: Operation['op']): Operation[] => [...calls.values()].filter(call => call.op === op)
 
@@ -29,68 +34,68 @@ const confirmedBefore = (run: Run, entry: EntriesRecord): Operation[] =>
   callsOf(run, 'set').filter(({ key, returned }) => key!.startsWith(PRIVATE) && isBefore(returned, entry))
 
 function* neverEarly(run: Run): Generator<Finding> {
-  for (const event of all(run.history, 'event')) {
+  for (const event of run.history.all('event')) {
     if (event.cause !== 'expired') continue
     const { atMs = 0, ttl = Number.POSITIVE_INFINITY } = writeOf(run, event.key, event.previous) ?? {}
-    if (event.atMs < atMs + ttl) yield [event, `saw ${event.key} expire after ${event.atMs - atMs} of ${ttl} ms`]
+    if (event.atMs < atMs + ttl) yield found(event, `saw ${event.key} expire after ${event.atMs - atMs} of ${ttl} ms`)
   }
 }
 
 function* expiry(run: Run): Generator<Finding> {
-  const events = all(run.history, 'event')
-  for (const calm of all(run.history, 'calm')) {
+  const events = run.history.all('event')
+  for (const calm of run.history.all('calm')) {
     for (const [key, value] of Object.entries(calm.copy)) {
       const write = writeOf(run, key, value)
       if (write?.ttl === undefined) continue
       const sightings = events.filter(event => event.key === key && event.value === value)
       const applied = sightings.filter(({ cause }, i) => cause === 'write' || i === 0)
       const lateMs = calm.atMs - Math.max(write.atMs, ...applied.map(({ atMs }) => atMs)) - write.ttl
-      if (lateMs > LATE_MS_MAX) yield [calm, `still has ${key}, ${Math.round(lateMs)} ms after its time`]
+      if (lateMs > LATE_MS_MAX) yield found(calm, `still has ${key}, ${Math.round(lateMs)} ms after its time`)
     }
   }
 }
 
 function* renewal(run: Run): Generator<Finding> {
-  for (const calm of all(run.history, 'calm'))
+  for (const calm of run.history.all('calm'))
     for (const { key, call, ttl, ephemeral } of confirmedBefore(run, calm))
       if (ttl === undefined && !ephemeral && !(calm.copy[key!] >= call))
-        yield [calm, `has lost the write ${call} of ${key}`]
+        yield found(calm, `has lost the write ${call} of ${key}`)
 }
 
 function* agreement({ history }: Run): Generator<Finding> {
-  const calms = all(history, 'calm')
+  const calms = history.all('calm')
   for (const calm of calms) {
     const first = calms.find(({ atMs }) => atMs === calm.atMs)!
-    if (!isDeepStrictEqual(calm.copy, first.copy)) yield [calm, `has other entries than ${first.process}`]
+    if (!isDeepStrictEqual(calm.copy, first.copy)) yield found(calm, `has other entries than ${first.process}`)
   }
 }
 
 function* goesWithOwner(run: Run): Generator<Finding> {
-  const views = all(run.history, 'view')
+  const views = run.history.all('view')
   const livesOf = (owner: string) => new Set(views.filter(({ process }) => process === owner).map(({ self }) => self))
   const current = new Map<string, readonly string[]>()
-  for (const entry of run.history) {
+  for (const entry of run.history.entries) {
     if (entry.type === 'view') current.set(entry.process, entry.members)
     const isPresent = (life: string) => current.get(entry.process)?.includes(life)
     if (entry.type === 'event' && entry.cause === 'left') {
       const write = writeOf(run, entry.key, entry.previous)
       if (!write?.ephemeral || [...livesOf(write.process)].every(isPresent))
-        yield [entry, `saw ${entry.key} go without an owner that has left`]
+        yield found(entry, `saw ${entry.key} go without an owner that has left`)
     } else if (entry.type === 'view' || entry.type === 'calm') {
       for (const [key, value] of Object.entries(entry.copy ?? {})) {
         const write = writeOf(run, key, value)
         if (write?.ephemeral && ![...livesOf(write.process)].some(isPresent))
-          yield [entry, `has ${key} in a view without ${write.process}`]
+          yield found(entry, `has ${key} in a view without ${write.process}`)
       }
     }
   }
 }
 
 function* returnsWithOwner(run: Run): Generator<Finding> {
-  for (const calm of all(run.history, 'calm'))
+  for (const calm of run.history.all('calm'))
     for (const { key, call, ephemeral, process } of calm.isMixed ? [] : confirmedBefore(run, calm))
       if (ephemeral && process === calm.process && !(calm.copy[key!] >= call))
-        yield [calm, `lacks its own entry ${key}`]
+        yield found(calm, `lacks its own entry ${key}`)
 }
 
 function* increment(run: Run): Generator<Finding> {
@@ -102,32 +107,32 @@ function* increment(run: Run): Generator<Finding> {
       other =>
         other !== call && (isBefore(other.returned, call) ? sumOf(other) >= sumOf(call) : sumOf(other) === sumOf(call)),
     )
-    if (rival !== undefined) yield [call.returned!, `got ${sumOf(call)}, and ${rival.process} ${sumOf(rival)}`]
+    if (rival !== undefined) yield found(call.returned!, `got ${sumOf(call)}, and ${rival.process} ${sumOf(rival)}`)
   }
   const isRefused = ({ rejected }: Operation) =>
     rejected?.code === 'ERR_TUTTI_EXCLUDED' || rejected?.code === 'ERR_TUTTI_UNSUPPORTED'
-  for (const calm of all(run.history, 'calm')) {
+  for (const calm of run.history.all('calm')) {
     const min = confirmed.filter(({ returned }) => isBefore(returned, calm)).length
     const max = calls.filter(call => isBefore(call, calm) && !isRefused(call)).length
     const count = calm.copy[COUNTER] ?? 0
-    if (count < min || count > max) yield [calm, `counts ${count} after ${min} to ${max} increments`]
+    if (count < min || count > max) yield found(calm, `counts ${count} after ${min} to ${max} increments`)
   }
 }
 
 function* conditionalDelete(run: Run): Generator<Finding> {
   const calls = callsOf(run, 'delete-if')
-  for (const event of all(run.history, 'event'))
+  for (const event of run.history.all('event'))
     if (
       event.value === undefined &&
       event.cause === 'write' &&
       !calls.some(({ expected }) => expected === event.previous)
     )
-      yield [event, `saw ${event.key} deleted, although no condition allowed it`]
+      yield found(event, `saw ${event.key} deleted, although no condition allowed it`)
   const deleted = new Set<number | undefined>()
   for (const { key, expected, returned } of calls) {
     if (returned === undefined) continue
-    if (returned.copy?.[key!] === expected) yield [returned, `still has ${key}, which meets the condition`]
-    if (returned.result && deleted.has(expected)) yield [returned, `has deleted ${key} a second time`]
+    if (returned.copy?.[key!] === expected) yield found(returned, `still has ${key}, which meets the condition`)
+    if (returned.result && deleted.has(expected)) yield found(returned, `has deleted ${key} a second time`)
     if (returned.result) deleted.add(expected)
   }
 }
@@ -137,22 +142,22 @@ function* sync(run: Run): Generator<Finding> {
     const { returned } = call
     for (const { key, call: write, ttl, ephemeral } of returned === undefined ? [] : confirmedBefore(run, call))
       if (ttl === undefined && !ephemeral && !(returned!.copy![key!] >= write))
-        yield [returned!, `does not see the confirmed write ${write} of ${key}`]
+        yield found(returned!, `does not see the confirmed write ${write} of ${key}`)
   }
 }
 
 function* watch({ history }: Run): Generator<Finding> {
-  const old = new Set(all(history, 'start').flatMap(({ process, lacksEntries }) => (lacksEntries ? process : [])))
+  const old = new Set(history.all('start').flatMap(({ process, lacksEntries }) => (lacksEntries ? process : [])))
   const copies = new Map<string, Record<string, number>>()
-  for (const entry of history) {
+  for (const entry of history.entries) {
     const copy = copies.get(entry.process) ?? {}
     copies.set(entry.process, copy)
     if (entry.type === 'event') {
-      if (copy[entry.key] !== entry.previous) yield [entry, `has missed a change of ${entry.key}`]
+      if (copy[entry.key] !== entry.previous) yield found(entry, `has missed a change of ${entry.key}`)
       if (entry.value === undefined) delete copy[entry.key]
       else copy[entry.key] = entry.value
     } else if (entry.type === 'calm' && !old.has(entry.process) && !isDeepStrictEqual(copy, entry.copy))
-      yield [entry, 'has a watcher whose copy differs from the map']
+      yield found(entry, 'has a watcher whose copy differs from the map')
   }
 }
 
@@ -162,26 +167,27 @@ const isExtended = ({ op, ttl, ephemeral, rejected }: Operation): boolean =>
   rejected?.code !== 'ERR_TUTTI_UNSUPPORTED'
 
 function* refusal({ history, calls }: Run): Generator<Finding> {
-  for (const entry of all(history, 'refused')) {
+  for (const entry of history.all('refused')) {
     const wouldSkip = [...calls.values()].some(call => isExtended(call) && isBefore(call, entry))
     if (!(entry.lacksEntries && entry.hasLog && wouldSkip))
-      yield [entry, 'could not join, although it would skip no change']
+      yield found(entry, 'could not join, although it would skip no change')
   }
-  const old = new Set(all(history, 'start').flatMap(({ host, lacksEntries }) => (lacksEntries ? host : [])))
-  for (const entry of all(history, 'reject')) {
+  const old = new Set(history.all('start').flatMap(({ host, lacksEntries }) => (lacksEntries ? host : [])))
+  for (const entry of history.all('reject')) {
     const names = /upgrade (.*)/.exec(entry.message)?.[1].split(', ') ?? ['']
     const isRight = names.every(name => old.has(name) || (old.size > 0 && name.includes('tutti 0.1')))
-    if (entry.code === 'ERR_TUTTI_UNSUPPORTED' && !isRight) yield [entry, `names no older member: ${entry.message}`]
+    if (entry.code === 'ERR_TUTTI_UNSUPPORTED' && !isRight)
+      yield found(entry, `names no older member: ${entry.message}`)
   }
 }
 
 function* noErrors({ history }: Run): Generator<Finding> {
-  for (const entry of history)
+  for (const entry of history.entries)
     if (entry.type === 'error' || (entry.type === 'reject' && !EXPECTED_CODES.includes(entry.code)))
-      yield [entry, entry.message]
+      yield found(entry, entry.message)
 }
 
-export const ENTRY_CHECKERS: Readonly<Record<string, (run: Run) => Iterable<Finding>>> = {
+export const ENTRY_CHECKERS: WorkloadCheckers<Run> = {
   'never-early': neverEarly,
   expiry,
   renewal,
@@ -197,14 +203,8 @@ export const ENTRY_CHECKERS: Readonly<Record<string, (run: Run) => Iterable<Find
 }
 
 export function checkEntries(history: EntriesHistory): Violation[] {
-  const calls = new Map<number, Operation>(all(history, 'call').map(call => [call.call, { ...call }]))
-  for (const entry of all(history, 'return')) calls.get(entry.call)!.returned = entry
-  for (const entry of all(history, 'reject')) calls.get(entry.call)!.rejected = entry
-  return Object.entries(ENTRY_CHECKERS).flatMap(([checker, check]) =>
-    Array.from(check({ history, calls }), ([{ process, atMs }, what]) => ({
-      checker,
-      process,
-      what: `${what} (at ${atMs.toFixed(1)} ms)`,
-    })),
-  )
+  const calls = new Map<number, Operation>(history.all('call').map(call => [call.call, { ...call }]))
+  for (const entry of history.all('return')) calls.get(entry.call)!.returned = entry
+  for (const entry of history.all('reject')) calls.get(entry.call)!.rejected = entry
+  return judge(ENTRY_CHECKERS, { history, calls }).violations
 }

@@ -1,4 +1,5 @@
 import type { WatchCause } from '../../recipes/map.js'
+import type { Recorded, WorkloadHistory } from '../cluster/history.js'
 import { traceLine } from '../workload.js'
 
 /** The key that all members increment. Every other value is the number of the call that wrote it. */
@@ -51,18 +52,12 @@ export type EntriesObservation =
    */
   | { readonly type: 'calm'; readonly copy: MapContents; readonly isMixed: boolean }
 
-export type EntriesRecord<Type extends EntriesObservation['type'] = EntriesObservation['type']> = EntriesObservation & {
-  readonly type: Type
-  readonly atMs: number
-  readonly process: string
-}
+export type EntriesRecord<Type extends EntriesObservation['type'] = EntriesObservation['type']> = Recorded<
+  EntriesObservation,
+  Type
+>
 
-export type EntriesHistory = readonly EntriesRecord[]
-
-export const all = <Type extends EntriesObservation['type']>(
-  history: EntriesHistory,
-  type: Type,
-): EntriesRecord<Type>[] => history.filter((entry): entry is EntriesRecord<Type> => entry.type === type)
+export type EntriesHistory = WorkloadHistory<EntriesObservation>
 
 export const linesOf = (history: EntriesHistory): string[] =>
-  history.map(({ atMs, process, type, ...rest }) => traceLine(atMs, process, `${type} ${JSON.stringify(rest)}`))
+  history.entries.map(({ atMs, process, type, ...rest }) => traceLine(atMs, process, `${type} ${JSON.stringify(rest)}`))

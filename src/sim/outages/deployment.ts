@@ -55,7 +55,6 @@ export class Deployment {
         return new OutageApplication(process, host.role, this.#dirOf(host), stage)
       },
       network: { latencyMs, reusesPorts },
-      isTraced: false,
       note: text => this.note({ type: 'note', text }),
     })
     this.sim = this.cluster.sim

@@ -1,3 +1,4 @@
+import { guaranteesOf } from '../cluster/checker.js'
 import { type ClusterOptions, checkClusterOptions, warnOfWorkloadOptions } from '../cluster/options.js'
 import { SeededRandom } from '../random.js'
 import { THIS_RELEASE } from '../release.js'
@@ -24,7 +25,7 @@ const SETTLED_MS = 300
 export function outagesWorkload(options: ClusterOptions = {}): Workload {
   warnOfWorkloadOptions('outages', options)
   checkClusterOptions(options, ['quorumMin'])
-  return { guarantees: Object.keys(OUTAGE_CHECKERS), run: seed => new OutagesRun(seed, options).play() }
+  return { guarantees: guaranteesOf(OUTAGE_CHECKERS), run: seed => new OutagesRun(seed, options).play() }
 }
 
 class OutagesRun {
@@ -44,9 +45,11 @@ class OutagesRun {
     await this.#outages().catch(({ name, stack }: Error) =>
       site.note({ type: 'error', code: name, message: `${stack}` }),
     )
+    const ofMessages = sim.check()
     cluster.crash(cluster.hosts)
     const { history } = site
     const { violations, exceptions } = checkOutages(history)
+    violations.push(...ofMessages)
     const { faults } = this.#schedule
     const figures = {
       ...figuresOf(plan, history),

@@ -1,4 +1,5 @@
 import type { Violation } from '../checkers/index.js'
+import { type Finding, forEachSubject, judge } from '../cluster/checker.js'
 
 /** A message that an application has received. */
 export interface ReceivedLine {
@@ -31,47 +32,41 @@ export interface RecoveryOutcome {
   readonly hasGaps: boolean
 }
 
-/** Each checker returns the first violation at one member, or undefined. */
-export const RECOVERY_CHECKERS: Record<string, (member: Holding, outcome: RecoveryOutcome) => string | undefined> = {
-  durability({ lines, entries }, { confirmed, written }) {
+const subjectsOf = (outcome: RecoveryOutcome): readonly Holding[] => outcome.members
+const findingOf = ({ name }: Holding, what: string): Finding => ({ process: name, what })
+
+export const RECOVERY_CHECKERS = forEachSubject(subjectsOf, findingOf, {
+  *durability({ lines, entries }, { confirmed, written }) {
     const kept = new Set([...lines.map(({ text }) => text), ...entries.map(([key]) => key)])
     const lost = [...confirmed.keys(), ...written].find(text => !kept.has(text))
-    return lost && `lacks "${lost}"`
+    if (lost) yield `lacks "${lost}"`
   },
 
-  replay({ lines }, { sent, confirmed, hasGaps }) {
+  *replay({ lines }, { sent, confirmed, hasGaps }) {
     const seen = new Set<string>()
     let last = 0
     for (const { index, from, text } of lines) {
-      if (index <= last || (index > last + 1 && !hasGaps)) return `has the index ${index} after ${last}`
-      if (seen.has(text)) return `has "${text}" twice`
-      if (sent.get(text) !== from) return `has "${text}" from ${from}, which has not sent it`
-      if ((confirmed.get(text) ?? index) !== index) return `has "${text}" under another index than before`
+      if (index <= last || (index > last + 1 && !hasGaps)) return yield `has the index ${index} after ${last}`
+      if (seen.has(text)) return yield `has "${text}" twice`
+      if (sent.get(text) !== from) return yield `has "${text}" from ${from}, which has not sent it`
+      if ((confirmed.get(text) ?? index) !== index) return yield `has "${text}" under another index than before`
       seen.add(text)
       last = index
     }
-    return undefined
   },
 
-  'no-orphans'({ lines }, { members }) {
+  *'no-orphans'({ lines }, { members }) {
     const histories = members.map(member => new Set(member.lines.map(({ text }) => text)))
     const orphan = lines.find(({ text }) => !histories.every(history => history.has(text)))
-    return orphan && `has "${orphan.text}", which others lack`
+    if (orphan) yield `has "${orphan.text}", which others lack`
   },
 
-  'equal-states'(member, { members }) {
+  *'equal-states'(member, { members }) {
     const indexOf = ({ lines }: Holding) => lines.at(-1)?.index
     const stateOf = ({ lines, entries }: Holding) => JSON.stringify([lines, entries])
     const first = members.find(other => indexOf(other) === indexOf(member))!
-    return stateOf(first) === stateOf(member) ? undefined : `has another state than ${first.name}`
+    if (stateOf(first) !== stateOf(member)) yield `has another state than ${first.name}`
   },
-}
+})
 
-export function checkRecovery(outcome: RecoveryOutcome): Violation[] {
-  return Object.entries(RECOVERY_CHECKERS).flatMap(([checker, check]) =>
-    outcome.members.flatMap(member => {
-      const violation = check(member, outcome)
-      return violation === undefined ? [] : { checker, process: member.name, what: violation }
-    }),
-  )
-}
+export const checkRecovery = (outcome: RecoveryOutcome): Violation[] => judge(RECOVERY_CHECKERS, outcome).violations

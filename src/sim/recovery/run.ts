@@ -1,7 +1,9 @@
 import { PACKET_BYTES_MIN } from '../../wire/limits.js'
 import { SEAL_BYTES } from '../../wire/sealed.js'
-import { checkers, type Violation } from '../checkers/index.js'
+import type { Violation } from '../checkers/index.js'
+import { guaranteesOf } from '../cluster/checker.js'
 import { SimCluster } from '../cluster/cluster.js'
+import { FaultInjector, setDiskState } from '../cluster/faults.js'
 import { type ClusterOptions, checkClusterOptions, sizeOf, warnOfWorkloadOptions } from '../cluster/options.js'
 import { SeededRandom } from '../random.js'
 import { namesOf } from '../schedule.js'
@@ -14,7 +16,7 @@ import { checkRecovery, RECOVERY_CHECKERS } from './checkers.js'
 
 const SIZES = [2, 2, 3, 3, 3, 3, 4, 5]
 const STEPS = [3, 5, 8, 14]
-/** A member without a log, which runs in some seeds and is never killed. */
+/** A member without a log, which runs in some seeds. */
 const GUEST = 'guest'
 
 export interface RecoveryOptions extends ClusterOptions {}
@@ -27,7 +29,7 @@ export function recoveryWorkload(options: RecoveryOptions = {}): Workload {
   warnOfWorkloadOptions('recovery', options)
   checkClusterOptions(options)
   if (options.logs === false) throw new RangeError('the workload recovery is about logs, and cannot run without them')
-  const guarantees = [...Object.keys(RECOVERY_CHECKERS), 'no-errors', ...checkers.map(({ name }) => name)]
+  const guarantees = [...guaranteesOf(RECOVERY_CHECKERS), 'no-errors']
   return { guarantees, run: seed => new RecoveryRun(seed, options).play() }
 }
 
@@ -35,6 +37,7 @@ class RecoveryRun {
   readonly #random: SeededRandom
   readonly #sim: Simulation
   readonly #program: RecoveryProgram
+  readonly #faults: FaultInjector
   readonly #cluster: SimCluster<Orders>
   /** The hosts with a log. */
   readonly #hosts: readonly string[]
@@ -67,6 +70,16 @@ class RecoveryRun {
       run: process => new Orders(process, process.host === GUEST ? guest : program),
     })
     this.#sim = this.#cluster.sim
+    this.#faults = new FaultInjector(this.#cluster, random, {
+      logOf: host => (host === GUEST ? undefined : log.dir),
+      durationsMs: [10, 400, 2_000],
+      leadsMs: [],
+      work: async ms => {
+        this.#send(this.#anyHost)
+        this.#write(this.#anyHost)
+        await this.#sim.run(ms)
+      },
+    })
     // Without messages of the group itself, a checkpoint needs no state of the application.
     this.#hasMessages = !hasMap || hasState || random.chance(0.5)
   }
@@ -88,6 +101,7 @@ class RecoveryRun {
       'writes confirmed': this.#written.length,
       'messages replayed': events.filter(line => line.event === 'message' && line.replay).length,
       'recoveries with orphans': events.filter(line => line.event === 'recovered' && line.orphans).length,
+      ...this.#faults.figures,
       ...this.#cluster.figures,
     }
     return { seed, hash, violations, figures, lines: () => trace.map(traceText) }
@@ -136,7 +150,7 @@ class RecoveryRun {
     this.#write(GUEST)
     for (const host of this.#hosts) if (random.chance(0.2)) this.#checkpoint(host)
     if (random.chance(0.1)) this.#cluster.application(this.#anyHost)?.leave()
-    if (random.chance(0.1)) this.#breakDisk(this.#diskOf(this.#anyHost))
+    if (random.chance(0.1)) setDiskState(this.#diskOf(this.#anyHost), random.pick(['full', 'failing'] as const), random)
     else if (random.chance(0.2)) this.#repairDisks()
   }
 
@@ -150,17 +164,17 @@ class RecoveryRun {
     await this.#sim.runUntil(() => progress() !== before, 1_000).catch(() => {})
   }
 
+  /** Besides the common faults, hosts stay down and disks stay broken for several steps. */
   async #disturb(): Promise<void> {
     const random = this.#random
-    const some = this.#hosts.filter(() => random.chance(0.5))
-    const chance = random.below(20)
+    const chance = random.below(23)
     if (chance < 4) this.#kill([this.#anyHost])
     else if (chance < 6) this.#cluster.start([this.#anyHost])
     else if (chance < 8) this.#kill(this.#hosts)
     else if (chance < 13) this.#cluster.start(this.#hosts)
-    else if (chance < 15) this.#sim.partition(some)
-    else if (chance < 16) this.#sim.impair({ loss: 0.1 })
-    else if (chance < 19) this.#sim.heal()
+    else if (chance < 15) await this.#faults.inflict('partition', this.#anyHost)
+    else if (chance < 19) await this.#faults.inflict(this.#faults.draw(), this.#anyHost)
+    else if (chance < 22) this.#sim.heal()
     else await this.#orphan(this.#anyHost)
   }
 
@@ -214,18 +228,8 @@ class RecoveryRun {
     return this.#sim.disk(host, 'log')
   }
 
-  #breakDisk(disk: SimDisk): void {
-    const used = [...disk.files.values()].reduce((sum, { length }) => sum + length, 0)
-    if (this.#random.chance(0.5)) disk.bytesMax = used + this.#random.below(10_000)
-    else disk.failing = this.#random.pick(['write', 'sync'])
-  }
-
   #repairDisks(): void {
-    for (const host of this.#hosts) {
-      const disk = this.#diskOf(host)
-      disk.bytesMax = Number.POSITIVE_INFINITY
-      disk.failing = undefined
-    }
+    for (const host of this.#hosts) setDiskState(this.#diskOf(host), 'working', this.#random)
   }
 
   #gather(): Promise<void> {

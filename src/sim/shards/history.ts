@@ -1,4 +1,5 @@
 import type { DepartureReason, MemberMeta } from '../../types.js'
+import { type Recorded, WorkloadHistory } from '../cluster/history.js'
 import { traceLine } from '../workload.js'
 
 /** The name of the lock that the members contend for. Shards have numbers or other names. */
@@ -57,23 +58,25 @@ export type ShardsObservation =
   /** A note for people, which the checkers ignore. */
   | { type: 'note'; text: string }
 
-/** `process` is the name of a host and the number of its start, such as `b#2`. */
-export type ShardsRecord<T extends ShardsObservation['type'] = ShardsObservation['type']> = Readonly<
-  Extract<ShardsObservation, { type: T }> & { atMs: number; process: string }
+export type ShardsRecord<T extends ShardsObservation['type'] = ShardsObservation['type']> = Recorded<
+  ShardsObservation,
+  T
 >
 
-/** The observations of all processes of a run, in the order of simulated time. */
-export interface ShardsHistory {
+export interface ShardsScope {
   readonly shards: readonly string[]
   /** Logs or `servers` make leases exclusive across lineages. */
   readonly isExclusive: boolean
-  readonly entries: readonly ShardsRecord[]
 }
 
-export const all = <T extends ShardsRecord['type']>(
-  { entries }: Pick<ShardsHistory, 'entries'>,
-  type: T,
-): ShardsRecord<T>[] => entries.filter(entry => entry.type === type) as unknown as ShardsRecord<T>[]
+export class ShardsHistory extends WorkloadHistory<ShardsObservation> {
+  readonly scope: ShardsScope
+
+  constructor(scope: ShardsScope, entries: readonly ShardsRecord[]) {
+    super(entries)
+    this.scope = scope
+  }
+}
 
 /** Who works and who holds which lease, at one point of a history. */
 export class Ownership {
@@ -83,7 +86,7 @@ export class Ownership {
   readonly running = new Map<number, ShardsRecord<'grant'>>()
 
   /** Yields each entry with the state just before it. */
-  static *along({ entries }: Pick<ShardsHistory, 'entries'>): Generator<[ShardsRecord, Ownership]> {
+  static *along({ entries }: ShardsHistory): Generator<[ShardsRecord, Ownership]> {
     const ownership = new Ownership()
     for (const entry of entries) {
       yield [entry, ownership]

@@ -1,7 +1,8 @@
 import { countOf, shardAt } from '../../services/machines/shards.js'
 import { lacks } from '../abilities.js'
-import { checkers } from '../checkers/index.js'
+import { guaranteesOf } from '../cluster/checker.js'
 import { SimCluster } from '../cluster/cluster.js'
+import { FaultInjector } from '../cluster/faults.js'
 import {
   type ClusterOptions,
   checkClusterOptions,
@@ -16,18 +17,15 @@ import type { Verdict, Workload } from '../workload.js'
 import { type ShardsStage, ShardUser } from './application.js'
 import { checkShards, SHARD_CHECKERS } from './checkers.js'
 import {
-  all,
   LOCK,
   linesOf,
   Ownership,
-  type ShardsHistory,
+  ShardsHistory,
   type ShardsObservation,
   type ShardsRecord,
+  type ShardsScope,
   type ShardsStep,
 } from './history.js'
-
-const FAULTS = ['restart', 'graceful restart', 'restart of all', 'partition', 'pause', 'packet loss'] as const
-type Fault = (typeof FAULTS)[number]
 
 const STEPS: readonly ShardsStep[] = ['leave', 'crash', 'end of work', 'contest']
 /** Longer than the slowest cleanup. */
@@ -42,8 +40,7 @@ const CONTEST_MS = 600
 export function shardsWorkload(options: ClusterOptions = {}): Workload {
   warnOfWorkloadOptions('shards', options)
   checkClusterOptions(options)
-  const guarantees = [...Object.keys(SHARD_CHECKERS), ...checkers.map(({ name }) => name)]
-  return { guarantees, run: seed => new ShardsRun(seed, options).play() }
+  return { guarantees: guaranteesOf(SHARD_CHECKERS), run: seed => new ShardsRun(seed, options).play() }
 }
 
 /** Thrown if the group has not settled, so that the run cannot continue. */
@@ -54,10 +51,11 @@ class ShardsRun {
   readonly #cluster: SimCluster<ShardUser>
   readonly #stage: ShardsStage
   readonly #entries: ShardsRecord[] = []
-  readonly #history: ShardsHistory
+  readonly #scope: ShardsScope
   readonly #ownership = new Ownership()
   readonly #hasLogs: boolean
-  readonly #faults: Fault[] = []
+  readonly #faults: FaultInjector
+  #hasHadFault = false
 
   constructor(seed: number, options: ClusterOptions) {
     const random = new SeededRandom(seed).fork().fork()
@@ -78,10 +76,9 @@ class ShardsRun {
       nextId: () => ++ids,
       record: (process, observation) => this.#record(process, observation),
     }
-    this.#history = {
+    this.#scope = {
       shards: Array.from({ length: countOf(shards) }, (_, position) => String(shardAt(shards, position))),
       isExclusive: this.#hasLogs || (options.servers ?? 0) >= hosts.length,
-      entries: this.#entries,
     }
     this.#cluster = new SimCluster(seed, options, {
       group: 'app',
@@ -89,6 +86,11 @@ class ShardsRun {
       network: { latencyMs: random.chance(0.3) ? [2, 10] : [0.05, 0.5] },
       run: process => this.#run(process),
       note: text => this.#record('sim', { type: 'note', text }),
+    })
+    this.#faults = new FaultInjector(this.#cluster, random, {
+      logOf: () => this.#stage.options.log?.dir,
+      durationsMs: [300, 1_200, 2_500, 4_000],
+      work: ms => this.#work(ms),
     })
   }
 
@@ -100,7 +102,7 @@ class ShardsRun {
       const { message, stack } = error as Error
       this.#record('sim', { type: 'error', message: error instanceof Unsettled ? message : String(stack) })
     }
-    const history = { ...this.#history, entries: [...this.#entries] }
+    const history = new ShardsHistory(this.#scope, [...this.#entries])
     const { violations, exceptions } = checkShards(history)
     violations.push(...sim.check())
     this.#cluster.crash(this.#cluster.hosts)
@@ -112,7 +114,7 @@ class ShardsRun {
     const random = this.#random
     // A few processes pass metadata before the upgrade is complete, and must be refused.
     const isEarly =
-      this.#stage.isMixed && (this.#cluster.processes.some(each => each.lacks('presence')) || this.#faults.length === 0)
+      this.#stage.isMixed && (this.#cluster.processes.some(each => each.lacks('presence')) || !this.#hasHadFault)
     const hasMeta = !process.lacks('presence') && random.chance(isEarly ? 0.1 : 0.8)
     const meta = hasMeta ? { process: process.id, filler: '.'.repeat(random.pick([0, 400])) } : undefined
     return new ShardUser(process, this.#stage, meta, random.chance(0.85))
@@ -125,7 +127,8 @@ class ShardsRun {
       // Without logs, a group that lacks the rules of recovery survives only one fault at a time.
       for (let faults = this.#isFragile ? 1 : random.pick([1, 1, 2]); faults > 0; faults--) {
         this.#cluster.congest()
-        await this.#inflict(random.pick(FAULTS.filter(fault => fault !== 'restart of all' || !this.#isFragile)))
+        this.#hasHadFault = true
+        await this.#faults.inflict()
       }
       this.#cluster.heal()
       await this.#calm()
@@ -137,49 +140,15 @@ class ShardsRun {
     return lacks(this.#cluster.options.release, 'recovery') && !this.#hasLogs
   }
 
-  async #inflict(fault: Fault): Promise<void> {
-    const [random, cluster] = [this.#random, this.#cluster]
-    const host = random.pick(cluster.hosts)
-    const durationMs = random.pick([300, 1_200, 2_500, 4_000])
-    this.#faults.push(fault)
-    this.#record('sim', { type: 'note', text: `FAULT ${fault}` })
-    // The fault strikes while shards move and calls are under way.
-    await this.#work(random.pick([0.3, 2, 20]))
-    if (fault === 'restart' || fault === 'restart of all') {
-      const hosts = fault === 'restart' ? [host] : cluster.shuffled(random)
-      for (const each of hosts) {
-        cluster.crash([each], { losesPower: random.chance(0.4) })
-        await this.#work(random.pick([1, 1, 100, 1_200]))
-      }
-      return cluster.start(hosts)
-    }
-    if (fault === 'graceful restart') {
-      cluster.application(host)?.leave()
-      await this.#work(random.pick([10, 400]))
-      cluster.crash([host])
-      return cluster.start([host])
-    }
-    if (fault === 'partition') cluster.partition(cluster.some(random))
-    else if (fault === 'pause') cluster.application(host)?.pause(durationMs)
-    else cluster.sim.impair({ loss: 0.1 })
-    await this.#work(durationMs)
-  }
-
-  /** Lets time pass, with a few calls at random moments. */
-  async #work(ms: number): Promise<void> {
+  #work(ms: number): Promise<void> {
     const random = this.#random
-    const { sim } = this.#cluster
-    const startMs = sim.nowMs
-    const moments = Array.from({ length: random.pick([1, 2, 4]) }, () => startMs + random.between(0, ms))
-    for (const atMs of moments.sort((a, b) => a - b)) {
-      await sim.run(atMs - sim.nowMs)
+    return this.#cluster.work(random, ms, random.pick([1, 2, 4]), () => {
       for (const user of this.#users) {
         if (random.chance(0.4)) user.lock(random.pick([1, 20, 200]), random.chance(0.7))
         else if (!user.isWorking) user.startWork()
         else if (random.chance(0.2)) user.endWork()
       }
-    }
-    await sim.run(startMs + ms - sim.nowMs)
+    })
   }
 
   /** Makes one change in a calm group, and then undoes it. */
@@ -225,7 +194,7 @@ class ShardsRun {
     const also = () =>
       ownership.running.size === ownership.held.size &&
       ownership.isBalanced &&
-      ownership.unowned(this.#history.shards).length === 0
+      ownership.unowned(this.#scope.shards).length === 0
     const hasSettled = await this.#cluster.settle({ calmMs: CALM_MS, also })
     const reasons = this.#cluster.unsettled.map(({ process, what }) => `${process} ${what}`)
     if (reasons.length === 0) this.#record('sim', { type: 'calm' })
@@ -244,20 +213,20 @@ class ShardsRun {
   }
 
   #figures(history: ShardsHistory): Record<string, number> {
-    const reasons = all(history, 'view').flatMap(({ departures }) => departures.map(({ reason }) => reason))
+    const reasons = history.all('view').flatMap(({ departures }) => departures.map(({ reason }) => reason))
     const counts = (prefix: string, kinds: readonly string[], seen: readonly string[]) =>
       Object.fromEntries(kinds.map(kind => [`${prefix}: ${kind}`, seen.filter(each => each === kind).length]))
     return {
-      'leases of shards': all(history, 'grant').filter(({ name }) => name !== LOCK).length,
-      'calls that found the lock taken': all(history, 'return').filter(({ outcome }) => outcome === 'taken').length,
-      'joins refused beside an older release': all(history, 'stop').filter(({ how }) => how.includes('`meta`')).length,
+      'leases of shards': history.all('grant').filter(({ name }) => name !== LOCK).length,
+      'calls that found the lock taken': history.all('return').filter(({ outcome }) => outcome === 'taken').length,
+      'joins refused beside an older release': history.all('stop').filter(({ how }) => how.includes('`meta`')).length,
       ...counts('departure', ['graceful', 'excluded', 'unknown'], reasons),
       ...counts(
         'step',
         [...STEPS, 'join', 'start of work'],
-        all(history, 'step').map(({ step }) => step),
+        history.all('step').map(({ step }) => step),
       ),
-      ...counts('fault', FAULTS, this.#faults),
+      ...this.#faults.figures,
     }
   }
 }

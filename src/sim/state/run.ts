@@ -1,6 +1,7 @@
 import { lacks } from '../abilities.js'
-import { checkers } from '../checkers/index.js'
+import { guaranteesOf } from '../cluster/checker.js'
 import { SimCluster } from '../cluster/cluster.js'
+import { type ClusterFault, FaultInjector } from '../cluster/faults.js'
 import { checkClusterOptions, warnOfWorkloadOptions } from '../cluster/options.js'
 import { ORDERS } from '../order-mix.js'
 import { SeededRandom } from '../random.js'
@@ -16,23 +17,10 @@ import { planOf, type StateOptions } from './plan.js'
 const SETTLE_MS = 40_000
 /** How long the operator watches a group of an older release without a quorum before calling `reform`. */
 const REFORM_MS = 10_000
-
-const FAULTS = [
-  'restart',
-  'restart with a late network',
-  'restart behind a partition',
-  'restart of all',
-  'graceful restart',
-  'partition',
-  'holders cut off',
-  'pause',
-  'packet loss',
-  'close and reopen',
-] as const
-type Fault = (typeof FAULTS)[number]
+const DURATIONS_MS = [300, 1_200, 2_500, 2_500, 4_000, 7_000]
 
 /** The faults that a group with members before 0.3 must survive, one at a time. */
-const MIXED_FAULTS: readonly Fault[] = ['restart', 'graceful restart', 'pause', 'packet loss']
+const MIXED_FAULTS: readonly ClusterFault[] = ['crash', 'graceful restart', 'pause', 'packet loss']
 
 /**
  * A workload in which applications use a map, a custom replicated state, a lock, a leader and `runOnce`, while hosts
@@ -41,8 +29,7 @@ const MIXED_FAULTS: readonly Fault[] = ['restart', 'graceful restart', 'pause', 
 export function stateWorkload(options: StateOptions = {}): Workload {
   warnOfWorkloadOptions('state', options)
   checkClusterOptions(options)
-  const guarantees = [...Object.keys(STATE_CHECKERS), ...checkers.map(({ name }) => name)]
-  return { guarantees, run: seed => new StateRun(seed, options).play() }
+  return { guarantees: guaranteesOf(STATE_CHECKERS), run: seed => new StateRun(seed, options).play() }
 }
 
 class StateRun {
@@ -50,7 +37,7 @@ class StateRun {
   readonly #sim: Simulation
   readonly #stage: StateStage
   readonly #cluster: SimCluster<StateUser>
-  readonly #faults: Fault[] = []
+  readonly #faults: FaultInjector<'holders cut off' | 'close and reopen'>
 
   constructor(seed: number, options: StateOptions) {
     this.#random = new SeededRandom(seed).fork().fork()
@@ -65,6 +52,15 @@ class StateRun {
     })
     this.#sim = this.#cluster.sim
     this.#stage = { sim: this.#sim, plan, entries: [], calls: 0 }
+    this.#faults = new FaultInjector(this.#cluster, this.#random, {
+      logOf: () => plan.options.log?.dir,
+      durationsMs: DURATIONS_MS,
+      work: ms => this.#work(ms),
+      own: {
+        'holders cut off': { weight: 3, inflict: host => this.#cutOffHolders(host) },
+        'close and reopen': { weight: 3, inflict: () => this.#reopen() },
+      },
+    })
   }
 
   async play(): Promise<Verdict> {
@@ -81,10 +77,9 @@ class StateRun {
     const history = new StateHistory(plan, entries)
     const { violations, exceptions } = checkHistory(history)
     violations.push(...ofMessages)
-    const faults = FAULTS.map(kind => [`fault: ${kind}`, this.#faults.filter(fault => fault === kind).length])
     const figures = {
       ...figuresOf(plan, history),
-      ...Object.fromEntries(faults),
+      ...this.#faults.figures,
       ...this.#cluster.figures,
       ...exceptions,
     }
@@ -105,7 +100,7 @@ class StateRun {
     if (isMixed && !(await this.#upgrade())) return
     for (let i = 0; i < faults; i++) {
       this.#cluster.congest()
-      await this.#inflict(random.pick(FAULTS))
+      await this.#faults.inflict()
       if (random.chance(0.8)) this.#cluster.heal()
       await this.#work(random.pick([5, 50, 500, 1_500]))
     }
@@ -126,97 +121,52 @@ class StateRun {
     for (const host of this.#cluster.shuffled(this.#random)) {
       if (!(await this.#settle())) return false
       this.#cluster.upgrade(host)
-      await this.#inflict(this.#random.pick(['restart', 'graceful restart']), host)
+      await this.#faults.inflict(this.#random.pick(['crash', 'graceful restart'] as const), host)
       await this.#work(300)
       if (!(await this.#settle())) return false
-      if (this.#random.chance(0.3)) await this.#inflict(this.#random.pick(MIXED_FAULTS))
+      if (this.#random.chance(0.3)) await this.#faults.inflict(this.#random.pick(MIXED_FAULTS))
       this.#cluster.heal()
     }
     return this.#settle()
   }
 
-  async #inflict(fault: Fault, host = this.#random.pick(this.#cluster.hosts)): Promise<void> {
+  /** The only holder of a state is cut off, and the others open it. */
+  async #cutOffHolders(host: string): Promise<void> {
     const random = this.#random
-    const victim = this.#cluster.application(host)
-    const durationMs = random.pick([300, 1_200, 2_500, 2_500, 4_000, 7_000])
     const state = random.pick(STATES)
     const holders = this.#users.filter(application => application.has(state))
-    this.#faults.push(fault)
-    this.#say(`FAULT ${fault}`)
-    // The fault strikes while calls are under way.
-    await this.#work(random.pick([0.3, 2, 20]))
-    switch (fault) {
-      case 'restart':
-        return this.#restart([host])
-      case 'restart of all':
-        return this.#restart(this.#cluster.shuffled(this.#random))
-      case 'restart with a late network':
-        this.#cluster.partition([host])
-        await this.#restart([host])
-        break
-      case 'restart behind a partition': {
-        const side = this.#cluster.some(random)
-        await this.#restart(side, () => this.#cluster.partition(side))
-        break
-      }
-      case 'graceful restart':
-        victim?.leave()
-        for (let ms = 0; ms < 3_000 && victim?.process.isRunning; ms += 50) await this.#sim.run(50)
-        return this.#restart([host])
-      case 'partition':
-        this.#cluster.partition(this.#cluster.some(random))
-        break
-      case 'holders cut off':
-        for (const holder of holders.slice(1)) holder.close(state)
-        await this.#work(50)
-        this.#cluster.partition([holders[0]?.host.name ?? host])
-        await this.#work(random.pick([1, 1_000]))
-        for (const other of this.#users) if (other.host.mayOpen.includes(state)) other.open(state)
-        break
-      case 'pause':
-        victim?.pause(durationMs)
-        break
-      case 'packet loss':
-        this.#sim.impair({ loss: 0.1 })
-        return this.#work(1_000)
-      case 'close and reopen':
-        for (const holder of holders) {
-          if (!holder.process.isActive) continue
-          holder.close(state)
-          if (random.chance(0.7)) holder.open(state)
-          await this.#sim.run(random.pick([0, 1, 30]))
-        }
-        return
-    }
-    await this.#work(durationMs)
+    for (const holder of holders.slice(1)) holder.close(state)
+    await this.#work(50)
+    this.#cluster.partition([holders[0]?.host.name ?? host])
+    await this.#work(random.pick([1, 1_000]))
+    for (const other of this.#users) if (other.host.mayOpen.includes(state)) other.open(state)
+    await this.#work(random.pick(DURATIONS_MS))
   }
 
-  async #restart(hosts: readonly string[], meanwhile?: () => void): Promise<void> {
-    for (const host of hosts) {
-      this.#cluster.crash([host], { losesPower: this.#random.chance(0.4) })
-      await this.#work(this.#random.pick([1, 1, 100, 1_200]))
+  async #reopen(): Promise<void> {
+    const random = this.#random
+    const state = random.pick(STATES)
+    for (const holder of this.#users.filter(application => application.has(state))) {
+      if (!holder.process.isActive) continue
+      holder.close(state)
+      if (random.chance(0.7)) holder.open(state)
+      await this.#sim.run(random.pick([0, 1, 30]))
     }
-    meanwhile?.()
-    this.#cluster.start(hosts)
   }
 
   /**
    * Lets time pass, with a few calls at random moments. Some periods are idle, so that not every side of a partition
    * makes changes.
    */
-  async #work(ms: number): Promise<void> {
+  #work(ms: number): Promise<void> {
     const random = this.#random
-    const startMs = this.#sim.nowMs
-    const moments = Array.from({ length: random.pick([0, 2, 4, 8]) }, () => startMs + random.between(0, ms))
-    for (const atMs of moments.sort((a, b) => a - b)) {
-      await this.#sim.run(atMs - this.#sim.nowMs)
+    return this.#cluster.work(random, ms, random.pick([0, 2, 4, 8]), () => {
       const act = this.#action()
       for (const application of this.#users) {
         if (random.chance(0.5)) act(application)
         else application.send(random.pick(ORDERS))
       }
-    }
-    await this.#sim.run(startMs + ms - this.#sim.nowMs)
+    })
   }
 
   /** Draws a call, which several members then make at the same time. */

@@ -86,7 +86,7 @@ export class Streamer implements Application {
     group.on('rejoining', incarnation => this.lives.add(incarnation))
     group.on('message', () => {})
     group.on('reset', () => {})
-    group.on('error', error => this.#stage.failed(host, error))
+    group.on('error', error => this.process.isRunning && this.#stage.failed(host, error))
     group.on('excluded', () => this.#stage.note(host, 'exclusions'))
     group.on('merged', (_, won) => won || this.#stage.note(host, 'lost merges'))
     for (const channel of this.listensOn)

@@ -1,11 +1,16 @@
 import type { Violation } from '../checkers/index.js'
+import { type Finding, forEachSubject, judge } from '../cluster/checker.js'
 import type { StreamRecord } from './history.js'
-
-type Checker = (stream: StreamRecord) => Iterable<string>
 
 const areSame = (a: readonly string[], b: readonly string[]): boolean => a.join() === b.join()
 
-export const STREAM_CHECKERS: Readonly<Record<string, Checker>> = {
+const subjectsOf = (history: readonly StreamRecord[]): readonly StreamRecord[] => history
+const findingOf = ({ sender, name }: StreamRecord, what: string): Finding => ({
+  process: sender,
+  what: `${name} ${what}`,
+})
+
+export const STREAM_CHECKERS = forEachSubject(subjectsOf, findingOf, {
   *'stream-integrity'({ sender, channel, writtenBytes, isEnded, readings }) {
     for (const reading of readings) {
       const { member, bytes } = reading
@@ -56,12 +61,7 @@ export const STREAM_CHECKERS: Readonly<Record<string, Checker>> = {
     for (const { member, state, listens } of receipts)
       if (isCalm && state !== (listens ? 'done' : 'discarded')) yield `is '${state}' at ${member} in a healthy group`
   },
-}
+})
 
-export function checkStreams(history: readonly StreamRecord[]): Violation[] {
-  return Object.entries(STREAM_CHECKERS).flatMap(([checker, check]) =>
-    history.flatMap(stream =>
-      [...check(stream)].map(what => ({ checker, process: stream.sender, what: `${stream.name} ${what}` })),
-    ),
-  )
-}
+export const checkStreams = (history: readonly StreamRecord[]): Violation[] =>
+  judge(STREAM_CHECKERS, history).violations

@@ -1,8 +1,10 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { Group } from '../../group/group.js'
 import type { Member } from '../../types.js'
-import { checkers, type Violation } from '../checkers/index.js'
+import type { Violation } from '../checkers/index.js'
+import { guaranteesOf } from '../cluster/checker.js'
 import { SimCluster } from '../cluster/cluster.js'
+import { FaultInjector } from '../cluster/faults.js'
 import { type ClusterOptions, checkClusterOptions, sizeOf, warnOfWorkloadOptions } from '../cluster/options.js'
 import { SeededRandom } from '../random.js'
 import { THIS_RELEASE } from '../release.js'
@@ -12,15 +14,11 @@ import { traceLine, type Verdict, type Workload } from '../workload.js'
 import { Streamer, type StreamsStage, type Written } from './application.js'
 import { checkStreams, STREAM_CHECKERS } from './checkers.js'
 
-const FAULTS = ['crash', 'graceful restart', 'partition', 'pause', 'packet loss', 'join', 'power cut'] as const
-type Fault = (typeof FAULTS)[number]
-
 /** A workload in which members write and read streams, and abort some of them, while processes and the network fail. */
 export function streamsWorkload(options: ClusterOptions = {}): Workload {
   warnOfWorkloadOptions('streams', options)
   checkClusterOptions(options)
-  const guarantees = [...Object.keys(STREAM_CHECKERS), ...checkers.map(({ name }) => name)]
-  return { guarantees, run: seed => new StreamsRun(seed, options).play() }
+  return { guarantees: guaranteesOf(STREAM_CHECKERS), run: seed => new StreamsRun(seed, options).play() }
 }
 
 class StreamsRun implements StreamsStage {
@@ -28,6 +26,7 @@ class StreamsRun implements StreamsStage {
   readonly streams: Written[] = []
   readonly #sim: Simulation
   readonly #cluster: SimCluster<Streamer>
+  readonly #faults: FaultInjector<'join'>
   readonly #applications: Streamer[] = []
   readonly #viewWatchers = new Map<() => void, Group>()
   readonly #figures: Record<string, number> = {}
@@ -54,6 +53,18 @@ class StreamsRun implements StreamsStage {
       },
     )
     this.#sim = this.#cluster.sim
+    this.#faults = new FaultInjector(this.#cluster, random, {
+      logOf: () => (logs ? 'log' : undefined),
+      durationsMs: [100, 450, 900],
+      leadsMs: [0.5, 5, 40],
+      work: ms => this.#work(ms),
+      own: {
+        join: {
+          weight: 4,
+          inflict: () => this.#cluster.start([namesOf(this.#cluster.hosts.length + 1).at(-1)!], options.release),
+        },
+      },
+    })
   }
 
   async play(): Promise<Verdict> {
@@ -61,9 +72,9 @@ class StreamsRun implements StreamsStage {
     subscribe('tutti:view', this.#installed)
     try {
       await this.#cluster.mustSettle()
-      await this.#inflict(this.random.pick(FAULTS))
+      await this.#round()
       if (this.#cluster.options.upgrade !== false) await this.#upgrade()
-      await this.#inflict(this.random.pick(FAULTS))
+      await this.#round()
       if (this.#cluster.isCongested) await this.#congest()
       await this.#cluster.mustSettle({ calmMs: 200 })
       for (const application of this.#cluster.applications.slice(0, 2)) application.act(true)
@@ -73,7 +84,7 @@ class StreamsRun implements StreamsStage {
     }
     unsubscribe('tutti:view', this.#installed)
     const violations = [...this.#errors, ...checkStreams(this.streams.map(({ record }) => record)), ...sim.check()]
-    const figures = { ...this.#figures, ...this.#cluster.figures }
+    const figures = { ...this.#figures, ...this.#faults.figures, ...this.#cluster.figures }
     return { seed: sim.seed, hash: sim.hash, violations, figures, lines: () => this.#lines }
   }
 
@@ -101,24 +112,14 @@ class StreamsRun implements StreamsStage {
     for (const [look, group] of this.#viewWatchers) if (group === (message as { group: Group }).group) look()
   }
 
-  async #inflict(drawn: Fault): Promise<void> {
+  /** One fault, whose victim has just begun to write. */
+  async #round(): Promise<void> {
     const cluster = this.#cluster
     const { random } = this
-    const { logs, servers, release } = cluster.options
-    // Two servers have no quorum without one of them, unless its log returns.
-    const fault = !logs && (drawn === 'power cut' || (drawn === 'crash' && servers === 2)) ? 'partition' : drawn
     const victim = random.pick(cluster.hosts)
     cluster.application(victim)!.act(false)
-    await this.#work(random.pick([0.5, 5, 40]))
-    this.note(victim, `fault: ${fault}`)
-    if (fault === 'crash') cluster.crash([victim], { isSilent: random.chance(0.3) })
-    else if (fault === 'power cut') cluster.crash(cluster.hosts, { losesPower: true })
-    else if (fault === 'partition') cluster.partition(cluster.some(random))
-    else if (fault === 'pause') cluster.process(victim)!.pause(random.pick([100, 800]))
-    else if (fault === 'packet loss') this.#sim.impair({ loss: 0.1 })
-    else if (fault === 'join') cluster.start([namesOf(cluster.hosts.length + 1).at(-1)!], release)
-    else await this.#sim.until(cluster.process(victim)!.leave())
-    await this.#work(fault === 'partition' || fault === 'pause' ? random.pick([450, 900]) : random.pick([5, 200]))
+    await this.#faults.inflict(this.#faults.draw(), victim)
+    await this.#work(5)
     cluster.heal()
     cluster.start()
     await this.#work(random.pick([5, 300]))
@@ -145,11 +146,10 @@ class StreamsRun implements StreamsStage {
     this.#cluster.heal()
   }
 
-  async #work(ms: number): Promise<void> {
-    for (let i = 0; i < 2; i++) {
+  #work(ms: number): Promise<void> {
+    return this.#cluster.work(this.random, ms, 2, () => {
       const { applications } = this.#cluster
       if (applications.length > 0) this.random.pick(applications).act(false)
-      await this.#sim.run(ms / 2)
-    }
+    })
   }
 }

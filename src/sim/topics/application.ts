@@ -171,7 +171,7 @@ export class TopicsApplication implements Application {
     group.on('message', () => {})
     group.on('blocked', reason => reason === 'no-quorum' && this.#quorumLosses++)
     group.on('quorum', () => this.#quorumLosses++)
-    group.on('error', error => this.#failedLate(error))
+    group.on('error', error => this.process.isRunning && this.#failedLate(error))
     this.#bus = bus
     if (!isPlain && scene.random.chance(0.8)) this.#subscribeAny()
     if (scene.random.chance(0.5)) this.act()

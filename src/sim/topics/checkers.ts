@@ -1,4 +1,5 @@
 import type { Violation } from '../checkers/index.js'
+import { type Finding, forEachSubject, judge } from '../cluster/checker.js'
 import {
   matches,
   namesOneOf,
@@ -15,9 +16,10 @@ interface History extends TopicsHistory {
   readonly ordered: readonly TopicReceipt[]
 }
 
-type Checker = (process: ProcessRecord, history: History) => Iterable<string>
+const subjectsOf = (history: History): readonly ProcessRecord[] => history.processes
+const findingOf = ({ id }: ProcessRecord, what: string): Finding => ({ process: id, what })
 
-export const TOPIC_CHECKERS: Readonly<Record<string, Checker>> = {
+export const TOPIC_CHECKERS = forEachSubject(subjectsOf, findingOf, {
   /** A message has the topic, data and sender with which it was published, and matches the pattern. */
   *'topic-integrity'({ receipts, subscriptions }, { calls }) {
     for (const { id, topic } of receipts)
@@ -159,16 +161,10 @@ export const TOPIC_CHECKERS: Readonly<Record<string, Checker>> = {
       if (isDue && !isRefused(call) && !receipts.some(({ id }) => id === call.id)) yield `never received ${call.id}`
     }
   },
-}
+})
 
-export function checkTopics(recorded: TopicsHistory): Violation[] {
-  const history = { ...recorded, ordered: orderedReceipts(recorded) }
-  return Object.entries(TOPIC_CHECKERS).flatMap(([checker, check]) =>
-    history.processes.flatMap(process =>
-      [...check(process, history)].map(what => ({ checker, process: process.id, what })),
-    ),
-  )
-}
+export const checkTopics = (recorded: TopicsHistory): Violation[] =>
+  judge(TOPIC_CHECKERS, { ...recorded, ordered: orderedReceipts(recorded) }).violations
 
 const isRefused = ({ outcome }: TopicCall): boolean => outcome?.startsWith('ERR_TUTTI_UNSUPPORTED') === true
 

@@ -1,6 +1,8 @@
 import { lacks } from '../abilities.js'
 import type { Violation } from '../checkers/index.js'
+import { guaranteesOf } from '../cluster/checker.js'
 import { SimCluster } from '../cluster/cluster.js'
+import { FaultInjector, MAJORITY_FAULTS } from '../cluster/faults.js'
 import {
   type ClusterOptions,
   checkClusterOptions,
@@ -18,9 +20,6 @@ import { TopicsApplication, type TopicsStage } from './application.js'
 import { checkTopics, TOPIC_CHECKERS } from './checkers.js'
 import type { ProcessRecord } from './history.js'
 
-const FAULTS = ['crash', 'graceful restart', 'partition', 'partition', 'pause', 'packet loss', 'join'] as const
-type Fault = (typeof FAULTS)[number] | 'crash of all' | 'upgrade'
-
 const GUEST = 'guest'
 
 /**
@@ -31,13 +30,14 @@ export function topicsWorkload(options: ClusterOptions = {}): Workload {
   warnOfWorkloadOptions('topics', options)
   checkClusterOptions(options, ['TopicBus'])
   if (options.servers === 2) throw new RangeError('the workload topics needs at least 3 servers, so that one can fail')
-  return { guarantees: Object.keys(TOPIC_CHECKERS), run: seed => new TopicsRun(seed, options).play() }
+  return { guarantees: guaranteesOf(TOPIC_CHECKERS), run: seed => new TopicsRun(seed, options).play() }
 }
 
 class TopicsRun {
   readonly #sim: Simulation
   readonly #random: SeededRandom
   readonly #cluster: SimCluster<TopicsApplication>
+  readonly #faults: FaultInjector<'join' | 'crash of all'>
   readonly #servers: readonly string[]
   readonly #hasLogs: boolean
   readonly #scene: TopicsStage
@@ -68,18 +68,44 @@ class TopicsRun {
         group: 'topics',
         hosts: this.#servers,
         run: process => this.#run(process),
-        isTraced: false,
         note: text => this.#lines.push(traceLine(this.#sim.nowMs, 'sim', text)),
       },
     )
     this.#sim = this.#cluster.sim
+    this.#faults = new FaultInjector(this.#cluster, random, {
+      logOf: host => (this.#hasLogs && host !== GUEST ? 'log' : undefined),
+      durationsMs: [60, 800, 1_200],
+      leadsMs: [1, 10, 50],
+      work: ms => this.#work(ms),
+      own: {
+        join: { weight: 4, inflict: () => this.#cluster.start([GUEST]) },
+        'crash of all': { weight: 12, inflict: () => this.#crashAll() },
+      },
+      exemptions: () => [
+        {
+          faults: MAJORITY_FAULTS,
+          when: !this.#hasLogs,
+          because: 'the checkers expect retained values to survive, but they end with the last of their copies',
+        },
+        {
+          faults: MAJORITY_FAULTS.filter(fault => fault !== 'crash of all'),
+          because: 'the checkers must know when a restart from the logs gives the places of messages again',
+        },
+      ],
+    })
   }
 
   async play(): Promise<Verdict> {
     const cluster = this.#cluster
     try {
       await cluster.mustSettle()
-      for (const fault of this.#faults()) await this.#inflict(fault)
+      await this.#round(() => this.#faults.inflict())
+      // No value can be retained before the upgrade.
+      if (lacks(cluster.options.release, 'topics') && cluster.options.upgrade !== false) {
+        await this.#round(() => this.#upgrade())
+        await this.#round(() => this.#faults.inflict('join'))
+      }
+      for (let left = this.#hasLogs ? 2 : 1; left > 0; left--) await this.#round(() => this.#faults.inflict())
       if (cluster.isCongested) {
         cluster.congest()
         await this.#work(600)
@@ -89,37 +115,19 @@ class TopicsRun {
     } catch (error) {
       this.#failed('sim', error)
     }
-    const violations = [...this.#errors, ...checkTopics({ calls: this.#scene.calls, processes: this.#processes })]
-    const figures = { ...this.#figures, ...cluster.figures }
+    const violations = [
+      ...this.#errors,
+      ...checkTopics({ calls: this.#scene.calls, processes: this.#processes }),
+      ...this.#sim.check(),
+    ]
+    const figures = { ...this.#figures, ...this.#faults.figures, ...cluster.figures }
     return { seed: this.#sim.seed, hash: this.#sim.hash, violations, figures, lines: () => this.#lines }
   }
 
-  #faults(): Fault[] {
-    const random = this.#random
-    const { release, upgrade } = this.#cluster.options
-    const faults: Fault[] = [random.pick(FAULTS), random.pick(FAULTS)]
-    if (this.#hasLogs && random.chance(0.7)) faults.splice(random.below(3), 0, 'crash of all')
-    // No value can be retained before the upgrade.
-    if (lacks(release, 'topics') && upgrade !== false) faults.splice(random.below(2), 0, 'upgrade', 'join')
-    return faults
-  }
-
-  async #inflict(fault: Fault): Promise<void> {
+  async #round(disturb: () => Promise<void>): Promise<void> {
     const cluster = this.#cluster
-    const random = this.#random
-    const victim = random.pick(cluster.hosts)
-    await this.#work(random.pick([1, 10, 50]))
-    this.#note(victim, `fault: ${fault}`)
-    if (fault === 'crash') cluster.crash([victim], { isSilent: random.chance(0.3) })
-    else if (fault === 'crash of all') this.#crashAll()
-    else if (fault === 'partition') cluster.partition([victim])
-    else if (fault === 'pause') cluster.process(victim)!.pause(800)
-    else if (fault === 'packet loss') this.#sim.impair({ loss: 0.1 })
-    else if (fault === 'join') cluster.start([GUEST])
-    else if (fault === 'graceful restart') await this.#leave(victim)
-    else await this.#upgrade()
+    await disturb()
     await this.#work(3)
-    await this.#work(fault === 'partition' || fault === 'pause' ? 1_200 : 60)
     cluster.heal()
     cluster.start()
     for (const ms of [30, 300]) await this.#work(ms)
@@ -131,28 +139,20 @@ class TopicsRun {
     this.#scene.era++
   }
 
-  async #leave(host: string): Promise<void> {
-    const left = this.#cluster.process(host)!.leave()
-    await this.#work(2)
-    await this.#sim.until(left)
-    await this.#sim.run(2)
-  }
-
   async #upgrade(): Promise<void> {
     for (const { host } of this.#cluster.processes.filter(process => process.lacks('topics'))) {
-      await this.#leave(host)
+      await this.#faults.stop([host])
       this.#cluster.start([host], THIS_RELEASE)
       await this.#work(30)
       await this.#cluster.mustSettle()
     }
   }
 
-  async #work(ms: number): Promise<void> {
-    for (let i = 0; i < 5; i++) {
+  #work(ms: number): Promise<void> {
+    return this.#cluster.work(this.#random, ms, 5, () => {
       const { applications } = this.#cluster
       if (applications.length > 0) this.#random.pick(applications).act()
-      await this.#sim.run(ms / 5)
-    }
+    })
   }
 
   async #end(): Promise<void> {

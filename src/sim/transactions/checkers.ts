@@ -1,7 +1,6 @@
 import type { Violation } from '../checkers/index.js'
+import { type Finding, judge, type WorkloadCheckers } from '../cluster/checker.js'
 import type { Event } from './history.js'
-
-type Findings = Iterable<[host: string, what: string]>
 
 /** What a resource has done with a transaction, or what its caller was told. */
 function verdictOf(event: Event): { id: string; outcome: string } | undefined {
@@ -11,7 +10,7 @@ function verdictOf(event: Event): { id: string; outcome: string } | undefined {
 }
 
 /** No transaction both commits and aborts. */
-function* atomicCommit(history: readonly Event[]): Findings {
+function* atomicCommit(history: readonly Event[]): Generator<Finding> {
   const first = new Map<string, { host: string; outcome: string }>()
   for (const event of history) {
     const verdict = verdictOf(event)
@@ -19,12 +18,13 @@ function* atomicCommit(history: readonly Event[]): Findings {
     const { id, outcome } = verdict
     const other = first.get(id)
     if (other === undefined) first.set(id, { host: event.host, outcome })
-    else if (other.outcome !== outcome) yield [event.host, `has ${id} ${outcome}, and ${other.host} ${other.outcome}`]
+    else if (other.outcome !== outcome)
+      yield { process: event.host, what: `has ${id} ${outcome}, and ${other.host} ${other.outcome}` }
   }
 }
 
 /** A transaction commits only after every participant has held its part and voted yes. */
-function* commitValidity(history: readonly Event[]): Findings {
+function* commitValidity(history: readonly Event[]): Generator<Finding> {
   const participants = new Map<number | string, readonly string[]>()
   const steps = new Set<string>()
   for (const event of history) {
@@ -36,27 +36,28 @@ function* commitValidity(history: readonly Event[]): Findings {
     const { id } = verdict
     for (const name of participants.get(id) ?? ['any participant'])
       if (!steps.has(`held ${id} ${name}`) || !steps.has(`yes ${id} ${name}`))
-        yield [event.host, `has ${id} committed before ${name} prepared it`]
+        yield { process: event.host, what: `has ${id} committed before ${name} prepared it` }
   }
 }
 
 /** Once all hosts are back, every part is released, every call has returned, and the table is empty. */
-function* nothingHeld(history: readonly Event[]): Findings {
-  const held = new Map<string, [string, string]>()
+function* nothingHeld(history: readonly Event[]): Generator<Finding> {
+  const held = new Map<string, Finding>()
   for (const event of history) {
     const { host } = event
-    if (event.type === 'stuck') yield [host, event.text]
-    else if (event.type === 'held') held.set(`${event.id} ${host}`, [host, `holds ${event.id} for ever`])
+    if (event.type === 'stuck') yield { process: host, what: event.text }
+    else if (event.type === 'held')
+      held.set(`${event.id} ${host}`, { process: host, what: `holds ${event.id} for ever` })
     else if (event.type === 'committed' || event.type === 'aborted') held.delete(`${event.id} ${host}`)
   }
   yield* held.values()
 }
 
-function* noErrors(history: readonly Event[]): Findings {
-  for (const event of history) if (event.type === 'error') yield [event.host, event.text]
+function* noErrors(history: readonly Event[]): Generator<Finding> {
+  for (const event of history) if (event.type === 'error') yield { process: event.host, what: event.text }
 }
 
-export const TRANSACTION_CHECKERS: Readonly<Record<string, (history: readonly Event[]) => Findings>> = {
+export const TRANSACTION_CHECKERS: WorkloadCheckers<readonly Event[]> = {
   'atomic-commit': atomicCommit,
   'commit-validity': commitValidity,
   'nothing-held': nothingHeld,
@@ -64,6 +65,4 @@ export const TRANSACTION_CHECKERS: Readonly<Record<string, (history: readonly Ev
 }
 
 export const checkTransactions = (history: readonly Event[]): Violation[] =>
-  Object.entries(TRANSACTION_CHECKERS).flatMap(([checker, check]) =>
-    [...check(history)].map(([process, what]) => ({ checker, process, what })),
-  )
+  judge(TRANSACTION_CHECKERS, history).violations

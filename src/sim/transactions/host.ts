@@ -59,6 +59,10 @@ export class ResourceHost implements Application {
     return calls > 0 ? `waits for ${calls} calls` : undefined
   }
 
+  get isReady(): boolean {
+    return this.#session?.transactions !== undefined
+  }
+
   /** The number of participants that this host knows. */
   get participants(): number {
     return this.#session?.transactions?.participants.length ?? 0
@@ -78,7 +82,10 @@ export class ResourceHost implements Application {
         'blocked',
         (reason, names) => reason === 'commit' && this.note({ type: 'note', text: `blocked by ${names}` }),
       )
-      group.on('error', error => error.cause !== INJECTED && this.note({ type: 'error', text: error.message }))
+      group.on(
+        'error',
+        error => process.isRunning && error.cause !== INJECTED && this.note({ type: 'error', text: error.message }),
+      )
       await this.#open(session)
     })
     return this
@@ -96,7 +103,7 @@ export class ResourceHost implements Application {
   /** Closes the transactions and opens them again. */
   reopen(): void {
     const session = this.#session
-    if (session?.transactions === undefined) return
+    if (session?.transactions === undefined || session.process.isLeaving) return
     const closed = session.transactions.close()
     session.transactions = undefined
     this.#spawn(session, () => closed.then(() => this.#open(session)))
@@ -104,7 +111,7 @@ export class ResourceHost implements Application {
 
   call(behaviours: Readonly<Record<string, Behaviour>>, cancelMs?: number): void {
     const session = this.#session
-    if (session?.transactions === undefined) return
+    if (session?.transactions === undefined || session.process.isLeaving) return
     const { process, transactions } = session
     const { sim, history } = this.#stage
     const call = history.length
@@ -132,7 +139,7 @@ export class ResourceHost implements Application {
    * Sends a plain message for the message checkers, unless the logs take checkpoints, which would then need a `state`.
    */
   send(order: Order): void {
-    if (this.#stage.join.log?.checkpointBytes !== undefined) return
+    if (this.#stage.join.log?.checkpointBytes !== undefined || this.#session?.process.isLeaving) return
     this.#session?.process.group?.offer(`${this.name} ${this.#stage.history.length}`, { order })
   }
 

@@ -1,6 +1,7 @@
 import { PROTOCOLS, type Protocol } from '../../commit/decision.js'
 import type { JoinOptions } from '../../runtime/join-options.js'
-import { checkers } from '../checkers/index.js'
+import { guaranteesOf } from '../cluster/checker.js'
+import { FaultInjector, MAJORITY_FAULTS } from '../cluster/faults.js'
 import {
   type ClusterOptions,
   checkClusterOptions,
@@ -17,11 +18,6 @@ import { checkTransactions, TRANSACTION_CHECKERS } from './checkers.js'
 import type { Event } from './history.js'
 import type { Behaviour, ResourceHost } from './host.js'
 
-/** A group without logs survives these, one at a time. */
-const FAULTS = ['crash', 'crash of the caller', 'partition', 'pause', 'packet loss', 'close and reopen'] as const
-const LOGGED_FAULTS = [...FAULTS, 'crash of several', 'crash of all', 'power cut of all'] as const
-type Fault = (typeof LOGGED_FAULTS)[number]
-
 const PREPARE_MS_MAX = 100
 
 /**
@@ -31,8 +27,7 @@ const PREPARE_MS_MAX = 100
 export function transactionsWorkload(options: ClusterOptions = {}): Workload {
   warnOfWorkloadOptions('transactions', options)
   checkClusterOptions(options, ['transactions'])
-  const guarantees = [...Object.keys(TRANSACTION_CHECKERS), ...checkers.map(({ name }) => name)]
-  return { guarantees, run: seed => new TransactionRun(seed, options).play() }
+  return { guarantees: guaranteesOf(TRANSACTION_CHECKERS), run: seed => new TransactionRun(seed, options).play() }
 }
 
 class TransactionRun {
@@ -41,7 +36,7 @@ class TransactionRun {
   readonly #join: JoinOptions
   readonly #protocol: Protocol
   readonly #hosts: readonly ResourceHost[]
-  readonly #faults: Fault[] = []
+  readonly #faults: FaultInjector<'close and reopen'>
 
   constructor(seed: number, deployment: ClusterOptions) {
     const random = new SeededRandom(seed).fork().fork()
@@ -60,6 +55,21 @@ class TransactionRun {
     this.#protocol = protocol
     this.#bank = new Bank(seed, deployment, { names, join, options: { protocol, prepareMsMax: PREPARE_MS_MAX } })
     this.#hosts = this.#bank.hosts
+    this.#faults = new FaultInjector(this.#bank.cluster, random, {
+      logOf: () => join.log?.dir,
+      durationsMs: [5, 100, 900, 900],
+      // `round` chooses the moment.
+      leadsMs: [],
+      work: ms => this.#work(ms),
+      own: { 'close and reopen': { weight: 4, inflict: host => this.#bank.cluster.application(host)?.reopen() } },
+      exemptions: () => [
+        {
+          faults: [...MAJORITY_FAULTS, 'rolling restart'],
+          when: !join.log,
+          because: 'without logs, an outcome is lost with the last member that knows it',
+        },
+      ],
+    })
   }
 
   async play(): Promise<Verdict> {
@@ -96,13 +106,14 @@ class TransactionRun {
     const step = history.length + random.below(16)
     for (let i = 0; i < 200 && history.length < step; i++) await sim.run(0.2)
     await sim.run(random.pick([0, 0, 0.3, 1]))
-    const durationMs = random.pick([5, 100, 900, 900])
-    if (hasLogs || !isCongested) this.#inflict(random.pick(hasLogs ? LOGGED_FAULTS : FAULTS), caller, durationMs)
-    for (let i = 0; i < 2; i++) {
-      this.#call(random.pick(this.#hosts))
-      await sim.run(durationMs / 2)
-    }
+    const victim = random.chance(0.4) ? caller : random.pick(this.#hosts)
+    if (hasLogs || !isCongested) await this.#faults.inflict(this.#faults.draw(), victim.name)
+    await this.#work(random.pick([5, 100, 900]))
     cluster.heal()
+  }
+
+  #work(ms: number): Promise<void> {
+    return this.#bank.cluster.work(this.#random, ms, 2, () => this.#call(this.#random.pick(this.#hosts)))
   }
 
   #call(caller: ResourceHost): void {
@@ -119,24 +130,6 @@ class TransactionRun {
     caller.call(Object.fromEntries(participants.map(({ name }) => [name, behaviour()])), cancelMs)
   }
 
-  #inflict(fault: Fault, caller: ResourceHost, durationMs: number): void {
-    const random = this.#random
-    const { sim } = this.#bank.cluster
-    const victim = fault === 'crash of the caller' ? caller : random.pick(this.#hosts)
-    this.#faults.push(fault)
-    victim.note({ type: 'note', text: `FAULT ${fault}` })
-    if (fault === 'partition') sim.partition([victim.name])
-    else if (fault === 'pause') sim.pause(victim.name, durationMs)
-    else if (fault === 'packet loss') sim.impair({ loss: 0.1 })
-    else if (fault === 'close and reopen') victim.reopen()
-    else {
-      const share = fault.endsWith('of all') ? 1 : fault === 'crash of several' ? 0.5 : 0
-      for (const host of this.#hosts)
-        if (host === victim || random.chance(share))
-          host.crash({ losesPower: fault === 'power cut of all' || random.chance(0.3) })
-    }
-  }
-
   #figures(): Record<string, number> {
     const { history, cluster } = this.#bank
     const count = (test: (event: Event) => boolean): number => history.filter(test).length
@@ -150,7 +143,7 @@ class TransactionRun {
       ]),
       ['calls of separated members', notes('asks')],
       ['reports of blocking', notes('blocked')],
-      ...LOGGED_FAULTS.map(kind => [`fault: ${kind}`, this.#faults.filter(fault => fault === kind).length]),
+      ...Object.entries(this.#faults.figures),
       ...Object.entries(cluster.figures),
     ])
   }

@@ -166,3 +166,15 @@ it('requires no message that was sent after the end of a lineage, if the member 
       a leaves`),
   ).toEqual([])
 })
+
+it('counts the replay at a member that reads late, but only the messages in it', () => {
+  expect(
+    whatIsWrong(`
+      a starts
+      a sends one
+      a sends two
+      a replays one from a in 1 as 1
+      a has recovered
+      a sees 2: a`),
+  ).toEqual(['sent "two", but never delivered it'])
+})

@@ -1,4 +1,4 @@
-import type { OutageHistory } from '../history.js'
+import type { Finding } from '../../cluster/checker.js'
 
 /** The cases that the guarantees exclude. None of them applies to a group with logs. */
 export const EXCEPTIONS = [
@@ -11,9 +11,6 @@ export const EXCEPTIONS = [
 ] as const
 export type OutageException = (typeof EXCEPTIONS)[number]
 
-/** A violation, or a case that would be one without an exception. */
-export type OutageFinding = { readonly process: string; readonly what: string } | OutageException
+export type OutageFinding = Finding<OutageException>
 
-export type OutageChecker = (history: OutageHistory) => Iterable<OutageFinding>
-
-export const at = ({ atMs }: { readonly atMs: number }): string => `at ${Math.round(atMs)} ms`
+export { at } from '../../cluster/checker.js'

@@ -1,3 +1,4 @@
+import { type Leases, oneHolderOf, risingTokensOf } from '../../cluster/leases.js'
 import { type OutageHistory, type OutageRecord, votes } from '../history.js'
 import { at, type OutageFinding } from './checker.js'
 
@@ -14,36 +15,16 @@ function areExclusive(history: OutageHistory, first: OutageRecord<'grant'>, seco
   return new Set(hosts.map(({ host }) => host)).size < 2 * history.quorumMin
 }
 
-/** The lock has one holder at a time. */
-export function* oneHolder(history: OutageHistory): Generator<OutageFinding> {
-  let held: OutageRecord<'grant'>[] = []
-  for (const entry of history.entries) {
-    const { process } = entry
-    if (entry.type === 'stop' || entry.type === 'release') held = held.filter(grant => grant.process !== process)
-    if (entry.type !== 'grant') continue
-    for (const other of held)
-      yield areExclusive(history, other, entry)
-        ? { process, what: `got the lock ${at(entry)}, while ${other.process} held it` }
-        : 'lease in another lineage'
-    held.push(entry)
-  }
-}
+const leasesOf = (history: OutageHistory): Leases<OutageRecord, OutageRecord<'grant'>> => ({
+  entries: history.entries,
+  // No process pauses here, so that exception never applies.
+  pauses: [],
+  ends: ({ type }) => type === 'release',
+  areExclusive: (earlier, later) => areExclusive(history, earlier, later),
+})
 
-/** Each holder of the lock has a higher token than the earlier ones. */
-export function* risingTokens(history: OutageHistory): Generator<OutageFinding> {
-  const grants = history.all('grant')
-  for (const [i, grant] of grants.entries()) {
-    const notLower = grants.slice(0, i).filter(({ token }) => token >= grant.token)
-    if (notLower.length === 0) continue
-    const rival = notLower.find(earlier => areExclusive(history, earlier, grant))
-    yield rival === undefined
-      ? 'lease in another lineage'
-      : {
-          process: grant.process,
-          what: `got the token ${grant.token} ${at(grant)}, after ${rival.process} had ${rival.token}`,
-        }
-  }
-}
+export const oneHolder = (history: OutageHistory) => oneHolderOf(leasesOf(history)) as Iterable<OutageFinding>
+export const risingTokens = (history: OutageHistory) => risingTokensOf(leasesOf(history)) as Iterable<OutageFinding>
 
 /**
  * The map of the lock's holder has the writes that were confirmed before it called `lock`, unless they are lost for

@@ -1,4 +1,4 @@
-import type { StateHistory } from '../history.js'
+import type { Finding } from '../../cluster/checker.js'
 
 /** The cases that the guarantees exclude. */
 export const EXCEPTIONS = [
@@ -13,7 +13,4 @@ export const EXCEPTIONS = [
 ] as const
 export type StateException = (typeof EXCEPTIONS)[number]
 
-/** A violation, or a case that would be one without an exception. */
-export type StateFinding = { readonly process: string; readonly what: string } | StateException
-
-export type StateChecker = (history: StateHistory) => Iterable<StateFinding>
+export type StateFinding = Finding<StateException>

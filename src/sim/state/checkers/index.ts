@@ -1,13 +1,13 @@
-import type { Violation } from '../../checkers/index.js'
+import { type Judgement, judge, type WorkloadCheckers } from '../../cluster/checker.js'
 import type { StateHistory } from '../history.js'
 import { healing, noErrors, noSilentWait } from './calls.js'
-import { EXCEPTIONS, type StateChecker } from './checker.js'
+import { EXCEPTIONS, type StateException } from './checker.js'
 import { atMostOnce, equalCopies, noStaleOpen, readYourWrites } from './copies.js'
 import { oneHolder, quorumMin, risingTokens } from './leases.js'
 import { noLostWrite } from './no-lost-write.js'
 import { oneWinner } from './one-winner.js'
 
-export const STATE_CHECKERS: Readonly<Record<string, StateChecker>> = {
+export const STATE_CHECKERS: WorkloadCheckers<StateHistory, StateException> = {
   'no-lost-write': noLostWrite,
   'no-stale-open': noStaleOpen,
   'at-most-once': atMostOnce,
@@ -22,15 +22,4 @@ export const STATE_CHECKERS: Readonly<Record<string, StateChecker>> = {
   'no-errors': noErrors,
 }
 
-/** Returns the violations in a history, and how often each exception applied. */
-export function checkHistory(history: StateHistory): { violations: Violation[]; exceptions: Record<string, number> } {
-  const violations: Violation[] = []
-  const exceptions = Object.fromEntries(EXCEPTIONS.map(name => [`excused: ${name}`, 0]))
-  for (const [checker, check] of Object.entries(STATE_CHECKERS)) {
-    for (const finding of check(history)) {
-      if (typeof finding === 'string') exceptions[`excused: ${finding}`]++
-      else violations.push({ checker, ...finding })
-    }
-  }
-  return { violations, exceptions }
-}
+export const checkHistory = (history: StateHistory): Judgement => judge(STATE_CHECKERS, history, EXCEPTIONS)

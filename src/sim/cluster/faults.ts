@@ -1,0 +1,312 @@
+import type { TuttiError } from '../../errors.js'
+import { lacks } from '../abilities.js'
+import type { SeededRandom } from '../random.js'
+import type { SimDisk } from '../sim-disk.js'
+import type { SimCluster } from './cluster.js'
+
+/** The faults of all workloads, and how often each is drawn relative to the others. */
+const WEIGHTS = {
+  crash: 4,
+  'crash of several': 2,
+  'crash of all': 3,
+  'restart with a late network': 2,
+  'restart behind a partition': 2,
+  'graceful restart': 3,
+  'several leavers': 1,
+  'rolling restart': 1,
+  pause: 3,
+  'repeated pauses': 1,
+  partition: 4,
+  'packet loss': 2,
+  'broken link': 1,
+  'deaf host': 1,
+  flapping: 1,
+  'long delay': 1,
+  'duplication and reordering': 1,
+  'slow disk': 2,
+  'hung disk': 2,
+  'full disk': 2,
+  'failing disk': 2,
+} as const
+
+export type ClusterFault = keyof typeof WEIGHTS
+export const CLUSTER_FAULTS = Object.keys(WEIGHTS) as ClusterFault[]
+
+export const DISK_FAULTS = ['slow disk', 'hung disk', 'full disk', 'failing disk'] as const
+/** These can end a majority of the processes. */
+export const MAJORITY_FAULTS = [
+  'crash of several',
+  'crash of all',
+  'restart behind a partition',
+  'several leavers',
+] as const
+
+/** Some faults that a workload must not get. */
+export interface Exemption<Fault extends string = ClusterFault> {
+  readonly faults: readonly Fault[]
+  readonly because: string
+  /** Default: always. */
+  readonly when?: boolean
+}
+
+/** A fault that only one workload has, or its version of a common one. */
+export interface OwnFault {
+  /** Default: that of the common fault, or 2. */
+  readonly weight?: number
+  inflict(host: string): Promise<void> | void
+}
+
+/** What a workload decides about its faults. */
+export interface FaultPlan<Own extends string> {
+  /** The `log.dir` of a host, or undefined if it keeps no log. */
+  logOf(host: string): string | undefined
+  /** How long a fault may last. Some values should exceed the members' `failureTimeoutMs`. */
+  readonly durationsMs: readonly number[]
+  /** How long the applications may work before a fault strikes. By default, calls are still under way then. */
+  readonly leadsMs?: readonly number[]
+  readonly own?: Readonly<Record<Own, OwnFault>>
+  /** Called before each draw. */
+  exemptions?(): readonly Exemption<ClusterFault | NoInfer<Own>>[]
+  /** Lets time pass while the applications make calls. */
+  work(ms: number): Promise<void>
+}
+
+export type DiskState = 'working' | 'slow' | 'hung' | 'full' | 'failing'
+
+/** `leave` gives up after 5 s, but not while it hands over its states. */
+const LEAVE_MS = 8_000
+/** How long a rolling restart waits for a process before it continues with the next. */
+const ROLL_MS = 3_000
+/** How often a flapping link fails, and a process pauses. */
+const REPEATS = 3
+
+/**
+ * Draws and inflicts the faults of one run. When a fault returns, all processes have been started again and all disks
+ * work. Faults of the network last until the cluster heals, so they can overlap with later ones.
+ */
+export class FaultInjector<Own extends string = never> {
+  readonly #cluster: SimCluster
+  readonly #random: SeededRandom
+  readonly #plan: FaultPlan<Own>
+  readonly #counts = new Map<ClusterFault | Own, number>()
+
+  constructor(cluster: SimCluster, random: SeededRandom, plan: FaultPlan<Own>) {
+    this.#cluster = cluster
+    this.#random = random
+    this.#plan = plan
+  }
+
+  /** How often each fault has struck. It includes those that could have, and have not. */
+  get figures(): Record<string, number> {
+    const faults = [...this.#possible, ...this.#counts.keys()]
+    return Object.fromEntries(faults.map(fault => [`fault: ${fault}`, this.#counts.get(fault) ?? 0]))
+  }
+
+  draw(): ClusterFault | Own {
+    const weightOf = (fault: ClusterFault | Own): number =>
+      this.#plan.own?.[fault as Own]?.weight ?? WEIGHTS[fault as ClusterFault] ?? 2
+    return this.#random.pick(this.#possible.flatMap(fault => Array<typeof fault>(weightOf(fault)).fill(fault)))
+  }
+
+  /** @param host  the victim, if the fault has just one */
+  async inflict(fault: ClusterFault | Own = this.draw(), host = this.#random.pick(this.#cluster.hosts)): Promise<void> {
+    const { own, leadsMs = [0.3, 2, 20] } = this.#plan
+    if (leadsMs.length > 0) await this.#plan.work(this.#random.pick(leadsMs))
+    this.#counts.set(fault, (this.#counts.get(fault) ?? 0) + 1)
+    this.#cluster.note(`FAULT ${fault}`)
+    await (own?.[fault as Own]?.inflict ?? this.#common[fault as ClusterFault])(host)
+  }
+
+  get #possible(): (ClusterFault | Own)[] {
+    const { hosts, options } = this.#cluster
+    const hasLogs = hosts.some(host => this.#plan.logOf(host) !== undefined)
+    const exemptions: Exemption<ClusterFault | Own>[] = [
+      { faults: DISK_FAULTS, when: !hasLogs, because: 'there are no disks' },
+      {
+        faults: [...MAJORITY_FAULTS, 'repeated pauses', 'broken link', 'deaf host', 'flapping', 'long delay'],
+        when: !hasLogs && lacks(options.release, 'recovery') && this.#cluster.runsOlderRelease,
+        because: 'without logs, a release before 0.3 needs an operator after it has lost its quorum',
+      },
+      ...(this.#plan.exemptions?.() ?? []),
+    ]
+    const spared = new Set(exemptions.flatMap(({ faults, when = true }) => (when ? faults : [])))
+    const faults = new Set([...CLUSTER_FAULTS, ...(Object.keys(this.#plan.own ?? {}) as Own[])])
+    return [...faults].filter(fault => !spared.has(fault))
+  }
+
+  readonly #common: Readonly<Record<ClusterFault, (host: string) => Promise<void>>> = {
+    crash: host => this.#restart([host]),
+    'crash of several': () => this.#restart(this.#cluster.some(this.#random)),
+    'crash of all': () => this.#restart(this.#cluster.shuffled(this.#random)),
+    'restart with a late network': async host => {
+      this.#cluster.partition([host])
+      await this.#restart([host])
+      await this.#last()
+    },
+    'restart behind a partition': async () => {
+      const side = this.#cluster.some(this.#random)
+      await this.#restart(side, () => this.#cluster.partition(side))
+      await this.#last()
+    },
+    'graceful restart': host => this.#restartGracefully([host]),
+    'several leavers': () => this.#restartGracefully(this.#cluster.shuffled(this.#random).slice(1)),
+    'rolling restart': async () => {
+      for (const host of this.#cluster.shuffled(this.#random)) {
+        await this.#restartGracefully([host])
+        for (let ms = 0; ms < ROLL_MS && !this.#cluster.isReady(host); ms += 200) await this.#plan.work(200)
+      }
+    },
+    pause: host => this.#pause(host, this.#durationMs),
+    'repeated pauses': async host => {
+      for (let i = 0; i < REPEATS; i++) {
+        await this.#pause(host, this.#durationMs / 2)
+        await this.#plan.work(this.#random.pick([5, 200]))
+      }
+    },
+    partition: () => {
+      this.#cluster.partition(this.#cluster.some(this.#random))
+      return this.#last()
+    },
+    'packet loss': () => {
+      this.#cluster.sim.impair({ loss: 0.1 })
+      return this.#last()
+    },
+    'broken link': host => {
+      const others = this.#cluster.hosts.filter(other => other !== host)
+      breakLink(this.#cluster, host, this.#random.pick(others), this.#random.chance(0.5))
+      return this.#last()
+    },
+    'deaf host': host => {
+      deafen(this.#cluster, host)
+      return this.#last()
+    },
+    flapping: async host => {
+      for (let i = 0; i < REPEATS; i++) {
+        const connect = this.#cluster.partition([host])
+        await this.#plan.work(this.#durationMs / 2)
+        connect()
+        this.#cluster.note('the partition ends')
+        await this.#plan.work(this.#random.pick([5, 200, 700]))
+      }
+    },
+    'long delay': async host => {
+      const delayMs = this.#random.pick([100, 300, 1_000])
+      const scope = this.#random.pick([{ from: host }, { to: host }, {}])
+      this.#cluster.note(`delay of ${delayMs} ms: ${JSON.stringify(scope)}`)
+      const end = this.#cluster.sim.impair({ delayMs: [delayMs, 1.2 * delayMs] }, scope)
+      await this.#last()
+      end()
+      // Healing does not hasten the packets that are on their way.
+      await this.#plan.work(1.2 * delayMs)
+    },
+    'duplication and reordering': () => {
+      this.#cluster.sim.impair({ duplicate: 0.2, reorder: 0.2 })
+      return this.#last()
+    },
+    'slow disk': host => this.#breakDisk(host, 'slow'),
+    'hung disk': host => this.#breakDisk(host, 'hung'),
+    'full disk': host => this.#breakDisk(host, 'full'),
+    'failing disk': async host => {
+      const process = this.#cluster.process(host)
+      if (!process?.isActive) return
+      // The member stops with this error, which ends the process. Its supervisor starts another one.
+      const die = ({ code, message }: TuttiError): void => {
+        if (code === 'ERR_TUTTI_LOG' && message.includes('EIO')) process.kill({}, 'ended by its failing disk')
+      }
+      process.group!.prependListener('error', die)
+      await this.#breakDisk(host, 'failing')
+      // A call to the disk may have failed without having returned yet.
+      await this.#plan.work(50)
+      this.#cluster.start([host])
+    },
+  }
+
+  get #durationMs(): number {
+    return this.#random.pick(this.#plan.durationsMs)
+  }
+
+  #last(): Promise<void> {
+    return this.#plan.work(this.#durationMs)
+  }
+
+  /** Kills the processes, all at once or with pauses in which the others may notice, and starts them again. */
+  async #restart(hosts: readonly string[], whileDown?: () => void): Promise<void> {
+    const random = this.#random
+    const isStaggered = random.chance(0.6)
+    for (const host of hosts) {
+      this.#cluster.crash([host], random.pick([{}, {}, { isSilent: true }, { losesPower: true }, { losesPower: true }]))
+      if (isStaggered || host === hosts.at(-1)) await this.#plan.work(random.pick([1, 1, 100, this.#durationMs]))
+    }
+    whileDown?.()
+    this.#cluster.start(hosts)
+  }
+
+  async #restartGracefully(hosts: readonly string[]): Promise<void> {
+    await this.stop(hosts)
+    await this.#plan.work(this.#random.pick([1, 1, 100]))
+    this.#cluster.start(hosts)
+  }
+
+  /** Stops processes as a service manager does: they leave, and are killed if they cannot or take too long. */
+  async stop(hosts: readonly string[]): Promise<void> {
+    const cluster = this.#cluster
+    const failures: unknown[] = []
+    for (const host of hosts) {
+      const [process, application] = [cluster.process(host), cluster.application(host)]
+      if (!process?.isActive) continue
+      if (application!.leave) application!.leave()
+      else process.leave().catch(error => failures.push(error))
+    }
+    const isLeaving = (host: string) => cluster.process(host)?.isLeaving
+    if (hosts.some(isLeaving)) await this.#plan.work(2)
+    for (let ms = 0; ms < LEAVE_MS && hosts.some(isLeaving); ms += 10) await cluster.sim.run(10)
+    cluster.crash(hosts)
+    if (failures.length > 0) throw failures[0]
+  }
+
+  #pause(host: string, ms: number): Promise<void> {
+    const process = this.#cluster.process(host)
+    if (process?.isActive) {
+      this.#cluster.note(`${host} pauses for ${ms} ms`)
+      const application = this.#cluster.application(host)!
+      if (application.pause) application.pause(ms)
+      else process.pause(ms)
+    }
+    return this.#plan.work(ms)
+  }
+
+  async #breakDisk(host: string, state: DiskState): Promise<void> {
+    const dir = this.#plan.logOf(host)
+    // The simulation opens a log before it starts the member, which could not report a disk that is bad by then.
+    if (dir === undefined || this.#cluster.process(host)?.group === undefined) return
+    const disk = this.#cluster.sim.disk(host, dir)
+    this.#cluster.note(`the disk of ${host} is ${state}`)
+    setDiskState(disk, state, this.#random)
+    // A member steps out after `log.timeoutMs`, which is 5 s.
+    await this.#plan.work(state !== 'failing' && this.#random.chance(0.4) ? 7_000 : this.#durationMs)
+    setDiskState(disk, 'working', this.#random)
+    this.#cluster.note(`the disk of ${host} works`)
+  }
+}
+
+/** Cuts the path between two hosts, in one direction or in both, until the cluster heals. */
+export function breakLink(cluster: SimCluster, from: string, to: string, isMutual: boolean): void {
+  cluster.note(`broken link: ${from} ${isMutual ? '<->' : '->'} ${to}`)
+  cluster.sim.cut(from, to)
+  if (isMutual) cluster.sim.cut(to, from)
+}
+
+/** The host can send but not receive, until the cluster heals. */
+export function deafen(cluster: SimCluster, host: string): void {
+  cluster.note(`${host} receives nothing`)
+  for (const other of cluster.hosts) if (other !== host) cluster.sim.cut(other, host)
+}
+
+export function setDiskState(disk: SimDisk, state: DiskState, random: SeededRandom): void {
+  const usedBytes = [...disk.files.values()].reduce((sum, { length }) => sum + length, 0)
+  disk.bytesMax = state === 'full' ? usedBytes + random.pick([0, random.below(10_000)]) : Infinity
+  disk.delayMs = state === 'slow' ? random.pick([20, 100, 500]) : 0
+  disk.failing = state === 'failing' ? random.pick(['write', 'sync'] as const) : undefined
+  if (state === 'hung') disk.hang()
+  else disk.resume()
+}
