@@ -73,6 +73,9 @@ export interface FaultPlan<Own extends string> {
 
 export type DiskState = 'working' | 'slow' | 'hung' | 'full' | 'failing'
 
+/** How a process stops whose member has reported an I/O error. */
+export const DISK_FAILURE = 'ended by its failing disk'
+
 /** `leave` gives up after 5 s, but not while it hands over its states. */
 const LEAVE_MS = 8_000
 /** How long a rolling restart waits for a process before it continues with the next. */
@@ -211,7 +214,7 @@ export class FaultInjector<Own extends string = never> {
       if (!process?.isActive) return
       // The member stops with this error, which ends the process. Its supervisor starts another one.
       const die = ({ code, message }: TuttiError): void => {
-        if (code === 'ERR_TUTTI_LOG' && message.includes('EIO')) process.kill({}, 'ended by its failing disk')
+        if (code === 'ERR_TUTTI_LOG' && message.includes('EIO')) process.kill({}, DISK_FAILURE)
       }
       process.group!.prependListener('error', die)
       await this.#breakDisk(host, 'failing')

@@ -1,3 +1,4 @@
+import { DISK_FAILURE } from '../../cluster/faults.js'
 import type { StateCall, StateHistory, StateRecord } from '../history.js'
 import type { StateFinding } from './checker.js'
 
@@ -73,7 +74,9 @@ function isExplained(
   const isClosed = history
     .all('close', process)
     .some(close => close.state === state && close.atMs >= atMs && close.atMs <= endMs)
-  if (code === 'ERR_TUTTI_LEFT') return isLeaving || isClosed
+  // A member that stops by itself ends its calls before it closes its log and emits the cause.
+  const hasFailed = history.all('stop', process).some(stop => stop.how === DISK_FAILURE && stop.atMs - endMs < 100)
+  if (code === 'ERR_TUTTI_LEFT') return isLeaving || isClosed || hasFailed
   // The state may have ended with its last holder since the report.
   if (code === 'ERR_TUTTI_OPTION') return op === 'acceptLoss'
   if (code === 'ERR_TUTTI_LEAVE_TIMEOUT') return isLeaving
