@@ -1,4 +1,4 @@
-import { messageOf, TuttiError } from '../../errors.js'
+import { invariant, messageOf, TuttiError } from '../../errors.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { Member } from '../../types.js'
 import { hasFeature, OUTCOMES, SHARED_STATE } from '../../wire/features.js'
@@ -80,6 +80,8 @@ export class Copy {
   #stableCount = 0
   /** Later changes were not safe, and may lie beyond the cut that excluded this member. */
   #hasUnstableTail = false
+  /** Index of the last change that the copy has applied or kept since it was suspended. */
+  #takenIndex = 0
 
   /** @param position  an object that is updated as the member advances */
   constructor(
@@ -129,8 +131,11 @@ export class Copy {
    * @param version  the version after the change
    */
   change(change: EncodedChange, version: Version, isSafe: boolean): void {
+    if (!this.isCurrent && this.#backlog === undefined) return
+    invariant(change.origin.index > this.#takenIndex, 'a copy takes changes in the order of their indexes')
+    this.#takenIndex = change.origin.index
     this.renumber(version)
-    if (!this.isCurrent) return void this.#backlog?.changes.push(change)
+    if (!this.isCurrent) return void this.#backlog!.changes.push(change)
     if (isSafe) this.#stableCount = version.count
     this.#apply(change, this.#liveFaults)
   }
@@ -168,6 +173,7 @@ export class Copy {
   suspend(): void {
     this.incoming?.cancel()
     this.incoming = this.#backlog = undefined
+    this.#takenIndex = 0
     if (!this.isCurrent) return
     this.isCurrent = false
     this.#suspendedAt = { view: this.#position.view, index: this.#position.index }
