@@ -18,9 +18,9 @@ async function mixedWorld(commit: Release, options = {}, current = {}) {
   return { ...world, join, open }
 }
 
-/** As if the older member came in by a restart of the group, which refuses nobody. */
+/** As if members of 0.3 had admitted the older member after a restart of the group. */
 function admitOlderLogs(): void {
-  const spy = vi.spyOn(ReplicaLog.prototype, 'hasNewChanges', 'get').mockReturnValue(false)
+  const spy = vi.spyOn(ReplicaLog.prototype, 'findNewChanges').mockReturnValue(false)
   onTestFinished(() => spy.mockRestore())
 }
 
@@ -86,6 +86,16 @@ describe.runIf(hasRelease(V0_2))('with an older member', () => {
       code: 'ERR_TUTTI_VERSION',
       message: expect.stringContaining('upgrade this member'),
     })
+  })
+
+  test.each([false, true])('also after a restart of the group (checkpoints: %s)', async isSaved => {
+    const options = { log: { dir: 'log' } }
+    const { sim, join, a, b, c } = await mixedWorld(V0_2, options)
+    await sim.until(c.map.increment('k'))
+    if (isSaved) await sim.until(Promise.all([a, b, c].map(({ group }) => group.checkpoint())))
+    for (const name of 'abc') sim.crash(name, { losesPower: true })
+    await Promise.all([...'abc'].map(name => sim.join('shop', { name, waiting() {}, ...options })))
+    await expect(join()).rejects.toMatchObject({ code: 'ERR_TUTTI_VERSION' })
   })
 
   test('that has read the map from its log, a current member reads its own log', async () => {

@@ -83,7 +83,7 @@ export class Admission {
   readonly #decisions: DecisionLog
   readonly #random: () => number
   readonly #hasPeers: boolean
-  readonly #hasNewChanges: () => boolean
+  readonly #hasNewChanges: () => boolean | undefined
   /** By other lineage: when a member of it was last invited. */
   readonly #invitedAtMs = new LRUCache<string, number>({ max: INVITED_LINEAGES_MAX })
 
@@ -124,9 +124,9 @@ export class Admission {
     if (namesake >= 0) watch.detector.doubt(namesake, nowMs)
     const packetBytes = Math.min(view.packetBytes, claimed.packetBytes)
     if ((join.padding?.length ?? 0) * AMPLIFICATION_MAX < packetBytes) return
-    // The coordinator may not have the map open, so every member that knows says so.
-    if (claimed.hasLog && !hasFeature(profile, MAP_ENTRIES) && this.#hasNewChanges())
-      return this.#refuse(incarnation, from, 'ERR_TUTTI_VERSION', SKIPS_CHANGES)
+    // The coordinator may run a release that does not search its log, so every member that knows says so.
+    const wouldSkip = claimed.hasLog && !hasFeature(profile, MAP_ENTRIES) && this.#hasNewChanges()
+    if (wouldSkip) return this.#refuse(incarnation, from, 'ERR_TUTTI_VERSION', SKIPS_CHANGES)
     // A member that cannot decide on a view invites nobody: another group might.
     if (!watch.hasQuorum)
       return this.#wait(incarnation, from, 'no-quorum', watch.waiting(nowMs), watch.quorumLoss.outage(nowMs))
@@ -138,6 +138,7 @@ export class Admission {
     if (missing !== null) return this.#refuse(incarnation, from, 'ERR_TUTTI_VERSION', missing)
     const misfit = misfitOf(claimed, view) ?? excessOfMeta(claimed, profile, view)
     if (misfit !== null) return this.#refuse(incarnation, from, 'ERR_TUTTI_OPTION', misfit)
+    if (wouldSkip === undefined) return this.#wait(incarnation, from, 'view-change', [])
     if (isProvisional(watch) && isClient(claimed, profile, view)) return this.#wait(incarnation, from, 'members', [])
     if (namesake === watch.rank) return this.#refuseName(name, view.members[namesake], incarnation, from)
     if (namesake >= 0 && !watch.detector.suspects.has(namesake)) {

@@ -1,3 +1,4 @@
+import { messageOf } from '../../errors.js'
 import { channelMessages } from '../../log/channel-messages.js'
 import { type LoadedState, lastState, type ReplicaSnapshot, savedReplica } from '../../log/checkpoint-state.js'
 import { SEATS_LOG_VERSION } from '../../log/segment.js'
@@ -6,6 +7,7 @@ import type { Journal } from '../../runtime/journal.js'
 import { channelTag } from '../../wire/channel-tags.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import type { CollectedStates } from '../checkpoint/snapshot-source.js'
+import { unpackState } from '../msgpack/index.js'
 import { builtInMachine } from './built-in.js'
 import {
   applyChange,
@@ -20,6 +22,8 @@ import {
 import { REPLICAS_CHANNEL, type StoredState, TO_ALL } from './messages.js'
 
 const TAG = channelTag(REPLICAS_CHANNEL)
+/** How long a search for new changes counts. A joiner repeats its request several times in this period. */
+const SEARCH_VALID_MS = 2_000
 
 /** The last change of a state, or the message that dropped it. */
 interface LastEvent {
@@ -38,15 +42,24 @@ export class ReplicaLog {
   #lastEvents = new Map<string, LastEvent>()
   #isScanned = false
   #hasNewChanges = false
+  /** The last search for new changes: the last record that it covers, and when it ended. */
+  #searched = { record: 0, atMs: Number.NEGATIVE_INFINITY }
+  #isSearching = false
 
   constructor(journal: Journal, context: MemberContext) {
     this.#journal = journal
     this.#context = context
   }
 
-  /** This member knows of changes in its log that earlier releases would skip in a replay. */
-  get hasNewChanges(): boolean {
-    return this.#hasNewChanges
+  /**
+   * Whether the log has changes that earlier releases would skip in a replay. A member that has restarted, or has not
+   * opened the state, must read its log to know. Until it has, the result is undefined.
+   */
+  findNewChanges(): boolean | undefined {
+    if (this.#hasNewChanges) return true
+    if (this.#context.clock.now() < this.#searched.atMs + SEARCH_VALID_MS) return false
+    if (!this.#isSearching) void this.#search()
+    return undefined
   }
 
   delivered(name: string, index: number, isDrop: boolean): void {
@@ -68,6 +81,7 @@ export class ReplicaLog {
   invalidate(): void {
     this.#lastEvents = new Map()
     this.#isScanned = false
+    this.#searched = { record: 0, atMs: Number.NEGATIVE_INFINITY }
   }
 
   /** Resolves when the log has the group's history up to that index. */
@@ -163,6 +177,29 @@ export class ReplicaLog {
     return { snapshots, pinning }
   }
 
+  /** Includes the records that a checkpoint covers, because a joiner that is not far behind gets those. */
+  async #search(): Promise<void> {
+    const journal = this.#journal
+    const { last } = journal
+    const before = this.#searched
+    const release = journal.retain()
+    this.#isSearching = true
+    try {
+      await journal.whenWritten(last)
+      await this.#scan(before.record + 1, journal.persisted.index, (name, _, change) => {
+        const machine = builtInMachine(name)
+        if (change !== null && machine?.extension && !this.#hasNewChanges) this.fitFormat(machine, decoded(change))
+      })
+      if (before === this.#searched) this.#searched = { record: last, atMs: this.#context.clock.now() }
+    } catch (error) {
+      const problem = `cannot tell whether a member of an older release may join: ${messageOf(error)}`
+      if (!this.#context.lifecycle.isClosed) this.#context.reporter.warn('ERR_TUTTI_LOG', problem)
+    } finally {
+      this.#isSearching = false
+      release()
+    }
+  }
+
   /** The snapshot of a state that is not open here; undefined if only the application can compute it. */
   async #compact(name: string, upTo: number): Promise<ReplicaSnapshot | undefined> {
     const machine = builtInMachine(name, this.#context.clock)
@@ -206,6 +243,15 @@ export class ReplicaLog {
         visit(message[1], index, { bytes: message[2], origin: { from: sender, index, token, version: index }, members })
       if (budget.spend(data)) await this.#context.nextTurn()
     }
+  }
+}
+
+/** Undefined for a change that every release skips. The members that had the state open have reported it. */
+function decoded({ bytes }: EncodedChange): unknown {
+  try {
+    return unpackState(bytes)
+  } catch {
+    return undefined
   }
 }
 

@@ -108,8 +108,15 @@ export const mapMutants = [
   {
     name: 'maps: admits an older member to a log with new changes',
     file: 'src/membership/discovery/admission.ts',
-    find: ' && this.#hasNewChanges())',
-    replace: ' && false)',
+    find: ' && this.#hasNewChanges()',
+    replace: ' && false',
+    tests: ['test/compat/map-entries.test.ts'],
+  },
+  {
+    name: 'maps: admits an older member before the log is searched',
+    file: 'src/membership/discovery/admission.ts',
+    find: 'if (wouldSkip === undefined)',
+    replace: 'if (false)',
     tests: ['test/compat/map-entries.test.ts'],
   },
   {
