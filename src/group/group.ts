@@ -47,7 +47,6 @@ import { headcount, lacksVoters } from '../wire/view-codec.js'
 import { Channel, type ChannelOptions } from './channel.js'
 import { Diagnostics } from './diagnostics.js'
 import { Drains } from './drains.js'
-import { FormerMembers } from './former-members.js'
 import type { GroupEvents } from './listeners.js'
 import { type Messaging, Messenger } from './messenger.js'
 import { MetaSupport } from './meta-support.js'
@@ -76,7 +75,6 @@ export class Group extends Messenger<GroupEvents> {
   readonly name: string
   readonly #ports: Ports
   readonly #ready: Deferred<Group>
-  readonly #formerMembers: FormerMembers
   readonly #config: EngineConfig
   readonly #diagnostics: Diagnostics
   readonly #mismatches: Mismatches
@@ -170,7 +168,6 @@ export class Group extends Messenger<GroupEvents> {
     const readAhead: ReadAhead = new ReadAhead(context, sends, this.#queues, parking, () => drains.isAwaited)
     const registry = new ServiceRegistry(context, sends, readAhead)
     this.#context = context
-    this.#formerMembers = new FormerMembers(this.#context, () => this.#lifecycle.isClosed || this.#begin())
     this.#lifecycle = context.lifecycle
     this.#sends = sends
     this.#parking = parking
@@ -534,7 +531,7 @@ export class Group extends Messenger<GroupEvents> {
     const isHeldUp = !hasRights && this.#services.trusting?.replicas.awaitsReports && !this.#context.hasParking
     if (isHeldUp) this.#messaging.readAhead.setAsideAll(this.events)
     const isMissing = this.#transfer.provider !== undefined || !hasRights
-    if (isMissing || this.#lacksMembers || this.#formerMembers.areAwaited) return
+    if (isMissing || this.#lacksMembers) return
     if (this.#meta.isMissing) return
     this.#lifecycle.joined()
     this.events.begin()
@@ -551,7 +548,6 @@ export class Group extends Messenger<GroupEvents> {
 
   #installed({ view, change, agreed }: ViewEvent): void {
     this.#lacksMembers = headcount(agreed) < expectedBy(this.#context.options, agreed)
-    this.#formerMembers.installed(agreed)
     this.#continuesApart = agreed.continues
     if (lacksVoters(agreed) || agreed.expect > 0) this.#context.waits.begin()
     this.#context.install(view)

@@ -234,6 +234,53 @@ describe('a state whose only holder is outside the group', () => {
   })
 })
 
+describe('a state whose last holder has gone', () => {
+  /** Only a has the map. Once it has gone, so does b, and only members that never met a remain. */
+  async function abandoned(end: (a: Group, map: ReplicatedMap<unknown>) => unknown) {
+    const [a, b] = [await start('a'), await start('b'), await start('third')]
+    const map = await mapAt(a)
+    await sim.until(map.set('tea', 3))
+    await sim.until(Promise.resolve(end(a, map)))
+    await sim.run(3_000)
+    const c = await start('c')
+    await sim.until(b.leave())
+    return c
+  }
+
+  test.each([
+    ['left', (a: Group) => a.leave()],
+    ['died', () => sim.crash('a')],
+  ])('opens with one warning, however long ago it has %s', async (_, end) => {
+    const c = await abandoned(end)
+    const map = await mapAt(c)
+    map.close()
+    await sim.run(100)
+    expect([(await mapAt(c)).size, warnings]).toEqual([0, ['c TUTTI_STATE_LOST']])
+  })
+
+  test('opens without a warning if that holder had closed it', async () => {
+    await mapAt(await abandoned((_, map) => map.close()))
+    expect(warnings).toEqual([])
+  })
+})
+
+test.each([0, 3_000])('a client keeps its map through a restart of all servers, %i ms apart', async gapMs => {
+  const serve = async (name: string) => {
+    const group = await start(name, { servers: 3 })
+    const map = await ReplicatedMap.open(group, 'prices')
+    await map.set(name, 'up')
+    return { group, map }
+  }
+  const servers = await sim.until(Promise.all(['a', 'b', 'c'].map(serve)))
+  const own = await mapAt(await start('client', { voter: false }))
+  await sim.until(own.set('tea', 3))
+  await sim.until(Promise.all(servers.map(({ group }) => group.leave())))
+  await sim.run(5_000)
+  const restarted = await sim.until(Promise.all([serve('a'), sim.sleep(gapMs).then(() => serve('b'))]))
+  await sim.run(2_000)
+  expect([...restarted.map(({ map }) => map.get('tea')), own.get('tea')]).toEqual([3, 3, 3])
+})
+
 describe('two groups that merge', () => {
   async function apart() {
     sim.partition(['b'])

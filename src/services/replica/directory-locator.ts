@@ -8,6 +8,7 @@ import { ABSENCE_MS, Absences } from './absences.js'
 import { builtInMachine, isKept, isTable } from './built-in.js'
 import type { Copy } from './copy.js'
 import { Directory, type DirectoryEntry } from './directory.js'
+import { FormerMembers } from './former-members.js'
 import { type LocalStates, type Locator, needsLog, type StateBlocker } from './locator.js'
 import type { DirectoryReport, KnownState, Notice, ReplicaStatus } from './messages.js'
 import type { NoticeStream } from './notice-stream.js'
@@ -24,6 +25,8 @@ export interface DirectoryRound {
   readonly self: string
   readonly reports: Map<string, DirectoryReport>
   hasReported: boolean
+  /** This member's report is due, and waits for former members. */
+  isReportHeld?: boolean
   /** Undefined until every member's report is delivered. */
   directory: Directory | undefined
   /** Names of the states for which a notice of this member is on its way. */
@@ -46,7 +49,12 @@ export class DirectoryLocator implements Locator {
   readonly #notices: NoticeStream
   readonly #process: string
   readonly #absences: Absences
-  #last: Pick<DirectoryReport, 'lineage' | 'hasStayed' | 'known'> = { lineage: '', hasStayed: false, known: [] }
+  readonly #formerMembers: FormerMembers
+  #last: Pick<DirectoryReport, 'lineage' | 'hasStayed' | 'known' | 'tombstones'> = {
+    lineage: '',
+    hasStayed: false,
+    known: [],
+  }
   /** Incarnations of the members that have had a directory and its tables. */
   #briefed = new Set<string>()
   /** Incarnations of the members that have had this member's last directory, and have been in each view since. */
@@ -54,6 +62,7 @@ export class DirectoryLocator implements Locator {
   /** By name: the copies that this member held in its last directory. */
   #held: ReadonlyMap<string, number> = new Map()
   #isProbing = false
+  #hasView = false
 
   constructor(states: LocalStates, notices: NoticeStream) {
     this.#states = states
@@ -62,19 +71,25 @@ export class DirectoryLocator implements Locator {
     this.#absences = new Absences(states.context, () => {
       for (const name of this.round?.directory?.entries.keys() ?? []) this.#giveUp(name)
     })
+    this.#formerMembers = new FormerMembers(states.context, () => {
+      if (this.round?.isReportHeld) this.report()
+    })
   }
 
   /** Ends the round, and keeps what it knew. */
   end(hasStayed: boolean): void {
     const { round } = this
     if (round?.directory !== undefined) {
-      this.#last = { lineage: round.view.lineage, hasStayed: true, known: round.directory.known }
+      const { known, tombstones } = round.directory
+      const buried = tombstones.length > 0 && { tombstones }
+      this.#last = { lineage: round.view.lineage, hasStayed: true, known, ...buried }
       this.#informed = new Set(round.reports.keys())
       const own = [...round.directory.entries.values()].flatMap(({ statuses }) => statuses.get(round.self) ?? [])
       this.#held = new Map(own.filter(({ role }) => role === 'holding').map(({ name, copy }) => [name, copy]))
     }
     if (!hasStayed) {
       this.#last = { ...this.#last, hasStayed }
+      this.#hasView = false
       this.#briefed.clear()
       this.#absences.clear()
       this.#informed = new Set()
@@ -94,6 +109,8 @@ export class DirectoryLocator implements Locator {
 
   /** There is a new view. @param gone  incarnations of the members that have left gracefully or are dead */
   begin(view: View, gone: readonly string[]): void {
+    this.#formerMembers.installed(this.#states.position.view, !this.#hasView)
+    this.#hasView = true
     const present = view.members.map(({ incarnation }) => incarnation)
     this.#briefed = new Set(present.filter(each => this.#briefed.has(each)))
     this.#informed = new Set(present.filter(each => this.#informed.has(each)))
@@ -108,6 +125,8 @@ export class DirectoryLocator implements Locator {
   /** The state is gone, and every member has disowned its copy. */
   dropped(name: string, view: View): void {
     const known = this.#last.known.filter(state => state.name !== name)
+    const { tombstones } = this.#last
+    if (tombstones) this.#last = { ...this.#last, tombstones: tombstones.filter(([each]) => each !== name) }
     this.#beginRound(view, this.#states.position.index, known)
   }
 
@@ -115,6 +134,8 @@ export class DirectoryLocator implements Locator {
   report(): void {
     const { round } = this
     if (round === undefined || round.hasReported) return
+    round.isReportHeld = this.#formerMembers.areAwaited
+    if (round.isReportHeld) return
     round.hasReported = true
     const statuses = this.#states.copies().map(copy => this.#statusOf(copy))
     const isWitness = this.#states.context.options.witness
@@ -257,7 +278,8 @@ export class DirectoryLocator implements Locator {
   mayVote(incarnation: string): boolean {
     const { round } = this
     if (round === undefined || this.#states.position.view.logged || this.#briefed.has(incarnation)) return true
-    return (round.directory?.entries.size ?? this.#last.known.length) === 0
+    const { tombstones = [] } = round.directory ?? this.#last
+    return (round.directory?.entries.size ?? this.#last.known.length) + tombstones.length === 0
   }
 
   /**
@@ -298,7 +320,7 @@ export class DirectoryLocator implements Locator {
     const copies = this.#states.copies()
     // A request for a snapshot that was not delivered in its round is ignored.
     for (const copy of copies) if (!copy.isCurrent && !copy.isLoading) copy.suspend()
-    if (known.length + copies.length > 0) this.report()
+    if (known.length + copies.length > 0 || this.#last.tombstones?.length) this.report()
   }
 
   #reported(round: DirectoryRound, from: string, report: DirectoryReport): void {

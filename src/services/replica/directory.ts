@@ -1,11 +1,13 @@
 import type { Member, View } from '../../types.js'
 import { hasFeature } from '../../wire/features.js'
 import { LOCK_STATE } from '../machines/lock.js'
-import type { DirectoryReport, Holder, KnownState, ReplicaStatus } from './messages.js'
+import type { DirectoryReport, Holder, KnownState, ReplicaStatus, Tombstone } from './messages.js'
 import { branch, commonCount, contains, isSameVersion, UNCHANGED, type Version, versionAt } from './version.js'
 
 /** Hosts that never return accumulate, so only those with the newest copies are remembered. */
 const ABSENT_MAX = 32
+/** Every report repeats the tombstones, so only the newest ones are kept. */
+const TOMBSTONES_MAX = 64
 
 export interface DirectoryEntry {
   readonly name: string
@@ -35,6 +37,7 @@ export class Directory {
   readonly #isLogged: boolean
   readonly #reports: ReadonlyMap<string, DirectoryReport>
   readonly #entries = new Map<string, DirectoryEntry>()
+  readonly #tombstones = new Map<string, Version>()
 
   /** @param reports  the report of every member, by incarnation */
   constructor(view: View, isLogged: boolean, reports: ReadonlyMap<string, DirectoryReport>) {
@@ -46,7 +49,8 @@ export class Directory {
     // An excluded member knows nothing that those who stayed lack, except changes beyond the cut.
     const hasNews = ({ hasStayed, lineage }: DirectoryReport): boolean =>
       !isLogged && !hasStayed && (lineage !== view.lineage || stayed.length === 0)
-    for (const { known, hasStayed } of [...stayed, ...bySeniority.filter(hasNews)]) {
+    for (const { known, tombstones = [], hasStayed } of [...stayed, ...bySeniority.filter(hasNews)]) {
+      for (const [name, version] of tombstones) this.#bury(name, version)
       for (const state of known) this.#merge(state, hasStayed)
     }
     for (const { statuses, lineage } of isLogged ? [] : bySeniority)
@@ -73,6 +77,10 @@ export class Directory {
       })
       return { name, version, isBranching, ...(isClosed && { isClosed }), holders: [...present, ...absent] }
     })
+  }
+
+  get tombstones(): Tombstone[] {
+    return [...this.#tombstones]
   }
 
   isWitness({ incarnation }: Member): boolean {
@@ -233,13 +241,28 @@ export class Directory {
       .slice(0, ABSENT_MAX)
   }
 
+  /** Remembers a state that is gone, so that the member that opens it next can report the loss. */
+  #bury(name: string, version: Version): void {
+    if (this.#isLogged || version.count === 0) return
+    this.#tombstones.set(name, version)
+    if (this.#tombstones.size > TOMBSTONES_MAX) this.#tombstones.delete(this.#tombstones.keys().next().value!)
+  }
+
   /** If no member holds the state, it continues from the best copy in the view, unless a better one may be alive. */
   #elect(entry: DirectoryEntry): void {
-    if (entry.statuses.size === 0 && entry.absent.length === 0) this.#entries.delete(entry.name)
-    if (this.#isLogged || isHeld(entry) || this.awaited(entry.name).length > 0) return
+    const { name } = entry
+    if (entry.statuses.size === 0 && entry.absent.length === 0) {
+      this.#entries.delete(name)
+      if (!entry.isClosed) this.#bury(name, entry.version)
+    }
+    if (isHeld(entry)) this.#tombstones.delete(name)
+    if (this.#isLogged || isHeld(entry) || this.awaited(name).length > 0) return
     const best = bestCopy(entry)
     if (best === undefined) return
-    entry.lostCount = entry.version.count - best.common
+    const buried = this.#tombstones.get(name) ?? UNCHANGED
+    const buriedCount = buried.count - commonCount(buried, best.status.version ?? UNCHANGED)
+    this.#tombstones.delete(name)
+    entry.lostCount = Math.max(entry.version.count - best.common, buriedCount)
     entry.isBranching = true
     entry.isClosed = false
     entry.version = best.status.version ?? UNCHANGED

@@ -71,6 +71,9 @@ export interface KnownState {
   readonly holders: readonly Holder[]
 }
 
+/** A state whose last holder has left or died without closing it, with the version that it had reached. */
+export type Tombstone = readonly [name: string, version: Version]
+
 /** A member's contribution to the directory of a view. */
 export interface DirectoryReport {
   readonly process: string
@@ -82,6 +85,8 @@ export interface DirectoryReport {
   /** The member has been in every view since that directory. */
   readonly hasStayed: boolean
   readonly known: readonly KnownState[]
+  /** From the oldest to the newest. Earlier releases drop them, so no election may depend on them. */
+  readonly tombstones?: readonly Tombstone[] | undefined
   readonly statuses: readonly ReplicaStatus[]
 }
 
@@ -112,11 +117,20 @@ const holder = objectOf({
   count,
 })
 const known = listOf(objectOf({ name: text, version, isBranching: flag, holders: listOf(holder) }))
+const tombstones = (value: unknown): boolean => value === undefined || listOf(tupleOf(text, version))(value)
 
 export const NOTICE = new MessageFormat<Notice>({
   report: [
     text,
-    objectOf({ process: text, isWitness: flag, lineage: text, hasStayed: flag, known, statuses: listOf(status) }),
+    objectOf({
+      process: text,
+      isWitness: flag,
+      lineage: text,
+      hasStayed: flag,
+      known,
+      tombstones,
+      statuses: listOf(status),
+    }),
   ],
   status: [text, status],
   fetch: [text, status, text, number],

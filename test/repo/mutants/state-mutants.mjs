@@ -1,6 +1,20 @@
 /** Edits that break the transfer of states to joiners, replicated states, or tokens; see mutants.mjs. */
 export const stateMutants = [
   {
+    name: 'states: forgets a state with its last holder',
+    file: 'src/services/replica/directory.ts',
+    find: 'if (!entry.isClosed) this.#bury(name, entry.version)',
+    replace: '',
+    tests: ['test/services/state-directory.test.ts'],
+  },
+  {
+    name: 'states: stops waiting for former members while it cannot admit them',
+    file: 'src/services/replica/former-members.ts',
+    find: ' || expect > 0',
+    replace: '',
+    tests: ['test/services/state-directory.test.ts'],
+  },
+  {
     name: 'states: lets a member vote before it has the state',
     file: 'src/membership/quorum/voters.ts',
     find: "state !== 'awaited' && (hasLog",
