@@ -182,6 +182,7 @@ export class OutageApplication implements Application {
     copied()
     map.on('change', (_, write) => this.#note({ type: 'apply', write: write! }))
     map.on('replaced', copied)
+    map.on('discarded', lost => this.#note({ type: 'discarded', writes: [...lost.values()] }))
   }
 
   #write(): Promise<boolean> {

@@ -50,6 +50,7 @@ export type OutageObservation =
   | { type: 'reject'; call: number; code: string; message: string }
   | { type: 'apply'; write: number }
   | { type: 'copy'; writes: readonly number[] }
+  | { type: 'discarded'; writes: readonly number[] }
   /** The state of a process that has shown since the last `calm` that it is in the group. */
   | { type: 'read'; writes: readonly number[]; messages?: readonly number[] | undefined }
   | { type: 'grant'; token: bigint; call: number; writes: readonly number[] }
@@ -197,6 +198,8 @@ export class OutageHistory {
         return `applies write ${entry.write}`
       case 'copy':
         return `gets the map [${entry.writes.join(' ')}]`
+      case 'discarded':
+        return `discards the map [${entry.writes.join(' ')}]`
       case 'read':
         return `has the map [${entry.writes.join(' ')}]${entry.messages ? ` and the messages [${entry.messages.join(' ')}]` : ''}`
       case 'grant':

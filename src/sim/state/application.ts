@@ -166,15 +166,16 @@ export class StateUser implements Application {
 
   #options(): JoinOptions {
     const { options, quorumMin, checkpointBytes } = this.#stage.plan
+    const write = (line: string): void => {
+      const { code, msg } = JSON.parse(line)
+      this.#note({ type: 'warning', code, text: msg })
+    }
     return {
       ...options,
       ...(quorumMin > 1 && { quorumMin }),
       ...(this.host.isWitness && { witness: true }),
       ...(options.log && { log: { ...options.log, checkpointBytes } }),
-      logger: pino(
-        { level: 'warn' },
-        { write: line => this.#note({ type: 'note', text: `warns: ${JSON.parse(line).msg}` }) },
-      ),
+      logger: pino({ level: 'warn' }, { write }),
       waiting: waiting => {
         const { reason, remedy } = waiting
         this.#waiting = waiting

@@ -27,6 +27,7 @@ export type StateObservation =
   | { type: 'grant'; name: string; token: bigint }
   | { type: 'release'; name: string; token: bigint }
   | { type: 'waiting'; reason: string; remedy: string }
+  | { type: 'warning'; code: string | undefined; text: string }
   | { type: 'reform' }
   | { type: 'error'; message: string }
   /** The process still runs after the network has healed and the group has had time to settle. */
@@ -163,6 +164,8 @@ export class StateHistory {
         return `releases ${entry.name}`
       case 'waiting':
         return `waits (${entry.reason}): ${entry.remedy}`
+      case 'warning':
+        return `warns: ${entry.text}`
       case 'error':
         return `error: ${entry.message}`
       case 'reform':

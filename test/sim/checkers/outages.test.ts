@@ -165,7 +165,7 @@ const reads = (process: string, ...observations: OutageObservation[]): Step[] =>
 ]
 
 /** b and c restart, and write in a lineage of their own. a then takes their map. */
-const replaced = (whileApart: Step[], rivals = 'b2 c2'): Step[] => [
+const replaced = (whileApart: Step[], rivals = 'b2 c2', discards = [1]): Step[] => [
   ...kill('b1', 'c1'),
   start('b2'),
   start('c2'),
@@ -174,7 +174,7 @@ const replaced = (whileApart: Step[], rivals = 'b2 c2'): Step[] => [
   ['b2', copy(), apply(2), ...done(2, 'write')],
   network(true),
   ...view(2, 'b2 c2 a1', 'Y'),
-  ...reads('a1', copy(2), read([2])),
+  ...reads('a1', copy(2), { type: 'discarded', writes: discards }, read([2])),
 ]
 
 test.for<[string, OutageScope, Step[]]>([
@@ -185,6 +185,7 @@ test.for<[string, OutageScope, Step[]]>([
   expect(check(scope, steps).violations).toEqual([])
 })
 
+const POSSIBLE_LOSS: OutageObservation = { type: 'warning', code: 'TUTTI_POSSIBLE_LOSS', text: '' }
 const STALE: Step = ['b1', call(2, 'lock'), { type: 'grant', token: 1n, call: 2, writes: [] }, copy(1)]
 
 /** a waits for a silent host, while a majority has begun anew. */
@@ -328,6 +329,33 @@ const BROKEN: [checker: string, what: string, OutageScope, Step[]][] = [
   ['no-lost-write', 'a lost durable message', LOGS, [['a1', ...done(2, 'send')], ...reads('b1', read([1], []))]],
   ['no-lost-write', 'a second group beside a waiting holder on a healthy network', UNSIZED, besideWaiting([])],
   ['no-lost-write', 'a merge on a healthy network', MEMORY, replaced([])],
+  ['no-lost-write', 'a merge without the event discarded', MEMORY, replaced([network(false)], 'b2 c2', [])],
+  ['no-lost-write', 'a possible loss reported by a holder', MEMORY, replaced([['a1', POSSIBLE_LOSS]])],
+  [
+    'no-lost-write',
+    'a possible loss reported in another group',
+    MEMORY,
+    replaced([start('d1'), ['d1', POSSIBLE_LOSS], ...view(1, 'd1', 'Z')]),
+  ],
+  [
+    'no-lost-write',
+    'a write lost although a client has it',
+    MEMORY,
+    [
+      start('d1', { role: 'client' }),
+      ['d1', copy(1)],
+      ...kill('a1', 'b1', 'c1'),
+      start('a2'),
+      ...view(1, 'a2', 'Y'),
+      ...reads('a2', read([])),
+    ],
+  ],
+  [
+    'no-lost-write',
+    'a write lost beside an older release without a merge',
+    { ...MEMORY, isMixed: true },
+    [start('d1', { isOld: true }), ...view(2, 'a1 b1 c1 d1'), ...reads('d1', read([]))],
+  ],
   ['no-lost-write', 'a lone server that replaces the map of three', UNSIZED, replaced([network(false)], 'b2')],
   [
     'one-holder',
@@ -372,10 +400,7 @@ test('every checker has a broken history', () => {
 
 const EXCUSED: Record<OutageException, [OutageScope, Step[]]> = {
   'write lost with its last holder': [MEMORY, [...kill('a1', 'b1', 'c1'), start('a2'), ...reads('a2', read([]))]],
-  'write lost after a report of a possible loss': [
-    MEMORY,
-    replaced([['b2', { type: 'warning', code: 'TUTTI_POSSIBLE_LOSS', text: '' }]]),
-  ],
+  'write lost after a report of a possible loss': [MEMORY, replaced([['b2', POSSIBLE_LOSS]])],
   'write lost to a group that wrote behind a partition': [MEMORY, replaced([network(false)])],
   'write kept by a member that waits for a silent host': [UNSIZED, besideWaiting([network(false)])],
   'write lost beside an older release': [{ ...MEMORY, isMixed: true }, replaced([start('d1', { isOld: true })])],

@@ -69,6 +69,7 @@ const MAJORITY = { quorumMin: 2 }
 const LONE_CALL: Step = ['a', view('X', 'a', 2), call(1, 'set')]
 const REUNITED = view('X', 'abc', 3)
 const LEAVING: Step = ['a', ...set(1), call(2, 'leave')]
+const LOST: StateObservation = { type: 'warning', code: 'TUTTI_STATE_LOST', text: 'replicated state map continues' }
 const OPENS_EMPTY = [call(3, 'open'), copy('opened')]
 
 // biome-ignore format: one history a line
@@ -87,6 +88,9 @@ const BROKEN: [checker: string, title: string, steps: Step[], scope?: Partial<St
   ['no-stale-open', 'an empty map beside a holder that is still leaving', [LEAVING, ['d', view('X'), ...OPENS_EMPTY]]],
   ['no-stale-open', 'an empty map from a call that began before the holder had left', [LEAVING, ['d', view('X'), call(3, 'open')], ['d', view('X', 'bd', 2), copy('opened')]]],
   ['no-stale-open', 'an empty map while the holder is excluded', [['a', ...set(1)], ['d', view('X', 'bd', 2), ...OPENS_EMPTY]]],
+  ['no-stale-open', 'an empty map without a warning after the holder has left', [LEAVING, ['d', call(3, 'open'), view('X', 'bd', 2), copy('opened')]]],
+  ['no-stale-open', 'an empty map without a warning after the holder has died', [['a', ...set(1), STOP], ['d', view('X', 'bd', 2), ...OPENS_EMPTY]]],
+  ['no-stale-open', 'an empty map with a warning beside a holder', [['a', ...set(1)], ['d', view('X'), LOST, copy('opened')]]],
   ['at-most-once', 'a repeated change', [['a', ...set(1), apply(1)]]],
   ['at-most-once', 'a copy with a duplicate', [['a', ...set(1)], ['b', copy('replaced', 1, 1)]]],
   ['at-most-once', 'an invented write', [['a', copy('final', 7)]]],
@@ -150,7 +154,7 @@ test('a write may be confirmed in a view whose event the caller has yet to recei
 })
 
 test('a member that has left is no holder, although its `leave` has not returned yet', () => {
-  expect(check([LEAVING, ['d', call(3, 'open'), view('X', 'bd', 2), copy('opened')]]).violations).toEqual([])
+  expect(check([LEAVING, ['d', call(3, 'open'), view('X', 'bd', 2), LOST, copy('opened')]]).violations).toEqual([])
 })
 
 test('every checker and every exception has a history', () => {

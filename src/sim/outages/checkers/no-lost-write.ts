@@ -1,4 +1,4 @@
-import { type OutageCall, type OutageHistory, type OutageRecord, votes } from '../history.js'
+import type { OutageCall, OutageHistory, OutageRecord } from '../history.js'
 import { awaitsSilentHost } from '../oracle.js'
 import { at, type OutageException, type OutageFinding } from './checker.js'
 
@@ -11,8 +11,12 @@ const MEETING_MS = 1_500
 /** A witness that has been in the group for this long has fetched the map. */
 const FETCH_MS = 3_000
 
-/** A member that is in the group after an outage has every write and durable message that was confirmed before. */
+/**
+ * A member that is in the group after an outage has every write and durable message that was confirmed before. Where an
+ * exception lets a member lose a write, it gets its copy in the event `discarded`.
+ */
 export function* noLostWrite(history: OutageHistory): Generator<OutageFinding> {
+  yield* silentLosses(history)
   const lost = new Set<number>()
   for (const read of history.all('read')) {
     const calm = history.all('calm').findLast(({ atMs }) => atMs <= read.atMs)!
@@ -31,6 +35,23 @@ export function* noLostWrite(history: OutageHistory): Generator<OutageFinding> {
   }
 }
 
+function* silentLosses(history: OutageHistory): Generator<OutageFinding> {
+  const confirmed = new Set(history.confirmed('write').map(({ call }) => call))
+  const holdings = new Map<string, number[]>()
+  for (const entry of history.entries) {
+    const { process, atMs } = entry
+    if (entry.type === 'apply') holdings.get(process)?.push(entry.write)
+    if (entry.type !== 'copy') continue
+    const told = history.all('discarded', process).flatMap(event => (event.atMs >= atMs ? event.writes : []))
+    const lost = holdings
+      .get(process)
+      ?.find(write => confirmed.has(write) && ![...entry.writes, ...told].includes(write))
+    if (lost !== undefined)
+      yield { process, what: `lost the confirmed ${history.nameOf(lost)} ${at(entry)}, without the event discarded` }
+    holdings.set(process, [...entry.writes])
+  }
+}
+
 type Confirmed = OutageCall & { readonly outcome: OutageRecord<'return'> }
 
 function excuseOf(history: OutageHistory, write: Confirmed, read: OutageRecord<'read'>): OutageException | undefined {
@@ -41,14 +62,13 @@ function excuseOf(history: OutageHistory, write: Confirmed, read: OutageRecord<'
       .all('copy', process)
       .some(({ atMs, writes }) => atMs > holders.get(process)! && !writes.includes(write.call))
   if (![...holders.keys()].some(hasOutlived)) return 'write lost with its last holder'
-  if (history.all('warning').some(({ code, atMs }) => code === POSSIBLE_LOSS && atMs >= write.atMs))
-    return 'write lost after a report of a possible loss'
-  if (hasRival(history, write, read, holders)) return 'write lost to a group that wrote behind a partition'
-  if (
-    history.scope.isMixed &&
-    history.all('start').some(({ process, lacksRecovery }) => lacksRecovery && history.stopMs(process) > write.atMs)
-  )
-    return 'write lost beside an older release'
+  if (wasPresumedLost(history, write, read, holders)) return 'write lost after a report of a possible loss'
+  const rivals = rivalsOf(history, write, read, holders)
+  if (wonBehindPartition(history, write, rivals, holders)) return 'write lost to a group that wrote behind a partition'
+  // A lineage with such a member states no weight, so either side can win a merge.
+  const isUnweighed = ({ process, lacksRecovery, atMs }: OutageRecord<'start'>): boolean =>
+    lacksRecovery && history.stopMs(process) > write.atMs && atMs < read.atMs
+  if (rivals.length > 0 && history.all('start').some(isUnweighed)) return 'write lost beside an older release'
   const keeps = (process: string): boolean =>
     history.stopMs(process) === Infinity &&
     awaitsSilentHost(history, process) &&
@@ -56,6 +76,32 @@ function excuseOf(history: OutageHistory, write: Confirmed, read: OutageRecord<'
       .all('copy', process)
       .every(({ atMs, writes }) => atMs <= holders.get(process)! || writes.includes(write.call))
   return [...holders.keys()].some(keeps) && wasFoundedApart(history, read) ? KEPT : undefined
+}
+
+/** Whether the reader's group continues from a survivor that lacked the write, and that has warned of such a loss. */
+function wasPresumedLost(
+  history: OutageHistory,
+  write: Confirmed,
+  read: OutageRecord<'read'>,
+  holders: ReadonlyMap<string, number>,
+): boolean {
+  const { lineage } = history.viewAt(read.process)!
+  return history
+    .all('warning')
+    .filter(({ code, atMs }) => code === POSSIBLE_LOSS && atMs >= write.atMs)
+    .filter(({ process, atMs }) => atMs < (holders.get(process) ?? Infinity))
+    .some(({ process, atMs }) => descendants(history, process, atMs).has(lineage))
+}
+
+/** The lineages that a process has entered from that time on, and those that their members have entered later. */
+function descendants(history: OutageHistory, process: string, fromMs: number): Set<string> {
+  const [processes, lineages] = [new Set([process]), new Set<string>()]
+  for (const view of history.all('view')) {
+    if (view.atMs < fromMs || !(processes.has(view.process) || lineages.has(view.lineage))) continue
+    processes.add(view.process)
+    lineages.add(view.lineage)
+  }
+  return lineages
 }
 
 /**
@@ -68,12 +114,12 @@ function wasFoundedApart(history: OutageHistory, { process }: OutageRecord<'read
   return history.scope.size === 'none' && history.wasDisturbed(atMs - MEETING_MS, atMs)
 }
 
-/** The voters that got the write, and when. A member without a vote cannot keep a group alive. */
+/** The processes that got the write, and when. */
 function holdersOf(history: OutageHistory, { call, process, outcome }: Confirmed): Map<string, number> {
   const got = [
     ...history.all('apply').filter(({ write }) => write === call),
     ...history.all('copy').filter(({ writes }) => writes.includes(call)),
-  ].filter(entry => votes(history.startOf(entry.process)))
+  ]
   const { lineage, voters } = history.viewAt(process, outcome.atMs)!
   const witnesses = history.running(outcome.atMs).filter(start => {
     const isSteady = history.viewAt(start.process, outcome.atMs - FETCH_MS)?.lineage === lineage
@@ -85,24 +131,36 @@ function holdersOf(history: OutageHistory, { call, process, outcome }: Confirmed
   return holders
 }
 
+/** The changes in the reader's map that processes without the write have applied in another lineage. */
+function rivalsOf(
+  history: OutageHistory,
+  write: Confirmed,
+  read: OutageRecord<'read'>,
+  holders: ReadonlyMap<string, number>,
+): OutageRecord<'apply'>[] {
+  const { lineage } = history.viewAt(write.process, write.outcome.atMs)!
+  return history
+    .all('apply')
+    .filter(
+      ({ write, process, atMs }) => read.writes.includes(write) && history.viewAt(process, atMs)?.lineage !== lineage,
+    )
+    .filter(({ process, atMs }) => atMs < (holders.get(process) ?? Infinity))
+}
+
 /**
  * Whether the state that continues comes from processes that never had the write, and one of the two sides wrote while
  * the network kept them apart. Without logs a majority that restarts there cannot know of the write, and only one
  * side's writes can survive. Without a stated size, the side that wins must have been at least as large.
  */
-function hasRival(
+function wonBehindPartition(
   history: OutageHistory,
   write: Confirmed,
-  read: OutageRecord<'read'>,
+  rivals: readonly OutageRecord<'apply'>[],
   holders: ReadonlyMap<string, number>,
 ): boolean {
   const own = history.viewAt(write.process, write.outcome.atMs)!
   const wasApart = ({ atMs }: OutageRecord) => history.wasDisturbed(atMs - MEETING_MS, atMs)
   const lineageOf = ({ process, atMs }: OutageRecord) => history.viewAt(process, atMs)?.lineage
-  const rivals = history
-    .all('apply')
-    .filter(apply => read.writes.includes(apply.write) && lineageOf(apply) !== own.lineage)
-    .filter(({ process, atMs }) => atMs < (holders.get(process) ?? Infinity))
   if (!rivals.some(apply => wasApart(write.outcome) || (apply.atMs > write.atMs && wasApart(apply)))) return false
   if (history.scope.size !== 'none') return true
   const lineages = new Set(rivals.map(lineageOf))

@@ -49,7 +49,10 @@ export function* equalCopies(history: StateHistory): Generator<StateFinding> {
   }
 }
 
-/** A copy that has just been opened has the earlier confirmed writes of its lineage, if any member still holds them. */
+/**
+ * A copy that has just been opened has the earlier confirmed writes of its lineage, if any member still holds them. If
+ * their holders have left or died, the group warns of the loss.
+ */
 export function* noStaleOpen(history: StateHistory): Generator<StateFinding> {
   for (const state of STATES) {
     for (const [entry, holdings] of withHoldings(history, state)) {
@@ -67,8 +70,30 @@ export function* noStaleOpen(history: StateHistory): Generator<StateFinding> {
         .find(write => !writes.includes(write) && history.isConfirmed(write) && isOwed(history.calls.get(write)!))
       if (missing !== undefined)
         yield { process, what: `opened the ${state} at ${Math.round(atMs)} ms without ${history.nameOf(missing)}` }
+      const unreported = [...history.calls.values()]
+        .filter(write => write.state === state && history.isConfirmed(write.call) && !writes.includes(write.call))
+        .find(write => isOwed(write) && !isLossKnown(history, write, entry))
+      if (missing === undefined && unreported !== undefined) {
+        const what = `opened the ${state} at ${Math.round(atMs)} ms without ${history.nameOf(unreported.call)}`
+        yield { process, what: `${what}, and nobody warned of the loss` }
+      }
     }
   }
+}
+
+/**
+ * Whether a member has warned of a loss of the state since that write, or had no need to: an application has closed the
+ * state, or a member of an older release has run, which forgets a state with its last holder.
+ */
+function isLossKnown(history: StateHistory, write: StateCall, opened: StateRecord<'copy'>): boolean {
+  const isBetween = ({ atMs }: StateRecord): boolean => atMs >= write.atMs && atMs <= opened.atMs
+  const isReport = ({ code, text }: StateRecord<'warning'>): boolean =>
+    code === 'TUTTI_STATE_LOST' && text.includes(`state ${opened.state} `)
+  return (
+    history.all('warning').filter(isBetween).some(isReport) ||
+    history.all('close').some(close => close.state === opened.state && isBetween(close)) ||
+    history.all('start').some(({ role, process }) => role === 'old release' && history.stopMs(process) > write.atMs)
+  )
 }
 
 /** Whether a process had left the group before a call of another one. Its own `leave` may return much later. */
