@@ -59,8 +59,8 @@ export const mapMutants = [
   {
     name: 'maps: declines a conditional delete by a stale copy',
     file: 'src/recipes/map.ts',
-    find: 'let isSynced = false',
-    replace: 'let isSynced = true',
+    find: 'if (isSynced) return true',
+    replace: 'return true',
     tests: ['test/recipes/map-calls.test.ts'],
   },
   {

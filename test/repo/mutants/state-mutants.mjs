@@ -101,8 +101,8 @@ export const stateMutants = [
   {
     name: 'replicas: lets a joiner vote without the directory',
     file: 'src/services/replica/directory-locator.ts',
-    find: 'this.#last.known.length) === 0',
-    replace: 'this.#last.known.length) >= 0',
+    find: 'tombstones.length === 0',
+    replace: 'tombstones.length >= 0',
     tests: ['test/services/state-directory.test.ts'],
   },
   {
