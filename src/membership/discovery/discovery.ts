@@ -42,6 +42,8 @@ const CROWD = 32
 const LINEAGE_BYTES = 8
 /** What an endpoint adds to a frame besides the text of its address: two tags, a length and the port. */
 const ENDPOINT_FIELDS_BYTES = 6
+const RESTARTING =
+  'enough logs are there, and the group is restarting from them: if this lasts, check whether their disks are slow, and whether each member receives the others'
 
 export interface Invitation {
   readonly lineage: string
@@ -299,6 +301,7 @@ export class Discovery {
     const members = this.#groupRestart?.missing(nowMs) ?? (returned.length > 0 ? missing(returned) : [])
     // A group that has answered earlier may have stopped since.
     const isAlone = !this.#signs.group || nowMs - this.#groupAtMs >= GROUP_MS
+    if (isAlone && this.#groupRestart?.hasQuorum(nowMs)) return { reason: 'view-change', members: [], remedy: RESTARTING }
     if (members.length > 0 && isAlone) return { reason: 'no-quorum', members }
     const obstacle = obstacleOf(this.#signs, this.#fromMs, this.#deafUntilMs, nowMs)
     return obstacle.reason === 'answers' && isAlone ? { reason: 'search', members: [] } : obstacle

@@ -8,6 +8,7 @@ import { encodeProfile, type Profile } from '../../wire/profile.js'
 import { holdsSeat } from '../../wire/seats.js'
 import { type AgreedView, compareViews, decodeView, encodeView, identityOf, type Peer } from '../../wire/view-codec.js'
 import type { Tokens } from '../leases/tokens.js'
+import { FounderChoice } from './founder-choice.js'
 import { best, foundingView, highestBallot, isEnough, missing, newest, type Returned } from './restart-rules.js'
 import { FRESH_MS, ReturnedLogs, returnedOf } from './returned-logs.js'
 import { RESTART_RANKS } from './seating.js'
@@ -21,8 +22,11 @@ const SEATS_GATHER_MS = 30
 const SEATS_REST_MS = 700
 /** How soon this member answers a seat that has just returned. */
 const ANSWER_MS = 5
-/** How long a ballot may take. */
-const BALLOT_MS = 1_500
+/** How long a ballot may take. It waits for four syncs in a row, so the time doubles whenever it was too short. */
+const BALLOT_MS_MIN = 1_500
+const BALLOT_MS_MAX = 24_000
+/** How long the best log may take to begin a ballot. It may first rest, and then wait for the others. */
+const TURN_MS = FRESH_MS + GATHER_MS + 500
 /**
  * Rounds of others may be ahead of this member's log by this number, and by one more each ROUND_MS. So forged ballots
  * cannot use them up.
@@ -84,10 +88,12 @@ export class GroupRestart {
   deadlineMs: number
   readonly #options: RevivalOptions
   readonly #heard = new ReturnedLogs()
+  readonly #founder = new FounderChoice(TURN_MS)
   /** The highest plausible round at the time 0. */
   readonly #roundBase: number
   #gatheredAtMs = Number.POSITIVE_INFINITY
   #ballot: Ballot = 0
+  #ballotMs = BALLOT_MS_MIN
   #ballotUntilMs = 0
   readonly #promises = new Map<string, Returned>()
   readonly #votes = new Set<string>()
@@ -101,6 +107,7 @@ export class GroupRestart {
    * ballot.
    */
   #granted: { readonly ballot: Ballot; readonly to: string } | null = null
+  #lastAnswer: { readonly ballot: Ballot; readonly step: tutti.Revive.Step; isStored: boolean } | undefined
   #vote: Vote<AgreedView> | null
 
   constructor(options: RevivalOptions, nowMs: number) {
@@ -114,6 +121,11 @@ export class GroupRestart {
   /** Names of the members or seats that are missing. */
   missing(nowMs: number): string[] {
     return missing(this.#present(nowMs))
+  }
+
+  /** Whether enough logs are there for a restart. */
+  hasQuorum(nowMs: number): boolean {
+    return isEnough(this.#present(nowMs))
   }
 
   /** A group is alive, so this member can join it. @param canDecide  its beacon says that it has a quorum */
@@ -148,6 +160,7 @@ export class GroupRestart {
     // It may complete the majority, and has yet to hear of this member.
     if (isNew && holdsSeat(this.#self.view, sender)) this.deadlineMs = Math.min(this.deadlineMs, nowMs + ANSWER_MS)
     const { Step } = tutti.Revive
+    if ((message.step ?? Step.STANDING) !== Step.STANDING) this.#founder.acted(sender.incarnation)
     if (message.step === Step.PREPARE) this.#prepare(ballot, sender, from)
     else if (message.step === Step.ACCEPT) this.#accept(ballot, sender, proposed, from)
     else if (ballot !== this.#ballot) return
@@ -190,12 +203,19 @@ export class GroupRestart {
       if (founded !== null) return founded
       if (nowMs < this.#ballotUntilMs) return null
       this.#ballot = 0
+      this.#ballotMs = Math.min(2 * this.#ballotMs, BALLOT_MS_MAX)
     }
     const present = this.#present(nowMs)
-    if (nowMs < this.#restUntilMs || !isEnough(present) || best(present) !== present[0]) {
-      if (!isEnough(present)) this.#gatheredAtMs = Number.POSITIVE_INFINITY
+    const hasQuorum = isEnough(present)
+    if (!hasQuorum) {
+      this.#gatheredAtMs = Number.POSITIVE_INFINITY
+      this.#ballotMs = BALLOT_MS_MIN
+    }
+    if (!hasQuorum || nowMs < this.#restUntilMs) {
+      this.#founder.reset()
       return null
     }
+    if (this.#founder.among(present, nowMs) !== present[0]) return null
     this.#gatheredAtMs = Math.min(this.#gatheredAtMs, nowMs)
     const isComplete = this.missing(nowMs).length === 0
     const gatherMs = newest(present).seats === undefined ? GATHER_MS : SEATS_GATHER_MS
@@ -214,7 +234,7 @@ export class GroupRestart {
     const ballot = ballotOf(round, rank)
     this.#granted = null
     this.#ballot = ballot
-    this.#ballotUntilMs = nowMs + BALLOT_MS
+    this.#ballotUntilMs = nowMs + this.#ballotMs
     this.#next = null
     this.#promises.clear()
     this.#votes.clear()
@@ -255,13 +275,27 @@ export class GroupRestart {
     if (ballot <= highestBallot(self) && !isRepeated) return
     this.#granted = { ballot, to: incarnation }
     this.#ballot = 0
-    this.#persistVote(ballot, this.#vote, () => this.#answer(from, tutti.Revive.Step.PROMISE, ballot))
+    this.#storeAndAnswer(from, tutti.Revive.Step.PROMISE, ballot, this.#vote)
   }
 
   #accept(ballot: Ballot, { incarnation }: Returned, next: AgreedView | undefined, from: Endpoint): void {
     const granted = this.#granted
     if (next === undefined || granted?.ballot !== ballot || granted.to !== incarnation) return
-    this.#persistVote(ballot, { ballot, value: next }, () => this.#answer(from, tutti.Revive.Step.ACCEPTED, ballot))
+    this.#storeAndAnswer(from, tutti.Revive.Step.ACCEPTED, ballot, { ballot, value: next })
+  }
+
+  /** Answers once the promise or the vote is on disk. A slow disk would fall behind if each repetition were stored. */
+  #storeAndAnswer(to: Endpoint, step: tutti.Revive.Step, ballot: Ballot, vote: Vote<AgreedView> | null): void {
+    if (this.#lastAnswer?.ballot === ballot && this.#lastAnswer.step === step) {
+      if (this.#lastAnswer.isStored) this.#answer(to, step, ballot)
+      return
+    }
+    const answer = { ballot, step, isStored: false }
+    this.#lastAnswer = answer
+    this.#persistVote(ballot, vote, () => {
+      answer.isStored = true
+      this.#answer(to, step, ballot)
+    })
   }
 
   #answer(to: Endpoint, step: tutti.Revive.Step, ballot: Ballot): void {

@@ -17,4 +17,18 @@ export const restartMutants = [
   ),
   mutant('a re-form counts without a write', 'wire/reforms.ts', ' && writeIndex > reformedAt', '', 'recovery/reforms'),
   mutant('a re-form counts without its voters', 'wire/reforms.ts', ' && !lacksVoters(view)', '', 'recovery/reforms'),
+  mutant(
+    'a deaf log keeps its turn',
+    'membership/quorum/founder-choice.ts',
+    'nowMs >= this.#turn.untilMs',
+    'nowMs < 0',
+    'recovery/slow-restarts',
+  ),
+  mutant(
+    'a ballot never gets more time',
+    'membership/quorum/group-restart.ts',
+    '2 * this.#ballotMs',
+    'this.#ballotMs',
+    'recovery/slow-restarts',
+  ),
 ]

@@ -1,0 +1,41 @@
+import { best, isEnough, type Returned } from './restart-rules.js'
+
+/**
+ * Chooses the log that begins the ballot of a restart: the best one, unless it lets its turn pass. It may be able to
+ * send but not to receive, and the others then restart as if it were down.
+ *
+ * Safety does not depend on this choice, because a founder must have the best log among a quorum of promises.
+ */
+export class FounderChoice {
+  readonly #turnMs: number
+  /** Incarnations that have let their turn pass. */
+  readonly #passedOver = new Set<string>()
+  #turn: { readonly incarnation: string; readonly untilMs: number } | undefined
+
+  constructor(turnMs: number) {
+    this.#turnMs = turnMs
+  }
+
+  /** No restart is possible for now, so nobody is late. */
+  reset(): void {
+    this.#passedOver.clear()
+    this.#turn = undefined
+  }
+
+  /** That member has sent a step of a ballot, so it receives the others. */
+  acted(incarnation: string): void {
+    this.#passedOver.delete(incarnation)
+    if (this.#turn?.incarnation === incarnation) this.#turn = undefined
+  }
+
+  /** @param present  a quorum, beginning with this member */
+  among(present: readonly Returned[], nowMs: number): Returned {
+    const others = present.filter(({ incarnation }) => !this.#passedOver.has(incarnation))
+    const chosen = best(isEnough(others) ? others : present)
+    const { incarnation } = chosen
+    if (chosen === present[0]) this.#turn = undefined
+    else if (this.#turn?.incarnation !== incarnation) this.#turn = { incarnation, untilMs: nowMs + this.#turnMs }
+    else if (nowMs >= this.#turn.untilMs) this.#passedOver.add(incarnation)
+    return chosen
+  }
+}

@@ -1,0 +1,48 @@
+import type { Waiting } from 'tutti'
+import { describe, expect, test } from 'vitest'
+import { namesIn, SeatedWorld } from './seated-world.js'
+import { World } from './world.js'
+
+const NAMES = ['a', 'b', 'c']
+
+describe.each(['with', 'without'])('a restart %s seats', kind => {
+  /** All three have confirmed a message, and only the log of a has a later one. */
+  async function afterPowerCut(): Promise<World> {
+    const world = kind === 'with' ? new SeatedWorld() : new World()
+    const [a] = await (world instanceof SeatedWorld ? world.found() : world.startThree())
+    await world.confirm(a, 'confirmed')
+    await world.run(100)
+    await world.until(a.group.send('unconfirmed'))
+    await world.run(100)
+    world.crash('a')
+    world.cutPower('b', 'c')
+    return world
+  }
+
+  test('passes over the best log if that receives nothing', async () => {
+    const world = await afterPowerCut()
+    const repairs = ['b', 'c'].map(name => world.cut(name, 'a'))
+    const fromMs = world.nowMs
+    const deaf = world.start('a')
+    const [b, c] = await world.restart('b', 'c')
+    await world.confirm(b, 'next')
+    expect(world.nowMs - fromMs).toBeLessThan(6_000)
+    expect([namesIn(b), c.texts[0], c.texts.at(-1)]).toEqual([['b', 'c'], 'confirmed', 'next'])
+    for (const repair of repairs) repair()
+    const a = await deaf
+    await world.run(100)
+    expect(a.texts).toEqual(b.texts)
+  })
+
+  test('succeeds if each call of the disks takes half a second', async () => {
+    const world = await afterPowerCut()
+    for (const name of NAMES) world.disk(name, 'log').delayMs = 500
+    const remedies: string[] = []
+    const waiting = ({ remedy }: Waiting) => remedies.push(remedy)
+    const members = await world.until(Promise.all(NAMES.map(name => world.start(name, { waiting }))), 45_000)
+    await world.until(members[1].group.send('next', { durable: true }), 30_000)
+    await world.runUntil(() => members[1].texts.length === 3)
+    expect(remedies.join()).toContain('disks are slow')
+    expect(members[1].texts).toEqual(['confirmed', 'unconfirmed', 'next'])
+  })
+})
