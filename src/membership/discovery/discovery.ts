@@ -8,7 +8,7 @@ import { VERSION } from '../../wire/header.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import type { MembershipEffects, MembershipOptions } from '../effects.js'
 import { GroupRestart, originIn } from '../quorum/group-restart.js'
-import { missing } from '../quorum/restart-rules.js'
+import { isBlank, missing } from '../quorum/restart-rules.js'
 import { ReturnedLogs, returnedOf } from '../quorum/returned-logs.js'
 import { joinRequest } from './admission.js'
 import { type JoinBlocker, obstacleOf, type Signs } from './join-blockers.js'
@@ -122,7 +122,7 @@ export class Discovery {
     const { self, memory, random, decisions, profile } = options
     // A joiner whose `join` has not resolved has nothing of its group, which may have ended since.
     const mayStartOver = !decisions.wasEnrolled && !decisions.lastMembers.some(({ hasLog }) => hasLog) && !isDeaf
-    const hasHistory = memory?.last !== undefined
+    const hasHistory = memory?.last !== undefined && !this.hasBlankLog
     // Any other excluded member founds no group (C7): its lineage continues. A lineage that was given up is over.
     const foundAfterMs = {
       new: hasHistory ? Number.POSITIVE_INFINITY : LISTEN_MS,
@@ -130,7 +130,8 @@ export class Discovery {
       excluded: mayStartOver && !hasHistory ? GIVEN_UP_MS : Number.POSITIVE_INFINITY,
     }
     this.#foundAtMs = profile.role === undefined ? fromMs + foundAfterMs[past] : Number.POSITIVE_INFINITY
-    if (!hasHistory) return
+    // A blank log takes part in restarts too: it keeps its promises, and a later view may need it for a quorum.
+    if (memory?.last === undefined) return
     const send = (to: Endpoint | null, body: ControlBody) => this.#send(to, body)
     const persistVote: MembershipEffects['persistVote'] = (...args) => effects.persistVote(...args)
     this.#groupRestart = new GroupRestart(
@@ -141,15 +142,23 @@ export class Discovery {
     if (past === 'given up') this.#groupRestart.groupReceived(nowMs)
   }
 
+  /** Whether this member's log has views, but counts as empty. */
+  get hasBlankLog(): boolean {
+    const { memory } = this.#options
+    return memory?.last !== undefined && isBlank({ view: memory.last.view, index: memory.index, vote: memory.vote })
+  }
+
   get deadlineMs(): number {
     return Math.min(this.#deadlineMs, this.#groupRestart?.deadlineMs ?? Number.POSITIVE_INFINITY)
   }
 
   /** A member of a logged group has restarted, and finds no quorum. */
   returned(revive: tutti.Revive.$Properties, from: Endpoint, nowMs: number): void {
-    this.#defer(nowMs)
-    const returned = this.#groupRestart === undefined ? returnedOf(revive, from) : undefined
-    if (returned !== undefined) this.#returned.add(returned, nowMs)
+    const returned = returnedOf(revive, from)
+    if (returned === undefined || !isBlank(returned)) {
+      this.#defer(nowMs)
+      if (returned !== undefined && this.#groupRestart === undefined) this.#returned.add(returned, nowMs)
+    }
     if (!this.#options.disk.isHung) this.#groupRestart?.received(revive, from, nowMs)
   }
 

@@ -157,7 +157,10 @@ export class QuorumLoss {
   }
 
   joinerReceived({ name, hasLog }: Peer, join: tutti.Join.$Properties, from: Endpoint, nowMs: number): void {
-    const { seats, origin } = this.#situation.view
+    const { view, streams, hasQuorum } = this.#situation
+    const { seats, origin } = view
+    // A first start has lost its quorum, perhaps with the disks. This view would keep the next one from beginning.
+    if (view.logged && view.expect > 0 && streams.index === 0 && !hasQuorum()) this.hasRestartedPeers = true
     if (seats === undefined && join.origin && toHex(join.origin) === origin) this.#unseatedUntilMs = nowMs + PRESENT_MS
     if (!this.#isStranded || hasLog || decodeProfile(join.profile).role === 'non-voter') return
     this.#counted.add(from, { size: 1, isOutsider: true, name }, nowMs)

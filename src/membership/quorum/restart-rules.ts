@@ -35,6 +35,13 @@ interface Promises {
 export const highestBallot = ({ promised, view, vote }: Promises): Ballot =>
   Math.max(promised, view?.era ?? 0, vote?.value.era ?? 0)
 
+/**
+ * Whether a log is left over from a first start that never had its members. No application has relied on it, and no
+ * established view has been decided with its vote.
+ */
+export const isBlank = ({ view, index, vote }: Pick<Returned, 'view' | 'index' | 'vote'>): boolean =>
+  view.expect > 0 && index === 0 && vote?.value.expect !== 0
+
 const has = (present: readonly Returned[], incarnation: string): boolean =>
   present.some(({ lives }) => lives.includes(incarnation))
 

@@ -31,4 +31,18 @@ export const restartMutants = [
     'this.#ballotMs',
     'recovery/slow-restarts',
   ),
+  mutant(
+    'a blank log founds a group of its old origin',
+    'membership/membership.ts',
+    '{ ...view, origin: view.lineage }',
+    'view',
+    'recovery/first-starts',
+  ),
+  mutant(
+    'a log that has voted for an established view is blank',
+    'membership/quorum/restart-rules.ts',
+    ' && vote?.value.expect !== 0',
+    '',
+    'recovery/first-starts',
+  ),
 ]
