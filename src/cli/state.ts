@@ -16,7 +16,7 @@ import { addNetworkOptions, type NetworkFlags, networkOptionsOf, positiveNumber 
 import { memberTable } from './operator/member-table.js'
 import { withOperator } from './operator/open.js'
 import { hasQuorum, silentIn } from './operator/reports.js'
-import { type SeatInfo, seatsIn, seatTable, withoutSeats } from './operator/seats.js'
+import { requireSeats, type SeatInfo, seatsIn, seatTable } from './operator/seats.js'
 import { checkRetainedFlags, type RetainedFlags, retainedLines } from './retained.js'
 import { shardLines, shardsIn } from './shard-lines.js'
 import { print, printable } from './terminal.js'
@@ -143,8 +143,7 @@ function surveyed(name: string, flags: NetworkFlags, signal: AbortSignal): Promi
 async function showSeats(name: string, map: string | undefined, flags: StateFlags): Promise<void> {
   if (map !== undefined) throw new TuttiError('ERR_TUTTI_OPTION', 'pass either a map to print, or --seats')
   const reports = await withOperator(name, flags, operator => operator.find(all => all.some(hasQuorum)))
-  const seats = seatsIn(reports)
-  if (seats.length === 0) throw withoutSeats(name)
+  const seats = requireSeats(name, reports)
   endWithReader()
   print(flags.json ? [toJson({ hasQuorum: reports.some(hasQuorum), seats })] : seatTable(seats))
 }

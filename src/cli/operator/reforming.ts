@@ -1,6 +1,6 @@
 import { type MemberReport, type Standing, TuttiError } from 'tutti'
 import type { Operator } from './operator.js'
-import { hasQuorum, silentIn } from './reports.js'
+import { checkOneGroup, hasQuorum, silentIn } from './reports.js'
 
 type Survivor = MemberReport & { readonly standing: { readonly history: NonNullable<Standing['history']> } }
 
@@ -36,7 +36,8 @@ export async function planReform(operator: Operator, from?: string): Promise<Ref
   const { group } = operator
   const reports = await operator.find(reports => reports.some(hasQuorum))
   const running = reports.filter(hasQuorum)
-  if (running.length > 0) throw stillRunning(group, running[0].name)
+  checkOneGroup(group, reports)
+  if (running.length > 0) throw stillRunning(group, running[0])
   const survivors = reports.filter((report): report is Survivor => report.standing?.history != null).sort(byMerit)
   const older = reports.filter(({ standing, voter }) => standing === null && voter !== false)
   const candidates = from === undefined ? survivors : survivors.filter(({ name }) => name === from)
@@ -58,7 +59,7 @@ export async function planReform(operator: Operator, from?: string): Promise<Ref
  */
 export async function reformGroup(operator: Operator, { founder, reports }: ReformPlan): Promise<ReformedGroup> {
   const outcome = await operator.instruct(founder, { action: 'reform' })
-  if (outcome === 'has quorum') throw stillRunning(operator.group, founder.name)
+  if (outcome === 'has quorum') throw stillRunning(operator.group, founder)
   if (outcome !== undefined && outcome !== 'done') throw changed(operator.group)
   const insideOf = (now: readonly MemberReport[]): string[] => {
     const lineage = now.find(({ incarnation }) => incarnation === founder.incarnation)?.place?.lineage
@@ -101,8 +102,14 @@ function byMerit(a: Survivor, b: Survivor): number {
   )
 }
 
-const stillRunning = (group: string, name: string): TuttiError =>
-  new TuttiError('ERR_TUTTI_QUORUM', `${name} has a quorum, so ${group} continues by itself and needs no re-forming`)
+function stillRunning(group: string, { name, place, standing, seats }: MemberReport): TuttiError {
+  // After a restore or a re-form, it may confirm no write until more servers have joined.
+  const isFounder = standing?.history?.isLogged && seats === undefined && place?.size === 1
+  const message = isFounder
+    ? `${name} runs ${group} alone, so it needs no re-forming: if it waits for more servers, start them with empty directories`
+    : `${name} has a quorum, so ${group} continues by itself and needs no re-forming`
+  return new TuttiError('ERR_TUTTI_QUORUM', message)
+}
 
 const changed = (group: string): TuttiError =>
   new TuttiError('ERR_TUTTI_ABORTED', `${group} has changed meanwhile, and was not re-formed: run the command again`)

@@ -1,8 +1,22 @@
-import type { MemberReport } from 'tutti'
+import { type MemberReport, TuttiError } from 'tutti'
 
 /** Whether the member is part of a group that continues by itself. An older release says only why it cannot send. */
 export const hasQuorum = ({ standing, place, waiting }: MemberReport): boolean =>
   standing?.hasQuorum ?? (place !== null && waiting?.reason !== 'no-quorum')
+
+/**
+ * @throws TuttiError if the members run several groups with logs. Whichever has a quorum, it is not the group that the
+ *   operator means
+ */
+export function checkOneGroup(group: string, reports: readonly MemberReport[]): void {
+  const logged = reports.filter(report => hasQuorum(report) && report.standing?.history?.isLogged)
+  const other = logged.find(({ place }) => place?.lineage !== logged[0].place?.lineage)
+  if (other === undefined) return
+  const problem = `${logged[0].name} and ${other.name} run separate groups named ${group}, as after a restore on both`
+  const remedy =
+    'keep one, stop the members of the other, run `tutti log DIR --adopt` for their logs, and start them again'
+  throw new TuttiError('ERR_TUTTI_LINEAGE', `${problem}: ${remedy}`)
+}
 
 /** Names of the members of the view, as far as the report has room for them. */
 export const viewOf = ({ name, place }: MemberReport): string[] => (place === null ? [] : [name, ...place.next])

@@ -2,7 +2,7 @@ import { type MemberReport, type ReportedSeat, TuttiError } from 'tutti'
 import { table } from '../columns.js'
 import type { Operator } from './operator.js'
 import { removeMember } from './removal.js'
-import { hasQuorum } from './reports.js'
+import { checkOneGroup, hasQuorum } from './reports.js'
 
 export interface SeatInfo extends Pick<ReportedSeat, 'id' | 'name' | 'isFormer'> {
   /** 'receiving' means that its member is receiving the log, and 'waiting' that it has no view with a quorum. */
@@ -45,7 +45,7 @@ export async function removeSeat(operator: Operator, which: string, timeoutMs: n
   const { group } = operator
   const isOver = operator.deadline(timeoutMs)
   let reports = await operator.find(reports => coordinatorIn(reports) !== undefined)
-  const seat = seatNamed(seatsIn(reports), which, group)
+  const seat = seatNamed(requireSeats(group, reports), which, group)
   if (!reports.some(hasQuorum)) {
     const remedy = `start the missing members, or run \`tutti reform ${group}\``
     throw new TuttiError('ERR_TUTTI_QUORUM', `${group} has no quorum that could remove a seat: ${remedy}`)
@@ -75,7 +75,6 @@ const coordinatorIn = (reports: readonly MemberReport[]): MemberReport | undefin
   reports.find(report => hasQuorum(report) && report.place?.rank === 0)
 
 function seatNamed(seats: readonly SeatInfo[], which: string, group: string): SeatInfo {
-  if (seats.length === 0) throw withoutSeats(group)
   const found = seats.filter(({ id, name }) => id === which || name === which)
   if (found.length === 1) return found[0]
   const problem =
@@ -83,5 +82,13 @@ function seatNamed(seats: readonly SeatInfo[], which: string, group: string): Se
   throw new TuttiError('ERR_TUTTI_NOT_MEMBER', `${problem}: pass an id from \`tutti state ${group} --seats\``)
 }
 
-export const withoutSeats = (group: string): TuttiError =>
-  new TuttiError('ERR_TUTTI_OPTION', `${group} has no seats: they need logs and the option \`servers\``)
+/** Like `seatsIn`. @throws TuttiError if the group has no seats */
+export function requireSeats(group: string, reports: readonly MemberReport[]): SeatInfo[] {
+  const seats = seatsIn(reports)
+  if (seats.length > 0) return seats
+  checkOneGroup(group, reports)
+  const problem = reports.some(({ standing }) => standing?.history?.isLogged)
+    ? 'has logs, but no seats: they need the option `servers`, and a majority of that many servers in the group'
+    : 'has no seats: they need logs, the option `servers`, and all those servers at the first start'
+  throw new TuttiError('ERR_TUTTI_OPTION', `${group} ${problem}`)
+}

@@ -310,7 +310,8 @@ export class Discovery {
     const members = this.#groupRestart?.missing(nowMs) ?? (returned.length > 0 ? missing(returned) : [])
     // A group that has answered earlier may have stopped since.
     const isAlone = !this.#signs.group || nowMs - this.#groupAtMs >= GROUP_MS
-    if (isAlone && this.#groupRestart?.hasQuorum(nowMs)) return { reason: 'view-change', members: [], remedy: RESTARTING }
+    if (isAlone && this.#groupRestart?.hasQuorum(nowMs))
+      return { reason: 'view-change', members: [], remedy: RESTARTING }
     if (members.length > 0 && isAlone) return { reason: 'no-quorum', members }
     const obstacle = obstacleOf(this.#signs, this.#fromMs, this.#deafUntilMs, nowMs)
     return obstacle.reason === 'answers' && isAlone ? { reason: 'search', members: [] } : obstacle

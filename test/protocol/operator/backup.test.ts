@@ -4,6 +4,8 @@ import type { Group, JoinOptions } from 'tutti'
 import { lock } from 'tutti/lock'
 import { expect, test } from 'vitest'
 import { backupSources } from '../../../src/cli/operator/backup-sources.js'
+import { planReform } from '../../../src/cli/operator/reforming.js'
+import { requireSeats } from '../../../src/cli/operator/seats.js'
 import { openBackup, verifyBackup } from '../../../src/log/backup/reader.js'
 import { restore } from '../../../src/log/backup/restore.js'
 import { checkRestoreOptions, type RestoreOptions } from '../../../src/runtime/restore-options.js'
@@ -30,7 +32,7 @@ async function restoreAt(world: OperatedWorld, host: string, bytes: Buffer, opti
   const backup = await openBackup(Readable.from([bytes]), 'file')
   const { group, terms } = checkRestoreOptions(options, backup.summary.group, backup.view)
   const log = await world.until(world.disk(host, 'log').open({ group, salt: 7, sync: 'never' }))
-  const random = new SeededRandom(world.seed + 99)
+  const random = new SeededRandom(world.seed + 99 + host.charCodeAt(0))
   await world.until(restore(backup, log, { random: () => random.next(), timeOfDayMs: 0, terms }))
 }
 
@@ -72,6 +74,29 @@ test.runIf(FULL).each<[string, JoinOptions, number]>([
     }
     expect(member.errors).toEqual([])
   }
+})
+
+test('the commands tell a restore on one server from a restore on two', async () => {
+  const world = new OperatedWorld()
+  const [a] = await world.startAll('a')
+  await world.confirm(a, 'one')
+  const bytes = await takeBackup(world, 'a')
+  world.cutPower('a')
+  const operator = await world.operator()
+  async function expectBoth(reform: RegExp, seats: RegExp): Promise<void> {
+    await expect(world.until(planReform(operator))).rejects.toThrow(reform)
+    const reports = await world.until(operator.find())
+    expect(() => requireSeats('orders', reports)).toThrow(seats)
+  }
+  async function restoreAndStart(host: string): Promise<void> {
+    await restoreAt(world, host, bytes, { servers: 3 })
+    world.start(host, { servers: 3 }).catch(() => {})
+    await world.run(1_000)
+  }
+  await restoreAndStart('x')
+  await expectBoth(/x runs orders alone.*empty directories/, /has logs, but no seats/)
+  await restoreAndStart('y')
+  await expectBoth(/x and y run separate groups.*--adopt/, /x and y run separate groups/)
 })
 
 test('a custom state survives that the source has never opened', async () => {
