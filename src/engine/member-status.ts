@@ -165,8 +165,8 @@ export class MemberStatus {
   /** Until when this member keeps its locks without a lease. */
   #locksEndMs(nowMs: number): number {
     if (!this.#hadLocks || !this.#receivesQuorum(nowMs)) return Number.NEGATIVE_INFINITY
-    const { leadership, view } = this.#membership.watch!
+    const { leadership, failureTimeoutMsMin } = this.#membership.watch!
     const leaseEndMs = leadership.leaseEndMs(nowMs)
-    return leaseEndMs + stallCreditMs(leaseEndMs, this.#membership.pauses, view.failureTimeoutMs)
+    return leaseEndMs + stallCreditMs(leaseEndMs, this.#membership.pauses, failureTimeoutMsMin)
   }
 }

@@ -1,4 +1,5 @@
 import type { CheckedOptions } from '../runtime/options.js'
+import { hasFeature, TIMEOUT_CHANGES } from '../wire/features.js'
 import type { AgreedView } from '../wire/view-codec.js'
 
 /**
@@ -52,17 +53,26 @@ const asWritten = ({ failureTimeoutMs, continues, slowMs, messageBytesMax }: Gro
 
 /** Names the group-wide options that this member has set to other values than its group's. */
 export function ignoredOptions(
-  { explicit, rules, messageBytesMax }: CheckedOptions,
+  { explicit, rules, messageBytesMax, voter }: CheckedOptions,
   view: AgreedView,
 ): string | undefined {
   const own = asWritten({ ...rules, messageBytesMax })
   const agreed = asWritten(view)
-  const ignored = explicit
-    .filter(option => own[option] !== agreed[option])
+  const differing = explicit.filter(option => own[option] !== agreed[option])
+  const ignored = differing
+    .filter(option => option !== 'failureTimeoutMs')
     .map(option => `${option}: ${own[option]} has no effect, because the group was founded with ${agreed[option]}`)
-  if (ignored.length === 0) return undefined
+  const timeout = differing.includes('failureTimeoutMs') ? [ignoredTimeout(own.failureTimeoutMs, voter, view)] : []
+  if (ignored.length === 0) return timeout[0]
   const remedy = view.logged
     ? 'found a new group with `tutti backup` and `tutti restore`, because the logs keep the old value'
     : 'stop all members, including witnesses and pipes, and start one with the new value first'
-  return `${ignored.join('; ')}. To change that, ${remedy}`
+  return [`${ignored.join('; ')}. To change that, ${remedy}`, ...timeout].join('. ')
+}
+
+function ignoredTimeout(ownMs: number, isVoter: boolean, view: AgreedView): string {
+  const fact = `failureTimeoutMs: ${ownMs} has no effect, and the group uses ${view.failureTimeoutMs}`
+  if (!isVoter) return `${fact}, because a member with voter: false has no say in it`
+  if (!hasFeature(view, TIMEOUT_CHANGES)) return `${fact}, until all members run a release that can change it`
+  return `${fact}, until the members that state this higher value have left or restarted with a lower one`
 }

@@ -125,7 +125,7 @@ export interface JoinOptions {
   voter?: boolean | undefined
   /**
    * Shortest silence after which the others suspect a member, in milliseconds: 400 to 60,000, default 600. Raise it if
-   * event loops stall for longer. The founder's value applies to the whole group.
+   * event loops stall for longer. The highest value that a member states applies to the whole group.
    */
   failureTimeoutMs?: number | undefined
   /**

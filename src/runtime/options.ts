@@ -222,6 +222,8 @@ export function engineConfigOf(
       quorumMin: options.quorumMin,
       votersMax: options.votersMax,
       servers: options.servers,
+      failureTimeoutMs:
+        options.voter && options.explicit.includes('failureTimeoutMs') ? options.rules.failureTimeoutMs : undefined,
       expect: roleOf(options) === undefined ? options.expect : undefined,
       meta: options.meta,
     },

@@ -55,6 +55,9 @@ export const PRESENCE = 1 << 16
  */
 export const MAP_ENTRIES = 1 << 15
 
+/** A view takes the highest `failureTimeoutMs` that its members state. */
+export const TIMEOUT_CHANGES = 1 << 17
+
 /** Logged views count their re-forms, which decide merges (reforms.ts). */
 export const REFORMS = 1 << 19
 
@@ -73,6 +76,7 @@ export const FEATURES =
   TOPICS |
   STREAMS |
   PRESENCE |
+  TIMEOUT_CHANGES |
   REFORMS |
   MAP_ENTRIES
 

@@ -1,5 +1,12 @@
 import type { tutti } from './generated/control.js'
-import { isPacketSize, MEMBERS_MAX, SERVERS_MAX, VOTERS_MAX_MIN } from './limits.js'
+import {
+  FAILURE_TIMEOUT_MS_MAX,
+  FAILURE_TIMEOUT_MS_MIN,
+  isPacketSize,
+  MEMBERS_MAX,
+  SERVERS_MAX,
+  VOTERS_MAX_MIN,
+} from './limits.js'
 import type { MemberMeta } from './members.js'
 import { decodeMeta, encodeMeta } from './meta.js'
 import { decodeSeatId, encodeSeatId } from './seats.js'
@@ -23,10 +30,11 @@ export const decodeRole = (role: number | null | undefined): Role | undefined =>
 export interface Profile {
   readonly features: number
   readonly role?: Role | undefined
-  /** This and the next two are group-wide options. If one is undefined, the member accepts the group's value. */
+  /** This and the next three are group-wide options. If one is undefined, the member accepts the group's value. */
   readonly quorumMin?: number | undefined
   readonly votersMax?: number | undefined
   readonly servers?: number | undefined
+  readonly failureTimeoutMs?: number | undefined
   /** The random id of the member's log. */
   readonly seat?: string | undefined
   /** The highest era, or ballot of a restart, that its log knows. */
@@ -35,6 +43,8 @@ export interface Profile {
   readonly expect?: number | undefined
   /** Present if the member has parked more bytes than its limit; see `ParkedBytes`. */
   readonly isBacklogged?: true | undefined
+  /** Present if the member has asked to leave, and stays for a change of the seats. */
+  readonly isLeaving?: true | undefined
   /** The size of its packets, if that has changed since it began. */
   readonly packetBytes?: number | undefined
   /** The member's metadata. It is left out once the view has it. */
@@ -53,7 +63,9 @@ export function encodeProfile(profile: Profile): tutti.Profile.$Properties {
     expect,
     seat,
     promised,
+    failureTimeoutMs: profile.failureTimeoutMs,
     backlogged: isBacklogged,
+    leaving: profile.isLeaving,
     packetBytes: profile.packetBytes,
     meta: encodeMeta(profile.meta),
   }
@@ -71,11 +83,16 @@ export function decodeProfile(profile: tutti.Profile.$Properties | null | undefi
     seat: decodeSeatId(seat),
     promised: Number.isSafeInteger(promised) && promised! > 0 ? promised! : undefined,
     expect: expect || undefined,
+    failureTimeoutMs: decodeFailureTimeout(profile?.failureTimeoutMs),
     isBacklogged: backlogged || undefined,
+    isLeaving: profile?.leaving || undefined,
     packetBytes: isPacketSize(profile?.packetBytes) ? profile.packetBytes : undefined,
     meta: decodeMeta(profile?.meta),
   }
 }
+
+const decodeFailureTimeout = (ms: number | null | undefined): number | undefined =>
+  ms ? Math.max(FAILURE_TIMEOUT_MS_MIN, Math.min(ms, FAILURE_TIMEOUT_MS_MAX)) : undefined
 
 export const decodeServers = (servers: number | null | undefined): number | undefined =>
   Math.min(servers ?? 0, SERVERS_MAX) || undefined

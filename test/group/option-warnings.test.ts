@@ -18,7 +18,6 @@ async function warningsOf(group: string, options: JoinOptions = {}, founder: Joi
 }
 
 test.each<[JoinOptions, string]>([
-  [{ failureTimeoutMs: 5_000 }, 'failureTimeoutMs: 5000 .* 600'],
   [{ partition: 'continue' }, "partition: 'continue' .* 'majority'"],
   [{ slowMember: JSON.parse('{"afterMs":900,"then":"exclude"}') }, "slowMember: .*900.* 'wait'"],
   [{ limits: { messageBytesMax: 9_000 } }, 'limits.messageBytesMax: 9000 .* 16777216'],
@@ -26,6 +25,13 @@ test.each<[JoinOptions, string]>([
   expect(await warningsOf('shop', options)).toEqual([
     expect.stringMatching(`^TUTTI_OPTION_IGNORED ${text}.*stop all members`),
   ])
+})
+
+test('a joiner is told that a higher failureTimeoutMs applies, but not if that is its own', async () => {
+  expect(await warningsOf('shop', { failureTimeoutMs: 900 }, { failureTimeoutMs: 5_000 })).toEqual([
+    expect.stringMatching('^TUTTI_OPTION_IGNORED failureTimeoutMs: 900 .* 5000, until the members that state'),
+  ])
+  expect(await warningsOf('shop', { failureTimeoutMs: 5_000 }, { failureTimeoutMs: 900 })).toEqual([])
 })
 
 test("a joiner with the group's value, or without one, gets no warning", async () => {

@@ -1,4 +1,5 @@
-import { FOLLOWERS, hasFeature, PARKING, PRESENCE, SEATS, SHARED_STATE } from '../../wire/features.js'
+import { FOLLOWERS, hasFeature, PARKING, PRESENCE, SEATS, SHARED_STATE, TIMEOUT_CHANGES } from '../../wire/features.js'
+import { FAILURE_TIMEOUT_MS } from '../../wire/limits.js'
 import { withMeta } from '../../wire/meta.js'
 import type { Profile } from '../../wire/profile.js'
 import { Topology } from '../../wire/topology.js'
@@ -9,7 +10,10 @@ import type { Joiner } from '../discovery/invitations.js'
 export type Profiles = ReadonlyMap<string, Profile>
 
 /** The parts of a view that follow from the profiles of its members. */
-export type Terms = Pick<AgreedView, 'members' | 'features' | 'quorumMin' | 'votersMax' | 'servers' | 'expect'>
+export type Terms = Pick<
+  AgreedView,
+  'members' | 'features' | 'quorumMin' | 'votersMax' | 'servers' | 'expect' | 'failureTimeoutMs'
+>
 
 /**
  * The features of the view after `view`. Members that leave count too: 1. The last old member leaves. 2. b receives the
@@ -33,8 +37,12 @@ export function nextTerms(
 ): Terms {
   const features = nextFeatures(view, profiles, joining)
   const servers = nextServers(view, members, profiles, joining)
+  const stated = hasFeature({ features }, TIMEOUT_CHANGES)
+    ? highest('failureTimeoutMs', members, profiles, joining)
+    : undefined
+  const terms = { features, servers, failureTimeoutMs: stated ?? view.failureTimeoutMs }
   if (!hasFeature({ features }, SHARED_STATE))
-    return { members: members.map(peer => ({ ...peer, role: undefined })), features, servers, quorumMin: 1, expect: 0 }
+    return { ...terms, members: members.map(peer => ({ ...peer, role: undefined })), quorumMin: 1, expect: 0 }
   const quorumMin = highest('quorumMin', members, profiles, joining) ?? view.quorumMin
   // The lineage is established as soon as the application of one member can change a state in it. A founder may have
   // restarted from its log with a lower `expect`.
@@ -44,7 +52,7 @@ export function nextTerms(
   ]
   const expect = Math.max(quorumMin, Math.min(view.expect, ...expects))
   const isProvisional = view.expect > 0 && headcount({ members }) < expect
-  return { members, features, servers, quorumMin, expect: isProvisional ? expect : 0 }
+  return { ...terms, members, quorumMin, expect: isProvisional ? expect : 0 }
 }
 
 /** The stated number of voters in the view after `view`, which has `members`. */
@@ -83,7 +91,7 @@ export function isNextBacklogged(
 
 /** The highest value that a member or a joiner has announced; undefined: all accept the group's. */
 function highest(
-  term: 'quorumMin' | 'votersMax' | 'servers',
+  term: 'quorumMin' | 'votersMax' | 'servers' | 'failureTimeoutMs',
   members: readonly Peer[],
   profiles: Profiles,
   joining: readonly Joiner[],
@@ -114,6 +122,7 @@ export function soleTerms(member: Peer, profile: Profile, before?: AgreedView): 
     quorumMin: quorumMin ?? before?.quorumMin ?? 1,
     votersMax: votersMax ?? before?.votersMax,
     servers: servers ?? before?.servers,
+    failureTimeoutMs: profile.failureTimeoutMs ?? before?.failureTimeoutMs ?? FAILURE_TIMEOUT_MS,
     expect: before?.expect ?? 0,
   }
 }

@@ -5,12 +5,12 @@ import { MEMBERS_MAX, VIEW_META_BYTES_MAX } from '../../wire/limits.js'
 import { metaBytes, totalMetaBytes, withMeta } from '../../wire/meta.js'
 import type { Profile } from '../../wire/profile.js'
 import { type Reforms, reformsOf } from '../../wire/reforms.js'
-import { allSeats } from '../../wire/seats.js'
-import type { AgreedView, Peer, ViewDecision } from '../../wire/view-codec.js'
+import { allSeats, holdsSeat } from '../../wire/seats.js'
+import { type AgreedView, lacksSeats, type Peer, type ViewDecision } from '../../wire/view-codec.js'
 import type { Joiner } from '../discovery/invitations.js'
 import { weightOf } from '../discovery/precedence.js'
 import type { ClosableStreams, MembershipOptions } from '../effects.js'
-import { nextEra, nextSeating, votesBySeats } from '../quorum/seating.js'
+import { canTakeOver, nextEra, nextSeating, votesBySeats } from '../quorum/seating.js'
 import { isAbleToVote, spreadVotes } from '../quorum/voters.js'
 import { assignState } from '../state-holders.js'
 import {
@@ -38,6 +38,8 @@ export interface Knowledge extends Pick<MembershipOptions, 'mayVote' | 'hasChang
   readonly profiles: Profiles
   /** Ids of the absent seats that an operator has given up. */
   readonly givenUp?: ReadonlySet<string>
+  /** The members that want to leave, and take part in the decision. */
+  readonly leavers?: readonly Peer[]
   /** Index of the last message that it has delivered in total order. */
   readonly index: number
   /** No message was sent in the closing view, and none in total order before it. */
@@ -54,6 +56,8 @@ export interface Knowledge extends Pick<MembershipOptions, 'mayVote' | 'hasChang
  * voters of a view always come first, and `votersMax` limits their number. A member without the group's state, or
  * without a log in a group that keeps one, does not vote, and so stands behind those that do.
  *
+ * Leavers stay if they would take the majority of the seats along, and a change of the seats can prevent that.
+ *
  * @param staying  the members of `view` that neither leave nor are excluded, by seniority
  * @param last  the most senior member of `view`. It stays although it wants to leave, if the next view would have no
  *   voter, or if no other member has the group's log yet
@@ -66,12 +70,39 @@ export function nextView(
   joiners: readonly Joiner[],
   knowledge: Knowledge,
   tag: number,
-): Pick<ViewDecision, 'next' | 'merged'> {
-  const { received, profiles } = knowledge
+): Successor {
+  const without = successor(view, staying, last, joiners, { ...knowledge, leavers: [] }, tag)
+  const leavers = knowledge.leavers?.filter(peer => holdsSeat(view, peer)) ?? []
+  if (leavers.length === 0 || !lacksSeats(without.next)) return without
+  const others = without.next.members.filter(peer => !isAmong(leavers, peer))
+  if (!canTakeOver(without.next, others)) return without
+  const present = view.members.filter(peer => isAmong(staying, peer) || isAmong(leavers, peer))
+  const handover = successor(view, present, last, joiners, { ...knowledge, leavers }, tag)
+  return lacksSeats(handover.next) ? without : handover
+}
+
+interface Successor extends Pick<ViewDecision, 'merged'> {
+  readonly next: AgreedView
+}
+
+const isAmong = (peers: readonly Peer[], { incarnation }: Peer): boolean =>
+  peers.some(peer => peer.incarnation === incarnation)
+
+/** As `nextView`, but `staying` includes `knowledge.leavers`. They get no seat, and have no say in `servers`. */
+function successor(
+  view: AgreedView,
+  staying: readonly Peer[],
+  last: Peer,
+  joiners: readonly Joiner[],
+  knowledge: Knowledge,
+  tag: number,
+): Successor {
+  const { received, profiles, leavers = [] } = knowledge
+  const stays = (peer: Peer): boolean => !isAmong(leavers, peer)
   const others = [...staying, ...joiners.map(({ peer }) => peer)]
   const remaining = isLogLeaving(view, others, received) ? [last, ...staying] : staying
   const joining = admissible(view, remaining, joiners)
-  const servers = nextServers(view, remaining, profiles, joining)
+  const servers = nextServers(view, remaining.filter(stays), profiles, joining)
   const seatIn = (profile: Profile | undefined) => (view.logged && servers !== undefined ? profile?.seat : undefined)
   const features = nextFeatures(view, profiles, joining)
   const described = (peer: Peer, profile: Profile | undefined): Peer =>
@@ -89,7 +120,7 @@ export function nextView(
     received,
   )
   const isShared = hasFeature({ features }, SHARED_STATE)
-  const seating = nextSeating(view, entering, servers, knowledge.givenUp)
+  const seating = nextSeating(view, entering.filter(stays), servers, knowledge.givenUp, leavers)
   const isSeated = seating.seats !== undefined
   const limit = nextVotersMax(view, remaining, profiles, joining)
   const votersMax = limit && Math.max(limit, servers ?? 0, allSeats(seating).length)

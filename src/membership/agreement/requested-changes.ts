@@ -1,11 +1,12 @@
 import { hasFeature, PRESENCE, SHARED_STATE } from '../../wire/features.js'
 import type { Profile } from '../../wire/profile.js'
+import { holdsSeat, isSeatMajority } from '../../wire/seats.js'
 import { FIRST_SEQ, plus } from '../../wire/seqno.js'
 import { Topology } from '../../wire/topology.js'
 import { type AgreedView, lacksVoters, type Peer, type ViewDecision } from '../../wire/view-codec.js'
 import type { Joiner } from '../discovery/invitations.js'
 import type { MembershipOptions } from '../effects.js'
-import { wouldReseat } from '../quorum/seating.js'
+import { canTakeOver, isChangeOpen, wouldReseat } from '../quorum/seating.js'
 import { isAbleToVote, spreadVotes } from '../quorum/voters.js'
 import { isResized, nextFeatures, nextTerms } from './negotiation.js'
 import { isLogLeaving, nextView } from './next-view.js'
@@ -96,7 +97,15 @@ export class RequestedChanges {
     const staying = this.#view.members.filter((_, rank) => !this.#leaving.has(rank))
     // Otherwise the next view would have the leaver, too. A member that has received the log requests its vote, and so
     // a view without the leaver.
-    if (!isLogLeaving(this.#view, staying, this.#received)) this.#request(nowMs + COLLECT_MS)
+    const isNeeded = isLogLeaving(this.#view, staying, this.#received) || this.#awaitsSeats(rank, staying)
+    if (!isNeeded) this.#request(nowMs + COLLECT_MS)
+  }
+
+  /** Whether the leaver must hand its seat over, which has to wait until another seat has the log. */
+  #awaitsSeats(rank: number, staying: readonly Peer[]): boolean {
+    const view = this.#view
+    if (!isChangeOpen(view) || !holdsSeat(view, view.members[rank])) return false
+    return !isSeatMajority(view, staying) && canTakeOver(view, staying)
   }
 
   /** The member has the group's state, and wants to vote. */
@@ -141,6 +150,7 @@ export class RequestedChanges {
   announced(rank: number, profile: Profile, nowMs: number): void {
     const view = this.#view
     this.#profiles.set(view.members[rank].incarnation, profile)
+    if (profile.isLeaving) this.#leaving.add(rank)
     if (isResized(view.members[rank], profile)) this.#request(nowMs + COLLECT_MS)
     const waitsForExpect = view.expect > 0 && !(view.logged && view.servers !== undefined)
     if (waitsForExpect && nextTerms(view, view.members, this.#profiles, []).expect === 0) this.#request(nowMs)
@@ -175,6 +185,7 @@ export class RequestedChanges {
       received: this.#received,
       profiles: this.#profiles,
       givenUp: this.#givenUp,
+      leavers: promised.filter(rank => this.#leaving.has(rank)).map(rank => members[rank]),
       mayVote,
       hasChanges,
       writeIndex,

@@ -14,15 +14,17 @@ const NO_SEATS: Seating = { seats: undefined, formerSeats: undefined }
 /**
  * The seats of the view after `view`: docs/internals/seats.md.
  *
- * @param members  of that view, by seniority
+ * @param members  of that view, by seniority, without `leavers`
  * @param servers  its value of the option
  * @param givenUp  ids of the absent seats that an operator has given up
+ * @param leavers  members that are in that view only to hand their seats over
  */
 export function nextSeating(
   view: AgreedView,
   members: readonly Peer[],
   servers: number | undefined,
   givenUp: ReadonlySet<string> = new Set(),
+  leavers: readonly Peer[] = [],
 ): Seating {
   if (!view.logged || servers === undefined) return NO_SEATS
   if (view.seats === undefined) {
@@ -32,13 +34,26 @@ export function nextSeating(
     return seats.length >= needed ? { seats, formerSeats: undefined } : NO_SEATS
   }
   const seats = renamed(view.seats, members)
-  if (view.formerSeats !== undefined && !isChangeStored(view)) return { seats, formerSeats: view.formerSeats }
+  if (isChangeOpen(view)) return { seats, formerSeats: view.formerSeats }
   const gone = absentSeats(seats, members).filter(({ id }) => givenUp.has(id))
   const kept = seats.filter(seat => !gone.includes(seat))
-  const wanted = spread(filled(trimmed(kept, members, servers), members, servers), members)
+  const wanted = wantedSeats(kept, members, servers)
   const change = { seats: wanted, formerSeats: seats }
-  return isSameSeats(wanted, seats) || !isSeatMajority(change, members) ? { seats, formerSeats: undefined } : change
+  const isDue = !isSameSeats(wanted, seats) && isSeatMajority(change, [...members, ...leavers])
+  return isDue ? change : { seats, formerSeats: undefined }
 }
+
+const wantedSeats = (seats: readonly Seat[], members: readonly Peer[], servers: number): Seat[] =>
+  spread(filled(trimmed(seats, members, servers), members, servers), members)
+
+/** Whether a change of the seats could make `members` a majority: by seats for spares, or by a lower `servers`. */
+export const canTakeOver = ({ seats, servers }: AgreedView, members: readonly Peer[]): boolean =>
+  seats !== undefined &&
+  servers !== undefined &&
+  isSeatMajority({ seats: wantedSeats(seats, members, servers) }, members)
+
+/** Whether the next view must keep the former seats. No other change can begin until then. */
+export const isChangeOpen = (view: AgreedView): boolean => view.formerSeats !== undefined && !isChangeStored(view)
 
 /**
  * Whether any quorum that decides on the next view has this one on disk. A voter stores its view before its vote; a

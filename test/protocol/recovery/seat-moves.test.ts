@@ -1,7 +1,8 @@
 import type { JoinOptions } from 'tutti'
 import { lock } from 'tutti/lock'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { SeatedWorld } from './seated-world.js'
+import { FULL } from '../../tier.js'
+import { namesIn, SeatedWorld, votersIn } from './seated-world.js'
 import type { Application } from './world.js'
 
 let world: SeatedWorld
@@ -25,6 +26,105 @@ async function restart({ group }: Application, options: JoinOptions = {}): Promi
   await world.until(group.leave())
   return world.start(group.self.name, options)
 }
+
+const leaveTogether = (members: readonly Application[], ms = 500) =>
+  world.until(Promise.all(members.map(({ group }) => group.leave())), ms)
+
+describe('leavers', () => {
+  test('hand their seats to spares before they go', async () => {
+    const old = await world.found()
+    await world.write(old[0], 'one')
+    const [d] = await world.restart('d', 'e', 'f')
+    await leaveTogether(old)
+    await world.write(d, 'two')
+    expect(votersIn(d)).toEqual(['d', 'e', 'f'])
+    world.cutPower('d', 'e', 'f')
+    expect((await world.restart('e', 'f'))[0].texts).toEqual(['one', 'two'])
+  })
+
+  test.each([
+    ['together', [['b', 'c']]],
+    ['one by one', [['c'], ['b']]],
+  ])('give their seats up if the others state a smaller size, %s', async (_, batches) => {
+    const [first, ...others] = await world.found()
+    const a = await restart(first, { servers: 1 })
+    for (const names of batches) await leaveTogether(others.filter(({ group }) => names.includes(group.self.name)))
+    await world.write(a, 'one')
+    expect(namesIn(a)).toEqual(['a'])
+  })
+
+  test.runIf(FULL).each([1, 2, 3, 4])('hand over despite packet loss, seed %i', async seed => {
+    world = new SeatedWorld({ seed, loss: 0.1 })
+    const [first, ...others] = await world.found(['a', 'b', 'c'], { failureTimeoutMs: 3_000 })
+    const a = await restart(first, { servers: 1 })
+    await leaveTogether(others, 5_000)
+    await world.write(a, 'one')
+    expect(namesIn(a)).toEqual(['a'])
+  })
+
+  test.runIf(FULL)('do not wait if the spares leave too', async () => {
+    const members = [...(await world.found()), ...(await world.restart('d', 'e', 'f'))]
+    await leaveTogether(members, 200)
+    expect(members.flatMap(({ errors }) => errors)).toEqual([])
+  })
+
+  test.runIf(FULL)(
+    'let a set of numbered servers scale out and in, with restarts from the last to the first',
+    async () => {
+      const names = ['a', 'b', 'c', 'd', 'e']
+      const pods = await world.found(names.slice(0, 3))
+      const writes: string[] = []
+      const write = async () => {
+        writes.push(`${writes.length}`)
+        await world.write(pods[0], writes.at(-1)!)
+      }
+      for (const servers of [5, 3, 1]) {
+        pods.push(...(await world.restart(...names.slice(pods.length, servers))))
+        world.servers = servers
+        for (const i of [...pods.keys()].reverse()) {
+          pods[i] = await restart(pods[i])
+          await write()
+        }
+        await leaveTogether(pods.splice(servers))
+        await write()
+        await world.run(200)
+        expect(votersIn(pods[0])).toEqual(names.slice(0, servers))
+      }
+      expect(pods[0].texts).toEqual(writes)
+    },
+  )
+})
+
+describe('failureTimeoutMs', () => {
+  /** Whether the others exclude a member that is silent for two seconds. */
+  async function isExcluded(name: string, witness: Application): Promise<boolean> {
+    world.partition([name])
+    await world.run(2_000)
+    const isOut = !namesIn(witness).includes(name)
+    world.heal()
+    await world.run(1_000)
+    return isOut
+  }
+
+  test.runIf(FULL)(
+    'rises with the first restart that states more, and falls with the last that states less',
+    async () => {
+      const [a, b, c] = await world.found(['a', 'b', 'c'], { failureTimeoutMs: 600 })
+      const raised = await restart(c, { failureTimeoutMs: 5_000 })
+      await restart(b, { failureTimeoutMs: 600 })
+      expect(await isExcluded('b', a)).toBe(false)
+      await restart(raised, { failureTimeoutMs: 600 })
+      expect(await isExcluded('b', a)).toBe(true)
+    },
+  )
+
+  test('changes with the restart of a single server', async () => {
+    const [first] = await world.found(['a'])
+    const a = await restart(first, { failureTimeoutMs: 5_000 })
+    await world.until(world.join('orders', { name: 'client', voter: false, packetBytes: 512 }))
+    expect(await isExcluded('client', a)).toBe(false)
+  })
+})
 
 describe('a lock', () => {
   test('outlasts a rolling restart in which each server stops as soon as the last one has joined', async () => {

@@ -110,4 +110,11 @@ export const seatMutants = [
     'NEVER',
     MOVES,
   ),
+  mutant(
+    'leavers take the majority of the seats along',
+    'membership/agreement/next-view.ts',
+    'lacksSeats(handover.next) ? without : handover',
+    'without',
+    MOVES,
+  ),
 ]
