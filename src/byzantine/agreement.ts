@@ -1,7 +1,7 @@
 import type { SignaturePort } from '../ports.js'
 import type { Approvals } from './approvals.js'
 import { Backoff } from './backoff.js'
-import { CatchUp, certifiedCheckpoints, type Offered } from './catch-up.js'
+import { CatchUp, certifiedCheckpoints, certifiedOpenings, type Offered } from './catch-up.js'
 import { ClaimPool } from './claim-pool.js'
 import { Consensus, type ConsensusHost } from './consensus.js'
 import type { ContentStore } from './content-store.js'
@@ -210,28 +210,51 @@ export class Agreement {
   }
 
   /**
-   * Skips to a certified checkpoint once it has arrived, if the next batch may be gone at all honest members.
+   * Skips to a certified checkpoint once it has arrived, if the next batch may be gone at all honest members. A ledger
+   * that lacks the state takes a checkpoint within its batches instead, and stays where it is.
    * @param isForced  skip even if they still have the batch
    */
   skip(reachable: readonly ByzantinePeer[], isForced: boolean, nowMs: number): LedgerCheckpoint | null {
-    const { height } = this.ledger
+    const { ledger } = this
+    const { height, lacksState } = ledger
     const { faultsMax, epoch } = this.#setup.roster
-    const { content } = this.#host
-    const isNeeded = isForced || !this.isOpen || this.#catchUp.needsCheckpoint(height, reachable, faultsMax, nowMs)
+    const isBehind = !this.isOpen || this.#catchUp.needsCheckpoint(height, reachable, faultsMax, nowMs)
+    const isNeeded = isBehind || isForced || lacksState
+    const heightMin = lacksState && !isBehind ? ledger.oldest - 1 : Math.max(height, epoch.base)
     // Without a history, a member cannot tell whether the earlier checkpoints of a later epoch are those of its roster.
     const signers = height === 1 && this.isOpen ? reachable.filter(({ status }) => !status!.epoch) : reachable
-    const offers = isNeeded ? certifiedCheckpoints(signers, Math.max(height, epoch.base), faultsMax) : []
-    const before = this.#checkpoint?.value.digest
-    const listed = offers.find(({ value }) => value.digest === before)
-    const offer = listed ?? (isNeeded && this.#isLent(nowMs) ? this.#checkpoint : offers.at(0))
+    const offers = isNeeded ? certifiedCheckpoints(signers, heightMin, faultsMax) : []
+    const listed = offers.find(({ value }) => value.digest === this.#checkpoint?.value.digest)
+    const offer = listed ?? (isNeeded && this.#isLent(heightMin, nowMs) ? this.#checkpoint : offers.at(0))
+    const isChanged = offer?.value.digest !== this.#checkpoint?.value.digest
     this.#checkpoint = offer
-    if (offer?.value.digest !== before) this.#release()
-    if (offer === undefined || !content.want([offer.value], offer.provider)) return null
-    const checkpoint = readCheckpoint(content.get(offer.value.digest)!, offer.value.digest)
-    this.ledger.install(checkpoint)
+    if (isChanged) this.#release()
+    const checkpoint = this.#fetch(offer)
+    if (checkpoint === null) return null
+    if (checkpoint.height < height) {
+      ledger.addCheckpoint(checkpoint.height, checkpoint)
+      this.#setup.journal?.adopt(checkpoint)
+      return null
+    }
+    ledger.install(checkpoint)
     this.#setup.journal?.install(checkpoint)
     this.#enter(nowMs)
     return checkpoint
+  }
+
+  /**
+   * B35: enters the epoch at its certified first position, unless a checkpoint is under way. The others' applications
+   * may wait for a decision before they fill one, and the decision for this member's vote. Returns whether it did.
+   */
+  open(reachable: readonly ByzantinePeer[], nowMs: number): boolean {
+    if (this.isOpen || this.isSkipping) return false
+    const { faultsMax, epoch } = this.#setup.roster
+    const opening = this.#fetch(certifiedOpenings(reachable, epoch.base, faultsMax).at(0))
+    if (opening === null) return false
+    this.ledger.open(opening.position)
+    this.#setup.journal?.open(opening.position)
+    this.#enter(nowMs)
+    return true
   }
 
   /** Repeats what may have been lost. */
@@ -251,10 +274,17 @@ export class Agreement {
     if (this.#setup.snapshots.download(this.#host.content)) this.#release()
   }
 
+  /** Returns null until the bytes have arrived. */
+  #fetch(offer: Offered<CheckpointId> | undefined): LedgerCheckpoint | null {
+    const { content } = this.#host
+    if (offer === undefined || !content.want([offer.value], offer.provider)) return null
+    return readCheckpoint(content.get(offer.value.digest)!, offer.value.digest)
+  }
+
   /** A provider keeps the checkpoint that is being downloaded, even once it lists newer ones. */
-  #isLent(nowMs: number): boolean {
+  #isLent(heightMin: number, nowMs: number): boolean {
     const checkpoint = this.#checkpoint?.value
-    if (checkpoint === undefined || checkpoint.height < this.ledger.height) return false
+    if (checkpoint === undefined || checkpoint.height < heightMin) return false
     return this.#host.content.isArriving(checkpoint, nowMs) && this.#catchUp.persistsWith(checkpoint, nowMs)
   }
 

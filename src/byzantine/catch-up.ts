@@ -1,5 +1,5 @@
 import { Backoff } from './backoff.js'
-import type { Certified, CheckpointId } from './messages.js'
+import type { ByzantineStatus, Certified, CheckpointId } from './messages.js'
 import { type ByzantinePeer, nextAfter } from './peers.js'
 import type { Notary } from './statements.js'
 
@@ -87,18 +87,36 @@ export class CatchUp {
   }
 }
 
+type Signer = Pick<ByzantinePeer, 'rank' | 'status'>
+
 /** B13: the checkpoints that k + 1 members have signed and that would bring this member forward, newest first. */
-export function certifiedCheckpoints(
-  peers: readonly Pick<ByzantinePeer, 'rank' | 'status'>[],
+export const certifiedCheckpoints = (
+  peers: readonly Signer[],
   height: number,
   faultsMax: number,
+): Offered<CheckpointId>[] => certified(peers, height, faultsMax, ({ checkpoints }) => checkpoints)
+
+/** B35: the same for the first position of an epoch. */
+export const certifiedOpenings = (
+  peers: readonly Signer[],
+  height: number,
+  faultsMax: number,
+): Offered<CheckpointId>[] =>
+  certified(peers, height, faultsMax, ({ opening }) => (opening === undefined ? [] : [opening]))
+
+function certified(
+  peers: readonly Signer[],
+  height: number,
+  faultsMax: number,
+  listedIn: (status: ByzantineStatus) => readonly CheckpointId[],
 ): Offered<CheckpointId>[] {
+  const listedBy = ({ status }: Signer): readonly CheckpointId[] => (status === undefined ? [] : listedIn(status))
   const signers = ({ height, digest, length }: CheckpointId): number =>
-    peers.filter(({ status }) =>
-      status?.checkpoints.some(each => each.height === height && each.digest === digest && each.length === length),
+    peers.filter(peer =>
+      listedBy(peer).some(each => each.height === height && each.digest === digest && each.length === length),
     ).length
   return peers
-    .flatMap(({ rank, status }) => (status?.checkpoints ?? []).map(value => ({ value, provider: rank })))
+    .flatMap(peer => listedBy(peer).map(value => ({ value, provider: peer.rank })))
     .filter(({ value }) => value.height >= height && signers(value) > faultsMax)
     .sort((a, b) => b.value.height - a.value.height)
 }

@@ -39,9 +39,16 @@ import { ProofCollector } from './checkpoint-proof.js'
 import { Claimant } from './claimant.js'
 import { ContentStore } from './content-store.js'
 import { byzantineTagOf } from './group-tag.js'
-import { Handover, removal } from './handover.js'
+import { type Absence, Handover, removal } from './handover.js'
 import { HealthWatch, type OwnState } from './health-watch.js'
-import { checkpointHead, checkpointOf, Ledger, type LedgerCheckpoint, type ParsedEntry } from './ledger.js'
+import {
+  checkpointHead,
+  checkpointOf,
+  isJustRestored,
+  Ledger,
+  type LedgerCheckpoint,
+  type ParsedEntry,
+} from './ledger.js'
 import {
   type Accusation,
   type ByzantineFrame,
@@ -63,7 +70,7 @@ import { proofOf } from './statements.js'
 import { Supplier } from './supplier.js'
 import { ByzantineSurveys } from './surveys.js'
 import { Transmitter } from './transmitter.js'
-import { LEVEL, Upgrade } from './upgrade.js'
+import { LEVEL, OPENING_LEVEL, Upgrade } from './upgrade.js'
 
 const STATUS_MS = 250
 /** News is announced sooner, but at most this often. */
@@ -274,6 +281,11 @@ export class ByzantineEngine implements MemberEngine {
   /** Undefined unless a call of `reconfigure` waits for approvals. */
   missingApprovals(nowMs: number): { count: number; members: string[] } | undefined {
     return this.changes.wanted && this.#handover.missingFor(this.changes.wanted.members, nowMs)
+  }
+
+  /** Undefined unless a call of `reconfigure` waits until more of the new members run. */
+  absence(nowMs: number): Absence | undefined {
+    return this.changes.wanted && this.#handover.absenceIn(this.changes.wanted.members, nowMs)
   }
 
   endTurn(nowMs: number): void {
@@ -514,6 +526,7 @@ export class ByzantineEngine implements MemberEngine {
     const peer = heard === 'key' ? undefined : heard.peer
     const isOtherEpoch = epochOf(status).number !== roster.epoch.number
     this.#handover.lookout.hear(signed, status, position.lineage)
+    if (mismatch === 'roster') this.#handover.applicants.hear(signed, status, this.#nowMs)
     this.#sendMissed(status, peer, from)
     const cause = heard === 'key' ? heard : peer?.mismatch
     // Another epoch has other keys.
@@ -642,15 +655,14 @@ export class ByzantineEngine implements MemberEngine {
   }
 
   #skip(reachable: readonly ByzantinePeer[]): void {
-    const checkpoint =
-      this.#isBusy || this.#handover.isRetired
-        ? null
-        : this.#agreement.skip(reachable, this.#isBacklogFull, this.#nowMs)
-    if (checkpoint === null) return
+    if (this.#isBusy || this.#handover.isRetired) return
+    const checkpoint = this.#agreement.skip(reachable, this.#isBacklogFull, this.#nowMs)
+    // A member that has joined must be able to deliver what it decides.
+    if (checkpoint === null && (this.status.hasView || !this.#agreement.open(reachable, this.#nowMs))) return
     this.#noteEpoch()
     if (this.#handover.isRetired || !this.#identify()) return this.#closeRemoved()
-    this.#claimant.settle(checkpoint.position, this.#nowMs)
-    if (this.status.hasView) this.#publisher.skip(this.self.incarnation, this.#claimant.decided | 0, checkpoint)
+    this.#claimant.settle(this.#ledger.position, this.#nowMs)
+    if (this.status.hasView) this.#publisher.skip(this.self.incarnation, this.#claimant.decided | 0, checkpoint!)
   }
 
   #advance(reachable: readonly ByzantinePeer[]): void {
@@ -731,7 +743,7 @@ export class ByzantineEngine implements MemberEngine {
 
   /** Once this member has caught up, gives the application the last checkpoint and all messages since. */
   #join(reachable: readonly ByzantinePeer[]): void {
-    if (this.status.hasView || !this.#agreement.isOpen) return
+    if (this.status.hasView || !this.#agreement.isOpen || this.#ledger.lacksState) return
     const hasCaughtUp = this.#claimant.decided > 0 && 1 + reachable.length >= this.#expect
     if (!hasCaughtUp && !this.#owesCheckpoint(reachable)) return
     const { journal, roster, listed } = this.#setup
@@ -758,13 +770,14 @@ export class ByzantineEngine implements MemberEngine {
   }
 
   /**
-   * The epoch lacks its first checkpoint, which newcomers need and only an application that has joined can fill. A
-   * quorum may need the newcomers, so this member joins without one.
+   * The epoch lacks its first checkpoint, which only an application that has joined can fill. Members of 0.3 let no
+   * newcomer vote without it, and a quorum may need the newcomers, so beside them this member joins without a quorum.
    */
   #owesCheckpoint(reachable: readonly ByzantinePeer[]): boolean {
     const { epoch, faultsMax } = this.#setup.roster
     const { checkpoints, height } = this.#ledger
     if ((checkpoints.at(-1)?.height ?? 0) >= epoch.base || this.#admission.isStandingBy) return false
+    if (reachable.every(({ status }) => status!.level >= OPENING_LEVEL)) return false
     const passed = reachable.filter(peer => peer.height > epoch.base)
     const isBehind = passed.filter(peer => peer.height > height).length > faultsMax
     return this.#nowMs - this.#startedMs >= HANDOVER_MS && passed.length >= faultsMax && !isBehind
@@ -773,20 +786,25 @@ export class ByzantineEngine implements MemberEngine {
   #deliver(entry: ParsedEntry, source: 'live' | 'backlog' | 'log'): void {
     const { position } = entry
     this.#publisher.deliver(entry, this.#claimant.decided | 0, source)
-    if (entry.decision.batch.succession !== undefined) this.#publisher.succeed(position)
+    const opensEpoch = entry.decision.batch.succession !== undefined
+    if (opensEpoch) this.#publisher.succeed(position)
     if (position.weight > 0) return
+    // B37: without `state`, only the messages can rebuild the application, and a change of members must keep them.
+    const trimsLog = !opensEpoch || this.#setup.roster.settings.hasState || isJustRestored(position)
     this.#publisher.checkpoint(
       {
         head: checkpointHead(position),
-        save: made => this.#save(position, made && checkpointOf(made.chunks, made.digest)),
+        opensEpoch,
+        trimsLog,
+        save: made => this.#save(position, made && checkpointOf(made.chunks, made.digest), trimsLog),
       },
       position.index,
     )
   }
 
-  #save(position: CheckpointPosition, checkpoint: LedgerCheckpoint | null): void {
+  #save(position: CheckpointPosition, checkpoint: LedgerCheckpoint | null, trimsLog: boolean): void {
     if (!this.#ledger.addCheckpoint(position.height, checkpoint)) return
-    if (checkpoint !== null) this.#setup.journal?.save(checkpoint)
+    if (checkpoint !== null && trimsLog) this.#setup.journal?.save(checkpoint)
     this.#announce()
   }
 
@@ -808,7 +826,7 @@ export class ByzantineEngine implements MemberEngine {
 
   #statusFrame(): ByzantineFrame {
     const { roster, signatures, upgrade, journal } = this.#setup
-    const { position, height, oldest, checkpoints } = this.#ledger
+    const { position, height, oldest, checkpoints, opening } = this.#ledger
     const status = {
       ...this.self.endpoint,
       roster: roster.digest,
@@ -819,6 +837,7 @@ export class ByzantineEngine implements MemberEngine {
       oldest,
       founders: this.#peers.all.flatMap(({ founder }) => founder ?? []),
       checkpoints: journal?.isEndingEpoch ? [] : checkpoints,
+      opening: journal?.isEndingEpoch || !this.#agreement.isOpen ? undefined : opening,
       convicted: [...this.#convictions.keys()],
       isVoter: this.#isVoting,
       isStalled: this.#isBusy,
@@ -849,7 +868,7 @@ export class ByzantineEngine implements MemberEngine {
 
   #sendApprovals(reachable: readonly ByzantinePeer[]): void {
     try {
-      this.#handover.approve(this.changes.wanted?.members)
+      this.#handover.approve(this.changes.wanted?.members, this.#nowMs)
     } catch (error) {
       if (!(error instanceof TuttiError)) throw error
       this.changes.fail(error)

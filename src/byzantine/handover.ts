@@ -8,12 +8,13 @@ import { TuttiError } from '../errors.js'
 import type { Endpoint } from '../types.js'
 import type { ApprovalAnswer, ApprovalRequest } from '../wire/approval.js'
 import { keyOf } from '../wire/endpoints.js'
+import { Applicants } from './applicants.js'
 import { Approvals } from './approvals.js'
 import type { Ledger } from './ledger.js'
 import { Lookout } from './lookout.js'
 import type { ByzantineStatus, ListedMember, Succession } from './messages.js'
 import type { ByzantinePeer, Peers } from './peers.js'
-import { epochOf, isSameList, isSameMember, type Roster } from './roster.js'
+import { epochOf, FIRST_EPOCH, isSameList, isSameMember, type Roster } from './roster.js'
 import { approvalText, concerns, listDigest, successorOf } from './succession.js'
 
 /** How long a member tries to get the last batches of its epoch. Skipping them costs the application messages. */
@@ -24,7 +25,14 @@ const STRANGERS_MAX = 16
 const REFUSAL_BYTES_MAX = 256
 const SUCCESSIONS_SENT_MAX = 64
 
+/** The members of a proposed list that are not heard, where the others are no quorum of it. */
+export interface Absence {
+  readonly members: readonly string[]
+  readonly remedy: string
+}
+
 export class Handover {
+  readonly applicants = new Applicants()
   readonly approvals: Approvals
   readonly lookout: Lookout
   readonly #roster: Roster
@@ -66,7 +74,7 @@ export class Handover {
   }
 
   get blocker(): Blocker | null {
-    if (this.isBetween) {
+    if (this.isBetween || (this.#ledger.lacksState && !this.isRetired)) {
       const remedy = `this member waits for a checkpoint from ${this.#roster.faultsMax + 1} of the group's current members: check that they run, and read their messages`
       return { reason: 'view-change', members: [], remedy }
     }
@@ -103,21 +111,38 @@ export class Handover {
   }
 
   /**
-   * Approves the members that this member's calls name, and withdraws the approval when there are none.
+   * Approves the members that this member's calls name while a quorum of them runs, and otherwise withdraws the
+   * approval.
    * @throws TuttiError like `check`
    */
-  approve(members: readonly ListedMember[] | undefined): void {
+  approve(members: readonly ListedMember[] | undefined, nowMs: number): void {
     const { signatures, scope, settings } = this.#roster
     const { lineage } = this.#ledger.position
-    if (this.#own !== undefined && this.#own.members !== members) {
+    const isAbsent = members !== undefined && this.absenceIn(members, nowMs) !== undefined
+    if (this.#own !== undefined && (this.#own.members !== members || isAbsent)) {
       this.approvals.withdraw(this.#rank, listDigest(settings.group, this.#own.members))
       this.#own = undefined
     }
     if (members === undefined || this.isBetween || this.isRetired || this.approvals.certified !== undefined) return
     this.#checkLevels(members)
-    if (this.#own !== undefined) return
+    if (this.#own !== undefined || isAbsent) return
     const signature = signatures.sign(approvalText(scope, lineage, listDigest(settings.group, members)))
     this.#own = { members, lineage, approvals: [{ signer: this.#rank, signature }] }
+  }
+
+  /** B38: a list without a running quorum would decide nothing, not even the way back. */
+  absenceIn(members: readonly ListedMember[], nowMs: number): Absence | undefined {
+    const roster = this.#roster
+    if (this.isBetween || this.isRetired || this.approvals.certified !== undefined) return undefined
+    const next = roster.with(members, FIRST_EPOCH)
+    const running = this.#peers.all.filter(peer => !peer.isSilent(nowMs)).map(({ name }) => name)
+    running.push(roster.names[this.#rank])
+    const isHeard = (name: string): boolean =>
+      (running.includes(name) && next.keeps(roster, name)) || this.applicants.has(next, name, nowMs)
+    const absent = next.names.filter(name => !isHeard(name))
+    if (absent.length <= next.faultsMax) return undefined
+    const remedy = `too few of the new members run: start ${absent.length - next.faultsMax} of ${absent.join(', ')} with the new list, and with byzantine.firstStart if they are new. If they run, compare their keys and options`
+    return { members: absent, remedy }
   }
 
   /** How many approvals of these members are missing, and who can give them; undefined if none are. */
@@ -158,6 +183,8 @@ export class Handover {
     })
     if (approvals.length === 0) return
     this.check(members)
+    const absence = this.absenceIn(members, nowMs)
+    if (absence !== undefined) throw new TuttiError('ERR_TUTTI_MEMBERS', absence.remedy)
     this.add({ members, approvals, lineage }, nowMs)
   }
 

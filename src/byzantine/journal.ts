@@ -7,9 +7,11 @@ import { Ledger, type LedgerCheckpoint, type LedgerEntry, readCheckpoint } from 
 import { foreign, LogOwner } from './log-owner.js'
 import {
   type Certified,
+  type CheckpointPosition,
   type CheckpointProof,
   type ClaimBatch,
   JOURNAL_RECORD,
+  type JournalRecord,
   type SnapshotPart,
   type VoterRecord,
 } from './messages.js'
@@ -156,12 +158,24 @@ export class ByzantineJournal {
     this.#save(checkpoint, this.#port.append([this.#record(null, null)], false), error => this.#sink.failed(error))
   }
 
+  /** B36: notes the position from which the member votes. Without it, a restart would not find those votes. */
+  open(opening: CheckpointPosition): void {
+    this.blocks.clear()
+    this.#boundaries.set(opening.height, this.#port.append([this.#record(null, null, { opening })], false))
+  }
+
+  /** Saves a checkpoint that came from other members, at a height that this log has reached since its opening. */
+  adopt(checkpoint: LedgerCheckpoint): void {
+    this.#isInstalling = true
+    this.#save(checkpoint, this.#boundaries.get(checkpoint.height)!, error => this.#sink.failed(error))
+  }
+
   /**
    * Keeps the proof of a checkpoint for backups. Without the voter's record, earlier releases would drop its blocks.
    */
   prove(proof: CheckpointProof): void {
     if (this.#failure === undefined && !this.#isClosed)
-      this.#port.append([this.#record(this.voter, null, null, proof)], false)
+      this.#port.append([this.#record(this.voter, null, { proof })], false)
   }
 
   #endEpoch(): void {
@@ -188,7 +202,7 @@ export class ByzantineJournal {
 
   #appendSnapshot(part: SnapshotPart): { number: number; synced: Promise<void> } {
     if (this.#failure !== undefined) throw this.#failure
-    const number = this.#port.append([this.#record(null, null, part)], true)
+    const number = this.#port.append([this.#record(null, null, { snapshot: part })], true)
     return { number, synced: new Promise((stored, failed) => this.#unsynced.push({ number, stored, failed })) }
   }
 
@@ -203,14 +217,20 @@ export class ByzantineJournal {
   #record(
     voter: VoterRecord | null,
     decision: Certified | null,
-    snapshot: SnapshotPart | null = null,
-    proof?: CheckpointProof,
+    rest?: Partial<Pick<JournalRecord, 'snapshot' | 'proof' | 'opening'>>,
   ): LogEntry {
     const { roster } = this.ledger
     const founders = this.#areFoundersDue ? this.#owner.founders.members : []
     if (roster.epoch.number > 0 || voter?.batch?.succession) this.#port.raiseVersion?.(EPOCHS_LOG_VERSION)
     this.#areFoundersDue = false
-    const body = JOURNAL_RECORD.encode({ ...this.#owner.markIn(roster), voter, decision, founders, snapshot, proof })
+    const body = JOURNAL_RECORD.encode({
+      ...this.#owner.markIn(roster),
+      voter,
+      decision,
+      founders,
+      snapshot: null,
+      ...rest,
+    })
     return { type: RECORD_TYPES.byzantine, body: [body] }
   }
 
@@ -220,27 +240,33 @@ export class ByzantineJournal {
       for (const { number, type, body } of records) {
         if (type === RECORD_TYPES.block) this.blocks.set(digestOf(body), new Uint8Array(body))
         else {
-          const decision = this.#read(type, body, number)
+          const { decision, opening } = this.#read(type, body, number)
           while (saved[0] < number) await this.#load(saved.shift()!)
           if (decision !== null) this.#replay(decision, number)
+          if (opening !== undefined) this.#reopen(opening, number)
         }
       }
     }
     if (saved.length > 0) throw foreign('a crash-tolerant group')
   }
 
-  #read(type: number, body: Uint8Array, number: number): Certified | null {
+  #read(type: number, body: Uint8Array, number: number): JournalRecord {
     if (type === RECORD_TYPES.lost)
       throw new TuttiError('ERR_TUTTI_LOG_CORRUPT', 'a salvaged log may lack votes: start with an empty directory')
     const record = type === RECORD_TYPES.byzantine ? JOURNAL_RECORD.decode(body) : null
     if (record === null) throw foreign('a crash-tolerant group')
     const isOwn = this.#owner.recognize(record)
     if (record.snapshot !== null) this.snapshotLog.recover(record.snapshot, number)
-    // An empty record marks the place of an installed checkpoint.
+    // An empty record marks the place of an installed checkpoint, or of an opening.
     else if (record.voter === null && record.decision === null && record.proof === undefined) this.blocks.clear()
     // B29: the votes of an earlier key say nothing about those of this one.
     if (isOwn) this.voter = record.voter ?? this.voter
-    return record.decision
+    return record
+  }
+
+  #reopen(opening: CheckpointPosition, number: number): void {
+    this.ledger.open(opening)
+    this.#boundaries.set(opening.height, number)
   }
 
   #replay(decision: Certified, number: number): void {

@@ -72,6 +72,9 @@ export function checkpointOf(chunks: readonly Uint8Array[], digest: string): Led
 export const readCheckpoint = (bytes: Uint8Array, digest = digestOf(bytes)): LedgerCheckpoint =>
   checkpointOf([bytes], digest)
 
+/** The first position of an epoch, as a checkpoint without a state. */
+export const openingAt = (position: CheckpointPosition): LedgerCheckpoint => readCheckpoint(checkpointHead(position))
+
 /** Whether `tutti restore` has created that position, so the new group has decided nothing yet. */
 export const isJustRestored = ({ height, epoch, successions }: CheckpointPosition): boolean =>
   height === epoch?.base && successions.at(-1)!.restoration !== undefined
@@ -91,6 +94,10 @@ export class Ledger {
   roster: Roster
   /** The roster of the previous epoch, if this ledger has passed through it. */
   previous: Roster | undefined
+  /** The first position of this epoch, for as long as the ledger has all batches since. The first epoch has none. */
+  opening: LedgerCheckpoint | undefined
+  /** The entries begin at an opening, so they are of no use to the application until a checkpoint is added. */
+  lacksState = false
   #entries: LedgerEntry[] = []
   readonly #blocks = new Map<string, Uint8Array>()
   #lastCheckpoint = 0
@@ -146,7 +153,7 @@ export class Ledger {
   }
 
   content(digest: string): PacketContent | undefined {
-    return this.#blocks.get(digest) ?? this.checkpoints.find(each => each.digest === digest)?.bytes
+    return this.#blocks.get(digest) ?? [...this.checkpoints, this.opening].find(each => each?.digest === digest)?.bytes
   }
 
   runsOf(blocks: readonly Uint8Array[]): ParsedEntry['runs'] {
@@ -192,19 +199,28 @@ export class Ledger {
     this.#lastCheckpoint = height
     this.#trim(previous)
     if (checkpoint !== null) this.checkpoints.push(checkpoint)
+    this.lacksState &&= checkpoint === null
     return true
   }
 
   /** Skips to a checkpoint. */
   install(checkpoint: LedgerCheckpoint): void {
-    this.#trim(checkpoint.height)
-    this.#lastCheckpoint = checkpoint.height
-    this.checkpoints = [checkpoint]
-    this.position = checkpoint.position
-    const epoch = epochOf(checkpoint.position)
+    this.open(checkpoint.position)
+    this.addCheckpoint(checkpoint.height, checkpoint)
+  }
+
+  /** Skips to a position, without the state at it. */
+  open(position: CheckpointPosition): void {
+    const { height, successions } = position
+    const epoch = epochOf(position)
+    this.#trim(height)
+    this.#lastCheckpoint = height - 1
+    this.checkpoints = []
+    this.lacksState = true
+    this.position = position
+    this.opening = height === epoch.base ? openingAt(position) : undefined
     if (epoch.number === this.roster.epoch.number) return
     this.previous = undefined
-    const { successions } = checkpoint.position
     const group = successions.findLast(({ restoration }) => restoration)?.restoration?.group
     this.roster = this.roster.with(successions.at(-1)!.members, epoch, group)
   }
@@ -233,11 +249,13 @@ export class Ledger {
     }
     // B42: a restored group has its own lineage, and so never follows the old one or another restored one.
     if (restoration !== undefined) this.position = { ...this.position, author: 0, lineage: epoch.id.slice(0, 16) }
+    this.opening = openingAt(this.position)
   }
 
   #trim(height: number): void {
     const kept = this.#entries.filter(({ position }) => position.height > height)
     this.checkpoints = this.checkpoints.filter(checkpoint => checkpoint.height >= height)
+    if (this.opening !== undefined && this.opening.height < height) this.opening = undefined
     this.#entries = []
     this.#blocks.clear()
     this.weight = 0

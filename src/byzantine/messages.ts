@@ -89,6 +89,7 @@ const status = struct({
   incumbents: list(id),
   hasLeft: flag,
   epoch: omissible(epoch),
+  opening: omissible(checkpoint),
 })
 const claim = struct({ sender: count, session: id, number: count, digest, length: count, signature })
 const batch = struct({
@@ -162,6 +163,7 @@ const journalRecord = struct({
   decision: optional(certified),
   founders: list(listedMember),
   author: omissible(listedMember),
+  opening: omissible(position),
   snapshot: optional(snapshotPart),
   foundersGroup: omissible(text),
   proof: omissible(checkpointProof),

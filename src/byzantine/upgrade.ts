@@ -3,14 +3,18 @@ import { PURPOSE } from './equivocation.js'
 import { SIGNATURE_BYTES } from './messages.js'
 import type { Roster } from './roster.js'
 
-/** The rules that this release knows. Members before 0.3.0 have level 0. */
-export const LEVEL = 1
+/** The rules that this release knows. Members before 0.3.0 have level 0, and those of 0.3 level 1. */
+export const LEVEL = 2
+/** From this level on, a joiner votes before it has a checkpoint. */
+export const OPENING_LEVEL = 2
+/** The last level that changes the content of checkpoints, and so must begin at the same place for all members. */
+const CERTIFIED_LEVEL = 1
 /** Shortest time between two statuses with this member's signature. */
 const ANNOUNCE_MS = 200
 const NO_BYTES = new Uint8Array(0)
 
 /**
- * Collects each member's signed statement that it knows the rules of LEVEL. All of them together are a certificate, and
+ * Collects each member's signed statement that it knows CERTIFIED_LEVEL. All of them together are a certificate, and
  * the rules apply from its place in the total order. So no faulty member can start them beside an older honest one.
  */
 export class Upgrade {
@@ -25,7 +29,7 @@ export class Upgrade {
 
   constructor({ names, digest }: Roster, name: string, port: SignaturePort) {
     this.#names = names
-    this.#text = `${PURPOSE} ${digest} level ${LEVEL}`
+    this.#text = `${PURPOSE} ${digest} level ${CERTIFIED_LEVEL}`
     this.#port = port
     this.own = port.sign(this.#text)
     this.#signatures = names.map(each => (each === name ? this.own : undefined))

@@ -43,8 +43,9 @@ Examples:
     const approve = openApprover(group, listed, keys)
     const waiting = (missing: number): void =>
       void process.stderr.write(`Waiting for ${missing} more ${missing === 1 ? 'approval' : 'approvals'}.\n`)
+    const postponed = (reason: string): void => void process.stderr.write(`Waiting, because ${reason}.\n`)
     await withOperator(group, flags, operator =>
-      reconfigure(operator, { approve, waiting, timeoutMs: flags.timeout * 1_000 }),
+      reconfigure(operator, { approve, waiting, postponed, timeoutMs: flags.timeout * 1_000 }),
     )
     const members = Object.keys(listed).sort()
     const text = `${group} has the members ${members.join(', ')}. Start those with a new key, and give the others the new list.`

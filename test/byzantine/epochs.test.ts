@@ -23,8 +23,10 @@ const enter = (world: World, names: string, list: List, firstStart = false) =>
 /** Replaces the key of a member, and returns the new list. */
 async function replace(world: World, apps: App[], list: List, name: string, approvers = apps): Promise<List> {
   const next = { ...list, [name]: `${list[name]}+` }
+  // With a member away, the quorum of the new list needs the new key.
+  const early = apps.length < 4 ? enter(world, name, next, true) : undefined
   await change(world, approvers, next)
-  const [fresh] = await world.sim.until(enter(world, name, next))
+  const [fresh] = await world.sim.until(early ?? enter(world, name, next))
   apps[apps.findIndex(({ group }) => group.self.name === name)] = fresh
   return next
 }
@@ -86,11 +88,12 @@ describe.each([
     const [a, b, c] = await world.join()
     await world.talk(a, 3)
     world.sim.crash('d')
-    const early = isEarly ? enter(world, 'efg', SEVEN, true) : undefined
+    const early = enter(world, isEarly ? 'efg' : 'ef', SEVEN, true)
     await world.sim.run(isEarly ? 6_000 : 0)
     expect(world.waits.some(({ remedy }) => remedy.includes('call reconfigure'))).toBe(isEarly)
     await change(world, [a, b, c], SEVEN)
-    const [e, f, g] = await world.sim.until(early ?? enter(world, 'efg', SEVEN))
+    const late = enter(world, isEarly ? '' : 'g', SEVEN)
+    const [e, f, g] = (await world.sim.until(Promise.all([early, late]))).flat()
     expect(e.group.stats().health).toMatchObject({ faultsMax: 2 })
     world.sim.crash('c')
     await expectInStep(world, [a, b, e, f, g])
@@ -153,9 +156,11 @@ describe('a restart with logs', () => {
       const world = new World(LOGGED)
       const before = await world.join()
       await world.talk(before[0], 2)
+      enter(world, 'efg', SEVEN, true).catch(() => {})
+      await world.sim.run(500)
       for (const { group } of before) group.reconfigure({ members: SEVEN }).catch(() => {})
       await world.sim.run(10 + ms)
-      for (const name of 'abcd') world.sim.crash(name, { losesPower: true })
+      for (const name of 'abcdefg') world.sim.crash(name, { losesPower: true })
       const newcomers = enter(world, 'efg', SEVEN, true)
       const apps = await world.join('abc')
       await change(world, apps, SEVEN)
@@ -164,12 +169,14 @@ describe('a restart with logs', () => {
     },
   )
 
-  test('members that restart before the first checkpoint of an epoch make it without a quorum', async () => {
+  test('members that restart before the first checkpoint of an epoch regain their quorum', async () => {
     const world = new World(LOGGED)
     // An unread message holds up the application's snapshot.
     const before = await world.join('abc', { a: { reads: false }, b: { reads: false }, c: { reads: false } })
     await world.talk(before[0], 1)
+    enter(world, 'ef', SEVEN, true).catch(() => {})
     await change(world, before, SEVEN)
+    for (const name of 'ef') world.sim.crash(name)
     await world.sim.run(100)
     for (const name of 'abc') world.sim.crash(name)
     const newcomers = enter(world, 'ef', SEVEN)
@@ -278,8 +285,9 @@ test('without multicast, a key is replaced and the old one ends', async () => {
 test('B20: with firstStart, newcomers count each other where a grown group has too few voters', async () => {
   const world = new World()
   const [a, b, c, d] = await world.join()
+  const first = enter(world, 'e', SEVEN, true)
   await change(world, [a, b, c, d], SEVEN)
-  await world.sim.until(enter(world, 'e', SEVEN))
+  await world.sim.until(first)
   await world.talk(a, 3)
   for (const name of 'de') world.sim.crash(name)
   await world.sim.run(2_000)

@@ -19,7 +19,7 @@ async function command(
   list: Record<string, string>,
   keys: string[],
   secret?: string,
-  waits: number[] = [],
+  waits: (number | string)[] = [],
 ) {
   const open = (key: string) =>
     new Promise<Ports>(resolve => {
@@ -47,7 +47,8 @@ async function command(
   }
   const observer = new Observer('g', ports[0], checkOptions('g', { secret }).keyring)
   const operator = new Operator(observer as never, { now: () => sim.nowMs, sleep: ms => sim.sleep(ms) })
-  return reconfigure(operator, { approve, timeoutMs: 10_000, waiting: missing => waits.push(missing) })
+  const note = (wait: number | string) => waits.push(wait)
+  return reconfigure(operator, { approve, timeoutMs: 10_000, waiting: note, postponed: note })
 }
 
 test('two operators and a call replace a key while a member is down', async () => {
@@ -70,8 +71,23 @@ test('one operator with 2k + 1 keys changes a group with a secret to a list of s
   const start = (name: string) => sim.launch(name, 'g', { name, secret: SECRET, byzantine: { key: name, members } })
   const [a] = await sim.until(Promise.all([...'abcd'].map(start)))
   const list = { ...members, ...Object.fromEntries([...'efg'].map(name => [name.repeat(255), name])) }
+  const name = 'e'.repeat(255)
+  const byzantine = { key: 'e', members: list, firstStart: true }
+  sim.launch('e', 'g', { name, secret: SECRET, byzantine }).catch(() => {})
   await sim.until(command({ sim } as World, list, [...'abc'], SECRET))
   expect(a.view.members).toHaveLength(7)
+})
+
+test('B38: the command waits until a quorum of the new members runs, and names the others', async () => {
+  const world = new World()
+  const [a] = await world.join()
+  world.sim.crash('c')
+  await world.sim.run(1_500)
+  const waits: string[] = []
+  const done = command(world, NEW_D, [...'abd'], undefined, waits)
+  await world.sim.run(2_000)
+  expect([waits, a.group.view.id]).toEqual([[expect.stringContaining('start 1 of c, d with the new list')], 1])
+  await world.sim.until(Promise.all([done, world.start('d', { members: NEW_D, host: 'new d', firstStart: true })]))
 })
 
 test.runIf(FULL)('the command names the cause of a refusal, and gives up without enough approvals', async () => {

@@ -160,8 +160,10 @@ describe('a restored group', () => {
   test('comes from a log in which the members have changed, and can shrink', async () => {
     const { site, old } = await siteWith(2)
     const seven = { ...members, ...listOf('efg') }
+    const first = site.start('e', { members: seven, host: seven.e, firstStart: true })
     await site.sim.until(Promise.all(old.map(({ group }) => group.reconfigure({ members: seven }))))
-    const [e] = await site.run('efg', seven, 'log')
+    const e = await site.sim.until(first)
+    await site.run('fg', seven, 'log')
     await site.talk(e, 2)
     site.stop('bcdfg', seven)
     await expect(site.backUp('a')).rejects.toMatchObject({ code: 'ERR_TUTTI_MEMBERS' })

@@ -3,6 +3,8 @@ import type { ApprovalAnswer, ApprovalRequest } from '../../wire/approval.js'
 import type { Operator } from './operator.js'
 
 const REFUSALS: readonly ErrorCode[] = ['ERR_TUTTI_OPTION', 'ERR_TUTTI_VERSION', 'ERR_TUTTI_NOT_MEMBER']
+/** This refusal ends once enough of the new members run, so the command waits. */
+const ABSENCE: ErrorCode = 'ERR_TUTTI_MEMBERS'
 /** A faulty member can invent a subject, but the true one is among this many most frequent ones. */
 const SUBJECTS_MAX = 3
 
@@ -12,13 +14,18 @@ export interface Reconfiguration {
   readonly timeoutMs: number
   /** Called when the number of missing approvals changes. */
   waiting(missing: number): void
+  /** Called when the members begin to wait for new ones, or for others than before. */
+  postponed(reason: string): void
 }
 
 /**
  * Approves a new list of members until the Byzantine group has adopted it. The answers are not signed, and up to k of
  * them may be lies, so each conclusion needs k + 1.
  */
-export async function reconfigure(operator: Operator, { approve, timeoutMs, waiting }: Reconfiguration): Promise<void> {
+export async function reconfigure(
+  operator: Operator,
+  { approve, timeoutMs, waiting, postponed }: Reconfiguration,
+): Promise<void> {
   const isOver = operator.deadline(timeoutMs)
   const faultsMax = await operator.findByzantine()
   const inquiry = approve('')
@@ -27,10 +34,15 @@ export async function reconfigure(operator: Operator, { approve, timeoutMs, wait
   /** The epoch to which the operator's approval applies. A concurrent change must not be overruled unnoticed. */
   let agreed: string | undefined
   let missing: number | undefined
+  let absence: string | undefined
   for (;;) {
     const answers = await operator.approve(requests)
     if (answers.filter(({ isDone }) => isDone).length > Math.min(faultsMax, newFaultsMax)) return
-    refuse(answers, faultsMax)
+    const refusal = refusalIn(answers, faultsMax)
+    if (refusal !== undefined && refusal.code !== ABSENCE)
+      throw new TuttiError(REFUSALS.find(each => each === refusal.code) ?? 'ERR_TUTTI_UNSUPPORTED', refusal.message)
+    if (refusal !== undefined && refusal.message !== absence) postponed(refusal.message)
+    absence = refusal?.message
     const open = answers.filter(({ subject, isDone }) => subject !== '' && !isDone)
     const subjects = byFrequency(open.map(({ subject }) => subject))
     const common = subjects.find(([, count]) => count > faultsMax)?.[0]
@@ -38,26 +50,23 @@ export async function reconfigure(operator: Operator, { approve, timeoutMs, wait
     if (common !== undefined && common !== agreed)
       throw new TuttiError('ERR_TUTTI_MEMBERS', `${operator.group} has changed to another list of members meanwhile`)
     const counts = open.filter(({ subject }) => subject === agreed).map(answer => answer.missing)
-    const count = requests[0] === inquiry ? undefined : counts.sort((a, b) => a - b)[faultsMax]
+    const count = requests[0] === inquiry || absence !== undefined ? undefined : counts.sort((a, b) => a - b)[faultsMax]
     if (count && count !== missing) waiting(count)
     missing = count ?? missing
     const signed = agreed === undefined ? subjects.slice(0, SUBJECTS_MAX).map(([subject]) => subject) : [agreed]
     if (signed.length > 0)
       requests = signed.map(each => requests.find(({ subject }) => subject === each) ?? approve(each))
-    if (isOver()) throw timedOut(operator.group, missing, timeoutMs)
+    if (isOver()) throw timedOut(operator.group, absence, missing, timeoutMs)
   }
 }
 
-/** Throws if at least one honest member refuses, or if all that answer do. */
-function refuse(answers: readonly ApprovalAnswer[], faultsMax: number): void {
+/** The refusal of at least one honest member, or of all that answer. */
+function refusalIn(answers: readonly ApprovalAnswer[], faultsMax: number): ApprovalAnswer['refusal'] {
   const refusals = answers.flatMap(({ refusal }) => refusal ?? [])
   const [message, count] = byFrequency(refusals.map(({ message }) => message))[0] ?? ['', 0]
-  if (count === 0 || (count <= faultsMax && count < answers.length)) return
-  const { code } = refusals.find(each => each.message === message)!
-  throw new TuttiError(
-    REFUSALS.find(each => each === code) ?? 'ERR_TUTTI_UNSUPPORTED',
-    message.replace(/\p{Cc}/gu, ' '),
-  )
+  if (count === 0 || (count <= faultsMax && count < answers.length)) return undefined
+  const [[code]] = byFrequency(refusals.flatMap(each => (each.message === message ? each.code : [])))
+  return { code, message: message.replace(/\p{Cc}/gu, ' ') }
 }
 
 const byFrequency = (values: readonly string[]): [value: string, count: number][] =>
@@ -65,9 +74,17 @@ const byFrequency = (values: readonly string[]): [value: string, count: number][
     .map((value): [string, number] => [value, values.filter(each => each === value).length])
     .sort((a, b) => b[1] - a[1])
 
-function timedOut(group: string, missing: number | undefined, timeoutMs: number): TuttiError {
+function timedOut(
+  group: string,
+  absence: string | undefined,
+  missing: number | undefined,
+  timeoutMs: number,
+): TuttiError {
   const cause = missing
     ? `${missing} more of its members must approve the same list at the same time`
     : `it may have the approvals, and change later: check with \`tutti state ${group}\` that it has a quorum`
-  return new TuttiError('ERR_TUTTI_ABORTED', `${group} has not changed after ${timeoutMs / 1_000} s: ${cause}`)
+  return new TuttiError(
+    'ERR_TUTTI_ABORTED',
+    `${group} has not changed after ${timeoutMs / 1_000} s: ${absence ?? cause}`,
+  )
 }

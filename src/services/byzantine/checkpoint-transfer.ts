@@ -1,3 +1,4 @@
+import { deferred } from '../../async.js'
 import type { StoredSnapshot } from '../../byzantine/snapshot-store.js'
 import type { CheckpointTask, DeliveredEvent, Delivery, StateEvent } from '../../delivery.js'
 import { messageOf, TuttiError } from '../../errors.js'
@@ -17,6 +18,11 @@ const DRAFTS_MAX = 2
 const LOST_DRAFTS_MAX = 8
 /** What the table's work on a message costs the scheduler. */
 const MESSAGE_COST = 256
+/** The pause after a failed `state.snapshot`, which doubles with each further failure. */
+const RETRY_MS_MIN = 100
+const RETRY_MS_MAX = 2_000
+/** How long later messages wait while the snapshot for the first checkpoint of an epoch keeps failing. */
+const HOLD_MS_MAX = 30_000
 
 type Task = Extract<CheckpointTask, { save: unknown }>
 
@@ -28,6 +34,8 @@ interface Draft {
   state?: readonly Uint8Array[]
   encoding?: Steps
   stopCollecting?: () => void
+  /** Ends the pause before the next attempt at a snapshot. */
+  wake?: () => void
 }
 
 /**
@@ -97,12 +105,21 @@ export class CheckpointTransfer implements Transfer {
     this.#drafts.add(draft)
     this.#replicas.inputs.add(() => this.#capture(draft))
     if (state === undefined) {
-      this.#warnOfLoss()
+      if (task.trimsLog) this.#warnOfLoss()
       return this.#fill(draft, { state: [] })
     }
+    const released = deferred<null>()
+    let hasBegun = false
+    const begin = (): Promise<null> => {
+      hasBegun = true
+      this.#snapshotUntilDone(state, draft, () => released.resolve(null))
+      return released.promise
+    }
     // The application's state is not in place while it is being restored.
-    if (this.provider === undefined) this.#events.mark(() => void this.#snapshot(state, draft))
-    else this.#events.source(() => this.#snapshot(state, draft).then(() => null))
+    if (this.provider !== undefined) return this.#events.source(begin)
+    this.#events.mark(begin)
+    // Nobody would take the source out of a queue without a reader, and it would hold up later checkpoints.
+    if (task.opensEpoch && (!hasBegun || this.#events.hasReader)) this.#events.source(() => released.promise)
   }
 
   #capture(draft: Draft): void {
@@ -112,18 +129,38 @@ export class CheckpointTransfer implements Transfer {
     draft.stopCollecting = keeper.collect(draft.table.needs, snapshots => this.#fill(draft, { snapshots }))
   }
 
-  async #snapshot(state: GroupState, draft: Draft): Promise<void> {
-    if (!this.#drafts.has(draft)) return
-    const { nextTurn, reporter } = this.#context
-    const chunks: Uint8Array[] = []
-    try {
-      for await (const chunk of chunksOf(await state.snapshot(), { nextTurn, partsPerTurn: SNAPSHOT_PARTS_PER_TURN }))
-        chunks.push(Buffer.from(chunk))
-    } catch (cause) {
-      this.#finish(draft, null)
-      return reporter.alert(new TuttiError('ERR_TUTTI_STATE', `state.snapshot failed: ${messageOf(cause)}`, { cause }))
+  /**
+   * Repeats a failed snapshot for as long as the application is still at the checkpoint's place.
+   * @param release  lets the application have later messages, if they are held back
+   */
+  async #snapshotUntilDone(state: GroupState, draft: Draft, release: () => void): Promise<void> {
+    const { clock, driver, reporter } = this.#context
+    const { position } = this.#events
+    const holdEndMs = clock.now() + (draft.task.opensEpoch ? HOLD_MS_MAX : 0)
+    for (let failures = 0; this.#drafts.has(draft) && this.#events.position === position; failures++) {
+      const chunks = await this.#snapshot(state).catch(cause => {
+        const error = new TuttiError('ERR_TUTTI_STATE', `state.snapshot failed: ${messageOf(cause)}`, { cause })
+        if (failures === 0) reporter.alert(error)
+        return null
+      })
+      if (chunks !== null || clock.now() >= holdEndMs) release()
+      if (chunks !== null) return this.#fill(draft, { state: chunks })
+      if (!this.#drafts.has(draft)) break
+      await new Promise<void>(wake => {
+        draft.wake = wake
+        driver.after(Math.min(RETRY_MS_MIN * 2 ** failures, RETRY_MS_MAX), wake)
+      })
     }
-    this.#fill(draft, { state: chunks })
+    this.#finish(draft, null)
+    release()
+  }
+
+  async #snapshot(state: GroupState): Promise<Uint8Array[]> {
+    const { nextTurn } = this.#context
+    const chunks: Uint8Array[] = []
+    for await (const chunk of chunksOf(await state.snapshot(), { nextTurn, partsPerTurn: SNAPSHOT_PARTS_PER_TURN }))
+      chunks.push(Buffer.from(chunk))
+    return chunks
   }
 
   #fill(draft: Draft, part: Pick<Draft, 'snapshots' | 'state'>): void {
@@ -162,6 +199,7 @@ export class CheckpointTransfer implements Transfer {
 
   #forget(draft: Draft): void {
     draft.stopCollecting?.()
+    draft.wake?.()
     this.#drafts.delete(draft)
   }
 

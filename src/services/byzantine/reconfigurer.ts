@@ -29,7 +29,10 @@ export class Reconfigurer implements Service {
   }
 
   get pending(): Pending | null {
-    const missing = this.#engine.missingApprovals(this.#context.clock.now())
+    const nowMs = this.#context.clock.now()
+    const absence = this.#engine.absence(nowMs)
+    if (absence !== undefined) return { call: 'reconfigure', reason: 'members', ...absence }
+    const missing = this.#engine.missingApprovals(nowMs)
     if (missing === undefined) return null
     const { count, members } = missing
     const remedy = `the new members need the approval of ${count} more of ${members.join(', ')}: call reconfigure there with the same list, or run \`tutti reconfigure\` with their keys`

@@ -1,4 +1,5 @@
 import { text } from 'node:stream/consumers'
+import type { Message } from '../../delivery.js'
 import type { TuttiError } from '../../errors.js'
 import { rosterOf } from '../../group/byzantine.js'
 import type { Group } from '../../group/group.js'
@@ -14,6 +15,10 @@ import type { List } from './change.js'
 import type { Reopened } from './checkers.js'
 import { Liar } from './liar.js'
 
+/** A host that reads in a loop answers each message with this prefix. */
+const ORDER = 'order '
+const OUTAGE = new Error('the database is away')
+
 /** What the hosts of one run share. */
 export interface ByzantineStage {
   readonly sim: Simulation
@@ -22,6 +27,8 @@ export interface ByzantineStage {
   readonly list: List
   readonly isChanging: boolean
   readonly hasLogs: boolean
+  /** The applications read in loops, which await their answers to orders. */
+  readonly hasLoops: boolean
   readonly checkpointBytes: number
   readonly snapshotBytes: number
 }
@@ -34,6 +41,8 @@ export class ChainHost implements Application {
   isNewcomer = false
   /** Whether its process runs a release that cannot change the members. */
   isOutdated = false
+  /** Whether its next snapshot fails. */
+  hasOutage = false
   /** Undefined while the member is down or joining. */
   group: Group | undefined
   replica: Replica<string, string> | undefined
@@ -83,7 +92,7 @@ export class ChainHost implements Application {
       name,
       byzantine: { key: members[name], members, checkpointBytes, ...twin, ...firstStart },
       state: {
-        snapshot: () => (this.#isLiar ? PLANTED : this.chain),
+        snapshot: () => this.#snapshot(),
         restore: async (chunks: AsyncIterable<Buffer>) => {
           this.chain = await text(chunks)
         },
@@ -103,6 +112,10 @@ export class ChainHost implements Application {
 
   send(bytes = 0): void {
     this.#track(this.group?.send(this.#payload(bytes)))
+  }
+
+  order(): void {
+    this.#track(this.group?.send(ORDER + this.#payload(0)))
   }
 
   /** Changes the replicated state, which the first call opens. */
@@ -129,11 +142,32 @@ export class ChainHost implements Application {
     this.group = group
     this.#hasJoined = true
     group.on('error', error => this.#note(error))
-    group.on('message', message => {
-      this.chain = extend(this.chain, message.text())
-      this.#stage.sim.noteState(group, `index ${message.index}`, this.chain)
-    })
+    if (this.#stage.hasLoops) this.#read(group).catch(error => this.#note(error))
+    else group.on('message', message => this.#apply(group, message))
     this.approve()
+  }
+
+  async #read(group: Group): Promise<void> {
+    for await (const event of group) {
+      if (this.group !== group) return
+      if (event.type !== 'message') continue
+      this.#apply(group, event)
+      if (!event.text().startsWith(ORDER)) continue
+      const answer = group.send(this.#payload(0))
+      this.#track(answer)
+      await Promise.allSettled([answer])
+    }
+  }
+
+  #apply(group: Group, message: Message<'message'>): void {
+    this.chain = extend(this.chain, message.text())
+    this.#stage.sim.noteState(group, `index ${message.index}`, this.chain)
+  }
+
+  #snapshot(): string {
+    if (!this.hasOutage) return this.#isLiar ? PLANTED : this.chain
+    this.hasOutage = false
+    throw OUTAGE
   }
 
   async #open(group: Group): Promise<Replica<string, string>> {
@@ -172,8 +206,8 @@ export class ChainHost implements Application {
     call.catch(error => error.code === 'ERR_TUTTI_FATE_UNKNOWN' || this.#note(error)).then(() => this.pending--)
   }
 
-  #note({ code, message }: TuttiError): void {
+  #note({ code, message, cause }: TuttiError): void {
     const isRemoval = !this.isIn(this.#stage.list) && (code === 'ERR_TUTTI_REMOVED' || code === 'ERR_TUTTI_LEFT')
-    if (!isRemoval) this.errors.push(message)
+    if (!isRemoval && cause !== OUTAGE) this.errors.push(message)
   }
 }

@@ -30,6 +30,8 @@ const PHASES = 3
 const CALLS_PER_PHASE = 6
 /** Sends of each honest member whose time `checkProgress` judges. */
 const TIMED_SENDS = 2
+/** Enough orders to keep the loops waiting for their answers until the members have changed. */
+const ORDERS = 8
 const SETTLE_MS = 30_000
 const REOPEN_MS = 250
 
@@ -54,6 +56,7 @@ class ByzantineRun implements ByzantineStage {
   readonly sim: Simulation
   readonly random: SeededRandom
   readonly hasLogs: boolean
+  readonly hasLoops: boolean
   readonly checkpointBytes: number
   readonly snapshotBytes: number
   list: List
@@ -68,9 +71,13 @@ class ByzantineRun implements ByzantineStage {
   #restartable: ChainHost[] = []
   /** A member that moves to another host has no log there, so it counts as one of the k too. */
   #movable: ChainHost[] = []
+  /** A member that is down until the others have completed the change of members. */
+  #absent: ChainHost | undefined
   readonly #cluster: SimCluster<ChainHost>
   #names: number
   #changes = 0
+  #outages = 0
+  #absences = 0
   #refusedChanges = 0
   #restarts = 0
   #overlaps = 0
@@ -108,6 +115,7 @@ class ByzantineRun implements ByzantineStage {
     this.#twins = twinned.map(name => this.#newHost(name, 'twin', `${name}'`))
     this.#honest = this.#hosts.filter(({ name }) => !faulty.has(name))
     this.#allot(this.list)
+    this.hasLoops = this.#hasOpenings && random.chance(0.5)
   }
 
   async play(): Promise<Verdict> {
@@ -167,6 +175,11 @@ class ByzantineRun implements ByzantineStage {
     return lacks(this.#options.release, 'reconfigure')
   }
 
+  /** Releases before 0.4 let no newcomer vote without the epoch's first checkpoint, and try that only once. */
+  get #hasOpenings(): boolean {
+    return this.#options.release === undefined
+  }
+
   /** What a new host must run. Undefined if either build will do, so that the cluster chooses. */
   get #newcomerRelease(): Release | undefined {
     return this.#mayBeOutdated ? THIS_RELEASE : undefined
@@ -220,6 +233,7 @@ class ByzantineRun implements ByzantineStage {
     this.list = next
     this.isChanging = true
     this.#changes++
+    this.#hinder(next)
     for (const host of this.#hosts) host.approve()
     for (const name of Object.keys(next).filter(name => next[name] !== before[name])) {
       const host = this.#newHost(name, 'plain', next[name])
@@ -228,6 +242,23 @@ class ByzantineRun implements ByzantineStage {
       if (!(name in before)) this.#names++
       if (this.random.chance(0.6)) this.#cluster.start([host.host], this.#newcomerRelease)
     }
+  }
+
+  /** Delays the first checkpoint of the next epoch, and stops a member, so that the quorum needs the newcomers. */
+  #hinder(next: List): void {
+    const { random } = this
+    const spare = this.#movable.find(host => host.isIn(next))
+    if (spare !== undefined && random.chance(0.6)) {
+      this.#absent = spare
+      this.#absences++
+      this.#restartable = this.#restartable.filter(host => host !== spare)
+      this.#cluster.crash([spare.host])
+    }
+    if (this.#hasOpenings && random.chance(0.4)) {
+      this.#outages++
+      for (const host of this.#honest) host.hasOutage = true
+    }
+    if (this.hasLoops) for (let i = 0; i < ORDERS; i++) random.pick(this.#honest).order()
   }
 
   /** The honest members that are removed must end by themselves. The faulty ones go on with their old keys. */
@@ -244,6 +275,12 @@ class ByzantineRun implements ByzantineStage {
     this.#honest = [...this.#honest.filter(host => host.isIn(list)), ...newcomers]
     const hasChanged = ({ group }: ChainHost): boolean => group?.view.id === this.#changes + 1
     const hasEnded = ({ group, pending }: ChainHost): boolean => group === undefined && pending === 0
+    const absent = this.#absent
+    if (absent !== undefined) {
+      await sim.runUntil(() => this.#honest.every(host => host === absent || hasChanged(host)), SETTLE_MS)
+      this.#cluster.start([absent.host])
+      this.#absent = undefined
+    }
     await sim.runUntil(() => this.#honest.every(hasChanged) && leavers.every(hasEnded), SETTLE_MS)
     for (const host of leavers) {
       this.#cluster.crash([host.host])
@@ -358,6 +395,8 @@ class ByzantineRun implements ByzantineStage {
       restarts: this.#restarts,
       overlappingRestarts: this.#overlaps,
       changesOfMembers: this.#changes,
+      changesWithMemberDown: this.#absences,
+      changesWithFailedSnapshots: this.#outages,
       ...(this.#options.release && { refusedChanges: this.#refusedChanges }),
       roundChanges: rounds(changes),
       lockedRoundChanges: rounds(changes.filter(({ lock }) => lock !== null)),

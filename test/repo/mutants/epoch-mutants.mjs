@@ -1,5 +1,6 @@
 const RULES = ['test/byzantine/epoch-rules.test.ts']
 const SCENARIOS = ['test/byzantine/epochs.test.ts']
+const NEWCOMERS = ['test/byzantine/newcomers.test.ts']
 
 /** Edits that break a change of members in a Byzantine group; see mutants.mjs. */
 export const epochMutants = [
@@ -137,11 +138,60 @@ export const epochMutants = [
     tests: SCENARIOS,
   },
   {
-    name: 'epochs: newcomers and restarted members wait for each other',
+    name: 'epochs: B35 a newcomer votes only once it has a checkpoint',
+    file: 'src/byzantine/agreement.ts',
+    find: 'if (this.isOpen || this.isSkipping) return false',
+    replace: 'if (nowMs >= 0) return false',
+    tests: NEWCOMERS,
+  },
+  {
+    name: 'epochs: B35 one member vouches for an opening',
+    file: 'src/byzantine/catch-up.ts',
+    find: 'certified(peers, height, faultsMax, ({ opening })',
+    replace: 'certified(peers, height, 0, ({ opening })',
+    tests: NEWCOMERS,
+  },
+  {
+    name: 'epochs: B35 a newcomer joins without the state',
     file: 'src/byzantine/engine.ts',
-    find: ' && !this.#owesCheckpoint(reachable)',
+    find: ' || this.#ledger.lacksState) return',
+    replace: ') return',
+    tests: NEWCOMERS,
+  },
+  {
+    name: 'epochs: B36 a restart ignores the opening in the log',
+    file: 'src/byzantine/journal.ts',
+    find: 'if (opening !== undefined) this.#reopen(opening, number)',
     replace: '',
-    tests: SCENARIOS,
+    tests: NEWCOMERS,
+  },
+  {
+    name: 'epochs: B37 a change of members drops the replay',
+    file: 'src/byzantine/engine.ts',
+    find: 'checkpoint !== null && trimsLog',
+    replace: 'checkpoint !== null',
+    tests: NEWCOMERS,
+  },
+  {
+    name: 'epochs: B38 members approve a list that has no quorum',
+    file: 'src/byzantine/handover.ts',
+    find: 'absent.length <= next.faultsMax',
+    replace: 'absent.length <= next.size',
+    tests: NEWCOMERS,
+  },
+  {
+    name: 'epochs: later messages overtake a snapshot that has failed',
+    file: 'src/services/byzantine/checkpoint-transfer.ts',
+    find: 'draft.task.opensEpoch ? HOLD_MS_MAX : 0',
+    replace: '0',
+    tests: NEWCOMERS,
+  },
+  {
+    name: 'epochs: a snapshot is repeated after later messages',
+    file: 'src/services/byzantine/checkpoint-transfer.ts',
+    find: ' && this.#events.position === position',
+    replace: '',
+    tests: NEWCOMERS,
   },
   {
     name: 'epochs: B29 a new key takes over the votes of the old one',
