@@ -10,7 +10,7 @@ import { type AgreedView, lacksSeats, type Peer, type ViewDecision } from '../..
 import type { Joiner } from '../discovery/invitations.js'
 import { weightOf } from '../discovery/precedence.js'
 import type { ClosableStreams, MembershipOptions } from '../effects.js'
-import { canTakeOver, nextEra, nextSeating, votesBySeats } from '../quorum/seating.js'
+import { canTakeOver, nextEra, nextSeating, seatedQuorumMin, votesBySeats } from '../quorum/seating.js'
 import { isAbleToVote, spreadVotes } from '../quorum/voters.js'
 import { assignState } from '../state-holders.js'
 import {
@@ -147,6 +147,7 @@ function successor(
     ...terms,
     ...seating,
     servers,
+    quorumMin: seatedQuorumMin(view, seating, servers, terms.quorumMin),
     expect,
     era: isSeated ? nextEra(view, announced(members, profiles, joining), tag) : view.era,
     votersMax,

@@ -30,7 +30,7 @@ export function nextSeating(
   if (view.seats === undefined) {
     const seats = filled([], members, servers)
     // If a majority could found a group, one lost disk and one latecomer would begin a second history.
-    const needed = view.expect > 0 ? servers : (servers >> 1) + 1
+    const needed = view.expect > 0 ? servers : majorityOf(servers)
     return seats.length >= needed ? { seats, formerSeats: undefined } : NO_SEATS
   }
   const seats = renamed(view.seats, members)
@@ -42,6 +42,22 @@ export function nextSeating(
   const isDue = !isSameSeats(wanted, seats) && isSeatMajority(change, [...members, ...leavers])
   return isDue ? change : { seats, formerSeats: undefined }
 }
+
+/**
+ * The `quorumMin` of the view after `view`. The majority that `servers` implies rises only as the seats do. Otherwise a
+ * group that grows to more than twice its size would stop until the new servers have the log.
+ */
+export function seatedQuorumMin(
+  view: AgreedView,
+  { seats }: Seating,
+  servers: number | undefined,
+  stated: number,
+): number {
+  if (view.seats === undefined || seats === undefined || stated > majorityOf(servers!)) return stated
+  return Math.min(stated, Math.max(view.quorumMin, majorityOf(seats.length)))
+}
+
+const majorityOf = (size: number): number => Math.floor(size / 2) + 1
 
 const wantedSeats = (seats: readonly Seat[], members: readonly Peer[], servers: number): Seat[] =>
   spread(filled(trimmed(seats, members, servers), members, servers), members)

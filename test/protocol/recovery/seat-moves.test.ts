@@ -11,9 +11,9 @@ beforeEach(() => {
 })
 
 /** Takes a lock for good. Its signal aborts when the member loses it. */
-async function hold({ group }: Application): Promise<AbortSignal> {
+async function hold({ group }: Application, name = 'job'): Promise<AbortSignal> {
   let taken: AbortSignal | undefined
-  const held = lock(group, 'job', ({ signal }) => {
+  const held = lock(group, name, ({ signal }) => {
     taken = signal
     return new Promise(ended => signal.addEventListener('abort', ended))
   })
@@ -134,6 +134,29 @@ describe('a lock', () => {
     await restart(c)
     await world.run(1_500)
     expect(signal.aborted).toBe(false)
+  })
+
+  test.runIf(FULL).each([1, 2, 3, 4])('outlasts every way of scaling, seed %i', async seed => {
+    world = new SeatedWorld({ seed, loss: seed % 2 === 0 ? 0.02 : 0 })
+    const options = { failureTimeoutMs: 60_000 }
+    const start = (names: string, servers: number) =>
+      Promise.all([...names].map(name => world.start(name, { ...options, servers })))
+    const keeps = async (member: Application, move: () => Promise<unknown>) => {
+      const signal = await hold(member, `${world.nowMs}`)
+      await move()
+      await world.write(member, `${world.nowMs}`)
+      await world.run(2_000)
+      expect(signal.aborted, String(move)).toBe(false)
+    }
+    const old = await world.found(['a', 'b', 'c'], options)
+    await keeps(old[0], async () => old.push(...(await start('de', 5))))
+    const [f, first, h] = await start('fgh', 3)
+    await keeps(f, () => leaveTogether(old, 5_000))
+    const g = await restart(first, { ...options, servers: 1 })
+    await keeps(g, () => leaveTogether([f, h], 5_000))
+    await keeps(g, async () => {
+      for (const member of await start('fh', 3)) await restart(member, { servers: 3 })
+    })
   })
 
   test('of a server that is cut off ends within the probation of a restart, which also binds later joiners', async () => {

@@ -111,6 +111,13 @@ export const seatMutants = [
     MOVES,
   ),
   mutant(
+    'a group that grows waits for the majority of its new size',
+    'membership/quorum/seating.ts',
+    'Math.min(stated, Math.max(view.quorumMin, majorityOf(seats.length)))',
+    'stated',
+    MOVES,
+  ),
+  mutant(
     'leavers take the majority of the seats along',
     'membership/agreement/next-view.ts',
     'lacksSeats(handover.next) ? without : handover',
