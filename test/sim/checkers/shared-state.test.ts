@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { DISK_FAILURE } from '../../../src/sim/cluster/faults.js'
 import { EXCEPTIONS, type StateException } from '../../../src/sim/state/checkers/checker.js'
 import { checkHistory, STATE_CHECKERS } from '../../../src/sim/state/checkers/index.js'
 import {
@@ -48,6 +49,7 @@ const runOnce = (n: number) => [call(n, 'runOnce'), done(n, true)]
 const grant = (token: bigint): StateObservation => ({ type: 'grant', name: 'lock', token })
 const lease = (token: bigint): StateObservation[] => [grant(token), { type: 'release', name: 'lock', token }]
 const STOP: StateObservation = { type: 'stop', how: 'killed' }
+const DISK_FAILS: StateObservation = { type: 'stop', how: DISK_FAILURE }
 const PAUSE: StateObservation = { type: 'pause', ms: 3_000 }
 
 /** a and b begin in the lineage X, and c in Y, each with an empty map. */
@@ -117,6 +119,8 @@ const BROKEN: [checker: string, title: string, steps: Step[], scope?: Partial<St
   ['healing', 'a reform despite logs', [['b', STOP], ['c', STOP], REFORM], { hasLogs: true }],
   ['no-errors', 'an error event', [['a', { type: 'error', message: 'broken' }]]],
   ['no-errors', 'an unexplained rejection', [['a', call(1, 'set'), reject(1, 'LEFT')]]],
+  ['no-errors', 'such a rejection just before a crash', [['a', call(1, 'set'), reject(1, 'LEFT'), STOP]]],
+  ['no-errors', 'one long before the disk fails', [['a', call(1, 'set'), reject(1, 'LEFT')], 100, ['a', DISK_FAILS]]],
 ]
 
 // biome-ignore format: one history a line
@@ -145,6 +149,10 @@ test.each(EXCUSED)('excused and counted: %s', (exception, steps, scope) => {
 test('a call may wait for long if the group reports why', () => {
   const waiting: StateObservation = { type: 'waiting', reason: 'state', remedy: '' }
   expect(check([['a', call(1, 'open')], 2_000, ['a', waiting], 9_000, ['a', done(1)]]).violations).toEqual([])
+})
+
+test('a member that closes because its disk has failed rejects its calls', () => {
+  expect(check([['a', call(1, 'set'), reject(1, 'LEFT')], 10, ['a', DISK_FAILS]]).violations).toEqual([])
 })
 
 test('a write may be confirmed in a view whose event the caller has yet to receive', () => {
