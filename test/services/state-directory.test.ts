@@ -487,3 +487,17 @@ describe('a state in a log', () => {
     expect([again.state, warnings]).toEqual([['bad', 'good'], ['a TUTTI_BAD_CHANGE']])
   })
 })
+
+test('after a restart of the servers, a lock does not wait for a host that a client knows to be outdated', async () => {
+  const [b, c, a] = [await start('b'), await start('c'), await start('a')]
+  const client = await start('client', { voter: false })
+  await sim.until((await mapAt(client)).set('tea', 3))
+  await sim.until(lock(a, 'job', () => {}))
+  sim.partition(['a'])
+  await sim.runUntil(() => client.view.members.length === 3)
+  await sim.until(lock(b, 'job', () => {}))
+  for (const { self } of [b, c]) sim.crash(self.name)
+  const restarted = await start('b')
+  await sim.runUntil(() => restarted.view.members.length === 2)
+  expect(await isPending(lock(restarted, 'job', () => {}))).toBe(false)
+})

@@ -435,6 +435,9 @@ export class DirectoryLocator implements Locator {
     const feature = context.journal && position.view.logged ? copy.machine.extension?.feature : undefined
     const isSound = (holder: string): boolean => feature === undefined || directory.hasFeature(holder, feature)
     const holders = directory.holdersOf(name).filter(({ incarnation }) => incarnation !== self && isSound(incarnation))
+    const isWaitUseless = copy.machine.expendable
+      ? directory.awaited(name).length > 0
+      : directory.awaitsStaleLocks(name)
     if (holders.length > 0) {
       // Joiners that come together choose different providers.
       const provider = holders[view.members.findIndex(({ incarnation }) => incarnation === self) % holders.length]
@@ -442,7 +445,7 @@ export class DirectoryLocator implements Locator {
       copy.expect(provider, transfer)
       this.#announce(name, ['fetch', id, this.#statusOf(copy), provider.incarnation, transfer])
     } else if (role !== 'seeking') this.#announce(name, ['status', id, this.#statusOf(copy)])
-    else if (copy.machine.expendable && directory.awaited(name).length > 0) this.#notices.send(['accept', id, name])
+    else if (isWaitUseless) this.#notices.send(['accept', id, name])
     else if (!position.view.logged) this.#probe()
     else if (context.journal !== undefined) {
       copy.beginBacklog(UNCHANGED)

@@ -113,6 +113,15 @@ export class Directory {
     return entry.absent.filter(({ count }) => count > best)
   }
 
+  /**
+   * Whether the state waits only for copies that are of no use. The locks of a member end when it leaves the view, so a
+   * table that lacks later changes has none that are still held.
+   */
+  awaitsStaleLocks(name: string): boolean {
+    const awaited = name === LOCK_STATE ? this.awaited(name) : []
+    return awaited.length > 0 && awaited.every(({ count }) => count < this.#entries.get(name)!.version.count)
+  }
+
   /** The absent holders of a state that the group has closed, if all their copies are outdated. */
   outdated(name: string): readonly Holder[] {
     const entry = this.#entries.get(name)
