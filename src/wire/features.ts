@@ -58,6 +58,9 @@ export const MAP_ENTRIES = 1 << 15
 /** A view takes the highest `failureTimeoutMs` that its members state. */
 export const TIMEOUT_CHANGES = 1 << 17
 
+/** A member answers a joiner whose link to it was broken, and no coordinator admits that joiner before. */
+export const LINK_CHECKS = 1 << 18
+
 /** Logged views count their re-forms, which decide merges (reforms.ts). */
 export const REFORMS = 1 << 19
 
@@ -77,6 +80,7 @@ export const FEATURES =
   STREAMS |
   PRESENCE |
   TIMEOUT_CHANGES |
+  LINK_CHECKS |
   REFORMS |
   MAP_ENTRIES
 

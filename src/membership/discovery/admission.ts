@@ -18,8 +18,9 @@ import { originIn } from '../quorum/group-restart.js'
 import type { Outage } from '../quorum/outage.js'
 import type { ViewWatch } from '../view-watch.js'
 import { isProvisional } from './beacons.js'
+import { UNREACHED_MAX } from './exclusions.js'
 import { Invitations, type Joiner } from './invitations.js'
-import { INVITED } from './join-blockers.js'
+import { INVITED, REACHED, UNREACHED } from './join-blockers.js'
 
 /** How long after an invitation a member of another lineage may end that lineage for this one. */
 const INVITED_LINEAGE_MS = 1_500
@@ -48,6 +49,7 @@ const NEVER_FOUNDS = new Uint8Array(1)
 export function joinRequest(
   { self, checkBodies, tokens, memory, profile, expect }: MembershipOptions,
   lineage: string | null,
+  unreached: readonly Peer[] = [],
 ): ControlBody {
   const padding = new Uint8Array(Math.ceil(self.packetBytes / AMPLIFICATION_MAX))
   const none = profile.role === undefined ? undefined : NEVER_FOUNDS
@@ -66,8 +68,16 @@ export function joinRequest(
       origin: origin === undefined ? undefined : fromHex(origin),
       profile: encodeProfile(profile),
       expect,
+      unreached: unreached.map(({ incarnation }) => fromHex(incarnation)),
     },
   }
+}
+
+/** The members of the view that the joiner has yet to reach. */
+function unreachedIn({ unreached }: tutti.Join.$Properties, { members }: AgreedView): Peer[] {
+  if (!unreached?.length) return []
+  const incarnations = unreached.slice(0, UNREACHED_MAX).map(each => toHex(each))
+  return members.filter(({ incarnation }) => incarnations.includes(incarnation))
 }
 
 /** Sends a frame as member `rank` of the view with that tag, or outside any view (0, 0). */
@@ -102,11 +112,16 @@ export class Admission {
   }
 
   join(join: tutti.Join.$Properties, from: Endpoint, watch: ViewWatch, nowMs: number): void {
-    // A follower answers only to keep the joiner from founding a second group.
-    if (watch.isFollower && watch.hasQuorum) return
+    const unreached = unreachedIn(join, watch.view)
+    const isAsked = unreached.includes(watch.view.members[watch.rank])
+    // Unasked, a follower answers only to keep the joiner from founding a second group.
+    const isSilent = watch.isFollower && watch.hasQuorum
+    if (isSilent && !isAsked) return
     const claimed = peerOf(join.member)
     if (claimed === undefined || claimed.meta !== undefined) return
     const { name, incarnation } = claimed
+    if (isAsked) this.#wait(incarnation, from, REACHED, [])
+    if (isSilent || isAsked) return
     const { view } = watch
     const isCoordinator = watch.isCoordinator(nowMs)
     const member = view.members.find(member => member.incarnation === incarnation)
@@ -139,6 +154,14 @@ export class Admission {
     const misfit = misfitOf(claimed, view) ?? excessOfMeta(claimed, profile, view)
     if (misfit !== null) return this.#refuse(incarnation, from, 'ERR_TUTTI_OPTION', misfit)
     if (wouldSkip === undefined) return this.#wait(incarnation, from, 'view-change', [])
+    // A group that lacks voters does better with a member that stalls it at times.
+    if (unreached.length > 0 && !lacksVoters(view))
+      return this.#wait(
+        incarnation,
+        from,
+        UNREACHED,
+        unreached.map(({ name }) => name),
+      )
     if (isProvisional(watch) && isClient(claimed, profile, view)) return this.#wait(incarnation, from, 'members', [])
     if (namesake === watch.rank) return this.#refuseName(name, view.members[namesake], incarnation, from)
     if (namesake >= 0 && !watch.detector.suspects.has(namesake)) {

@@ -5,13 +5,13 @@ import type { ControlBody } from '../../wire/control-codec.js'
 import { isSame, textOf } from '../../wire/endpoints.js'
 import type { tutti } from '../../wire/generated/control.js'
 import { VERSION } from '../../wire/header.js'
-import type { AgreedView } from '../../wire/view-codec.js'
+import type { AgreedView, Peer } from '../../wire/view-codec.js'
 import type { MembershipEffects, MembershipOptions } from '../effects.js'
 import { GroupRestart, originIn } from '../quorum/group-restart.js'
 import { isBlank, missing } from '../quorum/restart-rules.js'
 import { ReturnedLogs, returnedOf } from '../quorum/returned-logs.js'
 import { joinRequest } from './admission.js'
-import { type JoinBlocker, obstacleOf, type Signs } from './join-blockers.js'
+import { type JoinBlocker, obstacleOf, REACHED, type Signs } from './join-blockers.js'
 
 /** How long a process that receives nothing looks for a group before it founds one. */
 const LISTEN_MS = 300
@@ -100,6 +100,8 @@ export class Discovery {
   }
   /** Before this time the member accepts an invitation only if it has received multicast of a group. */
   readonly #deafUntilMs: number
+  /** As in `Exclusions`, without those that have answered. */
+  #unreached: readonly Peer[]
 
   /** @param lineage  the one that this member knows, or null */
   constructor(
@@ -109,13 +111,14 @@ export class Discovery {
     effects: MembershipEffects,
     nowMs: number,
   ) {
-    const { restUntilMs, isDeaf } = options.exclusions
+    const { restUntilMs, isDeaf, unreached } = options.exclusions
     const wasExcluded = past === 'excluded'
     const fromMs = wasExcluded ? Math.max(nowMs, restUntilMs) : nowMs
     this.#options = options
     this.#lineage = lineage
     this.#effects = effects
     this.#deafUntilMs = wasExcluded && isDeaf ? fromMs + DEAF_MS_MAX : 0
+    this.#unreached = wasExcluded ? unreached : []
     this.#deferMs = past === 'new' ? DEFER_MS : GIVEN_UP_MS
     this.#fromMs = fromMs
     this.#deadlineMs = fromMs
@@ -183,14 +186,21 @@ export class Discovery {
   }
 
   /** The group cannot admit this member yet. */
-  waits(wait: tutti.Wait.$Properties, nowMs: number): void {
+  waits(wait: tutti.Wait.$Properties, from: Endpoint, nowMs: number): void {
     if (!this.#isFor(wait)) return
+    if (wait.reason === REACHED) return this.#reached(from)
     const members = wait.members ?? []
     const silent = members.filter((_, at) => wait.silent?.includes(at))
     const outage = wait.needed ? { silent, needed: wait.needed } : undefined
     this.#signs.answerAtMs = nowMs
     this.#signs.wait = { reason: wait.reason ?? '', members, outage, atMs: nowMs }
     this.#defer(nowMs)
+  }
+
+  #reached(from: Endpoint): void {
+    const before = this.#unreached
+    this.#unreached = before.filter(({ endpoint }) => !isSame(endpoint, from))
+    if (this.#unreached.length < before.length) this.#request(null)
   }
 
   /**
@@ -298,6 +308,7 @@ export class Discovery {
     if (this.#deadlineMs > this.#foundAtMs && nowMs < this.#foundAtMs) this.#deadlineMs = this.#foundAtMs
     if (this.#crowd.size < CROWD) this.#request(null)
     else if (this.#coordinator !== undefined) this.#request(this.#coordinator)
+    for (const { endpoint } of this.#unreached) this.#request(endpoint)
     this.#crowd.clear()
     return false
   }
@@ -328,7 +339,7 @@ export class Discovery {
   }
 
   #request(to: Endpoint | null): void {
-    if (!this.#options.disk.hasFailed) this.#send(to, joinRequest(this.#options, this.#lineage))
+    if (!this.#options.disk.hasFailed) this.#send(to, joinRequest(this.#options, this.#lineage, this.#unreached))
   }
 
   #defer(nowMs: number): void {

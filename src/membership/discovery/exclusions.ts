@@ -1,3 +1,4 @@
+import type { Peer } from '../../wire/view-codec.js'
 import type { PastRank } from '../agreement/decision-log.js'
 
 /** How long an excluded member waits before it rejoins. The time doubles with each exclusion. */
@@ -5,11 +6,15 @@ const REST_MS_MIN = 1_000
 const REST_MS_MAX = 30_000
 /** After this time in the group the next exclusion counts as the first one. */
 const STEADY_MS = 60_000
+/** More broken links than this are a fault of the member itself. */
+export const UNREACHED_MAX = 4
 
 /** The exclusions of one member, which limit how soon and in which way it rejoins. */
 export class Exclusions {
   /** The last exclusion happened while this member received no multicast, so it must receive some before it rejoins. */
   isDeaf = false
+  /** The members to which its link was broken then. Each must answer, or have gone, before it rejoins. */
+  unreached: readonly Peer[] = []
   #atMs = Number.NEGATIVE_INFINITY
   #from: PastRank | null = null
   #restMs = 0
@@ -19,8 +24,9 @@ export class Exclusions {
    * @param isDeaf  it had received no multicast for long
    * @param from  the last view with this member, if the decision is known
    */
-  add(isDeaf: boolean, from: PastRank | null, nowMs: number): void {
+  add(isDeaf: boolean, unreached: readonly Peer[], from: PastRank | null, nowMs: number): void {
     this.isDeaf = isDeaf
+    this.unreached = unreached.length <= UNREACHED_MAX ? unreached : []
     this.#from = from
     const isRare = nowMs - this.restUntilMs > STEADY_MS
     this.#restMs = isRare ? 0 : Math.min(Math.max(2 * this.#restMs, REST_MS_MIN), REST_MS_MAX)

@@ -9,6 +9,7 @@ import { type Outage, outageRemedy } from '../quorum/outage.js'
  * - 'refused': a process that was not in the last view of this member has refused it.
  * - 'answers': packets of the group arrive, but no answer to the request does.
  * - 'multicast': the group excluded this member because it received no multicast, and it still receives none.
+ * - 'network': the group excluded this member for its broken link to `members`, which still do not answer.
  * - 'packet-size': small answers arrive, and the full-size invitation does not.
  * - 'excluded': the group excluded this member more than once, so it waits longer each time.
  * - 'log': the disk of this member's log hangs or is full.
@@ -22,6 +23,7 @@ export type JoinBlockerReason =
   | 'refused'
   | 'answers'
   | 'multicast'
+  | 'network'
   | 'packet-size'
   | 'excluded'
   | 'log'
@@ -56,10 +58,16 @@ export interface Signs {
 
 /** The reason in the Wait with which a coordinator accompanies each invitation. */
 export const INVITED = 'invited'
+/** The reasons with which a member answers a joiner that has not reached it, and a coordinator until it has. */
+export const REACHED = 'reached'
+export const UNREACHED = 'unreached'
 /** How long an answer counts. A joiner repeats its request about every 400 ms. */
 const ANSWER_MS = 2_000
 const PROVISIONAL =
   'the group still waits for its servers (`servers`, `expect` or `quorumMin`), and admits members without a vote afterwards: start the other servers'
+
+const brokenLink = (members: readonly string[]): string =>
+  `the link between this member and ${members.join(', ')} is broken, and would stall the group: check the routes and firewalls of both hosts`
 
 /** @param fromMs  when the member begins to request  @param deafUntilMs  until when it waits for multicast */
 export function obstacleOf(signs: Signs, fromMs: number, deafUntilMs: number, nowMs: number): JoinBlocker {
@@ -71,6 +79,7 @@ export function obstacleOf(signs: Signs, fromMs: number, deafUntilMs: number, no
   if (wait !== null && nowMs - wait.atMs < ANSWER_MS) {
     const { reason, members, outage } = wait
     if (reason === 'members') return { reason, members, remedy: PROVISIONAL }
+    if (reason === UNREACHED) return { reason: 'network', members, remedy: brokenLink(members) }
     if (reason === 'no-quorum' && outage) return { reason, members, remedy: outageRemedy(members, outage) }
     if (reason === 'no-quorum' || reason === 'view-change' || reason === 'name') return { reason, members }
     if (reason === INVITED)

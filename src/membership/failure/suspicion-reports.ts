@@ -82,6 +82,11 @@ export class SuspicionReports {
     return this.#suspicions.excludable(nowMs)
   }
 
+  /** Ranks of the members that suspect this one, or that it suspects. */
+  estranged(nowMs: number): number[] {
+    return this.#suspicions.estranged(nowMs)
+  }
+
   /** @param probe  probes a member */
   due(nowMs: number, probe: (rank: number) => void): void {
     const unreachable = this.#streams.unreachable(nowMs)

@@ -1,7 +1,7 @@
 import type { Electorate } from '../../paxos/quorum.js'
 
 /** How long two members can fail to reach each other before one of them is excluded. */
-const PAIR_MS = 3_000
+const PAIR_MS = 1_500
 /** How long a member can report that it hears from no quorum before it is excluded. */
 const DEAF_MS = 300
 /** How long a suspicion counts after its last report. Its reporter has withdrawn it since, or has failed. */
@@ -63,6 +63,13 @@ export class Suspicions {
 
   #suspects(reporter: number, rank: number): boolean {
     return this.#since.get(reporter)?.has(rank) ?? false
+  }
+
+  /** Ranks of the members that suspect this one, or that it suspects. */
+  estranged(nowMs: number): number[] {
+    this.#expire(nowMs)
+    const accusers = [...this.#since.keys()].filter(rank => this.#suspects(rank, this.#self))
+    return [...new Set([...accusers, ...(this.#since.get(this.#self)?.keys() ?? [])])]
   }
 
   /** Whether the members that this one does not suspect are a quorum of the voters. */

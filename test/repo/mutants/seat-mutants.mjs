@@ -8,6 +8,7 @@ const mutant = (name, file, find, replace, test) => ({
 
 const SCENARIOS = 'protocol/recovery/seats'
 const MOVES = 'protocol/recovery/seat-moves'
+const LINKS = 'protocol/recovery/broken-links'
 const RULES = 'protocol/recovery/seat-rules'
 
 /** Edits that break the rules of docs/internals/seats.md. */
@@ -123,5 +124,19 @@ export const seatMutants = [
     'lacksSeats(handover.next) ? without : handover',
     'without',
     MOVES,
+  ),
+  mutant(
+    'a joiner is admitted over a broken link',
+    'membership/discovery/admission.ts',
+    'unreached.length > 0 && !lacksVoters(view)',
+    'false',
+    LINKS,
+  ),
+  mutant(
+    'a broken link keeps a needed voter out',
+    'membership/discovery/admission.ts',
+    'unreached.length > 0 && !lacksVoters(view)',
+    'unreached.length > 0',
+    LINKS,
   ),
 ]
