@@ -29,8 +29,16 @@ export class Connections {
 
   /** Resolves with a result for each statement. Lists of statements take no parameters. */
   async send(client: ClientBase, text: string): Promise<QueryResult[]> {
-    const query = { text, query_timeout: this.#timeoutMs }
-    return [await client.query(query)].flat()
+    // Older versions of pg ignore `query_timeout` on a query.
+    let timer: NodeJS.Timeout | undefined
+    const expiry = new Promise<never>((_, reject) => {
+      timer = setTimeout(() => reject(new Error(`timeout: no answer in ${this.#timeoutMs} ms`)), this.#timeoutMs)
+    })
+    try {
+      return [await Promise.race([client.query(text), expiry])].flat()
+    } finally {
+      clearTimeout(timer)
+    }
   }
 
   /** Runs statements on any connection. After an error whose code is not expected, the connection is discarded. */
