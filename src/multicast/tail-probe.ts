@@ -1,5 +1,4 @@
-/** Interval of status messages in milliseconds. Information that is not urgent waits for the next one. */
-export const STATUS_MS = 250
+import { STATUS_MS } from '../wire/timing.js'
 
 /** Delay of the first probe on a path that loses nothing. Each probe wakes every receiver. */
 export const LOSSLESS_PROBE_MS = 10

@@ -1,5 +1,5 @@
-import { STATUS_MS } from '../multicast/tail-probe.js'
 import type { tutti } from '../wire/generated/control.js'
+import { STATUS_MS } from '../wire/timing.js'
 import type { FeedbackOptions } from './feedback.js'
 
 /** A measured round trip counts as at most this many times the known one. */

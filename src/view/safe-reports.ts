@@ -1,5 +1,5 @@
-import { STATUS_MS } from '../multicast/tail-probe.js'
 import { distance, earlier } from '../wire/seqno.js'
+import { STATUS_MS } from '../wire/timing.js'
 
 /**
  * How long a member waits for the reports of others on a safe message before it requests them. The time doubles with

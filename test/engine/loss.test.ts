@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { LOSSLESS_PROBE_MS, STATUS_MS, UNTRIED_MS } from '../../src/multicast/tail-probe.js'
+import { LOSSLESS_PROBE_MS, UNTRIED_MS } from '../../src/multicast/tail-probe.js'
+import { STATUS_MS } from '../../src/wire/timing.js'
 import { Harness, type Member } from './harness.js'
 
 const messages = ({ log }: Member, from: string) => log.filter(line => line.startsWith(`${from}:`))

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { PENDING, REFUSED, TAKEN } from '../../src/engine/engine.js'
-import { STATUS_MS } from '../../src/multicast/tail-probe.js'
+import { STATUS_MS } from '../../src/wire/timing.js'
 import { Harness } from './harness.js'
 
 /** The `windowBytesMax` of the harness. */

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { LOSSY_MS, STATUS_MS, TailProbe, UNTRIED_MS } from '../../src/multicast/tail-probe.js'
+import { LOSSY_MS, TailProbe, UNTRIED_MS } from '../../src/multicast/tail-probe.js'
+import { STATUS_MS } from '../../src/wire/timing.js'
 
 /** The times of the first `count` tail probes from `fromMs` on, if `due` is called at each deadline. */
 function announcements(announcer: TailProbe, count: number): number[] {

@@ -7,6 +7,7 @@ import { hasFeature, REFORMS, SHARED_STATE, WEIGHT } from '../../wire/features.j
 import { tutti } from '../../wire/generated/control.js'
 import { MEMBERS_MAX } from '../../wire/limits.js'
 import { reformsOf } from '../../wire/reforms.js'
+import { BEACON_MS_MAX, BEACON_MS_MIN, HASTENED_BEACON_MS } from '../../wire/timing.js'
 import { isEnrolled } from '../../wire/topology.js'
 import { lacksVoters, originOf } from '../../wire/view-codec.js'
 import type { Merge } from '../agreement/requested-changes.js'
@@ -14,11 +15,6 @@ import type { MembershipEffects, MembershipOptions } from '../effects.js'
 import type { ViewWatch } from '../view-watch.js'
 import { compareWeight, type LineageClaim, PROVISIONAL_FORKS, precedes, weightOf } from './precedence.js'
 
-const BEACON_MS = 500
-/** From this long after the last beacon, any turn sends the next one. An idle member then needs no timer for it. */
-const EARLIEST_MS = 0.75 * BEACON_MS
-/** Shortest interval of beacons. It is less than the time for which a joiner looks for a group before it founds one. */
-const HASTENED_MS = 150
 /** How long a request to join another lineage counts. The lineage may be gone after that. */
 const WANTED_MS = 1_000
 /**
@@ -61,7 +57,7 @@ interface Wanted {
  */
 export class Beacons {
   deadlineMs = Number.POSITIVE_INFINITY
-  /** From then on a beacon is due, even before the deadline. */
+  /** From then on any turn sends the next beacon, so an idle member needs no timer for it. */
   earliestMs = Number.POSITIVE_INFINITY
   #lastMs = 0
   readonly #options: MembershipOptions
@@ -98,7 +94,7 @@ export class Beacons {
   /** Sends the beacon or the referrals. */
   send(watch: ViewWatch, { survivor, newer }: Survivors, nowMs: number): void {
     this.#lastMs = nowMs
-    this.earliestMs = nowMs + EARLIEST_MS
+    this.earliestMs = nowMs + BEACON_MS_MIN
     this.deadlineMs = nowMs + this.#intervalMs
     const { contacts } = watch.streams
     const unknownPeers = this.#unknownPeers.take().filter(from => !contacts.isMember(from))
@@ -146,7 +142,7 @@ export class Beacons {
    * A joiner that gets no answer, as one of another protocol version, must notice this group before it founds its own.
    */
   hasten(nowMs: number): void {
-    this.deadlineMs = Math.min(this.deadlineMs, Math.max(nowMs, this.#lastMs + HASTENED_MS))
+    this.deadlineMs = Math.min(this.deadlineMs, Math.max(nowMs, this.#lastMs + HASTENED_BEACON_MS))
   }
 
   /** How much heavier this member's lineage is than that of the beacon. */
@@ -285,7 +281,7 @@ export class Beacons {
   }
 
   get #intervalMs(): number {
-    return BEACON_MS * (0.75 + this.#options.random() / 2 ** 33)
+    return BEACON_MS_MIN + ((BEACON_MS_MAX - BEACON_MS_MIN) * this.#options.random()) / 2 ** 32
   }
 }
 

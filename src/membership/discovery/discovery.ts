@@ -5,6 +5,7 @@ import type { ControlBody } from '../../wire/control-codec.js'
 import { isSame, textOf } from '../../wire/endpoints.js'
 import type { tutti } from '../../wire/generated/control.js'
 import { VERSION } from '../../wire/header.js'
+import { JOIN_MS_MAX, JOIN_MS_MIN, SEARCH_MS } from '../../wire/timing.js'
 import type { AgreedView, Peer } from '../../wire/view-codec.js'
 import type { MembershipEffects, MembershipOptions } from '../effects.js'
 import { GroupRestart, originIn } from '../quorum/group-restart.js'
@@ -13,8 +14,6 @@ import { ReturnedLogs, returnedOf } from '../quorum/returned-logs.js'
 import { joinRequest } from './admission.js'
 import { type JoinBlocker, obstacleOf, REACHED, type Signs } from './join-blockers.js'
 
-/** How long a process that receives nothing looks for a group before it founds one. */
-const LISTEN_MS = 300
 /** How long a sign of an established group, or of a joiner with precedence, delays founding. */
 const DEFER_MS = 1_000
 /**
@@ -31,10 +30,8 @@ const LISTEN_PAUSE_MS = 100
 const DEAF_MS_MAX = 60_000
 /** How long a sign of a group shows that it still runs. */
 const GROUP_MS = 2_000
-const JOIN_MS_MIN = 30
-const JOIN_MS_MAX = 400
 /** A former member answers a new process within this time, so that the latter knows of it when it founds a group. */
-const REMINDER_MS = LISTEN_MS / 3
+const REMINDER_MS = SEARCH_MS / 3
 /** How long a joiner that has accepted an invitation refuses those of other lineages. */
 const INVITATION_MS = 1_000
 /** A joiner that has heard from so many joiners with precedence since its last request does not multicast the next. */
@@ -128,7 +125,7 @@ export class Discovery {
     const hasHistory = memory?.last !== undefined && !this.hasBlankLog
     // Any other excluded member founds no group (C7): its lineage continues. A lineage that was given up is over.
     const foundAfterMs = {
-      new: hasHistory ? Number.POSITIVE_INFINITY : LISTEN_MS,
+      new: hasHistory ? Number.POSITIVE_INFINITY : SEARCH_MS,
       'given up': GIVEN_UP_MS,
       excluded: mayStartOver && !hasHistory ? GIVEN_UP_MS : Number.POSITIVE_INFINITY,
     }
@@ -301,7 +298,7 @@ export class Discovery {
     if (this.revived !== null) return true
     if (nowMs < this.#deadlineMs) return false
     // While this process paused, others may have founded the group. Their packets are still to be read.
-    if (nowMs >= this.#deadlineMs + LISTEN_PAUSE_MS) this.#foundAtMs = Math.max(this.#foundAtMs, nowMs + LISTEN_MS)
+    if (nowMs >= this.#deadlineMs + LISTEN_PAUSE_MS) this.#foundAtMs = Math.max(this.#foundAtMs, nowMs + SEARCH_MS)
     if (nowMs >= this.#foundAtMs) return true
     this.#deadlineMs = nowMs + this.#intervalMs * (0.5 + this.#options.random() / 2 ** 32)
     this.#intervalMs = Math.min(this.#intervalMs * 1.5, JOIN_MS_MAX)

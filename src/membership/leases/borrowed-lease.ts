@@ -1,5 +1,5 @@
 import type { tutti } from '../../wire/generated/control.js'
-import { LEASE_MS } from './leadership.js'
+import { LEASE_MS } from '../../wire/timing.js'
 
 /** How long before its end a follower renews its lease. */
 const RENEW_BEFORE_MS = 250

@@ -1,14 +1,7 @@
 import type { Electorate } from '../../paxos/quorum.js'
+import { CLOCK_MARGIN, LEASE_MS } from '../../wire/timing.js'
 import { type AgreedView, lacksVoters } from '../../wire/view-codec.js'
 import { NEVER } from '../failure/failure-detector.js'
-
-/**
- * How long a lease lasts after the last sign that a quorum follows its holder. A status message and its echo take up to
- * 0.5 s.
- */
-export const LEASE_MS = 1_000
-/** The part of a lease that the other members wait longer, because the clocks of two hosts may differ in speed. */
-export const CLOCK_MARGIN = 0.1
 
 /** How long the members of a new view wait for the lease of a former one that may still be alive. */
 const HANDOVER_MS = LEASE_MS * (1 + CLOCK_MARGIN)

@@ -1,6 +1,6 @@
 import { FAILURE_TIMEOUT_MS } from '../../wire/limits.js'
+import { CLOCK_MARGIN, LEASE_MS } from '../../wire/timing.js'
 import type { Pauses } from '../failure/pauses.js'
-import { CLOCK_MARGIN, LEASE_MS } from './leadership.js'
 
 /**
  * For how long after the end of its lease a member keeps the locks that it holds, because it has stalled and could not

@@ -2,9 +2,7 @@ import { LRUCache } from 'lru-cache'
 import type { Endpoint } from '../../types.js'
 import { keyOf } from '../../wire/endpoints.js'
 import { MEMBERS_MAX } from '../../wire/limits.js'
-
-/** How long a request to join or a beacon shows that its sender is there. Both come at intervals of up to 625 ms. */
-export const PRESENT_MS = 1_500
+import { PRESENT_MS } from '../../wire/timing.js'
 
 /** A process that has reached a member without a quorum. */
 interface Presence {

@@ -6,6 +6,7 @@ import type { ControlBody } from '../../wire/control-codec.js'
 import { tutti } from '../../wire/generated/control.js'
 import { encodeProfile, type Profile } from '../../wire/profile.js'
 import { holdsSeat } from '../../wire/seats.js'
+import { SEATS_REST_MS } from '../../wire/timing.js'
 import { type AgreedView, compareViews, decodeView, encodeView, identityOf, type Peer } from '../../wire/view-codec.js'
 import type { Tokens } from '../leases/tokens.js'
 import { FounderChoice } from './founder-choice.js'
@@ -18,8 +19,6 @@ const ANNOUNCE_MS = 100
 const GATHER_MS = 1_000
 /** The same with seats, where a majority has every confirmed message, and the group may be waiting for this restart. */
 const SEATS_GATHER_MS = 30
-/** With seats: how long after the beacon of a group with a quorum this member begins no ballot. */
-const SEATS_REST_MS = 700
 /** How soon this member answers a seat that has just returned. */
 const ANSWER_MS = 5
 /** How long a ballot may take. It waits for four syncs in a row, so the time doubles whenever it was too short. */

@@ -3,12 +3,13 @@ import { toHex } from '../../wire/bytes.js'
 import type { tutti } from '../../wire/generated/control.js'
 import { decodeProfile, type Role } from '../../wire/profile.js'
 import { decodeSeatId, holdsSeat } from '../../wire/seats.js'
+import { PRESENT_MS, SURVIVOR_LISTEN_MS } from '../../wire/timing.js'
 import { isEnrolled } from '../../wire/topology.js'
 import { type AgreedView, headcount, type Peer } from '../../wire/view-codec.js'
 import { PROVISIONAL_FORKS } from '../discovery/precedence.js'
 import type { ClosableStreams } from '../effects.js'
 import type { FailureDetector } from '../failure/failure-detector.js'
-import { Census, PRESENT_MS } from './census.js'
+import { Census } from './census.js'
 import type { Outage } from './outage.js'
 import { isSurvivor, type Outlook } from './survivor.js'
 
@@ -23,11 +24,6 @@ const FORK_STAGGER_MS = 20
 const START_OVER_MS = 2_500
 /** How long a message from a seat without a view counts. The seat repeats it several times in this period. */
 const CALLED_MS = 400
-/**
- * How long a survivor that could continue listens for a newer one. A link that has just come up brings a beacon in this
- * time.
- */
-const LISTEN_MS = 700
 /** How often it counts the processes. */
 const COUNT_MS = 50
 
@@ -93,7 +89,7 @@ export class QuorumLoss {
     const isReady = this.#stands && this.#silent(nowMs).length === 0 && this.#areEnough(nowMs)
     if (!isReady) this.#readyFromMs = Number.POSITIVE_INFINITY
     else if (this.#readyFromMs > nowMs || this.#readyFromMs <= this.quorumAtMs) this.#readyFromMs = nowMs
-    const isDue = nowMs >= Math.max(this.quorumAtMs + FORK_MS, this.#readyFromMs + LISTEN_MS)
+    const isDue = nowMs >= Math.max(this.quorumAtMs + FORK_MS, this.#readyFromMs + SURVIVOR_LISTEN_MS)
     return isDue && this.newerSurvivor(nowMs) === undefined
   }
 

@@ -1,8 +1,7 @@
+import { CLOCK_MARGIN } from '../../wire/timing.js'
 import { type FailureDetector, NEVER } from '../failure/failure-detector.js'
 import { VALID_MS } from '../failure/suspicions.js'
 
-/** The part of the exclusion time that counts, because the clocks of two hosts may differ in speed. */
-const CLOCK_MARGIN = 0.9
 /** How long a survivor waits for a sign of life after a host has refused a member's port. */
 const CONFIRM_MS = 600
 
@@ -41,6 +40,6 @@ export function isSurvivor({ self, voters, detector, silenceMs, reachedAtMs }: O
     if (reachedAtMs(rank) < clearedAtMs + VALID_MS) return false
     // The clock does not show how much time has passed since then.
     if (reachedAtMs(rank) < resumedAtMs) return false
-    return refusedAtMs[rank] - reachedAtMs(rank) < CLOCK_MARGIN * silenceMs
+    return refusedAtMs[rank] - reachedAtMs(rank) < (1 - CLOCK_MARGIN) * silenceMs
   })
 }

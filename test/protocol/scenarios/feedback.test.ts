@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { STATUS_MS } from '../../../src/multicast/tail-probe.js'
+import { STATUS_MS } from '../../../src/wire/timing.js'
 import type { Member, Packet } from '../../engine/harness.js'
 import { FULL } from '../../tier.js'
 import { fifo, safe } from './orders.js'

@@ -362,7 +362,7 @@ export const viewMutants = [
   {
     name: 'continues alone though the dead senior could have excluded it',
     file: 'src/membership/quorum/survivor.ts',
-    find: 'return refusedAtMs[rank] - reachedAtMs(rank) < CLOCK_MARGIN * silenceMs',
+    find: 'return refusedAtMs[rank] - reachedAtMs(rank) < (1 - CLOCK_MARGIN) * silenceMs',
     replace: 'return true',
     tests: ['test/protocol/scenarios/restarts.test.ts'],
   },
