@@ -48,8 +48,8 @@ export const shardMutants = [
   departure(
     'calls a leaver graceful that has crashed',
     'src/membership/agreement/requested-changes.ts',
-    'promised.filter(rank => this.#leaving.has(rank))',
-    '[...this.#leaving]',
+    '? promised.filter(rank => this.#leaving.has(rank))',
+    '? [...this.#leaving]',
   ),
   departure(
     'calls a leaver excluded beside an older member',
