@@ -250,16 +250,14 @@ describe.runIf(FULL)('FULL=1', () => {
     const content = fileOf('a.iso', 1_500_000)
     fileOf('last', 1)
     const [bob, carol] = [receive('bob', '--count', '2'), receive('carol')]
-    const alice = send('a.iso', 'last', '--receivers', '2', '--timeout', '1', ...STEADILY)
+    const alice = send('a.iso', 'last', '--receivers', '2', '--timeout', '3', ...STEADILY)
     await begun(carol, 'carol')
-    // Bob holds the transfer up until Dave is there.
+    // Carol holds the transfer up until Dave asks to join, and never runs again.
     const dave = receive('dave')
-    await bob.stall(() => dave.says('tutti: wait'))
-    await dave.says('waits for files')
-    await carol.kill('SIGKILL')
+    await carol.stall(() => dave.says('tutti: wait').then(() => carol.kill('SIGKILL')))
     expect([await alice.code, await bob.code]).toEqual([1, 0])
     expect(alice.stderr.match(/\w+ has not confirmed .*/g)).toEqual([
-      'carol has not confirmed a.iso, last: it has been out of reach for 1 s',
+      'carol has not confirmed a.iso, last: it has been out of reach for 3 s',
     ])
     expect([filesIn('dave'), contentOf('dave', 'a.iso').equals(content)]).toEqual([['a.iso', 'last'], true])
   })
