@@ -144,6 +144,21 @@ describe('a reader that does not read', () => {
     await sim.until(finished(writer))
   })
 
+  test('is named although the writer has first waited for the network', async () => {
+    const [sim, a, b, c] = await setUp('abc', { failureTimeoutMs: 5_000 })
+    const waits: Waiting[] = []
+    a.on('waiting', waiting => waits.push(waiting))
+    for (const reader of [b, c]) collect(reader)
+    const writer = a.createWriteStream().on('error', () => {})
+    await sim.until(new Promise(resolve => writer.write('x', resolve)))
+    const heal = sim.partition(['c'])
+    writer.end('y')
+    await sim.run(1_200)
+    heal()
+    await sim.run(4_000)
+    expect(waits).toMatchObject([{ call: 'send', reason: 'window', members: ['b', 'c'] }])
+  })
+
   test('keeps the writer from finishing, although it holds every byte', async () => {
     const [sim, a, b] = await setUp('ab')
     const atB = collect(b)

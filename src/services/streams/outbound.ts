@@ -103,7 +103,12 @@ export class OutboundStreams {
         return { call: 'send', reason: 'unanswered', members, remedy }
       }
       const members = stream.awaited.map(({ member }) => member.name)
-      if (members.length === 0 || !this.#hasArrived(waitsSince)) continue
+      if (members.length === 0) continue
+      if (!this.#hasArrived(waitsSince)) {
+        // Ask for another poll, because no event tells when the wait becomes one for the readers.
+        this.#context.waits.begin()
+        continue
+      }
       const problem = `${members.join(', ')} ${members.length === 1 ? 'has' : 'have'} not read a stream`
       const remedy = `${problem}: read it there, or call destroy() on it`
       return { call: 'send', reason: 'window', members, remedy, subject: waitsSince }
