@@ -27,8 +27,6 @@ const AFTER_LOSS = 0.7
 const DECREASE_MAX = 0.5
 /** Below this share of their last peak, window and rate are no cause of loss. */
 const BACKED_OFF = 0.9
-/** Loss behind a longer queue is that queue's overflow. A policer drops packets without delaying any. */
-const POLICED_QUEUE_MS_MAX = 20
 /** At a higher rate of random loss, TCP leaves a link empty. */
 const LOSSY = 0.02
 /** Near its last peak, the window grows by itself in this time, and at least by this part in each round. */
@@ -85,8 +83,7 @@ export class DelayController implements Controller {
     this.#isRecovering = false
     this.#judgeDelay(round)
     const isOverflow = this.#judgeLoss(round, isRecovering)
-    const isQueued = round.leastDelayMs - this.#estimate.leastMs > POLICED_QUEUE_MS_MAX
-    this.#policer.endRound(isQueued ? { ...round, lost: 0 } : round, this.windowBytes <= 2 * bytesMin)
+    this.#policer.endRound(round, round.leastDelayMs - this.#estimate.leastMs, this.windowBytes <= 2 * bytesMin)
     let bytes = this.windowBytes
     if (isOverflow) bytes = this.#afterLoss(round)
     else if (round.wasLimited) bytes = this.#afterDelay(round, isRecovering)

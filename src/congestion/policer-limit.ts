@@ -10,6 +10,8 @@ const EXCESSIVE = 0.5
 const LIGHT = 0.05
 /** Loss below this part of the rate that has arrived before is not a policer's. */
 const DISPROVED = 0.6
+/** Loss behind a longer queue is that queue's overflow. A policer drops packets without delaying any. */
+const QUEUE_MS_MAX = 20
 /** Bounds on the step by which a limit rises. Each one is twice as large as the last. */
 const STEP_MIN = 1 / 64
 const STEP_MAX = 1 / 2
@@ -35,12 +37,15 @@ export class PolicerLimit {
   #step = STEP_MIN
   #hasRisen = false
 
-  /** @param isWindowSmall  a smaller window cannot end the loss */
-  endRound({ sent, lost, sentBytes, durationMs, hasRested }: Round, isWindowSmall: boolean): void {
+  /**
+   * @param queueMs  how long the round's quickest packet has waited in queues
+   * @param isWindowSmall  a smaller window cannot end the loss
+   */
+  endRound({ sent, lost, sentBytes, durationMs, hasRested }: Round, queueMs: number, isWindowSmall: boolean): void {
     if (!Number.isFinite(durationMs)) return
     const interval = this.#interval
     interval.sent += sent
-    interval.lost += lost
+    interval.lost += queueMs > QUEUE_MS_MAX ? 0 : lost
     interval.hasRested ||= hasRested
     interval.bytes += sentBytes
     interval.ms += durationMs
