@@ -27,6 +27,8 @@ const AFTER_LOSS = 0.7
 const DECREASE_MAX = 0.5
 /** Below this share of their last peak, window and rate are no cause of loss. */
 const BACKED_OFF = 0.9
+/** A round with a longer stall has a low rate even if the burst after it overflows a port. */
+const CALM_STALL_MS_MAX = 8
 /** At a higher rate of random loss, TCP leaves a link empty. */
 const LOSSY = 0.02
 /** Near its last peak, the window grows by itself in this time, and at least by this part in each round. */
@@ -87,6 +89,8 @@ export class DelayController implements Controller {
     let bytes = this.windowBytes
     if (isOverflow) bytes = this.#afterLoss(round)
     else if (round.wasLimited) bytes = this.#afterDelay(round, isRecovering)
+    // Flow control may hold a backlog back just before the window does.
+    else if (!round.hasRested) bytes = Math.min(bytes, this.#afterDelay(round, isRecovering))
     // Under the limit for a policer, nothing else stops the window. It would flood the path once the policer has gone.
     const usableBytes = Math.min(bytesMax, 2 * this.bytesPerMsMax * Math.max(NOISE_MS, this.#estimate.delayMs))
     this.windowBytes = Math.max(bytesMin, Math.min(bytes, usableBytes))
@@ -124,8 +128,10 @@ export class DelayController implements Controller {
     const { sent, lost } = round
     const hasQueue = this.#queueMs > Math.max(NOISE_MS, this.#excusedMs)
     const isAlone = round.streams === 1
-    // The sender has not caused the loss of a calm round. Only another stream could fill a queue within that round.
-    const isCalm = !isRecovering && !this.#hadQueue && (isAlone || !hasQueue) && this.#hasBackedOff(round)
+    // On a lossy path, the loss itself lengthens the delay of its round.
+    const isPortFull = this.#hadQueue || (hasQueue && !(isAlone && this.#randomLoss.rate > LOSSY))
+    // The sender has not caused the loss of a calm round.
+    const isCalm = !isRecovering && !isPortFull && this.#hasBackedOff(round)
     const isExcessive = lost > this.#randomLoss.lostMax(sent, isAlone) + (hasQueue ? 0 : 1)
     this.#randomLoss.add(sent, lost, isCalm)
     this.#hadQueue = hasQueue
@@ -135,7 +141,8 @@ export class DelayController implements Controller {
   /** A short queue overflows without a measurable delay. But the link is not full if the rate has fallen. */
   #hasBackedOff(round: Round): boolean {
     if (this.windowBytes >= BACKED_OFF * this.#peakBytes) return false
-    return goodputOf(round) < BACKED_OFF * this.#peakBytesPerMs || this.windowBytes <= 2 * this.#bytesMin(round)
+    const hasSlowed = round.stallMs < CALM_STALL_MS_MAX && goodputOf(round) < BACKED_OFF * this.#peakBytesPerMs
+    return hasSlowed || this.windowBytes <= 2 * this.#bytesMin(round)
   }
 
   #afterLoss(round: Round): number {
@@ -147,11 +154,12 @@ export class DelayController implements Controller {
     return this.#decrease(mayBeBurst ? AFTER_LOSS : Math.min(AFTER_LOSS, 1 - round.lost / round.sent))
   }
 
-  /** The window after a round that used all of it, and lost no more than usual. */
+  /** The window after a round that had a backlog, and lost no more than usual. */
   #afterDelay(round: Round, isRecovering: boolean): number {
     const bytes = this.windowBytes
     const { delayMs, stallMs } = this.#estimate
-    const queueMs = this.#queueMs - this.#slackMs(round)
+    // Stalls cause jitter too, so they must not excuse a queue twice.
+    const queueMs = this.#queueMs - Math.max(0, this.#slackMs(round) - stallMs)
     const targetMs = this.#targetMs(round)
     // The queue must last as long as processes stall, or the link runs dry.
     const excessMs = queueMs - Math.max(targetMs, stallMs) * this.#toleranceOf(round)

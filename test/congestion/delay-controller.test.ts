@@ -180,6 +180,37 @@ describe('the congestion window', () => {
     expect(path.controller.randomLossRate).toBe(0)
   })
 
+  test.each([
+    ['a stall', 0.5, 30],
+    ['a queue that another flow has just filled', 10, 0],
+  ])('does not learn random loss from a slow round with %s', (_, delayMs, stallMs) => {
+    const path = new Path(Infinity, PACKET)
+    path.estimate.measured(0.5)
+    const end = (ms: number, changes: Partial<Round>) =>
+      path.endRound(roundOf(path.controller.windowBytes, ms, { sent: 100, bytesPerMs: 12_500, ...changes }), BYTES_MAX)
+    end(0.5, {})
+    end(0.5, { lost: 10 })
+    end(0.5, {})
+    end(delayMs, { lost: 7, bytesPerMs: 4_000, stallMs })
+    expect(path.controller.randomLossRate).toBe(0)
+  })
+
+  test('does not add the jitter that stalls cause to their length', () => {
+    expect(new Link({ stallMs: 20, jitterMs: 3 }).settled().delayMs).toBeLessThan(22)
+  })
+
+  test('drains its queue although flow control holds the backlog before the window does', () => {
+    const path = new Path(Infinity, PACKET)
+    path.estimate.measured(0.5)
+    for (let i = 0; i < 10; i++) path.endRound(roundOf(path.controller.windowBytes, 0.5), BYTES_MAX)
+    expect(path.controller.windowBytes).toBe(BYTES_MAX)
+    for (let i = 0; i < 20; i++) {
+      const bytes = path.controller.windowBytes
+      path.endRound(roundOf(bytes, bytes / 12_500, { wasLimited: false }), BYTES_MAX)
+    }
+    expect(path.estimate.delayMs).toBeLessThan(6)
+  })
+
   test('does not take the delay that jitter explains for a queue', () => {
     expect(new Link({ jitterMs: 1 }).settled().delayMs).toSatisfy((ms: number) => ms > 8 && ms < 12)
   })
