@@ -75,6 +75,8 @@ export class CongestionControl {
   #roundArrivedBytes = 0
   /** How many bytes of this stream have been added to `streams.arrivedBytes`. */
   #arrivedBytes: number
+  /** The window has held a packet back, and not just its pace. */
+  #hasFilledWindow = false
   /** Of this round. */
   #wasLimited = false
   #hasRested = false
@@ -96,7 +98,9 @@ export class CongestionControl {
 
   /** Whether another packet may be opened. */
   admitsPacket(): boolean {
-    if (this.#packets.packedBytes <= this.#packedBytesMax && this.#pacer.hasCredit) return true
+    const hasRoom = this.#packets.packedBytes <= this.#packedBytesMax
+    if (hasRoom && this.#pacer.hasCredit) return true
+    this.#hasFilledWindow ||= !hasRoom
     this.#wasLimited = true
     return false
   }
@@ -272,7 +276,7 @@ export class CongestionControl {
   get #silentBytesPerMs(): number {
     const { isProven, provenBytesPerMs, controller, estimate } = this.path
     // The first window can fill a slow port, where it also holds up the ARP reply that a receiver needs to answer.
-    if (this.#wasLimited && !isProven) return 0
+    if (this.#hasFilledWindow && !isProven) return 0
     return Math.min(provenBytesPerMs, controller.windowBytes / estimate.delayMs)
   }
 
