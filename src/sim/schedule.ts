@@ -1,5 +1,6 @@
 import type { Order } from '../types.js'
 import { type ClusterOptions, checkClusterOptions, majorityOf, warnOfWorkloadOptions } from './cluster/options.js'
+import { compoundFaultOf } from './compound-faults.js'
 import { congestionRandom } from './congestion.js'
 import { FAULTS_FROM_MS, type Fault, type FaultKind, faultsOf, inStorms, linkFaultsOf } from './faults.js'
 import { OrderMix } from './order-mix.js'
@@ -107,6 +108,9 @@ export function scheduleOf(seed: number, options: ScheduleOptions = {}): Schedul
   const congested = options.congested ?? (options.faults === undefined ? undefined : false)
   const congestion = congestionRandom(seed, { congested })
   if (congestion !== undefined) faults.push(...linkFaultsOf(faults, names, durationMs, congestion))
+  const compound = root.fork()
+  if (options.faults === undefined && compound.chance(0.25))
+    faults.push(...compoundFaultOf(names, durationMs, compound))
   const floods = faults.flatMap(fault => ('link' in fault ? floodOf(fault, members, mix, congestion ?? random) : []))
   return {
     seed,

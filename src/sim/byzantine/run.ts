@@ -3,6 +3,7 @@ import type { TuttiError } from '../../errors.js'
 import { lacks } from '../abilities.js'
 import type { Violation } from '../checkers/index.js'
 import { SimCluster } from '../cluster/cluster.js'
+import { breakLink, deafen } from '../cluster/faults.js'
 import { type ClusterOptions, checkClusterOptions, warnOfWorkloadOptions } from '../cluster/options.js'
 import { SeededRandom } from '../random.js'
 import { type Release, THIS_RELEASE } from '../release.js'
@@ -299,11 +300,23 @@ class ByzantineRun implements ByzantineStage {
     if (random.chance(0.5)) sim.impair({ loss: random.pick([0.05, 0.25]), duplicate: 0.02, reorder: 0.05 })
     const side = [...this.#twins, ...this.#honest.filter(() => random.chance(0.35))].map(({ host }) => host)
     if (side.length > 0 && random.chance(0.6)) sim.partition(side)
+    if (random.chance(0.25)) this.#breakPath()
     for (const { liar } of this.#hosts) {
       if (liar === undefined) continue
       liar.lies = [random.pick(LIES), random.pick(LIES)]
       liar.victim = Object.keys(this.list).sort().indexOf(random.pick(this.#honest).name)
     }
+  }
+
+  /** One link is broken, or one host receives nothing, or receives late. */
+  #breakPath(): void {
+    const { sim, random } = this
+    const [from, to] = this.#cluster.shuffled(random)
+    random.pick([
+      () => breakLink(this.#cluster, from, to, random.chance(0.5)),
+      () => deafen(this.#cluster, to),
+      () => sim.impair({ delayMs: [300, 360] }, { to }),
+    ])()
   }
 
   async #restart(): Promise<void> {

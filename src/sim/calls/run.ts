@@ -5,8 +5,10 @@ import type { Violation } from '../checkers/index.js'
 import { guaranteesOf } from '../cluster/checker.js'
 import { SimCluster } from '../cluster/cluster.js'
 import { FaultInjector } from '../cluster/faults.js'
+import { MOVES_WITH_NEW_HOSTS } from '../cluster/moves.js'
 import { type ClusterOptions, checkClusterOptions, warnOfWorkloadOptions } from '../cluster/options.js'
 import type { Application, HostProcess } from '../cluster/process.js'
+import { PROGRESS_CHECKERS } from '../cluster/progress.js'
 import { SeededRandom } from '../random.js'
 import { namesOf } from '../schedule.js'
 import type { Simulation } from '../simulation.js'
@@ -43,7 +45,10 @@ export function callsWorkload(options: CallsOptions = {}): Workload {
   warnOfWorkloadOptions('calls', options, ['tooManyWrong'])
   checkClusterOptions(options, ['group.call'])
   if (options.servers === 2) throw new RangeError('the workload calls needs at least 3 servers, to outvote a wrong one')
-  return { guarantees: guaranteesOf(CALL_CHECKERS), run: seed => new CallsRun(seed, options).play() }
+  return {
+    guarantees: guaranteesOf({ ...CALL_CHECKERS, ...PROGRESS_CHECKERS }),
+    run: seed => new CallsRun(seed, options).play(),
+  }
 }
 
 class CallsRun {
@@ -89,6 +94,7 @@ class CallsRun {
         'crash of k': { weight: 6, inflict: () => this.#crash(this.#correct.slice(1, 1 + this.#crashesMax)) },
         'new client': { weight: 4, inflict: () => this.#crash([CLIENT]) },
       },
+      exemptions: () => [{ faults: MOVES_WITH_NEW_HOSTS, because: 'at most k replicas may be wrong' }],
     })
     this.#correct = [...this.#replicas]
     while (this.#correct.length > (tooManyWrong ? k : k + 1))
@@ -103,6 +109,7 @@ class CallsRun {
       await this.#cluster.mustSettle()
       for (let left = this.#random.pick([1, 1, 1, 2]); left > 0; left--) await this.#round()
       if (this.#cluster.isCongested) await this.#congest()
+      await this.#faults.drill()
       await sim.run(100)
       await this.#cluster.mustSettle()
       for (const application of this.#cluster.applications) this.#call(application, true)
@@ -110,7 +117,7 @@ class CallsRun {
     } catch (error) {
       this.#failed('sim', error)
     }
-    const violations = [...this.#errors, ...checkCalls(this.#history), ...sim.check()]
+    const violations = [...this.#errors, ...checkCalls(this.#history), ...this.#cluster.check()]
     const figures = { ...this.#figures, ...this.#faults.figures, ...this.#cluster.figures }
     return { seed: sim.seed, hash: sim.hash, violations, figures, lines: () => this.#lines }
   }

@@ -3,8 +3,10 @@ import { Congester } from '../congestion.js'
 import { SeededRandom } from '../random.js'
 import { type Release, THIS_RELEASE } from '../release.js'
 import { type CrashOptions, Simulation, type SimulationOptions } from '../simulation.js'
+import { judge } from './checker.js'
 import type { ClusterOptions } from './options.js'
 import { type Application, type ClusterSite, HostProcess } from './process.js'
+import { PROGRESS_CHECKERS, ProgressWatch } from './progress.js'
 
 /** What a workload decides about its cluster. */
 export interface ClusterPlan<App extends Application> {
@@ -50,7 +52,7 @@ const LOOK_MS = 50
  */
 export class SimCluster<App extends Application = Application> {
   readonly sim: Simulation
-  readonly options: ClusterOptions
+  readonly progress = new ProgressWatch(this)
   readonly #plan: ClusterPlan<App>
   readonly #site: ClusterSite
   readonly #hosts = new Map<string, Host<App>>()
@@ -64,7 +66,6 @@ export class SimCluster<App extends Application = Application> {
   constructor(seed: number, options: ClusterOptions, plan: ClusterPlan<App>) {
     const { group, hosts, network } = plan
     this.sim = new Simulation({ ...network, seed })
-    this.options = options
     this.#plan = plan
     this.#site = { sim: this.sim, group, options }
     this.#congester = new Congester(this.sim, hosts, options)
@@ -72,6 +73,10 @@ export class SimCluster<App extends Application = Application> {
     const old = this.#upgradesByItself ? this.some(this.#upgrades, hosts) : hosts
     for (const name of hosts)
       this.#hosts.set(name, { release: (old.includes(name) && options.release) || THIS_RELEASE, starts: 0 })
+  }
+
+  get options(): ClusterOptions {
+    return this.#site.options
   }
 
   /** The hosts that should run. */
@@ -101,6 +106,23 @@ export class SimCluster<App extends Application = Application> {
   get figures(): Record<string, number> {
     const figures = this.#congester.figures
     return this.options.release ? { ...figures, 'processes of the older release': this.#oldStarts } : figures
+  }
+
+  /** Whether all hosts are in one view with a quorum and all its voters. */
+  get isInOneView(): boolean {
+    const { hosts, processes } = this
+    return processes.length === hosts.length && processes.every(each => this.#faultOf(each, processes) === undefined)
+  }
+
+  /** Applies the checkers of messages, views and progress. */
+  check(): Violation[] {
+    return [...this.sim.check(), ...judge(PROGRESS_CHECKERS, this.progress.periods).violations]
+  }
+
+  /** Changes the option `servers` of the processes that start from now on. */
+  resize(servers: number): void {
+    this.note(`new processes have servers: ${servers}`)
+    this.#site.options = { ...this.options, servers }
   }
 
   /** Returns the process that runs on a host, if any. */

@@ -3,6 +3,8 @@ import { lacks } from '../abilities.js'
 import type { SeededRandom } from '../random.js'
 import type { SimDisk } from '../sim-disk.js'
 import type { SimCluster } from './cluster.js'
+import { MOVES, type Move, Moves, serversOf } from './moves.js'
+import type { HostProcess } from './process.js'
 
 /** The faults of all workloads, and how often each is drawn relative to the others. */
 const WEIGHTS = {
@@ -41,6 +43,22 @@ export const MAJORITY_FAULTS = [
   'several leavers',
 ] as const
 
+/** These leave a majority of the hosts healthy, so the group must keep working however long they last. */
+const LASTING_FAULTS = [
+  'crash',
+  'restart with a late network',
+  'graceful restart',
+  'rolling restart',
+  'pause',
+  'repeated pauses',
+  'packet loss',
+  'broken link',
+  'deaf host',
+  'flapping',
+  'duplication and reordering',
+  ...DISK_FAULTS,
+] as const
+
 /** Some faults that a workload must not get. */
 export interface Exemption<Fault extends string = ClusterFault> {
   readonly faults: readonly Fault[]
@@ -66,7 +84,7 @@ export interface FaultPlan<Own extends string> {
   readonly leadsMs?: readonly number[]
   readonly own?: Readonly<Record<Own, OwnFault>>
   /** Called before each draw. */
-  exemptions?(): readonly Exemption<ClusterFault | NoInfer<Own>>[]
+  exemptions?(): readonly Exemption<ClusterFault | Move | NoInfer<Own>>[]
   /** Lets time pass while the applications make calls. */
   work(ms: number): Promise<void>
 }
@@ -76,12 +94,30 @@ export type DiskState = 'working' | 'slow' | 'hung' | 'full' | 'failing'
 /** How a process stops whose member has reported an I/O error. */
 export const DISK_FAILURE = 'ended by its failing disk'
 
+const isDiskFailure = (error: unknown): boolean =>
+  (error as TuttiError | undefined)?.code === 'ERR_TUTTI_LOG' && (error as TuttiError).message.includes('EIO')
+
+/** Whether a call was refused because its member is leaving, or has been stopped by its failing disk. */
+export const isRefusalOfLeaver = ({ code, cause }: TuttiError, { isLeaving }: HostProcess): boolean =>
+  code === 'ERR_TUTTI_LEFT' && (isLeaving || isDiskFailure(cause))
+
 /** `leave` gives up after 5 s, but not while it hands over its states. */
 const LEAVE_MS = 8_000
 /** How long a rolling restart waits for a process before it continues with the next. */
 const ROLL_MS = 3_000
 /** How often a flapping link fails, and a process pauses. */
 const REPEATS = 3
+/** The share of the runs that end with a drill. */
+const DRILLS = 0.5
+const LASTING_MS = 8_000
+/** The longest stall of a group whose majority is healthy. */
+const STALL_MS = 3_500
+/** A member steps out after `log.timeoutMs`. */
+const DISK_TIMEOUT_MS = 5_000
+/** The longest stall after all faults have ended, whatever they were. */
+const RECOVERY_MS = 10_000
+/** A member that was excluded several times waits for up to 30 s. */
+const RETURN_MS = 45_000
 
 /**
  * Draws and inflicts the faults of one run. When a fault returns, all processes have been started again and all disks
@@ -92,17 +128,21 @@ export class FaultInjector<Own extends string = never> {
   readonly #random: SeededRandom
   readonly #plan: FaultPlan<Own>
   readonly #counts = new Map<ClusterFault | Own, number>()
+  readonly #drills = { 'drills with a lasting fault': 0, "drills with an operator's move": 0 }
+  #durationsMs: readonly number[]
 
   constructor(cluster: SimCluster, random: SeededRandom, plan: FaultPlan<Own>) {
     this.#cluster = cluster
     this.#random = random
     this.#plan = plan
+    this.#durationsMs = plan.durationsMs
   }
 
   /** How often each fault has struck. It includes those that could have, and have not. */
   get figures(): Record<string, number> {
     const faults = [...this.#possible, ...this.#counts.keys()]
-    return Object.fromEntries(faults.map(fault => [`fault: ${fault}`, this.#counts.get(fault) ?? 0]))
+    const counts = faults.map(fault => [`fault: ${fault}`, this.#counts.get(fault) ?? 0])
+    return { ...Object.fromEntries(counts), ...this.#drills }
   }
 
   draw(): ClusterFault | Own {
@@ -120,21 +160,87 @@ export class FaultInjector<Own extends string = never> {
     await (own?.[fault as Own]?.inflict ?? this.#common[fault as ClusterFault])(host)
   }
 
+  /**
+   * Ends the faults, and demands that the group recovers in time. Then one fault lasts long, or an operator makes a
+   * move, while the group must keep working. It does so only in some seeds, and leaves the network healed.
+   */
+  async drill(): Promise<void> {
+    const [cluster, random] = [this.#cluster, this.#random]
+    const { release, upgrade } = cluster.options
+    // Older releases stall under a broken link, and lose their quorum in these moves. Alone, 0.3 is a negative control.
+    const isControl = upgrade === false && !lacks(release, 'recovery')
+    if ((cluster.runsOlderRelease && !isControl) || !random.chance(DRILLS)) return
+    await this.#recover()
+    const lasting =
+      cluster.processes[0].group!.view.members.filter(({ voter }) => voter).length > 2 ? LASTING_FAULTS : []
+    const [faults, moves] = [this.#without(lasting), this.#without(MOVES)]
+    if (moves.length > 0 && random.chance(0.4)) await this.#move(random.pick(moves))
+    else if (faults.length > 0) await this.#endure(random.pick(faults))
+    await this.#recover()
+  }
+
+  #recover(): Promise<void> {
+    const cluster = this.#cluster
+    cluster.heal()
+    return cluster.progress.during('the recovery from all faults', RECOVERY_MS, async () => {
+      for (let ms = 0; !cluster.isInOneView; ms += 50) {
+        if (ms >= RETURN_MS) return cluster.mustSettle({ msMax: 0 })
+        cluster.start()
+        await cluster.sim.run(50)
+      }
+    })
+  }
+
+  async #endure(fault: ClusterFault): Promise<void> {
+    const stallMs = STALL_MS + (DISK_FAULTS.some(each => each === fault) ? DISK_TIMEOUT_MS : 0)
+    this.#drills['drills with a lasting fault']++
+    this.#durationsMs = [LASTING_MS + stallMs - STALL_MS]
+    await this.#cluster.progress.during(fault, stallMs, () => this.inflict(fault))
+    this.#durationsMs = this.#plan.durationsMs
+  }
+
+  #move(move: Move): Promise<void> {
+    const cluster = this.#cluster
+    this.#drills["drills with an operator's move"]++
+    cluster.note(`MOVE ${move}`)
+    return new Moves({
+      cluster,
+      random: this.#random,
+      work: ms => this.#plan.work(ms),
+      stop: hosts => this.stop(hosts),
+      watch: act => cluster.progress.during(move, STALL_MS, act),
+    })[move]()
+  }
+
   get #possible(): (ClusterFault | Own)[] {
+    return this.#without([...new Set([...CLUSTER_FAULTS, ...(Object.keys(this.#plan.own ?? {}) as Own[])])])
+  }
+
+  /** Drops the faults that this run must not get now. */
+  #without<Fault extends ClusterFault | Move | Own>(faults: readonly Fault[]): Fault[] {
     const { hosts, options } = this.#cluster
     const hasLogs = hosts.some(host => this.#plan.logOf(host) !== undefined)
-    const exemptions: Exemption<ClusterFault | Own>[] = [
+    const exemptions: Exemption<ClusterFault | Move | Own>[] = [
       { faults: DISK_FAULTS, when: !hasLogs, because: 'there are no disks' },
       {
         faults: [...MAJORITY_FAULTS, 'repeated pauses', 'broken link', 'deaf host', 'flapping', 'long delay'],
         when: !hasLogs && lacks(options.release, 'recovery') && this.#cluster.runsOlderRelease,
         because: 'without logs, a release before 0.3 needs an operator after it has lost its quorum',
       },
+      {
+        faults: ['scaling in and out'],
+        when: options.servers !== serversOf(this.#cluster).length,
+        because: 'its steps change the option `servers`, which must state the number of servers',
+      },
+      {
+        faults: ['re-form'],
+        when: !hasLogs || (options.servers ?? 0) < 3,
+        because: 'only old servers with a majority of the seats can restart their group',
+      },
       ...(this.#plan.exemptions?.() ?? []),
     ]
     const spared = new Set(exemptions.flatMap(({ faults, when = true }) => (when ? faults : [])))
-    const faults = new Set([...CLUSTER_FAULTS, ...(Object.keys(this.#plan.own ?? {}) as Own[])])
-    return [...faults].filter(fault => !spared.has(fault))
+    return faults.filter(fault => !spared.has(fault))
   }
 
   readonly #common: Readonly<Record<ClusterFault, (host: string) => Promise<void>>> = {
@@ -213,8 +319,8 @@ export class FaultInjector<Own extends string = never> {
       const process = this.#cluster.process(host)
       if (!process?.isActive) return
       // The member stops with this error, which ends the process. Its supervisor starts another one.
-      const die = ({ code, message }: TuttiError): void => {
-        if (code === 'ERR_TUTTI_LOG' && message.includes('EIO')) process.kill({}, DISK_FAILURE)
+      const die = (error: TuttiError): void => {
+        if (isDiskFailure(error)) process.kill({}, DISK_FAILURE)
       }
       process.group!.prependListener('error', die)
       await this.#breakDisk(host, 'failing')
@@ -225,7 +331,7 @@ export class FaultInjector<Own extends string = never> {
   }
 
   get #durationMs(): number {
-    return this.#random.pick(this.#plan.durationsMs)
+    return this.#random.pick(this.#durationsMs)
   }
 
   #last(): Promise<void> {

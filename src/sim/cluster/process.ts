@@ -30,7 +30,8 @@ export interface Application {
 export interface ClusterSite {
   readonly sim: Simulation
   readonly group: string
-  readonly options: ClusterOptions
+  /** For the processes that start from now on. */
+  options: ClusterOptions
 }
 
 /** Faults cause warnings, such as those about late packets with another secret. */
@@ -42,6 +43,8 @@ export class HostProcess {
   /** The host and the number of its start, such as `b#2`, as in the trace. */
   readonly id: string
   readonly release: Release
+  /** The option `servers` of the deployment when this process started. */
+  readonly servers: number | undefined
   /** Undefined until the process has joined. */
   group: Group | undefined
   /** The options with which the process has joined. */
@@ -58,6 +61,7 @@ export class HostProcess {
     this.host = host
     this.id = `${host}#${nth}`
     this.release = release
+    this.servers = site.options.servers
     this.#site = site
     this.#onStop = onStop
   }

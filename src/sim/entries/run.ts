@@ -11,6 +11,7 @@ import {
   sizeOf,
   warnOfWorkloadOptions,
 } from '../cluster/options.js'
+import { PROGRESS_CHECKERS } from '../cluster/progress.js'
 import { SeededRandom } from '../random.js'
 import { namesOf } from '../schedule.js'
 import type { Verdict, Workload } from '../workload.js'
@@ -30,7 +31,10 @@ const RETURN_MS = 1_100
 export function entriesWorkload(options: ClusterOptions = {}): Workload {
   warnOfWorkloadOptions('entries', options)
   checkClusterOptions(options, ['quorumMin'])
-  return { guarantees: guaranteesOf(ENTRY_CHECKERS), run: seed => new EntriesRun(seed, options).play() }
+  return {
+    guarantees: guaranteesOf({ ...ENTRY_CHECKERS, ...PROGRESS_CHECKERS }),
+    run: seed => new EntriesRun(seed, options).play(),
+  }
 }
 
 class EntriesRun {
@@ -81,7 +85,7 @@ class EntriesRun {
     const { sim } = this.#cluster
     await this.#schedule().catch(({ message }) => this.#record('sim', { type: 'error', message }))
     const history = new WorkloadHistory<EntriesObservation>([...this.#history])
-    const violations = [...checkEntries(history), ...sim.check()]
+    const violations = [...checkEntries(history), ...this.#cluster.check()]
     this.#cluster.crash(this.#cluster.hosts)
     const count = (prefix: string, kinds: readonly string[], seen: readonly string[]) =>
       Object.fromEntries(kinds.map(kind => [`${prefix}: ${kind}`, seen.filter(each => each === kind).length]))
@@ -117,6 +121,8 @@ class EntriesRun {
       cluster.heal()
       await this.#calm()
     }
+    await this.#faults.drill()
+    await this.#calm()
   }
 
   /** A further host joins, with the older release if there is one. Meanwhile another member may be excluded. */

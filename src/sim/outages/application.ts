@@ -109,6 +109,11 @@ export class OutageApplication implements Application {
     if (this.process.isActive) void this.#call('leave', () => this.process.leave())
   }
 
+  pause(ms: number): void {
+    this.#stage.note(this.process.id, { type: 'pause', ms })
+    this.process.pause(ms)
+  }
+
   stopped(how: string): void {
     unsubscribe(VIEWS, this.#installed)
     this.#stage.note(this.process.id, { type: 'stop', how })

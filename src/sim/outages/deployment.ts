@@ -86,6 +86,12 @@ export class Deployment {
     return this.cluster.application(name)
   }
 
+  /** The `log.dir` of a host, unless it has none or its disk is bad. */
+  workingLogOf(name: string): string | undefined {
+    const host = this.#hosts.get(name)!
+    return host.diskState === 'working' ? this.#dirOf(host) : undefined
+  }
+
   note(observation: OutageObservation, process = 'sim'): void {
     this.#entries.push({ ...observation, atMs: this.sim.nowMs, process })
   }

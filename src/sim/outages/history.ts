@@ -42,6 +42,7 @@ export type OutageObservation =
   | { type: 'stop'; how: string }
   | { type: 'view'; lineage: string; id: number; voters: readonly string[]; others: readonly string[] }
   | { type: 'excluded' }
+  | { type: 'pause'; ms: number }
   /** The process appends a view to its log: one that it installs, or one for which it votes. */
   | { type: 'store'; as: 'view' | 'vote'; view: StoredView; incarnation: string }
   | { type: 'synced'; tag: number }
@@ -184,6 +185,8 @@ export class OutageHistory {
         return `view ${entry.id} of ${entry.lineage.slice(0, 4)}: ${[...entry.voters, ...entry.others.map(name => `(${name})`)].join(' ')}`
       case 'excluded':
         return 'is excluded'
+      case 'pause':
+        return `pauses for ${entry.ms} ms`
       case 'store':
         return `${entry.as === 'view' ? 'stores' : 'votes for'} ${describeView(entry.view)}`
       case 'synced':

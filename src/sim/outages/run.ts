@@ -42,9 +42,11 @@ class OutagesRun {
     const site = this.#site
     const { sim, cluster, plan } = site
     site.note({ type: 'note', text: JSON.stringify(plan) })
-    await this.#outages().catch(({ name, stack }: Error) =>
+    const continues = await this.#outages().catch(({ name, stack }: Error) =>
       site.note({ type: 'error', code: name, message: `${stack}` }),
     )
+    // Liveness needs a quorum. The checker `recovery` judges whether the group was right to wait.
+    if (!continues) cluster.crash(cluster.hosts)
     const ofMessages = sim.check()
     cluster.crash(cluster.hosts)
     const { history } = site
@@ -60,18 +62,20 @@ class OutagesRun {
     return { seed: sim.seed, hash: sim.hash, violations, figures, lines: () => history.lines() }
   }
 
-  async #outages(): Promise<void> {
+  /** Returns whether the group continues in the end. */
+  async #outages(): Promise<boolean> {
     const site = this.#site
     const { extraPods, hasClient, outages } = site.plan
     await this.#schedule.found()
-    if (!(await this.#recover(true))) return
+    if (!(await this.#recover(true))) return false
     if (hasClient) site.start(site.add('client'))
     for (let i = 0; i < extraPods; i++) site.start(site.add('server'))
-    if (extraPods > 0 && !(await this.#observe())) return
+    if (extraPods > 0 && !(await this.#observe())) return false
     for (let i = 1; i <= outages; i++) {
       await this.#schedule.outage()
-      if (!(await this.#recover(i === outages))) return
+      if (!(await this.#recover(i === outages))) return false
     }
+    return true
   }
 
   /**

@@ -1,3 +1,4 @@
+import { FaultInjector } from '../cluster/faults.js'
 import type { SeededRandom } from '../random.js'
 import { type Release, THIS_RELEASE } from '../release.js'
 import type { Deployment, OutageHost } from './deployment.js'
@@ -20,7 +21,19 @@ const FAULTS = [
 ] as const
 const DISK_FAULTS = ['hung disk', 'full disk', 'lost disk'] as const
 const RELEASE_FAULTS = ['rolling upgrade', 'older joiner'] as const
-export const OUTAGE_FAULTS = [...FAULTS, ...DISK_FAULTS, ...RELEASE_FAULTS]
+/** The common faults of all workloads that leave hosts and disks as they are, so the oracle need not follow them. */
+const COMMON_FAULTS = [
+  'pause',
+  'repeated pauses',
+  'packet loss',
+  'broken link',
+  'deaf host',
+  'flapping',
+  'long delay',
+  'duplication and reordering',
+  'slow disk',
+] as const
+export const OUTAGE_FAULTS = [...FAULTS, ...DISK_FAULTS, ...RELEASE_FAULTS, ...COMMON_FAULTS]
 export type OutageFault = (typeof OUTAGE_FAULTS)[number]
 
 /** How much more often than others a fault is drawn. These end in a lost quorum, or switch seats on and off. */
@@ -34,6 +47,7 @@ const WEIGHTS: Partial<Record<OutageFault, number>> = {
 }
 /** The most hosts that scaling adds to those of the plan. */
 const GROWTH_MAX = 2
+const DURATIONS_MS = [300, 1_200, 2_500, 4_000, 7_000]
 
 /** Draws the faults of one run, and the calls of the applications between them. */
 export class OutageSchedule {
@@ -41,10 +55,17 @@ export class OutageSchedule {
   readonly faults: OutageFault[] = []
   readonly #random: SeededRandom
   readonly #site: Deployment
+  readonly #common: FaultInjector
 
   constructor(random: SeededRandom, site: Deployment) {
     this.#random = random
     this.#site = site
+    this.#common = new FaultInjector(site.cluster, random, {
+      logOf: name => site.workingLogOf(name),
+      durationsMs: DURATIONS_MS,
+      leadsMs: [],
+      work: ms => this.#work(ms),
+    })
   }
 
   /** Starts the servers for the first time. One may be missing, and some may have a late link. */
@@ -104,6 +125,8 @@ export class OutageSchedule {
       'scaling down': this.#servers.length > 1 && voters.length >= plan.servers,
       'hung disk': plan.hasLogs,
       'full disk': plan.hasLogs,
+      'slow disk': plan.hasLogs,
+      'broken link': cluster.hosts.length > 1,
       'lost disk': plan.hasLogs && takesBlankDisk,
       'rolling upgrade': plan.hasUpgrade && hasOld,
       'older joiner': plan.hasUpgrade && !hasOld && mayGrow,
@@ -165,6 +188,9 @@ export class OutageSchedule {
         return site.setDisk(voter, 'full')
       case 'lost disk':
         return site.loseDisk(voter)
+      default:
+        site.disturb()
+        return this.#common.inflict(fault, voter.name)
     }
   }
 
@@ -271,7 +297,7 @@ export class OutageSchedule {
   }
 
   get #durationMs(): number {
-    return this.#random.pick([300, 1_200, 2_500, 4_000, 7_000])
+    return this.#random.pick(DURATIONS_MS)
   }
 
   get #servers(): OutageHost[] {

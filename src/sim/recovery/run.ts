@@ -5,6 +5,7 @@ import { guaranteesOf } from '../cluster/checker.js'
 import { SimCluster } from '../cluster/cluster.js'
 import { FaultInjector, setDiskState } from '../cluster/faults.js'
 import { type ClusterOptions, checkClusterOptions, sizeOf, warnOfWorkloadOptions } from '../cluster/options.js'
+import { PROGRESS_CHECKERS } from '../cluster/progress.js'
 import { SeededRandom } from '../random.js'
 import { namesOf } from '../schedule.js'
 import type { SimDisk } from '../sim-disk.js'
@@ -29,7 +30,7 @@ export function recoveryWorkload(options: RecoveryOptions = {}): Workload {
   warnOfWorkloadOptions('recovery', options)
   checkClusterOptions(options)
   if (options.logs === false) throw new RangeError('the workload recovery is about logs, and cannot run without them')
-  const guarantees = [...guaranteesOf(RECOVERY_CHECKERS), 'no-errors']
+  const guarantees = [...guaranteesOf({ ...RECOVERY_CHECKERS, ...PROGRESS_CHECKERS }), 'no-errors']
   return { guarantees, run: seed => new RecoveryRun(seed, options).play() }
 }
 
@@ -123,6 +124,8 @@ class RecoveryRun {
     stopIntruder?.()
     this.#sim.heal()
     this.#repairDisks()
+    // The probes of a drill leave gaps in the indices, which the checkers accept only beside a map.
+    if (this.#program.hasMap) await this.#faults.drill()
     // The restart of all members would hide a wrong state in the memory of a survivor.
     const faults = this.#random.chance(0.5) ? await this.#judge() : []
     if (faults.length > 0) return faults
@@ -252,6 +255,6 @@ class RecoveryRun {
       written: this.#written,
       hasGaps: this.#program.hasMap,
     })
-    return [...this.#program.errors, ...violations, ...this.#sim.check()]
+    return [...this.#program.errors, ...violations, ...this.#cluster.check()]
   }
 }

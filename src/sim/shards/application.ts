@@ -5,6 +5,7 @@ import type { Lease } from '../../recipes/lock.js'
 import type { JoinOptions } from '../../runtime/join-options.js'
 import type { ShardList } from '../../services/machines/shards.js'
 import type { MemberMeta, View, ViewChange } from '../../types.js'
+import { isRefusalOfLeaver } from '../cluster/faults.js'
 import type { Application, HostProcess } from '../cluster/process.js'
 import type { SeededRandom } from '../random.js'
 import { LOCK, type ShardsObservation } from './history.js'
@@ -99,7 +100,7 @@ export class ShardUser implements Application {
     }
     const result = ifAvailable ? release.lock(group!, LOCK, hold, { ifAvailable }) : release.lock(group!, LOCK, hold)
     const failed = (error: TuttiError) => {
-      if (!(this.process.isLeaving && error.code === 'ERR_TUTTI_LEFT')) this.#failed(error)
+      if (!isRefusalOfLeaver(error, this.process)) this.#failed(error)
       return 'failed' as const
     }
     this.#await(result.catch(failed).then(outcome => this.#note({ type: 'return', call, outcome })))

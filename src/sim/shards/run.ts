@@ -11,6 +11,7 @@ import {
   warnOfWorkloadOptions,
 } from '../cluster/options.js'
 import type { HostProcess } from '../cluster/process.js'
+import { PROGRESS_CHECKERS } from '../cluster/progress.js'
 import { SeededRandom } from '../random.js'
 import { namesOf } from '../schedule.js'
 import type { Verdict, Workload } from '../workload.js'
@@ -40,7 +41,10 @@ const CONTEST_MS = 600
 export function shardsWorkload(options: ClusterOptions = {}): Workload {
   warnOfWorkloadOptions('shards', options)
   checkClusterOptions(options)
-  return { guarantees: guaranteesOf(SHARD_CHECKERS), run: seed => new ShardsRun(seed, options).play() }
+  return {
+    guarantees: guaranteesOf({ ...SHARD_CHECKERS, ...PROGRESS_CHECKERS }),
+    run: seed => new ShardsRun(seed, options).play(),
+  }
 }
 
 /** Thrown if the group has not settled, so that the run cannot continue. */
@@ -104,7 +108,7 @@ class ShardsRun {
     }
     const history = new ShardsHistory(this.#scope, [...this.#entries])
     const { violations, exceptions } = checkShards(history)
-    violations.push(...sim.check())
+    violations.push(...this.#cluster.check())
     this.#cluster.crash(this.#cluster.hosts)
     const figures = { ...this.#figures(history), ...this.#cluster.figures, ...exceptions }
     return { seed: sim.seed, hash: sim.hash, violations, figures, lines: () => linesOf(history) }
@@ -134,6 +138,8 @@ class ShardsRun {
       await this.#calm()
       await this.#step(random.pick(STEPS))
     }
+    await this.#faults.drill()
+    await this.#calm()
   }
 
   get #isFragile(): boolean {

@@ -52,7 +52,8 @@ export class StateUser implements Application {
     this.process = process
     this.host = host
     this.#stage = stage
-    this.#note({ type: 'start', role: host.isWitness ? 'witness' : process.isOld ? 'old release' : 'member' })
+    const role = host.isWitness ? 'witness' : process.isOld ? 'old release' : 'member'
+    this.#note({ type: 'start', role, servers: process.servers })
     this.#call('join', {}, async () => this.#joined(await process.join(this.#options())))
   }
 

@@ -12,7 +12,8 @@ export type StateOperation = (typeof WRITES)[number] | 'join' | 'leave' | 'open'
  * such numbers.
  */
 export type StateObservation =
-  | { type: 'start'; role: 'member' | 'witness' | 'old release' }
+  /** `servers` overrides the `quorumMin` of the scope, because an operator may change it. */
+  | { type: 'start'; role: 'member' | 'witness' | 'old release'; servers?: number | undefined }
   | { type: 'stop'; how: string }
   | { type: 'pause'; ms: number }
   | { type: 'view'; lineage: string; id: number; voters: readonly string[]; others: readonly string[] }

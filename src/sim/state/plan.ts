@@ -1,5 +1,6 @@
 import type { JoinOptions } from '../../runtime/join-options.js'
 import { lacks } from '../abilities.js'
+import { plannedHostOf } from '../cluster/moves.js'
 import { type ClusterOptions, majorityOf, sizeOf } from '../cluster/options.js'
 import type { SeededRandom } from '../random.js'
 import { namesOf } from '../schedule.js'
@@ -35,6 +36,11 @@ export interface StatePlan extends StateScope {
   readonly latencyMs: readonly [min: number, max: number]
   readonly faults: number
 }
+
+export const hostPlanOf = ({ members }: StatePlan, name: string): HostPlan => ({
+  ...members.find(planned => planned.name === plannedHostOf(name))!,
+  name,
+})
 
 const SMALL_LIMITS = { messageBytesMax: 4_096, windowBytesMax: 65_536, heldBytesMax: 0 }
 

@@ -3,6 +3,7 @@ import { guaranteesOf } from '../cluster/checker.js'
 import { SimCluster } from '../cluster/cluster.js'
 import { type ClusterFault, FaultInjector } from '../cluster/faults.js'
 import { checkClusterOptions, warnOfWorkloadOptions } from '../cluster/options.js'
+import { PROGRESS_CHECKERS } from '../cluster/progress.js'
 import { ORDERS } from '../order-mix.js'
 import { SeededRandom } from '../random.js'
 import type { Simulation } from '../simulation.js'
@@ -11,7 +12,7 @@ import { type StateStage, StateUser } from './application.js'
 import { checkHistory, STATE_CHECKERS } from './checkers/index.js'
 import { STATES, StateHistory } from './history.js'
 import type { StatePlan } from './plan.js'
-import { planOf, type StateOptions } from './plan.js'
+import { hostPlanOf, planOf, type StateOptions } from './plan.js'
 
 /** A member that was excluded several times waits for up to 30 s. */
 const SETTLE_MS = 40_000
@@ -29,7 +30,10 @@ const MIXED_FAULTS: readonly ClusterFault[] = ['crash', 'graceful restart', 'pau
 export function stateWorkload(options: StateOptions = {}): Workload {
   warnOfWorkloadOptions('state', options)
   checkClusterOptions(options)
-  return { guarantees: guaranteesOf(STATE_CHECKERS), run: seed => new StateRun(seed, options).play() }
+  return {
+    guarantees: guaranteesOf({ ...STATE_CHECKERS, ...PROGRESS_CHECKERS }),
+    run: seed => new StateRun(seed, options).play(),
+  }
 }
 
 class StateRun {
@@ -47,7 +51,7 @@ class StateRun {
       hosts: plan.members.map(({ name }) => name),
       network: { latencyMs: plan.latencyMs },
       upgradesByHand: plan.isMixed,
-      run: process => new StateUser(process, plan.members.find(({ name }) => name === process.host)!, this.#stage),
+      run: process => new StateUser(process, hostPlanOf(plan, process.host), this.#stage),
       note: text => this.#say(text),
     })
     this.#sim = this.#cluster.sim
@@ -72,7 +76,7 @@ class StateRun {
     } catch (error) {
       entries.push({ type: 'error', message: String((error as Error).stack), atMs: sim.nowMs, process: 'sim' })
     }
-    const ofMessages = sim.check()
+    const ofMessages = this.#cluster.check()
     for (const application of this.#cluster.applications) application.end()
     const history = new StateHistory(plan, entries)
     const { violations, exceptions } = checkHistory(history)
@@ -105,6 +109,7 @@ class StateRun {
       await this.#work(random.pick([5, 50, 500, 1_500]))
     }
     this.#cluster.heal()
+    await this.#faults.drill()
     if (!(await this.#settle())) return
     // A write through each copy shows that it is still attached.
     for (const application of this.#users) for (const state of application.host.mayOpen) application.open(state)

@@ -6,6 +6,7 @@ import { guaranteesOf } from '../cluster/checker.js'
 import { SimCluster } from '../cluster/cluster.js'
 import { FaultInjector } from '../cluster/faults.js'
 import { type ClusterOptions, checkClusterOptions, sizeOf, warnOfWorkloadOptions } from '../cluster/options.js'
+import { PROGRESS_CHECKERS } from '../cluster/progress.js'
 import { SeededRandom } from '../random.js'
 import { THIS_RELEASE } from '../release.js'
 import { namesOf } from '../schedule.js'
@@ -18,7 +19,10 @@ import { checkStreams, STREAM_CHECKERS } from './checkers.js'
 export function streamsWorkload(options: ClusterOptions = {}): Workload {
   warnOfWorkloadOptions('streams', options)
   checkClusterOptions(options)
-  return { guarantees: guaranteesOf(STREAM_CHECKERS), run: seed => new StreamsRun(seed, options).play() }
+  return {
+    guarantees: guaranteesOf({ ...STREAM_CHECKERS, ...PROGRESS_CHECKERS }),
+    run: seed => new StreamsRun(seed, options).play(),
+  }
 }
 
 class StreamsRun implements StreamsStage {
@@ -76,6 +80,7 @@ class StreamsRun implements StreamsStage {
       if (this.#cluster.options.upgrade !== false) await this.#upgrade()
       await this.#round()
       if (this.#cluster.isCongested) await this.#congest()
+      await this.#faults.drill()
       await this.#cluster.mustSettle({ calmMs: 200 })
       for (const application of this.#cluster.applications.slice(0, 2)) application.act(true)
       await this.#cluster.mustSettle()
@@ -83,7 +88,11 @@ class StreamsRun implements StreamsStage {
       this.failed('sim', error)
     }
     unsubscribe('tutti:view', this.#installed)
-    const violations = [...this.#errors, ...checkStreams(this.streams.map(({ record }) => record)), ...sim.check()]
+    const violations = [
+      ...this.#errors,
+      ...checkStreams(this.streams.map(({ record }) => record)),
+      ...this.#cluster.check(),
+    ]
     const figures = { ...this.#figures, ...this.#faults.figures, ...this.#cluster.figures }
     return { seed: sim.seed, hash: sim.hash, violations, figures, lines: () => this.#lines }
   }

@@ -2,6 +2,7 @@ import type { TuttiError } from '../../errors.js'
 import type { Group } from '../../group/group.js'
 import type { PublishOptions, Subscription, TopicBus } from '../../integrations/bus/index.js'
 import type { JoinOptions } from '../../runtime/join-options.js'
+import { isRefusalOfLeaver } from '../cluster/faults.js'
 import type { Application, HostProcess } from '../cluster/process.js'
 import type { SeededRandom } from '../random.js'
 import {
@@ -28,6 +29,8 @@ export interface TopicsStage {
    * again.
    */
   era: number
+  /** While the group's progress is watched, because one stalled reader may hold all senders back. */
+  readsAtFullSpeed: boolean
   /** The incarnations of the processes whose release lacks retained values. */
   readonly oldIncarnations: Set<string>
   /**
@@ -113,6 +116,10 @@ export class TopicsApplication implements Application {
   /** Makes all readers read at full speed, because the faults have ended. */
   calm(): void {
     this.#isCalm = true
+    this.wakeReaders()
+  }
+
+  wakeReaders(): void {
     for (const { wake } of this.#readers) wake?.()
   }
 
@@ -182,8 +189,7 @@ export class TopicsApplication implements Application {
    */
   #failedLate(error: TuttiError): void {
     const isRefusal = error.code === 'ERR_TUTTI_UNSUPPORTED' && namesOneOf(error.message, this.#oldMembers)
-    if (!isRefusal && !(error.code === 'ERR_TUTTI_LEFT' && this.process.isLeaving))
-      this.#scene.failed(this.process.id, error)
+    if (!isRefusal && !isRefusalOfLeaver(error, this.process)) this.#scene.failed(this.process.id, error)
   }
 
   #received(id: number, topic: string, token: Token | undefined): void {
@@ -304,7 +310,7 @@ export class TopicsApplication implements Application {
         reader.read++
         record.isStartCalm ??= life === this.record.life && record.segment === this.#segment
       }
-      if (this.#isCalm || delayMs === 0) continue
+      if (this.#isCalm || this.#scene.readsAtFullSpeed || delayMs === 0) continue
       if (delayMs < Number.POSITIVE_INFINITY) await this.process.sleep(delayMs)
       else
         await new Promise<void>(resolve => {

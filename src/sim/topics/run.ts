@@ -11,6 +11,7 @@ import {
   warnOfWorkloadOptions,
 } from '../cluster/options.js'
 import type { HostProcess } from '../cluster/process.js'
+import { PROGRESS_CHECKERS } from '../cluster/progress.js'
 import { SeededRandom } from '../random.js'
 import { THIS_RELEASE } from '../release.js'
 import { namesOf } from '../schedule.js'
@@ -30,7 +31,10 @@ export function topicsWorkload(options: ClusterOptions = {}): Workload {
   warnOfWorkloadOptions('topics', options)
   checkClusterOptions(options, ['TopicBus'])
   if (options.servers === 2) throw new RangeError('the workload topics needs at least 3 servers, so that one can fail')
-  return { guarantees: guaranteesOf(TOPIC_CHECKERS), run: seed => new TopicsRun(seed, options).play() }
+  return {
+    guarantees: guaranteesOf({ ...TOPIC_CHECKERS, ...PROGRESS_CHECKERS }),
+    run: seed => new TopicsRun(seed, options).play(),
+  }
 }
 
 class TopicsRun {
@@ -55,6 +59,7 @@ class TopicsRun {
       random,
       calls: [],
       era: 0,
+      readsAtFullSpeed: false,
       oldIncarnations: new Set(),
       isOldJoining: host =>
         this.#cluster.process(host)?.lacks('topics') === true && !this.#cluster.process(host)!.group,
@@ -88,7 +93,7 @@ class TopicsRun {
           because: 'the checkers expect retained values to survive, but they end with the last of their copies',
         },
         {
-          faults: MAJORITY_FAULTS.filter(fault => fault !== 'crash of all'),
+          faults: [...MAJORITY_FAULTS.filter(fault => fault !== 'crash of all'), 're-form'],
           because: 'the checkers must know when a restart from the logs gives the places of messages again',
         },
       ],
@@ -118,7 +123,7 @@ class TopicsRun {
     const violations = [
       ...this.#errors,
       ...checkTopics({ calls: this.#scene.calls, processes: this.#processes }),
-      ...this.#sim.check(),
+      ...cluster.check(),
     ]
     const figures = { ...this.#figures, ...this.#faults.figures, ...cluster.figures }
     return { seed: this.#sim.seed, hash: this.#sim.hash, violations, figures, lines: () => this.#lines }
@@ -159,6 +164,10 @@ class TopicsRun {
     const cluster = this.#cluster
     // Settle first while some readers are still stalled.
     await cluster.mustSettle({ calmMs: 300 })
+    this.#scene.readsAtFullSpeed = true
+    for (const application of cluster.applications) application.wakeReaders()
+    await this.#faults.drill()
+    await cluster.mustSettle()
     for (const step of ['calm', 'publishLast', 'subscribeLast', 'publishEnd'] as const) {
       for (const application of cluster.applications) application[step]()
       await cluster.mustSettle({ calmMs: 100 })

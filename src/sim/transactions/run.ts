@@ -2,6 +2,7 @@ import { PROTOCOLS, type Protocol } from '../../commit/decision.js'
 import type { JoinOptions } from '../../runtime/join-options.js'
 import { guaranteesOf } from '../cluster/checker.js'
 import { FaultInjector, MAJORITY_FAULTS } from '../cluster/faults.js'
+import { MOVES_WITH_NEW_HOSTS } from '../cluster/moves.js'
 import {
   type ClusterOptions,
   checkClusterOptions,
@@ -9,6 +10,7 @@ import {
   sizeOf,
   warnOfWorkloadOptions,
 } from '../cluster/options.js'
+import { PROGRESS_CHECKERS } from '../cluster/progress.js'
 import { ORDERS } from '../order-mix.js'
 import { SeededRandom } from '../random.js'
 import { namesOf } from '../schedule.js'
@@ -27,7 +29,10 @@ const PREPARE_MS_MAX = 100
 export function transactionsWorkload(options: ClusterOptions = {}): Workload {
   warnOfWorkloadOptions('transactions', options)
   checkClusterOptions(options, ['transactions'])
-  return { guarantees: guaranteesOf(TRANSACTION_CHECKERS), run: seed => new TransactionRun(seed, options).play() }
+  return {
+    guarantees: guaranteesOf({ ...TRANSACTION_CHECKERS, ...PROGRESS_CHECKERS }),
+    run: seed => new TransactionRun(seed, options).play(),
+  }
 }
 
 class TransactionRun {
@@ -64,10 +69,11 @@ class TransactionRun {
       own: { 'close and reopen': { weight: 4, inflict: host => this.#bank.cluster.application(host)?.reopen() } },
       exemptions: () => [
         {
-          faults: [...MAJORITY_FAULTS, 'rolling restart'],
+          faults: [...MAJORITY_FAULTS, 'rolling restart', 'scaling in and out'],
           when: !join.log,
           because: 'without logs, an outcome is lost with the last member that knows it',
         },
+        { faults: MOVES_WITH_NEW_HOSTS, because: 'each resource belongs to its host' },
       ],
     })
   }
@@ -80,6 +86,8 @@ class TransactionRun {
     try {
       let rounds = this.#random.pick([1, 1, 1, 2]) + Number(isCongested)
       while ((await this.#bank.settle()) && rounds-- > 0) await this.#round(isCongested && rounds === 0)
+      await this.#faults.drill()
+      await this.#bank.settle()
       // A request of a crashed process may still be on its way to the resource.
       await sim.run(2 * PREPARE_MS_MAX)
     } catch (error) {
@@ -87,7 +95,7 @@ class TransactionRun {
     }
     const lines = (): string[] =>
       history.map(({ atMs, host, ...rest }) => traceLine(atMs, host, Object.values(rest).join(' ')))
-    const violations = [...checkTransactions(history), ...sim.check()]
+    const violations = [...checkTransactions(history), ...cluster.check()]
     return { seed: sim.seed, hash: sim.hash, violations, figures: this.#figures(), lines }
   }
 

@@ -109,6 +109,7 @@ const BROKEN: [checker: string, title: string, steps: Step[], scope?: Partial<St
   ['rising-tokens', 'a repeated token', [['a', ...lease(1n)], ['b', grant(1n)]]],
   ['rising-tokens', 'a lower token in a new lineage', [['a', ...lease(2n)], ['a', view('Y')], ['c', grant(1n)]], MAJORITY],
   ['quorum-min', 'a lease of a lone member', [['a', view('X', 'a'), grant(1n)]], MAJORITY],
+  ['quorum-min', 'a lease of a lone member that states two servers', [['a', { type: 'start', role: 'member', servers: 2 }, view('X', 'a'), grant(1n)]]],
   ['quorum-min', 'a write of a lone member', [['a', view('X', 'a')], ['a', ...set(1)]], MAJORITY],
   ['quorum-min', 'a write just before a view with enough voters', [LONE_CALL, ['a', apply(1), done(1)], ['b', REUNITED], ['a', REUNITED]], MAJORITY],
   ['quorum-min', 'a write beside a view of the others', [LONE_CALL, ['b', view('X', 'bc', 3)], ['a', apply(1), done(1)], ['a', view('X', 'abc', 4)]], MAJORITY],

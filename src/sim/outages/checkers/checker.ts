@@ -1,6 +1,6 @@
 import type { Finding } from '../../cluster/checker.js'
 
-/** The cases that the guarantees exclude. None of them applies to a group with logs. */
+/** The cases that the guarantees exclude. Only the last one applies to a group with logs. */
 export const EXCEPTIONS = [
   'write lost with its last holder',
   'write lost after a report of a possible loss',
@@ -8,6 +8,7 @@ export const EXCEPTIONS = [
   'write kept by a member that waits for a silent host',
   'write lost beside an older release',
   'lease in another lineage',
+  'lease of a paused process',
 ] as const
 export type OutageException = (typeof EXCEPTIONS)[number]
 

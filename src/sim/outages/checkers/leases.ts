@@ -17,14 +17,13 @@ function areExclusive(history: OutageHistory, first: OutageRecord<'grant'>, seco
 
 const leasesOf = (history: OutageHistory): Leases<OutageRecord, OutageRecord<'grant'>> => ({
   entries: history.entries,
-  // No process pauses here, so that exception never applies.
-  pauses: [],
+  pauses: history.all('pause'),
   ends: ({ type }) => type === 'release',
   areExclusive: (earlier, later) => areExclusive(history, earlier, later),
 })
 
-export const oneHolder = (history: OutageHistory) => oneHolderOf(leasesOf(history)) as Iterable<OutageFinding>
-export const risingTokens = (history: OutageHistory) => risingTokensOf(leasesOf(history)) as Iterable<OutageFinding>
+export const oneHolder = (history: OutageHistory): Iterable<OutageFinding> => oneHolderOf(leasesOf(history))
+export const risingTokens = (history: OutageHistory): Iterable<OutageFinding> => risingTokensOf(leasesOf(history))
 
 /**
  * The map of the lock's holder has the writes that were confirmed before it called `lock`, unless they are lost for

@@ -1,4 +1,5 @@
 import { type Leases, oneHolderOf, risingTokensOf } from '../../cluster/leases.js'
+import { majorityOf } from '../../cluster/options.js'
 import type { StateHistory, StateRecord } from '../history.js'
 import type { StateFinding } from './checker.js'
 
@@ -14,7 +15,7 @@ export const risingTokens = (history: StateHistory): Iterable<StateFinding> => r
 
 /** A view with fewer voters than `quorumMin` grants no lease and confirms no write. */
 export function* quorumMin(history: StateHistory): Generator<StateFinding> {
-  const isSmall = (view?: StateRecord<'view'>) => view !== undefined && view.voters.length < history.scope.quorumMin
+  const isSmall = (view?: StateRecord<'view'>) => view !== undefined && view.voters.length < quorumMinOf(history, view)
   for (const grant of history.all('grant'))
     if (isSmall(history.viewAt(grant)))
       yield {
@@ -29,6 +30,15 @@ export function* quorumMin(history: StateHistory): Generator<StateFinding> {
     if ([history.viewAt(entry), ...views, ...unannouncedView(history, outcome)].every(isSmall))
       yield { process: entry.process, what: `had ${history.nameOf(entry.call)} confirmed with too few voters` }
   }
+}
+
+/** The highest value among the voters applies. */
+function quorumMinOf(history: StateHistory, { voters, atMs }: StateRecord<'view'>): number {
+  const statedBy = (name: string): number => {
+    const start = history.all('start').findLast(each => each.process.split('#')[0] === name && each.atMs <= atMs)
+    return start?.servers === undefined ? history.scope.quorumMin : majorityOf(start.servers)
+  }
+  return Math.max(1, ...voters.map(statedBy))
 }
 
 /** The next view of a process, as others have it already. A member that rejoins writes before its `view` event. */

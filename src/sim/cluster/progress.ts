@@ -1,0 +1,80 @@
+import type { WorkloadCheckers } from './checker.js'
+import type { HostProcess } from './process.js'
+
+/** A period in which a group must keep confirming messages. */
+export interface WatchedPeriod {
+  /** What happened to the group, such as "a broken link". */
+  readonly cause: string
+  readonly fromMs: number
+  readonly untilMs: number
+  readonly stallMsMax: number
+  /** When a member with a quorum learned that a safe message had reached all members, in rising order. */
+  readonly confirmedMs: readonly number[]
+}
+
+export const PROGRESS_CHECKERS: WorkloadCheckers<readonly WatchedPeriod[]> = {
+  /** No stall outlasts the bound of its period, even if the group recovers afterwards. */
+  *progress(periods) {
+    for (const { cause, fromMs, untilMs, stallMsMax, confirmedMs } of periods) {
+      const times = [fromMs, ...confirmedMs, untilMs]
+      for (const [i, sinceMs] of times.slice(0, -1).entries()) {
+        const stallMs = Math.round(times[i + 1] - sinceMs)
+        const what = `confirmed nothing for ${stallMs} ms from ${Math.round(sinceMs)} ms on, during: ${cause}`
+        if (stallMs > stallMsMax) yield { process: 'the group', what }
+      }
+    }
+  },
+}
+
+/** What a `ProgressWatch` needs of a cluster. */
+interface Watched {
+  readonly sim: { readonly nowMs: number; at(atMs: number, act: () => void): unknown }
+  readonly processes: readonly HostProcess[]
+}
+
+const PROBE_MS = 200
+/** The applications never open this channel, so their messages and states stay as they are. */
+const CHANNEL = 'progress'
+
+/** Lets the members send safe messages, which wait for the same acknowledgements and disks as writes do. */
+export class ProgressWatch {
+  readonly periods: WatchedPeriod[] = []
+  readonly #cluster: Watched
+
+  constructor(cluster: Watched) {
+    this.#cluster = cluster
+  }
+
+  async during(cause: string, stallMsMax: number, act: () => Promise<void>): Promise<void> {
+    const { sim } = this.#cluster
+    const fromMs = sim.nowMs
+    const confirmedMs: number[] = []
+    const waiting = new Set<HostProcess>()
+    let isOver = false
+    const probe = async (process: HostProcess): Promise<void> => {
+      const group = process.group!
+      waiting.add(process)
+      const sending = group.channel(CHANNEL, { receive: false }).send('', { safe: true })
+      // An exclusion or a leave rejects it. That counts as no progress.
+      const isSafe = await sending.then(
+        () => true,
+        () => false,
+      )
+      waiting.delete(process)
+      if (isSafe && group.hasQuorum && !isOver) confirmedMs.push(sim.nowMs)
+    }
+    const probeAll = (): void => {
+      if (isOver) return
+      for (const process of this.#cluster.processes)
+        if (process.isActive && process.group!.hasQuorum && !waiting.has(process)) void probe(process)
+      sim.at(sim.nowMs + PROBE_MS, probeAll)
+    }
+    probeAll()
+    try {
+      await act()
+    } finally {
+      isOver = true
+      this.periods.push({ cause, fromMs, untilMs: sim.nowMs, stallMsMax, confirmedMs })
+    }
+  }
+}
