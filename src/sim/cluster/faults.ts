@@ -94,8 +94,11 @@ export type DiskState = 'working' | 'slow' | 'hung' | 'full' | 'failing'
 /** How a process stops whose member has reported an I/O error. */
 export const DISK_FAILURE = 'ended by its failing disk'
 
-const isDiskFailure = (error: unknown): boolean =>
-  (error as TuttiError | undefined)?.code === 'ERR_TUTTI_LOG' && (error as TuttiError).message.includes('EIO')
+/** An older build has its own class of errors, so it wraps the one of the simulated log. */
+function isDiskFailure(error: unknown): boolean {
+  if (!(error instanceof Error)) return false
+  return ((error as TuttiError).code === 'ERR_TUTTI_LOG' && error.message.includes('EIO')) || isDiskFailure(error.cause)
+}
 
 /** Whether a call was refused because its member is leaving, or has been stopped by its failing disk. */
 export const isRefusalOfLeaver = ({ code, cause }: TuttiError, { isLeaving }: HostProcess): boolean =>
@@ -110,6 +113,8 @@ const REPEATS = 3
 /** The share of the runs that end with a drill. */
 const DRILLS = 0.5
 const LASTING_MS = 8_000
+/** A restarted member rejoins in this time, and a full disk is tried again. */
+const AFTERMATH_MS = 1_500
 /** The longest stall of a group whose majority is healthy. */
 const STALL_MS = 3_500
 /** A member steps out after `log.timeoutMs`. */
@@ -195,7 +200,10 @@ export class FaultInjector<Own extends string = never> {
     const stallMs = STALL_MS + (DISK_FAULTS.some(each => each === fault) ? DISK_TIMEOUT_MS : 0)
     this.#drills['drills with a lasting fault']++
     this.#durationsMs = [LASTING_MS + stallMs - STALL_MS]
-    await this.#cluster.progress.during(fault, stallMs, () => this.inflict(fault))
+    await this.#cluster.progress.during(fault, stallMs, async () => {
+      await this.inflict(fault)
+      await this.#plan.work(AFTERMATH_MS)
+    })
     this.#durationsMs = this.#plan.durationsMs
   }
 
