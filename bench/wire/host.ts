@@ -76,7 +76,9 @@ async function openTcp({ addresses, rank }: WireHostSettings): Promise<Flood> {
       const writeAll = (): void => {
         while (socket.write(framed(message, Math.ceil(BLOCK_BYTES / message.length))));
       }
-      socket.on('connect', writeAll).on('drain', writeAll).on('error', fail)
+      // While the kernel takes each write at once, 'drain' follows without a turn of the event loop, and no timer fires.
+      socket.on('drain', () => setImmediate(writeAll))
+      socket.on('connect', writeAll).on('error', fail)
     }
   }
 }
