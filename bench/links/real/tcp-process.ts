@@ -65,7 +65,8 @@ function sendBulk(socket: Socket): void {
   const writeAll = (): void => {
     while (socket.write(CHUNK));
   }
-  socket.on('connect', writeAll).on('drain', writeAll)
+  // While the kernel takes each write at once, 'drain' follows without a turn of the event loop, and no timer fires.
+  socket.on('connect', writeAll).on('drain', () => setImmediate(writeAll))
 }
 
 function open(host: string, port: number): Socket {
