@@ -27,8 +27,8 @@ const AFTER_LOSS = 0.7
 const DECREASE_MAX = 0.5
 /** Below this share of their last peak, window and rate are no cause of loss. */
 const BACKED_OFF = 0.9
-/** A round with a longer stall has a low rate even if the burst after it overflows a port. */
-const CALM_STALL_MS_MAX = 8
+/** The burst after such a stall can overflow a port, although the rate of the round is low. */
+const BURST_STALL_MS = 8
 /** At a higher rate of random loss, TCP leaves a link empty. */
 const LOSSY = 0.02
 /** Near its last peak, the window grows by itself in this time, and at least by this part in each round. */
@@ -128,21 +128,18 @@ export class DelayController implements Controller {
     const { sent, lost } = round
     const hasQueue = this.#queueMs > Math.max(NOISE_MS, this.#excusedMs)
     const isAlone = round.streams === 1
-    // On a lossy path, the loss itself lengthens the delay of its round.
-    const isPortFull = this.#hadQueue || (hasQueue && !(isAlone && this.#randomLoss.rate > LOSSY))
-    // The sender has not caused the loss of a calm round.
-    const isCalm = !isRecovering && !isPortFull && this.#hasBackedOff(round)
+    // The sender has not caused the loss of a calm round. Only another stream could fill a queue within that round.
+    const isCalm = !isRecovering && !this.#hadQueue && (isAlone || !hasQueue) && this.#hasBackedOff(round)
     const isExcessive = lost > this.#randomLoss.lostMax(sent, isAlone) + (hasQueue ? 0 : 1)
     this.#randomLoss.add(sent, lost, isCalm)
     this.#hadQueue = hasQueue
-    return isExcessive && !isRecovering && !(isCalm && isAlone)
+    return isExcessive && !isRecovering && !(isCalm && isAlone && round.stallMs < BURST_STALL_MS)
   }
 
   /** A short queue overflows without a measurable delay. But the link is not full if the rate has fallen. */
   #hasBackedOff(round: Round): boolean {
     if (this.windowBytes >= BACKED_OFF * this.#peakBytes) return false
-    const hasSlowed = round.stallMs < CALM_STALL_MS_MAX && goodputOf(round) < BACKED_OFF * this.#peakBytesPerMs
-    return hasSlowed || this.windowBytes <= 2 * this.#bytesMin(round)
+    return goodputOf(round) < BACKED_OFF * this.#peakBytesPerMs || this.windowBytes <= 2 * this.#bytesMin(round)
   }
 
   #afterLoss(round: Round): number {
@@ -158,11 +155,14 @@ export class DelayController implements Controller {
   #afterDelay(round: Round, isRecovering: boolean): number {
     const bytes = this.windowBytes
     const { delayMs, stallMs } = this.#estimate
-    // Stalls cause jitter too, so they must not excuse a queue twice.
-    const queueMs = this.#queueMs - Math.max(0, this.#slackMs(round) - stallMs)
+    const queueMs = this.#queueMs - this.#slackMs(round)
     const targetMs = this.#targetMs(round)
-    // The queue must last as long as processes stall, or the link runs dry.
-    const excessMs = queueMs - Math.max(targetMs, stallMs) * this.#toleranceOf(round)
+    // The queue must last as long as processes stall, or the link runs dry. But if the port cannot hold that much, a
+    // sender that insists locks TCP out.
+    const mayBeFull = round.streams === 1 && round.lost > 0 && this.#randomLoss.rate <= LOSSY
+    const excessMs = mayBeFull
+      ? this.#queueMs - 2 * targetMs
+      : queueMs - Math.max(targetMs, stallMs) * this.#toleranceOf(round)
     const foreign = this.#foreign
     // A small window has few requests in each round, so a single stall can make the whole round seem long.
     const isDoubtful = !this.#wasLong && round.streams > 1 && round.jitterMs > NOISE_MS

@@ -180,23 +180,32 @@ describe('the congestion window', () => {
     expect(path.controller.randomLossRate).toBe(0)
   })
 
-  test.each([
-    ['a stall', 0.5, 30],
-    ['a queue that another flow has just filled', 10, 0],
-  ])('does not learn random loss from a slow round with %s', (_, delayMs, stallMs) => {
+  /** A sender that has backed off after an overflow, so that a slow round counts as calm. */
+  function backedOff() {
     const path = new Path(Infinity, PACKET)
     path.estimate.measured(0.5)
-    const end = (ms: number, changes: Partial<Round>) =>
-      path.endRound(roundOf(path.controller.windowBytes, ms, { sent: 100, bytesPerMs: 12_500, ...changes }), BYTES_MAX)
-    end(0.5, {})
-    end(0.5, { lost: 10 })
-    end(0.5, {})
-    end(delayMs, { lost: 7, bytesPerMs: 4_000, stallMs })
-    expect(path.controller.randomLossRate).toBe(0)
+    /** Returns whether the window has shrunk. */
+    const shrinksAfter = (delayMs: number, changes: Partial<Round>) => {
+      const bytes = path.controller.windowBytes
+      path.endRound(roundOf(bytes, delayMs, { sent: 400, bytesPerMs: 12_500, ...changes }), BYTES_MAX)
+      return path.controller.windowBytes < bytes
+    }
+    for (const lost of [0, 40, 0]) shrinksAfter(0.5, { lost })
+    return shrinksAfter
+  }
+
+  test('ignores the loss of a slow round, unless a stall has made it slow', () => {
+    expect([0, 30].map(stallMs => backedOff()(0.5, { lost: 4, bytesPerMs: 4_000, stallMs }))).toEqual([false, true])
   })
 
-  test('does not add the jitter that stalls cause to their length', () => {
-    expect(new Link({ stallMs: 20, jitterMs: 3 }).settled().delayMs).toBeLessThan(22)
+  test('lets stalls justify no long queue in a round that loses a packet', () => {
+    const shrinksWith = (lost: number) => {
+      const shrinksAfter = backedOff()
+      shrinksAfter(0.5, { lost: 4, bytesPerMs: 4_000 })
+      for (let i = 0; i < 8; i++) shrinksAfter(0.5, { stallMs: 40 })
+      return shrinksAfter(20, { lost, stallMs: 40 })
+    }
+    expect([0, 1].map(shrinksWith)).toEqual([false, true])
   })
 
   test('drains its queue although flow control holds the backlog before the window does', () => {
