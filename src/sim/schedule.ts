@@ -101,16 +101,18 @@ export function scheduleOf(seed: number, options: ScheduleOptions = {}): Schedul
     durationMs,
     random,
   )
+  const compound = root.fork()
+  if (options.faults === undefined && compound.chance(0.25))
+    faults.push(...compoundFaultOf(names, durationMs, compound))
   // A member that restarts after the others have left must still find as many as it expects.
   const expected = servers ? majorityOf(servers) : logs ? majorityOf(names.length) : 0
-  const members = membersOf(names, names.length - expected, faults, durationMs, random)
+  // Any leaver may hold a seat, and a fault may keep the spare members from taking it.
+  const spares = servers && logs ? names.length - servers : 0
+  const members = membersOf(names, names.length - expected - spares, faults, durationMs, random)
   const ordinary = messagesOf(messages, members, faults, mix, durationMs, random)
   const congested = options.congested ?? (options.faults === undefined ? undefined : false)
   const congestion = congestionRandom(seed, { congested })
   if (congestion !== undefined) faults.push(...linkFaultsOf(faults, names, durationMs, congestion))
-  const compound = root.fork()
-  if (options.faults === undefined && compound.chance(0.25))
-    faults.push(...compoundFaultOf(names, durationMs, compound))
   const floods = faults.flatMap(fault => ('link' in fault ? floodOf(fault, members, mix, congestion ?? random) : []))
   return {
     seed,

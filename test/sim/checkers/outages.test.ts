@@ -405,6 +405,7 @@ const EXCUSED: Record<OutageException, [OutageScope, Step[]]> = {
   'write kept by a member that waits for a silent host': [UNSIZED, besideWaiting([network(false)])],
   'write lost beside an older release': [{ ...MEMORY, isMixed: true }, replaced([start('d1', { isOld: true })])],
   'lease in another lineage': [UNSIZED, [...view(1, 'c1', 'Y'), ['a1', grant(1n)], ['c1', grant(2n)]]],
+  'lease of a paused process': [LOGS, [['a1', grant(1n), { type: 'pause', ms: 3_000 }], 2_000, ['b1', grant(2n)]]],
 }
 
 test.for(EXCEPTIONS)('the exception "%s" applies', exception => {
