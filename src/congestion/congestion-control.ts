@@ -75,8 +75,8 @@ export class CongestionControl {
   #roundArrivedBytes = 0
   /** How many bytes of this stream have been added to `streams.arrivedBytes`. */
   #arrivedBytes: number
-  /** The window has held a packet back, and not just its pace. */
-  #hasFilledWindow = false
+  /** The sender has filled its window long before an answer could be overdue, so it is no modest feed. */
+  #hasBurst = false
   /** Of this round. */
   #wasLimited = false
   #hasRested = false
@@ -100,7 +100,7 @@ export class CongestionControl {
   admitsPacket(): boolean {
     const hasRoom = this.#packets.packedBytes <= this.#packedBytesMax
     if (hasRoom && this.#pacer.hasCredit) return true
-    this.#hasFilledWindow ||= !hasRoom
+    this.#hasBurst ||= !hasRoom && this.#turnAtMs < this.flight.owedSinceMs + FIRST_OVERDUE_MS / 2
     this.#wasLimited = true
     return false
   }
@@ -276,7 +276,7 @@ export class CongestionControl {
   get #silentBytesPerMs(): number {
     const { isProven, provenBytesPerMs, controller, estimate } = this.path
     // The first window can fill a slow port, where it also holds up the ARP reply that a receiver needs to answer.
-    if (this.#hasFilledWindow && !isProven) return 0
+    if (this.#hasBurst && !isProven) return 0
     return Math.min(provenBytesPerMs, controller.windowBytes / estimate.delayMs)
   }
 

@@ -1,8 +1,9 @@
+import { simulateLinks } from 'tutti/bench'
 import { describe, expect, test } from 'vitest'
 import { COMPARED, type Figure, measure, readRecords, type Score } from '../compat/link-records.js'
 import { isWorse, LIMITS, objectionsTo, tradesIn } from '../compat/link-trades.js'
 import { textOf } from '../repo/docs/files.js'
-import { byTier } from '../tier.js'
+import { byTier, FULL } from '../tier.js'
 
 /** The worst figures that are accepted, whatever the releases reach. Every match counts. */
 const TARGETS: [names: RegExp, Score][] = [
@@ -38,6 +39,11 @@ test.each(COMPARED.filter(({ name }) => CHOSEN.test(name)))(
     expect([...missedTargets(name, score), ...objectionsTo(score, readRecords()[name], trades)]).toEqual([])
   },
 )
+
+test.runIf(FULL).each([2, 3, 4])('a new feed does not wait for a dozing member, with seed %i', async seed => {
+  const { feed } = await simulateLinks(COMPARED.find(({ name }) => name === 'feed-doze/8M')!, { seed })
+  expect(feed!.p99Ms).toBeLessThan(5)
+})
 
 test('every target has a scenario, and every trade has a scenario, a figure, a bound and a reason', () => {
   const names = COMPARED.map(({ name }) => name)
