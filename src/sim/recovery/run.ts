@@ -59,7 +59,8 @@ class RecoveryRun {
     const [hasState, hasMap] = [random.chance(0.5), random.chance(0.3)]
     const options = { packetBytes, log, limits: isSlow ? { heldBytesMax: 0 } : {} }
     const program = { options, hasState, hasMap, errors: [], mapDelayMs: () => random.pick([0, 0, 1_000]) }
-    const guest = { ...program, hasState: false, options: { ...options, log: undefined } }
+    // Alone, the guest would found a group without logs, whose writes are not durable.
+    const guest = { ...program, hasState: false, options: { ...options, log: undefined, expect: 2 } }
     this.#random = random
     this.#isSlow = isSlow
     this.#program = program

@@ -266,7 +266,10 @@ export class TopicsApplication implements Application {
     const result = kind === 'clear' ? bus.clear(topic) : bus.publish(topic, id, options)
     result.then(
       () => end(losses === this.#quorumLosses && life === this.record.life ? 'confirmed' : 'resolved'),
-      ({ code, message }: TuttiError) => end(this.process.isLeaving ? 'ended' : `${code}: ${message}`),
+      (error: TuttiError) => {
+        const hasEnded = this.process.isLeaving || isRefusalOfLeaver(error, this.process)
+        end(hasEnded ? 'ended' : `${error.code}: ${error.message}`)
+      },
     )
   }
 
