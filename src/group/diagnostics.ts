@@ -228,7 +228,8 @@ export class Diagnostics implements Reporter {
     if (listener !== undefined) this.#listeners.safely(() => listener(waiting))
     if (group.listenerCount('waiting') > 0) this.#listeners.safely(() => group.emit('waiting', waiting))
     waitingChannel.publish({ group, waiting })
-    const isHeard = call === 'send' && reason !== 'callback' && group.listenerCount('blocked') > 0
+    const isHeard =
+      call === 'send' && reason !== 'callback' && reason !== 'conflict' && group.listenerCount('blocked') > 0
     if (isHeard || logger || listener || group.listenerCount('waiting') > 0 || waitingChannel.hasSubscribers) return
     // The names in the text are from the network, and must not control the terminal.
     const warning = `group ${group.name}: ${text}`.replace(/\p{Cc}/gu, '')

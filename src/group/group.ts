@@ -324,8 +324,8 @@ export class Group extends Messenger<GroupEvents> {
   }
 
   /** @internal For recipes: reports `remedy` if the result of the application's callback takes long. */
-  watchCallback<T>(result: Promise<T>, remedy: string): Promise<T> {
-    return this.#context.callbacks.watch(result, remedy)
+  watchCallback<T>(result: Promise<T>, remedy: string, reason: 'callback' | 'conflict' = 'callback'): Promise<T> {
+    return this.#context.callbacks.watch(result, remedy, reason)
   }
 
   /** @internal For recipes: see `ReplicaManager.refreshing`. */

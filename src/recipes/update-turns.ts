@@ -67,11 +67,24 @@ export class UpdateTurns {
       this.#openLocks().catch(error => report(this.#group, 'cannot open the locks', error))
     }
     const lock = `tutti/${this.#state}/${key}`
-    for (let losses = 0; losses < OPTIMISTIC_ATTEMPTS || !this.#group.hasLocks; losses++) {
+    const race = async (): Promise<boolean> => {
       if (this.#losers.has(key)) await this.#losers.turn(key, signal)
       else if (this.#locks?.isClaimed(lock)) await this.#losers.yieldTurn(key, signal)
-      if (await attempt()) return
+      return attempt()
     }
+    if (await race()) return
+    const problem = `an update of ${key} in the ${this.#state} has lost a race with another write, and has not finished since`
+    const remedy = `${problem}: check the network, or let fewer members write that key`
+    await this.#group.watchCallback(this.#retry(lock, race, attempt, signal), remedy, 'conflict')
+  }
+
+  async #retry(
+    lock: string,
+    race: () => Promise<boolean>,
+    attempt: () => Promise<boolean>,
+    signal: AbortSignal | undefined,
+  ): Promise<void> {
+    for (let losses = 1; losses < OPTIMISTIC_ATTEMPTS || !this.#group.hasLocks; losses++) if (await race()) return
     const locks = await abortable(this.#openLocks(), signal)
     const repeat = async () => {
       while (!(await attempt()));

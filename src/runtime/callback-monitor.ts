@@ -2,8 +2,8 @@ import type { Driver } from './driver.js'
 import { type Waiting, WaitMonitor } from './wait-monitor.js'
 
 /**
- * Reports, once each, the writes that wait a long time for a callback of the application, even while other calls wait
- * too.
+ * Reports, once each, the writes that wait a long time for a callback of the application, or repeat one, even while other
+ * calls wait too.
  */
 export class CallbackMonitor {
   /** The oldest one first. */
@@ -26,8 +26,8 @@ export class CallbackMonitor {
   }
 
   /** Settles as `result` does. */
-  watch<T>(result: Promise<T>, remedy: string): Promise<T> {
-    const waiting: Waiting = { call: 'send', reason: 'callback', members: [], remedy }
+  watch<T>(result: Promise<T>, remedy: string, reason: Waiting['reason']): Promise<T> {
+    const waiting: Waiting = { call: 'send', reason, members: [], remedy }
     this.#unreported.add(waiting)
     this.#monitor.begin()
     return result.finally(() => this.#unreported.delete(waiting))

@@ -15,6 +15,7 @@ export interface Waiting {
     | 'commit'
     | 'unanswered'
     | 'callback'
+    | 'conflict'
   /** Names of the members for which the group waits, as far as this member knows. */
   readonly members: readonly string[]
   /** A remedy, in one sentence. */

@@ -30,3 +30,14 @@ test.each(CLAIMS)('%s refuses a key that is still taken', async (_, call, refusa
   await sim.until(c.map.sync())
   expect([await sim.until(call(c.map)), c.map.get('12A')]).toEqual([refusal, 'ann'])
 })
+
+test('an update that keeps losing races on a slow network says so', async () => {
+  const { sim, a, c } = await mapWorld<number>({ failureTimeoutMs: 5_000 })
+  const reasons: string[] = []
+  c.group.on('waiting', ({ reason }) => reasons.push(reason))
+  sim.impair({ delayMs: [300, 300] }, { from: 'c' })
+  const updating = c.map.update('n', (n = 0) => n + 1)
+  for (let i = 0; i < 40; i++) await Promise.all([void a.map.set('n', 100), sim.run(100)])
+  expect(await sim.until(updating)).toBe(101)
+  expect(reasons).toEqual(['conflict'])
+})
