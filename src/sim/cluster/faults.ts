@@ -135,6 +135,8 @@ export class FaultInjector<Own extends string = never> {
   readonly #counts = new Map<ClusterFault | Own, number>()
   readonly #drills = { 'drills with a lasting fault': 0, "drills with an operator's move": 0 }
   #durationsMs: readonly number[]
+  /** When the member with the last full disk has found that it has room again. */
+  #diskRetriedAtMs = 0
 
   constructor(cluster: SimCluster, random: SeededRandom, plan: FaultPlan<Own>) {
     this.#cluster = cluster
@@ -171,6 +173,8 @@ export class FaultInjector<Own extends string = never> {
    */
   async drill(): Promise<void> {
     const [cluster, random] = [this.#cluster, this.#random]
+    const { sim } = cluster
+    if (sim.nowMs < this.#diskRetriedAtMs) await sim.run(this.#diskRetriedAtMs - sim.nowMs)
     const { release, upgrade } = cluster.options
     // Older releases stall under a broken link, and lose their quorum in these moves. Alone, 0.3 is a negative control.
     const isControl = upgrade === false && !lacks(release, 'recovery')
@@ -403,6 +407,7 @@ export class FaultInjector<Own extends string = never> {
     await this.#plan.work(state !== 'failing' && this.#random.chance(0.4) ? 7_000 : this.#durationMs)
     setDiskState(disk, 'working', this.#random)
     this.#cluster.note(`the disk of ${host} works`)
+    if (state === 'full') this.#diskRetriedAtMs = this.#cluster.sim.nowMs + AFTERMATH_MS
   }
 }
 
