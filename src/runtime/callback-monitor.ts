@@ -2,8 +2,8 @@ import type { Driver } from './driver.js'
 import { type Waiting, WaitMonitor } from './wait-monitor.js'
 
 /**
- * Reports, once each, the writes that wait a long time for a callback of the application, or repeat one, even while other
- * calls wait too.
+ * Reports, once each, the writes that wait a long time for a callback of the application, or repeat one, even while
+ * other calls wait too.
  */
 export class CallbackMonitor {
   /** The oldest one first. */

@@ -14,8 +14,8 @@ test.runIf(FULL).each([4, 12])('other members repair what a sender cannot get ac
   const [a] = members
   const deaf = members.at(-1)!
   story.cut('a', deaf.engine.self.name)
-  // Of two members that cannot hear each other for three seconds the junior is excluded: until then.
-  for (let i = 0; i < 10; i++) story.in(i * 200, () => a.post(2))
+  // Of two members that cannot hear each other for 1.5 s the junior is excluded: until then.
+  for (let i = 0; i < 10; i++) story.in(i * 80, () => a.post(2))
   story.until(() => messages(deaf).length === 20)
   expect(members.every(member => messages(member).length === 20)).toBe(true)
   expect(deaf.log).not.toContain('excluded')

@@ -61,12 +61,12 @@ describe('a member whose application does not read', () => {
     ['with', FEATURES],
     ['without', FEATURES & ~CONGESTION],
   ])('is not the one whose reports do not arrive, %s congestion control', (_, features) => {
-    const story = new Story({ config: { rules: { ...RULES, slowMs: 1_000 }, profile: { features } } })
+    const story = new Story({ config: { rules: { ...RULES, slowMs: 500 }, profile: { features } } })
     const [a, b, c] = story.group('a', 'b', 'c')
     story.run(1_000)
     story.cut('c', 'a')
     flood(a)
-    story.run(2_500)
+    story.run(1_250)
     expect(b.view).toBe('a b c')
     expect(c.exclusions).toEqual([])
   })

@@ -249,7 +249,7 @@ describe('reports', () => {
     listen(cluster)
     for (const name of 'el') cluster.sim.cut('i', name)
     await cluster.sim.until(flood(cluster, 'e', BEYOND_WINDOW))
-    expect(namesAt(cluster, 'a')).toBe('abcdefghjkl')
+    expect(NAMES.filter(name => cluster.groups[name].stats().exclusions > 0)).toEqual(['i'])
   })
 
   test.runIf(FULL).each([

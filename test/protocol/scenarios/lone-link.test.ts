@@ -48,7 +48,7 @@ describe('one dead link, one way (C12)', () => {
     const story = new Story()
     const [a, b, c] = story.group('a', 'b', 'c')
     story.cut('b', 'a')
-    story.run(2_000)
+    story.run(1_200)
     expect([a, b, c].flatMap(viewsOf)).toEqual([])
     expect(a.engine.counters.exclusions + b.engine.counters.exclusions).toBe(0)
     // The members deliver messages meanwhile.
