@@ -49,7 +49,8 @@ const claimsOf = oncePerGroup(async group => {
       const hasWon = (await isConfirmed(winners.send({ key, id }, { signal }))) && winners.state.get(key) === id
       // The run must read what earlier runs have written.
       while (hasWon && group.refreshingStates !== undefined) await group.refreshingStates
-      if (hasWon && !mustWait()) return true
+      // A merge may have replaced this copy meanwhile, by one in which another member has won.
+      if (hasWon && winners.state.get(key) === id && !mustWait()) return true
     }
     return false
   }
