@@ -73,12 +73,11 @@ async function openTcp({ addresses, rank }: WireHostSettings): Promise<Flood> {
   return message => {
     for (const address of addresses.slice(1)) {
       const socket = connect(TCP_PORT, address)
-      const writeAll = (): void => {
-        while (socket.write(framed(message, Math.ceil(BLOCK_BYTES / message.length))));
+      // One block in each turn. While the kernel takes every write at once, a loop would not end, and no timer would fire.
+      const write = (): void => {
+        socket.write(framed(message, Math.ceil(BLOCK_BYTES / message.length)), error => error || setImmediate(write))
       }
-      // While the kernel takes each write at once, 'drain' follows without a turn of the event loop, and no timer fires.
-      socket.on('drain', () => setImmediate(writeAll))
-      socket.on('connect', writeAll).on('error', fail)
+      socket.on('connect', write).on('error', fail)
     }
   }
 }
