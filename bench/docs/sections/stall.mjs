@@ -1,0 +1,16 @@
+import { loadsOf, measure, SIZES } from '../../stall/measure.mjs'
+
+export default {
+  setUpSeconds: 20,
+  roundSeconds: 19,
+  settings: SIZES,
+  smoke: { ephemerals: 1_000, watchers: 10, watched: 1_000, retained: 1_000 },
+  columns: {
+    seconds: 'caught up after, s',
+    turnMs: 'its longest turn, ms',
+    othersTurnMs: "the others' longest turn, ms",
+    exclusions: 'exclusions',
+  },
+  method: () => 'Three processes. One is stopped with SIGSTOP until the others have excluded it and changed the data.',
+  warmRounds: sizes => measure(loadsOf(sizes)),
+}
