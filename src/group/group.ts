@@ -25,10 +25,12 @@ import {
   packetBytesOf,
 } from '../runtime/options.js'
 import { Parking } from '../runtime/parking.js'
+import { Reachability } from '../runtime/reachability.js'
 import { ReadAhead } from '../runtime/read-ahead.js'
 import { SendManager } from '../runtime/send-manager.js'
 import { ServiceRegistry } from '../runtime/service-registry.js'
 import type { Transfer, TransferListener } from '../runtime/transfer.js'
+import type { TurnBudget } from '../runtime/turn-budget.js'
 import { checkKeyring } from '../seal/keyring.js'
 import { SealedNetwork } from '../seal/sealed-network.js'
 import type { Secret } from '../seal/secrets.js'
@@ -93,6 +95,7 @@ export class Group extends Messenger<GroupEvents> {
   readonly #messaging: Messaging
   readonly #meta: MetaSupport
   readonly #windDown = new WindDown()
+  readonly #reachability = new Reachability()
   /** By tag: the open channels, and the event queues of these channels and of the group (tag 0). */
   readonly #channels = new Map<number, Channel>()
   readonly #queues = new Map<number, EventQueue>([[0, this.events]])
@@ -338,6 +341,19 @@ export class Group extends Messenger<GroupEvents> {
     return this.#services.trusting !== undefined
   }
 
+  /**
+   * @internal For recipes: whether messages and changes get through, as far as this member knows. Unlike `hasQuorum` it
+   * needs no lease, so it gives no right to act alone.
+   */
+  get reachesQuorum(): boolean {
+    return !this.#lifecycle.isClosed && this.#reachability.reachesQuorum(this.#context.engine, this.#ports.clock.now())
+  }
+
+  /** @internal For recipes. */
+  get budget(): TurnBudget {
+    return this.#context.budget
+  }
+
   /** @internal For recipes. */
   get clock(): Pick<ClockPort, 'now' | 'timeOfDay'> {
     return this.#ports.clock
@@ -551,6 +567,7 @@ export class Group extends Messenger<GroupEvents> {
     this.#continuesApart = agreed.continues
     if (lacksVoters(agreed) || agreed.expect > 0) this.#context.waits.begin()
     this.#context.install(view)
+    this.#reachability.viewInstalled(this.#ports.clock.now())
     const { rank } = this.#context
     this.#isEnrolled = rank >= 0 && isEnrolled(agreed, rank) && !awaitsSeat(agreed, rank)
     this.#diagnostics.view(view, change)
@@ -565,6 +582,7 @@ export class Group extends Messenger<GroupEvents> {
   }
 
   #handle(event: EngineEvent): void {
+    if (event.type === 'quorum') this.#reachability.leaseChanged(event.hasQuorum, this.#ports.clock.now())
     this.#diagnostics.lost(this.#sends.handle(event), this.#ports.clock)
     this.#diagnostics.handle(event)
     if (event.type === 'blocked') this.#context.waits.begin()

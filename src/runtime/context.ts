@@ -8,6 +8,7 @@ import type { Driver } from './driver.js'
 import type { Journal } from './journal.js'
 import { Lifecycle } from './lifecycle.js'
 import type { CheckedOptions } from './options.js'
+import { TurnBudget } from './turn-budget.js'
 import { type Pending, type Waiting, WaitMonitor } from './wait-monitor.js'
 
 /** Tells the application about problems that do not end the membership. */
@@ -32,6 +33,7 @@ export class MemberContext {
   readonly lifecycle: Lifecycle
   readonly waits: WaitMonitor
   readonly callbacks: CallbackMonitor
+  readonly budget: TurnBudget
   /** The last installed view. The engine's view can be ahead of it. */
   view: View | null = null
   /** This member's place in `view`, or -1. */
@@ -56,6 +58,7 @@ export class MemberContext {
     this.lifecycle = new Lifecycle(options.group)
     this.waits = new WaitMonitor(driver, pending, waiting => reporter.waiting(waiting))
     this.callbacks = new CallbackMonitor(driver, waiting => reporter.waiting(waiting))
+    this.budget = new TurnBudget(clock, this.nextTurn)
     this.#incarnation = driver.engine.self.incarnation
   }
 

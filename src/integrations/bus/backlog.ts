@@ -1,5 +1,5 @@
 import type { Member } from 'tutti'
-import { Fifo } from './fifo.js'
+import { Fifo } from '../../runtime/fifo.js'
 import type { Overflow } from './types.js'
 
 /** A message whose value is still packed. All subscriptions share it. */

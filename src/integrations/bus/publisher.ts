@@ -1,9 +1,9 @@
 import { type Order, TuttiError } from 'tutti'
 import { aborted, type Deferred, deferred, onAbort } from '../../async.js'
 import { tooMany } from '../../group/state-relay.js'
+import { Fifo } from '../../runtime/fifo.js'
 import type { TopicChange } from '../../services/machines/topics.js'
 import { isLost, type ReportFailure } from '../reporter.js'
-import { Fifo } from './fifo.js'
 import type { Receiver } from './receiver.js'
 
 /** How a message is sent. */

@@ -7,6 +7,7 @@
 // Later changes reach it as messages, so it sees no gaps and no duplicates.
 import type { Channel, Message, View, ViewChange } from 'tutti'
 import { type RelayListener, StateRelay } from '../../group/state-relay.js'
+import { Fifo } from '../../runtime/fifo.js'
 import {
   type RetainedValues,
   TOPIC_CHANGE,
@@ -16,7 +17,6 @@ import {
 } from '../../services/machines/topics.js'
 import { unpackAsMessage } from '../../services/msgpack/index.js'
 import type { Publication } from './backlog.js'
-import { Fifo } from './fifo.js'
 import { hasWildcard, PatternTree } from './patterns.js'
 import type { PackedRoute, Route, Routes } from './routes.js'
 import type { TopicSubscription } from './subscription.js'

@@ -1,7 +1,7 @@
 import { aborted, type Deferred, deferred, onAbort } from '../../async.js'
+import { Fifo } from '../../runtime/fifo.js'
 import { unpackAsMessage, unpackInPlace } from '../../services/msgpack/index.js'
 import { type Publication, SubscriptionBacklog } from './backlog.js'
-import { Fifo } from './fifo.js'
 import type { Overflow, Subscription, TopicMessage } from './types.js'
 
 type Result = IteratorResult<TopicMessage, undefined>

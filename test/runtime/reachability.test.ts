@@ -1,0 +1,29 @@
+import { Simulation } from 'tutti/sim'
+import { expect, test } from 'vitest'
+
+async function start() {
+  const sim = new Simulation({ seed: 1 })
+  const groups = await Promise.all([...'abc'].map(name => sim.join('app', { name, servers: 3 })))
+  return { sim, groups }
+}
+
+test('a quorum is reachable from the start, long before the lease begins', async () => {
+  const { sim, groups } = await start()
+  expect(groups[0].hasQuorum).toBe(false)
+  for (let i = 0; i < 50; i++) {
+    expect(groups.map(group => group.reachesQuorum)).toEqual([true, true, true])
+    await sim.run(100)
+  }
+})
+
+test('no quorum is reachable behind a partition, or after the others have left', async () => {
+  const { sim, groups } = await start()
+  const heal = sim.partition(['c'])
+  await sim.run(2_000)
+  expect(groups.map(group => group.reachesQuorum)).toEqual([true, true, false])
+  heal()
+  await sim.runUntil(() => groups[2].reachesQuorum)
+  for (const group of groups.slice(1)) await sim.until(group.leave())
+  await sim.run(100)
+  expect(groups.map(group => group.reachesQuorum)).toEqual([false, false, false])
+})
