@@ -7,7 +7,7 @@ import { INSPECT, type Inspect, print } from '../inspect.js'
 import { Mismatches } from '../mismatches.js'
 import type { ClockPort, Ports } from '../ports.js'
 import type { ReconfigureOptions } from '../runtime/byzantine-options.js'
-import { MemberContext } from '../runtime/context.js'
+import { MemberContext, type Reporter } from '../runtime/context.js'
 import { DiskWatch } from '../runtime/disk-watch.js'
 import { Dispatcher } from '../runtime/dispatcher.js'
 import { Driver, type DriverSink } from '../runtime/driver.js'
@@ -327,8 +327,8 @@ export class Group extends Messenger<GroupEvents> {
   }
 
   /** @internal For recipes: reports `remedy` if the result of the application's callback takes long. */
-  watchCallback<T>(result: Promise<T>, remedy: string, reason: 'callback' | 'conflict' = 'callback'): Promise<T> {
-    return this.#context.callbacks.watch(result, remedy, reason)
+  watchTask<T>(result: Promise<T>, remedy: string, reason: 'callback' | 'conflict' = 'callback'): Promise<T> {
+    return this.#context.tasks.watch(result, remedy, reason)
   }
 
   /** @internal For recipes: see `ReplicaManager.refreshing`. */
@@ -347,6 +347,11 @@ export class Group extends Messenger<GroupEvents> {
    */
   get reachesQuorum(): boolean {
     return !this.#lifecycle.isClosed && this.#reachability.reachesQuorum(this.#context.engine, this.#ports.clock.now())
+  }
+
+  /** @internal For recipes. */
+  get reporter(): Pick<Reporter, 'waiting' | 'listenerFailed'> {
+    return this.#context.reporter
   }
 
   /** @internal For recipes. */

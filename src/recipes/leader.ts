@@ -3,7 +3,8 @@ import { type Group, TuttiError } from 'tutti'
 import { abortable, checkSignal } from '../async.js'
 import { warnOfUnknownOptions } from '../unknown-options.js'
 import { checkFunction, checkKey } from './arguments.js'
-import { type Lease, type LockOptions, lock } from './lock.js'
+import type { Lease, LockOptions } from './lock.js'
+import { locksOf } from './locks.js'
 import { checkPrimaryOnly, warnOfBothSides } from './primary-side.js'
 
 export type { Lease }
@@ -42,7 +43,8 @@ export async function leader(
   const isOver = () => signal?.aborted || group.signal.aborted
   while (!isOver()) {
     try {
-      await lock(group, name, lease => lead(work, lease), { signal, primaryOnly: primaryOnly ?? false })
+      const locks = await abortable(locksOf(group), signal)
+      await locks.call(name, lease => lead(work, lease), signal, primaryOnly)
     } catch (error) {
       // The member no longer waits for the lock.
       if (!(isOver() && isInterruption(error))) throw error

@@ -322,7 +322,7 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
   #awaitCallback<T>(key: string, result: PromiseLike<T>, signal: AbortSignal | undefined): Promise<T> {
     const problem = `the callback that updates ${key} in the ${this.#replica.name} has not settled`
     const remedy = `${problem}: check what it awaits, which must not be another update of that key`
-    return this.#group.watchCallback(abortable(result, signal), remedy)
+    return this.#group.watchTask(abortable(result, signal), remedy)
   }
 
   /** Writes a value if the entry still has the version `ifIndex`. */

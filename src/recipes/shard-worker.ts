@@ -1,9 +1,9 @@
 import { once } from 'node:events'
 import type { Group } from 'tutti'
-import { deferred, onAbort } from '../async.js'
+import { abortable, deferred, onAbort } from '../async.js'
 import { lockOf, SHARD_LOCK_PREFIX, type ShardList, shardAt } from '../services/machines/shards.js'
 import { leader } from './leader.js'
-import { type Lease, lock } from './lock.js'
+import { type Lease, locksOf } from './locks.js'
 import type { ShardTable, Worker } from './shard-table.js'
 
 export interface ShardCall {
@@ -63,9 +63,10 @@ export class ShardWorker implements Worker {
 
   /** Takes a lock that no other member wants. */
   async ready(): Promise<void> {
-    const options = { signal: this.#running.signal, primaryOnly: this.#call.primaryOnly }
+    const { signal } = this.#running
     try {
-      await lock(this.#group, SHARD_LOCK_PREFIX + this.#group.self.incarnation, () => {}, options)
+      const locks = await abortable(locksOf(this.#group), signal)
+      await locks.call(SHARD_LOCK_PREFIX + this.#group.self.incarnation, () => {}, signal, this.#call.primaryOnly)
     } catch (error) {
       if (!this.#isStopped) throw error
     }
@@ -111,7 +112,7 @@ export class ShardWorker implements Worker {
     const settled = deferred<void>()
     const forget = onAbort(lease.signal, () => {
       const remedy = `the work on shard ${shard} of ${this.#call.name} goes on although its signal has aborted, and the next owner waits for it: pass the signal to all that it awaits`
-      void this.#group.watchCallback(settled.promise, remedy)
+      void this.#group.watchTask(settled.promise, remedy)
     })
     try {
       await this.#call.work(shard, lease)

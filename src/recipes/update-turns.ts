@@ -75,7 +75,7 @@ export class UpdateTurns {
     if (await race()) return
     const problem = `an update of ${key} in the ${this.#state} has lost a race with another write, and has not finished since`
     const remedy = `${problem}: check the network, or let fewer members write that key`
-    await this.#group.watchCallback(this.#retry(lock, race, attempt, signal), remedy, 'conflict')
+    await this.#group.watchTask(this.#retry(lock, race, attempt, signal), remedy, 'conflict')
   }
 
   async #retry(

@@ -3,11 +3,11 @@ import type { TuttiError } from '../errors.js'
 import type { ClockPort } from '../ports.js'
 import type { Member, View } from '../types.js'
 import { hasFeature, PARKING } from '../wire/features.js'
-import { CallbackMonitor } from './callback-monitor.js'
 import type { Driver } from './driver.js'
 import type { Journal } from './journal.js'
 import { Lifecycle } from './lifecycle.js'
 import type { CheckedOptions } from './options.js'
+import { TaskMonitor } from './task-monitor.js'
 import { TurnBudget } from './turn-budget.js'
 import { type Pending, type Waiting, WaitMonitor } from './wait-monitor.js'
 
@@ -32,7 +32,7 @@ export class MemberContext {
   readonly reporter: Reporter
   readonly lifecycle: Lifecycle
   readonly waits: WaitMonitor
-  readonly callbacks: CallbackMonitor
+  readonly tasks: TaskMonitor
   readonly budget: TurnBudget
   /** The last installed view. The engine's view can be ahead of it. */
   view: View | null = null
@@ -57,7 +57,7 @@ export class MemberContext {
     this.reporter = reporter
     this.lifecycle = new Lifecycle(options.group)
     this.waits = new WaitMonitor(driver, pending, waiting => reporter.waiting(waiting))
-    this.callbacks = new CallbackMonitor(driver, waiting => reporter.waiting(waiting))
+    this.tasks = new TaskMonitor(driver, waiting => reporter.waiting(waiting))
     this.budget = new TurnBudget(clock, this.nextTurn)
     this.#incarnation = driver.engine.self.incarnation
   }

@@ -5,7 +5,7 @@ import { type Waiting, WaitMonitor } from './wait-monitor.js'
  * Reports, once each, the writes that wait a long time for a callback of the application, or repeat one, even while
  * other calls wait too.
  */
-export class CallbackMonitor {
+export class TaskMonitor {
   /** The oldest one first. */
   readonly #unreported = new Set<Waiting>()
   readonly #monitor: WaitMonitor
