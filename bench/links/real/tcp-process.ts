@@ -62,11 +62,11 @@ async function receive({ port, expects }: Receiver): Promise<void> {
 }
 
 function sendBulk(socket: Socket): void {
-  const writeAll = (): void => {
-    while (socket.write(CHUNK));
+  // One chunk in each turn. While the kernel takes every write at once, a loop would not end, and no timer would fire.
+  const write = (): void => {
+    socket.write(CHUNK, error => error || setImmediate(write))
   }
-  // While the kernel takes each write at once, 'drain' follows without a turn of the event loop, and no timer fires.
-  socket.on('connect', writeAll).on('drain', () => setImmediate(writeAll))
+  socket.on('connect', write)
 }
 
 function open(host: string, port: number): Socket {
