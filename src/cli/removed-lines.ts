@@ -37,8 +37,8 @@ export function removedLine(message: RemovedMessage, isJson: boolean): string | 
 
 function contentOf({ channel, data }: RemovedMessage): Content | undefined {
   const message = channel === channelTag(REPLICAS_CHANNEL) ? TO_ALL.read(data) : null
-  if (message?.[0] === 'notice' || message?.[0] === 'search') return undefined
   if (message?.[0] === 'drop') return { state: message[1], dropped: true }
+  if (message !== null && message[0] !== 'change') return undefined
   try {
     if (message !== null) return { state: message[1], change: unpackState(message[2]) }
   } catch {

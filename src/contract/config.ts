@@ -35,7 +35,7 @@ export interface EngineConfig {
    */
   readonly hasChanges?: () => boolean
   /** See MembershipOptions. Default: false. */
-  readonly hasNewChanges?: () => boolean | undefined
+  readonly logNeedsAny?: (features: number) => boolean | undefined
   /** See MembershipOptions. Default: 0. */
   readonly writeIndex?: () => number
   /** The application has a state, or this member a log, that joiners receive. */

@@ -161,7 +161,7 @@ export class Engine {
         mayVote: config.mayVote ?? (() => true),
         patienceMs: config.patienceMs ?? (() => 0),
         hasChanges: config.hasChanges ?? (() => false),
-        hasNewChanges: config.hasNewChanges ?? (() => false),
+        logNeedsAny: config.logNeedsAny ?? (() => false),
         writeIndex: config.writeIndex ?? (() => 0),
         lineage: before?.lineage ?? null,
         decisions: this.#decisions,

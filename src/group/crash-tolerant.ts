@@ -41,7 +41,7 @@ export class CrashTolerantMode implements Mode {
       mayVote: incarnation => this.#replicas.mayVote(incarnation),
       patienceMs: (incarnation, fromMs) => this.#replicas.loads.patienceMs(incarnation, fromMs),
       hasChanges: () => this.#replicas.hasChanges,
-      hasNewChanges: () => (this.#replicas.log === undefined ? false : this.#replicas.log.findNewChanges()),
+      logNeedsAny: features => (this.#replicas.log === undefined ? false : this.#replicas.log.needsAny(features)),
       // The channel of the replicated states also carries the reports with which each view begins.
       writeIndex: () =>
         Math.max(this.persisted?.indexOutside(channelTag(REPLICAS_CHANNEL)) ?? 0, this.#replicas.changeIndex),

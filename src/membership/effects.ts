@@ -104,8 +104,8 @@ export interface MembershipOptions {
   readonly patienceMs: (incarnation: string, fromMs: number) => number
   /** Whether a replicated state of the group has been changed. */
   readonly hasChanges: () => boolean
-  /** Whether this member's log has changes that a release without MAP_ENTRIES would skip. Undefined: not known yet. */
-  readonly hasNewChanges: () => boolean | undefined
+  /** Whether this member's log has changes that need one of these features. Undefined: not known yet. */
+  readonly logNeedsAny: (features: number) => boolean | undefined
   /** With logs: index of the last message of the application, or of the last change of a replicated state. */
   readonly writeIndex: () => number
   readonly checkBodies: boolean

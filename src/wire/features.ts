@@ -64,6 +64,12 @@ export const LINK_CHECKS = 1 << 18
 /** Logged views count their re-forms, which decide merges (reforms.ts). */
 export const REFORMS = 1 << 19
 
+/**
+ * The changes and snapshots of replicated states that came with 0.4: results, object graphs, recorded initial states,
+ * barriers, and new changes of the built-in machines.
+ */
+export const MACHINES = 1 << 20
+
 /** The features of this release. */
 export const FEATURES =
   SHARED_STATE |
@@ -82,6 +88,7 @@ export const FEATURES =
   TIMEOUT_CHANGES |
   LINK_CHECKS |
   REFORMS |
+  MACHINES |
   MAP_ENTRIES
 
 export const hasFeature = ({ features }: { readonly features: number }, feature: number): boolean =>

@@ -20,7 +20,7 @@ async function mixedWorld(commit: Release, options = {}, current = {}) {
 
 /** As if members of 0.3 had admitted the older member after a restart of the group. */
 function admitOlderLogs(): void {
-  const spy = vi.spyOn(ReplicaLog.prototype, 'findNewChanges').mockReturnValue(false)
+  const spy = vi.spyOn(ReplicaLog.prototype, 'needsAny').mockReturnValue(false)
   onTestFinished(() => spy.mockRestore())
 }
 

@@ -3,7 +3,7 @@ import type { Endpoint } from '../../types.js'
 import { fromHex, toHex } from '../../wire/bytes.js'
 import type { ControlBody } from '../../wire/control-codec.js'
 import { isSame } from '../../wire/endpoints.js'
-import { hasFeature, MAP_ENTRIES } from '../../wire/features.js'
+import { MACHINES, MAP_ENTRIES } from '../../wire/features.js'
 import type { tutti } from '../../wire/generated/control.js'
 import { HEADER_BYTES } from '../../wire/header.js'
 import { MEMBERS_MAX, VIEW_META_BYTES_MAX } from '../../wire/limits.js'
@@ -93,7 +93,7 @@ export class Admission {
   readonly #decisions: DecisionLog
   readonly #random: () => number
   readonly #hasPeers: boolean
-  readonly #hasNewChanges: () => boolean | undefined
+  readonly #logNeedsAny: (features: number) => boolean | undefined
   /** By other lineage: when a member of it was last invited. */
   readonly #invitedAtMs = new LRUCache<string, number>({ max: INVITED_LINEAGES_MAX })
 
@@ -102,8 +102,8 @@ export class Admission {
   /** By incarnation: when a member received the decision that admitted it again. */
   readonly #decidedAtMs = new Map<string, number>()
 
-  constructor(send: Send, { decisions, random, hasPeers, hasNewChanges }: MembershipOptions) {
-    this.#hasNewChanges = hasNewChanges
+  constructor(send: Send, { decisions, random, hasPeers, logNeedsAny }: MembershipOptions) {
+    this.#logNeedsAny = logNeedsAny
     this.#hasPeers = hasPeers
     this.#send = send
     this.#decisions = decisions
@@ -140,7 +140,8 @@ export class Admission {
     const packetBytes = Math.min(view.packetBytes, claimed.packetBytes)
     if ((join.padding?.length ?? 0) * AMPLIFICATION_MAX < packetBytes) return
     // The coordinator may run a release that does not search its log, so every member that knows says so.
-    const wouldSkip = claimed.hasLog && !hasFeature(profile, MAP_ENTRIES) && this.#hasNewChanges()
+    const lacked = (MAP_ENTRIES | MACHINES) & ~profile.features
+    const wouldSkip = claimed.hasLog && lacked !== 0 && this.#logNeedsAny(lacked)
     if (wouldSkip) return this.#refuse(incarnation, from, 'ERR_TUTTI_VERSION', SKIPS_CHANGES)
     // A member that cannot decide on a view invites nobody: another group might.
     if (!watch.hasQuorum)

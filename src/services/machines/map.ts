@@ -66,7 +66,11 @@ export const mapMachine = (clock: MapClock | undefined): ReplicaOptions<MapEntri
   decoder: () => new MapDecoder(new MapEntries(clock)),
   enterView,
   recalled,
-  extension: { feature: MAP_ENTRIES, isInChange: isExtended, isInState: ({ hasLifetimes }) => hasLifetimes },
+  barrier: BARRIER,
+  extension: {
+    neededByChange: change => (isExtended(change) ? MAP_ENTRIES : 0),
+    neededByState: ({ hasLifetimes }) => (hasLifetimes ? MAP_ENTRIES : 0),
+  },
 })
 
 /**

@@ -11,6 +11,7 @@ import {
   enterView,
   type IndexedState,
   type Machine,
+  replaying,
   restore,
   SKIPPED,
   snapshotOf,
@@ -236,11 +237,12 @@ export class Copy {
       await log.whenComplete(upTo)
       if (since?.view.logged && log.has(since.view, since.index)) {
         const position = { view: this.#position.view, index: since.index }
+        const machine = replaying(this.machine)
         const apply = (change: EncodedChange): void => {
           if (backlog !== this.#backlog) return
           position.index = change.origin.index
           this.#suspendedAt = position
-          this.#apply(change, this.#replayFaults)
+          this.#apply(change, this.#replayFaults, machine)
         }
         if (await log.replay(this.name, since.index, upTo, apply)) return this.#data
       }
@@ -314,9 +316,9 @@ export class Copy {
     return () => void log.whenComplete(upTo).then(() => isKept() || report(), report)
   }
 
-  #apply(encoded: EncodedChange, faults: ChangeFaults): void {
+  #apply(encoded: EncodedChange, faults: ChangeFaults, machine = this.machine): void {
     if (encoded.origin.index > this.#data.index) this.#enterView(encoded.members)
-    const change = applyChange(this.machine, this.#data, encoded, faults)
+    const change = applyChange(machine, this.#data, encoded, faults)
     if (change === SKIPPED) return
     this.#log?.fitFormat(this.machine, change)
     this.#listener.changed(change, encoded.origin)

@@ -1,5 +1,5 @@
 import type { Member, View } from '../../types.js'
-import { FEATURES, hasFeature, TOPICS } from '../../wire/features.js'
+import { FEATURES, hasFeature, MAP_ENTRIES, TOPICS } from '../../wire/features.js'
 import { Topology } from '../../wire/topology.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import { TOPICS_PREFIX } from '../machines/topics.js'
@@ -230,7 +230,7 @@ export class DirectoryLocator implements Locator {
 
   isSeniorHolder(name: string): boolean {
     const { round } = this
-    const feature = this.#states.copy(name)?.machine.extension?.feature ?? 0
+    const feature = this.#states.copy(name)?.machine.extension ? MAP_ENTRIES : 0
     if (round?.directory === undefined) return false
     const { directory, self } = round
     const holders = directory.holdersOf(name).filter(({ incarnation }) => directory.hasFeature(incarnation, feature))
@@ -357,9 +357,8 @@ export class DirectoryLocator implements Locator {
     const isServed = provider !== from && directory.holds(name, provider)
     directory.update(from, { ...status, role: isServed ? 'receiving' : 'seeking' })
     if (provider === self && isServed) {
-      const extension = copy?.machine.extension
       if (!copy?.isCurrent) sender.tell(from, ['closed', name, transfer])
-      else if (extension?.isInState(copy.state) && !directory.hasFeature(from, extension.feature))
+      else if (!directory.hasFeature(from, copy.machine.extension?.neededByState(copy.state) ?? 0))
         sender.tell(from, ['failed', name, transfer, 'the state needs a later release of tutti: upgrade this member'])
       else void sender.send(from, name, transfer, () => copy.snapshot())
     }
@@ -418,7 +417,7 @@ export class DirectoryLocator implements Locator {
 
   /** The next step of a copy that is neither current nor loading. */
   #seek({ id, self, view }: DirectoryRound, directory: Directory, copy: Copy, status: ReplicaStatus | undefined): void {
-    const { position, context } = this.#states
+    const { position, context, log } = this.#states
     const { name } = copy
     const role = status?.copy === copy.id && isSameVersion(status.version, copy.version) ? status.role : undefined
     const entry = directory.entries.get(name)
@@ -432,8 +431,8 @@ export class DirectoryLocator implements Locator {
     // This copy is elected next if the holder fails before it has sent its own.
     if (loss !== undefined) copy.noteLoss()
     // An older member that has read the state from its log has skipped the changes that it does not know.
-    const feature = context.journal && position.view.logged ? copy.machine.extension?.feature : undefined
-    const isSound = (holder: string): boolean => feature === undefined || directory.hasFeature(holder, feature)
+    const features = log && position.view.logged && copy.machine.extension ? log.features | MAP_ENTRIES : 0
+    const isSound = (holder: string): boolean => directory.hasFeature(holder, features)
     const holders = directory.holdersOf(name).filter(({ incarnation }) => incarnation !== self && isSound(incarnation))
     const isWaitUseless = copy.machine.expendable
       ? directory.awaited(name).length > 0

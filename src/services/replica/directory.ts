@@ -90,7 +90,7 @@ export class Directory {
   /** Works only for features that came after 0.2. */
   hasFeature(incarnation: string, feature: number): boolean {
     const { features } = this.#reports.get(incarnation)!
-    return typeof features === 'number' && hasFeature({ features }, feature)
+    return hasFeature({ features: typeof features === 'number' ? features : 0 }, feature)
   }
 
   statusOf(name: string, incarnation: string): ReplicaStatus | undefined {

@@ -4,6 +4,7 @@ import type { Member } from '../../types.js'
 import type { Durability } from '../durability.js'
 import type { Copy, SequencePosition } from './copy.js'
 import type { Loads } from './loads.js'
+import type { ReplicaLog } from './replica-log.js'
 import type { SnapshotSender } from './snapshot-exchange.js'
 import type { Version } from './version.js'
 
@@ -40,6 +41,7 @@ export interface LocalStates {
   readonly channel: ServiceChannel
   readonly durability: Durability
   readonly loads: Loads
+  readonly log: ReplicaLog | undefined
   readonly sender: SnapshotSender
   readonly position: SequencePosition
   copies(): Copy[]

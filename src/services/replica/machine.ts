@@ -59,6 +59,9 @@ export function applyChange(
   return change
 }
 
+export const replaying = (machine: Machine): Machine =>
+  machine.inReplay ? { ...machine, ...machine.inReplay } : machine
+
 /** Returns whether the view has changed the state. */
 export function enterView(machine: Machine, target: IndexedState, members: readonly Member[]): boolean {
   if (target.members === members) return false

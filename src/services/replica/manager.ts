@@ -241,6 +241,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     if (content === null) return this.channel.countMalformed()
     this.position.index = index
     if (content[0] === 'change') this.#changed(content[1], content[2], message)
+    else if (content[0] === 'barrier') this.#passed(content[1], message)
     else if (content[0] === 'drop') this.#dropped(content[1], index)
     else if (content[0] === 'search') {
       if (this.locator === this.#search) this.#search.searched(from, content[1], content[2])
@@ -360,6 +361,15 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     if (version === null) return
     const origin = { from, index, token: message.token!, version: version.count }
     copy.change({ bytes, origin, members: this.position.view.members }, version, message.safe !== false)
+  }
+
+  /** Like a change, a barrier is void while a joiner may still bring a better copy. */
+  #passed(name: string, { from, data }: Message<'message'>): void {
+    const state = from.incarnation === this.#incarnation ? this.#open.get(name) : undefined
+    if (state === undefined) return
+    const { round } = this.#directory
+    const isVoid = round !== undefined && !this.position.view.logged && !round.directory?.holds(name, from.incarnation)
+    state.writes.delivered(data, isVoid ? 'void' : state.copy.isCurrent ? 'applied' : 'counted')
   }
 
   #dropped(name: string, index: number): void {

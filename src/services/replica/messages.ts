@@ -10,6 +10,8 @@ export type ToAll =
   | ['change', name: string, change: Uint8Array]
   | ['search', name: string, search: number]
   | ['drop', name: string]
+  /** Takes a place among the changes of a state, and is none itself. */
+  | ['barrier', name: string]
   /** A piece of a packed `Notice` of `length` bytes. */
   | ['notice', offset: number, length: number, piece: Uint8Array]
 
@@ -25,6 +27,7 @@ export const TO_ALL = new MessageFormat<ToAll>({
   change: [text, bytes],
   search: [text, number],
   drop: [text],
+  barrier: [text],
   notice: [number, number, bytes],
 })
 

@@ -3,21 +3,21 @@ import { isGone, messageOf, TuttiError } from '../../errors.js'
 import { checkFlag, checkName } from '../../runtime/options.js'
 import { tooLarge } from '../../runtime/send-options.js'
 import type { MulticastOptions } from '../../runtime/service-channel.js'
-import { hasFeature, SHARED_STATE } from '../../wire/features.js'
+import { hasFeature, MACHINES, SHARED_STATE } from '../../wire/features.js'
 import { LOCK_STATE } from '../machines/lock.js'
 import { RUN_ONCE_STATE } from '../machines/run-once.js'
+import { pack } from '../msgpack/index.js'
 import { ChangeEnvelope } from './change-envelope.js'
 import { Copy, type CopyListener } from './copy.js'
 import type { LocalStates, Locator } from './locator.js'
 import type { Machine } from './machine.js'
+import type { ToAll } from './messages.js'
 import type { ChangeOptions, ChangeOrigin, Need, ReplicaOptions } from './options.js'
 import { Replica } from './replica.js'
-import type { ReplicaLog } from './replica-log.js'
 import { WriteQueue, type WriteTarget } from './write-queue.js'
 
 /** The manager of the open states. */
 export interface StateRegistry extends LocalStates {
-  readonly log: ReplicaLog | undefined
   /** Undefined while this member has no view. */
   readonly locator: Locator | undefined
   readonly hasEnoughVoters: boolean
@@ -114,10 +114,11 @@ export class OpenState implements CopyListener, WriteTarget {
 
   admit({ feature, use }: Need): TuttiError | undefined {
     const older = this.#registry.locator!.lacking(feature)
+    const release = (feature & MACHINES) === 0 ? '0.3' : '0.4'
     if (older !== undefined)
-      return new TuttiError('ERR_TUTTI_UNSUPPORTED', `${use} needs tutti 0.3 at every member: upgrade ${older}`)
+      return new TuttiError('ERR_TUTTI_UNSUPPORTED', `${use} needs tutti ${release} at every member: upgrade ${older}`)
     // When the change is applied, its record may be written already, and be the last one.
-    this.#registry.log?.raiseFormat()
+    this.#registry.log?.require(feature)
     return undefined
   }
 
@@ -202,7 +203,9 @@ export class OpenState implements CopyListener, WriteTarget {
     checkFlag('safe', options.safe ?? true)
     checkSignal(options.signal)
     const forOldMembers = !hasFeature(position.view, SHARED_STATE)
-    const message = this.envelope.wrap(change, { forOldMembers })
+    const { name, machine } = this.copy
+    const isBarrier = change !== undefined && change === machine.barrier && hasFeature(position.view, MACHINES)
+    const message = isBarrier ? pack(['barrier', name] satisfies ToAll) : this.envelope.wrap(change, { forOldMembers })
     if (message.length > channel.payloadBytesMax) throw tooLarge(message.length, channel.payloadBytesMax)
     return this.writes.add(message, options)
   }

@@ -48,18 +48,22 @@ export interface ReplicaOptions<State, Change> {
   enterView?(state: State, members: readonly Member[]): boolean
   /** @internal Called on a state that was read from the log. */
   recalled?(state: State): void
+  /** @internal These take the place of `apply` and `decoder` for what is read from the log. */
+  inReplay?: Pick<ReplicaOptions<State, Change>, 'apply' | 'decoder'>
   /** @internal */
   extension?: Extension<State, Change>
+  /** @internal A change without an effect. Where all members can, they order it without counting or applying it. */
+  barrier?: Change
   /** Ends the wait for the state. It has no effect once the state is open. */
   signal?: AbortSignal | undefined
 }
 
-/** @internal What a machine can do only at members with a feature. */
+/** @internal What a machine can do only at members with certain features. Each result is a mask, or 0. */
 export interface Extension<State, Change> {
-  readonly feature: number
-  isInChange(change: Change): boolean
-  /** Whether members without the feature cannot hold that state. */
-  isInState(state: State): boolean
+  /** The features without which a member would skip or misapply that change. */
+  neededByChange(change: Change): number
+  /** The features without which a member cannot hold that state. */
+  neededByState(state: State): number
 }
 
 /** Builds a state from the bytes of its snapshot, which may be split anywhere. */

@@ -1,10 +1,11 @@
 import { messageOf } from '../../errors.js'
 import { channelMessages } from '../../log/channel-messages.js'
 import { type LoadedState, lastState, type ReplicaSnapshot, savedReplica } from '../../log/checkpoint-state.js'
-import { SEATS_LOG_VERSION } from '../../log/segment.js'
+import { MACHINES_LOG_VERSION, SEATS_LOG_VERSION } from '../../log/segment.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { Journal } from '../../runtime/journal.js'
 import { channelTag } from '../../wire/channel-tags.js'
+import { MACHINES } from '../../wire/features.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import type { CollectedStates } from '../checkpoint/snapshot-source.js'
 import { unpackState } from '../msgpack/index.js'
@@ -15,6 +16,7 @@ import {
   type EncodedChange,
   type IndexedState,
   type Machine,
+  replaying,
   restore,
   snapshotOf,
   TurnBudget,
@@ -36,12 +38,13 @@ type Visit = (name: string, index: number, change: EncodedChange | null) => void
 
 /** The replicated states in this member's log: the snapshots of the last checkpoint, and the changes since then. */
 export class ReplicaLog {
+  /** The features that a replay of the log is known to need. */
+  features = 0
   readonly #journal: Journal
   readonly #context: MemberContext
   /** By name. Complete only if `#isScanned`; deliveries keep it up to date. */
   #lastEvents = new Map<string, LastEvent>()
   #isScanned = false
-  #hasNewChanges = false
   /** The last search for new changes: the last record that it covers, and when it ended. */
   #searched = { record: 0, atMs: Number.NEGATIVE_INFINITY }
   #isSearching = false
@@ -52,11 +55,11 @@ export class ReplicaLog {
   }
 
   /**
-   * Whether the log has changes that earlier releases would skip in a replay. A member that has restarted, or has not
+   * Whether a release that lacks these features would skip changes in a replay. A member that has restarted, or has not
    * opened the state, must read its log to know. Until it has, the result is undefined.
    */
-  findNewChanges(): boolean | undefined {
-    if (this.#hasNewChanges) return true
+  needsAny(features: number): boolean | undefined {
+    if ((this.features & features) !== 0) return true
     if (this.#context.clock.now() < this.#searched.atMs + SEARCH_VALID_MS) return false
     if (!this.#isSearching) void this.#search()
     return undefined
@@ -68,13 +71,14 @@ export class ReplicaLog {
 
   /** The log has that change. If earlier releases would skip it in a replay, they must refuse the log. */
   fitFormat(machine: Machine, change: unknown): void {
-    if (typeof change === 'object' && change !== null && machine.extension?.isInChange(change)) this.raiseFormat()
+    if (typeof change === 'object' && change !== null) this.require(machine.extension?.neededByChange(change) ?? 0)
   }
 
-  /** Takes effect with the next record. */
-  raiseFormat(): void {
-    this.#hasNewChanges = true
-    this.#journal.port.raiseVersion?.(SEATS_LOG_VERSION)
+  /** A replay needs these features. The log's format rises with the next record. */
+  require(features: number): void {
+    if (features === 0) return
+    this.features |= features
+    this.#journal.port.raiseVersion?.((features & MACHINES) === 0 ? SEATS_LOG_VERSION : MACHINES_LOG_VERSION)
   }
 
   /** The member has lost its view, so its log may be truncated and continued from that of another member. */
@@ -102,7 +106,8 @@ export class ReplicaLog {
   }
 
   /** Computes a state. It has all changes up to that index, and may have later ones. */
-  load(name: string, machine: Machine, upTo: number, faults: ChangeFaults): Promise<IndexedState> {
+  load(name: string, live: Machine, upTo: number, faults: ChangeFaults): Promise<IndexedState> {
+    const machine = replaying(live)
     return this.#read(async checkpoint => {
       const saved = savedReplica(checkpoint, name)
       const state =
@@ -188,7 +193,7 @@ export class ReplicaLog {
       await journal.whenWritten(last)
       await this.#scan(before.record + 1, journal.persisted.index, (name, _, change) => {
         const machine = builtInMachine(name)
-        if (change !== null && machine?.extension && !this.#hasNewChanges) this.fitFormat(machine, decoded(change))
+        if (change !== null && machine?.extension) this.fitFormat(machine, decoded(change))
       })
       if (before === this.#searched) this.#searched = { record: last, atMs: this.#context.clock.now() }
     } catch (error) {

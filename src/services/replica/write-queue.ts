@@ -149,7 +149,7 @@ export class WriteQueue {
 
   /** The copy may no longer be that of the group. */
   suspend(): void {
-    for (const { write } of this.#undelivered) if (write.conditional) write.withdrawal?.abort()
+    this.#withdrawConditional()
     for (const [write, error] of this.#withheld) this.#withheld.set(write, error ?? unknownFate())
   }
 
@@ -158,8 +158,9 @@ export class WriteQueue {
     this.#undelivered = this.#undelivered.filter(({ isDetached }) => !isDetached)
   }
 
-  /** The copy has been replaced. */
+  /** The copy has been replaced, or a view has changed it. */
   rejectConditional(): void {
+    this.#withdrawConditional()
     for (const write of [...this.#repeats, ...this.#unsent]) if (write.conditional) this.#fail(write, outdated())
   }
 
@@ -167,6 +168,10 @@ export class WriteQueue {
     this.#closed = error
     for (const write of [...this.#repeats, ...this.#unsent]) this.#fail(write, error)
     for (const [write, cause] of this.#withheld) this.#fail(write, cause ?? unknownFate())
+  }
+
+  #withdrawConditional(): void {
+    for (const { write } of this.#undelivered) if (write.conditional) write.withdrawal?.abort()
   }
 
   #send(write: Write): void {

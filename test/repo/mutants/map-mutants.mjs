@@ -108,7 +108,7 @@ export const mapMutants = [
   {
     name: 'maps: admits an older member to a log with new changes',
     file: 'src/membership/discovery/admission.ts',
-    find: ' && this.#hasNewChanges()',
+    find: ' && this.#logNeedsAny(lacked)',
     replace: ' && false',
     tests: ['test/compat/map-entries.test.ts'],
   },
@@ -122,7 +122,7 @@ export const mapMutants = [
   {
     name: 'maps: lets an older release open a log with new changes',
     file: 'src/services/replica/replica-log.ts',
-    find: 'this.#journal.port.raiseVersion?.(SEATS_LOG_VERSION)',
+    find: 'this.#journal.port.raiseVersion?.((features & MACHINES) === 0 ? SEATS_LOG_VERSION : MACHINES_LOG_VERSION)',
     replace: '',
     tests: ['test/compat/map-entries.test.ts'],
   },
