@@ -70,6 +70,9 @@ export const REFORMS = 1 << 19
  */
 export const MACHINES = 1 << 20
 
+/** In a bare majority of the seats, locks outlast the stall of another server (membership/leases/pledges.ts). */
+export const PLEDGES = 1 << 24
+
 /** The features of this release. */
 export const FEATURES =
   SHARED_STATE |
@@ -89,6 +92,7 @@ export const FEATURES =
   LINK_CHECKS |
   REFORMS |
   MACHINES |
+  PLEDGES |
   MAP_ENTRIES
 
 export const hasFeature = ({ features }: { readonly features: number }, feature: number): boolean =>
