@@ -77,9 +77,9 @@ export class Locks {
     this.#review()
   }
 
-  /** Whether any member holds the lock or waits for it. */
-  isClaimed(name: string): boolean {
-    return this.#replica.state.has(name)
+  /** The claim that holds the lock, if any. */
+  holderOf(name: string): LockClaim | undefined {
+    return this.#replica.state.get(name)?.claims[0]
   }
 
   /**

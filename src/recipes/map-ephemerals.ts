@@ -20,7 +20,7 @@ export class Ephemerals {
   /** The incarnations in which this process has had the map. */
   readonly #incarnations = new Set<string>()
   /** This member's calls of `delete` and `clear` that are under way. */
-  readonly #removals = new Set<{ readonly key: string | undefined }>()
+  readonly #removals = new Set<{ readonly keys: readonly string[] | undefined }>()
   /** The versions that are being written again. */
   readonly #returning = new Set<MapEntry>()
   #hasWarned = false
@@ -37,11 +37,11 @@ export class Ephemerals {
   }
 
   /**
-   * Sends a change that removes the key, or all keys. A separation may hide its effect, and the entry must not return
+   * Sends a change that removes these keys, or all keys. A separation may hide its effect, and the entry must not return
    * then.
    */
-  removing<T>(key: string | undefined, send: Promise<T>): Promise<T> {
-    const removal = { key }
+  removing<T>(keys: readonly string[] | undefined, send: Promise<T>): Promise<T> {
+    const removal = { keys }
     this.#removals.add(removal)
     return send.finally(() => this.#removals.delete(removal))
   }
@@ -73,7 +73,7 @@ export class Ephemerals {
 
   #missing(key: string): void {
     const entry = this.#own.get(key)!
-    for (const removal of this.#removals) if (removal.key === undefined || removal.key === key) this.#own.delete(key)
+    for (const removal of this.#removals) if (removal.keys?.includes(key) ?? true) this.#own.delete(key)
     if (this.#own.has(key) && !this.#returning.has(entry)) void this.#restore(key, entry)
   }
 

@@ -3,21 +3,24 @@ import { type ChangeOptions, type ChangeOrigin, type Group, type Member, type Re
 import { abortable, checkSignal, throwIfAborted } from '../async.js'
 import {
   BARRIER,
+  type KeyUpdate,
   type Lifetime,
   MAP_MACHINE,
   MAP_PREFIX,
   type MapChange,
   type MapEffect,
   type MapEntries,
+  type MapEntry,
   mapMachine,
   sumOf,
 } from '../services/machines/map.js'
 import { copyValue } from '../services/msgpack/index.js'
 import { rejectUnknownOptions, warnOfUnknownOptions } from '../unknown-options.js'
-import { MAP_ENTRIES } from '../wire/features.js'
+import { MACHINES, MAP_ENTRIES } from '../wire/features.js'
 import { checkFunction, checkKey } from './arguments.js'
 import { Ephemerals } from './map-ephemerals.js'
 import { MapExpiry } from './map-expiry.js'
+import { checkKeys, checkValues, listOf, type ValuesOf } from './map-keys.js'
 import {
   DELETE_OPTIONS,
   type DeleteOptions,
@@ -35,6 +38,7 @@ import { MapWatchers } from './map-watchers.js'
 import { isConfirmed } from './shared-state.js'
 import { UpdateTurns } from './update-turns.js'
 
+export type { ValuesOf } from './map-keys.js'
 export type { DeleteOptions, MapOptions, WatchOptions, WriteOptions } from './map-options.js'
 export type { MapWatcher, WatchCause, WatchEvent } from './map-watcher.js'
 
@@ -57,6 +61,9 @@ interface MapEvents<V> {
 
 /** What a change with an `id` has done; `void` if it had no effect. */
 type Outcome = MapEffect | 'void'
+
+/** The entries that an update has read, in the order of its keys. */
+type Versions = readonly (MapEntry | undefined)[]
 
 /**
  * The id of a member's last change with a result. A map that is opened again may still receive the changes of its
@@ -177,7 +184,7 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     const { signal, if: condition } = options
     checkWrite(key, signal)
     if (condition !== undefined) return this.#deleteIf(key, condition, signal)
-    return this.#ephemerals.removing(key, this.#replica.send({ delete: key }, { signal }))
+    return this.#ephemerals.removing([key], this.#replica.send({ delete: key }, { signal }))
   }
 
   async clear(options: MapOptions = {}): Promise<void> {
@@ -206,31 +213,35 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     // Each attempt restarts the time to live, but invalid options fail before the first attempt.
     const lifetime = () => lifetimeOf(this.#group, { ttl, ephemeral }, true)
     lifetime()
-    let value!: V
-    let isSynced = false
-    const attempt = async (): Promise<boolean> => {
-      throwIfAborted(signal)
-      const { state } = this.#replica
-      const entry = state.get(key)
-      try {
-        const result = change(copyValue(entry?.value as V | undefined))
-        value = isThenable(result) ? await this.#awaitCallback(key, result, signal) : result
-      } catch (error) {
-        if (isSynced) throw error
-        await this.sync({ signal })
-        isSynced = true
-        if (this.#replica.state.get(key) === entry) throw error
-        return attempt()
-      }
-      // The versions of a replaced copy mean nothing in the new one. A write that has merely lost a race is sent, so
-      // that the winner learns of the conflict.
-      return (
-        state === this.#replica.state &&
-        (await this.#setIf(key, value, entry?.index ?? 0, lifetime(), signal)) === 'written'
-      )
+    const write = async (value: V, [entry]: Versions): Promise<boolean> =>
+      (await this.#setIf(key, value, entry?.index ?? 0, lifetime(), signal)) === 'written'
+    return this.#readAndWrite([key], ([value]) => change(value), write, signal)
+  }
+
+  /**
+   * `update` for several keys. All are written in one change, or none.
+   * @param change  gets copies of the values in the order of `keys`, and returns the new ones. `undefined` stands for no
+   *   entry in both arrays, so returning it deletes the entry
+   * @returns the values that were written
+   */
+  async updateMany<const Keys extends readonly string[], Values extends readonly (V | undefined)[] | []>(
+    keys: Keys,
+    change: (values: ValuesOf<Keys, V>) => Values | PromiseLike<Values>,
+    options: WriteOptions = {},
+  ): Promise<Values> {
+    rejectUnknownOptions('map.updateMany', options, WRITE_OPTIONS)
+    const { signal, ttl, ephemeral } = options
+    const distinct = checkKeys(keys)
+    checkFunction(change, 'updateMany')
+    checkSignal(signal)
+    if (!this.#group.hasLocks) {
+      const remedy = 'keep the values under one key, or use group.replicate'
+      throw new TuttiError('ERR_TUTTI_UNSUPPORTED', `a Byzantine group does not support map.updateMany: ${remedy}`)
     }
-    await this.#turns.run(key, attempt, signal)
-    return value
+    const lifetime = () => lifetimeOf(this.#group, { ttl, ephemeral }, true)
+    lifetime()
+    const write = (values: Values, entries: Versions) => this.#setAllIf(distinct, values, entries, lifetime(), signal)
+    return this.#readAndWrite(distinct, values => change(values as ValuesOf<Keys, V>), write, signal)
   }
 
   /** Writes a value only if the key has none. Returns whether it was written; `false` never rests on a stale copy. */
@@ -251,22 +262,24 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
   }
 
   /**
-   * Adds to a number in one ordered change, and returns the sum. An absent entry counts as 0. The entry keeps its time
-   * to live and its owner.
+   * Adds to a number in one ordered change, and returns the sum. An absent entry counts as 0. `ttl` and `ephemeral`
+   * apply only if the call creates the entry; an existing one keeps its time to live and its owner.
    * @throws ERR_TUTTI_OPTION if the value is not a number, or the sum would not be exact
    */
-  async increment(key: string, by = 1, options: MapOptions = {}): Promise<number> {
-    rejectUnknownOptions('map.increment', options, MAP_OPTIONS)
+  async increment(key: string, by = 1, options: WriteOptions = {}): Promise<number> {
+    rejectUnknownOptions('map.increment', options, WRITE_OPTIONS)
     const { signal } = options
     checkWrite(key, signal)
     if (!Number.isFinite(by)) throw wrongOption('the amount of map.increment', 'a finite number', by)
+    const lifetime = lifetimeOf(this.#group, options)
+    const needs = lifetime === undefined ? INCREMENT : INCREMENT_WITH_LIFETIME
     if (!this.#group.hasLocks)
       return this.update(key, value => (sumOf(value, by) ?? notCountable(key, by)) as V, options) as Promise<number>
     for (;;) {
       // After a separation, an ephemeral entry of this member has to return first.
       const conditional = this.#ephemerals.has(key)
-      const change = { increment: key, by, id: this.#nextId() }
-      const outcome = await this.#decide(key, change, { signal, conditional, needs: INCREMENT })
+      const change = { increment: key, by, id: this.#nextId(), ...lifetime }
+      const outcome = await this.#decide(key, change, { signal, conditional, needs })
       if (outcome !== 'unsent') return outcome === 'void' ? notCountable(key, by) : (outcome.entry!.value as number)
     }
   }
@@ -319,6 +332,44 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     emitter.on('removeListener', event => isUnheard(event) && this.#replica.off('discarded', forward))
   }
 
+  /**
+   * Computes a result from the values of these keys, until `write` has stored it.
+   * @param write  returns false if one of the entries has changed since it was read
+   */
+  async #readAndWrite<Result>(
+    keys: readonly string[],
+    compute: (values: (V | undefined)[]) => Result | PromiseLike<Result>,
+    write: (result: Result, entries: Versions) => Promise<boolean>,
+    signal: AbortSignal | undefined,
+  ): Promise<Result> {
+    let result!: Result
+    let isSynced = false
+    const attempt = async (): Promise<boolean> => {
+      throwIfAborted(signal)
+      const { state } = this.#replica
+      const entries = keys.map(key => state.get(key))
+      try {
+        const computed = compute(entries.map(entry => copyValue(entry?.value as V | undefined)))
+        result = isThenable(computed) ? await this.#awaitCallback(listOf(keys), computed, signal) : computed
+      } catch (error) {
+        if (isSynced) throw error
+        await this.sync({ signal })
+        isSynced = true
+        if (this.#hasVersions(keys, entries)) throw error
+        return attempt()
+      }
+      // The versions of a replaced copy mean nothing in the new one. A write that has merely lost a race is sent, so
+      // that the winner learns of the conflict.
+      return state === this.#replica.state && write(result, entries)
+    }
+    await this.#turns.run(keys, attempt, signal)
+    return result
+  }
+
+  #hasVersions(keys: readonly string[], entries: Versions): boolean {
+    return keys.every((key, i) => this.#replica.state.get(key) === entries[i])
+  }
+
   #awaitCallback<T>(key: string, result: PromiseLike<T>, signal: AbortSignal | undefined): Promise<T> {
     const problem = `the callback that updates ${key} in the ${this.#replica.name} has not settled`
     const remedy = `${problem}: check what it awaits, which must not be another update of that key`
@@ -338,6 +389,28 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     return typeof outcome === 'string' ? outcome : 'written'
   }
 
+  /** Writes the values if the keys still have these entries. Returns whether it did. */
+  async #setAllIf(
+    keys: readonly string[],
+    values: readonly unknown[],
+    entries: Versions,
+    lifetime: Lifetime | undefined,
+    signal: AbortSignal | undefined,
+  ): Promise<boolean> {
+    checkValues(values, keys)
+    // There is nothing to write or to delete, so the call is a read.
+    if (entries.every((entry, i) => entry === undefined && values[i] === undefined))
+      return this.sync({ signal }).then(() => this.#hasVersions(keys, entries))
+    const update = keys.map((key, i): KeyUpdate => {
+      const ifIndex = entries[i]?.index ?? 0
+      return values[i] === undefined ? [key, ifIndex] : [key, ifIndex, values[i]]
+    })
+    const change = { update, id: this.#nextId(), ...lifetime }
+    const sent = this.#decide(listOf(keys), change, { signal, conditional: true, needs: UPDATE_MANY })
+    const deleted = keys.filter((_, i) => values[i] === undefined && entries[i] !== undefined)
+    return typeof (await this.#ephemerals.removing(deleted, sent)) !== 'string'
+  }
+
   async #deleteIf(key: string, condition: DeleteOptions<V>['if'], signal: AbortSignal | undefined): Promise<boolean> {
     checkFunction(condition, 'the option `if` of delete')
     if (!this.#group.hasLocks)
@@ -353,7 +426,7 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
         if (state !== this.#replica.state) return false
         const change = { delete: key, ifIndex: entry!.index, id: this.#nextId() }
         const sent = this.#decide(key, change, { signal, conditional: true, needs: DELETE_IF })
-        isDeleted = typeof (await this.#ephemerals.removing(key, sent)) !== 'string'
+        isDeleted = typeof (await this.#ephemerals.removing([key], sent)) !== 'string'
         return isDeleted
       }
       if (isSynced) return true
@@ -362,7 +435,7 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
       isSynced = true
       return this.#replica.state.get(key) === entry || attempt()
     }
-    await this.#turns.run(key, attempt, signal)
+    await this.#turns.run([key], attempt, signal)
     return isDeleted
   }
 
@@ -400,8 +473,11 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     if ('id' in change && change.id !== undefined) {
       const isOwn = from.incarnation === this.#group.self.incarnation
       if (isOwn && this.#results.has(change.id)) this.#results.set(change.id, effects[0] ?? 'void')
-      if (!('increment' in change))
-        this.#turns.decided('set' in change ? change.set : change.delete, change.ifIndex, from, effects.length > 0)
+      const isWritten = effects.length > 0
+      if ('update' in change) for (const [key] of change.update) this.#turns.decided(key, from, isWritten, true)
+      // An `add` does not try again.
+      else if (!('increment' in change))
+        this.#turns.decided('set' in change ? change.set : change.delete, from, isWritten, change.ifIndex !== 0)
     }
     if ('clear' in change) this.emit('clear', from)
     else if ('delete' in change && change.ifIndex === undefined) this.emit('change', change.delete, undefined, from)
@@ -458,6 +534,8 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
 const [TTL, EPHEMERAL, INCREMENT, DELETE_IF] = ['ttl', 'ephemeral', 'map.increment', 'a conditional delete'].map(
   use => ({ feature: MAP_ENTRIES, use }),
 )
+const UPDATE_MANY = { feature: MACHINES, use: 'map.updateMany' }
+const INCREMENT_WITH_LIFETIME = { feature: MACHINES, use: 'map.increment with ttl or ephemeral' }
 
 const needOf = (lifetime: Lifetime | undefined): ChangeOptions['needs'] => lifetime && (lifetime.ttl ? TTL : EPHEMERAL)
 

@@ -173,12 +173,15 @@ describe('replicated states', () => {
       { set: 'n', value: 9, ephemeral: true },
       { delete: 'n', ifIndex: 1, id: 1 },
       { increment: 'n', by: 1, id: 1 },
+      { update: [['m', 0, 9]], id: 1 },
     ])
       inject(a, 'tutti:byzantine-states', pack(['change', 'map m', 1, pack(change)]))
     for (const call of [
       maps[0].set('n', 0, { ttl: 5 }),
       maps[0].add('m', 0, { ephemeral: true }),
       maps[0].delete('n', { if: () => true }),
+      maps[0].increment('m', 1, { ttl: 5 }),
+      maps[0].updateMany(['m', 'n'], () => [1, 2]),
     ].map(call => call.catch(({ code }) => code)))
       expect(await call).toBe('ERR_TUTTI_UNSUPPORTED')
     await world.sim.run(100)

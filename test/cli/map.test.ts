@@ -35,6 +35,20 @@ test('a pipe writes and watches a map, and tutti state shows the lifetimes', asy
   expect(await call({ op: 'increment', key: 'n', by: 2 })).toEqual({ value: 2 })
   expect(await call({ op: 'delete', key: 'n', if: 1 })).toEqual({ deleted: false })
   expect(await call({ op: 'delete', key: 'n', if: 2 })).toEqual({ deleted: true })
+  expect(await call({ op: 'increment', key: 'x', ephemeral: true })).toEqual({ value: 1 })
+  expect(await call({ op: 'get', key: 'x' })).toEqual({ found: true, value: 1, owner: 'p' })
+  const move = {
+    op: 'updateMany',
+    entries: [
+      { key: 'x', previous: 1 },
+      { key: 'n', value: null },
+    ],
+  }
+  expect(await call(move)).toEqual({ updated: true })
+  expect(await call(move)).toEqual({ updated: false, entries: [{ key: 'x' }, { key: 'n', value: null }] })
+  for (const entries of [undefined, [null], [{}], [{ key: 'n', previous: null, vaule: 1 }]])
+    expect((await call({ op: 'updateMany', entries })).code).toBe('ERR_TUTTI_COMMAND')
+  expect(await call({ op: 'updateMany', entries: [{ key: 'n', previous: null }] })).toEqual({ updated: true })
   expect(await call({ op: 'sync' })).toEqual({})
   expect(await call({ op: 'get', key: 'n' })).toEqual({ found: false })
   expect((await call({ op: 'set', key: 'k' })).code).toBe('ERR_TUTTI_COMMAND')

@@ -5,7 +5,7 @@ import { loadRelease } from '../../src/sim/release.js'
 import { follow, mapWorld } from '../recipes/map-world.js'
 import { FULL } from '../tier.js'
 import { loopback, temporaryDirectory } from './loopback.js'
-import { buildRelease, hasRelease, type Release, V0_1, V0_2 } from './release.js'
+import { buildRelease, hasRelease, type Release, V0_1, V0_2, V0_3 } from './release.js'
 
 /** @param current  options that only the current members get */
 async function mixedWorld(commit: Release, options = {}, current = {}) {
@@ -120,5 +120,38 @@ describe.runIf(hasRelease(V0_2))('with an older member', () => {
     await (await older.join('formats', options)).leave()
     await write(map => map.increment('k'))
     await expect(older.join('formats', options)).rejects.toMatchObject({ code: 'ERR_TUTTI_UNSUPPORTED' })
+  })
+})
+
+describe.runIf(hasRelease(V0_3))('with a member of 0.3', () => {
+  const NEW_CALLS: [string, (map: ReplicatedMap<number>) => Promise<unknown>][] = [
+    ['updateMany', map => map.updateMany(['k', 'other'], () => [1, 2])],
+    ['increment with ttl', map => map.increment('k', 1, { ttl: 60_000 })],
+  ]
+
+  test.each(NEW_CALLS)('%s names it, and it can open the map after such a call', async (name, call) => {
+    const { sim, join, open, a } = await mixedWorld(V0_3)
+    await sim.until(call(a.map))
+    expect((await open(await join())).get('k')).toBe(1)
+    await expect(sim.until(call(a.map))).rejects.toMatchObject({
+      code: 'ERR_TUTTI_UNSUPPORTED',
+      message: expect.stringMatching(`^map.${name} .*0.4.*upgrade old$`),
+    })
+  })
+
+  test.each(NEW_CALLS)('a group with logs refuses it after %s', async (_, call) => {
+    const { sim, join, a, c } = await mixedWorld(V0_3, { log: { dir: 'log' } })
+    await sim.until(call(c.map))
+    await sim.until(a.map.sync())
+    await expect(join()).rejects.toMatchObject({ code: 'ERR_TUTTI_VERSION' })
+  })
+
+  test('the calls of 0.3 neither keep it out of a group with logs, nor fail beside it', async () => {
+    const { sim, join, open, exclude, a, c } = await mixedWorld(V0_3, { log: { dir: 'log' } })
+    await sim.until(c.map.set('k', 1, { ephemeral: true }))
+    await (await exclude('c'))()
+    await sim.until(a.map.sync().then(() => a.map.increment('k')))
+    const map = await open(await join())
+    expect([await sim.until(a.map.increment('k')), await sim.until(map.increment('k'))]).toEqual([3, 4])
   })
 })

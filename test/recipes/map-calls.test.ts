@@ -16,7 +16,7 @@ describe('increment', () => {
       await sim.until(a.map.set(key, value))
       await expect(sim.until(a.map.increment(key))).rejects.toThrow(`cannot increment ${key} by 1`)
     }
-    for (const rest of [['1'], [Number.NaN], [{ ttl: 5 }], [1, { ttl: 5 }], [1, 5]] as never[][])
+    for (const rest of [['1'], [Number.NaN], [{ ttl: 5 }], [1, { tll: 5 }], [1, { ttl: 0 }], [1, 5]] as never[][])
       await expect(a.map.increment('k', ...(rest as []))).rejects.toMatchObject({ code: 'ERR_TUTTI_OPTION' })
     expect(Object.fromEntries(a.map)).toEqual(values)
   })

@@ -14,6 +14,8 @@ interface MapFlags {
 
 type Operation = (map: ReplicatedMap<unknown>, fields: Fields, signal: AbortSignal) => Promise<object>
 
+const UPDATE_FIELDS = ['key', 'previous', 'value']
+
 /** The commands, by `op`. The API checks their values, and each one ends with a `result` event. */
 const OPERATIONS: Readonly<Record<string, Operation>> = {
   get: async (map, fields) => {
@@ -28,8 +30,9 @@ const OPERATIONS: Readonly<Record<string, Operation>> = {
     added: await map.add(keyOf(fields), valueIn(fields), { ...lifetimeIn(fields), signal }),
   }),
   increment: async (map, fields, signal) => ({
-    value: await map.increment(keyOf(fields), fields.by as number | undefined, { signal }),
+    value: await map.increment(keyOf(fields), fields.by as number | undefined, { ...lifetimeIn(fields), signal }),
   }),
+  updateMany,
   delete: async (map, fields, signal) => {
     if (!('if' in fields)) return map.delete(keyOf(fields), { signal }).then(() => ({}))
     return {
@@ -73,6 +76,35 @@ export const mapExtension: PipeExtension<MapFlags> = {
         }))
     return { operations: Object.fromEntries(Object.entries(OPERATIONS).map(([op, run]) => [op, operation(run)])) }
   },
+}
+
+/** A program cannot pass a callback, so it states the values from which it has computed the new ones. */
+async function updateMany(map: ReplicatedMap<unknown>, fields: Fields, signal: AbortSignal): Promise<object> {
+  const updates = updatesIn(fields)
+  const keys = updates.map(keyOf)
+  let found: object[] | undefined
+  const conflict = new Error('an entry has another value')
+  const change = (values: unknown[]): unknown[] => {
+    if (updates.every(({ previous }, i) => isDeepStrictEqual(plain(values[i]), previous)))
+      return updates.map(({ value }) => value)
+    found = keys.map((key, i) => ({ key, value: plain(values[i]) }))
+    throw conflict
+  }
+  try {
+    await map.updateMany(keys, change, { ...lifetimeIn(fields), signal })
+    return { updated: true }
+  } catch (error) {
+    if (error !== conflict) throw error
+    return { updated: false, entries: found }
+  }
+}
+
+/** A misspelt `value` would delete the entry, so other fields are refused. */
+function updatesIn({ entries }: Fields): Fields[] {
+  const isUpdate = (each: unknown): boolean =>
+    typeof each === 'object' && each !== null && Object.keys(each).every(field => UPDATE_FIELDS.includes(field))
+  if (Array.isArray(entries) && entries.every(isUpdate)) return entries
+  throw badCommand('`entries` must be an array of objects with `key`, and optionally `previous` and `value`')
 }
 
 async function follow(map: ReplicatedMap<unknown>, prefix: string, pipe: Pipe): Promise<void> {

@@ -1,5 +1,5 @@
 import type { Member } from '../../types.js'
-import { MAP_ENTRIES } from '../../wire/features.js'
+import { MACHINES, MAP_ENTRIES } from '../../wire/features.js'
 import type { ChangeOrigin, ReplicaOptions } from '../replica/options.js'
 import { type MapClock, MapEntries, type MapEntry } from './map-entries.js'
 import { MapDecoder, snapshotMap } from './map-snapshot.js'
@@ -28,11 +28,20 @@ export interface Condition {
 
 export type SetChange = { readonly set: string; readonly value: unknown } & Condition & Lifetime
 
+/** One key of `updateMany`. Without a value, the entry is removed. */
+export type KeyUpdate = readonly [key: string, ifIndex: number, value?: unknown]
+
+/** Applies to all of its keys, or to none. */
+export type UpdateChange = { readonly update: readonly KeyUpdate[]; readonly id: number } & Lifetime
+
+export type IncrementChange = { readonly increment: string; readonly by: number; readonly id: number } & Lifetime
+
 export type MapChange =
   | SetChange
+  | UpdateChange
   | ({ readonly delete: string } & Condition)
   | { readonly clear: true }
-  | { readonly increment: string; readonly by: number; readonly id: number }
+  | IncrementChange
   | { readonly expire: readonly number[] }
 
 /** A change without an effect, which every release accepts: no entry has this index. */
@@ -44,11 +53,14 @@ export function isKey(key: unknown): boolean {
   return type === 'string' || type === 'number' || type === 'bigint' || type === 'boolean' || key === null
 }
 
-/** Whether only members with the feature MAP_ENTRIES can apply that change. */
-export function isExtended(change: MapChange): boolean {
-  if ('set' in change) return change.ttl !== undefined || change.ephemeral !== undefined
-  return 'delete' in change ? change.ifIndex !== undefined : 'increment' in change || 'expire' in change
+function neededByChange(change: MapChange): number {
+  if ('set' in change) return hasLifetime(change) ? MAP_ENTRIES : 0
+  if ('update' in change || ('increment' in change && hasLifetime(change))) return MAP_ENTRIES | MACHINES
+  if ('delete' in change) return change.ifIndex === undefined ? 0 : MAP_ENTRIES
+  return 'increment' in change || 'expire' in change ? MAP_ENTRIES : 0
 }
+
+const hasLifetime = ({ ttl, ephemeral }: Lifetime): boolean => ttl !== undefined || ephemeral !== undefined
 
 /** What `increment` makes of a value. Undefined if the value is not a number, or the sum would not be exact. */
 export function sumOf(value: unknown = 0, by: number): number | undefined {
@@ -68,7 +80,7 @@ export const mapMachine = (clock: MapClock | undefined): ReplicaOptions<MapEntri
   recalled,
   barrier: BARRIER,
   extension: {
-    neededByChange: change => (isExtended(change) ? MAP_ENTRIES : 0),
+    neededByChange,
     neededByState: ({ hasLifetimes }) => (hasLifetimes ? MAP_ENTRIES : 0),
   },
 })
@@ -79,21 +91,36 @@ export const mapMachine = (clock: MapClock | undefined): ReplicaOptions<MapEntri
 export const MAP_MACHINE = mapMachine(undefined)
 
 function apply(entries: MapEntries, change: MapChange, origin: ChangeOrigin): undefined {
-  if (!isChange(change) || (entries.clock === undefined && isExtended(change)))
+  if (!isChange(change) || (entries.clock === undefined && neededByChange(change) !== 0))
     throw new TypeError('this is not a change of a replicated map')
   if ('clear' in change) entries.removeAll()
   else if ('delete' in change) {
     if (isMet(change, entries.get(change.delete))) entries.remove(change.delete, 'write')
-  } else if ('increment' in change) {
-    const previous = entries.get(change.increment)
-    const sum = sumOf(previous?.value, change.by)
-    if (sum !== undefined) entries.write(change.increment, entryOf(sum, origin.version, previous))
-  } else if ('expire' in change) {
+  } else if ('increment' in change) increment(entries, change, origin)
+  else if ('update' in change) update(entries, change, origin)
+  else if ('expire' in change) {
     for (const id of change.expire) {
       const timer = entries.timers.get(id)
       if (timer !== undefined) entries.remove(timer.key, 'expired')
     }
   } else set(entries, change, origin)
+}
+
+function increment(entries: MapEntries, change: IncrementChange, origin: ChangeOrigin): void {
+  const { increment: key, by, ttl, ephemeral } = change
+  const previous = entries.get(key)
+  const sum = sumOf(previous?.value, by)
+  if (sum === undefined) return
+  if (previous === undefined) set(entries, { set: key, value: sum, ttl, ephemeral }, origin)
+  else entries.write(key, entryOf(sum, origin.version, previous))
+}
+
+function update(entries: MapEntries, { update: updates, ttl, ephemeral }: UpdateChange, origin: ChangeOrigin): void {
+  if (!updates.every(([key, ifIndex]) => isMet({ ifIndex }, entries.get(key)))) return
+  for (const [key, ifIndex, value] of updates) {
+    if (value === undefined) entries.remove(key, 'write')
+    else set(entries, { set: key, value, ifIndex, ttl, ephemeral }, origin)
+  }
 }
 
 function set(entries: MapEntries, change: SetChange, { version, from }: ChangeOrigin): void {
@@ -140,6 +167,7 @@ function recalled({ timers, clock }: MapEntries): void {
 
 const SET_FIELDS = new Set(['set', 'value', 'ifIndex', 'id', 'ttl', 'ephemeral'])
 const isSetField = (field: string): boolean => SET_FIELDS.has(field)
+const isKeyUpdate = (each: unknown): boolean => Array.isArray(each) && isKey(each[0]) && typeof each[1] === 'number'
 
 /** An application may have given a state of its own the name of a map. */
 function isChange(change: unknown): boolean {
@@ -148,10 +176,12 @@ function isChange(change: unknown): boolean {
   const { ifIndex, by, expire, ttl, ephemeral } = change as Record<string, unknown>
   if ('clear' in change) return fields.length === 1
   if ('delete' in change) return fields.length === (typeof ifIndex === 'number' ? 3 : 1)
-  if ('increment' in change) return fields.length === 3 && typeof by === 'number'
   if ('expire' in change) return fields.length === 1 && Array.isArray(expire)
   if ('ttl' in change && !(Array.isArray(ttl) && ttl.length === 2 && ttl.every(Number.isFinite))) return false
   if ('ephemeral' in change && typeof ephemeral !== 'boolean') return false
+  const ownFields = fields.length - Number(ttl !== undefined) - Number(ephemeral !== undefined)
+  if ('increment' in change) return ownFields === 3 && typeof by === 'number'
+  if ('update' in change) return ownFields === 2 && Array.isArray(change.update) && change.update.every(isKeyUpdate)
   // Earlier releases accepted `undefined` as a key, and omitted the field.
   return change.constructor === Object && fields.every(isSetField) && ('set' in change || !(ttl || ephemeral))
 }
