@@ -10,6 +10,7 @@ import type { Departures } from '../membership/agreement/departures.js'
 import { Exclusions } from '../membership/discovery/exclusions.js'
 import type { MembershipEffects } from '../membership/effects.js'
 import { SOUND_DISK } from '../membership/failure/disk-reports.js'
+import { RestartDelay } from '../membership/leases/restart-delay.js'
 import { Tokens } from '../membership/leases/tokens.js'
 import { Membership } from '../membership/membership.js'
 import { highestBallot } from '../membership/quorum/restart-rules.js'
@@ -72,6 +73,7 @@ export class Engine {
   readonly #decisions: DecisionLog
   readonly #exclusions: Exclusions
   readonly #tokens: Tokens
+  readonly #restartDelay: RestartDelay
   readonly #parked: ParkedBytes
   readonly #membership: Membership
   readonly #views: Views
@@ -122,6 +124,7 @@ export class Engine {
     this.#decisions = before?.decisions ?? new DecisionLog()
     this.#exclusions = before?.exclusions ?? new Exclusions()
     this.#tokens = before?.tokens ?? new Tokens(config.timeOfDayMs)
+    this.#restartDelay = before?.restartDelay ?? new RestartDelay(nowMs)
     const { counters, outbox, self } = this
     const parked = before?.parked ?? new ParkedBytes(config.heldBytesMax ?? Number.POSITIVE_INFINITY)
     this.#parked = parked
@@ -167,6 +170,7 @@ export class Engine {
         decisions: this.#decisions,
         exclusions: this.#exclusions,
         tokens: this.#tokens,
+        restartDelay: this.#restartDelay,
         memory,
         disk: config.disk ?? SOUND_DISK,
         hasPeers: config.hasPeers ?? false,
@@ -546,7 +550,8 @@ export class Engine {
   get carriedOver(): CarriedOver {
     const { counters } = this
     const [decisions, exclusions, tokens] = [this.#decisions, this.#exclusions, this.#tokens]
-    return { ...this.#views.carriedOver, decisions, exclusions, tokens, counters, parked: this.#parked }
+    const [restartDelay, parked] = [this.#restartDelay, this.#parked]
+    return { ...this.#views.carriedOver, decisions, exclusions, tokens, restartDelay, counters, parked }
   }
 
   #tryLeave(nowMs: number): void {

@@ -35,6 +35,7 @@ export class MemberStatus {
   #leader: Member | undefined
   #hadQuorum = false
   #hadLocks = false
+  #pledgedUntilMs = Number.NEGATIVE_INFINITY
   /** When this member looks again, because its lease may have ended or it waits for a leader. */
   deadlineMs = Number.POSITIVE_INFINITY
   /** The view at the last look. */
@@ -145,7 +146,9 @@ export class MemberStatus {
     this.#view = view
     const leader = this.leader(nowMs)
     const hasQuorum = this.hasQuorum(nowMs)
-    const untilMs = hasQuorum ? this.#membership.watch!.leadership.leaseEndMs(nowMs) : this.#locksEndMs(nowMs)
+    const { watch } = this.#membership
+    if (watch !== null) this.#pledgedUntilMs = Math.max(this.#pledgedUntilMs, watch.pledgedUntilMs(nowMs))
+    const untilMs = hasQuorum ? watch!.leadership.leaseEndMs(nowMs) : this.#locksEndMs(nowMs)
     const hasLocks = nowMs < untilMs
     this.deadlineMs = hasLocks ? untilMs : Number.POSITIVE_INFINITY
     this.#lookAtMs = Math.min(nowMs + LOOK_MS, this.deadlineMs)
@@ -167,6 +170,7 @@ export class MemberStatus {
     if (!this.#hadLocks || !this.#receivesQuorum(nowMs)) return Number.NEGATIVE_INFINITY
     const { leadership, failureTimeoutMsMin } = this.#membership.watch!
     const leaseEndMs = leadership.leaseEndMs(nowMs)
-    return leaseEndMs + stallCreditMs(leaseEndMs, this.#membership.pauses, failureTimeoutMsMin)
+    const creditMs = stallCreditMs(leaseEndMs, this.#membership.pauses, failureTimeoutMsMin)
+    return Math.max(leaseEndMs + creditMs, this.#pledgedUntilMs)
   }
 }

@@ -2,6 +2,7 @@ import type { Counters } from '../contract/counters.js'
 import type { DecisionLog } from '../membership/agreement/decision-log.js'
 import type { Departures } from '../membership/agreement/departures.js'
 import type { Exclusions } from '../membership/discovery/exclusions.js'
+import type { RestartDelay } from '../membership/leases/restart-delay.js'
 import type { Tokens } from '../membership/leases/tokens.js'
 import { PROTOCOL } from '../multicast/lane.js'
 import type { Endpoint, ExclusionReason } from '../types.js'
@@ -24,6 +25,7 @@ export interface CarriedOver {
   readonly decisions: DecisionLog
   readonly exclusions: Exclusions
   readonly tokens: Tokens
+  readonly restartDelay: RestartDelay
   readonly counters: Counters
   readonly parked: ParkedBytes
   readonly pending: PendingMessage | null

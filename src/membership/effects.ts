@@ -10,6 +10,7 @@ import type { Departures } from './agreement/departures.js'
 import type { Exclusions } from './discovery/exclusions.js'
 import type { DiskHealth } from './failure/disk-reports.js'
 import type { SignsOfLife } from './failure/failure-detector.js'
+import type { RestartDelay } from './leases/restart-delay.js'
 import type { Tokens } from './leases/tokens.js'
 import type { LoggedKnowledge } from './quorum/group-restart.js'
 
@@ -121,6 +122,7 @@ export interface MembershipOptions {
   readonly decisions: DecisionLog
   readonly exclusions: Exclusions
   readonly tokens: Tokens
+  readonly restartDelay: RestartDelay
   /** A multicast reaches only the peers and the view. Members may be behind an address translator. */
   readonly hasPeers: boolean
   /** What this member knows from its log; undefined if it has no log. */

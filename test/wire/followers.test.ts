@@ -30,6 +30,9 @@ const frames: [name: string, from: number, to: number, body: ControlBody][] = [
   ['a lease that is too long', 0, 4, { lease: { stamp: 1, ms: 1_001 } }],
   ['a lease from the future', 0, 4, { lease: { stamp: 1e12, ms: 1 } }],
   ['a lease that is not a number', 0, 4, { lease: { stamp: 1, ms: Number.NaN } }],
+  ['a pledge in a view without seats', 0, 1, { pledge: {} }],
+  ['an accusation that a follower passes on', 3, 5, { accused: { by: 4 } }],
+  ['an accusation by a rank beyond the view', 0, 5, { accused: { by: 6 } }],
   ['a promise without ranks', 4, 0, { promise: { ballot: 65_536, received: [1] } }],
   ['a promise on a rank beyond the view', 4, 0, { promise: { ballot: 65_536, origins: [6], received: [1] } }],
 ]

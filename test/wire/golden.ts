@@ -383,6 +383,8 @@ function controls(): GoldenControl[] {
     }),
     control('a follower asks for a lease', { renew: { stamp: 1234.5 } }),
     control('the lease', { lease: { stamp: 1234.5, ms: 612.25 } }),
+    control('a pledge', { pledge: {} }),
+    control('another follower suspects the receiver', { accused: { by: 900 } }),
     control('promise, in a view with followers', { promise: { ballot, received: [12], origins: [900] } }),
     control('a report on an arrival behind a gap', {
       report: { received: 12, consumed: 11, ahead: 30, missed: 2, streams: 3, behind: true },

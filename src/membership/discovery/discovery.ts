@@ -41,6 +41,8 @@ const LINEAGE_BYTES = 8
 const ENDPOINT_FIELDS_BYTES = 6
 const RESTARTING =
   'enough logs are there, and the group is restarting from them: if this lasts, check whether their disks are slow, and whether each member receives the others'
+const PLEDGED =
+  'the group restarts once the locks of its absent servers have ended, within `failureTimeoutMs`: wait, or start those servers'
 
 export interface Invitation {
   readonly lineage: string
@@ -134,8 +136,9 @@ export class Discovery {
     if (memory?.last === undefined) return
     const send = (to: Endpoint | null, body: ControlBody) => this.#send(to, body)
     const persistVote: MembershipEffects['persistVote'] = (...args) => effects.persistVote(...args)
+    const { hasPeers, tokens, restartDelay } = options
     this.#groupRestart = new GroupRestart(
-      { self, profile, memory, hasPeers: options.hasPeers, tokens: options.tokens, random, send, persistVote },
+      { self, profile, memory, hasPeers, tokens, restartDelay, random, send, persistVote },
       nowMs,
     )
     // Otherwise this member could restart the lineage that it has just ended, before the other one admits it.
@@ -318,8 +321,10 @@ export class Discovery {
     const members = this.#groupRestart?.missing(nowMs) ?? (returned.length > 0 ? missing(returned) : [])
     // A group that has answered earlier may have stopped since.
     const isAlone = !this.#signs.group || nowMs - this.#groupAtMs >= GROUP_MS
-    if (isAlone && this.#groupRestart?.hasQuorum(nowMs))
-      return { reason: 'view-change', members: [], remedy: RESTARTING }
+    if (isAlone && this.#groupRestart?.hasQuorum(nowMs)) {
+      const awaited = this.#groupRestart.awaited(nowMs)
+      return { reason: 'view-change', members: awaited, remedy: awaited.length > 0 ? PLEDGED : RESTARTING }
+    }
     if (members.length > 0 && isAlone) return { reason: 'no-quorum', members }
     const obstacle = obstacleOf(this.#signs, this.#fromMs, this.#deafUntilMs, nowMs)
     return obstacle.reason === 'answers' && isAlone ? { reason: 'search', members: [] } : obstacle

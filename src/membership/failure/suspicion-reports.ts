@@ -44,6 +44,8 @@ export class SuspicionReports {
   #disk = tutti.Suspect.Disk.SOUND
   /** Ranks of the members that an operator wants excluded. */
   readonly #removed = new Set<number>()
+  /** By rank: when the core last told this follower that the other one suspects it. */
+  readonly #accusedAtMs = new Map<number, number>()
 
   /** @param send  to all members of the core */
   constructor(
@@ -84,7 +86,25 @@ export class SuspicionReports {
 
   /** Ranks of the members that suspect this one, or that it suspects. */
   estranged(nowMs: number): number[] {
-    return this.#suspicions.estranged(nowMs)
+    const accusers = [...this.#accusedAtMs].flatMap(([rank, atMs]) => (nowMs - atMs <= VALID_MS ? rank : []))
+    return [...new Set([...this.#suspicions.estranged(nowMs), ...accusers])]
+  }
+
+  /**
+   * Ranks of the followers that may be excluded for their link to `reporter`, and would not know it, because a follower
+   * reports only to the core.
+   */
+  unawareOf(reporter: number, nowMs: number): number[] {
+    if (this.#isFollower || !this.#streams.topology.isFollower(reporter)) return []
+    return this.#suspicions.lasting(reporter, nowMs).filter(rank => rank > reporter)
+  }
+
+  /** Member `sender` says that `accuser` suspects this one. Returns false unless the core names a senior follower. */
+  accusedBy(accuser: number, sender: number, nowMs: number): boolean {
+    const { topology } = this.#streams
+    const isSound = !topology.isFollower(sender) && topology.isFollower(accuser) && accuser < this.#self
+    if (isSound) this.#accusedAtMs.set(accuser, nowMs)
+    return isSound
   }
 
   /** @param probe  probes a member */

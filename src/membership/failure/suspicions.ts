@@ -2,6 +2,8 @@ import type { Electorate } from '../../paxos/quorum.js'
 
 /** How long two members can fail to reach each other before one of them is excluded. */
 const PAIR_MS = 1_500
+/** After this time a suspicion is unlikely to pass. Several reports follow before PAIR_MS. */
+const LASTING_MS = PAIR_MS / 3
 /** How long a member can report that it hears from no quorum before it is excluded. */
 const DEAF_MS = 300
 /** How long a suspicion counts after its last report. Its reporter has withdrawn it since, or has failed. */
@@ -63,6 +65,13 @@ export class Suspicions {
 
   #suspects(reporter: number, rank: number): boolean {
     return this.#since.get(reporter)?.has(rank) ?? false
+  }
+
+  /** Ranks of the members that `reporter` has suspected for a while. */
+  lasting(reporter: number, nowMs: number): number[] {
+    return [...(this.#since.get(reporter) ?? [])].flatMap(([rank, sinceMs]) =>
+      nowMs - sinceMs < LASTING_MS ? [] : rank,
+    )
   }
 
   /** Ranks of the members that suspect this one, or that it suspects. */

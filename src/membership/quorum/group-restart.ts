@@ -8,6 +8,7 @@ import { encodeProfile, type Profile } from '../../wire/profile.js'
 import { holdsSeat } from '../../wire/seats.js'
 import { SEATS_REST_MS } from '../../wire/timing.js'
 import { type AgreedView, compareViews, decodeView, encodeView, identityOf, type Peer } from '../../wire/view-codec.js'
+import type { RestartDelay } from '../leases/restart-delay.js'
 import type { Tokens } from '../leases/tokens.js'
 import { FounderChoice } from './founder-choice.js'
 import { best, foundingView, highestBallot, isEnough, missing, newest, type Returned } from './restart-rules.js'
@@ -63,6 +64,7 @@ export interface RevivalOptions {
   /** Multicasts reach only the peers and the view; see `MembershipOptions`. */
   readonly hasPeers: boolean
   readonly tokens: Pick<Tokens, 'base'>
+  readonly restartDelay: RestartDelay
   readonly random: () => number
   readonly send: (to: Endpoint | null, body: ControlBody) => void
   /** Stores a promise or a vote, and calls `act` when it is on disk. */
@@ -127,6 +129,11 @@ export class GroupRestart {
     return isEnough(this.#present(nowMs))
   }
 
+  /** Names of the absent servers that may still hold locks. This member promises nothing until there are none. */
+  awaited(nowMs: number): string[] {
+    return this.#options.restartDelay.awaited(this.#present(nowMs), nowMs).map(({ name }) => name)
+  }
+
   /** A group is alive, so this member can join it. @param canDecide  its beacon says that it has a quorum */
   groupReceived(nowMs: number, canDecide = true): void {
     if (this.#self.view.seats === undefined) this.#restUntilMs = nowMs + FRESH_MS
@@ -160,6 +167,7 @@ export class GroupRestart {
     if (isNew && holdsSeat(this.#self.view, sender)) this.deadlineMs = Math.min(this.deadlineMs, nowMs + ANSWER_MS)
     const { Step } = tutti.Revive
     if ((message.step ?? Step.STANDING) !== Step.STANDING) this.#founder.acted(sender.incarnation)
+    if (this.awaited(nowMs).length > 0) return
     if (message.step === Step.PREPARE) this.#prepare(ballot, sender, from)
     else if (message.step === Step.ACCEPT) this.#accept(ballot, sender, proposed, from)
     else if (ballot !== this.#ballot) return
@@ -210,7 +218,7 @@ export class GroupRestart {
       this.#gatheredAtMs = Number.POSITIVE_INFINITY
       this.#ballotMs = BALLOT_MS_MIN
     }
-    if (!hasQuorum || nowMs < this.#restUntilMs) {
+    if (!hasQuorum || nowMs < this.#restUntilMs || this.awaited(nowMs).length > 0) {
       this.#founder.reset()
       return null
     }

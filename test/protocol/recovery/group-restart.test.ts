@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { RestartDelay } from '../../../src/membership/leases/restart-delay.js'
 import { GroupRestart } from '../../../src/membership/quorum/group-restart.js'
 import { ballotOf } from '../../../src/paxos/ballot.js'
 import type { LogEntry } from '../../../src/ports.js'
@@ -20,6 +21,7 @@ function start(life: string, log: LogEntry[]) {
       profile: { features: 0 },
       memory: standingOf(...log),
       tokens: { base: 0 },
+      restartDelay: new RestartDelay(0),
       random: () => 7,
       send: (_, { revive }) => sent.push(revive!),
       persistVote: (_, __, act) => act(),

@@ -1,9 +1,12 @@
 import { expect, test } from 'vitest'
+import { RestartDelay } from '../../../src/membership/leases/restart-delay.js'
 import { GroupRestart } from '../../../src/membership/quorum/group-restart.js'
 import { isEnough, type Returned } from '../../../src/membership/quorum/restart-rules.js'
 import { nextSeating } from '../../../src/membership/quorum/seating.js'
 import { electorateOf } from '../../../src/membership/quorum/voters.js'
 import { ballotOf } from '../../../src/paxos/ballot.js'
+import { FEATURES } from '../../../src/wire/features.js'
+import { tutti } from '../../../src/wire/generated/control.js'
 import { type AgreedView, decodeView, encodeView, type Peer } from '../../../src/wire/view-codec.js'
 import { incarnationOf, installed, peerOf, standingOf, viewOf, voted } from './views.js'
 
@@ -84,7 +87,10 @@ test('a log that has voted for an era enters no view with seats of an older one 
   const era = ballotOf(3, 1)
   const memory = standingOf(installed('b1', view), voted('b1', { ...view, id: 9, era }))
   const parts = { profile: { features: 0 }, hasPeers: false, random: () => 7, send() {}, persistVote() {} }
-  const restart = new GroupRestart({ self: peerOf('b2'), memory, tokens: { base: 0 }, ...parts }, 0)
+  const restart = new GroupRestart(
+    { self: peerOf('b2'), memory, tokens: { base: 0 }, restartDelay: new RestartDelay(0), ...parts },
+    0,
+  )
   expect([0, era].map(era => restart.forbids({ ...view, id: 10, era }))).toEqual([true, false])
 })
 
@@ -96,4 +102,33 @@ test.each([
   const view = seated(8, 'abd', 'abd', 'abc')
   expect(decodeView(encodeView(view))).toMatchObject({ seats: view.seats, formerSeats: view.formerSeats })
   expect(decodeView(encodeView({ ...view, ...fields }))).toBeUndefined()
+})
+
+test('a server that has pledged promises no restart until the timeout has passed', () => {
+  const view = { ...seated(7, 'abc', 'abcde'), servers: 5, features: FEATURES, failureTimeoutMs: 5_000 }
+  const start = (name: string, nowMs: number) => {
+    const sent: tutti.Revive.$Properties[] = []
+    const restart = new GroupRestart(
+      {
+        self: peerOf(`${name}2`),
+        profile: { features: FEATURES, seat: idOf(name) },
+        memory: standingOf(installed(`${name}1`, view)),
+        hasPeers: false,
+        tokens: { base: 0 },
+        restartDelay: new RestartDelay(nowMs),
+        random: () => 7,
+        send: (_, { revive }) => sent.push(revive!),
+        persistVote: (_, __, act) => act(),
+      },
+      nowMs,
+    )
+    return { restart, sent }
+  }
+  const [b, d] = [start('b', 1_000), start('d', 0)]
+  d.restart.due(0)
+  const prepare = { ...d.sent[0], step: tutti.Revive.Step.PREPARE, ballot: ballotOf(1, 1) }
+  b.restart.received(prepare, peerOf('d2').endpoint, 5_399)
+  expect(b.sent).toEqual([])
+  b.restart.received(prepare, peerOf('d2').endpoint, 5_400)
+  expect(b.sent).toMatchObject([{ step: tutti.Revive.Step.PROMISE }])
 })

@@ -19,6 +19,9 @@ const namesAt = ({ groups }: Cluster, name: string) => groups[name].view.members
 const votersAt = ({ groups }: Cluster, name: string) =>
   groups[name].view.members.flatMap(member => (member.voter ? member.name : [])).join('')
 
+/** The name of each member, once for each of its exclusions. */
+const exclusionsIn = ({ groups }: Cluster) => NAMES.map(name => name.repeat(groups[name].stats().exclusions)).join('')
+
 /** Lets time pass until these members, and no others, share a view. */
 function untilView(cluster: Cluster, names: string, limitMs = 10_000): Promise<void> {
   const isThere = (name: string) => cluster.groups[name] && [...namesAt(cluster, name)].sort().join('') === names
@@ -244,12 +247,25 @@ describe('reports', () => {
     await cluster.sim.runUntil(() => Object.values(texts).every(({ length }) => length === 1), 1_000)
   })
 
-  test.runIf(FULL)('a sender that cannot hear a member in any way has the junior of the two excluded', async () => {
+  test.runIf(FULL).each([[['ie', 'il']], [['ie', 'ei', 'il', 'li']]])(
+    'a sender that cannot hear a member in any way has the junior of the two excluded until it can: %j',
+    async links => {
+      const cluster = await largeGroup()
+      listen(cluster)
+      for (const [from, to] of links) cluster.sim.cut(from, to)
+      for (let i = 0; i < 3; i++) await cluster.sim.until(flood(cluster, 'e', BEYOND_WINDOW))
+      expect(exclusionsIn(cluster)).toBe('i')
+      expect(namesAt(cluster, 'a')).toBe('abcdefghjkl')
+      cluster.sim.heal()
+      await untilView(cluster, NAMES.join(''), 1_000)
+    },
+  )
+
+  test('a follower stays out while the link to the one that watches it is broken', async () => {
     const cluster = await largeGroup()
-    listen(cluster)
-    for (const name of 'el') cluster.sim.cut('i', name)
-    await cluster.sim.until(flood(cluster, 'e', BEYOND_WINDOW))
-    expect(NAMES.filter(name => cluster.groups[name].stats().exclusions > 0)).toEqual(['i'])
+    cluster.sim.cut('k', 'l')
+    await cluster.sim.run(8_000)
+    expect([exclusionsIn(cluster), namesAt(cluster, 'a')]).toEqual(['l', 'abcdefghijk'])
   })
 
   test.runIf(FULL).each([
