@@ -1,4 +1,5 @@
 import type { Counters } from '../contract/counters.js'
+import { invariant } from '../errors.js'
 import type { DecisionLog } from '../membership/agreement/decision-log.js'
 import type { Departures } from '../membership/agreement/departures.js'
 import type { Exclusions } from '../membership/discovery/exclusions.js'
@@ -77,6 +78,7 @@ export class Views {
   install(view: AgreedView, index: number | null, { gone, reasons }: Departures, nowMs: number): ViewStreams {
     const { counters, outbox } = this.#environment
     const before = this.current
+    invariant(before?.view.lineage !== view.lineage || view.id > before.view.id, 'view ids rise within a lineage')
     const last = before ?? this.#last
     const control = (to: Endpoint | null, { view: { tag }, rank }: ViewStreams, body: ControlBody) =>
       this.#sender.send(to, tag, rank, body)

@@ -1,6 +1,7 @@
 import { type Counters, countDrop } from '../contract/counters.js'
 import type { Outbox } from '../contract/outbox.js'
 import { Delivery, type Safe, type ViewNumbers } from '../delivery.js'
+import { invariant } from '../errors.js'
 import { CausalOrder } from '../ordering/causal.js'
 import { FifoOrder } from '../ordering/fifo.js'
 import type { OrderClass } from '../ordering/order-class.js'
@@ -311,6 +312,7 @@ export class OrderedDelivery implements DeliverySink {
     const order = ORDERS[this.#order]
     const safe = this.#safe
     const index = this.#order === TOTAL ? this.index + 1 : undefined
+    invariant(count >= 0, 'the delivered index never falls')
     if (index !== undefined) this.index += count
     counters.messagesIn += count
     if (isAssembled) this.#options.assembled(rank)

@@ -1,4 +1,5 @@
 import type { Delivery } from '../delivery.js'
+import { invariant } from '../errors.js'
 import type { AgreedView } from '../wire/view-codec.js'
 import { UNREAD_BYTES_MAX } from './read-marks.js'
 
@@ -55,7 +56,8 @@ export class ParkedBytes {
 
   /** Returns whether the sender should get a report. */
   remove({ type, from: { incarnation } }: Delivery, bytes: number): boolean {
-    const account = this.#accounts[type].get(incarnation)!
+    const account = this.#accounts[type].get(incarnation)
+    invariant(account !== undefined && bytes <= account.bytes, 'parked bytes are never negative')
     account.bytes -= bytes
     this.#count(incarnation, -bytes)
     if (account.bytes === 0) this.#accounts[type].delete(incarnation)

@@ -1,5 +1,6 @@
 import { type HostDelay, UNTIMED } from '../congestion/host-delay.js'
 import { type Counters, countDrop } from '../contract/counters.js'
+import { invariant } from '../errors.js'
 import { BEYOND, DUPLICATE, ReceiveWindow } from '../multicast/receive-window.js'
 import type { Slab } from '../slab.js'
 import type { tutti } from '../wire/generated/control.js'
@@ -175,6 +176,7 @@ export class ReceiveStream {
 
   reported(): void {
     this.#reported = this.reader.consumed
+    invariant(distance(this.window.received, this.#reported) >= 0, 'a member consumes only what it has received')
     this.isReportWanted = false
     this.#requestedAtMs = UNTIMED
   }

@@ -401,6 +401,8 @@ export class SendStream {
     this.throttle.congestion?.flight.reported(rank, seen, arrivals, promptAtMs)
     this.received.raise(rank, received)
     const hasRisen = this.consumed.raise(rank, consumed)
+    invariant(distance(last, this.received.min) >= 0, 'only packets that were sent count as received')
+    invariant(distance(this.received.min, this.consumed.min) >= 0, 'only received packets count as consumed')
     if (this.consumed.of(rank) === consumed) this.read.reported(rank, window.bytesUpTo(consumed), arrivals?.parked ?? 0)
     if (distance(this.received.min, window.released) > 0) {
       window.release(earlier(this.received.min, this.#effects.consumed()))

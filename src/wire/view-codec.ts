@@ -294,6 +294,15 @@ export function decodeDecision(
   }
 }
 
+/** As `decodeDecision`, for a member of the closing view. A next view of its lineage must have a higher id. */
+export function decodeDecisionOn(
+  { lineage, id, members }: AgreedView,
+  value: tutti.Value.$Properties | null | undefined,
+): ViewDecision | undefined {
+  const decision = decodeDecision(value, members.length)
+  return decision?.next?.lineage === lineage && decision.next.id <= id ? undefined : decision
+}
+
 /** Whether `value` is exactly this decision. */
 export function isEncoded(decision: ViewDecision, value: tutti.Value.$Properties): boolean {
   const other = decodeDecision(value, decision.cut.length)

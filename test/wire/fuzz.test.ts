@@ -7,6 +7,7 @@ import { streamTag } from '../../src/view/direct-stream.js'
 import { encodeControl } from '../../src/wire/control-codec.js'
 import { tutti } from '../../src/wire/generated/control.js'
 import { HEADER_BYTES, readU32, writeU16, writeU32 } from '../../src/wire/header.js'
+import { encodeView } from '../../src/wire/view-codec.js'
 import { Harness, type Member } from '../engine/harness.js'
 import { byTier } from '../tier.js'
 import { fromHex, GROUP, readGolden } from './golden.js'
@@ -585,6 +586,8 @@ describe('an almost valid control packet', () => {
     ['refer: without an address', 'malformed', { refer: { port: 1 } }],
     ['refer: with a port out of range', 'malformed', { refer: { address: '192.0.2.9', port: 65_536 } }],
     ['tally: in a view without sections', 'malformed', { tally: { origins: [1], received: [1], consumed: [1] } }],
+    ['pledge: without seats', 'malformed', { pledge: {} }],
+    ['accused: without followers', 'malformed', { accused: { by: 2 } }],
     ['renew: from a voter', 'malformed', { renew: { stamp: 1 } }],
     ['lease: to a voter', 'malformed', { lease: { stamp: 1, ms: 1 } }],
     ['wish: without a content', null, { wish: {} }],
@@ -650,6 +653,23 @@ describe('an almost valid control packet', () => {
     b.send('on it goes')
     net.run(400)
     for (const { log } of members) expect(log).toEqual(['b: on it goes'])
+  })
+
+  test.each(['accept', 'promise', 'decide'] as const)('%s: a next view whose id does not rise', kind => {
+    const net = new Harness({ config: { group: GROUP } })
+    const { members, view } = liveGroup(net)
+    const [a, b] = members
+    const value = { cut: received, next: encodeView({ ...b.engine.view, tag: 1 }) }
+    const ballot = 65_536
+    const bodies = {
+      accept: { ballot, value },
+      promise: { ballot: ballot + 1, received, acceptedBallot: ballot, acceptedValue: value },
+      decide: { value },
+    }
+    const frame = { groupTag: groupTag(GROUP), viewTag: view, rank: 0, packetBytes: PACKET_BYTES }
+    for (const bytes of encodeControl({ [kind]: bodies[kind] }, frame)) b.arrive(bytes, a.engine.self.endpoint)
+    net.run(400)
+    expect([b.engine.counters.dropped.malformed, b.engine.view.tag]).toEqual([1, view])
   })
 
   test('of every kind that the agreement on views uses', () => {

@@ -2,7 +2,7 @@ import type { Vote } from '../../paxos/acceptor.js'
 import { proposerOf, roundOf } from '../../paxos/ballot.js'
 import type { tutti } from '../../wire/generated/control.js'
 import { serial } from '../../wire/seqno.js'
-import { decodeDecision, type ViewDecision } from '../../wire/view-codec.js'
+import { type AgreedView, decodeDecisionOn, type ViewDecision } from '../../wire/view-codec.js'
 import type { ClosableStreams } from '../effects.js'
 import { decodeHeld } from './held-packets.js'
 import { decodeStandIns } from './stand-ins.js'
@@ -21,6 +21,7 @@ const ROUND_MS = 10
 /** Checks the control frames of view agreement in one view, and passes them to the agreement. */
 export class AgreementFrames {
   readonly #agreement: ViewAgreement
+  readonly #view: AgreedView
   readonly #self: number
   readonly #streams: ClosableStreams
   readonly #size: number
@@ -31,12 +32,14 @@ export class AgreementFrames {
   /** @param areShared  whether this member agrees with a proposer's suspicions */
   constructor(
     agreement: ViewAgreement,
+    view: AgreedView,
     self: number,
     streams: ClosableStreams,
     installedAtMs: number,
     areShared: (suspects: readonly number[], proposer: number, nowMs: number) => boolean,
   ) {
     this.#agreement = agreement
+    this.#view = view
     this.#self = self
     this.#streams = streams
     this.#size = streams.topology.size
@@ -54,7 +57,7 @@ export class AgreementFrames {
     if (fill) return this.#fill(rank, fill, nowMs)
     if (filled) agreement.filled(rank, filled.ballot ?? 0)
     else if (accept) {
-      const decision = decodeDecision(accept.value, this.#size)
+      const decision = decodeDecisionOn(this.#view, accept.value)
       if (decision === undefined || !this.#isBallot(accept.ballot, rank)) return false
       agreement.accept(accept.ballot, decision, accept.heard ?? [], nowMs)
     } else if (accepted) agreement.accepted(rank, accepted.ballot ?? 0)
@@ -78,7 +81,7 @@ export class AgreementFrames {
     if (!this.#isBallot(ballot, this.#self) || received === undefined) return false
     let accepted: Vote<ViewDecision> | null = null
     if (acceptedValue != null) {
-      const value = decodeDecision(acceptedValue, this.#size)
+      const value = decodeDecisionOn(this.#view, acceptedValue)
       if (value === undefined || !this.#isBallot(acceptedBallot)) return false
       accepted = { ballot: acceptedBallot, value }
     }
