@@ -3,61 +3,12 @@ import { lacks } from '../abilities.js'
 import type { SeededRandom } from '../random.js'
 import type { SimDisk } from '../sim-disk.js'
 import type { SimCluster } from './cluster.js'
-import { MOVES, type Move, Moves, serversOf } from './moves.js'
+import { Drill } from './drill.js'
+import { CLUSTER_FAULTS, type ClusterFault, DISK_FAULTS, MAJORITY_FAULTS, WEIGHTS } from './fault-kinds.js'
+import { type Move, serversOf } from './moves.js'
 import type { HostProcess } from './process.js'
 
-/** The faults of all workloads, and how often each is drawn relative to the others. */
-const WEIGHTS = {
-  crash: 4,
-  'crash of several': 2,
-  'crash of all': 3,
-  'restart with a late network': 2,
-  'restart behind a partition': 2,
-  'graceful restart': 3,
-  'several leavers': 1,
-  'rolling restart': 1,
-  pause: 3,
-  'repeated pauses': 1,
-  partition: 4,
-  'packet loss': 2,
-  'broken link': 1,
-  'deaf host': 1,
-  flapping: 1,
-  'long delay': 1,
-  'duplication and reordering': 1,
-  'slow disk': 2,
-  'hung disk': 2,
-  'full disk': 2,
-  'failing disk': 2,
-} as const
-
-export type ClusterFault = keyof typeof WEIGHTS
-export const CLUSTER_FAULTS = Object.keys(WEIGHTS) as ClusterFault[]
-
-export const DISK_FAULTS = ['slow disk', 'hung disk', 'full disk', 'failing disk'] as const
-/** These can end a majority of the processes. */
-export const MAJORITY_FAULTS = [
-  'crash of several',
-  'crash of all',
-  'restart behind a partition',
-  'several leavers',
-] as const
-
-/** These leave a majority of the hosts healthy, so the group must keep working however long they last. */
-const LASTING_FAULTS = [
-  'crash',
-  'restart with a late network',
-  'graceful restart',
-  'rolling restart',
-  'pause',
-  'repeated pauses',
-  'packet loss',
-  'broken link',
-  'deaf host',
-  'flapping',
-  'duplication and reordering',
-  ...DISK_FAULTS,
-] as const
+export { type ClusterFault, MAJORITY_FAULTS }
 
 /** Some faults that a workload must not get. */
 export interface Exemption<Fault extends string = ClusterFault> {
@@ -95,7 +46,7 @@ export type DiskState = 'working' | 'slow' | 'hung' | 'full' | 'failing'
 export const DISK_FAILURE = 'ended by its failing disk'
 
 /** An older build has its own class of errors, so it wraps the one of the simulated log. */
-function isDiskFailure(error: unknown): boolean {
+export function isDiskFailure(error: unknown): boolean {
   if (!(error instanceof Error)) return false
   return ((error as TuttiError).code === 'ERR_TUTTI_LOG' && error.message.includes('EIO')) || isDiskFailure(error.cause)
 }
@@ -110,19 +61,8 @@ const LEAVE_MS = 8_000
 const ROLL_MS = 3_000
 /** How often a flapping link fails, and a process pauses. */
 const REPEATS = 3
-/** The share of the runs that end with a drill. */
-const DRILLS = 0.5
-const LASTING_MS = 8_000
-/** A restarted member rejoins in this time, and a full disk is tried again. */
-const AFTERMATH_MS = 1_500
-/** The longest stall of a group whose majority is healthy. */
-const STALL_MS = 3_500
-/** A member steps out after `log.timeoutMs`. */
-const DISK_TIMEOUT_MS = 5_000
-/** The longest stall after all faults have ended, whatever they were. */
-const RECOVERY_MS = 10_000
-/** A member that was excluded several times waits for up to 30 s. */
-const RETURN_MS = 45_000
+/** A member tries a full disk again within this time. */
+const DISK_RETRY_MS = 1_500
 
 /**
  * Draws and inflicts the faults of one run. When a fault returns, all processes have been started again and all disks
@@ -133,7 +73,7 @@ export class FaultInjector<Own extends string = never> {
   readonly #random: SeededRandom
   readonly #plan: FaultPlan<Own>
   readonly #counts = new Map<ClusterFault | Own, number>()
-  readonly #drills = { 'drills with a lasting fault': 0, "drills with an operator's move": 0 }
+  readonly #drill: Drill
   #durationsMs: readonly number[]
   /** When the member with the last full disk has found that it has room again. */
   #diskRetriedAtMs = 0
@@ -143,13 +83,21 @@ export class FaultInjector<Own extends string = never> {
     this.#random = random
     this.#plan = plan
     this.#durationsMs = plan.durationsMs
+    this.#drill = new Drill({
+      cluster,
+      random,
+      work: ms => plan.work(ms),
+      stop: hosts => this.stop(hosts),
+      allowed: faults => this.#without(faults),
+      inflict: (fault, ms) => this.#inflictFor(fault, ms),
+    })
   }
 
   /** How often each fault has struck. It includes those that could have, and have not. */
   get figures(): Record<string, number> {
     const faults = [...this.#possible, ...this.#counts.keys()]
     const counts = faults.map(fault => [`fault: ${fault}`, this.#counts.get(fault) ?? 0])
-    return { ...Object.fromEntries(counts), ...this.#drills }
+    return { ...Object.fromEntries(counts), ...this.#drill.figures }
   }
 
   draw(): ClusterFault | Own {
@@ -167,61 +115,17 @@ export class FaultInjector<Own extends string = never> {
     await (own?.[fault as Own]?.inflict ?? this.#common[fault as ClusterFault])(host)
   }
 
-  /**
-   * Ends the faults, and demands that the group recovers in time. Then one fault lasts long, or an operator makes a
-   * move, while the group must keep working. It does so only in some seeds, and leaves the network healed.
-   */
+  /** Ends the run's faults, in some seeds with a `Drill`. */
   async drill(): Promise<void> {
-    const [cluster, random] = [this.#cluster, this.#random]
-    const { sim } = cluster
+    const { sim } = this.#cluster
     if (sim.nowMs < this.#diskRetriedAtMs) await sim.run(this.#diskRetriedAtMs - sim.nowMs)
-    const { release, upgrade } = cluster.options
-    // Older releases stall under a broken link, and lose their quorum in these moves. Alone, 0.3 is a negative control.
-    const isControl = upgrade === false && !lacks(release, 'recovery')
-    if ((cluster.runsOlderRelease && !isControl) || !random.chance(DRILLS)) return
-    await this.#recover()
-    const lasting =
-      cluster.processes[0].group!.view.members.filter(({ voter }) => voter).length > 2 ? LASTING_FAULTS : []
-    const [faults, moves] = [this.#without(lasting), this.#without(MOVES)]
-    if (moves.length > 0 && random.chance(0.4)) await this.#move(random.pick(moves))
-    else if (faults.length > 0) await this.#endure(random.pick(faults))
-    await this.#recover()
+    await this.#drill.run()
   }
 
-  #recover(): Promise<void> {
-    const cluster = this.#cluster
-    cluster.heal()
-    return cluster.progress.during('the recovery from all faults', RECOVERY_MS, async () => {
-      for (let ms = 0; !cluster.isInOneView; ms += 50) {
-        if (ms >= RETURN_MS) return cluster.mustSettle({ msMax: 0 })
-        cluster.start()
-        await cluster.sim.run(50)
-      }
-    })
-  }
-
-  async #endure(fault: ClusterFault): Promise<void> {
-    const stallMs = STALL_MS + (DISK_FAULTS.some(each => each === fault) ? DISK_TIMEOUT_MS : 0)
-    this.#drills['drills with a lasting fault']++
-    this.#durationsMs = [LASTING_MS + stallMs - STALL_MS]
-    await this.#cluster.progress.during(fault, stallMs, async () => {
-      await this.inflict(fault)
-      await this.#plan.work(AFTERMATH_MS)
-    })
+  async #inflictFor(fault: ClusterFault, ms: number): Promise<void> {
+    this.#durationsMs = [ms]
+    await this.inflict(fault)
     this.#durationsMs = this.#plan.durationsMs
-  }
-
-  #move(move: Move): Promise<void> {
-    const cluster = this.#cluster
-    this.#drills["drills with an operator's move"]++
-    cluster.note(`MOVE ${move}`)
-    return new Moves({
-      cluster,
-      random: this.#random,
-      work: ms => this.#plan.work(ms),
-      stop: hosts => this.stop(hosts),
-      watch: act => cluster.progress.during(move, STALL_MS, act),
-    })[move]()
   }
 
   get #possible(): (ClusterFault | Own)[] {
@@ -407,7 +311,7 @@ export class FaultInjector<Own extends string = never> {
     await this.#plan.work(state !== 'failing' && this.#random.chance(0.4) ? 7_000 : this.#durationMs)
     setDiskState(disk, 'working', this.#random)
     this.#cluster.note(`the disk of ${host} works`)
-    if (state === 'full') this.#diskRetriedAtMs = this.#cluster.sim.nowMs + AFTERMATH_MS
+    if (state === 'full') this.#diskRetriedAtMs = this.#cluster.sim.nowMs + DISK_RETRY_MS
   }
 }
 

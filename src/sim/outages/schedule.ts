@@ -1,4 +1,5 @@
-import { FaultInjector } from '../cluster/faults.js'
+import { CLUSTER_FAULTS, MAJORITY_FAULTS } from '../cluster/fault-kinds.js'
+import { type Exemption, FaultInjector } from '../cluster/faults.js'
 import type { SeededRandom } from '../random.js'
 import { type Release, THIS_RELEASE } from '../release.js'
 import type { Deployment, OutageHost } from './deployment.js'
@@ -21,19 +22,17 @@ const FAULTS = [
 ] as const
 const DISK_FAULTS = ['hung disk', 'full disk', 'lost disk'] as const
 const RELEASE_FAULTS = ['rolling upgrade', 'older joiner'] as const
-/** The common faults of all workloads that leave hosts and disks as they are, so the oracle need not follow them. */
-const COMMON_FAULTS = [
-  'pause',
-  'repeated pauses',
-  'packet loss',
-  'broken link',
-  'deaf host',
-  'flapping',
-  'long delay',
-  'duplication and reordering',
-  'slow disk',
-] as const
-export const OUTAGE_FAULTS = [...FAULTS, ...DISK_FAULTS, ...RELEASE_FAULTS, ...COMMON_FAULTS]
+const OWN_FAULTS = [...FAULTS, ...DISK_FAULTS, ...RELEASE_FAULTS]
+const EXEMPTIONS: readonly Exemption[] = [
+  {
+    faults: [...MAJORITY_FAULTS, 'restart with a late network', 'graceful restart'],
+    because: 'the oracle must follow each host and process, so crashes, reboots and leaves have their own versions',
+  },
+  { faults: ['failing disk'], because: 'the oracle counts a disk as working, bad or lost' },
+]
+const COMMON_FAULTS = CLUSTER_FAULTS.filter(fault => !EXEMPTIONS.some(({ faults }) => faults.includes(fault)))
+/** An own fault replaces the common one of the same name. */
+export const OUTAGE_FAULTS = [...new Set([...OWN_FAULTS, ...COMMON_FAULTS])]
 export type OutageFault = (typeof OUTAGE_FAULTS)[number]
 
 /** How much more often than others a fault is drawn. These end in a lost quorum, or switch seats on and off. */
