@@ -7,6 +7,7 @@ import type { Ports } from '../../ports.js'
 import type { JoinOptions } from '../../runtime/join-options.js'
 import { checkOptions } from '../../runtime/options.js'
 import type { Replica } from '../../services/replica/replica.js'
+import { isDiskFailure } from '../cluster/faults.js'
 import type { Application, HostProcess } from '../cluster/process.js'
 import type { SeededRandom } from '../random.js'
 import type { Simulation } from '../simulation.js'
@@ -206,8 +207,9 @@ export class ChainHost implements Application {
     call.catch(error => error.code === 'ERR_TUTTI_FATE_UNKNOWN' || this.#note(error)).then(() => this.pending--)
   }
 
-  #note({ code, message, cause }: TuttiError): void {
+  #note(error: TuttiError): void {
+    const { code, message, cause } = error
     const isRemoval = !this.isIn(this.#stage.list) && (code === 'ERR_TUTTI_REMOVED' || code === 'ERR_TUTTI_LEFT')
-    if (!isRemoval && cause !== OUTAGE) this.errors.push(message)
+    if (!isRemoval && cause !== OUTAGE && !isDiskFailure(error)) this.errors.push(message)
   }
 }

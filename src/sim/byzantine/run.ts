@@ -3,7 +3,8 @@ import type { TuttiError } from '../../errors.js'
 import { lacks } from '../abilities.js'
 import type { Violation } from '../checkers/index.js'
 import { SimCluster } from '../cluster/cluster.js'
-import { breakLink, deafen } from '../cluster/faults.js'
+import { DISK_FAULTS } from '../cluster/fault-kinds.js'
+import { breakLink, deafen, FaultInjector } from '../cluster/faults.js'
 import { type ClusterOptions, checkClusterOptions, warnOfWorkloadOptions } from '../cluster/options.js'
 import { SeededRandom } from '../random.js'
 import { type Release, THIS_RELEASE } from '../release.js'
@@ -38,7 +39,7 @@ const REOPEN_MS = 250
 
 /**
  * A workload in which the members of a Byzantine group send and write while twins, liars, partitions, loss, restarts,
- * deployments and membership changes disturb them.
+ * pauses, bad disks, deployments and membership changes disturb them.
  */
 export function byzantineWorkload(options: ByzantineWorkloadOptions = {}): Workload {
   const { members = 4, twins = 0 } = options
@@ -75,6 +76,7 @@ class ByzantineRun implements ByzantineStage {
   /** A member that is down until the others have completed the change of members. */
   #absent: ChainHost | undefined
   readonly #cluster: SimCluster<ChainHost>
+  readonly #injector: FaultInjector
   #names: number
   #changes = 0
   #outages = 0
@@ -82,6 +84,8 @@ class ByzantineRun implements ByzantineStage {
   #refusedChanges = 0
   #restarts = 0
   #overlaps = 0
+  #pauses = 0
+  #badDisks = 0
 
   constructor(seed: number, options: ByzantineWorkloadOptions) {
     const { members, twins } = options
@@ -105,6 +109,12 @@ class ByzantineRun implements ByzantineStage {
       },
     )
     this.sim = this.#cluster.sim
+    this.#injector = new FaultInjector(this.#cluster, random, {
+      logOf: host => this.#cluster.process(host)?.options.log?.dir,
+      durationsMs: [50, 700, 3_000],
+      leadsMs: [],
+      work: ms => this.#cluster.work(random, ms, 2, () => this.#call()),
+    })
     this.checkpointBytes = random.pick([65_536, 131_072, 1_048_576])
     this.snapshotBytes = seed % 4 === 0 ? 0 : LARGE_SNAPSHOT_BYTES
     const { faulty } = this.sim.auditor
@@ -157,14 +167,31 @@ class ByzantineRun implements ByzantineStage {
     this.#disturb()
     for (let call = 0; call < CALLS_PER_PHASE; call++) {
       if (next !== undefined && call === changeAt) this.#beginChange(next)
-      const host = random.pick([...this.#hosts, ...this.#twins])
-      if (random.chance(0.7)) host.send(random.pick([0, 0, 3_000]))
-      else host.write(random.pick([0, 0, 33_000, 70_000]))
+      this.#call()
       // The short pauses end between two steps of a height.
       await sim.run(random.between(0, random.pick([2, 20, 150])))
       if (this.#restartable.length > 0 && random.chance(0.07)) await this.#restart()
+      if (random.chance(0.05)) await this.#stall()
     }
     if (next !== undefined) await this.#endChange()
+  }
+
+  #call(): void {
+    const { random } = this
+    const host = random.pick([...this.#hosts, ...this.#twins])
+    if (!this.#cluster.isReady(host.host)) return
+    if (random.chance(0.7)) host.send(random.pick([0, 0, 3_000]))
+    else host.write(random.pick([0, 0, 33_000, 70_000]))
+  }
+
+  /** Pauses an honest member, or gives it a bad disk. It does not count as one of the k, and must catch up. */
+  #stall(): Promise<void> {
+    const { random } = this
+    const isOfDisk = this.hasLogs && random.chance(0.7)
+    if (isOfDisk) this.#badDisks++
+    else this.#pauses++
+    const fault = isOfDisk ? random.pick(DISK_FAULTS) : random.pick(['pause', 'repeated pauses'] as const)
+    return this.#injector.inflict(fault, random.pick(this.#honest).host)
   }
 
   #newHost(name: string, role: 'plain' | 'liar' | 'twin', host = name): ChainHost {
@@ -406,6 +433,8 @@ class ByzantineRun implements ByzantineStage {
       twins: this.#twins.length,
       liars: faulty.size - this.#twins.length,
       restarts: this.#restarts,
+      pauses: this.#pauses,
+      badDisks: this.#badDisks,
       overlappingRestarts: this.#overlaps,
       changesOfMembers: this.#changes,
       changesWithMemberDown: this.#absences,
