@@ -5,7 +5,7 @@ import { THIS_RELEASE } from '../release.js'
 import type { Verdict, Workload } from '../workload.js'
 import type { OutageApplication } from './application.js'
 import { checkOutages, OUTAGE_CHECKERS } from './checkers/index.js'
-import { RECOVERY_MS, RETURN_MS, vacancyIn } from './checkers/recovery.js'
+import { RECOVERY_MS, RETURN_MS, vacancyIn, waitsRightly } from './checkers/recovery.js'
 import { Deployment } from './deployment.js'
 import type { OutageHistory } from './history.js'
 import { rule } from './oracle.js'
@@ -42,11 +42,11 @@ class OutagesRun {
     const site = this.#site
     const { sim, cluster, plan } = site
     site.note({ type: 'note', text: JSON.stringify(plan) })
-    const continues = await this.#outages().catch(({ name, stack }: Error) =>
+    await this.#outages().catch(({ name, stack }: Error) =>
       site.note({ type: 'error', code: name, message: `${stack}` }),
     )
-    // Liveness needs a quorum. The checker `recovery` judges whether the group was right to wait.
-    if (!continues) cluster.crash(cluster.hosts)
+    // The checkers demand no liveness of crashed members.
+    if (waitsRightly(site.history)) cluster.crash(cluster.hosts)
     const ofMessages = sim.check()
     cluster.crash(cluster.hosts)
     const { history } = site
@@ -62,20 +62,18 @@ class OutagesRun {
     return { seed: sim.seed, hash: sim.hash, violations, figures, lines: () => history.lines() }
   }
 
-  /** Returns whether the group continues in the end. */
-  async #outages(): Promise<boolean> {
+  async #outages(): Promise<void> {
     const site = this.#site
     const { extraPods, hasClient, outages } = site.plan
     await this.#schedule.found()
-    if (!(await this.#recover(true))) return false
+    if (!(await this.#recover(true))) return
     if (hasClient) site.start(site.add('client'))
     for (let i = 0; i < extraPods; i++) site.start(site.add('server'))
-    if (extraPods > 0 && !(await this.#observe())) return false
+    if (extraPods > 0 && !(await this.#observe())) return
     for (let i = 1; i <= outages; i++) {
       await this.#schedule.outage()
-      if (!(await this.#recover(i === outages))) return false
+      if (!(await this.#recover(i === outages))) return
     }
-    return true
   }
 
   /**

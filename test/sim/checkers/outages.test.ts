@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { EXCEPTIONS, type OutageException } from '../../../src/sim/outages/checkers/checker.js'
 import { checkOutages, OUTAGE_CHECKERS } from '../../../src/sim/outages/checkers/index.js'
+import { waitsRightly } from '../../../src/sim/outages/checkers/recovery.js'
 import {
   type HostRole,
   OutageHistory,
@@ -183,6 +184,16 @@ test.for<[string, OutageScope, Step[]]>([
   ['leases in turn', LOGS, [['a1', grant(1n), RELEASE], ['b1', grant(2n)], ...kill('b1'), ['c1', grant(3n)]]],
 ])('%s breaks nothing', ([, scope, steps]) => {
   expect(check(scope, steps).violations).toEqual([])
+})
+
+test.for<[string, boolean, Step[]]>([
+  ['stalls without a majority', true, [...cut('b1', 'c1'), ...stalls()]],
+  ['stalls with two hung disks', true, [hang('a'), hang('b'), ...stalls()]],
+  ['stalls with a majority', false, [...cut('c1'), ...stalls()]],
+  ['still stalls when the majority is back', false, [...cut('b1', 'c1'), ...stalls(), start('b2'), ...stalls()]],
+  ['continues although it may wait', false, [hang('a'), hang('b'), ...recovers('c1')]],
+])('a group that %s is spared the checks of liveness: %s', ([, isSpared, steps]) => {
+  expect(waitsRightly(historyOf(LOGS, [...founded(LOGS), ...steps]))).toBe(isSpared)
 })
 
 const POSSIBLE_LOSS: OutageObservation = { type: 'warning', code: 'TUTTI_POSSIBLE_LOSS', text: '' }

@@ -178,3 +178,29 @@ it('counts the replay at a member that reads late, but only the messages in it',
       a sees 2: a`),
   ).toEqual(['sent "two", but never delivered it'])
 })
+
+it.each([
+  ['another member', 'b'],
+  ['an earlier process of the same name', 'a'],
+])('does not count an equal message of %s in the replay', (_, sender) => {
+  expect(
+    whatIsWrong(`
+      a' starts
+      a' sends one
+      a' replays one from ${sender} in 1 as 1
+      a' has recovered
+      a' sees 2: a'`),
+  ).toEqual(['sent "one", but never delivered it'])
+})
+
+it.each([1, 2])('counts a replayed message of view %i only once', view => {
+  expect(
+    whatIsWrong(`
+      a starts
+      a sends one
+      a sends one
+      a replays one from a in ${view} as 1
+      a has recovered
+      a sees 2: a`),
+  ).toEqual(['sent "one", but never delivered it'])
+})

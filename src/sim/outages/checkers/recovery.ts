@@ -50,6 +50,12 @@ export function* recovery(history: OutageHistory): Generator<OutageFinding> {
   }
 }
 
+/** Whether the group waits in the end, and the rules allow that. Only then does it owe no liveness of its messages. */
+export function waitsRightly(history: OutageHistory): boolean {
+  const last = history.aftermaths.at(-1)
+  return last !== undefined && omissions(history, last).length > 0 && rulingOf(history, last).demand !== 'continue'
+}
+
 /** The aftermaths in which the group had to continue, and did. */
 const recoveries = (history: OutageHistory): Aftermath[] =>
   history.aftermaths.filter(

@@ -1,0 +1,25 @@
+import { expect, test } from 'vitest'
+import { TuttiError } from '../../../src/errors.js'
+import { isDiskFailure, isRefusalOfLeaver } from '../../../src/sim/cluster/faults.js'
+import type { HostProcess } from '../../../src/sim/cluster/process.js'
+
+const FAILED = new TuttiError('ERR_TUTTI_LOG', 'EIO: simulated')
+const FULL = new TuttiError('ERR_TUTTI_LOG', 'ENOSPC: simulated')
+const DAMAGED = new TuttiError('ERR_TUTTI_LOG', 'A record is damaged.')
+const left = (cause?: Error) => new TuttiError('ERR_TUTTI_LEFT', 'The member has left.', { cause })
+
+test.for<[string, boolean, TuttiError]>([
+  ['an end that its failed disk has caused', true, left(FAILED)],
+  ['an end without a cause', false, left()],
+  ['an end by a full disk, which it must outlast', false, left(FULL)],
+  ['an end by another error of its log', false, left(DAMAGED)],
+  ['an end by an I/O error that is not of its log', false, left(new Error('EIO'))],
+])('a member that does not leave may reject a call with %s: %s', ([, isExcused, error]) => {
+  expect(isRefusalOfLeaver(error, { isLeaving: false } as HostProcess)).toBe(isExcused)
+  expect(isDiskFailure(error)).toBe(isExcused)
+})
+
+test('a failed disk does not turn another error into a refusal', () => {
+  const error = new TuttiError('ERR_TUTTI_EXCLUDED', 'The member was excluded.', { cause: FAILED })
+  expect(isRefusalOfLeaver(error, { isLeaving: false } as HostProcess)).toBe(false)
+})
