@@ -32,6 +32,7 @@ export interface JournalSink {
   stalled(ms: number): void
   /** A checkpoint could not be written. The log keeps the records that it would have replaced. */
   checkpointFailed(error: TuttiError): void
+  checkpointSucceeded(): void
   failed(error: TuttiError): void
 }
 
@@ -193,6 +194,7 @@ export class ByzantineJournal {
     this.#saving = this.#saving
       .then(() => this.snapshotLog.carryOver(this.#port.checkpoints.at(-1) ?? 0, checkpoint))
       .then(() => this.#port.save(upTo, chunksOf(bytes), isNeeded))
+      .then(() => this.#sink.checkpointSucceeded())
       .then(() => this.#port.release(this.#port.checkpoints.at(-2) ?? 0), failed)
       .then(() => {
         if (--this.#saves === 0) this.#isInstalling = false

@@ -13,6 +13,7 @@ import type { CheckedOptions } from '../runtime/options.js'
 import { CheckpointTransfer } from '../services/byzantine/checkpoint-transfer.js'
 import { MEMBERS_CHANNEL, Reconfigurer } from '../services/byzantine/reconfigurer.js'
 import { BYZANTINE_STATES_CHANNEL, ByzantineReplicas } from '../services/byzantine/replicas.js'
+import { LogWarnings } from '../services/checkpoint/warnings.js'
 import type { Mode, ModeHost, ModeServices } from './mode.js'
 
 export function rosterOf(options: CheckedOptions, { signatures, log }: Ports): Roster {
@@ -63,7 +64,7 @@ function rosterIn({ roster, previous, position }: Ledger, listed: Roster, name: 
 
 function startServices(membership: ByzantineSetup, host: ModeHost): ModeServices {
   const { roster, listed, journal } = membership
-  const { context, registry, events, diagnostics, disk, transferListener, logFailed } = host
+  const { context, registry, events, disk, transferListener, logFailed } = host
   const founders = journal?.ledger.founders ?? listed
   // The log may begin in the first epoch, with a certificate of its members.
   const upgrade =
@@ -72,11 +73,13 @@ function startServices(membership: ByzantineSetup, host: ModeHost): ModeServices
   const replicas = new ByzantineReplicas(channel, context, founders, { ...membership, upgrade })
   const reconfigurer = registry.register(MEMBERS_CHANNEL, channel => new Reconfigurer(channel, context, listed))
   const transfer = new CheckpointTransfer(replicas, context, events, transferListener)
+  const warnings = new LogWarnings(context.options)
   journal?.start({
     progressed: () => context.driver.poke(),
     full: isFull => disk.full(isFull),
     stalled: ms => disk.stalled(ms),
-    checkpointFailed: error => diagnostics.alert(error),
+    checkpointFailed: error => warnings.checkpointFailed(error),
+    checkpointSucceeded: () => warnings.checkpointSucceeded(),
     failed: logFailed,
   })
   return { transfer, replicas, reconfigurer, trusting: undefined, close: () => journal?.close() }

@@ -3,6 +3,7 @@ import type { Message } from '../../delivery.js'
 import type { TuttiError } from '../../errors.js'
 import { rosterOf } from '../../group/byzantine.js'
 import type { Group } from '../../group/group.js'
+import { isFullError } from '../../log/disk.js'
 import type { Ports } from '../../ports.js'
 import type { JoinOptions } from '../../runtime/join-options.js'
 import { checkOptions } from '../../runtime/options.js'
@@ -57,6 +58,7 @@ export class ChainHost implements Application {
   readonly #list: List
   readonly #isLiar: boolean
   readonly #isTwin: boolean
+  #isOld = false
   #hasJoined = false
   #isOpening = false
   #sends = 0
@@ -86,6 +88,7 @@ export class ChainHost implements Application {
     const mayKnow = this.isIn(list) && this.#hasJoined && (!isChanging || (hasLogs && !this.isOutdated))
     const members = mayKnow && list !== this.#list && random.chance(0.5) ? list : this.#list
     const firstStart = this.isNewcomer && !this.#hasJoined ? { firstStart: true } : {}
+    this.#isOld = process.isOld
     this.isOutdated = process.lacks('reconfigure') && !this.#isLiar
     // Such a release does not know the option, and joins anyway.
     const twin = this.#isTwin && !process.lacks('reconfigure') ? { twin: true } : {}
@@ -210,6 +213,8 @@ export class ChainHost implements Application {
   #note(error: TuttiError): void {
     const { code, message, cause } = error
     const isRemoval = !this.isIn(this.#stage.list) && (code === 'ERR_TUTTI_REMOVED' || code === 'ERR_TUTTI_LEFT')
+    // Releases before 0.4 emit `error` instead of a warning when a checkpoint does not fit on the disk.
+    if (this.#isOld && isFullError(cause)) return
     if (!isRemoval && cause !== OUTAGE && !isDiskFailure(error)) this.errors.push(message)
   }
 }
