@@ -129,7 +129,7 @@ export class OutageApplication implements Application {
   }
 
   #options(): JoinOptions {
-    const { size, servers, log } = this.#stage.plan
+    const { size, servers, log, failureTimeoutMs } = this.#stage.plan
     const majority = majorityOf(servers)
     const sizes = { servers: { servers }, quorumMin: { expect: majority, quorumMin: majority }, none: {} }
     const write = (line: string): void => {
@@ -141,6 +141,7 @@ export class OutageApplication implements Application {
       ...(this.role === 'witness' && { witness: true }),
       ...(this.role === 'server' && log?.checkpointBytes && { state: this.#state() }),
       name: this.name,
+      failureTimeoutMs,
       log: this.#dir === undefined ? undefined : { ...log, dir: this.#dir },
       logger: pino({ level: 'warn' }, { write }),
       waiting: ({ reason, members, remedy }) => this.#note({ type: 'waiting', reason, members, remedy }),

@@ -21,6 +21,8 @@ export interface OutagePlan extends OutageScope {
   readonly log: Omit<LogOptions, 'dir'> | undefined
   readonly latencyMs: readonly [min: number, max: number]
   readonly outages: number
+  /** Above the default, servers with seats give each other pledges. */
+  readonly failureTimeoutMs: number | undefined
 }
 
 export function planOf(random: SeededRandom, options: ClusterOptions): OutagePlan {
@@ -49,5 +51,6 @@ export function planOf(random: SeededRandom, options: ClusterOptions): OutagePla
       : undefined,
     latencyMs: random.chance(0.2) ? [2, 10] : [0.05, 0.5],
     outages: random.pick([2, 3, 4]),
+    failureTimeoutMs: hasLogs && size === 'servers' && random.chance(0.3) ? 2_500 : undefined,
   }
 }
