@@ -202,13 +202,24 @@ export class ReadAhead {
     if (this.#isFull && this.#isWatching) this.#allowMore()
     this.begin()
     if (!this.#isFull) return []
-    const { view, parked } = this.#context.engine
+    const { view } = this.#context.engine
     const { windowBytes } = windowOf(view, this.#context.options.windowBytesMax)
     const isHeld = (type: Delivery['type'], sender: string): boolean =>
-      (parked?.of(type, sender) ?? 0) >= (type === 'told' ? DIRECT_WINDOW_BYTES : windowBytes) / 2
+      this.#heldBytes(type, sender) >= (type === 'told' ? DIRECT_WINDOW_BYTES : windowBytes) / 2
     return stalled.filter(call =>
       view.members.some(({ incarnation }) => isHeld(call.behind, incarnation) && call.awaits(incarnation)),
     )
+  }
+
+  /** How much of a sender's window this member's unread messages take. Beside a release before 0.3, none is parked. */
+  #heldBytes(type: Delivery['type'], sender: string): number {
+    const { engine, hasParking } = this.#context
+    if (engine.parked === undefined) return 0
+    if (hasParking) return engine.parked.of(type, sender)
+    return [...this.#queues.values()]
+      .flatMap(queue => queue.unread(each => this.has(each)))
+      .filter(delivery => delivery.type === type && delivery.from.incarnation === sender)
+      .reduce((sum, { bytes }) => sum + bytes + DELIVERY_BYTES, 0)
   }
 
   /** Changes whenever the application reads an event, or a waiting message makes progress. */

@@ -224,7 +224,8 @@ export class Shop implements Application {
       if (reader.style === 'stuck') await relief
       else if (reader.style === 'slow') await Promise.race([relief, sim.sleep(SLOW_READ_MS)])
       else if (reader.style === 'loop' && callsLeft-- > 0) {
-        const kind = random.pick(reader.awaits)
+        // A release without parking reads ahead only for sends, so any other call can deadlock its loop.
+        const kind = this.#process.lacks('parking') ? 'send' : random.pick(reader.awaits)
         const reply = { stream: reader.stream, messageBytes: 3_000 }
         const { failure } = await (kind === 'send' ? this.send(reply, true) : this.call(kind, true))
         // Each further call could take five seconds to fail.

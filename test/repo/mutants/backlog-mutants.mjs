@@ -75,8 +75,8 @@ export const backlogMutants = [
   {
     name: 'backlog: lets a call wait for ever behind the messages of former members',
     file: 'src/runtime/read-ahead.ts',
-    find: '(parked?.of(type, sender) ?? 0) >=',
-    replace: '(parked.of(type, sender) - parked.excess) >=',
+    find: 'return engine.parked.of(type, sender)',
+    replace: 'return engine.parked.of(type, sender) - engine.parked.excess',
     tests,
   },
 ]
