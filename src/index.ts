@@ -137,7 +137,14 @@ export {
 } from './services/calls/types.js'
 export { pack, unpack } from './services/msgpack/index.js'
 export type { StateCallOptions, StateInfo } from './services/replica/administration.js'
-export type { ChangeOptions, ChangeOrigin, ReplicaOptions, SnapshotDecoder } from './services/replica/options.js'
+export type {
+  ChangeContext,
+  ChangeOptions,
+  ChangeOrigin,
+  ReplicaOptions,
+  SnapshotDecoder,
+  StateMachine,
+} from './services/replica/options.js'
 export { Replica } from './services/replica/replica.js'
 export type { Reply, Request } from './services/request.js'
 export type { StreamMeta } from './services/streams/meta.js'

@@ -2,12 +2,13 @@ import { isUtf8 } from 'node:buffer'
 import type { RemovalSummary, RemovedMessage } from 'tutti/log'
 import { unpackState } from '../services/msgpack/index.js'
 import { REPLICAS_CHANNEL, TO_ALL } from '../services/replica/messages.js'
+import { isRequest, unpackRequest } from '../services/replica/request.js'
 import { channelTag } from '../wire/channel-tags.js'
 import { thousands, wrapped } from './columns.js'
 import { toJson, valueText } from './values.js'
 
 type Content =
-  | { readonly state: string; readonly change: unknown }
+  | { readonly state: string; readonly change: unknown; readonly id?: string }
   | { readonly state: string; readonly dropped: true }
   | { readonly channel?: string; readonly text: string }
   | { readonly channel?: string; readonly base64: string }
@@ -35,12 +36,18 @@ export function removedLine(message: RemovedMessage, isJson: boolean): string | 
   return isJson ? toJson({ file, index, from, ...content }) : `${index} ${valueText(from)} ${valueText(content)}`
 }
 
+function changeIn(bytes: Uint8Array): { change: unknown; id?: string } {
+  if (!isRequest(bytes)) return { change: unpackState(bytes) }
+  const { change, id } = unpackRequest(bytes)
+  return { change, id }
+}
+
 function contentOf({ channel, data }: RemovedMessage): Content | undefined {
   const message = channel === channelTag(REPLICAS_CHANNEL) ? TO_ALL.read(data) : null
   if (message?.[0] === 'drop') return { state: message[1], dropped: true }
   if (message !== null && message[0] !== 'change') return undefined
   try {
-    if (message !== null) return { state: message[1], change: unpackState(message[2]) }
+    if (message !== null) return { state: message[1], ...changeIn(message[2]) }
   } catch {
     // The members have skipped this change too. Print its bytes instead.
   }

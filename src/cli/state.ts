@@ -21,10 +21,12 @@ import { checkRetainedFlags, type RetainedFlags, retainedLines } from './retaine
 import { shardLines, shardsIn } from './shard-lines.js'
 import { print, printable } from './terminal.js'
 import { toJson, valueText } from './values.js'
+import { verificationReport } from './verify.js'
 
 interface StateFlags extends NetworkFlags, RetainedFlags {
   readonly json?: boolean
   readonly seats?: boolean
+  readonly verify?: boolean
   readonly drop?: string
   readonly acceptLoss?: string
   readonly forget?: string
@@ -79,6 +81,16 @@ export function stateCommand(): Command {
         'seats',
       ]),
     )
+    .addOption(
+      new Option('--verify', 'compare the copies of all maps and custom states; exit with 1 if they differ').conflicts([
+        'drop',
+        'acceptLoss',
+        'forget',
+        'dismiss',
+        'seats',
+        'topics',
+      ]),
+    )
     .option('--bus <name>', 'with --topics: name of the bus (default: bus)')
     .option('--timeout <seconds>', 'give up after this time', positiveNumber, 30)
     .addHelpText(
@@ -91,6 +103,7 @@ For a Byzantine group, it lists only the members and their condition.
 Examples:
   tutti state shop
   tutti state shop prices
+  tutti state shop --verify
   tutti state shop --topics 'quotes.*'
   tutti state shop --drop 'map old-prices'
   tutti state shop --forget payments`,
@@ -105,6 +118,8 @@ async function runState(name: string, map: string | undefined, flags: StateFlags
       'ERR_TUTTI_OPTION',
       'pass either a map to print, or --drop, --accept-loss, --forget or --dismiss',
     )
+  if (map !== undefined && flags.verify)
+    throw new TuttiError('ERR_TUTTI_OPTION', 'pass either a map to print, or --verify')
   checkRetainedFlags(flags, map)
   const signal = AbortSignal.timeout(Math.min(Math.ceil(flags.timeout * 1_000), 2 ** 31 - 1))
   const timedOut = (error: unknown): never => {
@@ -113,7 +128,7 @@ async function runState(name: string, map: string | undefined, flags: StateFlags
       : error
   }
   if (flags.seats) return showSeats(name, map, flags)
-  const isOverview = (map ?? target ?? flags.topics) === undefined
+  const isOverview = (map ?? target ?? flags.topics ?? flags.verify) === undefined
   const reports = isOverview ? await surveyed(name, flags, signal) : []
   const health = commonHealth(reports.flatMap(({ health }) => health ?? []))
   if (health !== undefined && reports.every(({ health }) => health))
@@ -174,10 +189,15 @@ function showStranded(name: string, members: readonly MemberReport[], isJson: bo
 async function query(
   group: Group,
   map: string | undefined,
-  { json, drop, acceptLoss, forget: member, dismiss: id, topics, bus }: StateFlags,
+  { json, drop, acceptLoss, forget: member, dismiss: id, topics, bus, verify }: StateFlags,
   seats: readonly SeatInfo[],
   signal: AbortSignal,
 ): Promise<Iterable<string>> {
+  if (verify) {
+    const { isEqual, lines } = verificationReport(await group.verifyStates({ signal }), json === true)
+    if (!isEqual) process.exitCode = FAILED
+    return lines
+  }
   const states = await group.states({ signal })
   if (topics !== undefined) return retainedLines(group, states, { topics, bus, json }, signal)
   const has = (name: string): boolean => states.some(state => state.name === name)

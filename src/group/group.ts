@@ -36,9 +36,9 @@ import { SealedNetwork } from '../seal/sealed-network.js'
 import type { Secret } from '../seal/secrets.js'
 import { outsideHandlers } from '../services/calls/nesting.js'
 import type { Checkpoint } from '../services/checkpoint/checkpointer.js'
-import type { StateCallOptions, StateInfo } from '../services/replica/administration.js'
-import { warnOfUnknownReplicaOptions } from '../services/replica/option-warnings.js'
-import type { ReplicaOptions } from '../services/replica/options.js'
+import type { StateCallOptions, StateInfo, Verification } from '../services/replica/administration.js'
+import { warnOfUnknownReplicaOptions } from '../services/replica/option-checks.js'
+import type { AnyResult, StateMachine } from '../services/replica/options.js'
 import type { Replica } from '../services/replica/replica.js'
 import type { CommitService } from '../services/transactions/service.js'
 import type { ExclusionReason, Member, MemberReport, Stats, View, ViewEvent } from '../types.js'
@@ -284,10 +284,18 @@ export class Group extends Messenger<GroupEvents> {
    * Opens this member's copy of a state that members change in total order. Resolves when this member has received the
    * state from the others that replicate it, or has created the initial state because there are none.
    */
-  replicate<State, Change>(name: string, options: ReplicaOptions<State, Change>): Promise<Replica<State, Change>> {
+  replicate<State, Change, Result = AnyResult>(
+    name: string,
+    options: StateMachine<State, Change, Result>,
+  ): Promise<Replica<State, Change, Result>> {
     warnOfUnknownReplicaOptions(name, options)
     this.#services.trusting?.sizeWarnings.opened(name)
     return this.#services.replicas.open(name, options)
+  }
+
+  /** @internal For `tutti state --verify`. */
+  async verifyStates(options: StateCallOptions = {}): Promise<Verification> {
+    return trusted(this.#services, 'states').replicas.administration.verify(options)
   }
 
   /** Lists the replicated states of the group, whether this member has opened them or not. */

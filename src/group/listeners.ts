@@ -218,6 +218,7 @@ export class Listeners implements EventQueueOutlet {
 }
 
 export function listenerError(cause: unknown): TuttiError {
+  if (cause instanceof TuttiError && cause.code === 'ERR_TUTTI_LISTENER') return cause
   const why = cause instanceof Error ? cause.message : inspect(cause)
   return new TuttiError('ERR_TUTTI_LISTENER', `a listener of the group threw: ${why}`, { cause })
 }

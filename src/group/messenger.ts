@@ -36,6 +36,10 @@ export interface Messaging {
 /** All messages of a logged group have a final index. Total order is also causal and FIFO. */
 const LOGGED_CLASS = classOf('total', true)
 
+const NOT_REPLAYED =
+  'a member that is down never gets the messages of a channel, even with `durable: true`: ' +
+  'use group.send or group.replicate, which the log replays'
+
 /** The base class of a group and its channels, which send messages and pass events to listeners or to an iterator. */
 export abstract class Messenger<
   Events extends ChannelEvents & Record<keyof Events, unknown[]>,
@@ -52,6 +56,7 @@ export abstract class Messenger<
   readonly #channelClass: number
   /** Message class of a message without options. */
   #class = 0
+  #hasWarnedOfDurable = false
 
   /**
    * @internal
@@ -210,6 +215,10 @@ export abstract class Messenger<
     const { isLogged } = context.engine
     if (options?.durable && !isLogged)
       throw new TuttiError('ERR_TUTTI_OPTION', 'the group keeps no logs: found it with the option `log`')
+    if (options?.durable && this.#tag !== 0 && !this.#hasWarnedOfDurable) {
+      this.#hasWarnedOfDurable = true
+      context.reporter.warn('TUTTI_NOT_REPLAYED', NOT_REPLAYED)
+    }
     return this.#channelClass + (isLogged ? LOGGED_CLASS : messageClass)
   }
 

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
 import { inspect } from 'node:util'
 import { type Group, type Replica, TuttiError } from 'tutti'
+import { APPROXIMATE } from '../services/replica/options.js'
 import { warnOfUnknownOptions } from '../unknown-options.js'
 import { hasCode, isLost, type ReportFailure, reporter } from './reporter.js'
 
@@ -110,6 +111,7 @@ export class TuttiStore {
   async #open(group: Group | Promise<Group>): Promise<Replica<Windows, Change>> {
     const joined = await group
     this.#common = await joined.replicate<Windows, Change>(`rate limit ${this.prefix}`, {
+      [APPROXIMATE]: true,
       expendable: true,
       initial: () => new Map(),
       apply: (windows, change) => this.#apply(windows, change),

@@ -13,6 +13,8 @@ export interface SavedStates {
   readonly lag: number
   /** Absent if a member of an earlier release sends the checkpoint. */
   readonly fromSnapshot?: boolean
+  /** Those of the release that has computed the states. Absent or 0 before 0.4. */
+  readonly features?: number
 }
 
 /** A checkpoint that is being read. Its chunks can be read only once. */
@@ -46,9 +48,9 @@ async function loadState(port: LogReader, number: number): Promise<LoadedState> 
 }
 
 export function statesIn(header: tutti.CheckpointHeader): SavedStates {
-  const { index, stateless, lag, fromSnapshot } = header
+  const { index, stateless, lag, fromSnapshot, features } = header
   const replicas = header.replicas.map(({ name, index }) => ({ name: name ?? '', index: index ?? 0 }))
-  return { index, replicas, stateless, lag, fromSnapshot }
+  return { index, replicas, stateless, lag, fromSnapshot, features }
 }
 
 /** The last checkpoint whose messages the group has, or undefined. */
@@ -58,6 +60,28 @@ export async function lastState(port: LogReader, persisted: PersistentState): Pr
     if (!persisted.isCut(number, lastIndexIn(state.states))) return state
   }
   return undefined
+}
+
+/** The oldest checkpoint that the records continue. Undefined if they begin with the first message. */
+export async function firstState(port: LogReader, persisted: PersistentState): Promise<LoadedState | undefined> {
+  if (persisted.from === 0) return undefined
+  for (const number of port.checkpoints) {
+    const state = await loadState(port, number)
+    const { index, lag } = state.states
+    if (index - lag >= persisted.from && !persisted.isCut(number, lastIndexIn(state.states))) return state
+  }
+  return lastState(port, persisted)
+}
+
+/** The first chunk of each replicated state. */
+export async function* replicaHeads(state: LoadedState | undefined): AsyncGenerator<Buffer> {
+  let left = state?.states.replicas.length ?? 0
+  let isFirst = true
+  for await (const chunk of left === 0 ? [] : state!.chunks) {
+    if (isFirst) yield chunk
+    if (isFirst && --left === 0) return
+    isFirst = chunk.length === 0
+  }
 }
 
 /** The chunks of the application's state. */

@@ -4,12 +4,14 @@ import { openGroup, preloadByzantineMode } from '../group/open-group.js'
 import type { Ports } from '../ports.js'
 import type { JoinOptions } from '../runtime/join-options.js'
 import { checkOptions } from '../runtime/options.js'
+import type { Replica } from '../services/replica/replica.js'
 import { warnOfIgnoredOption, warnOfUnknownOptions } from '../unknown-options.js'
 import { AgreementTap, type Voters } from './agreement-tap.js'
 import { type AuditedLife, Auditor } from './byzantine/auditor.js'
 import { SimSignatures } from './byzantine/signatures.js'
 import { checkTrace, type Violation } from './checkers/index.js'
 import { Conditions, type CutOptions, type Impairment, type Scope } from './conditions.js'
+import { checkCopies, type OpenedCopy } from './copies/checkers.js'
 import { Disks } from './disks.js'
 import { Outsider } from './outsider.js'
 import { SeededRandom } from './random.js'
@@ -71,6 +73,8 @@ interface Life {
   readonly group: string
   readonly options: JoinOptions & { name: string }
   readonly audit: AuditedLife | undefined
+  /** By name of the state. */
+  readonly copies: Map<string, OpenedCopy>
 }
 
 const SCOPE = new Set(['from', 'to'])
@@ -213,12 +217,31 @@ export class Simulation {
     const nth = 1 + this.#lives.filter(life => life.name === name).length
     const recorder = new Recorder(`${name}#${nth}`, line => this.#record(line), this.#world, options)
     const audit = signatures && this.auditor.add(`${name}#${nth}`, options.name, group, options.log !== undefined)
-    const life = { name, process, port, recorder, group, options, audit, tap: new AgreementTap(group, this.#voters) }
+    const copies = new Map<string, OpenedCopy>()
+    const life = {
+      name,
+      process,
+      port,
+      recorder,
+      group,
+      options,
+      audit,
+      copies,
+      tap: new AgreementTap(group, this.#voters),
+    }
     this.#lives.push(life)
     this.#lifeOf.set(port, life)
     const attach = (opened: Group): Group => {
       this.#recorders.set(opened, recorder)
       audit?.joined(opened)
+      const { replicate } = opened
+      opened.replicate = (state, machine) => {
+        const opening = Reflect.apply(replicate, opened, [state, machine]) as Promise<Replica<never, never>>
+        return opening.then(replica => {
+          copies.set(state, { process: `${name}#${nth}`, group, replica: replica as Replica<unknown, unknown> })
+          return replica as never
+        })
+      }
       return recorder.attach(opened)
     }
     return { ports: { network: port, clock: process.clock, random, signatures, cipher: port.cipher }, attach }
@@ -420,7 +443,11 @@ export class Simulation {
   check(): Violation[] {
     const { healed } = this.#network
     const trace = this.trace.filter(({ process }) => !this.auditor.lives.has(process))
-    return [...checkTrace(trace, healed), ...this.auditor.check(healed)]
+    const correct = this.#lives.filter(
+      ({ process, options }) => !process.stopped && !this.auditor.faulty.has(options.name),
+    )
+    const copies = correct.flatMap(life => [...life.copies.values()])
+    return [...checkTrace(trace, healed), ...this.auditor.check(healed), ...checkCopies(copies)]
   }
 
   #livesOf(name: string): Life[] {

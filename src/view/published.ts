@@ -4,13 +4,15 @@ import type { AgreedView } from '../wire/view-codec.js'
 
 /** A view as the application receives it. */
 export function publish({ lineage, id, members, primary }: AgreedView): View {
-  const published = members.map(({ name, incarnation, endpoint, voter, meta }) =>
-    Object.freeze({ name, incarnation, endpoint: Object.freeze({ ...endpoint }), voter, ...(meta && { meta }) }),
-  )
   // Frozen, because the engine finds members by their position in it.
-  const view: View = { lineage, id, members: Object.freeze(published), primary }
+  const view: View = { lineage, id, members: Object.freeze(publishedMembers(members)), primary }
   return Object.freeze(Object.defineProperty(view, INSPECT, { value: inspectView }))
 }
+
+export const publishedMembers = (members: readonly Member[]): Member[] =>
+  members.map(({ name, incarnation, endpoint, voter, meta }) =>
+    Object.freeze({ name, incarnation, endpoint: Object.freeze({ ...endpoint }), voter, ...(meta && { meta }) }),
+  )
 
 function inspectView(this: View, depth: number, options: object, inspect: Inspect): string {
   const { lineage, id, members, primary } = this

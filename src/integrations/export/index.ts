@@ -1,6 +1,7 @@
 import { EventEmitter, once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Channel, type Group, type Message, type Replica, TuttiError } from 'tutti'
+import { APPROXIMATE } from '../../services/replica/options.js'
 import { warnOfUnknownOptions } from '../../unknown-options.js'
 import { ExportBacklog, type Exported } from './backlog.js'
 import type { ExportStream } from './stream.js'
@@ -137,6 +138,7 @@ export class Export extends EventEmitter<ExportEvents> {
     if (this.#isClosed) return this.#close()
     const backlog = this.#backlog
     this.#progress = await group.replicate<ExportBacklog, bigint>(`export ${this.#stream.name}`, {
+      [APPROXIMATE]: true,
       initial: () => backlog,
       apply(_, stored, { token }) {
         // Tokens only rise. If the stream is ahead of this very message, its entries did not come from this group.

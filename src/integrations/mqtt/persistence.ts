@@ -1,5 +1,6 @@
 import { Readable } from 'node:stream'
 import type { Group, Replica } from 'tutti'
+import { APPROXIMATE } from '../../services/replica/options.js'
 import { hasCode, type ReportFailure } from '../reporter.js'
 import {
   type BrokerChange,
@@ -64,6 +65,7 @@ export class Persistence {
     this.#broker = broker
     this.#group = await this.#joining
     this.#replica = await this.#group.replicate<BrokerState, BrokerChange>(`mqtt ${this.#name}`, {
+      [APPROXIMATE]: true,
       expendable: true,
       initial: () => new BrokerState(),
       apply: (state, change) => state.apply(change),

@@ -1,6 +1,7 @@
 import { performance } from 'node:perf_hooks'
 import { setTimeout } from 'node:timers/promises'
 import { type Channel, type Group, type Replica, TuttiError } from 'tutti'
+import { APPROXIMATE } from '../../services/replica/options.js'
 import { isLost } from '../reporter.js'
 import {
   type ClusterCommand,
@@ -244,6 +245,7 @@ export class ServerCluster {
     this.#channel = channel
     this.#fifo?.open(group, name)
     const replica = await group.replicate<CommandHistory, EncodedCommand>(`socket.io ${name}`, {
+      [APPROXIMATE]: true,
       expendable: true,
       initial: () => new CommandHistory(keepMs),
       apply: (history, change, { from, token }) => {

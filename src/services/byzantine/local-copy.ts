@@ -4,10 +4,12 @@ import { messageOf, TuttiError } from '../../errors.js'
 import type { Reporter } from '../../runtime/context.js'
 import { isKey, MAP_MACHINE } from '../machines/map.js'
 import { packChange, unpackState } from '../msgpack/index.js'
-import type { Machine } from '../replica/machine.js'
-import { Replica, type ReplicaBackend } from '../replica/replica.js'
+import { CustomMachine } from '../replica/custom-machine.js'
+import type { Caller } from '../replica/machine.js'
+import type { Machine } from '../replica/options.js'
+import { type Inspection, Replica, type ReplicaBackend } from '../replica/replica.js'
 import { guarded, type Scheduler, type Steps } from './scheduler.js'
-import { decodeSnapshot, encodeSnapshot, ITEM_COST, partsOf } from './snapshot-codec.js'
+import { BYZANTINE_ENCODING, decodeSnapshot, encodeSnapshot, ITEM_COST, partsOf } from './snapshot-codec.js'
 import type { CopyBasis, SourceChange } from './snapshot-keeper.js'
 import { type StoredChange, type TableState, versionOf } from './state-table.js'
 
@@ -21,7 +23,7 @@ export interface SnapshotCandidate extends StoredSnapshot {
   stage: 'new' | 'attested' | 'certified' | 'disputed'
 }
 
-export interface CopyHost extends Omit<ReplicaBackend<unknown, unknown>, 'state'> {
+export interface CopyHost extends Omit<ReplicaBackend<unknown, unknown>, 'state' | 'inspect'> {
   readonly reporter: Reporter
   readonly scheduler: Scheduler
   resolve(change: StoredChange): SourceChange
@@ -44,6 +46,8 @@ interface Load {
 export class LocalCopy {
   readonly replica: Replica<unknown, unknown>
   candidate: SnapshotCandidate | undefined
+  /** By index: the calls of this member whose changes are delivered. */
+  readonly callers = new Map<number, Caller>()
   readonly #machine: Machine
   readonly #host: CopyHost
   /** Senders of a change that was rejected. A faulty one must not fill the operator's log. */
@@ -54,10 +58,15 @@ export class LocalCopy {
   #state: unknown
   #version = 0
   #snapshotVersion = 0
+  #isClosed = false
 
   constructor(name: string, machine: Machine, host: CopyHost) {
     const state = (): unknown => (this.#load?.former === undefined ? this.#state : this.#load.former.state)
-    this.replica = new Replica(name, { send: host.send, close: host.close, state })
+    const inspect = (): Inspection | undefined =>
+      this.#load === undefined && !this.#isClosed
+        ? { machine, place: `${this.#version}`, tree: BYZANTINE_ENCODING }
+        : undefined
+    this.replica = new Replica(name, { send: host.send, close: host.close, state, inspect })
     this.#machine = machine
     this.#host = host
   }
@@ -65,6 +74,10 @@ export class LocalCopy {
   /** Undefined if the copy has all changes. */
   get loading(): Promise<void> | undefined {
     return this.#load?.done.promise
+  }
+
+  get mayReply(): boolean {
+    return this.#machine instanceof CustomMachine && this.#machine.mayReply
   }
 
   isEncoding(version: number): boolean {
@@ -85,6 +98,7 @@ export class LocalCopy {
 
   /** Ends a load. The application keeps the state that it has seen. */
   close(): void {
+    this.#isClosed = true
     if (this.#load?.former !== undefined) this.#state = this.#load.former.state
     this.#load?.done.resolve()
     this.#load = undefined
@@ -131,6 +145,9 @@ export class LocalCopy {
 
   #apply([from, index, bytes]: SourceChange, isLive: boolean): void {
     const origin = { from, index, token: BigInt(index), version: this.#version }
+    const caller = this.callers.get(index)
+    const custom = this.#machine instanceof CustomMachine ? this.#machine : undefined
+    if (custom !== undefined) custom.wantsResult = caller !== undefined
     try {
       const change = this.#decodeChange(bytes)
       const next = this.#machine.apply(this.#state, change, origin)
@@ -141,6 +158,8 @@ export class LocalCopy {
       this.#reported.add(origin.from.incarnation)
       const problem = `the replicated state ${this.replica.name} has rejected a change by ${origin.from.name}`
       this.#host.reporter.warn('TUTTI_BAD_CHANGE', `${problem}: ${messageOf(error)}`)
+    } finally {
+      if (caller !== undefined) caller.result = custom?.result
     }
   }
 

@@ -13,10 +13,12 @@ import { CONTROL, IN_ORDER, WRITE } from '../../runtime/traffic.js'
 import type { Member } from '../../types.js'
 import { pack } from '../msgpack/index.js'
 import { TABLES } from '../replica/built-in.js'
-import type { Machine } from '../replica/machine.js'
-import { checkReplicaOptions } from '../replica/open-state.js'
-import type { ChangeOptions, ReplicaOptions } from '../replica/options.js'
+import { machineOf } from '../replica/custom-machine.js'
+import type { Caller } from '../replica/machine.js'
+import { checkReplicaOptions } from '../replica/option-checks.js'
+import type { ChangeOptions, Machine, StateMachine } from '../replica/options.js'
 import type { Replica } from '../replica/replica.js'
+import { decodeResult, NO_RESULT } from '../replica/results.js'
 import { encodeChange, LocalCopy, type SnapshotCandidate } from './local-copy.js'
 import { ReplayQueue } from './replay-queue.js'
 import { Scheduler } from './scheduler.js'
@@ -39,6 +41,12 @@ const ENVELOPE_BYTES = 320
 /** Each attester gives those before it this long to publish the snapshot. */
 const PUBLISH_MS = 250
 
+/** A change of this member. */
+interface Write extends Caller {
+  readonly copy: LocalCopy
+  delivery?: { readonly index: number; readonly isAccepted: boolean }
+}
+
 /** The replicated states of a member of a Byzantine group. */
 export class ByzantineReplicas {
   readonly table: StateTable
@@ -54,8 +62,8 @@ export class ByzantineReplicas {
   /** The members at the table's place in the total order. */
   #members: readonly Member[] = []
   readonly #open = new Map<string, LocalCopy>()
-  /** By id: whether this member's change was accepted. Undefined until it is delivered. */
-  readonly #writes = new Map<number, boolean | undefined>()
+  /** By id. */
+  readonly #writes = new Map<number, Write>()
   /** Only the first certificate of a block is verified, or a faulty member could send thousands. */
   readonly #judgedBlocks = new WeakSet<Uint8Array>()
   #hasProposedUpgrade = false
@@ -87,14 +95,14 @@ export class ByzantineReplicas {
   }
 
   /** See `Group.replicate`. */
-  async open<State, Change>(name: string, options: ReplicaOptions<State, Change>): Promise<Replica<State, Change>> {
+  async open<State, Change>(name: string, options: StateMachine<State, Change>): Promise<Replica<State, Change>> {
     const { lifecycle, reporter } = this.#context
-    checkReplicaOptions(name, options)
+    checkReplicaOptions(name, options as Machine)
     lifecycle.check(options.signal)
     if (TABLES.includes(name)) throw untrusted('a lock, a leader or runOnce')
     if (this.inputs.drained !== undefined) await abortable(this.inputs.drained, options.signal)
     if (this.#open.has(name)) throw new TuttiError('ERR_TUTTI_OPTION', `this member replicates ${name} already`)
-    const copy: LocalCopy = new LocalCopy(name, options as Machine, {
+    const copy: LocalCopy = new LocalCopy(name, machineOf(name, options as Machine, reporter), {
       resolve: change => this.#resolve(change),
       reporter,
       scheduler: this.scheduler,
@@ -205,14 +213,20 @@ export class ByzantineReplicas {
       if (replaced !== undefined) this.keeper.compacted(name, replaced)
     } else {
       const isAccepted = this.table.change(name, sender, index, message[3])
-      if (sender === this.#rank && this.#writes.has(message[2])) this.#writes.set(message[2], isAccepted)
+      const write = sender === this.#rank ? this.#writes.get(message[2]) : undefined
+      if (write !== undefined) {
+        write.delivery = { index, isAccepted }
+        write.copy.callers.set(index, write)
+      }
     }
     if (target && (kind === 'hold' || this.table.get(name)!.target !== target)) this.keeper.touch(name)
     this.#update(name)
     for (const swept of this.table.takeSwept()) this.#update(swept)
   }
 
-  async #write(copy: LocalCopy, change: unknown, { safe = true, signal }: ChangeOptions): Promise<void> {
+  async #write(copy: LocalCopy, change: unknown, options: ChangeOptions): Promise<unknown> {
+    const { safe = true, signal } = options
+    if (options.id !== undefined && options.id !== null) throw idRefusal()
     const { name } = copy.replica
     checkFlag('safe', safe)
     checkSignal(signal)
@@ -221,19 +235,18 @@ export class ByzantineReplicas {
       throw new TuttiError('ERR_TUTTI_LEFT', `this member has closed the replicated state ${name}`)
     const id = ++this.#lastId
     const message = pack(['change', name, id, encodeChange(change)] satisfies StateMessage)
-    this.#writes.set(id, undefined)
+    const write: Write = { copy, result: undefined }
+    this.#writes.set(id, write)
     try {
       await abortable(this.channel.multicast(message, { safe: true, signal, traffic: WRITE }), signal)
-      const isAccepted = this.#writes.get(id)
-      if (isAccepted === undefined)
-        throw new TuttiError(
-          'ERR_TUTTI_FATE_UNKNOWN',
-          `this member fell behind while it changed ${name}: read the state`,
-        )
-      if (!isAccepted) throw overflow(name, this.table.faultsMax + 1)
+      if (write.delivery === undefined) throw fellBehind(name)
+      if (!write.delivery.isAccepted) throw overflow(name, this.table.faultsMax + 1)
       if (copy.loading !== undefined) await abortable(copy.loading, signal)
+      if (safe && write.result === undefined && copy.mayReply) throw fellBehind(name)
+      return safe ? decodeResult(write.result ?? NO_RESULT) : undefined
     } finally {
       this.#writes.delete(id)
+      if (write.delivery !== undefined) copy.callers.delete(write.delivery.index)
     }
   }
 
@@ -303,6 +316,15 @@ export class ByzantineReplicas {
     })
   }
 }
+
+const fellBehind = (name: string): TuttiError =>
+  new TuttiError('ERR_TUTTI_FATE_UNKNOWN', `this member fell behind while it changed ${name}: read the state`)
+
+const idRefusal = (): TuttiError =>
+  new TuttiError(
+    'ERR_TUTTI_UNSUPPORTED',
+    'a change in a Byzantine group cannot have an id, because a faulty member could use it first, or displace its result',
+  )
 
 const overflow = (name: string, holders: number): TuttiError =>
   new TuttiError(

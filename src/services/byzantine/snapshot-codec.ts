@@ -2,10 +2,11 @@
 import { createHash } from 'node:crypto'
 import { types } from 'node:util'
 import { allocate } from '../../byzantine/block.js'
-import { STATE } from '../msgpack/index.js'
+import { packState, STATE } from '../msgpack/index.js'
 import { ValueReader } from '../msgpack/reader.js'
 import { Writer } from '../msgpack/writer.js'
-import { decoderOf, type Machine, snapshotOf } from '../replica/machine.js'
+import type { Machine } from '../replica/options.js'
+import { decoderOf, snapshotOf, type TreeEncoding } from '../replica/snapshot.js'
 import type { Steps } from './scheduler.js'
 
 export const SLICE_BYTES = 131_072
@@ -14,9 +15,12 @@ export const ITEM_COST = 128
 /** Hashing and copying are this many times faster than encoding. */
 const HASH_SPEEDUP = 4
 
+/** Honest members must write the same bytes, which they would not if those told which objects are shared. */
+export const BYZANTINE_ENCODING: TreeEncoding = { readers: 'a Byzantine group', encode: packState }
+
 /** The parts of the state as it is at this call. */
 export function partsOf(machine: Machine, state: unknown): Iterable<Uint8Array> {
-  const parts = snapshotOf(machine, state)
+  const parts = snapshotOf(machine, { state }, BYZANTINE_ENCODING).chunks
   // These parts may read the state itself, or share memory with it.
   const isVolatile = Array.isArray(parts) || types.isGeneratorFunction(machine.snapshot)
   return isVolatile ? Array.from(parts, part => new Uint8Array(part)) : parts

@@ -14,6 +14,7 @@ import type { Journal } from '../../runtime/journal.js'
 import type { CheckedOptions } from '../../runtime/options.js'
 import type { Snapshot } from '../../types.js'
 import { fromHex } from '../../wire/bytes.js'
+import { FEATURES } from '../../wire/features.js'
 import type { tutti } from '../../wire/generated/control.js'
 import { encodeSeatId } from '../../wire/seats.js'
 import { encodeView } from '../../wire/view-codec.js'
@@ -291,7 +292,7 @@ export class Checkpointer {
     const application = chunksOf(data ?? [], { nextTurn, partsPerTurn: SNAPSHOT_PARTS_PER_TURN })
     const from = before === undefined ? 0 : before.states.index - before.states.lag
     const lag = pinning.length === 0 ? 0 : index - from
-    const states = { index, replicas, stateless: data === undefined, fromSnapshot, lag }
+    const states = { index, replicas, stateless: data === undefined, fromSnapshot, lag, features: FEATURES }
     persisted.saved = Math.max(persisted.saved, lastIndexIn(states))
     await this.#store(states, upTo, stateChunks(replicas, application))
     this.#trimTo(before)

@@ -1,6 +1,8 @@
 import { ValueReader } from './reader.js'
 import { DEPTH_MAX } from './types.js'
-import { type Dialect, Writer } from './writer.js'
+import { type Dialect, STATE, Writer } from './writer.js'
+
+export { STATE }
 
 export interface PackOptions {
   /** Whether members of release 0.1 have to decode the bytes. */
@@ -8,17 +10,16 @@ export interface PackOptions {
 }
 
 /** The sender of a message does not know the releases of its receivers, so `undefined` in a list remains null. */
-const MESSAGE: Dialect = { depthMax: DEPTH_MAX, hasTags: true, keepsUndefined: false }
-export const STATE: Dialect = { ...MESSAGE, keepsUndefined: true }
+const MESSAGE: Dialect = { ...STATE, keepsUndefined: false }
 /** A state nests the values of its changes more deeply. */
-const CHANGE: Dialect = { ...STATE, depthMax: DEPTH_MAX / 2 }
+export const CHANGE: Dialect = { ...STATE, depthMax: DEPTH_MAX / 2 }
 /** Release 0.1 encodes 100 levels, and the snapshot of a map adds two. */
 const OLD_CHANGE: Dialect = { ...MESSAGE, hasTags: false, depthMax: 98 }
 
 /** Undefined while in use: a getter or `toJSON` may call `pack` too. */
 let idle: Writer | undefined
 
-function withWriter(use: (writer: Writer) => Uint8Array): Uint8Array {
+export function withWriter<T>(use: (writer: Writer) => T): T {
   const writer = idle ?? new Writer()
   idle = undefined
   try {

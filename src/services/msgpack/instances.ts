@@ -1,4 +1,5 @@
 import { types } from 'node:util'
+import type { Container } from './types.js'
 
 /** By prototype. */
 const usesPrivate = new WeakMap<object, boolean>()
@@ -10,6 +11,30 @@ export function hidesContents(instance: object): boolean {
   if (Object.keys(instance).length > 0) return false
   const hasOtherFields = Reflect.ownKeys(instance).length > 0
   return hasOtherFields || Symbol.toStringTag in instance || 'toJSON' in instance || hasGetters(instance)
+}
+
+/** Whether an object has a class of the application, or another one that decoding does not restore. */
+export function isInstance(object: object): boolean {
+  const prototype = Object.getPrototypeOf(object)
+  if (prototype === null || Buffer.isBuffer(object)) return false
+  // By name, because the object may be from another realm.
+  const type = Object.prototype.toString.call(object).slice('[object '.length, -1)
+  return !Object.hasOwn(prototype, 'constructor') || prototype.constructor?.name !== type
+}
+
+export const classNameOf = (object: object): string => Object.getPrototypeOf(object)?.constructor?.name || 'Object'
+
+/** Describes a property of a container that its encoding lacks, if there is one. */
+export function lostProperty(container: object, kind: Container): string | undefined {
+  if (types.isProxy(container)) return 'is a proxy'
+  for (const key of Reflect.ownKeys(container)) {
+    if (kind === 'array' && typeof key === 'string' && /^(\d+|length)$/.test(key)) continue
+    const { get, set, enumerable } = Object.getOwnPropertyDescriptor(container, key)!
+    if (get || set) return `has the accessor ${String(key)}`
+    if ((kind !== 'object' && kind !== 'dictionary') || typeof key === 'symbol' || !enumerable)
+      return `has the extra property ${String(key)}`
+  }
+  return undefined
 }
 
 /** Only the source of a class shows its private fields. A private method, which is called, holds no data. */

@@ -1,6 +1,6 @@
 import { decode, decodeTimestampExtension, ExtData } from '@msgpack/msgpack'
 import { FastBuffer } from '../../copies.js'
-import { DEPTH_MAX, EXACT_TEXT_BYTES_MAX, Extension, Tag, VIEWS } from './types.js'
+import { type Container, DEPTH_MAX, EXACT_TEXT_BYTES_MAX, Extension, Tag, VIEWS } from './types.js'
 
 /** The bytes end within a value. */
 export class Truncated extends RangeError {}
@@ -15,9 +15,10 @@ const NAMES = new Array<string>(1_024).fill('')
 export class ValueReader {
   readonly #buffer: Buffer
   readonly #binaries: Binaries
-  #at = 0
+  #at: number
 
-  constructor(bytes: Uint8Array, binaries: Binaries) {
+  constructor(bytes: Uint8Array, binaries: Binaries, offset = 0) {
+    this.#at = offset
     this.#buffer = Buffer.isBuffer(bytes) ? bytes : bufferOf(bytes)
     this.#binaries = binaries
   }
@@ -70,6 +71,37 @@ export class ValueReader {
     return { count: this.arrayLength(), end }
   }
 
+  /** Reads the header of the next value if that is a container, and returns its kind and its number of entries. */
+  containerHeader(): { kind: Container; count: number } | undefined {
+    const start = this.#at
+    const code = this.#buffer[start]
+    if ((code >= 0x90 && code < 0xa0) || code === 0xdc || code === 0xdd)
+      return { kind: 'array', count: this.arrayLength() }
+    if (code === 0xde || code === 0xdf) return { kind: 'object', count: this.#unsigned(this.#byte() - 0xdd) }
+    if (code >= 0x80 && code < 0x90 && this.nextTag === undefined) return { kind: 'object', count: this.#byte() - 0x80 }
+    if (!((code >= 0xc7 && code <= 0xc9) || (code >= 0xd4 && code <= 0xd8))) return undefined
+    this.#extensionSize(this.#byte())
+    const type = this.#byte()
+    if (type === Extension.map || type === Extension.set)
+      return { kind: type === Extension.map ? 'map' : 'set', count: this.arrayLength() }
+    this.#at = start
+    return undefined
+  }
+
+  /** Undefined unless the next value is a tagged one. */
+  get nextTag(): number | undefined {
+    const buffer = this.#buffer
+    const at = this.#at
+    return buffer[at] === 0x81 && buffer[at + 1] === 0xd4 ? buffer[at + 3] : undefined
+  }
+
+  /** Reads what `Writer.taggedInteger` has written. */
+  taggedInteger(): number {
+    this.#advance(5)
+    const size = this.#byte()
+    return this.#buffer.readUIntBE(this.#advance(size), size)
+  }
+
   /** Reads the header of an array, and returns the number of values that follow. */
   arrayLength(): number {
     const code = this.#byte()
@@ -90,7 +122,7 @@ export class ValueReader {
     const object: Record<string, unknown> = {}
     for (let i = 0; i < count; i++) {
       const isTagged = this.#buffer[this.#at] === 0x81
-      const key = this.#key(depth + 1)
+      const key = this.key(depth + 1)
       const value = this.read(depth + 1)
       if (key !== '__proto__') object[key] = value
       else if (isTagged)
@@ -101,7 +133,7 @@ export class ValueReader {
     return object
   }
 
-  #key(depth: number): string {
+  key(depth: number): string {
     const code = this.#buffer[this.#at]
     if (code >= 0xa0 && code < 0xc0 && depth < DEPTH_MAX) return this.#name(this.#advance(1), code - 0xa0)
     const key = this.read(depth)
@@ -199,4 +231,4 @@ export class ValueReader {
 const bufferOf = (bytes: Uint8Array): Buffer =>
   ArrayBuffer.isView(bytes) ? Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength) : Buffer.from(bytes)
 
-const malformed = (why: string): Error => new Error(`cannot decode the value: ${why}`)
+export const malformed = (why: string): Error => new Error(`cannot decode the value: ${why}`)

@@ -6,6 +6,9 @@
 
 export const Extension = { date: -1, map: 1, set: 2, buffer: 3, tag: 4 } as const
 
+/** MessagePack never uses this code, so earlier releases fail on whatever begins with it. */
+export const RESERVED = 0xc1
+
 export const Tag = {
   /** Content: empty. */
   undefined: 0,
@@ -17,6 +20,12 @@ export const Tag = {
   invalidDate: 3,
   /** The bytes. */
   arrayBuffer: 4,
+  /** Only in a graph: the number of an earlier object, as a big-endian u32. */
+  reference: 5,
+  /** Only in a graph: one byte, an index in `CONTAINERS`. The contents follow the root value. */
+  deferred: 6,
+  /** Only in a graph: the number of consecutive holes in an array, as a big-endian u32. */
+  holes: 7,
   /** The bytes, little-endian. The index in `VIEWS` is added to the tag. */
   view: 16,
 } as const
@@ -34,6 +43,11 @@ export const VIEWS: readonly (new (buffer: ArrayBuffer) => ArrayBufferView)[] = 
   BigInt64Array,
   BigUint64Array,
 ]
+
+/** A dictionary is an object without a prototype. */
+export const CONTAINERS = ['array', 'object', 'dictionary', 'map', 'set'] as const
+
+export type Container = (typeof CONTAINERS)[number]
 
 /** Levels of nesting. A fixed limit, because the members' stacks would overflow at different depths. */
 export const DEPTH_MAX = 1_000

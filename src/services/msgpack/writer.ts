@@ -3,7 +3,7 @@ import { ExtData, encode, encodeDateToTimeSpec, encodeTimeSpecToTimestamp } from
 import { FastBuffer, reserve } from '../../copies.js'
 import { messageOf, TuttiError } from '../../errors.js'
 import { hidesContents } from './instances.js'
-import { EXACT_TEXT_BYTES_MAX, Extension, Tag, VIEWS } from './types.js'
+import { DEPTH_MAX, EXACT_TEXT_BYTES_MAX, Extension, RESERVED, Tag, VIEWS } from './types.js'
 
 /** What the readers of a value understand. */
 export interface Dialect {
@@ -13,6 +13,8 @@ export interface Dialect {
   /** If false, `undefined` becomes null. Objects omit such fields in every dialect. */
   readonly keepsUndefined: boolean
 }
+
+export const STATE: Dialect = { depthMax: DEPTH_MAX, hasTags: true, keepsUndefined: true }
 
 const INITIAL_BYTES = 2_048
 const IDLE_BYTES_MAX = 1 << 20
@@ -30,7 +32,7 @@ const EXTENSION_HEADER_BYTES_MAX = 6
 export class Writer {
   #buffer = Buffer.allocUnsafeSlow(INITIAL_BYTES)
   #at = 0
-  #dialect!: Dialect
+  #dialect = STATE
   /**
    * The containers around the current part, and the keys that lead to it. After an error they still describe that part.
    */
@@ -46,6 +48,11 @@ export class Writer {
     const bytes = new Uint8Array(this.#at)
     this.#buffer.copy(bytes, 0, 0, this.#at)
     return bytes
+  }
+
+  /** All that was written, with one character for each byte. A short string needs far less memory than a buffer. */
+  latin1(): string {
+    return this.#buffer.toString('latin1', 0, this.#at)
   }
 
   /** Like `bytes`, but in memory that is shared with other messages, which saves an allocation. */
@@ -84,13 +91,41 @@ export class Writer {
     try {
       this.#value(value)
     } catch (cause) {
-      const why = messageOf(cause)
-      throw new TuttiError('ERR_TUTTI_OPTION', `cannot encode ${describe(this.#path)}: ${why}`, { cause })
+      throw unencodable(this.#path, cause)
     }
   }
 
   arrayHeader(length: number): void {
     this.#count(0x90, 0xdc, length)
+  }
+
+  objectHeader(count: number): void {
+    this.#count(0x80, 0xde, count)
+  }
+
+  key(key: string): void {
+    if (key === '__proto__') this.#text(key, 'the key __proto__')
+    else this.#string(key)
+  }
+
+  /** Appends a Map or a Set. @param writeItems  appends the array of its entries */
+  collection(type: number, writeItems: () => void): void {
+    const start = this.#advance(EXTENSION_HEADER_BYTES_MAX)
+    const body = this.#at
+    writeItems()
+    const size = this.#at - body
+    this.#replaceHeader(start, body, () => this.extensionHeader(type, size))
+  }
+
+  /** Appends a tagged value whose content is an unsigned integer of `size` bytes. */
+  taggedInteger(tag: number, value: number, size: number): void {
+    this.#integer(0x81, (0xd4 << 24) | (Extension.tag << 16) | (tag << 8) | 0xc4, 4)
+    this.#integer(size, value, size)
+  }
+
+  /** Appends the one byte with which no value begins. */
+  reserved(): void {
+    this.#byte(RESERVED)
   }
 
   extensionHeader(type: number, size: number): void {
@@ -147,29 +182,24 @@ export class Writer {
   #fields(object: object): void {
     const keys = Object.keys(object)
     const start = this.#at
-    this.#count(0x80, 0xde, keys.length)
+    this.objectHeader(keys.length)
     const body = this.#at
     let count = 0
     for (const key of keys) {
       this.#path.push(key)
       const value = (object as Record<string, unknown>)[key]
       if (value !== undefined) {
-        if (key === '__proto__') this.#text(key, 'the key __proto__')
-        else this.#string(key)
+        this.key(key)
         this.#value(value)
         count++
       }
       this.#path.pop()
     }
-    if (count < keys.length) this.#replaceHeader(start, body, () => this.#count(0x80, 0xde, count))
+    if (count < keys.length) this.#replaceHeader(start, body, () => this.objectHeader(count))
   }
 
   #collection(type: number, items: readonly unknown[]): void {
-    const start = this.#advance(EXTENSION_HEADER_BYTES_MAX)
-    const body = this.#at
-    this.#array(items)
-    const size = this.#at - body
-    this.#replaceHeader(start, body, () => this.extensionHeader(type, size))
+    this.collection(type, () => this.#array(items))
   }
 
   /** The new header may be shorter than the room between `start` and `body`. */
@@ -317,13 +347,18 @@ export class Writer {
 }
 
 /** An extension type of the application, which the reader returns as it is. */
-function isForeignExtension(value: object): boolean {
+export function isForeignExtension(value: object): boolean {
   return value instanceof ExtData && value.type >= 0 && value.type < 0x80 && !OWN_EXTENSIONS.includes(value.type)
 }
 
 const OWN_EXTENSIONS: readonly number[] = [Extension.map, Extension.set, Extension.buffer]
 
-function describe(path: readonly (string | number)[]): string {
+export type Path = readonly (string | number)[]
+
+export const unencodable = (path: Path, cause: unknown): TuttiError =>
+  new TuttiError('ERR_TUTTI_OPTION', `cannot encode ${describePath(path)}: ${messageOf(cause)}`, { cause })
+
+export function describePath(path: Path): string {
   const steps = path.map(key => (/^[a-z_$][\w$]*$/i.test(String(key)) ? `.${key}` : `[${JSON.stringify(key)}]`))
   const text = steps.join('').replace(/^\./, '') || 'the value'
   return text.length > PATH_LENGTH_MAX ? `${text.slice(0, PATH_LENGTH_MAX)}…` : text

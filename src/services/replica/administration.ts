@@ -2,12 +2,14 @@ import { aborted, onAbort } from '../../async.js'
 import { messageOf, TuttiError } from '../../errors.js'
 import { WRITE } from '../../runtime/traffic.js'
 import type { Member } from '../../types.js'
+import { MACHINES } from '../../wire/features.js'
 import { pack } from '../msgpack/index.js'
 import { TABLES } from './built-in.js'
+import { digestOf, isComparable } from './digest.js'
 import type { Directory } from './directory.js'
 import type { DirectoryLocator, DirectoryRound } from './directory-locator.js'
 import type { LocalStates } from './locator.js'
-import type { Notice, StoredState, ToAll } from './messages.js'
+import type { CopyDigest, Notice, StoredState, ToAll } from './messages.js'
 import type { NoticeStream } from './notice-stream.js'
 import type { ReplicaLog } from './replica-log.js'
 
@@ -25,6 +27,13 @@ export interface StateInfo {
   readonly awaited: readonly string[]
 }
 
+/** The digests of the maps and custom states at one place in the total order. */
+export interface Verification {
+  readonly index: number
+  /** By the name of each member. */
+  readonly digests: ReadonlyMap<string, readonly CopyDigest[]>
+}
+
 export interface StateCallOptions {
   /** Ends the wait for the group. */
   readonly signal?: AbortSignal | undefined
@@ -35,11 +44,11 @@ interface Call {
   /** The round in which it last began. */
   round: DirectoryRound | undefined
   begin(round: DirectoryRound, directory: Directory): void
-  hear(notice: Notice, directory: Directory): void
+  hear(notice: Notice, directory: Directory, from: Member): void
   fail(error: unknown): void
 }
 
-/** The operator's calls: list the states, give up absent holders, drop a state. */
+/** The operator's calls: list or verify the states, give up absent holders, drop a state. */
 export class StateAdministration {
   readonly #states: LocalStates
   readonly #locator: DirectoryLocator
@@ -64,6 +73,28 @@ export class StateAdministration {
       begin: ({ id }, directory) =>
         this.#states.position.view.logged ? this.#notices.send(['list', id]) : resolve(this.#describe(directory, [])),
       hear: (notice, directory) => notice[0] === 'stored' && resolve(this.#describe(directory, notice[2])),
+    }))
+  }
+
+  verify({ signal }: StateCallOptions): Promise<Verification> {
+    const { context, position } = this.#states
+    const call = `${context.self.incarnation} ${this.#states.nextId()}`
+    const digests = new Map<string, readonly CopyDigest[]>()
+    let index = 0
+    return this.#call(signal, (resolve, reject) => ({
+      begin: ({ id }) => {
+        const older = this.#locator.lacking(MACHINES)
+        digests.clear()
+        if (older === undefined) this.#notices.send(['verify', id, call])
+        else
+          reject(new TuttiError('ERR_TUTTI_UNSUPPORTED', `--verify needs tutti 0.4 at every member: upgrade ${older}`))
+      },
+      hear: (notice, _directory, from) => {
+        if (notice[2] !== call) return
+        if (notice[0] === 'verify') index = position.index
+        if (notice[0] === 'digests') digests.set(from.name, notice[3])
+        if (digests.size === position.view.members.length) resolve({ index, digests })
+      },
     }))
   }
 
@@ -108,12 +139,13 @@ export class StateAdministration {
   }
 
   /** A notice of the current round, which the directory has processed. */
-  receive(notice: Notice): void {
+  receive(from: Member, notice: Notice): void {
     const round = this.#locator.round!
     const { directory, view, self } = round
     if (directory === undefined) return
     if (notice[0] === 'list' && view.members[0].incarnation === self) void this.#sendStored(round)
-    for (const call of this.#calls) if (call.round === round) call.hear(notice, directory)
+    if (notice[0] === 'verify') void this.#sendDigests(round, notice[2])
+    for (const call of this.#calls) if (call.round === round) call.hear(notice, directory, from)
     this.resume()
   }
 
@@ -138,7 +170,7 @@ export class StateAdministration {
 
   #call<T>(
     signal: AbortSignal | undefined,
-    steps: (resolve: (result: T) => void) => Pick<Call, 'begin' | 'hear'>,
+    steps: (resolve: (result: T) => void, reject: (error: unknown) => void) => Pick<Call, 'begin' | 'hear'>,
   ): Promise<T> {
     return new Promise((resolve, reject) => {
       if (this.#refusal !== undefined) throw this.#refusal
@@ -151,11 +183,24 @@ export class StateAdministration {
           this.#calls.delete(call)
           settle(value)
         }
-      const call: Call = { ...steps(ending(resolve)), round: undefined, fail: ending(reject) }
+      const call: Call = { ...steps(ending(resolve), ending(reject)), round: undefined, fail: ending(reject) }
       this.#calls.add(call)
       this.#states.context.waits.begin()
       this.resume()
     })
+  }
+
+  async #sendDigests(round: DirectoryRound, call: string): Promise<void> {
+    const copies = this.#states.copies().filter(copy => copy.isInStep && isComparable(copy))
+    const digests = await Promise.all(
+      copies.map(copy =>
+        digestOf(copy, this.#states.context.budget).then(
+          (digest): CopyDigest => [copy.name, digest, null],
+          (error): CopyDigest => [copy.name, null, messageOf(error)],
+        ),
+      ),
+    )
+    if (this.#locator.round === round) this.#notices.send(['digests', round.id, call, digests])
   }
 
   async #find(name: string, options: StateCallOptions): Promise<void> {

@@ -6,7 +6,7 @@ import { RUN_ONCE_MACHINE, RUN_ONCE_STATE } from '../machines/run-once.js'
 import { SHARDS_MACHINE, SHARDS_STATE } from '../machines/shards.js'
 import { TOPICS_MACHINE, TOPICS_PREFIX } from '../machines/topics.js'
 import { TRANSACTIONS_MACHINE, TRANSACTIONS_PREFIX } from '../machines/transactions.js'
-import type { Machine } from './machine.js'
+import type { Machine } from './options.js'
 
 /** The small states that every voter keeps, so that locks and cron jobs never wait for a dead host. */
 export const TABLES: readonly string[] = [LOCK_STATE, RUN_ONCE_STATE]

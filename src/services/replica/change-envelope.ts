@@ -1,5 +1,6 @@
 import type { Message } from '../../delivery.js'
 import { type PackOptions, pack, packEnvelope } from '../msgpack/index.js'
+import { packRequest, type Request } from './request.js'
 
 /** MessagePack's type of a byte array with a length of one byte. Those for two and four bytes follow. */
 const BIN_8 = 0xc4
@@ -19,6 +20,10 @@ export class ChangeEnvelope {
 
   wrap(change: unknown, options: PackOptions): Uint8Array {
     return packEnvelope(this.#head, change, options)
+  }
+
+  wrapRequest(request: Request): Uint8Array {
+    return packRequest(this.#head, request)
   }
 
   /** The packed change; undefined if the message is anything else. */

@@ -1,24 +1,23 @@
 import { invariant, messageOf, TuttiError } from '../../errors.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { Member } from '../../types.js'
-import { hasFeature, OUTCOMES, SHARED_STATE } from '../../wire/features.js'
+import { hasFeature, MACHINES, OUTCOMES, SHARED_STATE } from '../../wire/features.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import { pack, packState } from '../msgpack/index.js'
+import { CustomMachine } from './custom-machine.js'
 import {
   applyChange,
   type ChangeFaults,
   type EncodedChange,
   enterView,
   type IndexedState,
-  type Machine,
   replaying,
-  restore,
   SKIPPED,
-  snapshotOf,
-  TurnBudget,
+  stepsOf,
 } from './machine.js'
-import type { ChangeOrigin } from './options.js'
+import type { ChangeOrigin, Machine } from './options.js'
 import type { ReplicaLog } from './replica-log.js'
+import { restore, type StateSnapshot, snapshotOf } from './snapshot.js'
 import { IncomingSnapshot } from './snapshot-exchange.js'
 import { branch, commonCount, UNCHANGED, type Version, versionAt } from './version.js'
 
@@ -36,6 +35,8 @@ export interface CopyListener {
   /** The copy has become current. */
   ready(): void
   suspended(): void
+  /** The log has no such state. Resolves to the index of a record of this initial state, if one can be made. */
+  recordInitial(state: unknown): Promise<number | undefined>
   /** The copy cannot become current. */
   failed(error: TuttiError): void
 }
@@ -44,6 +45,12 @@ export interface CopyListener {
 export interface SequencePosition {
   readonly view: AgreedView
   /** Index of the last message of a replicated state. */
+  readonly index: number
+}
+
+export interface CopySnapshot extends StateSnapshot {
+  readonly name: string
+  /** Index of the last change in it. */
   readonly index: number
 }
 
@@ -67,6 +74,8 @@ export class Copy {
   /** Null while there is no data. */
   version: Version | null = null
   incoming: IncomingSnapshot | undefined
+  /** Rises whenever the state continues without changes that it had. */
+  losses = 0
   readonly #context: MemberContext
   readonly #log: ReplicaLog | undefined
   readonly #position: SequencePosition
@@ -83,6 +92,8 @@ export class Copy {
   #hasUnstableTail = false
   /** Index of the last change that the copy has applied or kept since it was suspended. */
   #takenIndex = 0
+  /** The copy has been current in a view with the feature MACHINES. From then on, no snapshot of it is lossy. */
+  #isUpgraded = false
 
   /** @param position  an object that is updated as the member advances */
   constructor(
@@ -121,10 +132,24 @@ export class Copy {
     return this.#backlog?.isLoading === true
   }
 
-  snapshot(): { name: string; index: number; chunks: Iterable<Uint8Array> } {
+  /** The number of results that the state has ever recorded. */
+  get recorded(): number {
+    return this.#data.results?.recorded ?? 0
+  }
+
+  /** Whether the copy is the state at this member's place in the total order. One from a checkpoint can be ahead. */
+  get isInStep(): boolean {
+    return this.isCurrent && this.#data.index <= this.#position.index
+  }
+
+  /** @param isReaderUpgraded  false if a member without the feature MACHINES may read it, as with a checkpoint */
+  snapshot(isReaderUpgraded = false): CopySnapshot {
+    const { index, results } = this.#data
+    const keepsGraph = isReaderUpgraded || this.#isUpgraded || results !== undefined
     // Members of 0.1 cannot decode `undefined` in a list, which `pack` turns into null as they do.
     const encode = hasFeature(this.#position.view, SHARED_STATE) ? packState : pack
-    return { name: this.name, index: this.#data.index, chunks: snapshotOf(this.machine, this.state, encode) }
+    const tree = keepsGraph && encode === packState ? undefined : { readers: 'members before tutti 0.4', encode }
+    return { name: this.name, index, ...snapshotOf(this.machine, this.#data, tree) }
   }
 
   /**
@@ -157,7 +182,9 @@ export class Copy {
    * already.
    */
   followView(): void {
-    if (this.isCurrent && this.#data.index <= this.#position.index) this.#enterView(this.#position.view.members)
+    const { view } = this.#position
+    if (this.isCurrent && hasFeature(view, MACHINES)) this.#isUpgraded = true
+    if (this.isInStep) this.#enterView(view.members)
   }
 
   /**
@@ -186,6 +213,7 @@ export class Copy {
     this.suspend()
     if ((this.version?.count ?? 0) > 0) this.#listener.discarded(this.state)
     this.version = null
+    this.losses++
   }
 
   /**
@@ -205,8 +233,8 @@ export class Copy {
   receive(): void {
     const incoming = this.incoming!
     void this.#load('restore failed', async () => {
-      const state = await restore(this.machine, incoming, this.#context.nextTurn)
-      return { state, index: incoming.index! }
+      const content = await restore(this.machine, incoming, this.#context.budget)
+      return { ...content, index: incoming.index! }
     })
   }
 
@@ -225,6 +253,7 @@ export class Copy {
 
   /** The group continues without the latest changes. Every other member will load this copy or discard its own. */
   noteLoss(): void {
+    this.losses++
     if (this.version !== null && hasFeature(this.#position.view, OUTCOMES)) this.machine.noteLoss?.(this.state)
   }
 
@@ -232,7 +261,9 @@ export class Copy {
   recall(upTo: number): void {
     const log = this.#log!
     const backlog = this.#backlog
-    const since = this.version === null ? undefined : this.#suspendedAt
+    // An exclusion may have come between a custom state's `initial` and its record.
+    const isBlank = this.version === null || (this.version.count === 0 && this.machine instanceof CustomMachine)
+    const since = isBlank ? undefined : this.#suspendedAt
     void this.#load('initial failed, or the log cannot be read', async () => {
       await log.whenComplete(upTo)
       if (since?.view.logged && log.has(since.view, since.index)) {
@@ -246,7 +277,13 @@ export class Copy {
         }
         if (await log.replay(this.name, since.index, upTo, apply)) return this.#data
       }
-      return log.load(this.name, this.machine, upTo, this.#replayFaults)
+      const loaded = await log.load(this.name, this.machine, upTo, this.#replayFaults)
+      const isNew = loaded.isNew && backlog === this.#backlog
+      const recordIndex = isNew ? await this.#listener.recordInitial(loaded.state) : undefined
+      if (recordIndex === undefined || backlog !== this.#backlog) return loaded
+      // The record of another member may have come first.
+      await log.whenComplete(recordIndex)
+      return log.load(this.name, this.machine, recordIndex, this.#replayFaults)
     })
   }
 
@@ -265,7 +302,7 @@ export class Copy {
     } catch (error) {
       return isWanted() ? this.fail(failure, error) : undefined
     }
-    const budget = new TurnBudget()
+    const { budget } = this.#context
     // A pass that does not shorten the backlog is the last one: the writers are faster than these slices.
     let before = Number.POSITIVE_INFINITY
     while (data !== this.#data && backlog.changes.length > BACKLOG_MAX && backlog.changes.length < before) {
@@ -273,7 +310,7 @@ export class Copy {
       for (const change of backlog.changes.splice(0)) {
         if (!isWanted()) return
         applyChange(this.machine, data, change, this.#liveFaults)
-        if (budget.spend(change.bytes)) await this.#context.nextTurn()
+        if (budget.spend(stepsOf(change.bytes))) await budget.renewed()
       }
     }
     if (isWanted()) this.#install(data)
@@ -306,7 +343,10 @@ export class Copy {
     const own = this.version ?? UNCHANGED
     const { view, index: upTo } = this.#position
     const last = this.#suspendedAt!.view
-    const report = (): void => this.#listener.discarded(state)
+    const report = (): void => {
+      this.losses++
+      this.#listener.discarded(state)
+    }
     if (own.count === 0) return undefined
     if (!view.logged || !last.logged)
       return commonCount(own, next) < (this.#hasUnstableTail ? this.#stableCount : own.count) ? report : undefined

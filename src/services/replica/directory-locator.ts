@@ -1,5 +1,5 @@
 import type { Member, View } from '../../types.js'
-import { FEATURES, hasFeature, MAP_ENTRIES, TOPICS } from '../../wire/features.js'
+import { FEATURES, hasFeature, MACHINES, MAP_ENTRIES, TOPICS } from '../../wire/features.js'
 import { Topology } from '../../wire/topology.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import { TOPICS_PREFIX } from '../machines/topics.js'
@@ -7,6 +7,7 @@ import { TRANSACTIONS_PREFIX } from '../machines/transactions.js'
 import { ABSENCE_MS, Absences } from './absences.js'
 import { builtInMachine, isKept, isTable } from './built-in.js'
 import type { Copy } from './copy.js'
+import { CustomMachine } from './custom-machine.js'
 import { Directory, type DirectoryEntry } from './directory.js'
 import { FormerMembers } from './former-members.js'
 import { type LocalStates, type Locator, needsLog, type StateBlocker } from './locator.js'
@@ -358,9 +359,7 @@ export class DirectoryLocator implements Locator {
     directory.update(from, { ...status, role: isServed ? 'receiving' : 'seeking' })
     if (provider === self && isServed) {
       if (!copy?.isCurrent) sender.tell(from, ['closed', name, transfer])
-      else if (!directory.hasFeature(from, copy.machine.extension?.neededByState(copy.state) ?? 0))
-        sender.tell(from, ['failed', name, transfer, 'the state needs a later release of tutti: upgrade this member'])
-      else void sender.send(from, name, transfer, () => copy.snapshot())
+      else void sender.send(from, copy, transfer, directory.featuresOf(from))
     }
     if (from !== self || copy?.incoming?.transfer !== transfer) return
     if (!isServed) return copy.suspend()
@@ -417,7 +416,7 @@ export class DirectoryLocator implements Locator {
 
   /** The next step of a copy that is neither current nor loading. */
   #seek({ id, self, view }: DirectoryRound, directory: Directory, copy: Copy, status: ReplicaStatus | undefined): void {
-    const { position, context, log } = this.#states
+    const { position, context } = this.#states
     const { name } = copy
     const role = status?.copy === copy.id && isSameVersion(status.version, copy.version) ? status.role : undefined
     const entry = directory.entries.get(name)
@@ -430,10 +429,7 @@ export class DirectoryLocator implements Locator {
     }
     // This copy is elected next if the holder fails before it has sent its own.
     if (loss !== undefined) copy.noteLoss()
-    // An older member that has read the state from its log has skipped the changes that it does not know.
-    const features = log && position.view.logged && copy.machine.extension ? log.features | MAP_ENTRIES : 0
-    const isSound = (holder: string): boolean => directory.hasFeature(holder, features)
-    const holders = directory.holdersOf(name).filter(({ incarnation }) => incarnation !== self && isSound(incarnation))
+    const holders = this.#providersOf(copy, directory, self)
     const isWaitUseless = copy.machine.expendable
       ? directory.awaited(name).length > 0
       : directory.awaitsStaleLocks(name)
@@ -450,6 +446,19 @@ export class DirectoryLocator implements Locator {
       copy.beginBacklog(UNCHANGED)
       copy.recall(position.index)
     }
+  }
+
+  #providersOf({ name, machine }: Copy, directory: Directory, self: string): Member[] {
+    const { log, position } = this.#states
+    const holders = directory.holdersOf(name).filter(({ incarnation }) => incarnation !== self)
+    const having = (features: number): Member[] =>
+      holders.filter(each => directory.hasFeature(each.incarnation, features))
+    // An older member that has read the state from its log has skipped the changes that it does not know.
+    const needed = log && position.view.logged ? log.features | MAP_ENTRIES : 0
+    if (!(machine instanceof CustomMachine)) return machine.extension ? having(needed) : holders
+    // Each snapshot of an older member may be lossy in its own way. This way, all copies descend from one of them.
+    const upgraded = having(MACHINES)
+    return upgraded.length > 0 ? upgraded : having(needed & MACHINES)
   }
 
   /** A holder whose host refuses its port has ended, and its copy with it. */

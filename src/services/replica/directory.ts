@@ -87,10 +87,14 @@ export class Directory {
     return this.#reports.get(incarnation)!.isWitness
   }
 
-  /** Works only for features that came after 0.2. */
-  hasFeature(incarnation: string, feature: number): boolean {
+  /** None for a member of 0.2, which does not report them. */
+  featuresOf(incarnation: string): number {
     const { features } = this.#reports.get(incarnation)!
-    return hasFeature({ features: typeof features === 'number' ? features : 0 }, feature)
+    return typeof features === 'number' ? features : 0
+  }
+
+  hasFeature(incarnation: string, feature: number): boolean {
+    return hasFeature({ features: this.featuresOf(incarnation) }, feature)
   }
 
   statusOf(name: string, incarnation: string): ReplicaStatus | undefined {

@@ -1,6 +1,14 @@
 import type { Member } from '../../types.js'
-import { packState, unpackState } from '../msgpack/index.js'
-import type { ChangeOrigin, ReplicaOptions, SnapshotDecoder } from './options.js'
+import { unpackState } from '../msgpack/index.js'
+import { CustomMachine } from './custom-machine.js'
+import type { ChangeOrigin, Machine } from './options.js'
+import { isRequest, type Request, unpackRequest } from './request.js'
+import { type EncodedResult, FORGOTTEN, ResultTable } from './results.js'
+
+/** A call of this member that waits for the result of its change. */
+export interface Caller {
+  result: EncodedResult | undefined
+}
 
 /** A change as bytes, with the message that carried it. */
 export interface EncodedChange {
@@ -8,11 +16,18 @@ export interface EncodedChange {
   readonly origin: ChangeOrigin
   /** The members of the view in which the change was delivered. */
   readonly members: readonly Member[]
+  readonly caller?: Caller | undefined
+}
+
+/** All that a snapshot holds. */
+export interface StateContent {
+  state: unknown
+  /** Undefined until the first change with an id. */
+  results?: ResultTable | undefined
 }
 
 /** A state, with the index of the last change in it. */
-export interface IndexedState {
-  state: unknown
+export interface IndexedState extends StateContent {
   index: number
   /** The members of the last view that the state has entered at this member. */
   members?: readonly Member[]
@@ -25,38 +40,53 @@ export interface ChangeFaults {
   threw(error: unknown, origin: ChangeOrigin): void
 }
 
-export type Machine = ReplicaOptions<unknown, unknown>
-
 export const SKIPPED = Symbol('skipped')
-/** The work of one turn of the event loop while a state is loaded. */
-const TURN_BYTES = 131_072
-/** Applying a change costs about as much as decoding this many further bytes. */
-const CHANGE_BYTES = 64
+
+/** The share of a turn's budget that decoding a change or a part of a snapshot takes. */
+export const stepsOf = ({ length }: Uint8Array): number => 2 + (length >> 5)
 
 /** Applies a change unless the state has it already. Returns the decoded change, or SKIPPED. */
 export function applyChange(
   machine: Machine,
   target: IndexedState,
-  { bytes, origin, members }: EncodedChange,
+  { bytes, origin, members, caller }: EncodedChange,
   faults: ChangeFaults,
 ): unknown {
   if (origin.index <= target.index) return SKIPPED
   enterView(machine, target, members)
   target.index = origin.index
+  const custom = machine instanceof CustomMachine ? machine : undefined
+  let request: Request | undefined
   let change: unknown
   try {
-    change = unpackState(bytes)
+    if (custom !== undefined && isRequest(bytes)) request = unpackRequest(bytes)
+    change = request === undefined ? unpackState(bytes) : request.change
   } catch (error) {
     faults.undecodable(error, origin)
     return SKIPPED
   }
+  const earlier = request && earlierResult(target, request)
+  if (earlier !== undefined) {
+    if (caller !== undefined) caller.result = earlier
+    return SKIPPED
+  }
+  if (custom !== undefined) custom.wantsResult = request !== undefined || caller !== undefined
   try {
     const next = machine.apply(target.state, change, origin)
     if (next !== undefined) target.state = next
   } catch (error) {
     faults.threw(error, origin)
   }
+  if (request !== undefined) target.results!.add(request.id, custom!.result, request.resultsMax)
+  if (caller !== undefined) caller.result = custom?.result
   return change
+}
+
+/** Undefined if the request is to be applied. */
+function earlierResult(target: StateContent, { id, since }: Request): EncodedResult | undefined {
+  target.results ??= new ResultTable()
+  const { results } = target
+  return results.get(id) ?? (since !== undefined && results.forgotten > since ? FORGOTTEN : undefined)
 }
 
 export const replaying = (machine: Machine): Machine =>
@@ -67,48 +97,4 @@ export function enterView(machine: Machine, target: IndexedState, members: reado
   if (target.members === members) return false
   target.members = members
   return machine.enterView?.(target.state, members) ?? false
-}
-
-/** @param encode  encodes the state of a machine without `snapshot` */
-export const snapshotOf = (
-  { snapshot }: Machine,
-  state: unknown,
-  encode: (state: unknown) => Uint8Array = packState,
-): Iterable<Uint8Array> => (snapshot === undefined ? [encode(state)] : snapshot(state))
-
-export async function restore(
-  machine: Machine,
-  parts: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
-  nextTurn: () => Promise<void>,
-): Promise<unknown> {
-  const decoder = decoderOf(machine)
-  const budget = new TurnBudget()
-  for await (const part of parts) {
-    decoder.write(part)
-    if (budget.spend(part)) await nextTurn()
-  }
-  return decoder.end()
-}
-
-export const decoderOf = (machine: Machine): SnapshotDecoder<unknown> => machine.decoder?.() ?? wholeDecoder(machine)
-
-function wholeDecoder({ restore }: Machine): SnapshotDecoder<unknown> {
-  const parts: Uint8Array[] = []
-  return {
-    write: part => void parts.push(part),
-    end: () => (restore === undefined ? unpackState(Buffer.concat(parts)) : restore(parts)),
-  }
-}
-
-/** Divides long work into turns of the event loop. */
-export class TurnBudget {
-  #bytes = 0
-
-  /** Counts a part or a change. Returns true if the event loop should run now. */
-  spend({ length }: Uint8Array): boolean {
-    this.#bytes += length + CHANGE_BYTES
-    if (this.#bytes < TURN_BYTES) return false
-    this.#bytes = 0
-    return true
-  }
 }

@@ -1,31 +1,35 @@
 import { type Deferred, deferred } from '../../async.js'
 import type { Message } from '../../delivery.js'
 import { TuttiError } from '../../errors.js'
+import type { ReplicaSnapshot } from '../../log/checkpoint-state.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { Service } from '../../runtime/service.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
 import type { Pending } from '../../runtime/wait-monitor.js'
 import type { ViewEvent } from '../../types.js'
-import { hasFeature, SHARED_STATE } from '../../wire/features.js'
+import { hasFeature, MACHINES, SHARED_STATE } from '../../wire/features.js'
 import { type AgreedView, lacksVoters } from '../../wire/view-codec.js'
 import type { CollectedStates, SnapshotSource } from '../checkpoint/snapshot-source.js'
 import type { Durability } from '../durability.js'
 import { LOCK_STATE } from '../machines/lock.js'
 import { pack } from '../msgpack/index.js'
 import { StateAdministration } from './administration.js'
+import { BorrowedSnapshots } from './borrowed-snapshots.js'
 import { builtInMachine, isKept, TABLES } from './built-in.js'
 import type { ChangeEnvelope } from './change-envelope.js'
 import type { Copy } from './copy.js'
+import { CustomMachine, machineOf } from './custom-machine.js'
 import { DirectoryLocator } from './directory-locator.js'
 import { Loads } from './loads.js'
 import type { Locator, StateBlocker } from './locator.js'
-import type { Machine } from './machine.js'
 import { TO_ALL, TO_ONE, type ToAll } from './messages.js'
 import { NoticeStream } from './notice-stream.js'
-import { checkReplicaOptions, OpenState, type StateRegistry } from './open-state.js'
-import type { ChangeOptions, ReplicaOptions } from './options.js'
+import { OpenState, type StateRegistry } from './open-state.js'
+import { checkReplicaOptions } from './option-checks.js'
+import type { ChangeOptions, Machine, StateMachine } from './options.js'
 import type { Replica } from './replica.js'
 import { ReplicaLog } from './replica-log.js'
+import { isRequest } from './request.js'
 import { SearchLocator } from './search-locator.js'
 import { SnapshotSender } from './snapshot-exchange.js'
 import type { WriteQueue } from './write-queue.js'
@@ -63,6 +67,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
   readonly #notices: NoticeStream
   readonly #directory: DirectoryLocator
   readonly #search = new SearchLocator(this)
+  readonly #borrowed = new BorrowedSnapshots(this)
   #incarnation = ''
   #lastId = 0
   #refreshed: Deferred<void> | undefined
@@ -82,13 +87,15 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
   }
 
   /** See `Group.replicate`. */
-  async open<State, Change>(name: string, options: ReplicaOptions<State, Change>): Promise<Replica<State, Change>> {
-    checkReplicaOptions(name, options)
+  async open<State, Change>(name: string, options: StateMachine<State, Change>): Promise<Replica<State, Change>> {
+    checkReplicaOptions(name, options as Machine)
     this.context.lifecycle.check(options.signal)
     const kept = this.#open.get(name)
     if (kept !== undefined && (kept.isUsed || kept.copy.machine.apply !== options.apply))
       throw new TuttiError('ERR_TUTTI_OPTION', `this member replicates ${name} already`)
-    const opened = (kept ?? this.#add(name, options as Machine)).use(options.signal)
+    const opened = (kept ?? this.#add(name, machineOf(name, options as Machine, this.context.reporter))).use(
+      options.signal,
+    )
     this.locator?.reconcile(name)
     return opened as Promise<Replica<State, Change>>
   }
@@ -97,7 +104,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
   async write(name: string, change: Uint8Array, options: ChangeOptions): Promise<void> {
     const state = this.#open.get(name)
     if (state === undefined) throw new TuttiError('ERR_TUTTI_STATE', `the replicated state ${name} is closed`)
-    return state.writes.add(pack(['change', name, change] satisfies ToAll), options)
+    await state.writes.add(pack(['change', name, change] satisfies ToAll), options)
   }
 
   /** Calls `done` when this member's changes are sent and no member needs its copies, or when that has stalled. */
@@ -167,7 +174,19 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
   }
 
   collect(): Promise<CollectedStates> {
-    return this.log!.collect(() => this.copies().flatMap(copy => (copy.isCurrent ? copy.snapshot() : [])))
+    return this.log!.collect(
+      () => this.copies().flatMap(copy => (copy.isCurrent ? copy.snapshot() : [])),
+      name => this.#borrow(name),
+    )
+  }
+
+  /** A witness fetches whole checkpoints instead. Beside an older member, a snapshot could be lossy or lock it out. */
+  async #borrow(name: string): Promise<ReplicaSnapshot | undefined> {
+    const { options, lifecycle } = this.context
+    const holders = this.#directory.round?.directory?.holdersOf(name) ?? []
+    const holder = holders.find(({ incarnation }) => incarnation !== this.#incarnation)
+    if (holder === undefined || options.witness || lifecycle.isClosed || this.#open.has(name)) return undefined
+    return hasFeature(this.position.view, MACHINES) ? this.#borrowed.fetch(name, holder) : undefined
   }
 
   get pending(): Pending | null {
@@ -203,6 +222,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     if (this.locator === this.#search) this.#directory.inherit()
     this.#directory.end(hasStayed)
     this.#notices.reset()
+    this.#borrowed.cancelAll()
     this.position.view = agreed
     this.loads.install(agreed)
     if (!hasStayed) this.position.index = 0
@@ -242,6 +262,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     this.position.index = index
     if (content[0] === 'change') this.#changed(content[1], content[2], message)
     else if (content[0] === 'barrier') this.#passed(content[1], message)
+    else if (content[0] === 'initial') this.log?.delivered(content[1], index, 'initial')
     else if (content[0] === 'drop') this.#dropped(content[1], index)
     else if (content[0] === 'search') {
       if (this.locator === this.#search) this.#search.searched(from, content[1], content[2])
@@ -249,7 +270,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
       const notice = this.#notices.receive(from.incarnation, content[1], content[2], content[3])
       if (notice === null || notice[1] !== this.#directory.round?.id) return
       this.#directory.receive(from, notice)
-      this.administration.receive(notice)
+      this.administration.receive(from, notice)
     }
   }
 
@@ -259,6 +280,9 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     const [kind, name, id] = message
     if (kind === 'answer') return this.#search.answered(from.incarnation, name, id, message[3])
     if (kind === 'fetch') return this.#search.fetched(from.incarnation, name, id)
+    const borrowed = this.#borrowed.incoming.get(id)
+    if (borrowed?.provider.incarnation === from.incarnation)
+      return kind === 'part' ? borrowed.add(message[3], message[4]) : borrowed.cancel()
     const copy = this.copy(name)
     if (copy?.incoming?.transfer !== id || copy.incoming.provider.incarnation !== from.incarnation) return
     if (kind === 'part') return copy.incoming.add(message[3], message[4])
@@ -332,6 +356,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
 
   #failAll(error: TuttiError): void {
     this.administration.refuse(error)
+    this.#borrowed.cancelAll()
     for (const state of this.#open.values()) state.close(error, true)
   }
 
@@ -349,18 +374,19 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
   #changed(name: string, bytes: Uint8Array, message: Message<'message'>): void {
     const { from } = message
     const index = message.index!
-    this.log?.delivered(name, index, false)
+    this.log?.delivered(name, index, 'change')
+    if (isRequest(bytes)) this.log?.require(MACHINES)
     const version = this.locator?.count(name, from, index) ?? null
     if (version !== null) this.taps.get(name)?.changed(bytes, message)
     const state = this.#open.get(name)
     if (state === undefined) return
     const { copy, writes } = state
     this.#envelope = state.envelope
-    if (from.incarnation === this.#incarnation)
-      writes.delivered(message.data, version === null ? 'void' : copy.isCurrent ? 'applied' : 'counted')
+    const outcome = version === null ? 'void' : copy.isCurrent ? 'applied' : 'counted'
+    const caller = from.incarnation === this.#incarnation ? writes.delivered(message.data, outcome) : undefined
     if (version === null) return
     const origin = { from, index, token: message.token!, version: version.count }
-    copy.change({ bytes, origin, members: this.position.view.members }, version, message.safe !== false)
+    copy.change({ bytes, origin, members: this.position.view.members, caller }, version, message.safe !== false)
   }
 
   /** Like a change, a barrier is void while a joiner may still bring a better copy. */
@@ -373,7 +399,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
   }
 
   #dropped(name: string, index: number): void {
-    this.log?.delivered(name, index, true)
+    this.log?.delivered(name, index, 'drop')
     const view = this.#directory.round?.view
     if (view === undefined) return
     this.#directory.end(true)
@@ -394,8 +420,11 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     this.#directory.end(false)
     this.#search.reset()
     this.sender.cancelAll()
+    this.#borrowed.cancelAll()
     this.log?.invalidate()
     for (const { copy, writes } of this.#open.values()) {
+      // They would be delivered before the copy is current again, and so have no result.
+      if (copy.machine instanceof CustomMachine) writes.takeBack(messages => this.channel.withdraw(messages))
       copy.suspend()
       writes.abandon()
     }

@@ -12,6 +12,8 @@ export type ToAll =
   | ['drop', name: string]
   /** Takes a place among the changes of a state, and is none itself. */
   | ['barrier', name: string]
+  /** For the logs: the snapshot with which a state begins, unless it has begun already. */
+  | ['initial', name: string, parts: readonly Uint8Array[]]
   /** A piece of a packed `Notice` of `length` bytes. */
   | ['notice', offset: number, length: number, piece: Uint8Array]
 
@@ -28,6 +30,7 @@ export const TO_ALL = new MessageFormat<ToAll>({
   search: [text, number],
   drop: [text],
   barrier: [text],
+  initial: [text, listOf(bytes)],
   notice: [number, number, bytes],
 })
 
@@ -96,6 +99,9 @@ export interface DirectoryReport {
 /** A state in a log, with the index of its last change. */
 export type StoredState = readonly [name: string, index: number]
 
+/** The digest of a member's copy, or else the reason why it has none. */
+export type CopyDigest = readonly [name: string, digest: string | null, problem: string | null]
+
 /** An input of the directory. `round` names the directory; a notice for an earlier one is ignored. */
 export type Notice =
   | ['report', round: string, report: DirectoryReport]
@@ -106,6 +112,8 @@ export type Notice =
   | ['accept', round: string, name: string]
   | ['list', round: string]
   | ['stored', round: string, states: readonly StoredState[]]
+  | ['verify', round: string, call: string]
+  | ['digests', round: string, call: string, digests: readonly CopyDigest[]]
 
 const count = (value: unknown): boolean => Number.isSafeInteger(value) && (value as number) >= 0
 const port = (value: unknown): boolean => count(value) && (value as number) > 0 && (value as number) <= 0xffff
@@ -142,4 +150,6 @@ export const NOTICE = new MessageFormat<Notice>({
   accept: [text, text],
   list: [text],
   stored: [text, listOf(tupleOf(text, count))],
+  verify: [text, text],
+  digests: [text, text, listOf(tupleOf(text, orNull(text), orNull(text)))],
 })

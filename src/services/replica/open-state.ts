@@ -1,6 +1,6 @@
 import { aborted, checkSignal, type Deferred, deferred, onAbort } from '../../async.js'
 import { isGone, messageOf, TuttiError } from '../../errors.js'
-import { checkFlag, checkName } from '../../runtime/options.js'
+import { checkFlag } from '../../runtime/options.js'
 import { tooLarge } from '../../runtime/send-options.js'
 import type { MulticastOptions } from '../../runtime/service-channel.js'
 import { hasFeature, MACHINES, SHARED_STATE } from '../../wire/features.js'
@@ -9,12 +9,16 @@ import { RUN_ONCE_STATE } from '../machines/run-once.js'
 import { pack } from '../msgpack/index.js'
 import { ChangeEnvelope } from './change-envelope.js'
 import { Copy, type CopyListener } from './copy.js'
+import { CustomMachine } from './custom-machine.js'
+import { recordInitialState } from './initial-state.js'
 import type { LocalStates, Locator } from './locator.js'
-import type { Machine } from './machine.js'
 import type { ToAll } from './messages.js'
-import type { ChangeOptions, ChangeOrigin, Need, ReplicaOptions } from './options.js'
+import type { ChangeOptions, ChangeOrigin, Machine, Need } from './options.js'
 import { Replica } from './replica.js'
+import { idOf, REPETITION_BYTES } from './request.js'
 import { WriteQueue, type WriteTarget } from './write-queue.js'
+
+const NEEDS_RESULTS: Need = { feature: MACHINES, use: 'a change with an id' }
 
 /** The manager of the open states. */
 export interface StateRegistry extends LocalStates {
@@ -73,6 +77,11 @@ export class OpenState implements CopyListener, WriteTarget {
       close: () =>
         this.#release(handle, new TuttiError('ERR_TUTTI_LEFT', `this member has closed the replicated state ${name}`)),
       isSeniorHolder: () => this.#registry.locator?.isSeniorHolder(name) === true,
+      inspect: () => {
+        const { machine, version, isCurrent } = this.copy
+        const place = `${this.#registry.position.view.tag} ${version?.count}`
+        return isCurrent && handle.closed === undefined ? { machine, place } : undefined
+      },
     })
     const opening = this.copy.isCurrent ? undefined : deferred<Replica<unknown, unknown>>()
     const handle: Handle = { replica, opening, closed: undefined }
@@ -93,6 +102,14 @@ export class OpenState implements CopyListener, WriteTarget {
 
   isCurrent(): boolean {
     return this.copy.isCurrent
+  }
+
+  mayReply(): boolean {
+    return this.copy.machine instanceof CustomMachine && this.copy.machine.mayReply
+  }
+
+  recordInitial(state: unknown): Promise<number | undefined> {
+    return recordInitialState(this.copy.machine, state, this.#registry)
   }
 
   hasView(): boolean {
@@ -133,6 +150,7 @@ export class OpenState implements CopyListener, WriteTarget {
   }
 
   changed(change: unknown, origin: ChangeOrigin): void {
+    if (!hasFeature(this.#registry.position.view, MACHINES)) this.#reportOlderHolders()
     this.#emit(replica => replica.emit('change', change, origin))
   }
 
@@ -142,8 +160,11 @@ export class OpenState implements CopyListener, WriteTarget {
   }
 
   applyFailed(error: unknown): void {
-    if (this.isUsed) this.#registry.context.reporter.listenerFailed(error)
-    else this.copy.fail('a change does not fit it', error)
+    if (!this.isUsed) return this.copy.fail('a change does not fit it', error)
+    const problem = `\`apply\` of the replicated state ${this.copy.name} failed: ${messageOf(error)}`
+    const remedy = this.copy.machine instanceof CustomMachine ? '. To refuse a change, use `return reply(…)`' : ''
+    const { reporter } = this.#registry.context
+    reporter.listenerFailed(new TuttiError('ERR_TUTTI_LISTENER', problem + remedy, { cause: error }))
   }
 
   replaced(): void {
@@ -197,13 +218,35 @@ export class OpenState implements CopyListener, WriteTarget {
     if (this.writes.hasUnsent) this.#registry.context.driver.after(0, () => this.#registry.flush(this))
   }
 
-  #send(change: unknown, options: ChangeOptions): Promise<void> {
+  /** The same `apply` would throw at an older member, and leave its copy behind. */
+  #reportOlderHolders(): void {
+    const { name, machine } = this.copy
+    const { locator } = this.#registry
+    if (!(machine instanceof CustomMachine && machine.hasReplied && locator?.isWritable(name))) return
+    const older = locator.lacking(MACHINES)
+    if (older !== undefined)
+      machine.warnOnce('TUTTI_OUTDATED', `\`reply\` needs tutti 0.4 at every member that calls it: upgrade ${older}`)
+  }
+
+  #send(change: unknown, options: ChangeOptions): Promise<unknown> {
     const { context, position, channel } = this.#registry
     context.lifecycle.check(options.signal)
     checkFlag('safe', options.safe ?? true)
     checkSignal(options.signal)
     const forOldMembers = !hasFeature(position.view, SHARED_STATE)
     const { name, machine } = this.copy
+    const id = idOf(options)
+    if (id !== undefined && machine instanceof CustomMachine) {
+      const request = this.envelope.wrapRequest({ id, resultsMax: machine.resultsMax, change })
+      const bytesMax = channel.payloadBytesMax - REPETITION_BYTES
+      if (request.length > bytesMax) throw tooLarge(request.length, bytesMax)
+      return this.writes.add(request, {
+        id,
+        signal: options.signal,
+        conditional: options.conditional,
+        needs: NEEDS_RESULTS,
+      })
+    }
     const isBarrier = change !== undefined && change === machine.barrier && hasFeature(position.view, MACHINES)
     const message = isBarrier ? pack(['barrier', name] satisfies ToAll) : this.envelope.wrap(change, { forOldMembers })
     if (message.length > channel.payloadBytesMax) throw tooLarge(message.length, channel.payloadBytesMax)
@@ -248,14 +291,4 @@ export class OpenState implements CopyListener, WriteTarget {
       this.#registry.context.reporter.listenerFailed(error)
     }
   }
-}
-
-export function checkReplicaOptions<State, Change>(name: string, options: ReplicaOptions<State, Change>): void {
-  checkName('the name of the replicated state', name)
-  if (typeof options?.initial !== 'function' || typeof options.apply !== 'function')
-    throw new TuttiError(
-      'ERR_TUTTI_OPTION',
-      `the replicated state ${name} needs the functions \`initial\` and \`apply\``,
-    )
-  checkSignal(options.signal)
 }

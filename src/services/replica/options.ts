@@ -14,15 +14,32 @@ export interface ChangeOrigin {
   readonly version: number
 }
 
+/** What `apply` gets with a change. */
+export interface ChangeContext<Result = AnyResult> extends ChangeOrigin {
+  /** Sets the value with which `send` resolves, as it is now. Returns undefined, so `return reply(…)` keeps the state. */
+  readonly reply: (result: Result) => undefined
+}
+
+// biome-ignore lint/suspicious/noExplicitAny: TypeScript cannot infer it from calls of `reply`, and programs assign it to `void`
+export type AnyResult = any
+
+/** The options of `group.replicate`. */
+export type StateMachine<State, Change, Result = AnyResult> = ReplicaOptions<State, Change, ChangeContext<Result>>
+
+export type Machine = ReplicaOptions<unknown, unknown>
+
+/** Marks the state of an integration, whose copies include local data, and so are neither recorded nor compared. */
+export const APPROXIMATE: unique symbol = Symbol('approximate')
+
 /** A state with a copy at each member, which only messages in total order change. */
-export interface ReplicaOptions<State, Change> {
-  /** Returns the state before the first change. */
+export interface ReplicaOptions<State, Change, Origin = ChangeOrigin> {
+  /** Returns the state before the first change. A group with logs records it. */
   initial(): State
   /**
    * Applies a change, at every member in the same order. It changes `state` in place and returns undefined, or it
    * returns the new state. The result must depend on the arguments alone: not on a clock or on random numbers.
    */
-  apply(state: State, change: Change, origin: ChangeOrigin): State | undefined | void
+  apply(state: State, change: Change, origin: Origin): State | undefined | void
   /**
    * Returns the state as bytes, in parts, for a member that has none. Later changes must not affect the parts. Default:
    * MessagePack.
@@ -37,6 +54,10 @@ export interface ReplicaOptions<State, Change> {
    * absent holders nor warns of a loss.
    */
   expendable?: boolean | undefined
+  /** The number of results that the state keeps for changes with an `id`. Default: 100,000. */
+  resultsMax?: number | undefined
+  /** @internal */
+  [APPROXIMATE]?: true
   /**
    * @internal Called on the copies of a state that continues without its latest changes. It changes `state` in place.
    */
@@ -73,6 +94,11 @@ export interface SnapshotDecoder<State> {
 }
 
 export interface ChangeOptions {
+  /**
+   * An idempotency key. Changes with the same id are applied once, whichever members send them, and all resolve with
+   * the first result.
+   */
+  readonly id?: string | number | bigint | null | undefined
   /**
    * If false, the change arrives sooner, and the call resolves once the change is on its way. The change may then be
    * lost if the group excludes this member.

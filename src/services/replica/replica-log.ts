@@ -1,40 +1,48 @@
 import { messageOf } from '../../errors.js'
 import { channelMessages } from '../../log/channel-messages.js'
-import { type LoadedState, lastState, type ReplicaSnapshot, savedReplica } from '../../log/checkpoint-state.js'
+import {
+  firstState,
+  type LoadedState,
+  lastState,
+  type ReplicaSnapshot,
+  replicaHeads,
+  savedReplica,
+} from '../../log/checkpoint-state.js'
 import { MACHINES_LOG_VERSION, SEATS_LOG_VERSION } from '../../log/segment.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { Journal } from '../../runtime/journal.js'
+import type { Member } from '../../types.js'
+import { publishedMembers } from '../../view/published.js'
 import { channelTag } from '../../wire/channel-tags.js'
 import { MACHINES } from '../../wire/features.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import type { CollectedStates } from '../checkpoint/snapshot-source.js'
 import { unpackState } from '../msgpack/index.js'
 import { builtInMachine } from './built-in.js'
-import {
-  applyChange,
-  type ChangeFaults,
-  type EncodedChange,
-  type IndexedState,
-  type Machine,
-  replaying,
-  restore,
-  snapshotOf,
-  TurnBudget,
-} from './machine.js'
+import { applyChange, type ChangeFaults, type EncodedChange, type IndexedState, replaying, stepsOf } from './machine.js'
 import { REPLICAS_CHANNEL, type StoredState, TO_ALL } from './messages.js'
+import type { Machine } from './options.js'
+import { isRequest } from './request.js'
+import { isExtended, restore, snapshotOf } from './snapshot.js'
 
 const TAG = channelTag(REPLICAS_CHANNEL)
 /** How long a search for new changes counts. A joiner repeats its request several times in this period. */
 const SEARCH_VALID_MS = 2_000
 
-/** The last change of a state, or the message that dropped it. */
-interface LastEvent {
-  readonly index: number
-  readonly isDrop: boolean
-}
+/** What a message does to a state. */
+type StateEvent = { readonly name: string; readonly index: number } & (
+  | { readonly kind: 'change'; readonly change: EncodedChange }
+  | { readonly kind: 'drop' }
+  | { readonly kind: 'initial'; readonly parts: readonly Uint8Array[] }
+)
 
-/** Receives a change; null if the state was dropped at that index. */
-type Visit = (name: string, index: number, change: EncodedChange | null) => void
+/** The last event of a state. An initial state is no change, so it has the index of the drop before it, or 0. */
+type LastEvent = Pick<StateEvent, 'kind' | 'index'>
+
+export interface LoggedState extends IndexedState {
+  /** The log has no trace of it, so it is the result of `initial`. */
+  readonly isNew?: true
+}
 
 /** The replicated states in this member's log: the snapshots of the last checkpoint, and the changes since then. */
 export class ReplicaLog {
@@ -65,8 +73,9 @@ export class ReplicaLog {
     return undefined
   }
 
-  delivered(name: string, index: number, isDrop: boolean): void {
-    this.#lastEvents.set(name, { index, isDrop })
+  delivered(name: string, index: number, kind: LastEvent['kind']): void {
+    noteEvent(this.#lastEvents, name, { kind, index })
+    if (kind === 'initial') this.raiseFormat(MACHINES)
   }
 
   /** The log has that change. If earlier releases would skip it in a replay, they must refuse the log. */
@@ -78,6 +87,11 @@ export class ReplicaLog {
   require(features: number): void {
     if (features === 0) return
     this.features |= features
+    this.raiseFormat(features)
+  }
+
+  /** Keeps earlier releases from opening this log, but not from joining the group. */
+  raiseFormat(features: number): void {
     this.#journal.port.raiseVersion?.((features & MACHINES) === 0 ? SEATS_LOG_VERSION : MACHINES_LOG_VERSION)
   }
 
@@ -106,20 +120,31 @@ export class ReplicaLog {
   }
 
   /** Computes a state. It has all changes up to that index, and may have later ones. */
-  load(name: string, live: Machine, upTo: number, faults: ChangeFaults): Promise<IndexedState> {
+  load(name: string, live: Machine, upTo: number, faults: ChangeFaults): Promise<LoggedState> {
     const machine = replaying(live)
-    return this.#read(async checkpoint => {
+    const { port, persisted } = this.#journal
+    const { budget } = this.#context
+    return this.#read(async last => {
+      const checkpoint = mayHaveSkipped(last, name) ? await firstState(port, persisted) : last
       const saved = savedReplica(checkpoint, name)
-      const state =
-        saved === undefined ? machine.initial() : await restore(machine, saved.chunks, this.#context.nextTurn)
-      let loaded = { state, index: saved?.index ?? 0 }
-      await this.#scan(firstRecordAfter(checkpoint), upTo, (each, index, change) => {
-        if (each !== name) return
-        if (change !== null) this.fitFormat(machine, applyChange(machine, loaded, change, faults))
-        else if (index > loaded.index) loaded = { state: machine.initial(), index }
+      let loaded: IndexedState | undefined = saved && {
+        index: saved.index,
+        ...(await restore(machine, saved.chunks, budget)),
+      }
+      let dropIndex = 0
+      const begin = async (parts: readonly Uint8Array[]): Promise<void> => {
+        loaded ??= { index: dropIndex, ...(await restore(machine, parts, budget)) }
+      }
+      await this.#scan(firstRecordAfter(checkpoint), upTo, (event): Promise<void> | void => {
+        if (event.name !== name) return
+        if (event.kind === 'initial') return begin(event.parts)
+        if (event.kind === 'change') {
+          loaded ??= { state: machine.initial(), index: dropIndex }
+          this.fitFormat(machine, applyChange(machine, loaded, event.change, faults))
+        } else if (event.index > (loaded?.index ?? 0)) [loaded, dropIndex] = [undefined, event.index]
       })
-      machine.recalled?.(loaded.state)
-      return loaded
+      if (loaded !== undefined) machine.recalled?.(loaded.state)
+      return loaded ?? { state: machine.initial(), index: dropIndex, isNew: true }
     })
   }
 
@@ -127,13 +152,13 @@ export class ReplicaLog {
   replay(name: string, after: number, upTo: number, apply: (change: EncodedChange) => void): Promise<boolean> {
     return this.#read(async () => {
       if (after < this.#journal.persisted.from) return false
-      let isDropped = false
-      await this.#scan(this.#journal.recordOf(after) + 1, upTo, (each, index, change) => {
-        if (each !== name || index <= after || isDropped) return
-        if (change === null) isDropped = true
-        else apply(change)
+      let isRestarted = false
+      await this.#scan(this.#journal.recordOf(after) + 1, upTo, event => {
+        if (event.name !== name || event.index <= after || isRestarted) return
+        if (event.kind === 'change') apply(event.change)
+        else isRestarted = true
       })
-      return !isDropped
+      return !isRestarted
     })
   }
 
@@ -148,24 +173,31 @@ export class ReplicaLog {
       const events = this.#lastEvents
       if (!this.#isScanned || this.#context.deliveredIndex < index) {
         const isFinal = !journal.isIncomplete && this.#context.viewTag !== undefined
-        await this.#scan(firstRecordAfter(checkpoint), journal.persisted.index, (name, index, change) => {
-          if (index > (events.get(name)?.index ?? 0)) events.set(name, { index, isDrop: change === null })
-        })
+        await this.#scan(firstRecordAfter(checkpoint), journal.persisted.index, ({ name, kind, index }) =>
+          noteEvent(events, name, { kind, index }),
+        )
         if (!isFinal) this.invalidate()
         this.#isScanned = events === this.#lastEvents
       }
       const stored = new Map(checkpoint?.states.replicas.map(({ name, index }) => [name, index]))
-      for (const [name, { index, isDrop }] of events) {
-        if (index <= (stored.get(name) ?? 0)) continue
-        if (isDrop) stored.delete(name)
+      for (const [name, { index, kind }] of events) {
+        if (index <= (stored.get(name) ?? -1)) continue
+        if (kind === 'drop') stored.delete(name)
         else stored.set(name, index)
       }
       return [...stored]
     })
   }
 
-  /** See SnapshotSource. @param snapshotsOfOpen  returns the states that this member holds */
-  async collect(snapshotsOfOpen: () => ReplicaSnapshot[]): Promise<CollectedStates> {
+  /**
+   * See SnapshotSource.
+   * @param snapshotsOfOpen  returns the states that this member holds
+   * @param borrow  fetches a state that another member holds
+   */
+  async collect(
+    snapshotsOfOpen: () => ReplicaSnapshot[],
+    borrow: (name: string) => Promise<ReplicaSnapshot | undefined>,
+  ): Promise<CollectedStates> {
     const { port, persisted } = this.#journal
     const stored = await this.list()
     // A state that has just come from another member can be ahead of this log.
@@ -174,12 +206,22 @@ export class ReplicaLog {
     const pinning: string[] = []
     for (const [name, index] of stored) {
       if (open.has(name)) continue
-      const saved = savedReplica(await lastState(port, persisted), name)
-      const snapshot = saved?.index === index ? saved : ((await this.#compact(name, index)) ?? saved)
+      const checkpoint = await lastState(port, persisted)
+      const saved = savedReplica(checkpoint, name)
+      const isSaved = saved?.index === index && !mayHaveSkipped(checkpoint, name)
+      const snapshot = (isSaved ? saved : ((await this.#compact(name, index)) ?? (await borrow(name)))) ?? saved
       if (snapshot !== undefined) snapshots.push(snapshot)
-      if (snapshot?.index !== index) pinning.push(name)
+      if (snapshot === undefined || snapshot.index < index) pinning.push(name)
     }
-    return { snapshots, pinning }
+    return { snapshots: snapshots.map(each => ({ ...each, chunks: this.#fitting(each.chunks) })), pinning }
+  }
+
+  /** Passes on the parts of a snapshot that goes into the log. */
+  async *#fitting(parts: ReplicaSnapshot['chunks']): AsyncGenerator<Uint8Array> {
+    for await (const part of parts) {
+      if (ArrayBuffer.isView(part) && isExtended(part)) this.require(MACHINES)
+      yield part
+    }
   }
 
   /** Includes the records that a checkpoint covers, because a joiner that is not far behind gets those. */
@@ -191,9 +233,11 @@ export class ReplicaLog {
     this.#isSearching = true
     try {
       await journal.whenWritten(last)
-      await this.#scan(before.record + 1, journal.persisted.index, (name, _, change) => {
-        const machine = builtInMachine(name)
-        if (change !== null && machine?.extension) this.fitFormat(machine, decoded(change))
+      for await (const head of replicaHeads(await lastState(journal.port, journal.persisted)))
+        if (isExtended(head)) this.require(MACHINES)
+      await this.#scan(before.record + 1, journal.persisted.index, event => {
+        const machine = builtInMachine(event.name)
+        if (event.kind === 'change' && machine?.extension) this.fitFormat(machine, decoded(event.change))
       })
       if (before === this.#searched) this.#searched = { record: last, atMs: this.#context.clock.now() }
     } catch (error) {
@@ -207,6 +251,7 @@ export class ReplicaLog {
 
   /** The snapshot of a state that is not open here; undefined if only the application can compute it. */
   async #compact(name: string, upTo: number): Promise<ReplicaSnapshot | undefined> {
+    if (this.#lastEvents.get(name)?.kind === 'initial') return this.#initialSnapshot(name, upTo)
     const machine = builtInMachine(name, this.#context.clock)
     if (machine === undefined) return undefined
     const faults: ChangeFaults = {
@@ -218,10 +263,23 @@ export class ReplicaLog {
     }
     await this.#journal.whenWritten(this.#journal.last)
     return this.load(name, machine, upTo, faults).then(
-      ({ state, index }) => ({ name, index, chunks: snapshotOf(machine, state) }),
+      ({ state, index }) => ({ name, index, chunks: snapshotOf(machine, { state }).chunks }),
       // An application has given its own state the name of a map. The caller reports that it pins the log.
       () => undefined,
     )
+  }
+
+  /** @param index  of the last drop of the state, or 0 */
+  #initialSnapshot(name: string, index: number): Promise<ReplicaSnapshot | undefined> {
+    return this.#read(async checkpoint => {
+      let snapshot: ReplicaSnapshot | undefined
+      await this.#journal.whenWritten(this.#journal.last)
+      await this.#scan(firstRecordAfter(checkpoint), this.#journal.persisted.index, event => {
+        if (event.kind === 'initial' && event.name === name && event.index > index)
+          snapshot ??= { name, index, chunks: event.parts }
+      })
+      return snapshot
+    })
   }
 
   async #read<T>(read: (checkpoint: LoadedState | undefined) => Promise<T>): Promise<T> {
@@ -234,22 +292,43 @@ export class ReplicaLog {
   }
 
   /** @param from  number of the first record  @param upTo  index of the last message */
-  async #scan(from: number, upTo: number, visit: Visit): Promise<void> {
+  async #scan(from: number, upTo: number, visit: (event: StateEvent) => Promise<void> | void): Promise<void> {
     const { port, persisted, last } = this.#journal
-    const budget = new TurnBudget()
-    for await (const { data, from: sender, members, index, token } of channelMessages(port, persisted, TAG, {
-      from,
-      upTo: last,
-    })) {
+    const { budget } = this.#context
+    let logged: readonly Member[] | undefined
+    /** As `apply` has seen them live. The log knows more of a member, and the state may keep what it is given. */
+    let published: readonly Member[] = []
+    for await (const each of channelMessages(port, persisted, TAG, { from, upTo: last })) {
+      const { data, members, index, token } = each
       if (index > upTo) return
+      if (members !== logged) [logged, published] = [members, publishedMembers(members)]
       const message = TO_ALL.read(data)
-      if (message?.[0] === 'drop') visit(message[1], index, null)
-      else if (message?.[0] === 'change')
-        visit(message[1], index, { bytes: message[2], origin: { from: sender, index, token, version: index }, members })
-      if (budget.spend(data)) await this.#context.nextTurn()
+      if (message?.[0] === 'drop') visit({ kind: 'drop', name: message[1], index })
+      else if (message?.[0] === 'initial') {
+        this.raiseFormat(MACHINES)
+        await visit({ kind: 'initial', name: message[1], index, parts: message[2].map(part => Buffer.from(part)) })
+      } else if (message?.[0] === 'change') {
+        const [, name, bytes] = message
+        const origin = { from: published[members.indexOf(each.from)], index, token, version: index }
+        if (isRequest(bytes)) this.require(MACHINES)
+        visit({ kind: 'change', name, index, change: { bytes, origin, members } })
+      }
+      if (budget.spend(stepsOf(data))) await budget.renewed()
     }
   }
 }
+
+/** A scan and the deliveries both feed `events`, so an event may come twice, or after a later one. */
+function noteEvent(events: Map<string, LastEvent>, name: string, event: LastEvent): void {
+  const last = events.get(name)
+  if (last !== undefined && event.index <= last.index) return
+  if (event.kind !== 'initial') events.set(name, event)
+  else if (last?.kind !== 'change') events.set(name, { kind: 'initial', index: last?.index ?? 0 })
+}
+
+/** Whether an earlier release, which may not know all changes of that state, has written the checkpoint. */
+const mayHaveSkipped = (checkpoint: LoadedState | undefined, name: string): boolean =>
+  checkpoint !== undefined && !checkpoint.states.features && builtInMachine(name)?.extension !== undefined
 
 /** Undefined for a change that every release skips. The members that had the state open have reported it. */
 function decoded({ bytes }: EncodedChange): unknown {

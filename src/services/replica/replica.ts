@@ -1,7 +1,8 @@
 import { EventEmitter } from 'node:events'
 import type { TuttiError } from '../../errors.js'
-import { warnOfUnknownChangeOptions } from './option-warnings.js'
-import type { ChangeOptions, ChangeOrigin } from './options.js'
+import { warnOfUnknownChangeOptions } from './option-checks.js'
+import type { AnyResult, ChangeOptions, ChangeOrigin, Machine } from './options.js'
+import type { TreeEncoding } from './snapshot.js'
 
 interface ReplicaEvents<State, Change> {
   /** A change has been applied. */
@@ -16,16 +17,26 @@ interface ReplicaEvents<State, Change> {
   closed: [error: TuttiError]
 }
 
+/** What it takes to compare a current copy with others. */
+export interface Inspection {
+  readonly machine: Machine
+  /** Copies with the same place have applied the same changes. */
+  readonly place: string
+  /** Set if snapshots keep no shared references. */
+  readonly tree?: TreeEncoding
+}
+
 /** The copy behind a replica. */
 export interface ReplicaBackend<State, Change> {
   state(): State
-  send(change: Change, options: ChangeOptions): Promise<void>
+  send(change: Change, options: ChangeOptions): Promise<unknown>
   close(): void
   isSeniorHolder?(): boolean
+  inspect(): Inspection | undefined
 }
 
 /** This member's copy of a replicated state; `group.replicate` creates it. */
-export class Replica<State, Change> extends EventEmitter<ReplicaEvents<State, Change>> {
+export class Replica<State, Change, Result = AnyResult> extends EventEmitter<ReplicaEvents<State, Change>> {
   readonly name: string
   readonly #backend: ReplicaBackend<State, Change>
 
@@ -46,11 +57,18 @@ export class Replica<State, Change> extends EventEmitter<ReplicaEvents<State, Ch
     return this.#backend.isSeniorHolder?.() ?? false
   }
 
+  /** @internal Undefined unless the copy is open and current. */
+  get inspection(): Inspection | undefined {
+    return this.#backend.inspect()
+  }
+
   /**
-   * Changes the state at every member. Resolves when this member has applied the change and every member has received
-   * it.
+   * Changes the state at every member. Resolves with the value that `apply` has passed to `reply`, when this member has
+   * applied the change and every member has received it. With `safe: false` there is no result.
    */
-  send(change: Change, options: ChangeOptions = {}): Promise<void> {
+  send(change: Change, options: ChangeOptions & { readonly safe: false }): Promise<void>
+  send(change: Change, options?: ChangeOptions): Promise<Result>
+  send(change: Change, options: ChangeOptions = {}): Promise<unknown> {
     try {
       warnOfUnknownChangeOptions(this.name, options)
       return this.#backend.send(change, options)

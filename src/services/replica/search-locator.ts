@@ -1,6 +1,7 @@
 import { isGone } from '../../errors.js'
 import { CONTROL } from '../../runtime/traffic.js'
 import type { Member } from '../../types.js'
+import { FEATURES } from '../../wire/features.js'
 import { pack } from '../msgpack/index.js'
 import type { Copy } from './copy.js'
 import { type LocalStates, type Locator, needsLog, type StateBlocker } from './locator.js'
@@ -139,7 +140,8 @@ export class SearchLocator implements Locator {
     const { sender } = this.#states
     const copy = this.#states.copy(name)
     if (copy === undefined) sender.tell(by, ['closed', name, id])
-    else if (copy.isCurrent) void sender.send(by, name, id, () => copy.snapshot())
+    // Nothing tells the release of that member. One of 0.1 fails on what it cannot decode.
+    else if (copy.isCurrent) void sender.send(by, copy, id, FEATURES)
     else this.#fetches.set(name, [...(this.#fetches.get(name) ?? []).filter(fetch => fetch.by !== by), { by, id }])
   }
 

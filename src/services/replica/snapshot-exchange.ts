@@ -4,9 +4,12 @@ import type { MemberContext } from '../../runtime/context.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
 import { CONTROL } from '../../runtime/traffic.js'
 import type { Member } from '../../types.js'
+import { hasFeature, MACHINES } from '../../wire/features.js'
 import { sendChunks } from '../chunks.js'
 import { pack } from '../msgpack/index.js'
 import type { ToOne } from './messages.js'
+import type { Machine } from './options.js'
+import type { StateSnapshot } from './snapshot.js'
 
 /** A snapshot on its way to this member. */
 export class IncomingSnapshot implements AsyncIterable<Uint8Array> {
@@ -15,13 +18,18 @@ export class IncomingSnapshot implements AsyncIterable<Uint8Array> {
   /** Index of the last change in it; undefined until all parts have arrived. */
   index: number | undefined
   bytes = 0
+  isCancelled = false
   readonly #parts: Uint8Array[] = []
   #more = deferred<void>()
-  #isCancelled = false
+  readonly #cancelled = deferred<void>()
 
   constructor(provider: Member, transfer: number) {
     this.provider = provider
     this.transfer = transfer
+  }
+
+  get cancelled(): Promise<void> {
+    return this.#cancelled.promise
   }
 
   /** @param part  null when the snapshot is complete */
@@ -33,12 +41,13 @@ export class IncomingSnapshot implements AsyncIterable<Uint8Array> {
   }
 
   cancel(): void {
-    this.#isCancelled = true
+    this.isCancelled = true
+    this.#cancelled.resolve()
     this.#more.resolve()
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<Uint8Array> {
-    while (!this.#isCancelled) {
+    while (!this.isCancelled) {
       if (this.#parts.length > 0) yield this.#parts.shift()!
       else if (this.index !== undefined) return
       else {
@@ -48,6 +57,14 @@ export class IncomingSnapshot implements AsyncIterable<Uint8Array> {
     }
     throw new Error(`the transfer from ${this.provider.name} was cancelled`)
   }
+}
+
+/** See `Copy`. */
+interface SnapshotProvider {
+  readonly name: string
+  readonly machine: Machine
+  readonly state: unknown
+  snapshot(isReaderUpgraded: boolean): StateSnapshot & { readonly index: number }
 }
 
 /** Sends snapshots, and the other direct messages of replicated states. */
@@ -68,19 +85,22 @@ export class SnapshotSender {
     return this.#transfers.size > 0
   }
 
-  /** @param snapshot  called at once */
-  async send(
-    to: string,
-    name: string,
-    transfer: number,
-    snapshot: () => { index: number; chunks: Iterable<Uint8Array> },
-  ): Promise<void> {
+  /** Sends the copy as it is now. @param features  those of the receiver */
+  async send(to: string, copy: SnapshotProvider, transfer: number, features: number): Promise<void> {
+    const { name, machine, state } = copy
     const key = `${to} ${name}`
     const { payloadBytesMax } = this.#channel
     const isWanted = (): boolean => this.#transfers.get(key) === transfer
     this.#transfers.set(key, transfer)
     try {
-      const { index, chunks } = snapshot()
+      const { index, chunks, isExtended } = copy.snapshot(hasFeature({ features }, MACHINES))
+      if (!hasFeature({ features }, isExtended ? MACHINES : (machine.extension?.neededByState(state) ?? 0)))
+        return this.tell(to, [
+          'failed',
+          name,
+          transfer,
+          'the state needs a later release of tutti: upgrade this member',
+        ])
       const encode = (part: Uint8Array | null): Uint8Array =>
         pack(['part', name, transfer, part, index] satisfies ToOne)
       await sendChunks(chunks, {

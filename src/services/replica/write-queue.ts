@@ -2,10 +2,22 @@ import { aborted, onAbort } from '../../async.js'
 import { TuttiError } from '../../errors.js'
 import type { MulticastOptions } from '../../runtime/service-channel.js'
 import { type Traffic, WRITE } from '../../runtime/traffic.js'
+import type { Caller } from './machine.js'
 import type { ChangeOptions, Need } from './options.js'
+import { repetitionOf } from './request.js'
+import { decodeResult, NO_RESULT } from './results.js'
+
+/** See `Copy`. */
+interface ResultCounts {
+  readonly recorded: number
+  readonly losses: number
+}
 
 /** The state to which the writes go. */
 export interface WriteTarget {
+  readonly copy: ResultCounts
+  /** Whether a change may have a result. */
+  mayReply(): boolean
   /** The copy has every change of the group. */
   isCurrent(): boolean
   /** False from the end of this member's incarnation until its next view. */
@@ -21,8 +33,16 @@ export interface WriteTarget {
   watchWaits(): void
 }
 
-interface Write {
-  readonly message: Uint8Array
+interface Write extends Caller {
+  /** Of the latest attempt. */
+  message: Uint8Array
+  /** The first message of a change with an id. */
+  readonly request: Uint8Array | undefined
+  /** An earlier attempt may have been applied. */
+  isInDoubt: boolean
+  /** The counts of the copy before that attempt. */
+  recorded: number
+  losses: number
   readonly safe: boolean
   readonly conditional: boolean
   readonly traffic: Traffic
@@ -43,7 +63,8 @@ interface Attempt {
 
 /**
  * This member's changes to one state, from the call to its result. A change that is delivered while the members
- * rebuild their directory is void everywhere, and is sent again in its order.
+ * rebuild their directory is void everywhere, and is sent again in its order. So is a change with an id
+ * that an exclusion has interrupted.
  */
 export class WriteQueue {
   readonly #target: WriteTarget
@@ -52,7 +73,7 @@ export class WriteQueue {
   #unsent = new Set<Write>()
   #undelivered: Attempt[] = []
   /** Results that the caller gets once the copy is current, so that it can look at the state. */
-  readonly #withheld = new Map<Write, unknown>()
+  readonly #withheld = new Map<Write, TuttiError | undefined>()
   #closed: TuttiError | undefined
 
   constructor(target: WriteTarget) {
@@ -77,8 +98,8 @@ export class WriteQueue {
 
   add(
     message: Uint8Array,
-    { safe = true, conditional = false, signal, traffic = WRITE, needs }: ChangeOptions,
-  ): Promise<void> {
+    { id, safe = true, conditional = false, signal, traffic = WRITE, needs }: ChangeOptions,
+  ): Promise<unknown> {
     return new Promise((resolve, reject) => {
       if (signal?.aborted) throw aborted(signal)
       const withdrawal = conditional || signal !== undefined ? new AbortController() : undefined
@@ -88,27 +109,45 @@ export class WriteQueue {
       })
       const settle = (error?: unknown): void => {
         detach()
-        if (error === undefined) resolve()
-        else reject(error)
+        if (error !== undefined) return reject(write.isInDoubt && !signal?.aborted ? unknownFate(error) : error)
+        try {
+          resolve(safe ? decodeResult(write.result ?? NO_RESULT) : undefined)
+        } catch (failure) {
+          reject(failure)
+        }
       }
-      const write: Write = { message, safe, conditional, traffic, needs, withdrawal, settle }
+      const write: Write = {
+        message,
+        request: id === undefined || id === null ? undefined : message,
+        result: undefined,
+        isInDoubt: false,
+        recorded: 0,
+        losses: 0,
+        safe,
+        conditional,
+        traffic,
+        needs,
+        withdrawal,
+        settle,
+      }
       if (!this.hasUnsent && this.#target.isWritable()) return this.#send(write)
       this.#unsent.add(write)
       this.#target.watchWaits()
     })
   }
 
-  /** A message of this member has its place in the total order. */
-  delivered(message: Buffer, outcome: Attempt['outcome']): void {
+  /** A message of this member has its place in the total order. Returns the call, unless the message is void. */
+  delivered(message: Buffer, outcome: Attempt['outcome']): Caller | undefined {
     const at = this.#undelivered.findIndex(({ write }) => message.equals(write.message))
-    if (at < 0) return
+    if (at < 0) return undefined
     const attempt = at === 0 ? this.#undelivered.shift()! : this.#undelivered.splice(at, 1)[0]
     attempt.outcome = outcome
-    if (outcome !== 'void') return
+    if (outcome !== 'void') return attempt.write
     if (this.#closed !== undefined) attempt.write.settle(this.#closed)
     else if (attempt.write.withdrawal?.signal.aborted) this.#finish(attempt.write, outdated())
     else this.#repeats.add(attempt.write)
     this.#target.watchWaits()
+    return undefined
   }
 
   /** Sends and settles what has waited, as far as the state allows. */
@@ -117,7 +156,7 @@ export class WriteQueue {
     for (const [write, error] of this.#withheld) {
       if (error === undefined && !this.#target.hasEnoughVoters()) continue
       this.#withheld.delete(write)
-      write.settle(error)
+      this.#conclude(write, error)
     }
     if (!this.#target.isWritable()) return
     for (const writes of [this.#repeats, this.#unsent]) {
@@ -177,6 +216,7 @@ export class WriteQueue {
   #send(write: Write): void {
     const refusal = write.needs && this.#target.admit(write.needs)
     if (refusal !== undefined) return write.settle(refusal)
+    if (write.request !== undefined) this.#stamp(write, write.request)
     const attempt: Attempt = { write, outcome: 'unknown', isDetached: false }
     this.#undelivered.push(attempt)
     const { message, safe, traffic, withdrawal } = write
@@ -184,6 +224,17 @@ export class WriteQueue {
       () => this.#sent(attempt),
       (error: TuttiError) => this.#lost(attempt, error.code === 'ERR_TUTTI_ABORTED' ? outdated() : error),
     )
+  }
+
+  #stamp(write: Write, request: Uint8Array): void {
+    const { recorded, losses } = this.#target.copy
+    write.result = undefined
+    // A state that has lost changes may have lost this one's result, so the repetition only looks for that.
+    if (write.isInDoubt) write.message = repetitionOf(request, losses === write.losses ? write.recorded : -1)
+    else {
+      write.recorded = recorded
+      write.losses = losses
+    }
   }
 
   #sent(attempt: Attempt): void {
@@ -207,9 +258,28 @@ export class WriteQueue {
 
   #finish(write: Write, error: TuttiError | undefined): void {
     if (this.#closed !== undefined) return write.settle(error ?? this.#closed)
-    if (this.#target.isCurrent() && (error !== undefined || this.#target.hasEnoughVoters())) return write.settle(error)
+    if (this.#target.isCurrent() && (error !== undefined || this.#target.hasEnoughVoters())) {
+      if (!this.#conclude(write, error)) this.flush()
+      return
+    }
     this.#withheld.set(write, error)
     this.#target.watchWaits()
+  }
+
+  /** Settles an interrupted write now that the copy is current. Returns false if it is queued for a repetition instead. */
+  #conclude(write: Write, cause: TuttiError | undefined): boolean {
+    const { request, result, conditional, withdrawal } = write
+    const error = cause ?? (result === undefined && this.#target.mayReply() ? missedResult() : undefined)
+    const isUnknown = error?.code === 'ERR_TUTTI_FATE_UNKNOWN'
+    const isRepeatable = request !== undefined && !conditional && !withdrawal?.signal.aborted
+    if (!isRepeatable || !(isUnknown || error?.code === 'ERR_TUTTI_EXCLUDED')) {
+      write.settle(error)
+      return true
+    }
+    write.isInDoubt ||= isUnknown
+    this.#repeats.add(write)
+    this.#target.watchWaits()
+    return false
   }
 
   #fail(write: Write, error: unknown): void {
@@ -221,8 +291,15 @@ export class WriteQueue {
 const outdated = (): TuttiError =>
   new TuttiError('ERR_TUTTI_EXCLUDED', 'this member was separated from the group, and no member has applied the change')
 
-const unknownFate = (): TuttiError =>
+const missedResult = (): TuttiError =>
+  new TuttiError(
+    'ERR_TUTTI_FATE_UNKNOWN',
+    'the change was applied while this member was catching up, so its result is unknown: give such changes an id',
+  )
+
+const unknownFate = (cause?: unknown): TuttiError =>
   new TuttiError(
     'ERR_TUTTI_FATE_UNKNOWN',
     'this member was separated from the group before the change was confirmed: check the state before you repeat it',
+    cause === undefined ? undefined : { cause },
   )

@@ -101,7 +101,7 @@ export const mapMutants = [
   {
     name: 'maps: takes a map from an older member that has skipped changes',
     file: 'src/services/replica/directory-locator.ts',
-    find: ' && isSound(incarnation)',
+    find: 'machine.extension ? having(needed) : ',
     replace: '',
     tests: ['test/compat/map-entries.test.ts'],
   },

@@ -1,0 +1,107 @@
+import { types } from 'node:util'
+import { TuttiError } from '../../errors.js'
+import type { Reporter } from '../../runtime/context.js'
+import { type PackedGraph, packGraph } from '../msgpack/graph-writer.js'
+import { builtInMachine } from './built-in.js'
+import { APPROXIMATE, type ChangeContext, type ChangeOrigin, type Machine, type StateMachine } from './options.js'
+import { type EncodedResult, encodeResult, NO_RESULT } from './results.js'
+
+const RESULTS_MAX = 100_000
+
+type Options = StateMachine<unknown, unknown, unknown>
+
+/** The machine for the options of `group.replicate`. */
+export const machineOf = (name: string, options: Options, reporter: Reporter): Machine =>
+  APPROXIMATE in options || options.apply === builtInMachine(name)?.apply
+    ? options
+    : new CustomMachine(name, options, reporter)
+
+/** A state machine of the application. It provides `reply`, and reports the mistakes that would corrupt the state. */
+export class CustomMachine implements Machine {
+  readonly name: string
+  readonly snapshot: Machine['snapshot']
+  readonly restore: Machine['restore']
+  readonly decoder: Machine['decoder']
+  readonly expendable: boolean | undefined
+  readonly resultsMax: number
+  /** Whether the next `apply` encodes its result. */
+  wantsResult = false
+  /** Of the last `apply`, if it was wanted. */
+  result: EncodedResult = NO_RESULT
+  hasReplied = false
+  readonly #options: Options
+  readonly #reporter: Reporter
+  readonly #warned = new Set<string>()
+  /** Not enumerable, because a program may keep the origin of a change in its state. */
+  readonly #replyProperty = { value: (result: unknown): undefined => this.#reply(result) }
+  #isApplying = false
+
+  constructor(name: string, options: Options, reporter: Reporter) {
+    this.name = name
+    this.snapshot = options.snapshot
+    this.restore = options.restore
+    this.decoder = options.decoder?.bind(options)
+    this.expendable = options.expendable
+    this.resultsMax = options.resultsMax ?? RESULTS_MAX
+    this.#options = options
+    this.#reporter = reporter
+  }
+
+  /** Whether a change that this member has not applied itself may have had a result. */
+  get mayReply(): boolean {
+    return this.hasReplied || this.#options.apply.length > 2
+  }
+
+  /** Whether tutti both encodes and decodes the state. A lone `restore` expects the bytes of a tree. */
+  get isPacked(): boolean {
+    return (this.snapshot ?? this.restore ?? this.decoder) === undefined
+  }
+
+  initial(): unknown {
+    return this.#options.initial()
+  }
+
+  apply(state: unknown, change: unknown, origin: ChangeOrigin): unknown {
+    const context = Object.defineProperty(origin, 'reply', this.#replyProperty) as ChangeContext<unknown>
+    this.result = NO_RESULT
+    this.#isApplying = true
+    try {
+      const next = this.#options.apply(state, change, context)
+      if (next !== undefined) this.#checkReturned(next, state)
+      return next
+    } finally {
+      this.#isApplying = false
+    }
+  }
+
+  /** The default snapshot. Warns of what it cannot keep. */
+  pack(state: unknown, isThorough = false): PackedGraph {
+    const packed = packGraph(state, isThorough)
+    const remedy = 'use plain data, or pass `snapshot` and `restore`'
+    if (packed.loss !== undefined)
+      this.warnOnce('TUTTI_LOSSY_SNAPSHOT', `${packed.loss}, which a snapshot cannot keep: ${remedy}`)
+    return packed
+  }
+
+  /** @param subject  distinguishes warnings with the same code */
+  warnOnce(code: string, problem: string, subject = ''): void {
+    if (this.#warned.has(code + subject)) return
+    this.#warned.add(code + subject)
+    this.#reporter.warn(code, `replicated state ${this.name}: ${problem}`)
+  }
+
+  #reply(result: unknown): undefined {
+    if (!this.#isApplying)
+      throw new TuttiError('ERR_TUTTI_STATE', `replicated state ${this.name}: call \`reply\` before \`apply\` returns`)
+    this.hasReplied = true
+    if (this.wantsResult) this.result = encodeResult(result)
+  }
+
+  #checkReturned(next: unknown, state: unknown): void {
+    if (typeof next === 'object' && types.isPromise(next))
+      throw new TypeError('it returned a promise, but must be synchronous')
+    if ((typeof next !== 'boolean' && typeof next !== 'number') || typeof state !== 'object' || state === null) return
+    const remedy = 'return nothing to keep the state, and use `reply` to tell the caller a result'
+    this.warnOnce('TUTTI_STATE_REPLACED', `\`apply\` returned ${next}, which replaces the whole state: ${remedy}`)
+  }
+}

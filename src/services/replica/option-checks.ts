@@ -1,0 +1,46 @@
+import { inspect, types } from 'node:util'
+import { checkSignal } from '../../async.js'
+import { TuttiError } from '../../errors.js'
+import { checkName } from '../../runtime/options.js'
+import { warnOfUnknownOptions } from '../../unknown-options.js'
+import { builtInMachine } from './built-in.js'
+import type { StateMachine } from './options.js'
+
+const REPLICA_OPTIONS = new Set([
+  'initial',
+  'apply',
+  'snapshot',
+  'restore',
+  'decoder',
+  'expendable',
+  'resultsMax',
+  'signal',
+])
+const CHANGE_OPTIONS = new Set(['id', 'safe', 'signal', 'conditional'])
+/** A snapshot copies the list of results in one step, and V8 rehashes it in one. */
+const RESULTS_LIMIT = 2_000_000
+
+export function checkReplicaOptions(name: string, options: StateMachine<unknown, unknown>): void {
+  checkName('the name of the replicated state', name)
+  const refusal = (need: string): TuttiError =>
+    new TuttiError('ERR_TUTTI_OPTION', `the replicated state ${name} needs ${need}`)
+  if (typeof options?.initial !== 'function' || typeof options.apply !== 'function')
+    throw refusal('the functions `initial` and `apply`')
+  for (const key of ['initial', 'apply'] as const)
+    if (types.isAsyncFunction(options[key]))
+      throw refusal(`an \`${key}\` that is not async, because its promise would become the state`)
+  const { resultsMax = 1, signal } = options
+  if (!Number.isInteger(resultsMax) || resultsMax < 1 || resultsMax > RESULTS_LIMIT)
+    throw refusal(`a \`resultsMax\` that is an integer from 1 to ${RESULTS_LIMIT}, not ${inspect(resultsMax)}`)
+  checkSignal(signal)
+}
+
+/** The built-in states are left out: their recipes check the user's options, and pass internal ones. */
+export function warnOfUnknownReplicaOptions(name: string, options: unknown): void {
+  // An invalid name is rejected later.
+  if (builtInMachine(String(name)) === undefined) warnOfUnknownOptions('group.replicate', options, REPLICA_OPTIONS)
+}
+
+export function warnOfUnknownChangeOptions(name: string, options: unknown): void {
+  if (builtInMachine(name) === undefined) warnOfUnknownOptions('replica.send', options, CHANGE_OPTIONS)
+}

@@ -1,0 +1,66 @@
+// A request is a change with an id. Its bytes take the place of those of the change:
+//
+//   c1  <id>  <resultsMax>  <change>  [<since>]
+import { TuttiError } from '../../errors.js'
+import { CHANGE, pack, unpackInPlace, withWriter } from '../msgpack/index.js'
+import { malformed, ValueReader } from '../msgpack/reader.js'
+import { RESERVED } from '../msgpack/types.js'
+import type { ToAll } from './messages.js'
+import type { ChangeOptions } from './options.js'
+
+const ID_LENGTH_MAX = 256
+/** The most by which a repetition is longer than its request. */
+export const REPETITION_BYTES = 11
+
+export interface Request {
+  readonly id: string
+  readonly resultsMax: number
+  readonly change: unknown
+  /**
+   * Only in a repetition by tutti: the number of results that were recorded before the first attempt. If more than that
+   * are forgotten, the result of that attempt may be among them.
+   */
+  readonly since?: number | undefined
+}
+
+export const isRequest = (bytes: Uint8Array): boolean => bytes[0] === RESERVED
+
+/** The id of a change, or undefined. An HTTP header that is missing is undefined or null. */
+export function idOf({ id, safe }: ChangeOptions): string | undefined {
+  if (id === undefined || id === null) return undefined
+  const text = Number.isSafeInteger(id) || typeof id === 'bigint' ? String(id) : id
+  if (typeof text !== 'string' || text === '' || text.length > ID_LENGTH_MAX)
+    throw new TuttiError('ERR_TUTTI_OPTION', `id must be an integer, or a string of 1 to ${ID_LENGTH_MAX} characters`)
+  if (safe === false)
+    throw new TuttiError('ERR_TUTTI_OPTION', 'a change with an id waits for its result: remove `safe: false`')
+  return text
+}
+
+/** `head`, followed by the request as a byte array. */
+export const packRequest = (head: Uint8Array, { id, resultsMax, change }: Request): Uint8Array =>
+  withWriter(writer => {
+    writer.reserved()
+    writer.write(id, CHANGE)
+    writer.write(resultsMax, CHANGE)
+    writer.write(change, CHANGE)
+    return writer.asBinaryAfter(head)
+  })
+
+/** The message that repeats that of a request. */
+export function repetitionOf(message: Uint8Array, since: number): Uint8Array {
+  const [kind, name, bytes] = unpackInPlace<Extract<ToAll, ['change', ...unknown[]]>>(message)
+  return pack([kind, name, new Uint8Array(Buffer.concat([bytes, pack(since)]))] satisfies ToAll)
+}
+
+/** @throws Error if the bytes are malformed */
+export function unpackRequest(bytes: Uint8Array): Request {
+  const reader = new ValueReader(bytes, 'exact', 1)
+  const id = reader.read()
+  const resultsMax = reader.read()
+  const change = reader.read()
+  const since = reader.offset < bytes.length ? reader.readAll() : undefined
+  const isBounded = typeof resultsMax === 'number' && resultsMax >= 1
+  if (typeof id !== 'string' || !isBounded || (since !== undefined && typeof since !== 'number'))
+    throw malformed('it is not a change with an id')
+  return { id, resultsMax, change, since }
+}
