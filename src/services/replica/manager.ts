@@ -8,10 +8,12 @@ import type { ServiceChannel } from '../../runtime/service-channel.js'
 import type { Pending } from '../../runtime/wait-monitor.js'
 import type { ViewEvent } from '../../types.js'
 import { hasFeature, MACHINES, SHARED_STATE } from '../../wire/features.js'
+import { Topology } from '../../wire/topology.js'
 import { type AgreedView, lacksVoters } from '../../wire/view-codec.js'
 import type { CollectedStates, SnapshotSource } from '../checkpoint/snapshot-source.js'
 import type { Durability } from '../durability.js'
 import { LOCK_STATE } from '../machines/lock.js'
+import { TOPICS_PREFIX } from '../machines/topics.js'
 import { pack } from '../msgpack/index.js'
 import { StateAdministration } from './administration.js'
 import { BorrowedSnapshots } from './borrowed-snapshots.js'
@@ -321,6 +323,8 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
 
   noticed(name: string): void {
     const state = this.#open.get(name)
+    if (state !== undefined && this.#isSpare(state))
+      return state.close(new TuttiError('ERR_TUTTI_STATE', `a follower does not keep the replicated state ${name}`))
     if (state !== undefined) return this.flush(state)
     if (!this.#isKept(name) || this.#broken.has(name)) return
     this.#add(name, builtInMachine(name, this.context.clock)!)
@@ -362,7 +366,25 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
 
   #isKept(name: string): boolean {
     const { voter, witness } = this.context.options
-    return voter && this.position.view !== undefined && isKept(name, witness, this.position.view)
+    return (
+      voter &&
+      this.position.view !== undefined &&
+      isKept(name, witness, this.position.view) &&
+      !this.#leavesToCore(name)
+    )
+  }
+
+  /** Retained values can be large, so a follower has them only while its application does. */
+  #leavesToCore(name: string): boolean {
+    const { options, rank } = this.context
+    return name.startsWith(TOPICS_PREFIX) && !options.witness && new Topology(this.position.view).isFollower(rank)
+  }
+
+  /** Whether this member kept the state before it became a follower, and all voters have it now. */
+  #isSpare({ isUsed, copy }: OpenState): boolean {
+    if (isUsed || !copy.isCurrent || !this.#leavesToCore(copy.name)) return false
+    const { view, directory } = this.#directory.round!
+    return view.members.every(({ voter, incarnation }) => !voter || directory!.holds(copy.name, incarnation))
   }
 
   #add(name: string, machine: Machine): OpenState {
@@ -423,8 +445,10 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     this.#borrowed.cancelAll()
     this.log?.invalidate()
     for (const { copy, writes } of this.#open.values()) {
-      // They would be delivered before the copy is current again, and so have no result.
-      if (copy.machine instanceof CustomMachine) writes.takeBack(messages => this.channel.withdraw(messages))
+      // In the next view, a custom change would come before the copy is current, and so have no result. A retained
+      // value may be obsolete there.
+      if (copy.machine instanceof CustomMachine || this.taps.has(copy.name))
+        writes.takeBack(messages => this.channel.withdraw(messages))
       copy.suspend()
       writes.abandon()
     }

@@ -115,6 +115,8 @@ export interface ChangeOptions {
   readonly traffic?: Traffic | undefined
   /** @internal The call rejects unless all members have this feature. */
   readonly needs?: Need | undefined
+  /** @internal Called with a current copy before each transmission. If it returns true, the call resolves unsent. */
+  readonly isObsolete?: (() => boolean) | undefined
 }
 
 /** @internal */

@@ -47,6 +47,7 @@ interface Write extends Caller {
   readonly conditional: boolean
   readonly traffic: Traffic
   readonly needs: Need | undefined
+  readonly isObsolete: (() => boolean) | undefined
   /** Withdraws the message while it waits for the window. */
   readonly withdrawal: AbortController | undefined
   readonly settle: (error?: unknown) => void
@@ -98,7 +99,7 @@ export class WriteQueue {
 
   add(
     message: Uint8Array,
-    { id, safe = true, conditional = false, signal, traffic = WRITE, needs }: ChangeOptions,
+    { id, safe = true, conditional = false, signal, traffic = WRITE, needs, isObsolete }: ChangeOptions,
   ): Promise<unknown> {
     return new Promise((resolve, reject) => {
       if (signal?.aborted) throw aborted(signal)
@@ -127,6 +128,7 @@ export class WriteQueue {
         conditional,
         traffic,
         needs,
+        isObsolete,
         withdrawal,
         settle,
       }
@@ -214,6 +216,7 @@ export class WriteQueue {
   }
 
   #send(write: Write): void {
+    if (write.isObsolete?.()) return write.settle()
     const refusal = write.needs && this.#target.admit(write.needs)
     if (refusal !== undefined) return write.settle(refusal)
     if (write.request !== undefined) this.#stamp(write, write.request)
