@@ -28,6 +28,7 @@ jobs:
           - transactions
           - shards
           - entries
+          - machines
           - backpressure
           - byzantine
     runs-on: ubuntu-latest

@@ -15,6 +15,7 @@ import {
   LARGE_GROUP_FAULT_KINDS,
   LINK_FAULT_KINDS,
   loadRelease,
+  machinesWorkload,
   messageWorkload,
   ORDERS,
   outagesWorkload,
@@ -49,6 +50,7 @@ const WORKLOAD_OF = {
   transactions: transactionsWorkload,
   shards: shardsWorkload,
   entries: entriesWorkload,
+  machines: machinesWorkload,
   backpressure: backpressureWorkload,
   byzantine: byzantineWorkload,
 } satisfies Record<string, (options: ScheduleOptions & ByzantineWorkloadOptions) => Workload>

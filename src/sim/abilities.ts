@@ -16,6 +16,8 @@ const NAMES = {
   reconfigure: 'group.reconfigure',
   /** Seats, and the rules by which a group regains a lost quorum without an operator. */
   recovery: 'servers',
+  /** `reply`, changes with an id, and snapshots with shared references. */
+  results: 'group.verifyStates',
   shards: 'shards',
   streams: 'group.createWriteStream',
   /** Retained values, patterns and subscriptions. */

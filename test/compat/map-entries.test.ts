@@ -108,6 +108,21 @@ describe.runIf(hasRelease(V0_2))('with an older member', () => {
     expect((await sim.until(ReplicatedMap.open(a.group, 'data'))).get('k')).toBe(1)
   })
 
+  test('its checkpoint, which has skipped an increment, is not trusted after its upgrade', async () => {
+    admitOlderLogs()
+    const options = { log: { dir: 'log' } }
+    const { sim, join, open, a, b, c } = await mixedWorld(V0_2, options)
+    await sim.until(a.map.increment('k'))
+    for (const { map } of [a, b, c]) map.close()
+    const old = await join()
+    expect((await open(old)).get('k')).toBeUndefined()
+    await sim.until(old.checkpoint())
+    await sim.until(old.leave())
+    const upgraded = await sim.join('shop', { name: 'old', ...options })
+    await sim.until(upgraded.checkpoint())
+    expect((await sim.until(ReplicatedMap.open(upgraded, 'data'))).get('k')).toBe(1)
+  })
+
   test('it refuses a log with changes that it would skip', async () => {
     const [current, older] = [await import('tutti'), await import(`${buildRelease(V0_2)}/dist/src/index.js`)]
     const options = { ...loopback(), name: 'a', log: { dir: temporaryDirectory() } }

@@ -1,0 +1,184 @@
+import { ReplicatedMap } from 'tutti/map'
+import { describe, expect, test } from 'vitest'
+import { verificationReport } from '../../../src/cli/verify.js'
+import { BOOK, LOGS, SHOP, servers } from './shop.js'
+
+const shopWith = free => ({ ...SHOP, initial: () => ({ free }) })
+
+class Seat {
+  isFree = true
+}
+
+test.each(['transfer', 'checkpoint'])('a %s keeps shared references', async way => {
+  const { sim, start, startAll, checkpoint, cutPower, reports } = servers(LOGS)
+  await sim.until((await startAll(BOOK))[0].send('first'))
+  if (way === 'checkpoint') await checkpoint().then(() => cutPower())
+  const book = way === 'checkpoint' ? (await startAll(BOOK))[0] : await start('d', BOOK)
+  await sim.until(book.send(7))
+  expect([book.state.byId.get('first'), reports]).toEqual([{ left: 3 }, []])
+})
+
+test('a snapshot warns once of a class instance, with its path', async () => {
+  const { startAll, start, reports } = servers()
+  const machine = { initial: () => ({ rows: [{ seat: new Seat() }] }), apply() {} }
+  await startAll(machine)
+  await start('d', machine)
+  expect(reports).toEqual([expect.stringMatching(/^TUTTI_LOSSY_SNAPSHOT.*state.rows\[0\].seat is an instance of Seat/)])
+})
+
+test('a replay gives apply the same origin as the delivery', async () => {
+  const { sim, startAll, cutPower } = servers(LOGS)
+  const machine = { initial: () => null, apply: (_state, _change, origin) => origin }
+  const [a] = await startAll(machine)
+  await sim.until(a.send(1))
+  cutPower()
+  expect((await startAll(machine))[0].state).toEqual(a.state)
+})
+
+describe('with logs, the initial state', () => {
+  test('is the same at members that open it together, and counts as no change', async () => {
+    const { sim, join, open, groups } = servers(LOGS)
+    await Promise.all([...'abc'].map(name => join(name)))
+    const copies = await Promise.all([...'abc'].map((name, i) => open(name, shopWith(i))))
+    expect(new Set(copies.map(({ state }) => state.free)).size).toBe(1)
+    expect(await sim.until(groups.a.states())).toMatchObject([{ name: 'shop', version: 0 }])
+  })
+
+  test('outlives a changed default, until the state is dropped', async () => {
+    const { sim, startAll, cutPower, groups, open } = servers(LOGS)
+    await sim.until((await startAll(shopWith(10)))[0].send(8))
+    cutPower()
+    const copies = await startAll(shopWith(5))
+    expect(copies[0].state).toEqual({ free: 2 })
+    for (const copy of copies) copy.close()
+    await sim.run(100)
+    await sim.until(groups.a.dropState('shop'))
+    await sim.until((await open('a', shopWith(5))).send(1))
+    cutPower()
+    expect((await startAll(shopWith(50)))[0].state).toEqual({ free: 4 })
+  })
+
+  test('is in the checkpoints of members that do not have it open', async () => {
+    const { sim, startAll, cutPower, checkpoint, groups, reports } = servers(LOGS)
+    for (const copy of await startAll(shopWith(10))) copy.close()
+    for (let round = 0; round < 2; round++) await sim.until(groups.a.states()).then(() => checkpoint())
+    cutPower()
+    expect([(await startAll(shopWith(5)))[0].state, reports]).toEqual([{ free: 10 }, []])
+  })
+
+  test.each([
+    ['state.seat is an instance of Seat', () => ({ seat: new Seat() })],
+    ['has the accessor total', () => Object.defineProperty({}, 'total', { get: () => 1, enumerable: true })],
+    ['state.log: a function', () => ({ log: console.log })],
+    ['messageBytesMax', () => 'x'.repeat(70_000)],
+  ])('comes from initial() with a warning if %s', async (why, initial) => {
+    const { start, reports } = servers({ ...LOGS, servers: 1, limits: { messageBytesMax: 65_536 } })
+    expect((await start('a', { initial, apply() {} })).state).toStrictEqual(initial())
+    expect(reports.at(-1)).toMatch(new RegExp(`^TUTTI_INITIAL_UNRECORDED.*${why}`))
+  })
+})
+
+test('a checkpoint borrows a state that only another server has open', async () => {
+  const { sim, join, open, cutPower, checkpoint, reports } = servers(LOGS)
+  await Promise.all([...'abc'].map(name => join(name)))
+  const a = await open('a', SHOP)
+  for (const id of 'xyz') await sim.until(a.send(1, { id })).then(() => checkpoint('bc'))
+  expect(reports).toEqual([])
+  cutPower()
+  await Promise.all([...'bc'].map(name => join(name)))
+  const b = await open('b', { ...SHOP, apply: () => expect.unreachable('the checkpoint has every change') })
+  expect([b.state, await sim.until(b.send(1, { id: 'y' }))]).toEqual([{ free: 97 }, { free: 98 }])
+})
+
+describe('apply', () => {
+  async function applying(apply) {
+    const { sim, start, reports } = servers({ servers: 1 })
+    const shop = await start('a', { ...SHOP, apply })
+    await sim.until(shop.send(1))
+    await sim.run(10)
+    return [shop.state, ...reports]
+  }
+
+  test('that returns a promise is an error, and keeps the state', async () => {
+    expect(await applying(() => Promise.resolve())).toEqual([{ free: 100 }, expect.stringContaining('a promise')])
+  })
+
+  test.each([false, 3])('that returns %s for an object gets a warning', async value => {
+    expect(await applying(() => value)).toEqual([value, expect.stringMatching(/^TUTTI_STATE_REPLACED.*apply.*reply/)])
+  })
+
+  test('that throws is named, with its state', async () => {
+    const [, report] = await applying(() => expect.fail('sold out'))
+    expect(report).toMatch(/^ERR_TUTTI_LISTENER `apply` of the replicated state shop failed: sold out/)
+  })
+})
+
+describe('copies that differ', () => {
+  let calls = 0
+  const UNSTEADY = { initial: () => ({ draws: [] }), apply: ({ draws }) => void draws.push(++calls) }
+
+  async function changed(machine) {
+    const world = servers()
+    const [a] = await world.startAll(machine)
+    await world.sim.until(a.send(1, { id: 'x' }))
+    await world.sim.run(100)
+    const verify = async () => verificationReport(await world.sim.until(world.groups.b.verifyStates()), false)
+    return { ...world, a, verify }
+  }
+
+  test('are found by sim.check and by their digests', async () => {
+    const { sim, verify } = await changed(UNSTEADY)
+    const violation = { checker: 'deterministic-apply', what: expect.stringContaining('state.draws[0] is') }
+    expect(sim.check()).toMatchObject([violation, violation])
+    expect(await verify()).toMatchObject({ isEqual: false })
+  })
+
+  test('only in their results are found by their digests', async () => {
+    const { verify } = await changed({ ...SHOP, apply: (_state, _change, { reply }) => reply(++calls) })
+    expect(await verify()).toMatchObject({ isEqual: false })
+  })
+
+  test.each([
+    ['state.free is 100 instead of 99', { ...SHOP, snapshot: () => [Uint8Array.of(0)], restore: SHOP.initial }],
+    ['state.seat is an instance of Seat', { ...SHOP, apply: () => ({ seat: new Seat() }) }],
+  ])('from their snapshots are found by sim.check: %s', async (why, machine) => {
+    const { sim } = await changed(machine)
+    expect(sim.check()[0]).toMatchObject({ checker: 'faithful-snapshot', what: expect.stringContaining(why) })
+  })
+
+  test('only in their timers or in which constants they share are equal, also under writes', async () => {
+    const constant = { tags: [] }
+    const machine = { initial: () => [], apply: list => void list.push({ constant, list }) }
+    const { sim, a, start, groups, verify } = await changed(machine)
+    await start('d', machine)
+    const [map] = await sim.until(Promise.all([...'ad'].map(name => ReplicatedMap.open(groups[name], 'prices'))))
+    await sim.until(map.set('k', 1, { ttl: 60_000 }))
+    for (let i = 0; i < 20; i++) sim.at(sim.nowMs + i / 4, () => void a.send(1))
+    const { isEqual, lines } = await verify()
+    expect([isEqual, lines.filter(line => /^(shop|map prices) /.test(line)).length]).toEqual([true, 6])
+    await sim.run(100)
+    expect(sim.check()).toEqual([])
+  })
+})
+
+test('sync is no change, so an empty map still yields to a returning copy', async () => {
+  const { sim, join, groups, cutPower } = servers()
+  const open = name => join(name).then(group => sim.until(ReplicatedMap.open(group, 'sessions')))
+  const [a, , c] = await Promise.all([...'abc'].map(open))
+  await sim.until(a.set('ann', 1))
+  sim.partition(['c'])
+  cutPower('ab')
+  const [restarted] = await Promise.all([...'ab'].map(open))
+  await sim.until(restarted.sync())
+  sim.heal()
+  await sim.runUntil(() => groups.a.view.members.length === 3)
+  await sim.run(1_000)
+  expect([restarted.size, c.size]).toEqual([1, 1])
+})
+
+test('a durable message on a channel warns once that it is not replayed', async () => {
+  const { sim, join, reports } = servers({ ...LOGS, servers: 1 })
+  const channel = (await join('a')).channel('events').on('message', () => {})
+  for (const text of 'xy') await sim.until(channel.send(text, { durable: true }))
+  expect(reports).toEqual([expect.stringMatching(/^TUTTI_NOT_REPLAYED.*group.send/)])
+})

@@ -1,0 +1,47 @@
+import { pino } from 'pino'
+import type { Group, JoinOptions, StateMachine } from 'tutti'
+import { Simulation } from 'tutti/sim'
+
+export const LOGS = { log: { dir: 'log' } }
+
+export const SHOP: StateMachine<{ free: number }, number> = {
+  initial: () => ({ free: 100 }),
+  apply(state, count, { reply }) {
+    if (count > state.free) return reply({ error: 'sold out' })
+    state.free -= count
+    reply(state)
+  },
+}
+
+/** Each order is in the list and in the index. A number sells that many of the first one. */
+export const BOOK = {
+  initial: () => ({ asks: [], byId: new Map() }),
+  apply(book, change) {
+    if (typeof change === 'number') book.asks[0].left -= change
+    else book.asks.push(book.byId.set(change, { left: 10 }).get(change))
+  },
+}
+
+/** Servers a, b and c. `reports` has their warnings and errors. */
+export function servers(options: JoinOptions = {}) {
+  const sim = new Simulation({ seed: 3 })
+  const reports: string[] = []
+  const groups: Record<string, Group> = {}
+  const report = ({ code, msg }) => code && reports.push(`${code} ${msg}`)
+  const logger = pino({ level: 'warn' }, { write: line => report(JSON.parse(line)) })
+  const join = async (name: string, own: JoinOptions = {}, openGroup = undefined) => {
+    groups[name] = await sim.until(
+      sim.launch(name, 'shop', { name, servers: 3, logger, ...options, ...own }, openGroup),
+    )
+    return groups[name].on('error', ({ code, message }) => report({ code, msg: message }))
+  }
+  const open = (name: string, machine) => sim.until(groups[name].replicate('shop', machine))
+  const start = (name: string, machine, own = {}, openGroup = undefined) =>
+    join(name, own, openGroup).then(() => open(name, machine))
+  const startAll = machine => Promise.all([...'abc'].map(name => start(name, machine)))
+  const cutPower = (names = 'abc') => {
+    for (const name of names) sim.crash(name, { losesPower: true })
+  }
+  const checkpoint = (names = 'abc') => sim.until(Promise.all([...names].map(name => groups[name].checkpoint())))
+  return { sim, reports, groups, join, open, start, startAll, cutPower, checkpoint }
+}

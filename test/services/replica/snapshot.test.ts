@@ -1,0 +1,143 @@
+import { runInNewContext } from 'node:vm'
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { unpackGraph } from '../../../src/services/msgpack/graph-reader.js'
+import { packGraph } from '../../../src/services/msgpack/graph-writer.js'
+import { packState } from '../../../src/services/msgpack/index.js'
+import { CustomMachine } from '../../../src/services/replica/custom-machine.js'
+import { ResultTable } from '../../../src/services/replica/results.js'
+import { ContentDecoder, snapshotOf } from '../../../src/services/replica/snapshot.js'
+import { byTier } from '../../tier.js'
+
+const machineWith = (options = {}) =>
+  new CustomMachine('test', { initial() {}, apply() {}, ...options }, { warn: (_, text) => expect.fail(text) })
+
+function decode(bytes: Uint8Array, step = 50_000, machine = machineWith()) {
+  const decoder = new ContentDecoder(machine)
+  for (let at = 0; at < bytes.length; at += step) decoder.write(bytes.subarray(at, at + step))
+  return decoder.end()
+}
+
+const encode = (content, machine = machineWith()) => Buffer.concat([...snapshotOf(machine, content).chunks])
+
+const partsOf = node => {
+  if (node instanceof Date) return [node.getTime()]
+  if (node instanceof Map) return [...node].flat()
+  return node instanceof Set ? [...node] : [node.length, ...Object.entries(node).flat()]
+}
+
+function nodesOf(root) {
+  const nodes = new Set([root])
+  for (const node of nodes) for (const part of partsOf(node)) if (typeof part === 'object' && part) nodes.add(part)
+  return [...nodes]
+}
+
+/** Equal for two graphs only if they have the same values, and share the same objects. */
+function shapeOf(root) {
+  const nodes = nodesOf(root)
+  const refer = part => (nodes.includes(part) ? { node: nodes.indexOf(part) } : part)
+  return nodes.map(node => [node.constructor?.name, partsOf(node).map(refer)])
+}
+
+const VALUES = [
+  ...[undefined, null, -0, 'ä', 2n ** 70n].map(value => () => value),
+  ...[Object, Object, Array, Array, Map, Set].map(Type => () => new Type()),
+  () => Object.create(null),
+  () => new Date(5),
+  () => Buffer.from('ab'),
+  () => new Float64Array(2),
+]
+
+function apply(root, [target, source, slot, isLink]) {
+  const nodes = nodesOf(root)
+  const node = nodes[target % nodes.length]
+  const value = isLink ? nodes[source % nodes.length] : VALUES[source % VALUES.length]()
+  const key = ['a', 'b', '__proto__', '3', 'c', 'd'][slot]
+  if (node instanceof Date) node.setTime(node.getTime() + 1)
+  else if (ArrayBuffer.isView(node)) node[0]++
+  else if (node instanceof Map) node.set(slot < 2 ? value : slot, value)
+  else if (node instanceof Set) node.delete(value) || node.add(value)
+  else if (Array.isArray(node)) node[slot] = value
+  else Object.defineProperty(node, key, { value, enumerable: true, configurable: true, writable: true })
+}
+
+test('a restored graph behaves like the original under further changes', () => {
+  const changes = fc.array(fc.tuple(fc.nat(99), fc.nat(99), fc.nat(5), fc.boolean()), { maxLength: 60, size: 'max' })
+  const property = fc.property(changes, changes, fc.integer({ min: 1, max: 99 }), (before, after, step) => {
+    const state = { list: [], index: new Map() }
+    for (const change of before) apply(state, change)
+    const restored = decode(encode({ state }), step).state
+    expect(shapeOf(restored)).toEqual(shapeOf(state))
+    for (const change of after) for (const each of [state, restored]) apply(each, change)
+    expect(shapeOf(restored)).toEqual(shapeOf(state))
+  })
+  fc.assert(property, { seed: 1, numRuns: byTier(100, 1_000, 20_000) })
+})
+
+test('a tree has the bytes that earlier releases read', () => {
+  const property = fc.property(fc.json(), text => {
+    const value = () => JSON.parse(text)
+    const state = [value(), new Map([[1, value()]]), new Set([value()]), new Date(1), undefined]
+    expect(encode({ state }).equals(packState(state))).toBe(true)
+  })
+  fc.assert(property, { seed: 1 })
+})
+
+test('a chain may be longer than the stack', () => {
+  const first = { at: 0 }
+  for (let at = 1, previous = first; at <= 20_000; at++) {
+    const node = { at, previous }
+    previous.next = new Map([[0, node]])
+    previous = node
+  }
+  let node = decode(encode({ state: first })).state
+  while (node.next?.get(0).previous === node) node = node.next.get(0)
+  expect(node.at).toBe(20_000)
+})
+
+test('results are restored in their order, however the parts are split', () => {
+  const results = new ResultTable()
+  for (let i = 0; i < 3_000; i++) results.add(`a long key, number ${i}`, `\xff${i}`, 2_500)
+  const bytes = encode({ state: 1, results })
+  for (const step of [7, 4_099, 1e6]) {
+    const restored = decode(bytes, step)
+    expect([restored.state, restored.results.forgotten, restored.results.list()]).toEqual([1, 500, results.list()])
+  }
+  for (const length of [14, 20, 40_000]) expect(() => decode(bytes.subarray(0, length))).toThrow('incomplete')
+})
+
+test('a generator sees the state as of the snapshot', () => {
+  const machine = machineWith({
+    *snapshot(list) {
+      for (const byte of [...list]) yield Uint8Array.of(byte)
+    },
+  })
+  const state = [1, 2]
+  const { chunks } = snapshotOf(machine, { state })
+  state.push(3)
+  expect([...Buffer.concat([...chunks])]).toEqual([1, 2])
+})
+
+test('a restore without a snapshot gets a tree', () => {
+  const shared = {}
+  const state = [shared, shared]
+  expect(encode({ state }, machineWith({ restore() {} })).equals(packState(state))).toBe(true)
+})
+
+const memory = new ArrayBuffer(8)
+
+test.each([
+  [new (class Prices extends Map {})(), 'state.x is an instance of Prices'],
+  [new URL('http://example.com'), 'state.x is an instance of URL'],
+  [Object.create({ inherited: 1 }), 'state.x is an instance of Object'],
+  [Object.assign([], { total: 1 }), 'state.x has the extra property total'],
+  [{ [Symbol('s')]: 1 }, 'state.x has the extra property Symbol(s)'],
+  [[new Uint8Array(memory), new Int32Array(memory)], 'state.x[1] shares its memory with another typed array'],
+  [runInNewContext('({ a: [new Map(), new Set(), new Date(), new Int8Array(1)] })'), undefined],
+])('what is lost is named (%#)', (x, loss) => {
+  expect(packGraph({ x }).loss).toBe(loss)
+})
+
+test('a reference to an unknown object is malformed', () => {
+  expect(() => unpackGraph(Buffer.from('9181d40405c40400000001', 'hex'))).toThrow('unknown object')
+})

@@ -1,0 +1,52 @@
+import { loadRelease, machinesWorkload, runWorkload } from 'tutti/sim'
+import { expect, test } from 'vitest'
+import { judge } from '../../src/sim/cluster/checker.js'
+import { WorkloadHistory } from '../../src/sim/cluster/history.js'
+import { MACHINE_CHECKERS } from '../../src/sim/machines/checkers.js'
+import { buildRelease, hasRelease, V0_3 } from '../compat/release.js'
+import { byTier, FULL } from '../tier.js'
+
+const call = { kind: 'id', id: 'x', era: 0 }
+const returned = (result, more = {}) => ({ type: 'return', ...call, result, ...more })
+const rejected = (code, more = {}) => ({
+  type: 'reject',
+  ...call,
+  code: `ERR_TUTTI_${code}`,
+  isLeaving: false,
+  ...more,
+})
+const calm = (ids, era = 0) => ({ type: 'calm', ids: [...ids], era })
+
+test.each([
+  ['', 'a repetition with the first result', [returned(1), returned(1), calm('wx')]],
+  ['', 'a loss with all copies', [returned(0, { era: 1 }), rejected('FATE_UNKNOWN', { era: 1 }), calm('', 1)]],
+  ['at-most-once', 'a second application, even after such a loss', [calm('xwx', 1)]],
+  ['at-most-once', 'a change that was reported as lost', [rejected('EXCLUDED', { kind: 'reply' }), calm('x')]],
+  ['exactly-once', 'a lost change', [returned(0), calm('w')]],
+  ['same-result', 'another result for a repetition', [returned(0), returned(1), calm('x')]],
+  ['same-result', 'a missing result', [returned(undefined, { kind: 'reply' }), calm('x')]],
+  ['no-errors', 'an id that was not repeated', [rejected('EXCLUDED')]],
+  ['no-errors', 'an unknown fate although results are kept', [rejected('FATE_UNKNOWN')]],
+  ['no-errors', 'a refusal after the upgrade', [rejected('UNSUPPORTED')]],
+])('%s: %s', (checker, _, observations) => {
+  const history = new WorkloadHistory(observations.map((each, i) => ({ ...each, atMs: i + 1, process: 'a#1' })))
+  const run = { history, lossyEras: new Set([1]), forgets: false, upgradedAtMs: 0 }
+  expect(
+    judge(MACHINE_CHECKERS, run)
+      .violations.map(each => each.checker)
+      .join(),
+  ).toBe(checker)
+})
+
+test('changes with an id are applied once under faults', async () => {
+  const { failed, figures } = await runWorkload(machinesWorkload(), 1, byTier(1, 8, 100))
+  expect(failed).toEqual([])
+  expect(figures['confirmed calls with an id']).toBeGreaterThan(0)
+})
+
+test.runIf(FULL && hasRelease(V0_3))('also through a rolling upgrade', async () => {
+  const release = await loadRelease(buildRelease(V0_3))
+  const { failed, figures } = await runWorkload(machinesWorkload({ release }), 1, byTier(0, 2, 50))
+  expect(failed).toEqual([])
+  expect(figures['calls refused beside an older release']).toBeGreaterThan(0)
+})
