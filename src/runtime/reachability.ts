@@ -1,6 +1,6 @@
 import type { MemberEngine } from '../engine/member-engine.js'
 import { LEASE_MS } from '../wire/timing.js'
-import { lacksVoters } from '../wire/view-codec.js'
+import { headcount, lacksVoters } from '../wire/view-codec.js'
 
 /** Longer than the probation of new voters. A member that still has no lease then is not being heard. */
 const LEASE_WAIT_MS = 3 * LEASE_MS
@@ -19,6 +19,8 @@ export class Reachability {
   }
 
   reachesQuorum(engine: MemberEngine, nowMs: number): boolean {
-    return !engine.isStranded && !lacksVoters(engine.view) && nowMs < this.#leaseDueMs
+    if (engine.isStranded || nowMs >= this.#leaseDueMs) return false
+    // Servers that are still catching up are about to vote.
+    return !lacksVoters(engine.view) || headcount(engine.view) >= engine.view.quorumMin
   }
 }

@@ -27,3 +27,12 @@ test('no quorum is reachable behind a partition, or after the others have left',
   await sim.run(100)
   expect(groups.map(group => group.reachesQuorum)).toEqual([false, false, false])
 })
+
+test('a quorum is reachable as soon as `join` resolves after a restart from the logs', async () => {
+  const sim = new Simulation({ seed: 1 })
+  const join = (name: string) => sim.join('app', { name, servers: 3, log: { dir: 'log' } })
+  await Promise.all([...'abc'].map(join))
+  await sim.run(500)
+  for (const name of 'abc') sim.crash(name)
+  expect(await Promise.all([...'abc'].map(async name => (await join(name)).reachesQuorum))).toEqual([true, true, true])
+})
