@@ -60,5 +60,5 @@ export async function lock<T>(
   const locks = await abortable(locksOf(group), signal)
   warnOfBothSides(await group, 'lock', primaryOnly)
   if (ifAvailable) return locks.callIfAvailable(name, work as (lease: Lease | null) => T, signal, primaryOnly)
-  return locks.call(name, work, signal, primaryOnly)
+  return locks.call(name, work, signal, primaryOnly, { isReported: true })
 }

@@ -2,6 +2,7 @@ import { type Group, type Replica, TuttiError } from 'tutti'
 import { abortable, onAbort } from '../async.js'
 import { CONTROL, IN_ORDER, type Traffic } from '../runtime/traffic.js'
 import {
+  LOCK_BARRIER,
   LOCK_MACHINE,
   LOCK_STATE,
   type LockChange,
@@ -10,6 +11,7 @@ import {
   type LockQueues,
   spellingsOf,
 } from '../services/machines/lock.js'
+import { claimId, LockMonitor } from './lock-monitor.js'
 import { warnOfWait } from './primary-side.js'
 import { Reaper } from './reaper.js'
 import { isConfirmed, oncePerGroup, report } from './shared-state.js'
@@ -46,6 +48,14 @@ interface Waiting {
   readonly turnAway: (() => void) | undefined
 }
 
+/** What a call does if another one is ahead in the queue. By default it waits quietly, as a standby leader must. */
+interface WhenTaken<T> {
+  /** Runs in place of `work`. */
+  readonly otherwise?: () => T | Promise<T>
+  /** A long wait is reported. */
+  readonly isReported?: boolean
+}
+
 export const locksOf = oncePerGroup(async group => new Locks(group, await group.replicate(LOCK_STATE, LOCK_MACHINE)))
 
 /** All locks of a group, at one member. */
@@ -57,12 +67,14 @@ export class Locks {
   readonly #held = new Map<string, { readonly name: string; readonly lease: AbortController }>()
   readonly #releasing = new Set<string>()
   readonly #reaper: Reaper
+  readonly #monitor: LockMonitor
   #incarnationEnd: AbortSignal | undefined
   #calls = 0
 
   constructor(group: Group, replica: Replica<LockQueues, LockChange>) {
     this.#group = group
     this.#replica = replica
+    this.#monitor = new LockMonitor(group, replica)
     this.#reaper = new Reaper(group, replica, 'cannot release the locks of a former member', incarnation =>
       [...replica.state.values()].some(({ claims }) => claims.some(({ by }) => by === incarnation)),
     )
@@ -95,20 +107,19 @@ export class Locks {
   ): Promise<T> {
     const isTaken = () => this.#queuesOf(name).some(({ claims }) => claims.some(claim => this.#isLive(claim)))
     // This copy may lack a release. Once a change without an effect has come back, the copy has all earlier changes.
-    const sync = () => this.#replica.send({ name, id: '', isFree: true }, { traffic: IN_ORDER, signal })
+    const sync = () => this.#replica.send(LOCK_BARRIER, { traffic: IN_ORDER, signal })
     while (isTaken()) if ((await isConfirmed(sync())) && isTaken()) return work(null)
-    return this.call(name, work, signal, primaryOnly, () => work(null))
+    return this.call(name, work, signal, primaryOnly, { otherwise: () => work(null) })
   }
 
-  /** @param otherwise  runs in place of `work` if another call is ahead in the queue */
   call<T>(
     name: string,
     work: (lease: Lease) => T | Promise<T>,
     signal: AbortSignal | undefined,
     primaryOnly = false,
-    otherwise?: () => T | Promise<T>,
+    { otherwise, isReported = false }: WhenTaken<T> = {},
   ): Promise<T> {
-    const id = `${this.#group.self.incarnation} ${++this.#calls}`
+    const id = claimId(this.#group.self.incarnation, ++this.#calls, isReported && this.#held.size > 0)
     return new Promise((resolve, reject) => {
       const cancelled = () => {
         const why = `the call that waits for the lock ${name} was cancelled by its AbortSignal`
@@ -121,7 +132,9 @@ export class Locks {
         awaits: incarnation => this.#replica.state.get(name)?.claims[0].by === incarnation,
         reject: error => fail(error),
       })
+      const unwatch = isReported ? this.#monitor.watch(name, id) : undefined
       const forget = () => {
+        unwatch?.()
         detach()
         end()
       }

@@ -3,7 +3,7 @@ import type { Driver } from './driver.js'
 
 /** A call that has not finished after two seconds. */
 export interface Waiting {
-  readonly call: 'join' | 'send' | 'leave' | 'call' | 'reconfigure'
+  readonly call: 'join' | 'send' | 'leave' | 'call' | 'reconfigure' | 'lock'
   /** docs/reference/events.md lists the reasons. */
   readonly reason:
     | Blocker['reason']
@@ -16,6 +16,7 @@ export interface Waiting {
     | 'unanswered'
     | 'callback'
     | 'conflict'
+    | 'held'
   /** Names of the members for which the group waits, as far as this member knows. */
   readonly members: readonly string[]
   /** A remedy, in one sentence. */

@@ -23,7 +23,14 @@ export type LockChange =
   | { readonly name: string; readonly id: string; readonly isFree: boolean }
   | { readonly gone: string }
 
-export const LOCK_MACHINE: ReplicaOptions<LockQueues, LockChange> = { initial: () => new Map(), apply }
+/** A change without an effect: no claim has this id. */
+export const LOCK_BARRIER: LockChange = { name: '', id: '', isFree: true }
+
+export const LOCK_MACHINE: ReplicaOptions<LockQueues, LockChange> = {
+  initial: () => new Map(),
+  apply,
+  barrier: LOCK_BARRIER,
+}
 
 function apply(queues: LockQueues, change: LockChange, { from, token }: ChangeOrigin): undefined {
   const update = (name: string, next: (claims: readonly LockClaim[]) => readonly LockClaim[]) => {

@@ -168,4 +168,11 @@ export const mapMutants = [
     replace: 'return MAP_ENTRIES',
     tests: ['test/compat/map-entries.test.ts'],
   },
+  {
+    name: 'maps: takes a standby leader for a part of a lock cycle',
+    file: 'src/recipes/locks.ts',
+    find: 'isReported && this.#held.size',
+    replace: 'this.#held.size',
+    tests: ['test/recipes/lock-monitor.test.ts'],
+  },
 ]
