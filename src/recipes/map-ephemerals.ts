@@ -1,16 +1,20 @@
 import { type Group, type Replica, TuttiError } from 'tutti'
 import { IN_ORDER } from '../runtime/traffic.js'
 import type { MapChange, MapEffect, MapEntries, MapEntry } from '../services/machines/map.js'
+import type { Removal } from '../services/machines/map-entries.js'
 import { MAP_ENTRIES } from '../wire/features.js'
 import { isConfirmed, report } from './shared-state.js'
+import { STRIDE } from './sliced-queue.js'
 
 /** While an older member is in the group, entries cannot return. */
 const RETRY_MS = 1_000
+/** The entries that return together. Their results arrive in one turn, and the application's writes queue behind them. */
+const BATCH_MAX = 512
 const NEEDS = { feature: MAP_ENTRIES, use: 'the return of an ephemeral entry' }
 
 /**
  * Remembers the ephemeral entries of this process, and writes them again when a view has removed them with an earlier
- * incarnation.
+ * incarnation. Many entries return in batches, so a call that depends on one has to `hasten` it.
  */
 export class Ephemerals {
   readonly #group: Group
@@ -23,6 +27,8 @@ export class Ephemerals {
   readonly #removals = new Set<{ readonly keys: readonly string[] | undefined }>()
   /** The versions that are being written again. */
   readonly #returning = new Set<MapEntry>()
+  /** Identifies the comparison with the map that is under way. */
+  #review: object | undefined
   #hasWarned = false
   #isClosed = false
 
@@ -32,8 +38,14 @@ export class Ephemerals {
     this.replaced()
   }
 
-  has(key: string): boolean {
-    return this.#own.has(key)
+  /** The last version of that entry, if this process owns it. */
+  get(key: string): MapEntry | undefined {
+    return this.#own.get(key)
+  }
+
+  /** If that entry has yet to return, it does so before this member's next write. */
+  hasten(key: string): void {
+    if (this.#review !== undefined) void this.#compare(key)
   }
 
   /**
@@ -43,41 +55,71 @@ export class Ephemerals {
   removing<T>(keys: readonly string[] | undefined, send: Promise<T>): Promise<T> {
     const removal = { keys }
     this.#removals.add(removal)
+    if (this.#review !== undefined) {
+      if (keys === undefined) this.replaced()
+      else this.#giveUp(keys)
+    }
     return send.finally(() => this.#removals.delete(removal))
   }
 
-  changed({ key, entry, cause }: MapEffect): void {
-    if (entry?.owner !== undefined && this.#isOwn(entry)) this.#own.set(key, entry)
-    else if (cause === 'left' && this.#own.has(key)) this.#missing(key)
+  changed({ key, entry }: Pick<MapEffect, 'key' | 'entry'>): void {
+    if (entry !== undefined && this.#isOwn(entry)) this.#own.set(key, entry)
     else this.#own.delete(key)
   }
 
+  removed({ cause, entries }: Removal): void {
+    if (cause === 'write') this.#own.clear()
+    else if (this.#isOwn(entries[0])) this.replaced()
+  }
+
   replaced(): void {
-    const { state } = this.#replica
-    for (const key of this.#own.keys()) {
-      if (state.has(key)) this.#own.delete(key)
-      else this.#missing(key)
-    }
-    for (const own of this.#incarnations.add(this.#group.self.incarnation))
-      for (const key of state.owned.get(own) ?? []) this.#own.set(key, state.get(key)!)
+    for (const { keys } of this.#removals) this.#giveUp(keys)
+    void this.#compareAll()
   }
 
   close(): void {
     this.#isClosed = true
+    this.#review = undefined
     this.#own.clear()
   }
 
   #isOwn({ owner }: MapEntry): boolean {
-    return this.#incarnations.add(this.#group.self.incarnation).has(owner!.incarnation)
+    return owner !== undefined && this.#incarnations.add(this.#group.self.incarnation).has(owner.incarnation)
   }
 
-  #missing(key: string): void {
-    const entry = this.#own.get(key)!
-    for (const removal of this.#removals) if (removal.keys?.includes(key) ?? true) this.#own.delete(key)
-    if (this.#own.has(key) && !this.#returning.has(entry)) void this.#restore(key, entry)
+  /** Without `keys` it forgets the present entries too, until the next comparison finds them. */
+  #giveUp(keys: readonly string[] | undefined): void {
+    if (keys === undefined) this.#own.clear()
+    else for (const key of keys) if (!this.#replica.state.has(key)) this.#own.delete(key)
   }
 
-  /** The first attempt is queued within this call, and so before the application can react. */
+  async #compareAll(): Promise<void> {
+    const { budget, self } = this.#group
+    const { owned } = this.#replica.state
+    const present = [...this.#incarnations.add(self.incarnation)].map(own => owned.get(own)?.keys.slice() ?? [])
+    const review = {}
+    const batch: Promise<void>[] = []
+    let steps = 0
+    this.#review = review
+    for (const keys of [...present, this.#own.keys()]) {
+      for (const key of keys) {
+        const returning = this.#compare(key)
+        if (returning !== undefined && batch.push(returning) === BATCH_MAX) await Promise.all(batch.splice(0))
+        if (++steps > STRIDE && budget.spend()) await budget.renewed()
+        if (this.#review !== review) return
+      }
+    }
+    this.#review = undefined
+  }
+
+  /** Returns a promise if it begins to write the entry again. */
+  #compare(key: string): Promise<void> | undefined {
+    const [entry, own] = [this.#replica.state.get(key), this.#own.get(key)]
+    if (entry !== undefined) return void this.changed({ key, entry })
+    return own === undefined || this.#returning.has(own) ? undefined : this.#restore(key, own)
+  }
+
+  /** The first attempt is queued within this call. */
   async #restore(key: string, entry: MapEntry): Promise<void> {
     const { value, timer } = entry
     const isDue = () => this.#own.get(key) === entry && !this.#replica.state.has(key) && !this.#group.signal.aborted

@@ -33,7 +33,7 @@ export class MapExpiry {
     if (firstDueMs >= this.#alarmMs || this.#sweeping !== undefined || this.#isOver) return
     const nowMs = this.#group.clock.now()
     if (firstDueMs > nowMs) this.#setAlarm(Math.min(firstDueMs, nowMs + ALARM_MS_MAX), nowMs)
-    else if (this.#replica.isSeniorHolder && this.#group.hasQuorum) void this.sweep()
+    else if (this.#replica.isSeniorHolder && this.#group.reachesQuorum) void this.sweep()
     else this.#setAlarm(nowMs + STANDBY_MS, nowMs)
   }
 
@@ -58,7 +58,7 @@ export class MapExpiry {
 
   /** Returns how long to wait before the next attempt. */
   async #expire(nowMs: number): Promise<number> {
-    while (!this.#isOver && this.#group.hasQuorum) {
+    while (!this.#isOver && this.#group.reachesQuorum) {
       const expire = this.#replica.state.timers.due(nowMs, this.#batchMax)
       if (expire.length === 0) break
       try {

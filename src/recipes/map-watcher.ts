@@ -1,4 +1,5 @@
 import { aborted, type Deferred, deferred, onAbort } from '../async.js'
+import type { TurnBudget } from '../runtime/turn-budget.js'
 import type { MapEntry } from '../services/machines/map.js'
 import { expose } from './map-values.js'
 
@@ -39,6 +40,7 @@ export interface KeyChange {
 
 interface Unread {
   change: KeyChange
+  readonly mayPause: boolean
   before: Unread | undefined
   after: Unread | undefined
 }
@@ -50,7 +52,7 @@ const DONE = { done: true, value: undefined } as const
  * have.
  */
 export class Watcher<V> implements MapWatcher<V> {
-  readonly #prefix: string
+  readonly #budget: TurnBudget
   readonly #detach: () => void
   #first: Unread | undefined
   #last: Unread | undefined
@@ -58,13 +60,15 @@ export class Watcher<V> implements MapWatcher<V> {
   /** By key: its last unread change. */
   readonly #latest = new Map<string, Unread>()
   readonly #readers: Deferred<IteratorResult<WatchEvent<V>, undefined>>[] = []
+  /** Ends when the reader may continue. */
+  #pause: Promise<void> | undefined
   #isEnded = false
   /** Thrown once, after the unread events. */
   #error: Error | undefined
 
   /** @param ended  called when it takes no further changes */
-  constructor(prefix: string, signal: AbortSignal | undefined, ended: () => void) {
-    this.#prefix = prefix
+  constructor(budget: TurnBudget, signal: AbortSignal | undefined, ended: () => void) {
+    this.#budget = budget
     const forget = onAbort(signal, () => this.#stop(aborted(signal!)))
     this.#detach = () => {
       forget()
@@ -72,16 +76,13 @@ export class Watcher<V> implements MapWatcher<V> {
     }
   }
 
-  wants(key: string): boolean {
-    return this.#prefix === '' || String(key).startsWith(this.#prefix)
-  }
-
-  push(change: KeyChange): void {
-    if (!this.wants(change.key)) return
+  /** @param mayPause  the reader may have to wait for another turn before it gets this change */
+  push(change: KeyChange, mayPause: boolean): void {
+    if (this.#isEnded) return
     const reader = this.#readers.shift()
     if (reader !== undefined) return reader.resolve({ done: false, value: eventOf(change) })
     const unread = this.#count < UNMERGED_MAX ? undefined : this.#latest.get(change.key)
-    if (unread === undefined) return this.#append(change)
+    if (unread === undefined) return this.#append(change, mayPause)
     unread.change = { ...change, previous: unread.change.previous, cause: 'sync' }
     if (change.entry === undefined && unread.change.previous === undefined) this.#remove(unread)
   }
@@ -96,6 +97,15 @@ export class Watcher<V> implements MapWatcher<V> {
   }
 
   next(): Promise<IteratorResult<WatchEvent<V>, undefined>> {
+    if (this.#first?.mayPause && this.#budget.spend()) {
+      this.#pause ??= this.#budget.renewed().then(() => {
+        this.#pause = undefined
+      })
+    }
+    return this.#pause?.then(() => this.#take()) ?? this.#take()
+  }
+
+  #take(): Promise<IteratorResult<WatchEvent<V>, undefined>> {
     const unread = this.#first
     if (unread !== undefined) {
       this.#remove(unread)
@@ -130,8 +140,8 @@ export class Watcher<V> implements MapWatcher<V> {
     this.end(error)
   }
 
-  #append(change: KeyChange): void {
-    const unread: Unread = { change, before: this.#last, after: undefined }
+  #append(change: KeyChange, mayPause: boolean): void {
+    const unread: Unread = { change, mayPause, before: this.#last, after: undefined }
     if (this.#last === undefined) this.#first = unread
     else this.#last.after = unread
     this.#last = unread

@@ -21,6 +21,7 @@ import { checkFunction, checkKey } from './arguments.js'
 import { Ephemerals } from './map-ephemerals.js'
 import { MapExpiry } from './map-expiry.js'
 import { checkKeys, checkValues, listOf, type ValuesOf } from './map-keys.js'
+import { type MapEvents, MapListeners } from './map-listeners.js'
 import {
   DELETE_OPTIONS,
   type DeleteOptions,
@@ -36,28 +37,12 @@ import { expose } from './map-values.js'
 import type { MapWatcher } from './map-watcher.js'
 import { MapWatchers } from './map-watchers.js'
 import { isConfirmed } from './shared-state.js'
+import { STRIDE } from './sliced-queue.js'
 import { UpdateTurns } from './update-turns.js'
 
 export type { ValuesOf } from './map-keys.js'
 export type { DeleteOptions, MapOptions, WatchOptions, WriteOptions } from './map-options.js'
 export type { MapWatcher, WatchCause, WatchEvent } from './map-watcher.js'
-
-interface MapEvents<V> {
-  /**
-   * The key has a new value, which is undefined if the entry was deleted or has expired. `from` is the member that made
-   * the change, or the owner that has left.
-   */
-  change: [key: string, value: V | undefined, from: Member]
-  /** All entries were deleted. */
-  clear: [from: Member]
-  /** This member was separated from the others, and has received their entries in place of its own. */
-  replaced: []
-  /**
-   * This member has lost these entries, which had changes that the group's map lacks. Without a listener, the process
-   * prints a warning.
-   */
-  discarded: [entries: Map<string, V>]
-}
 
 /** What a change with an `id` has done; `void` if it had no effect. */
 type Outcome = MapEffect | 'void'
@@ -83,6 +68,7 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
   readonly #expiry: MapExpiry
   readonly #ephemerals: Ephemerals
   readonly #watchers: MapWatchers
+  readonly #listeners: MapListeners<V>
   /** By id, for the changes of this member. Undefined until the change has arrived. */
   readonly #results = new Map<number, Outcome | undefined>()
   /** The state that the watchers know. */
@@ -120,14 +106,16 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     this.#expiry = new MapExpiry(group, replica)
     this.#ephemerals = new Ephemerals(group, replica)
     this.#watchers = new MapWatchers(group)
+    this.#listeners = new MapListeners(group, this)
     this.#state = replica.state
     this.#state.effects = []
     replica.on('change', (change, origin) => this.#changed(change, origin))
-    replica.on('changedByView', () => this.#emitChanges(this.#takeEffects(), undefined))
+    replica.on('changedByView', () => this.#takeRemovals())
     replica.on('replaced', state => this.#replaced(state))
     replica.on('closed', error => this.#closed(error))
     this.#watchListeners()
     this.#expiry.review()
+    void this.#purge()
   }
 
   get size(): number {
@@ -256,6 +244,7 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
       // This copy may lack a deletion that was confirmed before the call.
       if (this.has(key)) await this.sync({ signal })
       if (this.has(key)) return false
+      this.#ephemerals.hasten(key)
       const outcome = await this.#setIf(key, original.value, 0, lifetime, signal)
       if (outcome !== 'unsent') return outcome === 'written'
     }
@@ -276,11 +265,17 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     if (!this.#group.hasLocks)
       return this.update(key, value => (sumOf(value, by) ?? notCountable(key, by)) as V, options) as Promise<number>
     for (;;) {
-      // After a separation, an ephemeral entry of this member has to return first.
-      const conditional = this.#ephemerals.has(key)
+      // A view that removes the owner withdraws a conditional change, which would otherwise create the entry again.
+      const { owner } = this.#replica.state.get(key) ?? this.#ephemerals.get(key) ?? {}
+      const conditional = owner !== undefined
+      this.#ephemerals.hasten(key)
       const change = { increment: key, by, id: this.#nextId(), ...lifetime }
       const outcome = await this.#decide(key, change, { signal, conditional, needs })
       if (outcome !== 'unsent') return outcome === 'void' ? notCountable(key, by) : (outcome.entry!.value as number)
+      if (lifetime !== undefined || !this.#hasGoneWith(owner!, key)) continue
+      // An earlier call may be about to write the key.
+      await this.sync({ signal })
+      if (this.#hasGoneWith(owner!, key)) return sumOf(0, by) ?? notCountable(key, by)
     }
   }
 
@@ -324,8 +319,7 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
 
   /** The replica warns of a discarded copy unless it has a listener, so it has one only while the map does. */
   #watchListeners(): void {
-    const forward = (entries: MapEntries) =>
-      this.emit('discarded', new Map(Array.from(entries, ([key, entry]) => [key, expose<V>(entry)])))
+    const forward = (entries: MapEntries) => this.#listeners.discarded(entries)
     const isUnheard = (event: unknown) => event === 'discarded' && this.listenerCount('discarded') === 0
     const emitter = this as EventEmitter
     emitter.on('newListener', event => isUnheard(event) && this.#replica.on('discarded', forward))
@@ -347,6 +341,7 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     const attempt = async (): Promise<boolean> => {
       throwIfAborted(signal)
       const { state } = this.#replica
+      for (const key of keys) this.#ephemerals.hasten(key)
       const entries = keys.map(key => state.get(key))
       try {
         const computed = compute(entries.map(entry => copyValue(entry?.value as V | undefined)))
@@ -364,6 +359,11 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     }
     await this.#turns.run(keys, attempt, signal)
     return result
+  }
+
+  #hasGoneWith(owner: Member, key: string): boolean {
+    if (this.has(key) || this.#ephemerals.get(key) !== undefined) return false
+    return !this.#group.view.members.some(({ incarnation }) => incarnation === owner.incarnation)
   }
 
   #hasVersions(keys: readonly string[], entries: Versions): boolean {
@@ -420,6 +420,7 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     const attempt = async (): Promise<boolean> => {
       throwIfAborted(signal)
       const { state } = this.#replica
+      this.#ephemerals.hasten(key)
       const entry = state.get(key)
       const result = entry !== undefined && condition(copyValue(entry.value as V))
       if (isThenable(result) ? await this.#awaitCallback(key, result, signal) : result) {
@@ -479,35 +480,36 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
       else if (!('increment' in change))
         this.#turns.decided('set' in change ? change.set : change.delete, from, isWritten, change.ifIndex !== 0)
     }
-    if ('clear' in change) this.emit('clear', from)
-    else if ('delete' in change && change.ifIndex === undefined) this.emit('change', change.delete, undefined, from)
-    else this.#emitChanges(effects, from)
+    if ('clear' in change) {
+      this.#takeRemovals()
+      this.#listeners.emit('clear', from)
+    } else if ('delete' in change && change.ifIndex === undefined)
+      this.#listeners.emit('change', change.delete, undefined, from)
+    else this.#listeners.changed(effects, from)
   }
 
-  /** Passes the effects of the last change or view to all that follow the map, before a listener can throw. */
+  /** Passes the effects of the last change to all that follow the map, except for the listeners. */
   #takeEffects(): MapEffect[] {
     const effects = this.#state.effects?.splice(0) ?? []
-    for (const effect of effects) {
-      this.#watchers.changed(effect)
-      this.#ephemerals.changed(effect)
-    }
+    this.#watchers.changed(effects)
+    for (const effect of effects) this.#ephemerals.changed(effect)
     this.#expiry.review()
     return effects
   }
 
-  /** @param from  undefined if each entry was removed with its owner */
-  #emitChanges(effects: readonly MapEffect[], from: Member | undefined): void {
-    if (this.listenerCount('change') === 0) return
-    const errors: unknown[] = []
-    for (const { key, entry, previous } of effects) {
-      try {
-        this.emit('change', key, entry && expose<V>(entry), from ?? previous!.owner!)
-      } catch (error) {
-        errors.push(error)
-      }
+  #takeRemovals(): void {
+    const removals = this.#state.removals.splice(0)
+    for (const removal of removals) {
+      this.#watchers.removed(removal)
+      this.#ephemerals.removed(removal)
     }
-    if (errors.length > 0)
-      throw errors.length === 1 ? errors[0] : new AggregateError(errors, "a listener for 'change' threw")
+    for (const removal of removals) if (removal.cause === 'left') this.#listeners.left(removal)
+    void this.#purge()
+  }
+
+  async #purge(): Promise<void> {
+    const { budget } = this.#group
+    while (!this.#isClosed && this.#state.purge(STRIDE)) if (budget.spend(STRIDE)) await budget.renewed()
   }
 
   #replaced(state: MapEntries): void {
@@ -517,7 +519,8 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     this.#watchers.replaced(former, state)
     this.#ephemerals.replaced()
     this.#expiry.review()
-    this.emit('replaced')
+    void this.#purge()
+    this.#listeners.emit('replaced')
   }
 
   #closed(error: TuttiError): void {

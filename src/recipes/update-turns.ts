@@ -1,5 +1,5 @@
 import type { Group, Member } from 'tutti'
-import { abortable, deferred, onAbort } from '../async.js'
+import { abortable, deferred, onAbort, throwIfAborted } from '../async.js'
 import type { LockClaim } from '../services/machines/lock.js'
 import { type Locks, locksOf } from './locks.js'
 import { LoserQueues } from './loser-queues.js'
@@ -102,14 +102,39 @@ export class UpdateTurns {
     attempt: () => Promise<boolean>,
     signal: AbortSignal | undefined,
   ): Promise<void> {
-    for (let losses = 1; losses < OPTIMISTIC_ATTEMPTS || !this.#group.hasLocks; losses++) if (await race()) return
-    const locks = await abortable(this.#openLocks(), signal)
+    const group = this.#group
+    for (let losses = 1; ; losses++) {
+      // A member that is leaving gets no lock, but its work may still write while it winds down.
+      const mayLock = losses >= OPTIMISTIC_ATTEMPTS && group.hasLocks && !group.signal.aborted
+      if (await (mayLock ? this.#repeatLocked(keys, attempt, signal) : race())) return
+    }
+  }
+
+  /** Returns false if this member's incarnation ends before it has the locks. */
+  async #repeatLocked(
+    keys: readonly string[],
+    attempt: () => Promise<boolean>,
+    signal: AbortSignal | undefined,
+  ): Promise<boolean> {
+    throwIfAborted(signal)
+    const waiting = new AbortController()
+    const detachers = [signal, this.#group.signal].map(each => onAbort(each, () => waiting.abort()))
     const names = [...new Set(keys.map(key => this.#lockOf(key)))].sort()
-    const repeat = async (held: number): Promise<void> => {
-      if (held < names.length) return locks.call(names[held], () => repeat(held + 1), signal)
+    let hasBegun = false
+    const repeat = async (locks: Locks, held: number): Promise<void> => {
+      if (held < names.length) return locks.call(names[held], () => repeat(locks, held + 1), waiting.signal)
+      hasBegun = true
       while (!(await attempt()));
     }
-    await repeat(0)
+    try {
+      await repeat(await abortable(this.#openLocks(), waiting.signal), 0)
+    } catch (error) {
+      if (hasBegun || !waiting.signal.aborted) throw error
+      throwIfAborted(signal)
+    } finally {
+      for (const detach of detachers) detach()
+    }
+    return hasBegun
   }
 
   async #awaitTurn(key: string, signal: AbortSignal | undefined): Promise<void> {

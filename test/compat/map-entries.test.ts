@@ -161,6 +161,26 @@ describe.runIf(hasRelease(V0_3))('with a member of 0.3', () => {
     await expect(join()).rejects.toMatchObject({ code: 'ERR_TUTTI_VERSION' })
   })
 
+  test('the calls that wait for the view that admits it do not enter that view, also with logs', async () => {
+    admitOlderLogs()
+    const { sim, join, a } = await mixedWorld(V0_3, { log: { dir: 'log' } })
+    const calls: Promise<unknown>[] = []
+    const sizes = new Set<number>()
+    let size = 3
+    a.group.on('view', ({ members }) => queueMicrotask(() => {
+      size = members.length
+    }))
+    a.map.on('change', () => sizes.add(size))
+    const write = () => {
+      calls.push(a.map.increment('k', 1, { ttl: 60_000 }).catch(({ code }) => code))
+      if (size === 3) sim.at(sim.nowMs + 1, write)
+    }
+    write()
+    await join()
+    expect(await sim.until(Promise.all(calls))).toContain('ERR_TUTTI_UNSUPPORTED')
+    expect([...sizes]).toEqual([3])
+  })
+
   test('the calls of 0.3 neither keep it out of a group with logs, nor fail beside it', async () => {
     const { sim, join, open, exclude, a, c } = await mixedWorld(V0_3, { log: { dir: 'log' } })
     await sim.until(c.map.set('k', 1, { ephemeral: true }))

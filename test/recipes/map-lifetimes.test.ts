@@ -1,4 +1,5 @@
 import { ReplicatedMap } from 'tutti/map'
+import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { FULL } from '../tier.js'
 import { follow, mapWorld } from './map-world.js'
@@ -106,6 +107,44 @@ describe('an entry with a ttl', () => {
     expect(sim.nowMs - endMs).toBeLessThan(50)
   })
 
+  test('keeps its time at a member that catches up from its log', async () => {
+    const { sim, exclude, a, b, c } = await mapWorld(LOGS)
+    const back = await exclude('c')
+    const endMs = sim.nowMs + 8_000
+    await sim.until(a.map.set('k', 1, { ttl: 8_000 }))
+    for (const { map } of [a, b]) map.close()
+    await sim.run(2_000)
+    await back()
+    await sim.until(c.map.sync())
+    await sim.runUntil(() => !c.map.has('k'))
+    expect(sim.nowMs - endMs).toBeGreaterThanOrEqual(0)
+    expect(sim.nowMs - endMs).toBeLessThan(50)
+  })
+
+  test('is gone when the map opens after a restart of all servers, before they have a lease', async () => {
+    const sim = new Simulation({ seed: 1 })
+    const start = () =>
+      [...'abc'].map(name => ReplicatedMap.open(sim.join('shop', { name, servers: 3, ...LOGS }), 'data'))
+    const [map] = await sim.until(Promise.all(start()))
+    await sim.until(map.set('k', 1, { ttl: 3_000 }))
+    for (const name of 'abc') sim.crash(name)
+    await sim.run(60_000)
+    expect(await sim.until(Promise.all(start().map(async opening => (await opening).size)))).toEqual([0, 0, 0])
+  })
+
+  test('is created by increment, which leaves the lifetime of an existing entry alone', async () => {
+    const { sim, a, b, c } = await mapWorld<number>()
+    await sim.until(Promise.all([a.map.set('plain', 1), a.map.increment('window', 1, { ttl: 1_000 })]))
+    await sim.run(600)
+    const calls = ['plain', 'window', 'own'].map(key => c.map.increment(key, 1, { ttl: 1_000, ephemeral: true }))
+    expect(await sim.until(Promise.all(calls))).toEqual([2, 2, 1])
+    await sim.until(c.group.leave())
+    await sim.run(100)
+    expect([...b.map.keys()]).toEqual(['plain', 'window'])
+    await sim.run(400)
+    expect([...b.map.keys()]).toEqual(['plain'])
+  })
+
   test.runIf(FULL)('expires with thousands of others, although messages are small', async () => {
     const { sim, a, c } = await mapWorld({ limits: { messageBytesMax: 4_096 } })
     await sim.until(Promise.all(Array.from({ length: 2_000 }, (_, i) => a.map.set(`${i}`, i, { ttl: 300 }))))
@@ -155,6 +194,22 @@ describe.each(DEPLOYMENTS)('an ephemeral entry, %s,', (_, options) => {
     sim.crash('c')
     await sim.run(3_000)
     expect([...a.map.keys()]).toEqual(['taken'])
+  })
+
+  test.each(['leaves', 'crashes'])('is not revived by increments that began before its owner %s', async how => {
+    const { sim, a, b, c } = await mapWorld<number>(options)
+    await sim.until(Promise.all([c.map.set('k', 0, { ephemeral: true }), b.map.set('kept', 0, { ephemeral: true })]))
+    await sim.run(10)
+    sim.impair({ delayMs: [1, 3] })
+    if (how === 'leaves') void c.group.leave()
+    else sim.crash('c')
+    const calls: Promise<number>[] = []
+    while ([a, b].some(({ group }) => group.view.members.length === 3)) {
+      for (const { map } of [a, b]) if (map.has('k')) calls.push(map.increment('k'), map.increment('kept'))
+      await sim.run(how === 'leaves' ? 0.2 : 3)
+    }
+    await sim.until(Promise.all(calls).then(() => a.map.sync()))
+    expect([...a.map]).toEqual([['kept', calls.length / 2]])
   })
 
   test('outlives its owner if it was written again without the option', async () => {

@@ -72,8 +72,9 @@ test('a snapshot with lifetimes has format 2, and carries the time that is left'
   for (const byte of Buffer.from(FORMAT_2, 'hex')) decoder.write(Uint8Array.of(byte))
   const copy = decoder.end()
   expect([copy.size, copy.lastTimerId, copy.timers.firstDueMs, copy.get('owned')!.owner]).toEqual([3, 1, 7_700, from])
-  taker.recalled!(copy)
-  expect(copy.timers.firstDueMs).toBe(7_100)
+  const fromLog = taker.inReplay!.decoder!()
+  fromLog.write(Buffer.from(FORMAT_2, 'hex'))
+  expect(fromLog.end().timers.firstDueMs).toBe(7_100)
   taker.enterView!(copy, [])
   expect([[...copy.keys()], copy.timers.firstDueMs]).toEqual([['plain'], Number.POSITIVE_INFINITY])
   expect(() => decode(Buffer.from(FORMAT_2, 'hex'), 5)).toThrow('not the snapshot')
@@ -95,4 +96,43 @@ test('the timers that are due are those of a plain list', () => {
     expect(timers.firstDueMs).toBe(Math.min(...list.values()))
   })
   fc.assert(property, { seed: 1 })
+})
+
+test('no read, change or snapshot depends on how many entries of a former owner are purged', () => {
+  const machine = mapMachine({ now: () => 0, timeOfDay: () => 0 })
+  const [a, b] = [...'ab'].map(name => ({ name, incarnation: name }) as ChangeOrigin['from'])
+  const key = fc.nat(8).map(String)
+  const change = fc.oneof(
+    fc.record(
+      { set: key, value: fc.nat(), ephemeral: fc.boolean(), ifIndex: fc.nat(3) },
+      { requiredKeys: ['set', 'value'] },
+    ),
+    fc.record({ delete: key }),
+    fc.record({ increment: key, by: fc.nat(), id: fc.nat() }),
+    fc.record({ expire: fc.array(fc.nat(8)) }),
+  )
+  const property = fc.property(fc.array(fc.tuple(change, fc.constantFrom(a, b)), { minLength: 8 }), changes => {
+    const [lazy, eager] = [0, Number.POSITIVE_INFINITY].map(purged => {
+      const map = machine.initial()
+      let version = 0
+      const apply = (change: MapChange, from = a) =>
+        machine.apply(map, { ...change }, { from, version: ++version } as ChangeOrigin)
+      for (let i = 0; i < 1_100; i++) apply({ set: `${i}`, value: i, ttl: [5, 5], ephemeral: true }, i === 4 ? b : a)
+      machine.enterView!(map, [b])
+      expect(map.purge(purged)).toBe(purged === 0)
+      for (const [change, from] of changes) apply(change, from)
+      const reads = structuredClone([
+        map.size,
+        [...map.keys()],
+        [...map.values()].length,
+        map.has('1'),
+        map.get('2')?.value,
+      ])
+      const snapshot = machine.snapshot!(map)
+      machine.enterView!(map, [])
+      return [reads, Buffer.concat([...snapshot]).toString('hex'), [...map.keys()]]
+    })
+    expect(lazy).toEqual(eager)
+  })
+  fc.assert(property, { seed: 1, numRuns: 25 })
 })

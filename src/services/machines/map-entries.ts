@@ -10,56 +10,173 @@ export interface MapEntry<V = unknown> {
   readonly timer?: EntryTimer | undefined
   /** Only an ephemeral entry has an owner. */
   readonly owner?: Member | undefined
+  /** Its position among its owner's entries at this member. It is no part of the state, and does change. */
+  place?: number
 }
 
-/** What a change or a view has done to one key. */
+/** Entries with their keys, in parallel arrays. */
+interface EntryList {
+  readonly keys: string[]
+  readonly entries: MapEntry[]
+}
+
+/** The entries that `clear` or a view has removed in one step. */
+export interface Removal extends MapCapture {
+  readonly cause: 'write' | 'left'
+}
+
+/** A map as it was at one time. */
+export interface MapCapture extends EntryList {
+  readonly size: number
+  /** The arrays may also have entries that were removed before. */
+  isRemoved(entry: MapEntry): boolean
+}
+
+/** What a change has done to one key. */
 export interface MapEffect {
   readonly key: string
   /** Undefined if the entry was removed. */
   readonly entry: MapEntry | undefined
   readonly previous: MapEntry | undefined
-  readonly cause: 'write' | 'expired' | 'left'
+  readonly cause: 'write' | 'expired'
 }
 
 export type MapClock = Pick<ClockPort, 'now' | 'timeOfDay'>
 
+/** How many entries a view purges at once. */
+const PURGED_MAX = 1_024
+
 /**
- * The state of a map. Change it with `write`, `remove` and `removeAll`, which keep the timers and the owners in step.
+ * The state of a map. Change it with `write` and the methods that remove, which keep the timers and the owners in step.
+ *
+ * Deleting all entries of an owner could outlast the failure timeout, at every member at once. So a view only *hides*
+ * them from all reads, and they are *purged* bit by bit. No result depends on how far a member has got with that.
  */
 export class MapEntries extends Map<string, MapEntry> {
   /** Undefined in a Byzantine group. */
   readonly clock: MapClock | undefined
   readonly timers = new Timers()
-  /** By incarnation: the keys of a member's ephemeral entries. */
-  readonly owned = new Map<string, Set<string>>()
+  /** By incarnation: a member's ephemeral entries. A Set would be rehashed in the same turn as this Map. */
+  readonly owned = new Map<string, EntryList>()
   lastTimerId = 0
   /** Some entry has had a timer or an owner. This stays true, because an expiry may still be on its way. */
   hasLifetimes = false
   /** Collects the effects for the application's map, which empties it. Undefined if nobody asks for them. */
   effects: MapEffect[] | undefined
+  /** Collected while `effects` are. */
+  readonly removals: Removal[] = []
+  /** The entries of former owners, of which the first `unpurged` may still be stored. */
+  #departed: (EntryList & { unpurged: number })[] = []
+  #hiddenCount = 0
 
   constructor(clock?: MapClock) {
     super()
     this.clock = clock
   }
 
+  override get size(): number {
+    return super.size - this.#hiddenCount
+  }
+
+  override get(key: string): MapEntry | undefined {
+    const entry = super.get(key)
+    return entry !== undefined && this.#isHidden(entry) ? undefined : entry
+  }
+
+  override has(key: string): boolean {
+    return this.get(key) !== undefined
+  }
+
+  override keys(): MapIterator<string> {
+    return this.hasLifetimes ? this.#visible(([key]) => key) : super.keys()
+  }
+
+  override values(): MapIterator<MapEntry> {
+    return this.hasLifetimes ? this.#visible(([, entry]) => entry) : super.values()
+  }
+
+  override entries(): MapIterator<[string, MapEntry]> {
+    return this.hasLifetimes ? this.#visible(pair => pair) : super.entries()
+  }
+
+  override [Symbol.iterator](): MapIterator<[string, MapEntry]> {
+    return this.entries()
+  }
+
+  override forEach(each: (entry: MapEntry, key: string, map: this) => void): void {
+    for (const [key, entry] of this) each(entry, key, this)
+  }
+
+  /** V8 copies the two arrays without running the iterators, which is many times faster than any loop. */
+  capture(): MapCapture {
+    const departed = [...this.#departed]
+    const isRemoved = (entry: MapEntry): boolean =>
+      entry.owner !== undefined && departed.some(({ entries }) => entries[entry.place!] === entry)
+    return { keys: [...super.keys()], entries: [...super.values()], size: this.size, isRemoved }
+  }
+
   write(key: string, entry: MapEntry): void {
-    const previous = this.get(key)
+    // This bounds the memory where no application purges, as at a witness.
+    if (this.#departed.length > 0) this.purge(2)
+    const previous = this.#previous(key)
     this.set(key, entry)
     this.#changed(key, entry, previous, 'write')
   }
 
   remove(key: string, cause: MapEffect['cause']): void {
-    const previous = this.get(key)
+    const previous = this.#previous(key)
     if (this.delete(key)) this.#changed(key, undefined, previous, cause)
   }
 
   removeAll(): void {
-    if (this.effects !== undefined)
-      for (const [key, previous] of this) this.effects.push({ key, entry: undefined, previous, cause: 'write' })
+    if (this.effects !== undefined) this.removals.push({ ...this.capture(), cause: 'write' })
     this.clear()
     this.timers.clear()
     this.owned.clear()
+    this.#departed = []
+    this.#hiddenCount = 0
+  }
+
+  /** Removes the entries of every owner that is not among these incarnations. */
+  removeOrphans(present: ReadonlySet<string>): void {
+    for (const [owner, list] of this.owned) {
+      if (present.has(owner)) continue
+      const size = list.keys.length
+      this.owned.delete(owner)
+      this.#departed.push({ ...list, unpurged: size })
+      this.#hiddenCount += size
+      if (this.effects !== undefined) this.removals.push({ ...list, size, isRemoved: () => false, cause: 'left' })
+    }
+    this.purge(PURGED_MAX)
+  }
+
+  /** Frees up to `count` hidden entries. Returns whether there may be more. */
+  purge(count: number): boolean {
+    for (let left = count; left > 0 && this.#departed.length > 0; left--) {
+      const [list] = this.#departed
+      this.#previous(list.keys[--list.unpurged])
+      if (list.unpurged === 0) this.#departed.shift()
+    }
+    return this.#departed.length > 0
+  }
+
+  #isHidden(entry: MapEntry): boolean {
+    if (this.#hiddenCount === 0 || entry.owner === undefined) return false
+    return this.owned.get(entry.owner.incarnation)?.entries[entry.place!] !== entry
+  }
+
+  *#visible<Item>(select: (pair: [string, MapEntry]) => Item): Generator<Item, undefined> {
+    for (const pair of super.entries()) if (!this.#isHidden(pair[1])) yield select(pair)
+  }
+
+  /** Like `get`, but purges a hidden entry, so that its successor has the same position at every member. */
+  #previous(key: string): MapEntry | undefined {
+    const entry = super.get(key)
+    if (entry === undefined || !this.#isHidden(entry)) return entry
+    this.delete(key)
+    this.#hiddenCount--
+    if (entry.timer) this.timers.delete(entry.timer)
+    return undefined
   }
 
   #changed(key: string, entry: MapEntry | undefined, previous: MapEntry | undefined, cause: MapEffect['cause']): void {
@@ -69,13 +186,29 @@ export class MapEntries extends Map<string, MapEntry> {
       if (entry?.timer) this.timers.add(entry.timer)
       this.hasLifetimes = true
     }
-    const [owner, former] = [entry?.owner?.incarnation, previous?.owner?.incarnation]
-    if (owner === former) return
+    // In this order, a new version takes the place of the previous one.
+    if (entry?.owner) this.#list(key, entry, entry.owner)
+    if (previous?.owner) this.#unlist(previous.place!, previous.owner)
+  }
+
+  #list(key: string, entry: MapEntry, { incarnation }: Member): void {
+    if (!this.owned.has(incarnation)) this.owned.set(incarnation, { keys: [], entries: [] })
+    const { keys, entries } = this.owned.get(incarnation)!
+    entry.place = keys.length
+    keys.push(key)
+    entries.push(entry)
     this.hasLifetimes = true
-    if (owner !== undefined) this.owned.set(owner, (this.owned.get(owner) ?? new Set<string>()).add(key))
-    if (former === undefined) return
-    const keys = this.owned.get(former)!
-    keys.delete(key)
-    if (keys.size === 0) this.owned.delete(former)
+  }
+
+  /** The owner's last entry fills the gap. */
+  #unlist(place: number, { incarnation }: Member): void {
+    const { keys, entries } = this.owned.get(incarnation)!
+    const key = keys.pop()!
+    const last = entries.pop()!
+    if (keys.length === 0) this.owned.delete(incarnation)
+    if (place === keys.length) return
+    keys[place] = key
+    entries[place] = last
+    last.place = place
   }
 }

@@ -7,8 +7,8 @@ import { Truncated, ValueReader } from '../msgpack/reader.js'
 import { Extension } from '../msgpack/types.js'
 import { Writer } from '../msgpack/writer.js'
 import type { SnapshotDecoder } from '../replica/options.js'
-import type { MapEntries, MapEntry } from './map-entries.js'
-import type { EntryTimer } from './map-timers.js'
+import type { MapCapture, MapEntries, MapEntry } from './map-entries.js'
+import { type EntryTimer, leftMsAt } from './map-timers.js'
 
 /** The format of a map that has had lifetimes. Format 1 has no preamble. */
 const FORMAT = 2
@@ -29,11 +29,10 @@ const EMPTY = new Uint8Array()
 
 /** The map as it is at this call. The parts are encoded when they are read; the first ones of a large map are empty. */
 export function snapshotMap(map: MapEntries): Iterable<Uint8Array> {
-  const keys = [...map.keys()]
-  const entries = [...map.values()]
+  const capture = map.capture()
   const preamble = map.hasLifetimes ? [FORMAT, map.lastTimerId] : undefined
   const nowMs = map.clock?.now() ?? 0
-  return { [Symbol.iterator]: () => partsOf(keys, entries, preamble, nowMs) }
+  return { [Symbol.iterator]: () => partsOf(capture, preamble, nowMs) }
 }
 
 /** @param owners  the incarnations that earlier entries have introduced */
@@ -51,8 +50,7 @@ function saved(entry: MapEntry, nowMs: number, owners: Set<string>): SavedEntry 
 }
 
 function* partsOf(
-  keys: readonly string[],
-  entries: readonly MapEntry[],
+  { keys, entries, size: count, isRemoved }: MapCapture,
   preamble: readonly number[] | undefined,
   nowMs: number,
 ): Generator<Uint8Array> {
@@ -60,8 +58,9 @@ function* partsOf(
   /** Writes all pairs, and pauses whenever the writer holds a slice. */
   function* slices(): Generator<void> {
     const owners = new Set<string>()
-    writer.arrayHeader(keys.length)
+    writer.arrayHeader(count)
     for (let i = 0; i < keys.length; i++) {
+      if (count < keys.length && isRemoved(entries[i])) continue
       if (writer.length >= SLICE_BYTES) {
         yield
         writer.reset()
@@ -86,6 +85,7 @@ function* partsOf(
 
 export class MapDecoder implements SnapshotDecoder<MapEntries> {
   readonly #entries: MapEntries
+  readonly #isReplay: boolean
   /** By incarnation. */
   readonly #owners = new Map<string, Member>()
   #header: { readonly count: number; readonly end: number } | undefined
@@ -96,8 +96,12 @@ export class MapDecoder implements SnapshotDecoder<MapEntries> {
   /** An incomplete entry is read again when its bytes have doubled, so that a large one takes linear time. */
   #retryBytes = 0
 
-  /** @param entries  an empty map, which the decoder fills */
-  constructor(entries: MapEntries) {
+  /**
+   * @param entries  an empty map, which the decoder fills
+   * @param isReplay  the snapshot is from the log
+   */
+  constructor(entries: MapEntries, isReplay = false) {
+    this.#isReplay = isReplay
     this.#entries = entries
   }
 
@@ -144,12 +148,20 @@ export class MapDecoder implements SnapshotDecoder<MapEntries> {
     const [key, { value, index, timer, owner }] = pair as [string, SavedEntry]
     this.#count++
     if (timer === undefined && owner === undefined) return void entries.set(key, { value, index })
-    entries.write(key, { value, index, timer: timer && this.#timerOf(key, timer), owner: this.#ownerOf(owner) })
+    entries.write(key, {
+      value,
+      index,
+      timer: timer && this.#timerOf(key, timer),
+      owner: this.#ownerOf(owner),
+      place: 0,
+    })
   }
 
   /** The time of the transfer is not counted, so the timer ends late rather than early. */
-  #timerOf(key: string, [id, ttlMs, untilMs, leftMs]: NonNullable<SavedEntry['timer']>): EntryTimer {
-    return { id, key, ttlMs, untilMs, dueMs: this.#entries.clock!.now() + leftMs, place: 0 }
+  #timerOf(key: string, [id, ttlMs, untilMs, savedMs]: NonNullable<SavedEntry['timer']>): EntryTimer {
+    const clock = this.#entries.clock!
+    const leftMs = this.#isReplay ? leftMsAt(clock.timeOfDay(), ttlMs, untilMs) : savedMs
+    return { id, key, ttlMs, untilMs, dueMs: clock.now() + leftMs, place: 0 }
   }
 
   #ownerOf(saved: SavedEntry['owner']): Member | undefined {

@@ -7,10 +7,14 @@ export interface EntryTimer {
   /** When the timer ends, by the writer's time of day. Only a member that reads the map from its log relies on this. */
   readonly untilMs: number
   /** When it ends, by this member's monotonic clock. */
-  dueMs: number
+  readonly dueMs: number
   /** The timer's position in the heap. */
   place: number
 }
+
+/** The time that a timer from the log has left. No running member has timed it, so only the time of day can tell. */
+export const leftMsAt = (timeOfDayMs: number, ttlMs: number, untilMs: number): number =>
+  Math.min(untilMs - timeOfDayMs, ttlMs)
 
 /**
  * The timers of a map, as a binary heap with the earliest on top. A renewal removes its predecessor, so the heap has
@@ -56,13 +60,6 @@ export class Timers {
       visit(this.#heap[2 * place + 2])
     }
     return due.sort((a, b) => a.dueMs - b.dueMs || a.id - b.id).map(({ id }) => id)
-  }
-
-  reschedule(dueMsOf: (timer: EntryTimer) => number): void {
-    for (const timer of this.#heap.splice(0)) {
-      timer.dueMs = dueMsOf(timer)
-      this.#settle(timer, this.#heap.length)
-    }
   }
 
   /** Puts a timer into the free `place`, or above or below it. */

@@ -3,6 +3,7 @@ import { MACHINES, MAP_ENTRIES } from '../../wire/features.js'
 import type { ChangeOrigin, ReplicaOptions } from '../replica/options.js'
 import { type MapClock, MapEntries, type MapEntry } from './map-entries.js'
 import { MapDecoder, snapshotMap } from './map-snapshot.js'
+import { leftMsAt } from './map-timers.js'
 
 export type { MapEffect, MapEntries, MapEntry } from './map-entries.js'
 
@@ -44,6 +45,11 @@ export type MapChange =
   | IncrementChange
   | { readonly expire: readonly number[] }
 
+interface Origin extends Pick<ChangeOrigin, 'version' | 'from'> {
+  /** The change is from the log. */
+  readonly isReplay?: boolean
+}
+
 /** A change without an effect, which every release accepts: no entry has this index. */
 export const BARRIER: MapChange = { set: '', value: null, ifIndex: -1 }
 
@@ -77,7 +83,10 @@ export const mapMachine = (clock: MapClock | undefined): ReplicaOptions<MapEntri
   snapshot: snapshotMap,
   decoder: () => new MapDecoder(new MapEntries(clock)),
   enterView,
-  recalled,
+  inReplay: {
+    apply: (entries, change, { version, from }) => apply(entries, change, { version, from, isReplay: true }),
+    decoder: () => new MapDecoder(new MapEntries(clock), true),
+  },
   barrier: BARRIER,
   extension: {
     neededByChange,
@@ -90,7 +99,7 @@ export const mapMachine = (clock: MapClock | undefined): ReplicaOptions<MapEntri
  */
 export const MAP_MACHINE = mapMachine(undefined)
 
-function apply(entries: MapEntries, change: MapChange, origin: ChangeOrigin): undefined {
+function apply(entries: MapEntries, change: MapChange, origin: Origin): undefined {
   if (!isChange(change) || (entries.clock === undefined && neededByChange(change) !== 0))
     throw new TypeError('this is not a change of a replicated map')
   if ('clear' in change) entries.removeAll()
@@ -106,7 +115,7 @@ function apply(entries: MapEntries, change: MapChange, origin: ChangeOrigin): un
   } else set(entries, change, origin)
 }
 
-function increment(entries: MapEntries, change: IncrementChange, origin: ChangeOrigin): void {
+function increment(entries: MapEntries, change: IncrementChange, origin: Origin): void {
   const { increment: key, by, ttl, ephemeral } = change
   const previous = entries.get(key)
   const sum = sumOf(previous?.value, by)
@@ -115,7 +124,7 @@ function increment(entries: MapEntries, change: IncrementChange, origin: ChangeO
   else entries.write(key, entryOf(sum, origin.version, previous))
 }
 
-function update(entries: MapEntries, { update: updates, ttl, ephemeral }: UpdateChange, origin: ChangeOrigin): void {
+function update(entries: MapEntries, { update: updates, ttl, ephemeral }: UpdateChange, origin: Origin): void {
   if (!updates.every(([key, ifIndex]) => isMet({ ifIndex }, entries.get(key)))) return
   for (const [key, ifIndex, value] of updates) {
     if (value === undefined) entries.remove(key, 'write')
@@ -123,7 +132,7 @@ function update(entries: MapEntries, { update: updates, ttl, ephemeral }: Update
   }
 }
 
-function set(entries: MapEntries, change: SetChange, { version, from }: ChangeOrigin): void {
+function set(entries: MapEntries, change: SetChange, { version, from, isReplay }: Origin): void {
   const { set: key, value, ifIndex, ttl, ephemeral } = change
   // An update keeps what it does not replace.
   const kept = ifIndex === undefined ? undefined : entries.get(key)
@@ -134,7 +143,7 @@ function set(entries: MapEntries, change: SetChange, { version, from }: ChangeOr
     ttlMs: ttl[0],
     untilMs: ttl[1],
     // Every member applies the change after its call began, so no timer ends early.
-    dueMs: entries.clock!.now() + ttl[0],
+    dueMs: entries.clock!.now() + (isReplay ? leftMsAt(entries.clock!.timeOfDay(), ...ttl) : ttl[0]),
     place: 0,
   }
   const owner = ephemeral === undefined ? kept?.owner : ephemeral ? ownerOf(from) : undefined
@@ -148,21 +157,16 @@ const isMet = ({ ifIndex }: Condition, entry: MapEntry | undefined): boolean =>
   ifIndex === undefined || (entry?.index ?? 0) === ifIndex
 
 const entryOf = (value: unknown, index: number, lifetime: Pick<MapEntry, 'timer' | 'owner'> | undefined): MapEntry =>
-  lifetime?.timer || lifetime?.owner ? { value, index, timer: lifetime.timer, owner: lifetime.owner } : { value, index }
+  lifetime?.timer || lifetime?.owner
+    ? { value, index, timer: lifetime.timer, owner: lifetime.owner, place: 0 }
+    : { value, index }
 
 /** An incarnation never returns, so it makes no difference whether a member has seen the views between two changes. */
 function enterView(entries: MapEntries, members: readonly Member[]): boolean {
   const { size, owned } = entries
   if (owned.size === 0) return false
-  const present = new Set(members.map(({ incarnation }) => incarnation))
-  for (const [owner, keys] of owned) if (!present.has(owner)) for (const key of keys) entries.remove(key, 'left')
+  entries.removeOrphans(new Set(members.map(({ incarnation }) => incarnation)))
   return entries.size < size
-}
-
-/** No running member has timed these entries, so only the time of day can tell how much is left. */
-function recalled({ timers, clock }: MapEntries): void {
-  const [nowMs, timeOfDayMs] = [clock!.now(), clock!.timeOfDay()]
-  timers.reschedule(({ ttlMs, untilMs }) => nowMs + Math.min(untilMs - timeOfDayMs, ttlMs))
 }
 
 const SET_FIELDS = new Set(['set', 'value', 'ifIndex', 'id', 'ttl', 'ephemeral'])
