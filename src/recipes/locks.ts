@@ -126,6 +126,8 @@ export class Locks {
         return new TuttiError('ERR_TUTTI_ABORTED', why, { cause: signal?.reason })
       }
       if (signal?.aborted) throw cancelled()
+      // The signal has also aborted for an instant between two incarnations, so the decision comes a microtask later.
+      if (this.#group.signal.aborted) void Promise.resolve().then(() => this.#incarnationEnded())
       const detach = onAbort(signal, () => fail(cancelled()))
       const end = this.#group.readAheadDuring({
         behind: 'messages',
@@ -316,9 +318,15 @@ export class Locks {
     onAbort(incarnationEnd, () => {
       this.#endLeases()
       // The next incarnation begins after this event.
-      void Promise.resolve().then(() => this.#review())
+      void Promise.resolve().then(() => this.#incarnationEnded())
     })
     return incarnationEnd
+  }
+
+  /** A member that is leaving gets no lock, and work that waited for one would hold it up. */
+  #incarnationEnded(): void {
+    if (this.#group.signal.aborted) this.#left()
+    else this.#review()
   }
 
   #endLeases(): void {

@@ -2,7 +2,7 @@ import type { EngineEvent, SendProgress } from '../contract/events.js'
 import type { DeliveredEvent, StateEvent } from '../delivery.js'
 import { PENDING, REFUSED } from '../engine/engine.js'
 import { TuttiError } from '../errors.js'
-import { APPLICATION, type Lane, PROTOCOL } from '../multicast/lane.js'
+import { APPLICATION, type Lane, PROTOCOL, SERVICE } from '../multicast/lane.js'
 import type { View } from '../types.js'
 import { isSafeClass, orderOfClass } from '../wire/order.js'
 import { lacksSeats } from '../wire/view-codec.js'
@@ -39,6 +39,8 @@ export class SendManager {
   #isDrainDue = false
   /** Number of the messages of protocols that the engine has accepted. */
   #controlSent = 0
+  /** The tag of the last view that the services have seen. */
+  #dispatchedTag: number | undefined
 
   constructor(context: MemberContext, listener: SendListener) {
     this.#context = context
@@ -141,8 +143,12 @@ export class SendManager {
     this.pump()
   }
 
-  /** Submits the sends that wait, until the windows close. If none waits any longer, offers can follow. */
+  /**
+   * Submits the sends that wait, until the windows close. If none waits any longer, offers can follow. Call it only when
+   * the engine's deliveries have been dispatched.
+   */
   pump(): void {
+    this.#dispatchedTag = this.#context.viewTag
     for (const queue of this.#queues.values()) queue.pump()
     if (this.#isDrainDue && this.toGroup.length === 0) this.#drain()
   }
@@ -211,7 +217,8 @@ export class SendManager {
       // The message may have been accepted for another lineage, or for none.
       const { messageBytesMax } = this.#context.engine
       if (data.length > messageBytesMax) return tooLarge(data.length, messageBytesMax)
-      const result = driver.submit(data, to, messageClass, lane)
+      const result =
+        lane === SERVICE && to === null && this.#isViewUnseen ? REFUSED : driver.submit(data, to, messageClass, lane)
       if (result !== REFUSED && lane === PROTOCOL) this.#controlSent++
       if (result === REFUSED || result === PENDING) this.#listener.held(lane !== PROTOCOL || !this.#context.hasParking)
       return result === REFUSED ? 'refused' : result === PENDING ? 'pending' : 'taken'
@@ -227,6 +234,15 @@ export class SendManager {
       return sent
     }
     return new SendQueue(submit, sent, this.#context.options.waitingSendsMax)
+  }
+
+  /**
+   * A service may have to withdraw sends that do not suit the engine's new view, such as a change that an older joiner
+   * cannot apply. Until it has had that chance, another send must not take them along.
+   */
+  get #isViewUnseen(): boolean {
+    const { viewTag } = this.#context
+    return viewTag !== undefined && viewTag !== this.#dispatchedTag
   }
 
   #isUnreported(messageClass: number): boolean {

@@ -167,9 +167,11 @@ describe.runIf(hasRelease(V0_3))('with a member of 0.3', () => {
     const calls: Promise<unknown>[] = []
     const sizes = new Set<number>()
     let size = 3
-    a.group.on('view', ({ members }) => queueMicrotask(() => {
-      size = members.length
-    }))
+    a.group.on('view', ({ members }) =>
+      queueMicrotask(() => {
+        size = members.length
+      }),
+    )
     a.map.on('change', () => sizes.add(size))
     const write = () => {
       calls.push(a.map.increment('k', 1, { ttl: 60_000 }).catch(({ code }) => code))

@@ -231,4 +231,11 @@ export const mapMutants = [
     replace: "=== 'write' ? UNDIVIDED_MAX",
     tests: ['test/recipes/map-slices.test.ts'],
   },
+  {
+    name: 'maps: sends waiting changes before it has seen the new view',
+    file: 'src/runtime/send-manager.ts',
+    find: 'viewTag !== undefined && viewTag !== this.#dispatchedTag',
+    replace: 'viewTag === null',
+    tests: ['test/compat/map-entries.test.ts'],
+  },
 ]
