@@ -153,17 +153,21 @@ export class Beacons {
   /**
    * A beacon arrived. Returns 'join' to request to join that lineage, 'excluded' if this member's own lineage has
    * excluded it, and 'conflict' if each side has logged messages that the other one lacks, so that neither may end.
-   * 'outdated': the other one lacks a feature on which this one relies.
+   * 'outdated': the other one lacks a feature on which this one relies. 'give up': this member abandons its
+   * provisional lineage, and waits for the other one like a new process.
    */
   received(
     beacon: tutti.Hail.$Properties,
     watch: ViewWatch,
     areMissingDead: boolean,
     nowMs: number,
-  ): 'ignore' | 'join' | 'excluded' | 'conflict' | 'outdated' {
+  ): 'ignore' | 'join' | 'excluded' | 'conflict' | 'outdated' | 'give up' {
     const claim = claimIn(beacon)
     const theirs = claim.lineage
     const { lineage: ours, origin, id, logged, seats } = watch.view
+    // 1. b restarts behind a partition, and founds a lineage. 2. It hears a, which waits for c. 3. c restarts, and joins
+    // b. 4. They confirm a write before a continues, and replace a's state.
+    if (beacon.survivor && isProvisional(watch) && this.leadOver(beacon, watch) < 0) return 'give up'
     // A later view without a quorum may need this member's seat for a restart.
     if (!beacon.canDecide && (seats === undefined || theirs !== ours)) return 'ignore'
     const isForeign = logged && claim.origin !== origin

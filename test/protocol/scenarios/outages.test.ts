@@ -221,6 +221,22 @@ describe('if the dead voters may have gone on', () => {
     await shop.untilStocked('bc')
   })
 
+  test('a server that has restarted with a late network does not begin anew with the next one', async () => {
+    const shop = await stocked('abc', { servers: 3 })
+    await shop.powerOff('bc')
+    const connect = shop.sim.partition(['b'])
+    await shop.open('b')
+    connect()
+    await shop.sim.run(3_000)
+    expect(shop.waits.b).toMatchObject({ reason: 'no-quorum' })
+    const map = await shop.sim.until(shop.start('c').then(group => ReplicatedMap.open<number>(group, 'prices')))
+    await shop.sim.until(map.set('pears', 4))
+    await shop.untilStocked('ab')
+    expect(Object.fromEntries(map)).toEqual({ apples: 3, pears: 4 })
+    await shop.sim.run(1_000)
+    expect(shop.sim.check()).toEqual([])
+  })
+
   test('a witness continues for the first server, even one that has moved to another host', async () => {
     const shop = await stocked('abw')
     await shop.leave('b')

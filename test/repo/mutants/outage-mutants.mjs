@@ -15,6 +15,7 @@ export const outageMutants = [
     'this.#metIn.get(incarnation) ?? ',
     '',
   ),
+  mutant('keeps a provisional lineage beside a survivor', BEACONS, 'beacon.survivor && isProvisional(watch)', 'false'),
   mutant('takes a silent voter for dead', QUORUM_LOSS, 'this.#silent(nowMs).length === 0 && ', ''),
   mutant('continues with too few processes', QUORUM_LOSS, ' && this.#areEnough(nowMs)', ''),
   mutant('waits beside a lighter group that runs', QUORUM_LOSS, 'nowMs < this.#lighterRunsUntilMs', 'false'),
