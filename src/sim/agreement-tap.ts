@@ -4,7 +4,7 @@ import { toHex } from '../wire/bytes.js'
 import { hash32 } from '../wire/checksum.js'
 import { type Control, ControlReader } from '../wire/control-codec.js'
 import { tutti } from '../wire/generated/control.js'
-import { CONTROL, judge, kindOf, OK, rankOf, viewTagOf } from '../wire/header.js'
+import { CONTROL, HEADER_BYTES, judge, kindOf, OK, rankOf, stableOf, viewTagOf } from '../wire/header.js'
 import type { AgreementEvent, TraceSeats } from './trace.js'
 
 /** The ranks of the voters, the seats and the lineage of each view, by its tag. */
@@ -12,6 +12,14 @@ export type Voters = Map<number, { readonly voters: number[]; readonly seats: Tr
 
 const NOBODY: Endpoint = { address: '', port: 0 }
 const NO_SEAT = new Uint8Array()
+
+/** The first bytes of the frequent messages, which are not worth decoding. */
+const ROUTINE_TAGS = [{ beat: {} }, { report: {} }, { nack: {} }, { tally: {} }, { hail: {} }, { join: {} }].map(
+  body => tutti.Control.encode(body).finish()[0],
+)
+const ONLY_FRAGMENT = 1
+const isRoutine = (packet: Uint8Array): boolean =>
+  stableOf(packet, 0) === ONLY_FRAGMENT && ROUTINE_TAGS.includes(packet[HEADER_BYTES])
 
 /**
  * Translates the control messages of one process into events of Paxos. A proposer's messages to itself are not on the
@@ -30,7 +38,8 @@ export class AgreementTap {
 
   /** Returns the events in a datagram. */
   read(bytes: Uint8Array): readonly AgreementEvent[] {
-    if (kindOf(bytes, 0) !== CONTROL || judge(bytes, 0, bytes.length, this.#groupTag) !== OK) return []
+    if (kindOf(bytes, 0) !== CONTROL || isRoutine(bytes)) return []
+    if (judge(bytes, 0, bytes.length, this.#groupTag) !== OK) return []
     const body = this.#reader.read(bytes, 0, NOBODY)
     return body == null ? [] : this.#events(body, viewTagOf(bytes, 0), rankOf(bytes, 0))
   }

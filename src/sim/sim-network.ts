@@ -521,6 +521,8 @@ export class SimNetworkPort implements NetworkPort {
     packetBytes: number,
   ): void {
     if (this.process.stopped || this.#isClosed) return
-    this.#network.transmit(this, to, multicast, bytes.slice(offset, offset + length), 0, length, packetBytes)
+    // Node's pool spares most datagrams an allocation outside the heap.
+    const { buffer, byteOffset } = Buffer.from(bytes.subarray(offset, offset + length))
+    this.#network.transmit(this, to, multicast, new Uint8Array(buffer, byteOffset, length), 0, length, packetBytes)
   }
 }
