@@ -424,7 +424,7 @@ export class Group extends Messenger<GroupEvents> {
    */
   leave(): Promise<void> {
     if (!this.#lifecycle.isLeaving) {
-      this.#lifecycle.leave()
+      if (this.#windDown.hasWork) this.#lifecycle.stop()
       this.#windDown.run(
         (ms, fire) => this.#driver.after(ms, fire),
         () => this.#handOver(),
@@ -632,11 +632,14 @@ export class Group extends Messenger<GroupEvents> {
 
   #handOver(): void {
     if (this.#lifecycle.isClosed) return
+    this.#lifecycle.leave()
     this.#context.waits.begin()
     this.#registry.leave(() => this.#depart())
   }
 
   #depart(): void {
+    // An exclusion cuts the wind-down short.
+    if (this.#lifecycle.phase === 'stopping') this.#lifecycle.leave()
     this.#sends.leave(() => this.#transfer.isGiving)
   }
 

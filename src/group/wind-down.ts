@@ -5,6 +5,10 @@ const WIND_DOWN_MS_MAX = 5_000
 export class WindDown {
   readonly #stops = new Set<() => Promise<void>>()
 
+  get hasWork(): boolean {
+    return this.#stops.size > 0
+  }
+
   /** @param stop  resolves when the work has ended  @returns a function that removes it */
   add(stop: () => Promise<void>): () => void {
     this.#stops.add(stop)
@@ -16,7 +20,7 @@ export class WindDown {
    * once.
    */
   run(after: (ms: number, fire: () => void) => void, done: () => void): void {
-    if (this.#stops.size === 0) return done()
+    if (!this.hasWork) return done()
     const late = new Promise<void>(resolve => after(WIND_DOWN_MS_MAX, resolve))
     void Promise.race([this.stop(), late]).then(done)
   }

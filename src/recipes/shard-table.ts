@@ -1,4 +1,4 @@
-import { type Group, type Replica, TuttiError } from 'tutti'
+import { type ChangeOptions, type Group, type Replica, TuttiError } from 'tutti'
 import { onAbort } from '../async.js'
 import { IN_ORDER } from '../runtime/traffic.js'
 import {
@@ -11,8 +11,11 @@ import {
   type ShardSet,
   type ShardSets,
 } from '../services/machines/shards.js'
+import { MACHINES } from '../wire/features.js'
 import { Reaper } from './reaper.js'
 import { isConfirmed, oncePerGroup, report } from './shared-state.js'
+
+const BY_LOAD = { feature: MACHINES, use: 'balancing shards by load' }
 
 /** A call of `shards`. */
 export interface Worker {
@@ -53,7 +56,8 @@ export class ShardTable {
   constructor(group: Group, replica: Replica<ShardSets, ShardChange>) {
     this.#group = group
     this.#replica = replica
-    this.#reaper = new Reaper(group, replica, 'cannot reassign the shards of a former member', incarnation =>
+    const table = { send: (change: ShardChange, options: ChangeOptions) => this.#write(change, options) }
+    this.#reaper = new Reaper(group, table, 'cannot reassign the shards of a former member', incarnation =>
       [...replica.state.values()].some(({ workers }) => workers.has(incarnation)),
     )
     replica.on('change', change => ('gone' in change ? this.#reviewAll() : this.#review(change.name)))
@@ -142,6 +146,16 @@ export class ShardTable {
   }
 
   #change(name: string, shards: ShardList | null): Promise<boolean> {
-    return isConfirmed(this.#replica.send({ name, shards }, { traffic: IN_ORDER }))
+    return isConfirmed(this.#write({ name, shards }, { traffic: IN_ORDER }))
+  }
+
+  /** Beside an older member, each set is balanced by itself. */
+  async #write(change: ShardChange, options: ChangeOptions): Promise<void> {
+    try {
+      await this.#replica.send({ ...change, byLoad: true }, { ...options, needs: BY_LOAD })
+    } catch (error) {
+      if (!(error instanceof TuttiError && error.code === 'ERR_TUTTI_UNSUPPORTED')) throw error
+      await this.#replica.send(change, options)
+    }
   }
 }

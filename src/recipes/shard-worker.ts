@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import type { Group } from 'tutti'
 import { abortable, deferred, onAbort } from '../async.js'
 import { lockOf, SHARD_LOCK_PREFIX, type ShardList, shardAt } from '../services/machines/shards.js'
-import { leader } from './leader.js'
+import { campaign } from './candidacy.js'
 import { type Lease, locksOf } from './locks.js'
 import type { ShardTable, Worker } from './shard-table.js'
 
@@ -101,17 +101,19 @@ export class ShardWorker implements Worker {
     const shard = shardAt(this.shards, position)
     const claim = new AbortController()
     this.#assigned.set(position, claim)
-    const options = { signal: claim.signal, primaryOnly }
-    const term: Promise<void> = leader(this.#group, lockOf(name, shard), lease => this.#work(shard, lease), options)
+    const subject = `the work on shard ${shard} of ${name}`
+    const work = (lease: Lease) => this.#work(shard, subject, lease)
+    const candidacy = { name: lockOf(name, shard), subject, signal: claim.signal, primaryOnly, work }
+    const term: Promise<void> = campaign(this.#group, candidacy)
       .catch(error => this.fail(error))
       .then(() => void this.#terms.delete(term))
     this.#terms.add(term)
   }
 
-  async #work(shard: number | string, lease: Lease): Promise<void> {
+  async #work(shard: number | string, subject: string, lease: Lease): Promise<void> {
     const settled = deferred<void>()
     const forget = onAbort(lease.signal, () => {
-      const remedy = `the work on shard ${shard} of ${this.#call.name} goes on although its signal has aborted, and the next owner waits for it: pass the signal to all that it awaits`
+      const remedy = `${subject} goes on although its signal has aborted, and the next owner waits for it: pass the signal to all that it awaits`
       void this.#group.watchTask(settled.promise, remedy)
     })
     try {

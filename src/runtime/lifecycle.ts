@@ -3,7 +3,8 @@ import { aborted, deferred } from '../async.js'
 import { TuttiError } from '../errors.js'
 import type { ExclusionReason } from '../types.js'
 
-export type LifecyclePhase = 'joining' | 'joined' | 'leaving' | 'closed'
+/** 'stopping': the member has begun to leave, but accepts calls until the work of its leaders and shards has ended. */
+export type LifecyclePhase = 'joining' | 'joined' | 'stopping' | 'leaving' | 'closed'
 
 /** The phases of a member, and the signal of its current incarnation. */
 export class Lifecycle {
@@ -24,7 +25,7 @@ export class Lifecycle {
 
   /** The member is leaving, or has left. */
   get isLeaving(): boolean {
-    return this.phase === 'leaving' || this.phase === 'closed'
+    return this.phase === 'stopping' || this.phase === 'leaving' || this.phase === 'closed'
   }
 
   get isClosed(): boolean {
@@ -50,7 +51,7 @@ export class Lifecycle {
 
   /** Throws if the member accepts no calls, or if the signal is aborted. */
   check(signal: AbortSignal | undefined): void {
-    if (this.isLeaving) throw this.error
+    if (this.phase === 'leaving' || this.phase === 'closed') throw this.error
     if (signal?.aborted) throw aborted(signal)
   }
 
@@ -67,6 +68,11 @@ export class Lifecycle {
   renew(exclusion?: ExclusionReason): void {
     this.#life.abort(exclusion && abortedBy(exclusion))
     if (!this.isLeaving) this.#life = newController()
+  }
+
+  stop(): void {
+    this.phase = 'stopping'
+    this.#life.abort()
   }
 
   leave(): void {

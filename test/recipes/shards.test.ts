@@ -62,7 +62,9 @@ test('any sequence of workers keeps the table complete and balanced, with the fe
         { name: 'jobs', shards: random.pick([count, count, null]) },
         { gone: incarnation },
       ])
-      SHARDS_MACHINE.apply(sets, change, { from: { incarnation } } as never)
+      SHARDS_MACHINE.apply(sets, { ...change, ...(i % 2 === 0 && { byLoad: true }) }, {
+        from: { incarnation },
+      } as never)
       const counts = workers().map(([, list]) => list.length)
       if (counts.length === 0) continue
       const isWorker = sets.get('jobs')!.workers.has(incarnation)
@@ -91,6 +93,40 @@ test.runIf(FULL)(
     await sim.until(Promise.all([...groups.map(group => group.leave()), ...calls]))
   },
 )
+
+test('small sets are spread by the total load, also when a worker goes', async () => {
+  const sim = newWorld()
+  const groups = await membersOf(sim, [...'abcd'], { quorumMin: 1 })
+  const counts = groups.map(() => 0)
+  for (const [i, group] of groups.entries()) {
+    for (const name of 'opqrstuvwxyz')
+      void shards(group, name, 1, (_, { signal }) => {
+        counts[i]++
+        signal.addEventListener('abort', () => counts[i]--)
+      })
+    await sim.run(300)
+  }
+  expect(counts).toEqual([3, 3, 3, 3])
+  await sim.until(groups[3].leave())
+  await sim.run(2_000)
+  expect(counts).toEqual([4, 4, 4, 0])
+})
+
+test('balancing by load keeps each set balanced, and moves no shard between two workers that stay', () => {
+  const random = new SeededRandom(1)
+  const sets = SHARDS_MACHINE.initial()
+  for (let i = 0; i < 500; i++) {
+    const [incarnation, count] = [`${random.below(6)}`, 1 + random.below(8)]
+    const workers = () => [...(sets.get(`${count}`)?.workers ?? [])]
+    const before = new Map(workers().flatMap(([worker, list]) => list.map(shard => [shard, worker] as const)))
+    const change = { name: `${count}`, shards: random.pick([count, count, null]), byLoad: true } as const
+    SHARDS_MACHINE.apply(sets, change, { from: { incarnation } } as never)
+    for (const [worker, list] of workers()) {
+      expect(Math.abs(list.length - count / workers().length)).toBeLessThan(1)
+      if (worker !== incarnation) for (const shard of list) expect([worker, incarnation]).toContain(before.get(shard))
+    }
+  }
+})
 
 test('a joiner takes its share only when it can start', async () => {
   const { sim, groups, work, spread } = await world({ quorumMin: 2 }, 0)

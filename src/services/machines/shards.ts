@@ -1,3 +1,4 @@
+import { MACHINES } from '../../wire/features.js'
 import type { ChangeOrigin, ReplicaOptions } from '../replica/options.js'
 
 export const SHARDS_STATE = 'tutti/shards'
@@ -20,13 +21,17 @@ export type ShardSets = Map<string, ShardSet>
  * The sender works on these shards, or has stopped (null). `gone` is the incarnation of a member that can no longer act
  * for the group.
  */
-export type ShardChange = { readonly name: string; readonly shards: ShardList | null } | { readonly gone: string }
+export type ShardChange = ({ readonly name: string; readonly shards: ShardList | null } | { readonly gone: string }) & {
+  /** The workers' shards in other sets decide who gets the larger shares. Members of 0.3 would ignore this. */
+  readonly byLoad?: true
+}
 
 /** Expendable, because each worker enrols again if the state lacks it. */
 export const SHARDS_MACHINE: ReplicaOptions<ShardSets, ShardChange> = {
   initial: () => new Map(),
   apply,
   expendable: true,
+  extension: { neededByChange: change => (change?.byLoad ? MACHINES : 0), neededByState: () => 0 },
 }
 
 export const countOf = (shards: ShardList): number => (typeof shards === 'number' ? shards : shards.length)
@@ -45,35 +50,52 @@ export const areSame = (a: ShardList, b: ShardList): boolean =>
     : a.length === b.length && a.every((shard, i) => shard === b[i])
 
 function apply(sets: ShardSets, change: ShardChange, { from: { incarnation } }: ChangeOrigin): undefined {
+  const { byLoad = false } = change
   if ('gone' in change) {
-    for (const name of sets.keys()) remove(sets, name, change.gone)
+    for (const name of sets.keys()) remove(sets, name, change.gone, byLoad)
     return
   }
   const { name, shards } = change
   const current = sets.get(name)
-  if (shards === null || (current !== undefined && !areSame(current.shards, shards))) remove(sets, name, incarnation)
+  if (shards === null || (current !== undefined && !areSame(current.shards, shards)))
+    remove(sets, name, incarnation, byLoad)
   if (shards === null) return
   const set = sets.get(name) ?? { shards, workers: new Map() }
   if (!areSame(set.shards, shards) || set.workers.has(incarnation)) return
   set.workers.set(incarnation, [])
   sets.set(name, set)
-  rebalance(set)
+  rebalance(set, byLoad ? lightestFirst(sets, set, incarnation) : longestFirst(set))
 }
 
-function remove(sets: ShardSets, name: string, incarnation: string): void {
+function remove(sets: ShardSets, name: string, incarnation: string, byLoad: boolean): void {
   const set = sets.get(name)
   if (!set?.workers.delete(incarnation)) return
   if (set.workers.size === 0) sets.delete(name)
-  else rebalance(set)
+  else rebalance(set, byLoad ? lightestFirst(sets, set) : longestFirst(set))
 }
 
+/** Giving the larger shares to the workers that have most saves moves. */
+const longestFirst = ({ workers }: ShardSet): number[][] => [...workers.values()].sort((a, b) => b.length - a.length)
+
 /**
- * Assigns every shard, so that counts differ by at most one. The larger shares go to the workers that have most, which
- * saves moves.
+ * Prefers the workers with the fewest shards in other sets. The newcomer and those that have a larger share already go
+ * first, so that no shard moves between two workers that stay.
  */
-function rebalance({ shards, workers }: ShardSet): void {
+function lightestFirst(sets: ShardSets, set: ShardSet, newcomer?: string): number[][] {
+  const share = Math.floor(countOf(set.shards) / set.workers.size)
+  const ranked = [...set.workers].map(([worker, list]) => {
+    let load = -list.length
+    for (const { workers } of sets.values()) load += workers.get(worker)?.length ?? 0
+    return { list, load, tier: list.length > share || worker === newcomer ? 0 : 1 }
+  })
+  return ranked
+    .sort((a, b) => a.tier - b.tier || a.load - b.load || b.list.length - a.list.length)
+    .map(({ list }) => list)
+}
+
+/** Assigns every shard, so that counts differ by at most one. The larger shares go to the first of the lists. */
+function rebalance({ shards }: ShardSet, lists: readonly number[][]): void {
   const count = countOf(shards)
-  const lists = [...workers.values()].sort((a, b) => b.length - a.length)
   const shareOf = (place: number): number => Math.floor(count / lists.length) + (place < count % lists.length ? 1 : 0)
   for (const [place, list] of lists.entries()) list.splice(shareOf(place))
   const kept = new Set(lists.flat())

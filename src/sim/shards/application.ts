@@ -36,6 +36,7 @@ export class ShardUser implements Application {
   #working: AbortController | undefined
   #pending = 0
   #isSilent = false
+  #wasExcluded = false
 
   constructor(process: HostProcess, stage: ShardsStage, meta: MemberMeta | undefined, isWorker: boolean) {
     this.process = process
@@ -125,6 +126,9 @@ export class ShardUser implements Application {
 
   #joined(group: Group, isWorker: boolean): void {
     if (!this.process.lacks('presence')) group.on('view', (view, change) => this.#view(group, view, change))
+    group.on('excluded', () => {
+      this.#wasExcluded = true
+    })
     group.on('message', () => {})
     group.on('error', error => this.#failed(error))
     this.#watchLife(group)
@@ -161,7 +165,17 @@ export class ShardUser implements Application {
     await this.process.sleep(cleanupMs)
     // The code of a killed process does not go on.
     if (this.#isSilent) await new Promise(() => {})
+    if (this.process.isLeaving && !this.#wasExcluded && !this.process.lacks('machines')) this.#save(shard)
     finish()
+  }
+
+  /** Work that winds down can still send. */
+  #save(shard: string): void {
+    try {
+      this.process.group!.offer(shard)
+    } catch (error) {
+      this.#failed(error as TuttiError)
+    }
   }
 
   #grant(name: string, { token, signal }: Lease): number {
