@@ -5,6 +5,8 @@ import { Fifo } from './fifo.js'
 const TURN_MS = 10
 /** Simulated time stands still within a turn, so there the number of steps ends it. */
 export const TURN_STEPS = 4_096
+/** Steps that fit into a turn this often are cheap, so the clock is read only at every eighth one from then on. */
+const CHEAP_STEPS = 512
 
 /**
  * The time that a member's loops over the application's data may take in one turn of the event loop, all of them
@@ -35,13 +37,15 @@ export class TurnBudget {
    * @param steps  a step is the work for one small entry or message
    */
   spend(steps = 1): boolean {
+    this.#steps += steps
+    if (steps === 1 && this.#steps > CHEAP_STEPS && this.#steps % 8 !== 0) return this.#steps > TURN_STEPS
     const nowMs = this.#clock.now()
     if (this.#deadlineMs === undefined) {
       this.#deadlineMs = nowMs + TURN_MS
       void this.#nextTurn().then(() => this.#renew())
     }
-    this.#steps += steps
-    return this.#steps > TURN_STEPS || nowMs >= this.#deadlineMs
+    if (nowMs >= this.#deadlineMs) this.#steps += TURN_STEPS + 1
+    return this.#steps > TURN_STEPS
   }
 
   /** Resolves in a later turn that has time left, in the order of the calls, and even if the member has closed. */

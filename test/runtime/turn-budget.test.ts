@@ -29,3 +29,7 @@ test('loops take turns, even if each step outlasts the budget', async () => {
 test('the number of steps ends a turn in which the clock stands still', async () => {
   expect((await turnsOf(1, 2 * TURN_STEPS + 1, 0)).map(turn => turn.length)).toEqual([TURN_STEPS, TURN_STEPS, 1])
 })
+
+test('cheap steps overrun the time by less than eight', async () => {
+  expect((await turnsOf(1, 2_000, 1 / 128))[0]).toHaveLength(1_280 + 7)
+})
