@@ -84,6 +84,16 @@ export class StateRelay<State, Change> {
     return this.#open() && this.#replicas.copy(this.#name)!.isCurrent ? this.#replica!.state : undefined
   }
 
+  /** This member's copy, even if it is outdated. Undefined if it has none. */
+  get lastState(): State | undefined {
+    return this.#replicas.copy(this.#name)?.state as State | undefined
+  }
+
+  /** See `WriteTarget.hasEnoughVoters`. */
+  get hasEnoughVoters(): boolean {
+    return this.#replicas.hasEnoughVoters
+  }
+
   /**
    * Returns whether `send` may be called. If not, `review` is called later.
    * @param what  the name of the call, for the error
@@ -105,13 +115,14 @@ export class StateRelay<State, Change> {
     return this.#hasWaited && !this.#messaging.context.lifecycle.isClosed
   }
 
-  send(change: Change, safe: boolean, signal: AbortSignal | undefined): Promise<void> {
+  /** @param isObsolete  see `ChangeOptions` */
+  send(change: Change, safe: boolean, signal: AbortSignal | undefined, isObsolete: () => boolean): Promise<void> {
     const { context, sends } = this.#messaging
     const { waitingSendsMax } = context.options
     const writes = this.#replicas.writesTo(this.#name)
     this.#unsent = writes?.hasUnsent ? this.#unsent + 1 : 0
     if (this.#unsent >= waitingSendsMax) throw tooMany(waitingSendsMax)
-    const sent = this.#replica!.send(change, { safe, signal, traffic: MESSAGE })
+    const sent = this.#replica!.send(change, { safe, signal, isObsolete, traffic: MESSAGE })
     // A change that the engine takes at once is delivered in a view whose directory is complete, and so counts.
     this.#hasWaited ||= writes?.hasUnsent === true || sends.toGroup.isWaiting
     return sent

@@ -8,6 +8,8 @@ const NAMES = {
   /** `ttl`, `ephemeral`, `increment`, `delete` with `if`, `sync` and `watch` of a map. */
   entries: 'map.increment',
   ifAvailable: 'shards',
+  /** What came with 0.4, such as `queue` and `missed` of a bus, and sends while work winds down. */
+  machines: 'group.watchTask',
   /** Protocols pass unread messages. */
   parking: 'group.readAheadDuring',
   /** Metadata, and the reasons of departures. */

@@ -2,7 +2,7 @@ import { TopicBus } from 'tutti/bus'
 import { loadRelease, runWorkload, Simulation, topicsWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { byTier, FULL } from '../tier.js'
-import { buildRelease, hasRelease, V0_1, V0_2 } from './release.js'
+import { buildRelease, hasRelease, V0_1, V0_2, V0_3 } from './release.js'
 
 for (const commit of FULL ? ([V0_1, V0_2] as const) : ([V0_2] as const))
   test.runIf(hasRelease(commit))(
@@ -39,5 +39,10 @@ for (const commit of FULL ? ([V0_1, V0_2] as const) : ([V0_2] as const))
 
 test.runIf(FULL && hasRelease(V0_2))('topics keep their guarantees through an upgrade from 0.2 (FULL=1)', async () => {
   const workload = topicsWorkload({ release: await loadRelease(buildRelease(V0_2)) })
+  expect((await runWorkload(workload, 1, byTier(3, 3, 100))).failed).toEqual([])
+})
+
+test.runIf(FULL && hasRelease(V0_3))('topics keep their guarantees through an upgrade from 0.3 (FULL=1)', async () => {
+  const workload = topicsWorkload({ release: await loadRelease(buildRelease(V0_3)) })
   expect((await runWorkload(workload, 1, byTier(3, 3, 100))).failed).toEqual([])
 })

@@ -31,6 +31,25 @@ test('a correct history passes', () => {
 
 const { assign } = Object
 
+/** b reads from the start, is separated at the end, and has dropped one message. */
+function dropAtGap(id: number, gaps: SubscriptionRecord['gaps'], life = 1) {
+  const spoiled = history()
+  const yields = [0, 1, 2, 4, 5, 6].filter(each => each !== id).map(each => spoiled.got(each))
+  assign(spoiled.subscription, { begin: 0, dropped: 1, gaps, yields })
+  spoiled.processes[1].life = life
+  return checkTopics(spoiled).some(({ checker }) => checker === 'subscription-stream')
+}
+
+test("with 'wait', only the retained message of a cleared topic may be dropped, at a gap that is not marked", () => {
+  expect(dropAtGap(2, 'event')).toBe(false)
+  expect([
+    dropAtGap(1, 'event'),
+    dropAtGap(4, 'event'),
+    dropAtGap(2, 'option'),
+    dropAtGap(2, 'event', 0),
+  ]).not.toContain(false)
+})
+
 test.each<[string, string, (broken: ReturnType<typeof history>) => unknown]>([
   ['topic-integrity', 'which nobody published', ({ receipts }) => assign(receipts[0], { topic: 'y' })],
   ['topic-integrity', 'for the pattern x.>', ({ subscription }) => assign(subscription, { pattern: 'x.>' })],
@@ -59,6 +78,23 @@ test.each<[string, string, (broken: ReturnType<typeof history>) => unknown]>([
     'subscription-stream',
     'got 1 and dropped 0 of 2',
     ({ subscription, yields }) => yields.splice(1, 1) && assign(subscription, { overflow: 'drop-oldest' }),
+  ],
+  ['subscription-gap', 'after the gap that follows it', ({ yields }) => assign(yields[1], { markedSegment: 1 })],
+  [
+    'subscription-gap',
+    'before it was told',
+    ({ yields, receipts }) =>
+      assign(receipts[5], { segment: 1 }) && assign(yields[2], { segment: 1, markedSegment: 0 }),
+  ],
+  [
+    'topic-confirmation',
+    'never received 6',
+    ({ calls, receipts }) => receipts.pop() && assign(calls[6], { awaitsQuorum: true }),
+  ],
+  [
+    'retained-conflict',
+    'overwrote 0 with the older 1',
+    ({ calls }) => assign(calls[0], { step: 2, hosts: ['b'] }) && assign(calls[1], { mustYield: true }),
   ],
   ['subscription-bound', 'more than 3', ({ subscription }) => assign(subscription, { unreadMax: 4 })],
   ['retained-start', 'did not get the retained value 1', ({ yields }) => yields.shift()],

@@ -9,6 +9,8 @@ export interface Publication {
   readonly from: Member
   /** True if nothing else reads `value`, so that byte arrays in the data need not be copied. */
   readonly isExclusive?: boolean
+  /** True if it was published with `retain`. */
+  readonly isRetain?: boolean
 }
 
 /** The unread messages of a subscription. */
@@ -29,6 +31,11 @@ export class SubscriptionBacklog {
 
   get size(): number {
     return this.#queue.size
+  }
+
+  get first(): Publication | undefined {
+    const { first } = this.#queue
+    return this.#newest?.get(first!.topic) ?? first
   }
 
   /** Returns the number of messages that were dropped. */

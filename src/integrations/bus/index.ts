@@ -8,15 +8,30 @@ import type { AdaptedBus } from './adapted-bus.js'
 import { type BentocacheBus, bentocacheBus } from './bentocache.js'
 import { type CacheableSync, cacheableSync } from './cacheable.js'
 import { type PubSub, pubSub } from './graphql.js'
-import { checkClearOptions, checkPublishOptions, checkSubscribeOptions, TOTAL_AND_SAFE } from './options.js'
+import {
+  checkBusOptions,
+  checkClearOptions,
+  checkPublishOptions,
+  checkSubscribeOptions,
+  TOTAL_AND_SAFE,
+} from './options.js'
 import { checkPattern, checkRetainedTopic, hasWildcard } from './patterns.js'
 import { TopicPublisher } from './publisher.js'
 import { type Audience, Receiver } from './receiver.js'
 import { Routes } from './routes.js'
 import { type Feed, TopicSubscription } from './subscription.js'
-import type { ClearOptions, MessageOf, PublishOptions, SubscribeOptions, Subscriber, Subscription } from './types.js'
+import type {
+  BusOptions,
+  ClearOptions,
+  MessageOf,
+  PublishOptions,
+  SubscribeOptions,
+  Subscriber,
+  Subscription,
+} from './types.js'
 
 export type {
+  BusOptions,
   ClearOptions,
   PublishOptions,
   SubscribeOptions,
@@ -33,7 +48,6 @@ interface BusEvents {
   missed: []
 }
 
-const HIGH_WATER_MARK = 1_000
 const NO_OPTIONS = new Set<string>()
 
 /**
@@ -48,6 +62,7 @@ export class TopicBus<Topics extends object = Record<string, unknown>> extends E
   readonly #subscriptions = new Set<TopicSubscription>()
   readonly #report: ReportFailure
   readonly #publisher: TopicPublisher
+  readonly #queues: boolean
   readonly #audience: Audience = {
     routes: this.#routes,
     subscriptions: this.#subscriptions,
@@ -55,6 +70,7 @@ export class TopicBus<Topics extends object = Record<string, unknown>> extends E
     review: () => this.#publisher.flush(),
   }
   readonly #feed: Feed = {
+    context: () => this.#receiver!.channel.messaging.context,
     progressed: (subscription, hasRoom) => this.#receiver!.progressed(subscription, hasRoom),
     closed: subscription => {
       this.#subscriptions.delete(subscription)
@@ -70,8 +86,13 @@ export class TopicBus<Topics extends object = Record<string, unknown>> extends E
   #hasWarned = false
 
   /** @param name  the name of the bus's channel. Members that use the same name share a bus */
-  constructor(group: Group | Promise<Group>, name = 'bus') {
+  constructor(group: Group | Promise<Group>, name?: string, options?: BusOptions)
+  constructor(group: Group | Promise<Group>, options: BusOptions)
+  constructor(group: Group | Promise<Group>, second: string | BusOptions = 'bus', third: BusOptions = {}) {
     super()
+    const [name, options] = typeof second === 'object' ? ['bus', second] : [second, third]
+    checkBusOptions(options)
+    this.#queues = options.queue ?? true
     this.#report = reporter(group)
     this.#publisher = new TopicPublisher(this.#report)
     if ('then' in group) group.then(joined => this.#open(joined, name)).catch(error => this.#joinFailed(error))
@@ -82,13 +103,13 @@ export class TopicBus<Topics extends object = Record<string, unknown>> extends E
    * Whether messages are delivered without delay. False while this member is still joining, or cannot reach a quorum.
    */
   get hasQuorum(): boolean {
-    return this.#receiver?.channel.group.hasQuorum ?? false
+    return this.#receiver?.channel.group.reachesQuorum ?? false
   }
 
   /**
    * Publishes a message, and resolves when every member has it. Without a quorum it resolves at once, and the message
-   * is sent when the quorum returns. With `safe: false` it resolves as soon as the message has been sent, which
-   * requires a quorum.
+   * is sent when the quorum returns; pass `queue: false` to wait instead. With `safe: false` it resolves as soon as the
+   * message has been sent, which requires a quorum.
    * @param options  a function is shorthand for the option `lost`
    */
   publish<Topic extends keyof Topics & string>(
@@ -109,8 +130,9 @@ export class TopicBus<Topics extends object = Record<string, unknown>> extends E
     checkClearOptions(options)
     checkRetainedTopic(topic)
     this.#checkOpen()
-    const outgoing = { content: ['clear', topic] as const, delivery: TOTAL_AND_SAFE, lost: undefined }
-    return this.#publisher.send(outgoing, options.signal)
+    const { queue = this.#queues, signal } = options
+    const outgoing = { content: ['clear', topic] as const, delivery: TOTAL_AND_SAFE, queue, lost: undefined }
+    return this.#publisher.send(outgoing, signal)
   }
 
   /** Calls `subscriber` for each future message on exactly this topic. Returns a function that unsubscribes. */
@@ -185,23 +207,23 @@ export class TopicBus<Topics extends object = Record<string, unknown>> extends E
 
   #publish(topic: string, data: unknown, options: PublishOptions): Promise<void> {
     const delivery = checkPublishOptions(options)
-    const { retain, lost, signal } = options
+    const { retain, queue = this.#queues, lost, signal } = options
+    this.#receiver?.requests.published()
     if (retain) {
       checkRetainedTopic(topic)
       this.#checkOpen()
-      return this.#publisher.send({ content: ['retain', topic, pack(data)], delivery, lost }, signal)
+      return this.#publisher.send({ content: ['retain', topic, pack(data)], delivery, queue, lost }, signal)
     }
     const content = packPair(topic, data)
     const offered = delivery.safe ? undefined : this.#publisher.offer(content, delivery)
-    return offered ?? this.#publisher.send({ content, delivery, lost }, signal)
+    return offered ?? this.#publisher.send({ content, delivery, queue, lost }, signal)
   }
 
   #subscribe(pattern: string, options: SubscribeOptions): Subscription {
     checkPattern(pattern)
     checkSubscribeOptions(options)
     this.#checkOpen()
-    const { overflow = 'wait', highWaterMark = HIGH_WATER_MARK, signal } = options
-    const subscription = new TopicSubscription(pattern, overflow, highWaterMark, signal, this.#feed)
+    const subscription = new TopicSubscription(pattern, options, this.#feed)
     this.#subscriptions.add(subscription)
     this.#routes.add(subscription)
     this.#receiver?.start(subscription)

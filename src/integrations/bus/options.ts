@@ -3,11 +3,12 @@ import { TuttiError } from 'tutti'
 import { checkSignal, throwIfAborted } from '../../async.js'
 import { rejectUnknownOptions, warnOfUnknownOptions } from '../../unknown-options.js'
 import type { PublishMode } from './publisher.js'
-import type { ClearOptions, PublishOptions, SubscribeOptions } from './types.js'
+import type { BusOptions, ClearOptions, PublishOptions, SubscribeOptions } from './types.js'
 
-const PUBLISH_OPTIONS = new Set(['retain', 'order', 'safe', 'lost', 'signal'])
-const CLEAR_OPTIONS = new Set(['signal'])
-const SUBSCRIBE_OPTIONS = new Set(['highWaterMark', 'overflow', 'signal'])
+const BUS_OPTIONS = new Set(['queue'])
+const PUBLISH_OPTIONS = new Set(['retain', 'order', 'safe', 'queue', 'lost', 'signal'])
+const CLEAR_OPTIONS = new Set(['queue', 'signal'])
+const SUBSCRIBE_OPTIONS = new Set(['highWaterMark', 'overflow', 'missed', 'signal'])
 const OVERFLOWS = ['wait', 'drop-oldest', 'latest']
 const ORDERS = ['total', 'causal', 'fifo'] as const
 
@@ -15,6 +16,11 @@ const ORDERS = ['total', 'causal', 'fifo'] as const
 const DELIVERIES = ORDERS.map(order => [false, true].map((safe): PublishMode => ({ order, safe })))
 
 export const TOTAL_AND_SAFE = DELIVERIES[0][1]
+
+export function checkBusOptions(options: BusOptions): void {
+  rejectUnknownOptions('TopicBus', options, BUS_OPTIONS)
+  checkQueue(options)
+}
 
 /** @throws TuttiError if an option is invalid, or the signal is aborted */
 export function checkPublishOptions(options: PublishOptions): PublishMode {
@@ -29,22 +35,29 @@ export function checkPublishOptions(options: PublishOptions): PublishMode {
   if (retain && order !== 'total') throw wrong('the order of a retained value', "'total'", order)
   if (lost !== undefined && !safe)
     throw new TuttiError('ERR_TUTTI_OPTION', 'lost needs a safe message: the bus does not track unsafe ones')
+  checkQueue(options)
   checkUnaborted(signal)
   return deliveries[safe ? 1 : 0]
 }
 
 export function checkClearOptions(options: ClearOptions): void {
   rejectUnknownOptions('bus.clear', options, CLEAR_OPTIONS)
+  checkQueue(options)
   checkUnaborted(options.signal)
 }
 
 export function checkSubscribeOptions(options: SubscribeOptions): void {
   rejectUnknownOptions('bus.subscribe', options, SUBSCRIBE_OPTIONS)
-  const { highWaterMark = 1, overflow = 'wait', signal } = options
+  const { highWaterMark = 1, overflow = 'wait', missed, signal } = options
   if (!(Number.isInteger(highWaterMark) || highWaterMark === Number.POSITIVE_INFINITY) || highWaterMark < 1)
     throw wrong('highWaterMark', 'a whole number of at least 1', highWaterMark)
   if (!OVERFLOWS.includes(overflow)) throw wrong('overflow', "'wait', 'drop-oldest' or 'latest'", overflow)
+  if (missed !== undefined && typeof missed !== 'function') throw wrong('missed', 'a function', missed)
   checkUnaborted(signal)
+}
+
+function checkQueue({ queue = true }: BusOptions): void {
+  if (typeof queue !== 'boolean') throw wrong('queue', 'true or false', queue)
 }
 
 function checkUnaborted(signal: AbortSignal | undefined): void {

@@ -18,6 +18,13 @@ export function checkRetainedTopic(topic: string): void {
     throw wrong(`a retained topic cannot have a wildcard: ${inspect(topic)}`)
 }
 
+/** For testing many retained topics against one pattern. */
+export function matcherOf(pattern: string): RegExp {
+  const sourceOf = (token: string): string =>
+    token === '*' ? '[^.]+' : token === '>' ? '.+' : token.replace(/[\\^$*+?()[\]{}|]/g, '\\$&')
+  return new RegExp(`^${pattern.split('.').map(sourceOf).join('\\.')}$`, 's')
+}
+
 function tokensOf(what: string, text: string): string[] {
   const tokens = typeof text === 'string' ? text.split('.') : ['']
   if (!tokens.includes('')) return tokens

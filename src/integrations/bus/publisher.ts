@@ -1,8 +1,9 @@
-import { type Order, TuttiError } from 'tutti'
+import { type Order, TuttiError, type View } from 'tutti'
 import { aborted, type Deferred, deferred, onAbort } from '../../async.js'
 import { tooMany } from '../../group/state-relay.js'
 import { Fifo } from '../../runtime/fifo.js'
-import type { TopicChange } from '../../services/machines/topics.js'
+import type { RetainedValue, TopicChange } from '../../services/machines/topics.js'
+import { watchOutages } from '../outages.js'
 import { isLost, type ReportFailure } from '../reporter.js'
 import type { Receiver } from './receiver.js'
 
@@ -16,10 +17,15 @@ export interface PublishMode {
 export interface Outgoing {
   readonly content: Uint8Array | TopicChange
   readonly delivery: PublishMode
+  readonly queue: boolean
   readonly lost: (() => unknown) | undefined
+  /** For a change: see `RetainedConflicts.watch`. The publisher sets this field and the next. */
+  findConflict?: (() => RetainedValue | undefined) | undefined
+  conflict?: RetainedValue | undefined
 }
 
-interface Queued extends Outgoing {
+interface Queued {
+  readonly outgoing: Outgoing
   readonly signal: AbortSignal | undefined
   readonly sent: Deferred<unknown>
 }
@@ -37,8 +43,13 @@ export class TopicPublisher {
   readonly #lastChanges = new Map<string, Outgoing>()
   /** Functions that resolve the pending calls of safe messages early, when the quorum is lost. */
   readonly #waiting = new Set<() => void>()
+  /** The calls of `send` whose messages have not settled. */
+  #calls = 0
   /** Undefined while the member is joining. */
   #receiver: Receiver | undefined
+  #unwatchOutages: (() => void) | undefined
+  /** The view in which the last conflict was reported. */
+  #warnedIn: View | undefined
   #closed: (() => void) | undefined
   #joinFailure: { readonly error: unknown } | undefined
 
@@ -49,9 +60,10 @@ export class TopicPublisher {
   joined(receiver: Receiver): void {
     const { group } = receiver.channel
     this.#receiver = receiver
-    group.on('blocked', this.#blocked).on('quorum', this.#quorumChanged)
+    group.on('blocked', this.#blocked)
+    this.#unwatchOutages = watchOutages(group, this.#outageBegan)
     this.flush()
-    if (!group.hasQuorum) this.#endWaits()
+    if (!group.reachesQuorum) this.#endWaits()
   }
 
   joinFailed(error: unknown): void {
@@ -72,14 +84,16 @@ export class TopicPublisher {
   }
 
   /**
-   * Settles when the message does. For a safe message it also resolves if the quorum is lost, and any later error is
-   * reported to the group.
+   * Settles when the message does. For a safe message with `queue` it also resolves if the quorum is lost, and any later
+   * error is reported to the group.
    */
   send(outgoing: Outgoing, signal: AbortSignal | undefined): Promise<void> {
+    this.#watchConflicts(outgoing)
     return new Promise((resolve, reject) => {
       // The signal must not withdraw the message of a call that has resolved.
       const withdrawal = signal && new AbortController()
       const sent = this.#sendOrRepeat(outgoing, withdrawal?.signal)
+      this.#calls++
       let isOver = false
       const end = (): void => {
         isOver = true
@@ -96,15 +110,16 @@ export class TopicPublisher {
         withdrawal!.abort()
       })
       const settle = (error?: unknown): void => {
+        this.#calls--
         if (!isOver) (error === undefined ? end : fail)(error)
         else if (error !== undefined && !withdrawal?.signal.aborted)
           this.#report('a message of the bus was not published', error)
         this.flush()
       }
       sent.then(() => settle(), settle)
-      if (!outgoing.delivery.safe) return
+      if (!outgoing.delivery.safe || !outgoing.queue) return
       const channel = this.#receiver?.channel
-      if (channel === undefined || channel.group.hasQuorum) return void this.#waiting.add(end)
+      if (channel === undefined || channel.group.reachesQuorum) return void this.#waiting.add(end)
       // Resolve in the next turn. Otherwise a loop of calls would starve the event loop, and the quorum would never
       // return.
       isOver = true
@@ -118,8 +133,8 @@ export class TopicPublisher {
     for (let next = this.#queue.first; next !== undefined; next = this.#queue.first) {
       try {
         if (next.signal?.aborted) throw aborted(next.signal)
-        if (!this.#maySend(next.content, next.delivery)) return
-        next.sent.resolve(this.#transmit(next, next.signal))
+        if (!this.#mayTransmit(next.outgoing)) return
+        next.sent.resolve(this.#transmit(next.outgoing, next.signal))
       } catch (error) {
         next.sent.reject(error)
       }
@@ -130,10 +145,11 @@ export class TopicPublisher {
 
   #closeIfIdle(): void {
     const closed = this.#closed
-    if (closed === undefined || this.#queue.size + this.#lastChanges.size + this.#waiting.size > 0) return
+    if (closed === undefined || this.#calls > 0) return
     if (this.#receiver?.retention?.isUnsettled) return
     this.#closed = undefined
-    this.#receiver?.channel.group.off('blocked', this.#blocked).off('quorum', this.#quorumChanged)
+    this.#receiver?.channel.group.off('blocked', this.#blocked)
+    this.#unwatchOutages?.()
     closed()
   }
 
@@ -142,8 +158,8 @@ export class TopicPublisher {
   }
 
   /** The group does not emit 'blocked' for messages that wait in this queue. */
-  readonly #quorumChanged = (hasQuorum: boolean): void => {
-    if (!hasQuorum && this.#queue.size + this.#lastChanges.size > 0) this.#endWaits()
+  readonly #outageBegan = (): void => {
+    if (this.#queue.size + this.#lastChanges.size > 0) this.#endWaits()
   }
 
   #endWaits(): void {
@@ -159,7 +175,9 @@ export class TopicPublisher {
     /** Returns false if the topic has changed again since, because resending would undo that change. */
     const settle = (): boolean =>
       topic === undefined || (this.#lastChanges.get(topic) === outgoing && this.#lastChanges.delete(topic))
-    return sent.then(settle, error => {
+    const done = (): unknown =>
+      settle() && outgoing.conflict !== undefined ? this.#reportConflict(outgoing) : undefined
+    return sent.then(done, error => {
       const isLast = settle()
       if (!isLost(error)) throw error
       if (lost !== undefined) return lost()
@@ -167,15 +185,37 @@ export class TopicPublisher {
     })
   }
 
+  #watchConflicts(outgoing: Outgoing): void {
+    const { content } = outgoing
+    if (!(content instanceof Uint8Array)) outgoing.findConflict ??= this.#receiver?.conflicts.watch(content[1])
+  }
+
+  #reportConflict({ conflict, lost }: Outgoing): unknown {
+    const { group, name } = this.#receiver!.channel
+    if (lost !== undefined || this.#warnedIn === group.view) return lost?.()
+    this.#warnedIn = group.view
+    const problem = `the bus ${name} has dropped its changes to topics that others retained while this member was cut off`
+    const example = `such as ${conflict!.topic} by ${conflict!.from.name}`
+    return group.warn('TUTTI_STATE_DISCARDED', `${problem}, ${example}: pass \`lost\` to decide yourself`)
+  }
+
   #enqueue(outgoing: Outgoing, signal: AbortSignal | undefined): Promise<unknown> {
-    if (this.#queue.size === 0 && this.#maySend(outgoing.content, outgoing.delivery))
-      return this.#transmit(outgoing, signal)
+    if (this.#queue.size === 0 && this.#mayTransmit(outgoing)) return this.#transmit(outgoing, signal)
     const queuedMax = this.#receiver?.channel.messaging.context.options.waitingSendsMax
     if (queuedMax !== undefined && this.#queue.size >= queuedMax) throw tooMany(queuedMax)
     const sent = deferred<unknown>()
-    this.#queue.push({ ...outgoing, signal, sent })
+    this.#queue.push({ outgoing, signal, sent })
     onAbort(signal, () => this.flush())
     return sent.promise
+  }
+
+  #mayTransmit(outgoing: Outgoing): boolean {
+    if (!this.#maySend(outgoing.content, outgoing.delivery)) return false
+    const { channel, retention } = this.#receiver!
+    // The channel would confirm a message even if too few servers are left to keep it.
+    if (!awaitsQuorum(outgoing) || retention === undefined || retention.hasEnoughVoters) return true
+    channel.messaging.context.lifecycle.check(undefined)
+    return false
   }
 
   /** @throws if the message can never be sent */
@@ -189,9 +229,18 @@ export class TopicPublisher {
     return retention.maySend(content[0] === 'retain' ? 'a retained value' : 'bus.clear')
   }
 
-  #transmit({ content, delivery }: Outgoing, signal: AbortSignal | undefined): Promise<unknown> {
+  #transmit(outgoing: Outgoing, signal: AbortSignal | undefined): Promise<unknown> {
+    const { content, delivery } = outgoing
     const { channel, retention } = this.#receiver!
     if (content instanceof Uint8Array) return channel.send(content, signal ? { ...delivery, signal } : delivery)
-    return retention!.send(content, delivery.safe, signal)
+    this.#watchConflicts(outgoing)
+    return retention!.send(content, delivery.safe, signal, () => {
+      const conflict = outgoing.findConflict!()
+      // A call that is still waiting takes effect now, so its value is the newer one.
+      if (!awaitsQuorum(outgoing)) outgoing.conflict = conflict
+      return outgoing.conflict !== undefined
+    })
   }
 }
+
+const awaitsQuorum = ({ delivery, queue }: Outgoing): boolean => delivery.safe && !queue

@@ -17,9 +17,11 @@ import {
 } from '../../services/machines/topics.js'
 import { unpackAsMessage } from '../../services/msgpack/index.js'
 import type { Publication } from './backlog.js'
-import { hasWildcard, PatternTree } from './patterns.js'
+import { RetainedConflicts } from './conflicts.js'
+import { LoopRequests } from './loop-requests.js'
+import { RetainedIndex } from './retained-index.js'
 import type { PackedRoute, Route, Routes } from './routes.js'
-import type { TopicSubscription } from './subscription.js'
+import { NOTHING_RETAINED, type RetainedStart, type TopicSubscription } from './subscription.js'
 
 /** A `TopicBus`, as its receiver sees it. */
 export interface Audience {
@@ -30,10 +32,12 @@ export interface Audience {
   review(): void
 }
 
+/** One search of the retained values. Subscriptions that begin together with the same pattern share it. */
 interface Start {
-  readonly subscription: TopicSubscription
+  readonly pattern: string
+  /** The `#readCount` at which they began. */
   readonly since: number
-  readonly found: Publication[]
+  readonly subscriptions: TopicSubscription[]
 }
 
 type Retention = StateRelay<RetainedValues, TopicChange>
@@ -44,6 +48,8 @@ export class Receiver {
   readonly channel: Channel
   /** Undefined in a Byzantine group. */
   readonly retention: Retention | undefined
+  readonly conflicts: RetainedConflicts
+  readonly requests: LoopRequests
   #audiences: readonly Audience[] = []
   /** The retained publications in the channel's queue. */
   readonly #relayed = new Fifo<Publication & { readonly message: Message }>()
@@ -51,13 +57,17 @@ export class Receiver {
   #readCount = 0
   /** The number of the last retained publication of each topic, on the same scale as `#readCount`. */
   readonly #numbers = new Map<string, number>()
-  /** The subscriptions that wait for retained values, each with the `#readCount` at which it started. */
-  readonly #starting = new Map<TopicSubscription, number>()
+  /** The subscriptions that wait for retained values. */
+  readonly #starting = new Map<TopicSubscription, Start>()
+  /** The searches that have not begun, by `since` and pattern. */
+  readonly #unsearched = new Map<string, Start>()
+  #index: RetainedIndex | undefined
   readonly #full = new Set<TopicSubscription>()
   #resume: (() => void) | undefined
   #view: View
   #hasMerged = false
   #isReplaced = false
+  #isMissedDue = false
   #hasLeft = false
 
   static of(channel: Channel): Receiver {
@@ -71,6 +81,12 @@ export class Receiver {
     this.#view = channel.view
     this.#hasLeft = channel.messaging.context.lifecycle.isClosed
     this.retention = StateRelay.of(channel, TOPICS_PREFIX + channel.name, TOPICS_MACHINE, this.#relayListener())
+    this.conflicts = new RetainedConflicts(channel.group, () => this.retention?.lastState)
+    this.requests = new LoopRequests(channel, {
+      full: this.#full,
+      subscriptions: () => this.#subscriptions,
+      hasCallbacks: () => this.#audiences.some(({ routes }) => routes.hasSubscribers),
+    })
     channel.on('merged', () => {
       this.#hasMerged = true
     })
@@ -94,11 +110,15 @@ export class Receiver {
   }
 
   /** Gives the subscription the values that were retained before the current position in the channel. */
-  start(subscription: TopicSubscription): void {
+  start(subscription: TopicSubscription, since = this.#readCount): void {
     if (this.#hasLeft && this.#resume === undefined) return subscription.end()
-    // Subscriptions that begin together share one pass over the values.
-    if (this.#starting.size === 0) queueMicrotask(() => this.#review())
-    this.#starting.set(subscription, this.#readCount)
+    if (this.#unsearched.size === 0) queueMicrotask(() => this.#review())
+    const { pattern } = subscription
+    const key = `${since} ${pattern}`
+    const start = this.#unsearched.get(key) ?? { pattern, since, subscriptions: [] }
+    start.subscriptions.push(subscription)
+    this.#unsearched.set(key, start)
+    this.#starting.set(subscription, start)
   }
 
   progressed(subscription: TopicSubscription, hasRoom: boolean): void {
@@ -159,7 +179,8 @@ export class Receiver {
 
   #waitFor(subscription: TopicSubscription): void {
     this.#full.add(subscription)
-    if (!subscription.slowsPublishers) void this.channel.messaging.context.nextTurn().then(subscription.watchLag())
+    if (subscription.slowsPublishers) this.requests.watch()
+    else void subscription.watchLag()
     this.#regulate()
   }
 
@@ -168,10 +189,11 @@ export class Receiver {
     const { hasParking } = this.channel.messaging.context
     // A member of release 0.2 queues its replies about the state behind its messages. Pausing those messages until the
     // state arrives would deadlock.
-    const isFull = [...this.#full].some(subscription => hasParking || !this.#starting.has(subscription))
+    const isFull = hasParking ? this.#full.size > 0 : [...this.#full].some(each => !this.#starting.has(each))
+    const isPaused = isFull || this.#isMissedDue
     const resume = this.#resume
-    this.#resume = isFull ? (resume ?? this.channel.events.pause()) : undefined
-    if (!isFull) resume?.()
+    this.#resume = isPaused ? (resume ?? this.channel.events.pause()) : undefined
+    if (!isPaused) resume?.()
     if (this.#hasLeft && this.#resume === undefined) queueMicrotask(() => this.#endIfRead())
   }
 
@@ -188,7 +210,19 @@ export class Receiver {
     if (hasMissed || this.#isReplaced) this.#restart(this.#subscriptions)
     this.#view = view
     this.#hasMerged = this.#isReplaced = false
-    if (hasMissed) for (const audience of this.#audiences) this.channel.outlet.safely(() => audience.missed())
+    if (hasMissed) void this.#announceGap()
+  }
+
+  async #announceGap(): Promise<void> {
+    // A loop that was handed a message in this turn has yet to handle it.
+    if (this.#starting.size > 0) {
+      this.#isMissedDue = true
+      this.#regulate()
+      await this.channel.messaging.context.nextTurn()
+      this.#isMissedDue = false
+      queueMicrotask(() => this.#review())
+    }
+    for (const audience of this.#audiences) this.channel.outlet.safely(() => audience.missed())
   }
 
   #restart(subscriptions: readonly TopicSubscription[]): void {
@@ -204,41 +238,52 @@ export class Receiver {
   }
 
   #review(): void {
-    if (this.#starting.size > 0) this.#startAll()
+    if (this.#unsearched.size > 0 && !this.#isMissedDue) this.#startAll()
     for (const audience of this.#audiences) audience.review()
     this.#regulate()
   }
 
   #startAll(): void {
+    const { lifecycle, budget } = this.channel.messaging.context
     let values: RetainedValues | undefined
     try {
-      values = this.retention === undefined ? new Map() : this.retention.state()
+      values = this.retention?.state()
+      if (values === undefined && this.retention !== undefined) return
     } catch (error) {
-      if (!this.channel.messaging.context.lifecycle.isLeaving) {
-        for (const subscription of [...this.#starting.keys()]) subscription.fail(error)
-        return
-      }
-      values = new Map()
+      if (!lifecycle.isLeaving) for (const subscription of [...this.#starting.keys()]) subscription.fail(error)
     }
-    if (values === undefined) return
-    const starts = [...this.#starting].map(([subscription, since]): Start => ({ subscription, since, found: [] }))
-    this.#starting.clear()
-    this.#find(values, starts)
-    for (const { subscription, found } of starts) subscription.retain(found)
+    if (this.#index?.values !== values) this.#index = values && new RetainedIndex(values, budget)
+    const starts = [...this.#unsearched.values()]
+    this.#unsearched.clear()
+    for (const start of starts) {
+      if (this.#index === undefined) this.#finish(start, NOTHING_RETAINED)
+      else void this.#search(start, this.#index)
+    }
   }
 
-  #find(values: RetainedValues, starts: readonly Start[]): void {
-    const offer = ({ since, found }: Start, value: Publication | undefined): void => {
-      if (value !== undefined && (this.#numbers.get(value.topic) ?? 0) <= since) found.push(value)
+  async #search(start: Start, index: RetainedIndex): Promise<void> {
+    const { pattern, since } = start
+    const { values } = index
+    const found: Publication[] = []
+    await index.search(pattern, value => {
+      if ((this.#numbers.get(value.topic) ?? 0) <= since) found.push(value)
+    })
+    const isReplaced = (this.retention!.lastState ?? values) !== values
+    if (isReplaced) for (const subscription of this.#waitingFor(start)) this.start(subscription, since)
+    else this.#finish(start, { found, has: topic => values.has(topic) })
+    this.#regulate()
+  }
+
+  #finish(start: Start, retained: RetainedStart): void {
+    for (const subscription of this.#waitingFor(start)) {
+      this.#starting.delete(subscription)
+      subscription.retain(retained)
     }
-    const patterns = new PatternTree<Start>()
-    for (const start of starts) {
-      const { pattern } = start.subscription
-      if (hasWildcard(pattern)) patterns.add(pattern, start)
-      else offer(start, values.get(pattern))
-    }
-    if (patterns.isEmpty) return
-    for (const value of values.values()) for (const start of patterns.match(value.topic)) offer(start, value)
+  }
+
+  /** Skips the subscriptions that have ended or started again, which serving an earlier one can cause too. */
+  *#waitingFor(start: Start): Generator<TopicSubscription> {
+    for (const subscription of start.subscriptions) if (this.#starting.get(subscription) === start) yield subscription
   }
 
   #relayListener(): RelayListener<RetainedValues> {
@@ -246,10 +291,11 @@ export class Receiver {
     return {
       changed: (bytes, message) => {
         const change = TOPIC_CHANGE.read(bytes)
+        if (change !== null) this.#index?.changed(change)
         if (change === null) this.malformed()
         else if (change[0] === 'clear') this.#numbers.delete(change[1])
         else {
-          this.#relayed.push({ topic: change[1], value: change[2], from: message.from, message })
+          this.#relayed.push({ topic: change[1], value: change[2], from: message.from, isRetain: true, message })
           this.#numbers.set(change[1], this.#readCount + this.#relayed.size)
         }
         return change?.[0] === 'retain'
@@ -258,6 +304,7 @@ export class Receiver {
       // After a merge, the state may be replaced before the channel has read the new view. The restart then waits for
       // that view.
       replaced: () => {
+        this.#index = undefined
         if (this.#view !== group.view) this.#isReplaced = true
         else this.#restart(this.#subscriptions.filter(subscription => !this.#starting.has(subscription)))
       },

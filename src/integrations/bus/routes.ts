@@ -42,6 +42,10 @@ export class Routes {
   readonly #byHash = new Map<number, PackedRoute>()
   #lastList: readonly TopicSubscription[] = NONE
 
+  get hasSubscribers(): boolean {
+    return this.#subscribers.size > 0
+  }
+
   /** Returns a function that removes the subscriber. */
   addSubscriber(topic: unknown, subscriber: Subscriber): () => void {
     const subscribers = this.#subscribers.get(topic) ?? new Set()

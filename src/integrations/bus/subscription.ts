@@ -1,15 +1,33 @@
+import type { Channel } from 'tutti'
 import { aborted, type Deferred, deferred, onAbort } from '../../async.js'
 import { Fifo } from '../../runtime/fifo.js'
 import { unpackAsMessage, unpackInPlace } from '../../services/msgpack/index.js'
 import { type Publication, SubscriptionBacklog } from './backlog.js'
-import type { Overflow, Subscription, TopicMessage } from './types.js'
+import { nextMoment } from './moments.js'
+import type { Overflow, SubscribeOptions, Subscription, TopicMessage } from './types.js'
 
 type Result = IteratorResult<TopicMessage, undefined>
 
 const DONE: Result = Object.freeze({ done: true, value: undefined })
+const HIGH_WATER_MARK = 1_000
+/** A reader that has used up the budget of every turn for this long does not keep up. One turn may be bad luck. */
+const LAG_MS = 50
+/** The memory that an unread message takes besides its value. */
+const MESSAGE_BYTES = 256
+
+/** What a subscription starts with, and continues with after a gap. */
+export interface RetainedStart {
+  /** The values that match. Subscriptions share the array. */
+  readonly found: readonly Publication[]
+  /** Whether the topic has a retained value. */
+  has(topic: string): boolean
+}
+
+export const NOTHING_RETAINED: RetainedStart = { found: [], has: () => true }
 
 /** The bus, as a subscription sees it. */
 export interface Feed {
+  context(): Pick<Channel['messaging']['context'], 'budget' | 'clock' | 'nextTurn'>
   /**
    * Called when a full subscription has been read from.
    * @param hasRoom  whether it is no longer full
@@ -26,13 +44,19 @@ export interface Feed {
 export class TopicSubscription implements Subscription {
   readonly pattern: string
   dropped = 0
+  /** The moment at which the reader last got a message, or 0. */
+  tookAt = 0
   readonly #overflow: Overflow
   readonly #highWaterMark: number
+  readonly #missed: (() => void) | undefined
   readonly #feed: Feed
   readonly #detach: () => void
   #earlier: SubscriptionBacklog
+  /** Whether `#missed` is due after the earlier messages. */
+  #hasGap = false
   /** Undefined until the retained values have arrived. */
-  #retained: Fifo<Publication> | undefined
+  #retained: RetainedStart | undefined
+  #retainedRead = 0
   #backlog: SubscriptionBacklog
   /** The pending calls of `next`. */
   readonly #readers = new Fifo<Deferred<Result>>()
@@ -40,15 +64,28 @@ export class TopicSubscription implements Subscription {
   #catchUps = 0
   /** The value of `#catchUps` when the reader last left a full backlog unread for a whole turn. */
   #laggedAt = 0
+  /** Whether the reader waits for the budget of a later turn. */
+  #isResting = false
+  #rests = 0
+  /** Since when the reader has had to rest in every turn. */
+  #restsSinceMs: number | undefined
+  /** The bounds in place of `highWaterMark`, from a call of `readAhead` until the reader has caught up. */
+  #ahead: { size: number; bytesLeft: number } | undefined
+  /** The moments of `subscribe`, until a message has come, and of the last call of `next` that had to wait. */
+  #beganAt = nextMoment()
+  #askedAt = 0
+  #isIterated = false
   #isFull = false
   #isEnded = false
   /** The error with which the next call of `next` rejects. */
   #error: unknown
 
-  constructor(pattern: string, overflow: Overflow, highWaterMark: number, signal: AbortSignal | undefined, feed: Feed) {
+  constructor(pattern: string, options: SubscribeOptions, feed: Feed) {
+    const { overflow = 'wait', highWaterMark = HIGH_WATER_MARK, missed, signal } = options
     this.pattern = pattern
     this.#overflow = overflow
     this.#highWaterMark = highWaterMark
+    this.#missed = missed
     this.#feed = feed
     this.#earlier = this.#newBacklog()
     this.#backlog = this.#newBacklog()
@@ -59,13 +96,33 @@ export class TopicSubscription implements Subscription {
     return this.#overflow === 'wait'
   }
 
+  get isEnded(): boolean {
+    return this.#isEnded
+  }
+
+  /** Whether the reader has got a message, and has not asked for the next one. */
+  get isLoopBusy(): boolean {
+    return this.tookAt > 0 && !this.isAwaited
+  }
+
+  get isAwaited(): boolean {
+    return this.#readers.size > 0
+  }
+
+  /** Whether the reader's wait looks like one for a reply that began after that moment. Any loop waits all the time. */
+  awaitsReplySince(moment: number): boolean {
+    return (this.#isIterated ? this.#beganAt : this.#askedAt) > moment
+  }
+
   next(): Promise<Result> {
-    const result = this.#readers.size === 0 ? this.#take() : undefined
+    // A loop that always finds a message would never let the event loop run.
+    if (!this.#isResting && !this.#isEnded && this.#hasUnread && this.#feed.context().budget.spend()) void this.#rest()
+    const result = this.#readers.size === 0 && !this.#isResting ? this.#take() : undefined
     if (result === undefined) {
       const reader = deferred<Result>()
       this.#readers.push(reader)
-      this.#catchUps++
-      this.#reportProgress()
+      this.#askedAt = nextMoment()
+      if (!this.#isResting) this.#caughtUp()
       return reader.promise
     }
     this.#reportProgress()
@@ -82,12 +139,14 @@ export class TopicSubscription implements Subscription {
 
   close(): void {
     this.#earlier = this.#newBacklog()
+    this.#hasGap = false
     this.#retained = undefined
     this.#backlog = this.#newBacklog()
     this.end()
   }
 
   [Symbol.asyncIterator](): this {
+    this.#isIterated = true
     return this
   }
 
@@ -101,54 +160,70 @@ export class TopicSubscription implements Subscription {
    */
   push(publication: Publication): boolean {
     this.dropped += this.#backlog.push(publication)
+    this.#beganAt = 0
+    const ahead = this.#ahead
+    if (ahead !== undefined) ahead.bytesLeft -= bytesOf(publication)
     if (this.#readers.size > 0) this.#serve()
     if (this.#isFull || this.#size < this.#highWaterMark) return false
+    if (ahead !== undefined && this.#size < ahead.size && ahead.bytesLeft > 0) return false
     this.#isFull = this.slowsPublishers || this.#catchUps > this.#laggedAt
     return this.#isFull
   }
 
-  /**
-   * Returns a function to call in the next turn. If the reader has not caught up by then, the bus stops waiting for it.
-   */
-  watchLag(): () => void {
+  /** Makes the bus stop waiting for the reader, unless that catches up in the first turn in which it may run. */
+  async watchLag(): Promise<void> {
     const catchUps = this.#catchUps
-    return () => {
+    do {
+      await this.#feed.context().nextTurn()
       if (!this.#isFull || catchUps !== this.#catchUps) return
-      this.#laggedAt = catchUps
-      this.#isFull = false
-      this.#feed.progressed(this, true)
-    }
+    } while (this.#restsSinceMs !== undefined && !this.#isOverloaded)
+    this.#lagged()
+  }
+
+  /** Makes room for as many messages again. Returns false if those beyond `highWaterMark` have reached `bytesMax`. */
+  readAhead(bytesMax: number): boolean {
+    const bytesLeft = this.#ahead?.bytesLeft ?? bytesMax
+    if (bytesLeft <= 0) return false
+    this.#ahead = { size: 2 * this.#size, bytesLeft }
+    this.#isFull = false
+    this.#feed.progressed(this, true)
+    return true
   }
 
   /**
    * Holds back later messages until `retain` is called. Its values replace any retained values that are still unread.
    */
   awaitRetained(): void {
+    if (this.#earlier.size === 0) [this.#earlier, this.#backlog] = [this.#backlog, this.#earlier]
     while (this.#backlog.size > 0) this.dropped += this.#earlier.push(this.#backlog.shift()!)
+    this.#hasGap = this.#missed !== undefined
     this.#retained = undefined
     this.#serve()
   }
 
-  retain(values: Iterable<Publication>): void {
-    this.#retained = new Fifo()
-    for (const value of values) this.#retained.push(value)
+  retain(start: RetainedStart): void {
+    this.#retained = start
+    this.#retainedRead = 0
     this.#serve()
     this.#reportProgress()
   }
 
   /** Stops accepting messages. Unread ones can still be read. */
   end(): void {
-    this.#retained ??= new Fifo()
+    this.#retained ??= NOTHING_RETAINED
     if (this.#isEnded) return
     this.#isEnded = true
-    this.#isFull = false
+    this.#isFull = this.#isResting = false
     this.#detach()
     this.#serve()
     this.#feed.closed(this)
   }
 
   fail(error: unknown): void {
-    if (this.#isEnded) return
+    if (!this.#isEnded) this.#throw(error)
+  }
+
+  #throw(error: unknown): void {
     const reader = this.#readers.shift()
     if (reader === undefined) this.#error = error
     else reader.reject(error)
@@ -159,25 +234,70 @@ export class TopicSubscription implements Subscription {
     return this.#earlier.size + this.#backlog.size
   }
 
+  get #hasUnread(): boolean {
+    return this.#size > 0 || this.#retainedRead < (this.#retained?.found.length ?? 0)
+  }
+
+  get #isOverloaded(): boolean {
+    return this.#feed.context().clock.now() - this.#restsSinceMs! >= LAG_MS
+  }
+
+  async #rest(): Promise<void> {
+    const { budget, clock, nextTurn } = this.#feed.context()
+    this.#isResting = true
+    this.#restsSinceMs ??= clock.now()
+    await budget.renewed()
+    if (!this.slowsPublishers && this.#isOverloaded) this.#lagged()
+    this.#isResting = false
+    this.#serve()
+    if (this.isAwaited) this.#caughtUp()
+    else this.#reportProgress()
+    const rests = ++this.#rests
+    await nextTurn()
+    if (!this.#isResting && rests === this.#rests) this.#restsSinceMs = undefined
+  }
+
+  #caughtUp(): void {
+    this.#catchUps++
+    this.#reportProgress()
+  }
+
+  #lagged(): void {
+    this.#laggedAt = this.#catchUps
+    this.#isFull = false
+    this.#feed.progressed(this, true)
+  }
+
   #newBacklog(): SubscriptionBacklog {
     return new SubscriptionBacklog(this.#overflow, this.#highWaterMark)
   }
 
   #serve(): void {
-    while (this.#readers.size > 0) {
+    while (this.#readers.size > 0 && !this.#isResting) {
       const result = this.#take()
       if (result === undefined) return
-      this.#readers.shift()!.resolve(result)
+      // `missed` may have ended the subscription.
+      this.#readers.shift()?.resolve(result)
     }
   }
 
   /** Returns undefined if the reader has to wait. */
   #take(): Result | undefined {
     for (;;) {
-      const earlier = this.#earlier.shift()
-      const retained = earlier === undefined ? this.#retained?.shift() : undefined
-      const next = earlier ?? retained ?? (this.#retained && this.#backlog.shift())
+      if (this.#earlier.size > 0 && this.#missed === undefined && this.#earlier.first!.isRetain) {
+        // The bus's event 'missed' has overtaken this message, and nothing would follow it if its topic is gone.
+        if (this.#retained === undefined) return undefined
+        if (!this.#retained.has(this.#earlier.first!.topic)) {
+          this.#shift(this.#earlier)
+          this.dropped++
+          continue
+        }
+      }
+      const earlier = this.#shift(this.#earlier)
+      const retained = earlier === undefined ? this.#shiftRetained() : undefined
+      const next = earlier ?? retained ?? (this.#retained && this.#shift(this.#backlog))
       if (next === undefined) return this.#isEnded ? DONE : undefined
+      this.tookAt = nextMoment()
       try {
         const data = next.isExclusive ? unpackInPlace(next.value) : unpackAsMessage(next.value)
         return { done: false, value: { topic: next.topic, data, from: next.from, retained: next === retained } }
@@ -187,11 +307,39 @@ export class TopicSubscription implements Subscription {
     }
   }
 
+  #shift(backlog: SubscriptionBacklog): Publication | undefined {
+    const publication = backlog.shift()
+    if (this.#ahead === undefined || publication === undefined) return publication
+    this.#ahead.bytesLeft += bytesOf(publication)
+    if (this.#size <= this.#highWaterMark / 2) this.#ahead = undefined
+    return publication
+  }
+
+  #shiftRetained(): Publication | undefined {
+    if (this.#hasGap && this.#retained !== undefined) this.#reportGap()
+    const retained = this.#retained
+    if (retained === undefined || retained === NOTHING_RETAINED) return undefined
+    if (this.#retainedRead < retained.found.length) return retained.found[this.#retainedRead++]
+    this.#retained = NOTHING_RETAINED
+    return undefined
+  }
+
+  #reportGap(): void {
+    this.#hasGap = false
+    try {
+      this.#missed!()
+    } catch (error) {
+      this.#throw(error)
+    }
+  }
+
   #reportProgress(): void {
     if (!this.#isFull) return
     // A subscription that drops messages has room only once its reader has caught up, which `watchLag` relies on.
-    const hasRoom = this.slowsPublishers ? this.#size <= this.#highWaterMark / 2 : this.#readers.size > 0
+    const hasRoom = this.slowsPublishers ? this.#size <= this.#highWaterMark / 2 : this.isAwaited && !this.#isResting
     this.#isFull = !hasRoom
     this.#feed.progressed(this, hasRoom)
   }
 }
+
+const bytesOf = ({ value }: Publication): number => value.length + MESSAGE_BYTES

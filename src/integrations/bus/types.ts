@@ -3,6 +3,11 @@ import type { Member, Order } from 'tutti'
 /** Receives the data of a message. If it throws, the group emits 'error'. */
 export type Subscriber<T = unknown> = (data: T) => unknown
 
+export interface BusOptions {
+  /** The default for the option `queue` of `publish` and `clear`. Default: true. */
+  readonly queue?: boolean | undefined
+}
+
 export interface PublishOptions {
   /** Keeps the value for future subscriptions, until it is replaced or cleared. Requires total order. */
   readonly retain?: boolean | undefined
@@ -14,15 +19,21 @@ export interface PublishOptions {
    */
   readonly safe?: boolean | undefined
   /**
+   * What a safe message does without a quorum. If true, the call resolves at once, and the message waits in memory. If
+   * false, the call waits until every member has the message. Default: the option of the bus.
+   */
+  readonly queue?: boolean | undefined
+  /**
    * Called if the group has excluded this member and may not have received the safe message. By default the message is
-   * published again, so it may arrive twice.
+   * published again, so it may arrive twice. Also called if a retained value is dropped, because another member has
+   * retained one for its topic meanwhile.
    */
   readonly lost?: (() => unknown) | undefined
   /** Aborts the call with ERR_TUTTI_ABORTED. A message that has already been sent may still arrive. */
   readonly signal?: AbortSignal | undefined
 }
 
-export type ClearOptions = Pick<PublishOptions, 'signal'>
+export type ClearOptions = Pick<PublishOptions, 'queue' | 'signal'>
 
 export type Overflow = 'wait' | 'drop-oldest' | 'latest'
 
@@ -34,6 +45,11 @@ export interface SubscribeOptions {
    * messages, and 'latest' keeps only the newest message of each topic.
    */
   readonly overflow?: Overflow | undefined
+  /**
+   * Called where the sequence has a gap: after the loop has handled the messages from before a separation, and before it
+   * gets the retained values again. If it throws, so does the loop.
+   */
+  readonly missed?: (() => void) | undefined
   /** Ends the subscription. A loop over it throws ERR_TUTTI_ABORTED. */
   readonly signal?: AbortSignal | undefined
 }
@@ -49,7 +65,7 @@ export interface TopicMessage<Data = unknown, Topic extends string = string> {
 
 /** Yields the retained values of the matching topics, and then their messages. Breaking out of a loop closes it. */
 export interface Subscription<Message = TopicMessage> extends AsyncIterableIterator<Message>, Disposable {
-  /** How many messages `overflow` has dropped. */
+  /** How many messages were dropped: by `overflow`, or because their topic was cleared during a separation. */
   readonly dropped: number
   /** Ends the subscription, and discards its unread messages. */
   close(): void

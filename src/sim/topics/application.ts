@@ -51,6 +51,7 @@ interface Reader {
   /** How many messages have arrived for the reader. `read` is how many it has read. */
   due: number
   read: number
+  markedSegment: number | undefined
   /** Lets a reader that has stopped go on. */
   wake?: () => void
 }
@@ -72,6 +73,7 @@ export class TopicsApplication implements Application {
   #quorumLosses = 0
   #token: Token | undefined
   #hasMetOld = false
+  #hasCopy = false
   #isCalm = false
 
   constructor(process: HostProcess, options: JoinOptions, scene: TopicsStage) {
@@ -206,6 +208,11 @@ export class TopicsApplication implements Application {
     }
   }
 
+  /** Whether its release has `queue` and `missed`. */
+  get #hasOptions(): boolean {
+    return !this.process.lacks('machines')
+  }
+
   get #oldMembers(): string[] {
     const { members } = this.process.group!.view
     const { oldIncarnations, isOldJoining } = this.#scene
@@ -238,6 +245,7 @@ export class TopicsApplication implements Application {
     const oldMembers = { some: before, throughout: [] }
     const { life } = this.record
     const after = this.#token
+    const awaitsQuorum = this.#hasOptions && safe && kind !== 'clear' && this.#scene.random.chance(0.25)
     const call: TopicCall = {
       id,
       process,
@@ -246,6 +254,8 @@ export class TopicsApplication implements Application {
       topic,
       order,
       safe,
+      awaitsQuorum,
+      mustYield: this.#hasOptions && this.#hasCopy && !awaitsQuorum,
       step,
       after,
       life,
@@ -257,15 +267,19 @@ export class TopicsApplication implements Application {
       const now = this.#oldMembers
       this.#pending.delete(call)
       call.outcome ??= outcome
+      call.hosts = this.process.group!.view.members.map(({ name }) => name)
+      this.#hasCopy ||= kind === 'retain' && outcome === 'confirmed'
       call.oldMembers = { some: [...before, ...now], throughout: before.filter(name => now.includes(name)) }
       this.#scene.note(process, `calls that ended as ${outcome.split(':')[0]}`, `${id}`)
     }
     calls.push(call)
     this.#pending.add(call)
-    const options = this.record.isPlain ? undefined : { retain: kind === 'retain', order, safe }
+    const options = this.record.isPlain
+      ? undefined
+      : { retain: kind === 'retain', order, safe, ...(awaitsQuorum && { queue: false }) }
     const result = kind === 'clear' ? bus.clear(topic) : bus.publish(topic, id, options)
     result.then(
-      () => end(losses === this.#quorumLosses && life === this.record.life ? 'confirmed' : 'resolved'),
+      () => end(losses === this.#quorumLosses && bus.hasQuorum && life === this.record.life ? 'confirmed' : 'resolved'),
       (error: TuttiError) => {
         const hasEnded = this.process.isLeaving || isRefusalOfLeaver(error, this.process)
         end(hasEnded ? 'ended' : `${error.code}: ${error.message}`)
@@ -283,10 +297,16 @@ export class TopicsApplication implements Application {
 
   #subscribe(pattern: string, overflow: SubscriptionRecord['overflow'], highWaterMark: number, delayMs: number): void {
     const begin = this.record.receipts.length
-    const record = { pattern, overflow, highWaterMark, begin, segment: this.#segment }
+    const gaps = this.#hasOptions ? this.#scene.random.pick(['option', 'event'] as const) : undefined
+    const missed = (): void => {
+      reader.markedSegment = this.#segment
+      this.#scene.note(this.process.id, 'gaps marked', pattern)
+    }
+    const record = { pattern, overflow, highWaterMark, gaps, begin, segment: this.#segment }
     const reader: Reader = {
       record: { ...record, yields: [], dropped: 0, unreadMax: 0, isComplete: false },
-      subscription: this.#bus!.subscribe(pattern, { overflow, highWaterMark }),
+      subscription: this.#bus!.subscribe(pattern, { overflow, highWaterMark, ...(gaps === 'option' && { missed }) }),
+      markedSegment: gaps === 'option' ? this.#segment : undefined,
       due: 0,
       read: 0,
     }
@@ -307,7 +327,8 @@ export class TopicsApplication implements Application {
     for await (const { topic, data, from, retained } of subscription) {
       const figure = retained ? 'retained values read' : 'messages read'
       const step = this.#scene.note(this.process.id, figure, `${data} for ${record.pattern}`)
-      record.yields.push({ id: data as number, topic, from: from.name, retained, step })
+      const segments = { segment: this.#isSeparated ? undefined : this.#segment, markedSegment: reader.markedSegment }
+      record.yields.push({ id: data as number, topic, from: from.name, retained, step, ...segments })
       record.dropped = subscription.dropped
       if (!retained) {
         reader.read++

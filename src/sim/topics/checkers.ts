@@ -73,23 +73,80 @@ export const TOPIC_CHECKERS = forEachSubject(subjectsOf, findingOf, {
 
   /**
    * A subscription yields the messages of its pattern from its beginning on, except for those that it counts as
-   * dropped.
+   * dropped. With 'wait' and without the option `missed`, those are retained ones whose topic is gone after a gap.
    */
-  *'subscription-stream'({ receipts, subscriptions }) {
-    for (const { pattern, overflow, begin, yields, dropped, isComplete } of subscriptions) {
-      const due = receipts.slice(begin).filter(({ topic }) => matches(pattern, topic))
+  *'subscription-stream'({ receipts, subscriptions, life }, { calls }) {
+    const mayBeGone = ({ id, topic, segment }: TopicReceipt): boolean =>
+      segment < life &&
+      calls[id].kind === 'retain' &&
+      (!calls[id].safe || calls.some(call => call.kind === 'clear' && call.topic === topic))
+    for (const subscription of subscriptions) {
+      const { pattern, overflow, begin, yields, isComplete } = subscription
       const live = yields.filter(({ retained }) => !retained)
+      const all = receipts.slice(begin).filter(({ topic }) => matches(pattern, topic))
+      const isOptional = (receipt: TopicReceipt): boolean => subscription.gaps === 'event' && mayBeGone(receipt)
       const name = `the subscription to ${pattern} with '${overflow}'`
-      if (overflow === 'wait' && (dropped > 0 || live.some(({ id }, i) => due[i]?.id !== id)))
-        yield `has a gap or a repeat in ${name}`
-      const topics = overflow === 'latest' ? [...new Set([...due, ...live].map(({ topic }) => topic))] : ['>']
-      for (const topic of topics) {
-        const [wanted, got] = [due, live].map(each => each.filter(one => matches(topic, one.topic)).map(({ id }) => id))
-        if (!isSubsequence(got, wanted)) yield `has a wrong order in ${name}`
-        if (isComplete && got.at(-1) !== wanted.at(-1)) yield `lacks the newest message of ${topic} in ${name}`
+      const { dropped } = subscription
+      if (overflow === 'wait') {
+        const skipped: TopicReceipt[] = []
+        let read = 0
+        for (const receipt of all) {
+          if (receipt.id === live[read]?.id) read++
+          else if (read < live.length) skipped.push(receipt)
+        }
+        const mayDrop = all.filter(isOptional).length
+        if (read < live.length || !skipped.every(isOptional) || skipped.length > dropped || dropped > mayDrop)
+          yield `has a gap or a repeat in ${name}`
       }
-      if (isComplete && live.length + dropped !== due.length)
-        yield `got ${live.length} and dropped ${dropped} of ${due.length} messages in ${name}`
+      const topics = overflow === 'latest' ? [...new Set([...all, ...live].map(({ topic }) => topic))] : ['>']
+      for (const topic of topics) {
+        const [wanted, got] = [all, live].map(each => each.filter(one => matches(topic, one.topic)).map(({ id }) => id))
+        if (!isSubsequence(got, wanted)) yield `has a wrong order in ${name}`
+        const newest = all.findLast(one => matches(topic, one.topic))
+        if (isComplete && got.at(-1) !== newest?.id && !(newest && isOptional(newest)))
+          yield `lacks the newest message of ${topic} in ${name}`
+      }
+      if (isComplete && live.length + dropped !== all.length)
+        yield `got ${live.length} and dropped ${dropped} of ${all.length} messages in ${name}`
+    }
+  },
+
+  /** The option `missed` is called after the messages from before a gap, and before those from after it. */
+  *'subscription-gap'({ receipts, subscriptions }) {
+    for (const { pattern, yields } of subscriptions)
+      for (const { id, retained, segment, markedSegment } of yields) {
+        if (retained || markedSegment === undefined) continue
+        const segments = receipts.filter(receipt => receipt.id === id).map(receipt => receipt.segment)
+        if (segments.every(each => each < markedSegment)) yield `got ${id} for ${pattern} after the gap that follows it`
+        else if (segments.every(each => each === segment && each > markedSegment))
+          yield `got ${id} for ${pattern} before it was told of the gap`
+      }
+  },
+
+  /** A message with `queue: false` whose call has resolved reaches every member that stays in the group. */
+  *'topic-confirmation'({ receipts, life, isFinal, isPlain }, { calls }) {
+    const first = receipts.find(({ id }) => isOrdered(calls[id]))?.token
+    if (!isFinal || life > 0 || isPlain || first === undefined) return
+    for (const { id, kind, awaitsQuorum, outcome, after = -1n } of calls) {
+      const isDue = awaitsQuorum && kind === 'plain' && (outcome === 'confirmed' || outcome === 'resolved')
+      if (isDue && after >= first && !receipts.some(receipt => receipt.id === id))
+        yield `never received ${id}, whose call has resolved`
+    }
+  },
+
+  /** A queued value does not overwrite a later one that was confirmed while its publisher was out of the group. */
+  *'retained-conflict'({ id }, { calls, ordered }) {
+    const last = new Map<string, TopicCall>()
+    for (const call of ordered.map(receipt => calls[receipt.id]).filter(({ kind }) => kind === 'retain')) {
+      const newer = last.get(call.topic)
+      last.set(call.topic, call)
+      if (call.process !== id || !call.mustYield || newer?.outcome !== 'confirmed') continue
+      const mayBeCleared = calls.some(
+        ({ kind, topic, outcome, step }) =>
+          kind === 'clear' && topic === call.topic && (outcome !== 'confirmed' || step > call.step),
+      )
+      if (newer.step > call.step && newer.hosts?.includes(call.host) === false && !mayBeCleared)
+        yield `overwrote ${newer.id} with the older ${call.id}`
     }
   },
 

@@ -13,6 +13,12 @@ export interface TopicCall {
   readonly topic: string
   readonly order: Order
   readonly safe: boolean
+  /** Whether it has `queue: false`. */
+  readonly awaitsQuorum?: boolean
+  /** Whether it must yield to values that others retain while its member is out of the group. */
+  readonly mustYield?: boolean
+  /** The hosts in its member's view when it ended. */
+  hosts?: readonly string[]
   readonly step: number
   /** The last message that its process had received. */
   readonly after?: Token | undefined
@@ -44,6 +50,10 @@ export interface Yield {
   readonly topic: string
   readonly from: string
   readonly retained: boolean
+  /** The segment in which it was read, unless the member was separated. */
+  readonly segment?: number | undefined
+  /** With the option `missed`: the segment in which that was last called, or the subscription began. */
+  readonly markedSegment?: number | undefined
   readonly step: number
 }
 
@@ -54,6 +64,8 @@ export interface SubscriptionRecord {
   /** How many receipts its process had at the beginning. */
   readonly begin: number
   readonly segment: number
+  /** How it learns of gaps: by its option `missed` or by the event. Undefined in a release without the option. */
+  readonly gaps?: 'option' | 'event' | undefined
   readonly yields: Yield[]
   /** Whether its process stayed in the group from the start until the first message that is not a retained value. */
   isStartCalm?: boolean

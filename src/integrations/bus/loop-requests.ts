@@ -1,0 +1,92 @@
+// A full subscription pauses its bus. If its loop has published a request and awaits the reply on the same bus, that is
+// a deadlock. Nothing tells what a loop awaits, so this file infers it from the order of the application's calls, as
+// `LoopCalls` does for channels.
+import { type Channel, TuttiError } from 'tutti'
+import { type Deferred, deferred } from '../../async.js'
+import { nextMoment } from './moments.js'
+import type { TopicSubscription } from './subscription.js'
+
+const POLL_MS = 100
+/** A loop that has taken no message for this long is not merely slow. */
+const STUCK_MS = 5_000
+
+/** The time that a loop spends on one message while its subscription is full. */
+interface Stall {
+  readonly tookAt: number
+  ms: number
+  /** The part of `ms` in which the subscription could hold no more. */
+  boundMs: number
+  /** Ends the report to `waiting`. */
+  reported?: Deferred<void>
+}
+
+/** The readers of a bus at one member. */
+export interface Readers {
+  /** The subscriptions that pause the bus. */
+  readonly full: ReadonlySet<TopicSubscription>
+  subscriptions(): readonly TopicSubscription[]
+  hasCallbacks(): boolean
+}
+
+/** Lets the subscription of a loop that seems to await a reply read ahead, and fails the wait at the bound. */
+export class LoopRequests {
+  readonly #channel: Channel
+  readonly #readers: Readers
+  readonly #stalls = new Map<TopicSubscription, Stall>()
+  #publishedAt = 0
+  #isWatching = false
+
+  constructor(channel: Channel, readers: Readers) {
+    this.#channel = channel
+    this.#readers = readers
+  }
+
+  published(): void {
+    this.#publishedAt = nextMoment()
+  }
+
+  /** A subscription has become full. */
+  watch(): void {
+    if (this.#isWatching) return
+    this.#isWatching = true
+    this.#channel.group.after(POLL_MS, () => this.#poll())
+  }
+
+  #poll(): void {
+    const { full } = this.#readers
+    for (const [loop, { tookAt, reported }] of this.#stalls) {
+      if (loop.tookAt === tookAt && !loop.isEnded) continue
+      reported?.resolve()
+      this.#stalls.delete(loop)
+    }
+    for (const loop of [...full]) {
+      const stall = this.#stalls.get(loop)
+      if (stall !== undefined) this.#stalled(loop, stall)
+      else if (loop.isLoopBusy) this.#stalls.set(loop, { tookAt: loop.tookAt, ms: 0, boundMs: 0 })
+    }
+    this.#isWatching = false
+    if (full.size + this.#stalls.size > 0) this.watch()
+  }
+
+  #stalled(loop: TopicSubscription, stall: Stall): void {
+    const { events, messaging, group } = this.#channel
+    stall.ms += POLL_MS
+    if (!events.hasUnread) return
+    const hasPublished = this.#publishedAt > loop.tookAt
+    const waiting = this.#readers.subscriptions().filter(each => each !== loop && each.isAwaited)
+    const replies = waiting.filter(each => each.awaitsReplySince(loop.tookAt))
+    const isLikely = hasPublished && replies.length > 0
+    // A callback or another loop may pass the reply on, and the request may have taken another way.
+    const isPossible = hasPublished ? waiting.length > 0 || this.#readers.hasCallbacks() : replies.length > 0
+    if (!isLikely && !(isPossible && stall.ms >= STUCK_MS)) return
+    if (loop.readAhead(messaging.readAhead.bytesMax)) return
+    stall.boundMs += POLL_MS
+    const problem = `the subscription to ${loop.pattern} is full, and holds up all messages of its bus: do not await a reply in its loop, or raise its highWaterMark`
+    if (stall.reported === undefined) {
+      stall.reported = deferred()
+      void group.watchTask(stall.reported.promise, problem)
+    }
+    if (!isLikely || stall.boundMs < STUCK_MS) return
+    for (const reply of replies) reply.fail(new TuttiError('ERR_TUTTI_UNREAD', problem))
+  }
+}

@@ -1,0 +1,206 @@
+import type { JoinOptions } from 'tutti'
+import { type PublishOptions, type SubscribeOptions, TopicBus } from 'tutti/bus'
+import { describe, expect, test } from 'vitest'
+import { newWorld } from '../group/world.js'
+
+const RETAIN = { retain: true }
+
+/** Three servers, of which c can be cut off. */
+async function world(options: JoinOptions = {}) {
+  const sim = newWorld()
+  const warnings: string[] = []
+  const logger = {
+    warn: (...line: unknown[]) => warnings.push(JSON.stringify(line)),
+    info() {},
+    debug() {},
+    error() {},
+  }
+  const join = (name: string, own: JoinOptions = {}) =>
+    sim.join('app', { name, servers: 3, logger, ...options, ...own } as JoinOptions)
+  const groups = await Promise.all([...'abc'].map(name => join(name)))
+  const [a, b, c] = groups.map(group => new TopicBus(group))
+  const cutOff = async () => {
+    sim.partition(['c'])
+    await sim.runUntil(() => groups[0].view.members.length === 2 && !c.hasQuorum)
+  }
+  const heal = async () => {
+    sim.heal()
+    await sim.runUntil(() => groups[0].view.members.length === 3)
+    await sim.run(1_500)
+  }
+  const retained = async (topic: string) => {
+    using subscription = b.subscribe(topic)
+    return (await sim.until(subscription.next())).value.data
+  }
+  return { sim, groups, a, b, c, warnings, join, cutOff, heal, retained }
+}
+
+describe('publish', () => {
+  test('waits for the others before the lease has begun', async () => {
+    const { sim, groups, a } = await world()
+    const log: unknown[] = []
+    a.subscribe('x', data => log.push(data))
+    sim.pause('b', 100)
+    await sim.until(a.publish('x', 1).then(() => log.push('resolved')))
+    expect([groups[0].hasQuorum, a.hasQuorum, log]).toEqual([false, true, [1, 'resolved']])
+  })
+
+  test('resolves if the quorum is lost before the lease has begun', async () => {
+    const { sim, groups, c } = await world()
+    const published = c.publish('x', 1, RETAIN)
+    sim.partition(['c'])
+    await sim.until(published)
+    expect(groups[2].reachesQuorum).toBe(false)
+  })
+
+  test('with queue: false waits through a partition, also on a bus that closes', async () => {
+    const { sim, groups, a, c, cutOff, heal } = await world()
+    const strict = new TopicBus(groups[2], { queue: false })
+    const [received, resolved]: unknown[][] = [[], []]
+    a.subscribe('x', data => received.push(data))
+    void strict.publish('x', 0).then(() => resolved.push(0))
+    await cutOff()
+    const calls = [c.publish('x', 1, { queue: false }), strict.publish('x', 2, RETAIN), strict.clear('y')]
+    for (const [i, call] of calls.entries()) void call.then(() => resolved.push(i + 1))
+    await sim.until(strict.publish('x', 4, { queue: true }))
+    for (const bus of [c, strict]) bus.close()
+    await sim.run(2_000)
+    expect(resolved).toEqual([])
+    await heal()
+    expect([resolved.sort().join(), received.sort().join()]).toEqual(['0,1,2,3', '0,1,2,4'])
+  })
+
+  test('with queue: false waits while too few servers run, and says so', async () => {
+    const reasons: string[] = []
+    const { sim, groups, a, join } = await world({ waiting: ({ reason }) => reasons.push(reason) })
+    for (const group of groups.slice(1)) await sim.until(group.leave())
+    const published = a.publish('x', 1, { queue: false })
+    expect(await sim.until(Promise.race([published, sim.sleep(4_000).then(() => 'waits')]))).toBe('waits')
+    expect(reasons).not.toEqual([])
+    const b = await join('b')
+    await sim.until(published)
+    await sim.until(b.leave())
+    await sim.run(100)
+    const last = a.publish('x', 2, { queue: false }).catch(({ code }) => code)
+    await sim.until(groups[0].leave())
+    expect(await sim.until(last)).toBe('ERR_TUTTI_LEFT')
+  })
+
+  test('and the bus refuse wrong options', async () => {
+    const { groups, a } = await world()
+    const wrong = { queue: 0 as never }
+    expect(() => new TopicBus(groups[0], 'jobs', wrong)).toThrow('queue must be true or false')
+    expect(() => new TopicBus(groups[0], { queu: false } as never)).toThrow('did you mean queue')
+    expect(() => a.subscribe('x', { missed: true as never })).toThrow('missed must be a function')
+    await expect(a.publish('x', 1, wrong)).rejects.toThrow('queue must be')
+    await expect(a.clear('x', wrong)).rejects.toThrow('queue must be')
+  })
+})
+
+describe('a retained value of a member that was cut off', () => {
+  test.each<[string, JoinOptions]>([
+    ['without logs', {}],
+    ['with logs', { log: { dir: 'log' } }],
+  ])('yields to what another member has retained meanwhile, %s', async (_, options) => {
+    const { sim, a, c, warnings, cutOff, heal, retained } = await world(options)
+    await sim.until(Promise.all([c.publish('sent', 'first', RETAIN), a.publish('quiet', 'first', RETAIN)]))
+    await sim.run(100)
+    void c.publish('sent', 'old', RETAIN)
+    await cutOff()
+    for (const topic of ['queued', 'quiet']) await sim.until(c.publish(topic, 'old', RETAIN))
+    await sim.until(c.clear('cleared'))
+    const contested = ['sent', 'queued', 'cleared']
+    for (const topic of contested) await sim.until(a.publish(topic, 'new', RETAIN))
+    await heal()
+    for (const topic of contested) expect(await retained(topic), topic).toBe('new')
+    expect(await retained('quiet')).toBe('old')
+    expect(warnings.filter(text => text.includes('has dropped its changes'))).toHaveLength(1)
+  })
+
+  test('yields also if the member has no copy', async () => {
+    const { sim, a, c, cutOff, heal, retained } = await world()
+    await cutOff()
+    await sim.until(c.publish('x', 'old', RETAIN))
+    await sim.until(a.publish('x', 'new', RETAIN))
+    await heal()
+    expect(await retained('x')).toBe('new')
+  })
+
+  test("wins if its call is still waiting, or if `lost` or 'missed' publishes it again", async () => {
+    const { sim, a, c, cutOff, heal, retained } = await world()
+    const publish = (topic: string, options?: PublishOptions) => c.publish(topic, 'c', { retain: true, ...options })
+    await sim.until(publish('first'))
+    await cutOff()
+    void publish('waiting', { queue: false })
+    void publish('lost', { lost: () => publish('lost') })
+    c.on('missed', () => publish('missed'))
+    const topics = ['waiting', 'lost', 'missed']
+    for (const topic of topics) await sim.until(a.publish(topic, 'a', RETAIN))
+    await heal()
+    for (const topic of topics) expect(await retained(topic), topic).toBe('c')
+  })
+})
+
+describe('a subscription with unread messages at a gap', () => {
+  async function sequenceOf(optionsOf: (log: string[]) => SubscribeOptions) {
+    const { sim, a, c, cutOff, heal } = await world()
+    const log: string[] = []
+    const subscription = c.subscribe('*', optionsOf(log))
+    c.on('missed', () => log.push('event'))
+    for (const topic of ['kept', 'plain', 'cleared'])
+      await sim.until(a.publish(topic, 1, { retain: topic !== 'plain' }))
+    await sim.run(100)
+    await cutOff()
+    await sim.until(a.clear('cleared'))
+    await heal()
+    const read = async () => {
+      for await (const { topic, retained } of subscription) log.push(retained ? `(${topic})` : topic)
+    }
+    read().catch(error => log.push(error.message))
+    await sim.run(100)
+    return [log.join(' '), subscription.dropped]
+  }
+
+  test('calls `missed` after them', async () => {
+    expect(await sequenceOf(log => ({ missed: () => log.push('gap') }))).toEqual([
+      'event kept plain cleared gap (kept)',
+      0,
+    ])
+  })
+
+  test('throws what `missed` throws', async () => {
+    const missed = () => {
+      throw new Error('failed')
+    }
+    expect(await sequenceOf(() => ({ missed }))).toEqual(['event kept plain cleared failed', 0])
+  })
+
+  test('without `missed` brings no cleared topic back after the event', async () => {
+    expect(await sequenceOf(() => ({}))).toEqual(['event kept plain (kept)', 1])
+  })
+
+  test('handles the message that makes room for the gap before the event', async () => {
+    expect(await sequenceOf(() => ({ highWaterMark: 1 }))).toEqual(['kept plain cleared event (kept)', 0])
+  })
+})
+
+test('only the core keeps retained values, and a follower while it has a bus', async () => {
+  const { sim, groups, a, join } = await world({ servers: undefined, expect: 3, votersMax: 3 })
+  await sim.until(a.publish('x', 1, RETAIN))
+  const holders = async () => {
+    await sim.run(1_500)
+    const [state] = await sim.until(groups[0].states())
+    return [...state.holders].sort().join('')
+  }
+  const d = await join('d')
+  expect(await holders()).toBe('abc')
+  const bus = new TopicBus(d)
+  expect((await sim.until(bus.subscribe('x').next())).value.data).toBe(1)
+  bus.close()
+  expect(await holders()).toBe('abc')
+  sim.partition(['c'])
+  await sim.runUntil(() => d.self.voter)
+  sim.heal()
+  await sim.runUntil(() => d.view.members.length === 4)
+  expect(await holders()).toBe('abd')
+})
