@@ -151,6 +151,9 @@ export class ShardTable {
 
   /** Beside an older member, each set is balanced by itself. */
   async #write(change: ShardChange, options: ChangeOptions): Promise<void> {
+    // For a single set the result is the same, and the log stays open to older members.
+    const names = new Set([...this.#replica.state.keys(), ...this.#enrolments.keys()])
+    if (names.size <= 1) return this.#replica.send(change, options)
     try {
       await this.#replica.send({ ...change, byLoad: true }, { ...options, needs: BY_LOAD })
     } catch (error) {

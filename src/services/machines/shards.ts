@@ -82,15 +82,42 @@ const longestFirst = ({ workers }: ShardSet): number[][] => [...workers.values()
  * first, so that no shard moves between two workers that stay.
  */
 function lightestFirst(sets: ShardSets, set: ShardSet, newcomer?: string): number[][] {
-  const share = Math.floor(countOf(set.shards) / set.workers.size)
-  const ranked = [...set.workers].map(([worker, list]) => {
-    let load = -list.length
-    for (const { workers } of sets.values()) load += workers.get(worker)?.length ?? 0
-    return { list, load, tier: list.length > share || worker === newcomer ? 0 : 1 }
+  const share = smallerShareOf(set)
+  const loads = [...set.workers.keys()].map(worker => loadOf(sets, worker))
+  const ranked = [...set.workers].map(([worker, list], i) => {
+    const load = loads[i].total - list.length
+    // The newcomer enrols in one set after another, and would take too much from the owners of the first ones.
+    if (worker === newcomer) return { list, load: Math.max(load, fairTotalOf(loads) - share - 1), tier: 0 }
+    return { list, load, tier: list.length > share ? 0 : 1 }
   })
   return ranked
     .sort((a, b) => a.tier - b.tier || a.load - b.load || b.list.length - a.list.length)
     .map(({ list }) => list)
+}
+
+const smallerShareOf = ({ shards, workers }: ShardSet): number => Math.floor(countOf(shards) / workers.size)
+
+/** The number of a worker's shards in all sets, and the least number that the balance within each set allows. */
+interface WorkerLoad {
+  total: number
+  least: number
+}
+
+function loadOf(sets: ShardSets, worker: string): WorkerLoad {
+  const load = { total: 0, least: 0 }
+  for (const set of sets.values()) {
+    const count = set.workers.get(worker)?.length ?? 0
+    load.total += count
+    load.least += Math.min(count, smallerShareOf(set))
+  }
+  return load
+}
+
+/** The mean of the totals, without the workers that cannot get down to it. */
+function fairTotalOf(loads: readonly WorkerLoad[]): number {
+  const mean = loads.reduce((sum, { total }) => sum + total, 0) / loads.length
+  const others = loads.filter(({ least }) => least <= mean)
+  return others.length === loads.length ? mean : fairTotalOf(others)
 }
 
 /** Assigns every shard, so that counts differ by at most one. The larger shares go to the first of the lists. */
