@@ -1,5 +1,7 @@
 import { tutti } from '../wire/generated/control.js'
 import type { LogReader } from './log-reader.js'
+import { messagesHead } from './messages-record.js'
+import { typeOf } from './record.js'
 import { lastIndexIn, type PersistentState } from './persistent-state.js'
 
 /** Ends a replicated state in a checkpoint. */
@@ -62,15 +64,32 @@ export async function lastState(port: LogReader, persisted: PersistentState): Pr
   return undefined
 }
 
-/** The oldest checkpoint that the records continue. Undefined if they begin with the first message. */
-export async function firstState(port: LogReader, persisted: PersistentState): Promise<LoadedState | undefined> {
-  if (persisted.from === 0) return undefined
-  for (const number of port.checkpoints) {
+/** The oldest checkpoint that the records continue up to `last`. Undefined if they begin with the first message. */
+export async function firstState(port: LogReader, persisted: PersistentState, last: LoadedState): Promise<LoadedState | undefined> {
+  const from = await reachOf(port, persisted, last)
+  if (from === 0) return undefined
+  for (const number of port.checkpoints.filter(number => number < last.number)) {
     const state = await loadState(port, number)
     const { index, lag } = state.states
-    if (index - lag >= persisted.from && !persisted.isCut(number, lastIndexIn(state.states))) return state
+    if (index - lag >= from && !persisted.isCut(number, lastIndexIn(state.states))) return state
   }
-  return lastState(port, persisted)
+  return last
+}
+
+/** The index after which the log has every message that a checkpoint covers, each with its view. */
+async function reachOf(port: LogReader, persisted: PersistentState, { states }: LoadedState): Promise<number> {
+  let [from, upTo] = [0, 0]
+  for await (const records of port.read(1)) {
+    for (const record of records) {
+      if (typeOf(record) !== 'messages' || !(persisted.views[0]?.number < record.number)) continue
+      const { index, count } = messagesHead(record)
+      if (persisted.isCut(record.number, index + count - 1)) continue
+      if (index > upTo + 1) from = index - 1
+      upTo = Math.max(upTo, index + count - 1)
+      if (upTo >= states.index) return from
+    }
+  }
+  return states.index
 }
 
 /** The first chunk of each replicated state. */

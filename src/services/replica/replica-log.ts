@@ -125,7 +125,7 @@ export class ReplicaLog {
     const { port, persisted } = this.#journal
     const { budget } = this.#context
     return this.#read(async last => {
-      const checkpoint = mayHaveSkipped(last, name) ? await firstState(port, persisted) : last
+      const checkpoint = mayHaveSkipped(last, name) ? await firstState(port, persisted, last!) : last
       const saved = savedReplica(checkpoint, name)
       let loaded: IndexedState | undefined = saved && {
         index: saved.index,
