@@ -32,7 +32,7 @@ if (isBuilt) alias.push({ find: /^(?:\.\.\/)+((?:src|bench)\/.*\.js)$/, replacem
  */
 const REAL_TIME = [
   'test/{cli,node,system}/**/*.test.ts',
-  'test/compat/{byzantine-logs,deprecated,old-logs,payloads}.test.ts',
+  'test/compat/{byzantine-logs,deprecated,format-5,old-logs,payloads}.test.ts',
   'test/integrations/**/*.test.ts',
   'test/log/{processes,repair,tools}.test.ts',
 ]

@@ -9,6 +9,7 @@ import { epochMutants } from './epoch-mutants.mjs'
 import { followerMutants } from './follower-mutants.mjs'
 import { groupMutants } from './group-mutants.mjs'
 import { logMutants } from './log-mutants.mjs'
+import { machineMutants } from './machine-mutants.mjs'
 import { mapMutants } from './map-mutants.mjs'
 import { operatorMutants } from './operator-mutants.mjs'
 import { orderMutants } from './order-mutants.mjs'
@@ -47,6 +48,7 @@ export const mutants = [
   ...seatMutants,
   ...topicMutants,
   ...stateMutants,
+  ...machineMutants,
   ...mapMutants,
   ...shardMutants,
   ...callMutants,
