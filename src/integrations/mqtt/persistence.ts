@@ -195,7 +195,7 @@ export class Persistence {
   /** Closes this broker's copy of the state, once its pending changes have been applied. */
   async destroy(): Promise<void> {
     if (this.#replica === undefined) return
-    if (this.#group.hasQuorum) await this.#post(['barrier'])
+    if (this.#group.reachesQuorum) await this.#post(['barrier'])
     this.#replica.close()
   }
 

@@ -2,6 +2,7 @@ import { performance } from 'node:perf_hooks'
 import { setTimeout } from 'node:timers/promises'
 import { type Channel, type Group, type Replica, TuttiError } from 'tutti'
 import { APPROXIMATE } from '../../services/replica/options.js'
+import { watchOutages } from '../outages.js'
 import { isLost } from '../reporter.js'
 import {
   type ClusterCommand,
@@ -73,6 +74,7 @@ export class ServerCluster {
   readonly #opened: Promise<Replica<CommandHistory, EncodedCommand>>
   #ready: Promise<void>
   #isReady = false
+  #unwatchOutages: (() => void) | undefined
   #hasLeft = false
   /** The command of the last change, or undefined if there is nothing to deliver. */
   #received: Received | undefined
@@ -143,7 +145,8 @@ export class ServerCluster {
     const leave = async (replica: Replica<CommandHistory, EncodedCommand>) => {
       if (this.#fifo !== undefined) await this.#fifo.close()
       await new Promise<void>(resolve => this.#queue.add(encodeCommand({ type: 'close', nsp: '' }), false, resolve))
-      this.#group?.off('quorum', this.#quorumChanged).off('left', this.#isolate)
+      this.#unwatchOutages?.()
+      this.#group?.off('left', this.#isolate)
       replica.close()
       this.#channel?.close()
       this.#hasLeft = true
@@ -219,7 +222,7 @@ export class ServerCluster {
   }
 
   get #isAlone(): boolean {
-    return this.#hasLeft || (this.#options.whenBlocked === 'local' && !this.#group?.hasQuorum)
+    return this.#hasLeft || (this.#options.whenBlocked === 'local' && !this.#group?.reachesQuorum)
   }
 
   get #self(): string {
@@ -234,7 +237,8 @@ export class ServerCluster {
     const { name, keepMs } = this.#options
     const group = await joining
     this.#group = group
-    group.on('quorum', this.#quorumChanged).on('left', this.#isolate)
+    if (this.#options.whenBlocked === 'local') this.#unwatchOutages = watchOutages(group, this.#isolate)
+    group.on('left', this.#isolate)
     const channel = group.channel(`socket.io ${name}`)
     channel.on('told', ({ from, data }) => {
       const answer = decodeAnswer(data)
@@ -284,10 +288,6 @@ export class ServerCluster {
       "this Socket.IO server was separated from the others, and with order: 'fifo' their calls of that time are lost"
     this.report(new TuttiError('ERR_TUTTI_EXCLUDED', why))
     for (const namespace of this.#namespaces.values()) namespace.missed()
-  }
-
-  readonly #quorumChanged = (): void => {
-    if (this.#isAlone) this.#isolate()
   }
 
   readonly #isolate = (): void => {

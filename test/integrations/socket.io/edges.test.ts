@@ -19,10 +19,16 @@ const eventsOf = ({ log }: MemoryClient) => log.filter(Array.isArray).map(([name
 async function open({
   seed = 1,
   partition,
+  quorumMin,
   ...options
-}: AdapterOptions & Pick<JoinOptions, 'partition'> & { seed?: number } = {}) {
+}: AdapterOptions & Pick<JoinOptions, 'partition' | 'quorumMin'> & { seed?: number } = {}) {
   const sim = new Simulation({ seed })
-  const groups = await membersOf(sim, ['a', 'b', 'c'], { partition, waiting() {}, limits: { waitingSendsMax: 1_500 } })
+  const groups = await membersOf(sim, ['a', 'b', 'c'], {
+    partition,
+    quorumMin,
+    waiting() {},
+    limits: { waitingSendsMax: 1_500 },
+  })
   const errors: string[] = []
   for (const group of groups) group.on('error', ({ message }) => errors.push(message))
   const servers = groups.map(
@@ -114,6 +120,13 @@ test("whenBlocked: 'local' releases the events that were on their way, once", as
   sim.heal()
   await sim.run(4_000)
   for (const client of clients) expect(eventsOf(client)).toEqual(['on its way'])
+})
+
+test("whenBlocked: 'local' does not take the wait for the first lease for an outage", async () => {
+  const { sim, groups, servers, clients } = await open({ whenBlocked: 'local', quorumMin: 2 })
+  servers[0].emit('early')
+  await sim.run(100)
+  expect([groups[0].hasQuorum, ...clients.map(eventsOf)]).toEqual([false, ['early'], ['early'], ['early']])
 })
 
 test('data that cannot travel is reported, and harms nothing else', async () => {
