@@ -9,6 +9,8 @@ import { hasCode, isLost, type ReportFailure, reporter } from './reporter.js'
 const INTERVAL_MS = 20
 /** The maximum number of keys in one message. */
 const KEYS_MAX = 10_000
+/** A new window drops at most this many expired ones, so that the first request after a flood stays short. */
+const EVICTIONS_MAX = 64
 /** A longer key is replaced by its hash. */
 const KEY_CHARS_MAX = 1_024
 
@@ -176,8 +178,9 @@ export class TuttiStore {
       return
     }
     // The map is ordered by the start of the windows, so the expired ones come first.
+    const sizeMin = windows.size - EVICTIONS_MAX
     for (const [old, window] of windows) {
-      if (this.#endOf(window) > beganMs) break
+      if (windows.size <= sizeMin || this.#endOf(window) > beganMs) break
       windows.delete(old)
     }
     const next = { startMs, hits }
@@ -213,7 +216,8 @@ export class TuttiStore {
     let keysMax = KEYS_MAX
     while (this.#own.size > 0) {
       await new Promise(resolve => setTimeout(resolve, INTERVAL_MS).unref())
-      const own = [...this.#own].slice(0, keysMax)
+      const own: [Key, Window][] = []
+      for (const entry of this.#own) if (own.push(entry) >= keysMax) break
       const hits = own.map(([key, { startMs, hits }]): Hits => [key, startMs, hits])
       try {
         await common.send({ hits })

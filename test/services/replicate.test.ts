@@ -157,7 +157,8 @@ describe('a replicated state', () => {
     for (const change of [1, 6, 2, 3]) await sim.until(replicas[0].send(change))
     await sim.runUntil(() => replicas.every(({ state }) => state === 6))
     const why = 'ERR_TUTTI_LISTENER a listener of the group threw:'
-    const expected = ['a', 'b', 'c'].map(name => `${name} ${why} too many`)
+    const failure = '`apply` of the replicated state count failed: too many. To refuse a change, use `return reply(…)`'
+    const expected = ['a', 'b', 'c'].map(name => `${name} ERR_TUTTI_LISTENER ${failure}`)
     expect(log.sort()).toEqual([...expected, `c ${why} no paper`].sort())
   })
 

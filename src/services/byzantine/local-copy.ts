@@ -5,7 +5,7 @@ import type { Reporter } from '../../runtime/context.js'
 import { isKey, MAP_MACHINE } from '../machines/map.js'
 import { packChange, unpackState } from '../msgpack/index.js'
 import { CustomMachine } from '../replica/custom-machine.js'
-import type { Caller } from '../replica/machine.js'
+import type { ResultSlot } from '../replica/machine.js'
 import type { Machine } from '../replica/options.js'
 import { type Inspection, Replica, type ReplicaBackend } from '../replica/replica.js'
 import { guarded, type Scheduler, type Steps } from './scheduler.js'
@@ -47,7 +47,7 @@ export class LocalCopy {
   readonly replica: Replica<unknown, unknown>
   candidate: SnapshotCandidate | undefined
   /** By index: the calls of this member whose changes are delivered. */
-  readonly callers = new Map<number, Caller>()
+  readonly callers = new Map<number, ResultSlot>()
   readonly #machine: Machine
   readonly #host: CopyHost
   /** Senders of a change that was rejected. A faulty one must not fill the operator's log. */

@@ -14,7 +14,7 @@ import type { Member } from '../../types.js'
 import { pack } from '../msgpack/index.js'
 import { TABLES } from '../replica/built-in.js'
 import { machineOf } from '../replica/custom-machine.js'
-import type { Caller } from '../replica/machine.js'
+import type { ResultSlot } from '../replica/machine.js'
 import { checkReplicaOptions } from '../replica/option-checks.js'
 import type { ChangeOptions, Machine, StateMachine } from '../replica/options.js'
 import type { Replica } from '../replica/replica.js'
@@ -42,7 +42,7 @@ const ENVELOPE_BYTES = 320
 const PUBLISH_MS = 250
 
 /** A change of this member. */
-interface Write extends Caller {
+interface Write extends ResultSlot {
   readonly copy: LocalCopy
   delivery?: { readonly index: number; readonly isAccepted: boolean }
 }

@@ -1,5 +1,5 @@
 // A state is a graph: an order may be in an index and in a list, and refer back to its account. Objects are numbered in
-// the order in which they are written, and a further reference to one is its number. A chain of references can be longer
+// the order in which they are written, and a further reference to one is its number. A chain of them can be longer
 // than the stack, so a container at the greatest depth is written empty, and its contents follow the root value.
 //
 // A tree needs neither, and has the bytes that earlier releases read.
@@ -8,7 +8,7 @@ import { TuttiError } from '../../errors.js'
 import { withWriter } from './index.js'
 import { classNameOf, hidesContents, isInstance, lostProperty } from './instances.js'
 import { CONTAINERS, type Container, DEPTH_MAX, Extension, Tag } from './types.js'
-import { describePath, isForeignExtension, type Path, STATE, unencodable, type Writer } from './writer.js'
+import { describePath, isForeignExtension, STATE, unencodable, type ValuePath, type Writer } from './writer.js'
 
 /** Looking for accessors and hidden properties costs more than encoding, so it ends after this many objects. */
 const INSPECTED_MAX = 200
@@ -39,10 +39,10 @@ class GraphWriter {
   /** Filled from `#seen` on demand, so that a tree pays for one hash operation per object. */
   readonly #numbers = new Map<object, number>()
   readonly #unnumbered = this.#seen.values()
-  readonly #deferred: [container: object, kind: Container, path: Path][] = []
+  readonly #deferred: [container: object, kind: Container, path: ValuePath][] = []
   readonly #arrayBuffers = new Set<ArrayBufferLike>()
   /** The beginning of the path to the deferred container that is being written. */
-  #base: Path = ['state']
+  #base: ValuePath = ['state']
   /** The keys that lead from there to the current part, and stale ones after `#depth`. */
   readonly #keys: (string | number)[] = []
   #depth = 0
@@ -68,7 +68,7 @@ class GraphWriter {
   }
 
   /** Only its beginning, which is all that a message shows. */
-  get #path(): Path {
+  get #path(): ValuePath {
     return [...this.#base, ...this.#keys.slice(0, Math.min(this.#depth, 100 - this.#base.length))]
   }
 

@@ -353,12 +353,12 @@ export function isForeignExtension(value: object): boolean {
 
 const OWN_EXTENSIONS: readonly number[] = [Extension.map, Extension.set, Extension.buffer]
 
-export type Path = readonly (string | number)[]
+export type ValuePath = readonly (string | number)[]
 
-export const unencodable = (path: Path, cause: unknown): TuttiError =>
+export const unencodable = (path: ValuePath, cause: unknown): TuttiError =>
   new TuttiError('ERR_TUTTI_OPTION', `cannot encode ${describePath(path)}: ${messageOf(cause)}`, { cause })
 
-export function describePath(path: Path): string {
+export function describePath(path: ValuePath): string {
   const steps = path.map(key => (/^[a-z_$][\w$]*$/i.test(String(key)) ? `.${key}` : `[${JSON.stringify(key)}]`))
   const text = steps.join('').replace(/^\./, '') || 'the value'
   return text.length > PATH_LENGTH_MAX ? `${text.slice(0, PATH_LENGTH_MAX)}…` : text

@@ -1,6 +1,6 @@
 import type { Message } from '../../delivery.js'
 import { type PackOptions, pack, packEnvelope } from '../msgpack/index.js'
-import { packRequest, type Request } from './request.js'
+import { type ChangeRequest, packRequest } from './request.js'
 
 /** MessagePack's type of a byte array with a length of one byte. Those for two and four bytes follow. */
 const BIN_8 = 0xc4
@@ -22,7 +22,7 @@ export class ChangeEnvelope {
     return packEnvelope(this.#head, change, options)
   }
 
-  wrapRequest(request: Request): Uint8Array {
+  wrapRequest(request: ChangeRequest): Uint8Array {
     return packRequest(this.#head, request)
   }
 

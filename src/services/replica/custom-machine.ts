@@ -19,9 +19,6 @@ export const machineOf = (name: string, options: Options, reporter: Reporter): M
 /** A state machine of the application. It provides `reply`, and reports the mistakes that would corrupt the state. */
 export class CustomMachine implements Machine {
   readonly name: string
-  readonly snapshot: Machine['snapshot']
-  readonly restore: Machine['restore']
-  readonly decoder: Machine['decoder']
   readonly expendable: boolean | undefined
   readonly resultsMax: number
   /** Whether the next `apply` encodes its result. */
@@ -38,13 +35,22 @@ export class CustomMachine implements Machine {
 
   constructor(name: string, options: Options, reporter: Reporter) {
     this.name = name
-    this.snapshot = options.snapshot
-    this.restore = options.restore
-    this.decoder = options.decoder?.bind(options)
     this.expendable = options.expendable
     this.resultsMax = options.resultsMax ?? RESULTS_MAX
     this.#options = options
     this.#reporter = reporter
+  }
+
+  get snapshot(): Machine['snapshot'] {
+    return this.#options.snapshot
+  }
+
+  get restore(): Machine['restore'] {
+    return this.#options.restore
+  }
+
+  get decoder(): Machine['decoder'] {
+    return this.#options.decoder?.bind(this.#options)
   }
 
   /** Whether a change that this member has not applied itself may have had a result. */

@@ -1,4 +1,4 @@
-// `initial` may shuffle a deck, or read a default that the next deployment changes. So a member that finds no trace of a
+// `initial` may shuffle a deck, or read a default that the next deployment changes. A member that finds no trace of a
 // custom state in its log multicasts its initial one, and every replay begins with the first such record.
 import { isGone, messageOf } from '../../errors.js'
 import { CONTROL } from '../../runtime/traffic.js'

@@ -2,11 +2,11 @@ import type { Member } from '../../types.js'
 import { unpackState } from '../msgpack/index.js'
 import { CustomMachine } from './custom-machine.js'
 import type { ChangeOrigin, Machine } from './options.js'
-import { isRequest, type Request, unpackRequest } from './request.js'
+import { type ChangeRequest, isRequest, unpackRequest } from './request.js'
 import { type EncodedResult, FORGOTTEN, ResultTable } from './results.js'
 
 /** A call of this member that waits for the result of its change. */
-export interface Caller {
+export interface ResultSlot {
   result: EncodedResult | undefined
 }
 
@@ -16,7 +16,7 @@ export interface EncodedChange {
   readonly origin: ChangeOrigin
   /** The members of the view in which the change was delivered. */
   readonly members: readonly Member[]
-  readonly caller?: Caller | undefined
+  readonly caller?: ResultSlot | undefined
 }
 
 /** All that a snapshot holds. */
@@ -56,7 +56,7 @@ export function applyChange(
   enterView(machine, target, members)
   target.index = origin.index
   const custom = machine instanceof CustomMachine ? machine : undefined
-  let request: Request | undefined
+  let request: ChangeRequest | undefined
   let change: unknown
   try {
     if (custom !== undefined && isRequest(bytes)) request = unpackRequest(bytes)
@@ -83,7 +83,7 @@ export function applyChange(
 }
 
 /** Undefined if the request is to be applied. */
-function earlierResult(target: StateContent, { id, since }: Request): EncodedResult | undefined {
+function earlierResult(target: StateContent, { id, since }: ChangeRequest): EncodedResult | undefined {
   target.results ??= new ResultTable()
   const { results } = target
   return results.get(id) ?? (since !== undefined && results.forgotten > since ? FORGOTTEN : undefined)

@@ -16,11 +16,11 @@ export interface ChangeOrigin {
 
 /** What `apply` gets with a change. */
 export interface ChangeContext<Result = AnyResult> extends ChangeOrigin {
-  /** Sets the value with which `send` resolves, as it is now. Returns undefined, so `return reply(…)` keeps the state. */
+  /** Sets the value with which `send` resolves. Returns undefined, so `return reply(…)` keeps the state. */
   readonly reply: (result: Result) => undefined
 }
 
-// biome-ignore lint/suspicious/noExplicitAny: TypeScript cannot infer it from calls of `reply`, and programs assign it to `void`
+// biome-ignore lint/suspicious/noExplicitAny: it cannot be inferred from `reply`, and programs assign it to `void`
 export type AnyResult = any
 
 /** The options of `group.replicate`. */

@@ -12,7 +12,7 @@ const ID_LENGTH_MAX = 256
 /** The most by which a repetition is longer than its request. */
 export const REPETITION_BYTES = 11
 
-export interface Request {
+export interface ChangeRequest {
   readonly id: string
   readonly resultsMax: number
   readonly change: unknown
@@ -37,7 +37,7 @@ export function idOf({ id, safe }: ChangeOptions): string | undefined {
 }
 
 /** `head`, followed by the request as a byte array. */
-export const packRequest = (head: Uint8Array, { id, resultsMax, change }: Request): Uint8Array =>
+export const packRequest = (head: Uint8Array, { id, resultsMax, change }: ChangeRequest): Uint8Array =>
   withWriter(writer => {
     writer.reserved()
     writer.write(id, CHANGE)
@@ -53,7 +53,7 @@ export function repetitionOf(message: Uint8Array, since: number): Uint8Array {
 }
 
 /** @throws Error if the bytes are malformed */
-export function unpackRequest(bytes: Uint8Array): Request {
+export function unpackRequest(bytes: Uint8Array): ChangeRequest {
   const reader = new ValueReader(bytes, 'exact', 1)
   const id = reader.read()
   const resultsMax = reader.read()

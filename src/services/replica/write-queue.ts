@@ -2,7 +2,7 @@ import { aborted, onAbort } from '../../async.js'
 import { TuttiError } from '../../errors.js'
 import type { MulticastOptions } from '../../runtime/service-channel.js'
 import { type Traffic, WRITE } from '../../runtime/traffic.js'
-import type { Caller } from './machine.js'
+import type { ResultSlot } from './machine.js'
 import type { ChangeOptions, Need } from './options.js'
 import { repetitionOf } from './request.js'
 import { decodeResult, NO_RESULT } from './results.js'
@@ -33,7 +33,7 @@ export interface WriteTarget {
   watchWaits(): void
 }
 
-interface Write extends Caller {
+interface Write extends ResultSlot {
   /** Of the latest attempt. */
   message: Uint8Array
   /** The first message of a change with an id. */
@@ -139,7 +139,7 @@ export class WriteQueue {
   }
 
   /** A message of this member has its place in the total order. Returns the call, unless the message is void. */
-  delivered(message: Buffer, outcome: Attempt['outcome']): Caller | undefined {
+  delivered(message: Buffer, outcome: Attempt['outcome']): ResultSlot | undefined {
     const at = this.#undelivered.findIndex(({ write }) => message.equals(write.message))
     if (at < 0) return undefined
     const attempt = at === 0 ? this.#undelivered.shift()! : this.#undelivered.splice(at, 1)[0]
@@ -269,7 +269,7 @@ export class WriteQueue {
     this.#target.watchWaits()
   }
 
-  /** Settles an interrupted write now that the copy is current. Returns false if it is queued for a repetition instead. */
+  /** Settles an interrupted write now that the copy is current. Returns false if it will be repeated instead. */
   #conclude(write: Write, cause: TuttiError | undefined): boolean {
     const { request, result, conditional, withdrawal } = write
     const error = cause ?? (result === undefined && this.#target.mayReply() ? missedResult() : undefined)
