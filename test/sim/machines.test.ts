@@ -27,6 +27,7 @@ test.each([
   ['same-result', 'a missing result', [returned(undefined, { kind: 'reply' }), calm('x')]],
   ['no-errors', 'an id that was not repeated', [rejected('EXCLUDED')]],
   ['no-errors', 'an unknown fate although results are kept', [rejected('FATE_UNKNOWN')]],
+  ['no-errors', 'an unknown fate before the process ends', [rejected('FATE_UNKNOWN'), { type: 'stop' }]],
   ['no-errors', 'a refusal after the upgrade', [rejected('UNSUPPORTED')]],
 ])('%s: %s', (checker, _, observations) => {
   const history = new WorkloadHistory(observations.map((each, i) => ({ ...each, atMs: i + 1, process: 'a#1' })))

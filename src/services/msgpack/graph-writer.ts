@@ -77,7 +77,7 @@ class GraphWriter {
   }
 
   #value(value: unknown): void {
-    if (typeof value !== 'object' || value === null) return this.#writer.write(value, STATE)
+    if (typeof value !== 'object' || value === null) return this.#writer.primitive(value)
     const prototype = Object.getPrototypeOf(value)
     const kind =
       prototype === Object.prototype ? 'object' : prototype === Array.prototype ? 'array' : this.#kindOf(value)

@@ -186,9 +186,20 @@ export class ValueReader {
     if (type === Extension.buffer) return this.#binary(size, true)
     if (type !== Extension.map && type !== Extension.set) return new ExtData(type, this.#binary(size, false))
     const end = this.#at + size
-    const items = this.#array(this.arrayLength(), depth)
+    const length = this.arrayLength()
+    const collection = type === Extension.map ? this.#map(length, depth + 1) : new Set(this.#array(length, depth))
     if (this.#at !== end) throw malformed('a Map or Set has a wrong size')
-    return type === Extension.map ? new Map(items as [unknown, unknown][]) : new Set(items)
+    return collection
+  }
+
+  #map(size: number, depth: number): Map<unknown, unknown> {
+    const map = new Map<unknown, unknown>()
+    for (let i = 0; i < size; i++) {
+      const pair = this.read(depth) as unknown[]
+      if (typeof pair !== 'object' || pair === null) throw malformed('an entry of a Map is not a pair')
+      map.set(pair[0], pair[1])
+    }
+    return map
   }
 
   #tagged(): unknown {
@@ -208,7 +219,10 @@ export class ValueReader {
 
   /** An integer of 2 ** `exponent` bytes. */
   #unsigned(exponent: number): number {
-    return this.#buffer.readUIntBE(this.#advance(1 << exponent), 1 << exponent)
+    const buffer = this.#buffer
+    const at = this.#advance(1 << exponent)
+    if (exponent === 0) return buffer[at]
+    return exponent === 1 ? (buffer[at] << 8) | buffer[at + 1] : buffer.readUInt32BE(at)
   }
 
   #byte(): number {

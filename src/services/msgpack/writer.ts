@@ -80,6 +80,7 @@ export class Writer {
   }
 
   reset(): void {
+    this.#dialect = STATE
     this.#at = 0
     if (this.#parents.length > 0) this.#parents.length = this.#path.length = 0
     if (this.#buffer.length > IDLE_BYTES_MAX) this.#buffer = Buffer.allocUnsafeSlow(INITIAL_BYTES)
@@ -97,6 +98,13 @@ export class Writer {
 
   arrayHeader(length: number): void {
     this.#count(0x90, 0xdc, length)
+  }
+
+  /** A quicker `write` for a primitive of a state. Its errors have no path. */
+  primitive(value: unknown): void {
+    if (typeof value === 'number') this.#number(value)
+    else if (typeof value === 'string') this.#string(value)
+    else this.#value(value)
   }
 
   objectHeader(count: number): void {

@@ -74,7 +74,7 @@ export class Copy {
   /** Null while there is no data. */
   version: Version | null = null
   incoming: IncomingSnapshot | undefined
-  /** Rises whenever the state continues without changes that it had. */
+  /** Rises whenever the state continues without changes that may have been confirmed. */
   losses = 0
   readonly #context: MemberContext
   readonly #log: ReplicaLog | undefined
@@ -344,7 +344,8 @@ export class Copy {
     const { view, index: upTo } = this.#position
     const last = this.#suspendedAt!.view
     const report = (): void => {
-      this.losses++
+      // Within a lineage, logs lose only changes that were never confirmed.
+      if (!view.logged || last.lineage !== view.lineage) this.losses++
       this.#listener.discarded(state)
     }
     if (own.count === 0) return undefined

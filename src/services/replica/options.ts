@@ -20,7 +20,7 @@ export interface ChangeContext<Result = AnyResult> extends ChangeOrigin {
   readonly reply: (result: Result) => undefined
 }
 
-// biome-ignore lint/suspicious/noExplicitAny: it cannot be inferred from `reply`, and programs assign it to `void`
+/** TypeScript cannot infer a result from calls of `reply`, and programs assign that of `send` to `void`. */
 export type AnyResult = any
 
 /** The options of `group.replicate`. */

@@ -232,12 +232,11 @@ export class WriteQueue {
   #stamp(write: Write, request: Uint8Array): void {
     const { recorded, losses } = this.#target.copy
     write.result = undefined
+    // The count falls if a restart from logs has removed the last changes.
+    write.recorded = write.isInDoubt ? Math.min(write.recorded, recorded) : recorded
+    if (!write.isInDoubt) write.losses = losses
     // A state that has lost changes may have lost this one's result, so the repetition only looks for that.
-    if (write.isInDoubt) write.message = repetitionOf(request, losses === write.losses ? write.recorded : -1)
-    else {
-      write.recorded = recorded
-      write.losses = losses
-    }
+    else write.message = repetitionOf(request, losses === write.losses ? write.recorded : -1)
   }
 
   #sent(attempt: Attempt): void {

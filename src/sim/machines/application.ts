@@ -5,12 +5,12 @@ import type { Replica } from '../../services/replica/replica.js'
 import { isRefusalOfLeaver } from '../cluster/faults.js'
 import type { Application, HostProcess } from '../cluster/process.js'
 import type { LedgerCall, MachinesObservation } from './history.js'
-import type { Ledger, LedgerChange } from './ledger.js'
+import type { LedgerChange, LedgerState } from './ledger.js'
 
 /** What the applications of one run share. */
 export interface MachinesStage {
   readonly options: JoinOptions
-  machineOf(process: HostProcess): StateMachine<Ledger, LedgerChange, number>
+  machineOf(process: HostProcess): StateMachine<LedgerState, LedgerChange, number>
   record(process: string, observation: MachinesObservation): void
 }
 
@@ -18,7 +18,7 @@ export interface MachinesStage {
 export class LedgerUser implements Application {
   readonly process: HostProcess
   readonly #stage: MachinesStage
-  #ledger: Replica<Ledger, LedgerChange, number> | undefined
+  #ledger: Replica<LedgerState, LedgerChange, number> | undefined
   #pending = 0
 
   constructor(process: HostProcess, stage: MachinesStage) {

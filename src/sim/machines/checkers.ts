@@ -41,7 +41,9 @@ function* sameResult(run: MachinesHistory): Iterable<Finding> {
 function* noErrors({ history, lossyEras, forgets, upgradedAtMs }: MachinesHistory): Iterable<Finding> {
   for (const error of history.all('error')) yield { process: error.process, what: `${error.message} ${at(error)}` }
   for (const call of history.all('reject')) {
-    const { kind, code, isLeaving } = call
+    const { kind, code } = call
+    // A member that a failing disk ends cannot repeat anything.
+    const isLeaving = call.isLeaving || history.stopMs(call.process) <= call.atMs
     const allowed: Record<string, boolean> = {
       ERR_TUTTI_LEFT: isLeaving,
       ERR_TUTTI_EXCLUDED: kind !== 'id' || isLeaving,

@@ -6,7 +6,7 @@ interface Posting {
   followers: number
 }
 
-export interface Ledger {
+export interface LedgerState {
   /** Drawn by `initial`, so the copies agree on it only if they begin with the same call of that. */
   readonly salt: number
   readonly postings: Posting[]
@@ -20,7 +20,7 @@ export interface LedgerChange {
 }
 
 /** The result of a change is its place in the ledger. */
-export const ledgerMachine = (salt: number): StateMachine<Ledger, LedgerChange, number> => ({
+export const ledgerMachine = (salt: number): StateMachine<LedgerState, LedgerChange, number> => ({
   initial: () => ({ salt, postings: [] }),
   apply(ledger, { id, isFull }, { reply }) {
     const posting = { id, followers: 0 }

@@ -136,7 +136,7 @@ export const stateMutants = [
   {
     name: 'replicas: replays a dropped state',
     file: 'src/services/replica/replica-log.ts',
-    find: 'else if (index > loaded.index)',
+    find: 'else if (event.index > (loaded?.index ?? 0))',
     replace: 'else if (false)',
     tests: ['test/services/state-directory.test.ts'],
   },

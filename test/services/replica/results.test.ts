@@ -100,6 +100,20 @@ test.each([false, true])('results survive a power cut (checkpoint: %s), beside a
   expect([await sim.until(b.send(2, { id: 'x' })), b.state]).toEqual([{ free: 98 }, { free: 98 }])
 })
 
+test('a change that a restart from logs has removed is repeated', async () => {
+  const { sim, start, startAll, cutPower } = servers(LOGS)
+  const [, , c] = await startAll(SHOP)
+  await sim.run(500)
+  const sent = c.send(2, { id: 'x' })
+  await sim.runUntil(() => c.state.free === 98)
+  sim.partition(['c'])
+  cutPower('ab')
+  const [a] = await Promise.all([...'ab'].map(name => start(name, SHOP)))
+  expect(await sim.until(a.send(10))).toEqual({ free: 90 })
+  sim.heal()
+  expect(await sim.until(sent)).toEqual({ free: 88 })
+})
+
 test("all members forget the same results: the sender's resultsMax counts", async () => {
   const { sim, start } = servers()
   const [a, b, c] = await Promise.all([2, 50, 1].map((resultsMax, i) => start('abc'[i], { ...SHOP, resultsMax })))
