@@ -3,6 +3,7 @@ import { expect, test } from 'vitest'
 import { WorkloadHistory } from '../../src/sim/cluster/history.js'
 import { checkEntries, ENTRY_CHECKERS } from '../../src/sim/entries/checkers.js'
 import {
+  ACCOUNT,
   COUNTER,
   type EntriesCall,
   type EntriesObservation,
@@ -44,6 +45,7 @@ const rejected = (code: string, message: string): Line[] => [
   ['a', { type: 'reject', call: 1, code, message }],
 ]
 
+const RELEASE_0_3 = { lacksEntries: false, lacksTransfers: true }
 const refused = (change = {}): Line => ['z', { type: 'refused', lacksEntries: true, hasLog: true, ...change }]
 
 /** Each line takes 100 ms, apart from those of a calm group. */
@@ -82,6 +84,8 @@ const BROKEN: [string, string, Line[]][] = [
   ['increment', 'got 1, and a 2', [...count(1, 2), ...count(2, 1)]],
   ['increment', 'counts 0', [...count(1, 1), calm({})]],
   ['increment', 'counts 2', [...count(1, 1), calm({ [COUNTER]: 2 })]],
+  ['transfers', 'watcher whose balances add up to -2', [['a', { type: 'audit', of: 'watcher', sum: -2 }]]],
+  ['transfers', 'map whose balances add up to 1', [calm({ [`${ACCOUNT}0`]: -2, [`${ACCOUNT}1`]: 3 })]],
   ['conditional-delete', 'no condition', [...set(2, 'k'), ...deleteIf(3, true), event('k', 2)]],
   ['conditional-delete', 'second time', [...deleteIf(2, true), ...deleteIf(3, true)]],
   ['conditional-delete', 'still has k', deleteIf(2, false, { k: 1 })],
@@ -93,6 +97,13 @@ const BROKEN: [string, string, Line[]][] = [
   ['refusal', 'could not join', [...rejected('ERR_TUTTI_UNSUPPORTED', 'upgrade b'), refused()]],
   ['refusal', 'could not join', [...count(1, 1), refused({ hasLog: false })]],
   ['refusal', 'could not join', [...count(1, 1), refused({ lacksEntries: false })]],
+  ['refusal', 'could not join', [...count(1, 1), refused(RELEASE_0_3)]],
+  ['refusal', 'could not join', [...done(1, { op: 'transfer' }), refused({ lacksEntries: false })]],
+  [
+    'refusal',
+    'names no older',
+    [['b', { type: 'start', host: 'b', ...RELEASE_0_3 }], ...rejected('ERR_TUTTI_UNSUPPORTED', 'upgrade b')],
+  ],
   ['no-errors', 'broken', rejected('ERR_TUTTI_STATE', 'broken')],
 ]
 
@@ -108,6 +119,7 @@ test('the guarantees hold through faults', { timeout: 600_000 }, async () => {
   const { failed, figures } = await runWorkload(entriesWorkload(), 1, byTier(1, 12, 100))
   expect(failed).toEqual([])
   expect(figures['event: expired']).toBeGreaterThan(0)
+  expect(figures['sums of balances read']).toBeGreaterThan(0)
 })
 
 test.runIf(FULL && hasRelease(V0_2))('they hold beside members of 0.2 (FULL=1)', { timeout: 600_000 }, async () => {

@@ -4,7 +4,15 @@ import type { ReplicatedMap } from '../../recipes/map.js'
 import type { JoinOptions } from '../../runtime/join-options.js'
 import type { Member } from '../../types.js'
 import type { Application, HostProcess } from '../cluster/process.js'
-import { COUNTER, type EntriesCall, type EntriesObservation, type MapContents, PRIVATE } from './history.js'
+import {
+  ACCOUNT,
+  COUNTER,
+  type EntriesCall,
+  type EntriesObservation,
+  type MapContents,
+  PRIVATE,
+  sumOfBalances,
+} from './history.js'
 
 /** What the applications of one run share. */
 export interface EntriesStage {
@@ -13,11 +21,15 @@ export interface EntriesStage {
   record(process: string, observation: EntriesObservation): void
 }
 
+export const lacksTransfers = ({ release }: HostProcess): boolean => release.lacks?.has('map.updateMany') === true
+
 /** One process. It uses a map through the public API, and records all that it sees. */
 export class EntryUser implements Application {
   readonly process: HostProcess
   readonly #stage: EntriesStage
   #map: ReplicatedMap<number> | undefined
+  /** The copy that the watcher keeps. */
+  readonly #watched = new Map<string, number>()
   #pending = 0
   /** The signal of the incarnation in which the copy was last known to be current. */
   #currentIn: AbortSignal | undefined
@@ -25,18 +37,20 @@ export class EntryUser implements Application {
   #heardAs: string | undefined
   #isSilent = false
 
-  /** @param opens  whether it opens the map, or only joins */
-  constructor(process: HostProcess, stage: EntriesStage, opens: boolean) {
+  /** @param isVisitor  the group may refuse it for its release */
+  constructor(process: HostProcess, stage: EntriesStage, isVisitor: boolean) {
     this.process = process
     this.#stage = stage
-    this.#note({ type: 'start', host: process.host, lacksEntries: process.lacks('entries') })
+    const lacks = { lacksEntries: process.lacks('entries'), lacksTransfers: lacksTransfers(process) }
+    this.#note({ type: 'start', host: process.host, ...lacks })
     this.#call({ op: 'other' }, async () => {
       const group = await process.join(stage.options).catch((error: TuttiError) => {
-        if (opens || error.code !== 'ERR_TUTTI_VERSION') throw error
-        this.#note({ type: 'refused', lacksEntries: process.lacks('entries'), hasLog: stage.options.log !== undefined })
+        if (!isVisitor || error.code !== 'ERR_TUTTI_VERSION') throw error
+        this.#note({ type: 'refused', ...lacks, hasLog: stage.options.log !== undefined })
         process.kill({}, `could not join: ${error.message}`)
       })
-      if (group !== undefined) await this.#joined(group, opens)
+      // A member that lacks lifetimes cannot open a map that has had them.
+      if (group !== undefined) await this.#joined(group, !(isVisitor && lacks.lacksEntries))
     })
   }
 
@@ -66,6 +80,20 @@ export class EntryUser implements Application {
 
   increment(): void {
     this.#call({ op: 'increment' }, () => this.#map!.increment(COUNTER))
+  }
+
+  /** Moves an amount between two accounts, and deletes one that becomes empty. */
+  transfer(from: number, to: number, amount: number): void {
+    this.#call({ op: 'transfer' }, () =>
+      this.#map!.updateMany([ACCOUNT + from, ACCOUNT + to], ([debited = 0, credited = 0]) => [
+        debited - amount || undefined,
+        credited + amount || undefined,
+      ]),
+    )
+  }
+
+  audit(of: 'map' | 'watcher'): void {
+    this.#note({ type: 'audit', of, sum: sumOfBalances(of === 'map' ? this.#map! : this.#watched) })
   }
 
   /** Deletes the value that this member sees now, if any. */
@@ -113,6 +141,7 @@ export class EntryUser implements Application {
     if (!opens) return
     const map = await this.process.release.ReplicatedMap.open<number>(group, 'entries')
     this.#map = map
+    map.on('change', key => key.startsWith(ACCOUNT) && this.audit('map'))
     map.on('discarded', () => this.#note({ type: 'note', text: 'discards its copy' }))
     if (!this.process.lacks('entries'))
       this.#watch(group, map).catch(({ code, message }: TuttiError) => {
@@ -126,6 +155,9 @@ export class EntryUser implements Application {
       // After an exclusion, the listeners get the new view only behind the replay of the log.
       if (cause === 'left' && this.#heardAs !== group.self.incarnation) this.#note(viewOf(group, group.view.members))
       this.#note({ type: 'event', key, value, previous, cause })
+      if (!key.startsWith(ACCOUNT)) continue
+      this.#watched.set(key, value ?? 0)
+      this.#call({ op: 'other' }, () => this.process.sleep(0).then(() => this.audit('watcher')))
     }
   }
 

@@ -1,7 +1,15 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Violation } from '../checkers/index.js'
 import { type Finding, judge, type WorkloadCheckers } from '../cluster/checker.js'
-import { COUNTER, type EntriesHistory, type EntriesRecord, PRIVATE } from './history.js'
+import {
+  ACCOUNT,
+  COUNTER,
+  type EntriesHistory,
+  type EntriesRecord,
+  type Lacks,
+  PRIVATE,
+  sumOfBalances,
+} from './history.js'
 
 /** A member that is paused while it receives the map starts its timers late. */
 const LATE_MS_MAX = 1_500
@@ -24,7 +32,7 @@ const callsOf = ({ calls }: Run, op: Operation['op']): Operation[] => [...calls.
 
 /** The call that wrote that value. */
 const writeOf = ({ calls }: Run, key: string, value: number | undefined): Operation | undefined =>
-  key === COUNTER || value === undefined ? undefined : calls.get(value)
+  key === COUNTER || key.startsWith(ACCOUNT) || value === undefined ? undefined : calls.get(value)
 
 const isBefore = (earlier: EntriesRecord | undefined, later: EntriesRecord): boolean =>
   earlier !== undefined && earlier.atMs < later.atMs
@@ -119,12 +127,21 @@ function* increment(run: Run): Generator<Finding> {
   }
 }
 
+function* transfers({ history }: Run): Generator<Finding> {
+  for (const entry of history.entries) {
+    const copy = 'copy' in entry ? entry.copy : undefined
+    const { of, sum } = entry.type === 'audit' ? entry : { of: 'map', sum: sumOfBalances(Object.entries(copy ?? {})) }
+    if (sum !== 0) yield found(entry, `has a ${of} whose balances add up to ${sum}`)
+  }
+}
+
 function* conditionalDelete(run: Run): Generator<Finding> {
   const calls = callsOf(run, 'delete-if')
   for (const event of run.history.all('event'))
     if (
       event.value === undefined &&
       event.cause === 'write' &&
+      !event.key.startsWith(ACCOUNT) &&
       !calls.some(({ expected }) => expected === event.previous)
     )
       yield found(event, `saw ${event.key} deleted, although no condition allowed it`)
@@ -161,19 +178,21 @@ function* watch({ history }: Run): Generator<Finding> {
   }
 }
 
-/** Whether that call may have put a change into the logs that an older release would skip. */
-const isExtended = ({ op, ttl, ephemeral, rejected }: Operation): boolean =>
-  (op === 'increment' || op === 'delete-if' || ttl !== undefined || ephemeral === true) &&
-  rejected?.code !== 'ERR_TUTTI_UNSUPPORTED'
+/** Whether a release cannot apply the change of that call. */
+const isBeyond = ({ lacksEntries, lacksTransfers = false }: Lacks, { op, ttl, ephemeral }: Operation): boolean =>
+  op === 'transfer'
+    ? lacksTransfers
+    : lacksEntries && (op === 'increment' || op === 'delete-if' || ttl !== undefined || ephemeral === true)
 
 function* refusal({ history, calls }: Run): Generator<Finding> {
+  const sent = [...calls.values()].filter(({ rejected }) => rejected?.code !== 'ERR_TUTTI_UNSUPPORTED')
   for (const entry of history.all('refused')) {
-    const wouldSkip = [...calls.values()].some(call => isExtended(call) && isBefore(call, entry))
-    if (!(entry.lacksEntries && entry.hasLog && wouldSkip))
-      yield found(entry, 'could not join, although it would skip no change')
+    const wouldSkip = sent.some(call => isBeyond(entry, call) && isBefore(call, entry))
+    if (!(entry.hasLog && wouldSkip)) yield found(entry, 'could not join, although it would skip no change')
   }
-  const old = new Set(history.all('start').flatMap(({ host, lacksEntries }) => (lacksEntries ? host : [])))
+  const starts = history.all('start')
   for (const entry of history.all('reject')) {
+    const old = new Set(starts.filter(start => isBeyond(start, calls.get(entry.call)!)).map(({ host }) => host))
     const names = /upgrade (.*)/.exec(entry.message)?.[1].split(', ') ?? ['']
     const isRight = names.every(name => old.has(name) || (old.size > 0 && name.includes('tutti 0.1')))
     if (entry.code === 'ERR_TUTTI_UNSUPPORTED' && !isRight)
@@ -195,6 +214,7 @@ export const ENTRY_CHECKERS: WorkloadCheckers<Run> = {
   'goes-with-owner': goesWithOwner,
   'returns-with-owner': returnsWithOwner,
   increment,
+  transfers,
   'conditional-delete': conditionalDelete,
   sync,
   watch,

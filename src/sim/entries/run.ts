@@ -15,7 +15,7 @@ import { PROGRESS_CHECKERS } from '../cluster/progress.js'
 import { SeededRandom } from '../random.js'
 import { namesOf } from '../schedule.js'
 import type { Verdict, Workload } from '../workload.js'
-import { type EntriesStage, EntryUser } from './application.js'
+import { type EntriesStage, EntryUser, lacksTransfers } from './application.js'
 import { checkEntries, ENTRY_CHECKERS } from './checkers.js'
 import { type EntriesObservation, type EntriesRecord, linesOf } from './history.js'
 
@@ -23,10 +23,11 @@ import { type EntriesObservation, type EntriesRecord, linesOf } from './history.
 const VISITOR = 'z'
 /** Beside an older member, ephemeral entries try to return once a second. */
 const RETURN_MS = 1_100
+const ACCOUNTS = 4
 
 /**
- * A workload in which members write expiring and ephemeral entries, increment, delete, sync and watch, while hosts and
- * the network fail.
+ * A workload in which members write expiring and ephemeral entries, increment, transfer, delete, sync and watch, while
+ * hosts and the network fail.
  */
 export function entriesWorkload(options: ClusterOptions = {}): Workload {
   warnOfWorkloadOptions('entries', options)
@@ -42,6 +43,8 @@ class EntriesRun {
   readonly #cluster: SimCluster<EntryUser>
   readonly #history: EntriesRecord[] = []
   readonly #hasLogs: boolean
+  /** The hosts that could not return after a transfer in their absence, because they would skip it in the log. */
+  readonly #awaitedUpgrades = new Set<string>()
   readonly #faults: FaultInjector<'visit'>
 
   constructor(seed: number, options: ClusterOptions) {
@@ -62,8 +65,12 @@ class EntriesRun {
       hosts,
       network: { latencyMs: random.chance(0.3) ? [2, 10] : [0.05, 0.5] },
       upgradesByHand: lacks(options.release, 'entries'),
-      // A member that lacks lifetimes cannot open a map that has had them.
-      run: process => new EntryUser(process, stage, !(process.lacks('entries') && process.host === VISITOR)),
+      run: process => {
+        if (this.#hasLogs && lacksTransfers(process) && process.host !== VISITOR)
+          this.#awaitedUpgrades.add(process.host)
+        else this.#awaitedUpgrades.delete(process.host)
+        return new EntryUser(process, stage, process.host === VISITOR)
+      },
       note: text => this.#record('sim', { type: 'note', text }),
     })
     this.#faults = new FaultInjector(this.#cluster, random, {
@@ -93,6 +100,7 @@ class EntriesRun {
       'calls refused beside an older release': history
         .all('reject')
         .filter(({ code }) => code === 'ERR_TUTTI_UNSUPPORTED').length,
+      'sums of balances read': history.all('audit').length,
       ...count(
         'event',
         ['write', 'expired', 'left', 'sync'],
@@ -153,6 +161,10 @@ class EntriesRun {
     const random = this.#random
     const ttl = random.pick([5, 100, 1_500, 3_000])
     if (user.process.lacks('entries')) return user.setOwn(false)
+    if (!lacksTransfers(user.process) && this.#awaitedUpgrades.size === 0 && random.chance(0.4)) {
+      const from = random.below(ACCOUNTS)
+      user.transfer(from, (from + 1 + random.below(ACCOUNTS - 1)) % ACCOUNTS, 1 + random.below(3))
+    }
     random.pick([
       () => user.set(key, { ttl }),
       () => user.set(key),
