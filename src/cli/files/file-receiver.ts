@@ -119,8 +119,8 @@ export class FileReceiver {
     if (awaited.length === 0 || this.#waitedMs >= timeoutMs) return this.#finish('asked')
     if (passedMs === 0)
       this.#progress.notice(`waiting: up to ${timeoutMs / 1_000} s for ${awaited.join(', ')} to return`)
-    const { hasQuorum, view } = this.#group
-    const isBack = hasQuorum && view.members.some(({ name }) => awaited.includes(name))
+    const { reachesQuorum, view } = this.#group
+    const isBack = reachesQuorum && view.members.some(({ name }) => awaited.includes(name))
     this.#waitedMs = isBack ? 0 : this.#waitedMs + passedMs
   }
 
