@@ -103,15 +103,15 @@ export const topicMutants = [
   {
     name: 'bus: sends a waiting value before it has the new state',
     file: 'src/services/replica/manager.ts',
-    find: 'if (this.taps.has(copy.name))',
-    replace: 'if (false)',
+    find: ' || this.taps.has(copy.name)',
+    replace: '',
     tests: ['test/integrations/topic-failures.test.ts'],
   },
   {
     name: 'bus: followers keep the retained values',
     file: 'src/services/replica/manager.ts',
-    find: ' && !this.#leavesToCore(name)',
-    replace: '',
+    find: '!this.#leavesToCore(name)',
+    replace: 'true',
     tests: ['test/integrations/topic-failures.test.ts'],
   },
   {
