@@ -20,10 +20,11 @@ export async function* measure(loads) {
     for (const { label, ...load } of loads) {
       const options = { ...freeGroup(), interface: '127.0.0.1', ...load }
       const members = ['a', 'b', 'c'].map(name => new Forked(MEMBER, { ...options, name }))
-      const group = { label, members }
+      // A member waits longer before each further return, so they take turns unless one of them owns the data.
+      const group = { label, members, stallers: load.load === 'ephemerals' ? 1 : members.length }
       groups.push(group)
-      group.pid = (await all(members, 'open'))[2].pid
-      await members[2].ask(['prepare'])
+      group.pids = (await all(members, 'open')).map(({ pid }) => pid)
+      for (let i = 0; i < group.stallers; i++) await members[i].ask(['prepare', i === 0])
     }
     for (let round = 1; ; round++) {
       const rows = []
@@ -37,14 +38,16 @@ export async function* measure(loads) {
 
 const all = (members, command) => Promise.all(members.map(member => member.ask([command])))
 
-/** Stops the last member until the others have excluded it and changed the data. */
-async function stall({ members, pid }, round) {
+/** Stops a member until the others have excluded it and changed the data. */
+async function stall({ members, pids, stallers }, round) {
+  const place = round % stallers
+  const [staller, others] = [members[place], members.toSpliced(place, 1)]
   await all(members, 'reset')
   const [{ seconds }] = await Promise.all([
-    members[2].ask(['stall', round]),
-    members[0].ask(['meanwhile', round]).finally(() => process.kill(pid, 'SIGCONT')),
+    staller.ask(['stall', round]),
+    others[0].ask(['meanwhile', round]).finally(() => process.kill(pids[place], 'SIGCONT')),
   ])
-  const [a, b, c] = await all(members, 'figures')
+  const [a, b, c] = await all([...others, staller], 'figures')
   const exclusions = a.exclusions + b.exclusions + c.exclusions
   return { seconds, turnMs: c.longestMs, othersTurnMs: Math.max(a.longestMs, b.longestMs), exclusions }
 }

@@ -14,6 +14,7 @@ let group
 let map
 let bus
 let exclusions = 0
+let stalls = 0
 let longestMs = 0
 /** By round: how many of its values the loops have read. */
 const counts = new Map()
@@ -31,7 +32,7 @@ async function read(events, roundOf) {
   for await (const event of events) counts.set(roundOf(event), (counts.get(roundOf(event)) ?? 0) + 1)
 }
 
-/** `prepare` and `isCurrent` run at the member that stalls, and `meanwhile` at another one. */
+/** `prepare` runs once at each member that will stall, `isCurrent` after its stall, and `meanwhile` at another one. */
 const { prepare, meanwhile, isCurrent } = {
   ephemerals: {
     prepare: () => fill(i => map.set(`client.${i}`, i, { ephemeral: true })),
@@ -49,13 +50,13 @@ const { prepare, meanwhile, isCurrent } = {
     isCurrent: round => counts.get(round) === size,
   },
   retained: {
-    async prepare() {
-      await fill(i => bus.publish(`quotes.${i}`, 0, { retain: true }))
+    async prepare(isFirst) {
+      if (isFirst) await fill(i => bus.publish(`quotes.${i}`, 0, { retain: true }))
       void read(bus.subscribe('quotes.*'), ({ data }) => data)
       await until(() => counts.get(0) === size)
     },
     meanwhile: round => bus.publish('quotes.round', round, { retain: true }),
-    isCurrent: round => counts.has(round) && counts.get(0) >= (round + 1) * size,
+    isCurrent: round => counts.has(round) && counts.get(0) >= (stalls + 1) * size,
   },
 }[load]
 
@@ -82,11 +83,14 @@ const commands = {
     await until(() => group.view.members.length === 2)
     await meanwhile(round)
   },
-  /** The process stops itself, so that the measurement begins with its first instruction after the stall. */
+  /** The process stops itself, so that its turns count from its first instruction after the stall. */
   async stall(round) {
+    const { incarnation } = group.self
+    stalls++
     process.kill(process.pid, 'SIGSTOP')
+    tickMs = performance.now()
+    await until(() => group.self.incarnation !== incarnation)
     const beginMs = performance.now()
-    tickMs = beginMs
     for (;;) {
       await until(() => isCurrent(round))
       const [seconds, before] = [(performance.now() - beginMs) / 1_000, exclusions]

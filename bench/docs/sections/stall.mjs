@@ -6,7 +6,7 @@ export default {
   settings: SIZES,
   smoke: { ephemerals: 1_000, watchers: 10, watched: 1_000, retained: 1_000 },
   columns: {
-    seconds: 'caught up after, s',
+    seconds: 'from rejoining to caught up, s',
     turnMs: 'its longest turn, ms',
     othersTurnMs: "the others' longest turn, ms",
     exclusions: 'exclusions',
