@@ -1,6 +1,7 @@
 import { loadRelease, machinesWorkload, runWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { judge } from '../../src/sim/cluster/checker.js'
+import { DISK_FAILURE } from '../../src/sim/cluster/faults.js'
 import { WorkloadHistory } from '../../src/sim/cluster/history.js'
 import { MACHINE_CHECKERS } from '../../src/sim/machines/checkers.js'
 import { buildRelease, hasRelease, V0_3 } from '../compat/release.js'
@@ -27,10 +28,12 @@ test.each([
   ['same-result', 'a missing result', [returned(undefined, { kind: 'reply' }), calm('x')]],
   ['no-errors', 'an id that was not repeated', [rejected('EXCLUDED')]],
   ['no-errors', 'an unknown fate although results are kept', [rejected('FATE_UNKNOWN')]],
-  ['no-errors', 'an unknown fate before the process ends', [rejected('FATE_UNKNOWN'), { type: 'stop' }]],
+  ['no-errors', 'an unknown fate before a crash', [rejected('FATE_UNKNOWN'), { type: 'stop', text: 'killed' }]],
+  ['', 'an unknown fate when the disk fails', [rejected('FATE_UNKNOWN'), { type: 'stop', text: DISK_FAILURE }]],
+  ['no-errors', 'one long before that', [rejected('FATE_UNKNOWN'), { type: 'stop', text: DISK_FAILURE, atMs: 2_000 }]],
   ['no-errors', 'a refusal after the upgrade', [rejected('UNSUPPORTED')]],
 ])('%s: %s', (checker, _, observations) => {
-  const history = new WorkloadHistory(observations.map((each, i) => ({ ...each, atMs: i + 1, process: 'a#1' })))
+  const history = new WorkloadHistory(observations.map((each, i) => ({ atMs: i + 1, process: 'a#1', ...each })))
   const run = { history, lossyEras: new Set([1]), forgets: false, upgradedAtMs: 0 }
   expect(
     judge(MACHINE_CHECKERS, run)

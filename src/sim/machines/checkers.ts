@@ -1,5 +1,9 @@
 import { at, type Finding, type WorkloadCheckers } from '../cluster/checker.js'
+import { DISK_FAILURE } from '../cluster/faults.js'
 import type { MachinesHistory, MachinesRecord } from './history.js'
+
+/** A member whose disk has failed rejects its calls, and reports that failure once it has closed its log. */
+const CLOSING_MS = 1_000
 
 /** The confirmed calls whose state was bound to survive. */
 const confirmed = ({ history, lossyEras }: MachinesHistory): MachinesRecord<'return'>[] =>
@@ -42,8 +46,8 @@ function* noErrors({ history, lossyEras, forgets, upgradedAtMs }: MachinesHistor
   for (const error of history.all('error')) yield { process: error.process, what: `${error.message} ${at(error)}` }
   for (const call of history.all('reject')) {
     const { kind, code } = call
-    // A member that a failing disk ends cannot repeat anything.
-    const isLeaving = call.isLeaving || history.stopMs(call.process) <= call.atMs
+    const [stop] = history.all('stop', call.process)
+    const isLeaving = call.isLeaving || (stop?.text === DISK_FAILURE && stop.atMs < call.atMs + CLOSING_MS)
     const allowed: Record<string, boolean> = {
       ERR_TUTTI_LEFT: isLeaving,
       ERR_TUTTI_EXCLUDED: kind !== 'id' || isLeaving,
