@@ -61,7 +61,7 @@ export class MapWatchers {
 
   changed(effects: readonly MapEffect[]): void {
     if (!this.#noteChange() || effects.length === 0) return
-    if (effects.length === 1) return this.#queue.add(this.#fanOut(effects[0]), 1)
+    if (effects.length === 1 && this.#pushAtOnce(effects[0])) return
     const undividedMax = effects[0].cause === 'write' ? effects.length : UNDIVIDED_MAX
     this.#queue.add(
       distribute(this.#index, found => visiting(effects, found), undividedMax),
@@ -125,15 +125,13 @@ export class MapWatchers {
     this.#queue.add(distribute(newcomers, search), capture.keys.length)
   }
 
-  /** `distribute` for the usual single change. */
-  *#fanOut(change: KeyChange): Job {
-    let steps = 0
-    for (const watchers of this.#index.matching(change.key)) {
-      for (const watcher of watchers) {
-        watcher.push(change, false)
-        if (++steps % STRIDE === 0) yield STRIDE
-      }
-    }
+  /** The usual change has few watchers and nothing ahead of it, and needs no job. Returns false for any other. */
+  #pushAtOnce(change: KeyChange): boolean {
+    if (!this.#queue.isEmpty) return false
+    const matches = this.#index.matching(change.key)
+    if (matches.some(({ size }) => size >= STRIDE)) return false
+    for (const watchers of matches) for (const watcher of watchers) watcher.push(change, false)
+    return true
   }
 }
 

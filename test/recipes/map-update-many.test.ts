@@ -1,3 +1,4 @@
+import { leader } from 'tutti/leader'
 import { lock } from 'tutti/lock'
 import type { ReplicatedMap } from 'tutti/map'
 import { expect, expectTypeOf, test } from 'vitest'
@@ -103,4 +104,19 @@ test.each([
     message: expect.stringContaining(text),
   })
   expect(a.map.size).toBe(0)
+})
+
+test('work that winds down gets no lock, but finishes an update that was waiting for one', async () => {
+  const { sim, a, c } = await mapWorld<number>()
+  let results: unknown[] = []
+  void leader(c.group, 'chief', async () => {
+    const written = await c.map.updateMany(['x', 'y'], () => sim.sleep(10).then(() => [1, 1]))
+    results = [written, await lock(c.group, 'late', () => {}).catch(({ code }) => code)]
+  })
+  void lock(a.group, 'tutti/map data/y', () => sim.sleep(60_000))
+  for (let i = 0; i < 100; i++) await Promise.all([void a.map.set('x', 0), sim.run(5)])
+  await sim.run(6_000)
+  expect(results).toEqual([])
+  await sim.until(c.group.leave(), 1_000)
+  expect(results).toEqual([[1, 1], 'ERR_TUTTI_LEFT'])
 })
