@@ -17,7 +17,9 @@ interface Waiters {
   /** By id of the claim, the oldest first. */
   readonly sinceMs: Map<string, number>
   isReported?: boolean
-  /** The claims in the cycle at the last poll, since when they have been the same, and whether it has had its warning. */
+  /**
+   * The claims in the cycle at the last poll, since when they have been the same, and whether it has had its warning.
+   */
   cycle?: { readonly ids: string; readonly sinceMs: number; isReported?: boolean } | undefined
 }
 

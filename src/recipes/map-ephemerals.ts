@@ -8,7 +8,9 @@ import { STRIDE } from './sliced-queue.js'
 
 /** While an older member is in the group, entries cannot return. */
 const RETRY_MS = 1_000
-/** The entries that return together. Their results arrive in one turn, and the application's writes queue behind them. */
+/**
+ * The entries that return together. Their results arrive in one turn, and the application's writes queue behind them.
+ */
 const BATCH_MAX = 512
 const NEEDS = { feature: MAP_ENTRIES, use: 'the return of an ephemeral entry' }
 
@@ -49,8 +51,8 @@ export class Ephemerals {
   }
 
   /**
-   * Sends a change that removes these keys, or all keys. A separation may hide its effect, and the entry must not return
-   * then.
+   * Sends a change that removes these keys, or all keys. A separation may hide its effect, and the entry must not
+   * return then.
    */
   removing<T>(keys: readonly string[] | undefined, send: Promise<T>): Promise<T> {
     const removal = { keys }

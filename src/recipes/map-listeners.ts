@@ -21,7 +21,9 @@ export interface MapEvents<V> {
   discarded: [entries: Map<string, V>]
 }
 
-/** Emits the events of a map in their order. Those for many entries take several turns, and later ones wait for them. */
+/**
+ * Emits the events of a map in their order. Those for many entries take several turns, and later ones wait for them.
+ */
 export class MapListeners<V> {
   readonly #group: Group
   readonly #map: EventEmitter

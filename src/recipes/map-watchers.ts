@@ -26,7 +26,9 @@ export class MapWatchers {
   readonly #all = new Set<Receiver>()
   /** The watchers whose beginning the queue has reached. */
   readonly #index = new PrefixIndex<Receiver>()
-  /** Watchers that wait for the same initial entries. Others can join them until the map changes or the search begins. */
+  /**
+   * Watchers that wait for the same initial entries. Others can join them until the map changes or the search begins.
+   */
   #newcomers: PrefixIndex<Receiver> | undefined
   #isClosed = false
   #failure: TuttiError | undefined

@@ -208,8 +208,8 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
 
   /**
    * `update` for several keys. All are written in one change, or none.
-   * @param change  gets copies of the values in the order of `keys`, and returns the new ones. `undefined` stands for no
-   *   entry in both arrays, so returning it deletes the entry
+   * @param change  gets copies of the values in the order of `keys`, and returns the new ones. `undefined` stands for
+   *   no entry in both arrays, so returning it deletes the entry
    * @returns the values that were written
    */
   async updateMany<const Keys extends readonly string[], Values extends readonly (V | undefined)[] | []>(

@@ -144,8 +144,8 @@ export class SendManager {
   }
 
   /**
-   * Submits the sends that wait, until the windows close. If none waits any longer, offers can follow. Call it only when
-   * the engine's deliveries have been dispatched.
+   * Submits the sends that wait, until the windows close. If none waits any longer, offers can follow. Call it only
+   * when the engine's deliveries have been dispatched.
    */
   pump(): void {
     this.#dispatchedTag = this.#context.viewTag
