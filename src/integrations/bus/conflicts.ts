@@ -18,7 +18,7 @@ export class RetainedConflicts {
     this.#values = values
   }
 
-  /** Notes what this member knows of the topic. Returns a function that finds the conflicting value, if there is one. */
+  /** Notes what this member knows of the topic. Returns a function that finds the conflicting value, if any. */
   watch(topic: string): () => RetainedValue | undefined {
     const group = this.#group
     const { view, self } = group

@@ -21,7 +21,7 @@ interface Stall {
 }
 
 /** The readers of a bus at one member. */
-export interface Readers {
+export interface BusReaders {
   /** The subscriptions that pause the bus. */
   readonly full: ReadonlySet<TopicSubscription>
   subscriptions(): readonly TopicSubscription[]
@@ -31,12 +31,12 @@ export interface Readers {
 /** Lets the subscription of a loop that seems to await a reply read ahead, and fails the wait at the bound. */
 export class LoopRequests {
   readonly #channel: Channel
-  readonly #readers: Readers
+  readonly #readers: BusReaders
   readonly #stalls = new Map<TopicSubscription, Stall>()
   #publishedAt = 0
   #isWatching = false
 
-  constructor(channel: Channel, readers: Readers) {
+  constructor(channel: Channel, readers: BusReaders) {
     this.#channel = channel
     this.#readers = readers
   }

@@ -84,8 +84,8 @@ export class TopicPublisher {
   }
 
   /**
-   * Settles when the message does. For a safe message with `queue` it also resolves if the quorum is lost, and any later
-   * error is reported to the group.
+   * Settles when the message does. For a safe message with `queue` it also resolves if the quorum is lost, and any
+   * later error is reported to the group.
    */
   send(outgoing: Outgoing, signal: AbortSignal | undefined): Promise<void> {
     this.#watchConflicts(outgoing)

@@ -46,8 +46,8 @@ export interface SubscribeOptions {
    */
   readonly overflow?: Overflow | undefined
   /**
-   * Called where the sequence has a gap: after the loop has handled the messages from before a separation, and before it
-   * gets the retained values again. If it throws, so does the loop.
+   * Called where the sequence has a gap: after the loop has handled the messages from before a separation, and before
+   * it gets the retained values again. If it throws, so does the loop.
    */
   readonly missed?: (() => void) | undefined
   /** Ends the subscription. A loop over it throws ERR_TUTTI_ABORTED. */
