@@ -12,18 +12,14 @@ const at = (path: string) => fileURLToPath(new URL(path, import.meta.url))
  * which slow simulations down. `npx vitest` tests the sources. Either way, child processes run the bundle in dist/.
  */
 const isBuilt = process.env.npm_lifecycle_event === 'test'
-const moduleOf = (bundled: string) =>
-  isBuilt ? bundled.replace('./dist', './build') : bundled.replace('./dist', '.').replace(/js$/, 'ts')
+const builtOf = (bundled: string) => bundled.replace('./dist', './build')
+const sourceOf = (bundled: string) => bundled.replace('./dist', '.').replace(/js$/, 'ts')
 
-/** The entry points of the package. */
-const alias = Object.entries(packageJson.exports).flatMap(([name, entry]) =>
-  typeof entry === 'string'
-    ? []
-    : {
-        find: new RegExp(`^tutti${name.slice(1)}$`),
-        replacement: at(moduleOf(entry.default)),
-      },
-)
+const entryPoints = (moduleOf: (bundled: string) => string) =>
+  Object.entries(packageJson.exports).flatMap(([name, entry]) =>
+    typeof entry === 'string' ? [] : { find: new RegExp(`^tutti${name.slice(1)}$`), replacement: at(moduleOf(entry.default)) },
+  )
+const alias = entryPoints(isBuilt ? builtOf : sourceOf)
 if (isBuilt) alias.push({ find: /^(?:\.\.\/)+((?:src|bench)\/.*\.js)$/, replacement: at('./build/$1') })
 
 /**
@@ -81,13 +77,36 @@ const everyStage = {
   setupFiles: process.env.MUTANT === '1' ? ['test/repo/mutants/cpu-limit.mjs'] : [],
 }
 
+/**
+ * The integrations once more, with the lowest version of each peer dependency. They run from the sources, because no
+ * alias reaches the imports of a built module.
+ */
+const lowestPeers = {
+  resolve: {
+    alias: [
+      ...entryPoints(sourceOf),
+      ...Object.keys(packageJson.peerDependencies).map(name => ({ find: name, replacement: `${name}-lowest` })),
+    ],
+  },
+  test: {
+    ...everyStage,
+    name: 'lowest-peers',
+    include: [
+      'test/integrations/{mqemitter,peer-versions}.test.ts',
+      'test/integrations/socket.io/{adapter,edges}.test.ts',
+      'test/system/real/postgresql.test.ts',
+    ],
+    sequence: { groupOrder: STAGES.length + 1 },
+  },
+}
+
 export default defineConfig({
   test: {
     maxWorkers: 2,
     sequence: { sequencer: LongestFirst },
-    projects: STAGES.map((stage, i) => ({
+    projects: [...STAGES.map((stage, i) => ({
       resolve: { alias },
       test: { ...everyStage, ...stage, sequence: { groupOrder: i + 1 } },
-    })),
+    })), ...(process.env.FULL === '1' ? [lowestPeers] : [])],
   },
 })

@@ -112,8 +112,9 @@ export class Database<Part> implements PostgresParticipant<Part> {
     return this.#turnsOf(tx).addAbort(this.#rollBack(gidOf(tx)))
   }
 
-  close(): Promise<void> {
-    return this.#connections.close()
+  async close(): Promise<void> {
+    await this.#pruner.idle
+    await this.#connections.close()
   }
 
   /**

@@ -10,12 +10,12 @@ const ROWS_PER_STATEMENT_MAX = 50_000
 
 /** Deletes the tombstones and commit markers that nobody will ask for. */
 export class Pruner {
+  /** Resolves when the last pruning has ended. */
+  idle = Promise.resolve()
   readonly #connections: Connections
   #dueMs = 0
   /** The number of consecutive failures. */
   #failures = 0
-  /** At the last pruning, all of this participant's parts that began before this time had ended. */
-  #horizon = '-infinity'
 
   constructor(connections: Connections) {
     this.#connections = connections
@@ -25,7 +25,7 @@ export class Pruner {
   prune(schema: Schema, scope: string): void {
     if (performance.now() < this.#dueMs) return
     this.#dueMs = performance.now() + INTERVAL_MS
-    this.#prune(schema, scope).then(
+    this.idle = this.#prune(schema, scope).then(
       () => {
         this.#failures = 0
       },
@@ -39,17 +39,29 @@ export class Pruner {
 
   /**
    * A marker is needed until the group has this member's *done*, however long the member was away. So only its own
-   * participant deletes it, while new parts arrive, and at least an interval after the commit.
+   * participant deletes it, while new parts arrive, and at least an interval after the commit. To that end each
+   * pruning leaves a *horizon* for a later one: all parts that began before that time have ended. It is a row of the
+   * table, because a process may not live for an interval.
    */
   async #prune({ aborted, committed }: Schema, scope: string): Promise<void> {
-    const isOwn = `starts_with(gid, ${pg.escapeLiteral(gidOf({ scope, id: '' }))})`
+    const prefix = gidOf({ scope, id: '' })
+    const isOwn = `starts_with(gid, ${pg.escapeLiteral(prefix)})`
     await this.#delete(aborted, "at < now() - interval '7 days'")
     if (committed === undefined) return
-    await this.#delete(committed, `${isOwn} AND at < ${pg.escapeLiteral(this.#horizon)}`)
-    const [{ horizon }] = await this.#connections.transaction<{ horizon: string }>(
-      `SELECT to_json(least(now(), min(prepared)) - interval '1 hour') #>> '{}' AS horizon FROM pg_prepared_xacts WHERE ${isOwn}`,
+    const label = pg.escapeLiteral(`horizon ${prefix}`)
+    const isRipe = `starts_with(gid, ${label}) AND at <= now() - interval '${INTERVAL_MS} ms'`
+    const horizons = await this.#connections.transaction<{ gid: string; horizon: string }>(
+      `SELECT gid, substr(gid, length(${label}) + 1) AS horizon FROM ${committed} WHERE ${isRipe}`,
     )
-    this.#horizon = horizon
+    for (const { gid, horizon } of horizons) {
+      await this.#delete(committed, `${isOwn} AND at < ${pg.escapeLiteral(horizon)}`)
+      await this.#delete(committed, `gid = ${pg.escapeLiteral(gid)}`)
+    }
+    await this.#connections.transaction(
+      `INSERT INTO ${committed} (gid)
+       SELECT ${label} || (to_json(least(now(), min(prepared)) - interval '1 hour') #>> '{}')
+       FROM pg_prepared_xacts WHERE ${isOwn} ON CONFLICT DO NOTHING`,
+    )
   }
 
   async #delete(table: string, condition: string): Promise<void> {

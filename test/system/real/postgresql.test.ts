@@ -50,6 +50,9 @@ describe.runIf(hasPostgres && (FULL || process.env.MUTANT === '1'))('with a Post
     return database
   }
 
+  const ageHorizons = () =>
+    server.query('east', "UPDATE tutti_committed SET at = now() - interval '1 minute' WHERE gid LIKE 'horizon %'")
+
   beforeAll(async () => {
     server = new PostgresServer()
     await server.start(100)
@@ -259,10 +262,28 @@ describe.runIf(hasPostgres && (FULL || process.env.MUTANT === '1'))('with a Post
         now.mockReturnValue(nowMs)
         await database.prepare(1, tx)
         await database.commit(tx)
+        await ageHorizons()
         return old()
       })
       .toEqual([{ gid: 'other' }])
     await database.commit(held)
+  })
+
+  test('processes that each run one part prune the markers, a minute after they have noted a horizon', async () => {
+    const markers = async () => (await server.query('east', "SELECT FROM tutti_committed WHERE gid LIKE '%brief'")).length
+    const live = async () => {
+      const [database, tx] = [await open(() => {}), { ...newTx(), scope: 'jobs', id: `${randomUUID()} brief` }]
+      await database.prepare(1, tx)
+      await database.commit(tx)
+      await database.close()
+    }
+    await live()
+    await server.query('east', "UPDATE tutti_committed SET at = now() - interval '2 hours' WHERE gid LIKE '%brief'")
+    await live()
+    expect(await markers()).toBe(2)
+    await ageHorizons()
+    await live()
+    expect(await markers()).toBe(2)
   })
 
   test('pruning that fails again and again is reported', async () => {
@@ -286,6 +307,7 @@ describe.runIf(hasPostgres && (FULL || process.env.MUTANT === '1'))('with a Post
           now.mockReturnValue(nowMs)
           await database.prepare(1, tx)
           await database.commit(tx)
+          await ageHorizons()
           return warn.mock.calls
         },
         { timeout: 10_000 },
