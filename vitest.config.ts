@@ -17,7 +17,9 @@ const sourceOf = (bundled: string) => bundled.replace('./dist', '.').replace(/js
 
 const entryPoints = (moduleOf: (bundled: string) => string) =>
   Object.entries(packageJson.exports).flatMap(([name, entry]) =>
-    typeof entry === 'string' ? [] : { find: new RegExp(`^tutti${name.slice(1)}$`), replacement: at(moduleOf(entry.default)) },
+    typeof entry === 'string'
+      ? []
+      : { find: new RegExp(`^tutti${name.slice(1)}$`), replacement: at(moduleOf(entry.default)) },
   )
 const alias = entryPoints(isBuilt ? builtOf : sourceOf)
 if (isBuilt) alias.push({ find: /^(?:\.\.\/)+((?:src|bench)\/.*\.js)$/, replacement: at('./build/$1') })
@@ -104,9 +106,12 @@ export default defineConfig({
   test: {
     maxWorkers: 2,
     sequence: { sequencer: LongestFirst },
-    projects: [...STAGES.map((stage, i) => ({
-      resolve: { alias },
-      test: { ...everyStage, ...stage, sequence: { groupOrder: i + 1 } },
-    })), ...(process.env.FULL === '1' ? [lowestPeers] : [])],
+    projects: [
+      ...STAGES.map((stage, i) => ({
+        resolve: { alias },
+        test: { ...everyStage, ...stage, sequence: { groupOrder: i + 1 } },
+      })),
+      ...(process.env.FULL === '1' ? [lowestPeers] : []),
+    ],
   },
 })

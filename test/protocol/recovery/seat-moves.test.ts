@@ -127,6 +127,28 @@ describe('failureTimeoutMs', () => {
 })
 
 describe('a lock', () => {
+  test('ends with the first view that has fewer voters than quorumMin', async () => {
+    const [a, , c] = await world.found(['a', 'b', 'c'], { quorumMin: 3 })
+    const signal = await hold(a)
+    await world.until(c.group.leave())
+    await world.run(100)
+    expect([a.group.hasQuorum, signal.aborted]).toEqual([false, true])
+  })
+
+  test('does not outlast a stall of its holder during a view change that lowers the timeout', async () => {
+    const [, , c] = await world.found(['a', 'b', 'c'], { failureTimeoutMs: 600 })
+    const patient = await world.start('d', { failureTimeoutMs: 10_000 })
+    const signal = await hold(c)
+    // c promises, and cannot know whether the others decide.
+    world.stall('sync', 'a', 'b')
+    patient.group.leave().catch(() => {})
+    await world.run(200)
+    world.partition(['c'])
+    world.pause('c', 4_000)
+    await world.run(4_001)
+    expect(signal.aborted).toBe(true)
+  })
+
   test('outlasts a rolling restart in which each server stops as soon as the last one has joined', async () => {
     const [a, b, c] = await world.found()
     const signal = await hold(a)

@@ -17,6 +17,7 @@ import { outageMutants } from './outage-mutants.mjs'
 import { rateLimitMutants } from './rate-limit-mutants.mjs'
 import { restartMutants } from './restart-mutants.mjs'
 import { restoreMutants } from './restore-mutants.mjs'
+import { scalingMutants } from './scaling-mutants.mjs'
 import { sealMutants } from './seal-mutants.mjs'
 import { seatMutants } from './seat-mutants.mjs'
 import { shardMutants } from './shard-mutants.mjs'
@@ -34,6 +35,7 @@ export const mutants = [
   ...byzantineMutants,
   ...restartMutants,
   ...restoreMutants,
+  ...scalingMutants,
   ...epochMutants,
   ...viewMutants,
   ...shortPathMutants,

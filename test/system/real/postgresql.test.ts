@@ -270,7 +270,8 @@ describe.runIf(hasPostgres && (FULL || process.env.MUTANT === '1'))('with a Post
   })
 
   test('processes that each run one part prune the markers, a minute after they have noted a horizon', async () => {
-    const markers = async () => (await server.query('east', "SELECT FROM tutti_committed WHERE gid LIKE '%brief'")).length
+    const markers = async () =>
+      (await server.query('east', "SELECT FROM tutti_committed WHERE gid LIKE '%brief'")).length
     const live = async () => {
       const [database, tx] = [await open(() => {}), { ...newTx(), scope: 'jobs', id: `${randomUUID()} brief` }]
       await database.prepare(1, tx)

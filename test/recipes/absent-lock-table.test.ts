@@ -1,0 +1,23 @@
+import { lock } from 'tutti/lock'
+import { ReplicatedMap } from 'tutti/map'
+import { Simulation } from 'tutti/sim'
+import { expect, test } from 'vitest'
+
+test('after a restart of the servers, a lock waits for a silent host that a client knows to have the current table', async () => {
+  const sim = new Simulation({ seed: 1 })
+  const start = (name: string, voter = true) =>
+    sim.join('shop', { name, voter, waiting() {}, logger: { info() {}, warn() {} } })
+  const [, , a, client] = [await start('b'), await start('c'), await start('a'), await start('client', false)]
+  await sim.until(ReplicatedMap.open(client, 'stock').then(map => map.set('tea', 3)))
+  await sim.until(lock(a, 'job', () => {}))
+  await sim.run(100)
+  const heal = sim.partition(['a'])
+  await sim.runUntil(() => client.view.members.length === 3)
+  for (const name of 'bc') sim.crash(name)
+  const restarted = await start('b')
+  await sim.runUntil(() => restarted.view.members.length === 2)
+  const granted = lock(restarted, 'job', () => 'granted')
+  expect(await sim.until(Promise.race([granted, sim.sleep(3_000).then(() => 'waits')]))).toBe('waits')
+  heal()
+  expect(await sim.until(granted)).toBe('granted')
+})
