@@ -47,10 +47,9 @@ const claimsOf = oncePerGroup(async group => {
       }
       // This copy may show a claim that the group has lost, so only a confirmed one wins.
       const hasWon = (await isConfirmed(winners.send({ key, id }, { signal }))) && winners.state.get(key) === id
-      // The run must read what earlier runs have written.
-      while (hasWon && group.refreshingStates !== undefined) await group.refreshingStates
-      // A merge may have replaced this copy meanwhile, by one in which another member has won.
-      if (hasWon && winners.state.get(key) === id && !mustWait()) return true
+      // The run must read what earlier runs have written. The merge that brings that may also bring another winner, so
+      // the claim is confirmed again afterwards.
+      if (hasWon && group.refreshingStates === undefined && !mustWait()) return true
     }
     return false
   }
