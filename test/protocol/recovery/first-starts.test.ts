@@ -39,9 +39,13 @@ test('a blank log does not replace the group that the others have established wi
   const [a] = await Promise.all([joins[0], world.start('c'), world.start('d')])
   await world.write(a, 'one')
   world.cutPower('a', 'c', 'd')
-  const blank = world.start('b')
-  await world.run(2_000)
-  const members = await Promise.all([blank, ...['a', 'c', 'd'].map(name => world.start(name))])
+  // One at a time, so that a meets the group of b before it can restart its own.
+  const returns = []
+  for (const name of 'bacd') {
+    returns.push(world.start(name))
+    await world.run(2_000)
+  }
+  const members = await Promise.all(returns)
   await world.run(500)
   expect(members.map(({ texts }) => texts)).toEqual([['one'], ['one'], ['one'], ['one']])
 })

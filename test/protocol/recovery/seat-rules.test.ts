@@ -104,7 +104,7 @@ test.each([
   expect(decodeView(encodeView({ ...view, ...fields }))).toBeUndefined()
 })
 
-test('a server that has pledged promises no restart until the timeout has passed', () => {
+test('a server that has pledged neither begins nor promises a restart until the timeout has passed', () => {
   const view = { ...seated(7, 'abc', 'abcde'), servers: 5, features: FEATURES, failureTimeoutMs: 5_000 }
   const start = (name: string, nowMs: number) => {
     const sent: tutti.Revive.$Properties[] = []
@@ -124,8 +124,13 @@ test('a server that has pledged promises no restart until the timeout has passed
     )
     return { restart, sent }
   }
-  const [b, d] = [start('b', 1_000), start('d', 0)]
-  d.restart.due(0)
+  const [b, d, e] = [start('b', 1_000), start('d', 0), start('e', 0)]
+  for (const { restart, sent } of [d, e]) {
+    restart.due(0)
+    b.restart.received(sent[0], peerOf('d2').endpoint, 5_000)
+  }
+  for (const nowMs of [5_000, 5_200]) b.restart.due(nowMs)
+  expect(b.sent.splice(0).map(({ step }) => step)).toEqual(Array(2).fill(tutti.Revive.Step.STANDING))
   const prepare = { ...d.sent[0], step: tutti.Revive.Step.PREPARE, ballot: ballotOf(1, 1) }
   b.restart.received(prepare, peerOf('d2').endpoint, 5_399)
   expect(b.sent).toEqual([])

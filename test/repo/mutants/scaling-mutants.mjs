@@ -13,6 +13,13 @@ const MOVES = 'protocol/recovery/seat-moves'
 /** Edits that break what keeps locks and writes safe while servers stall, come and go. */
 export const scalingMutants = [
   mutant(
+    're-forms count against a beacon that states none',
+    'membership/discovery/precedence',
+    'a == null || b == null ? 0 : a - b',
+    '(a ?? 0) - (b ?? 0)',
+    'protocol/recovery/reforms',
+  ),
+  mutant(
     'servers pledge although they could exclude the holder',
     'membership/leases/pledges',
     ' && !isSeatMajority(view, servers.slice(1))',
@@ -60,7 +67,7 @@ export const scalingMutants = [
     'membership/quorum/group-restart',
     ' || this.awaited(nowMs).length > 0',
     '',
-    PLEDGES,
+    'protocol/recovery/seat-rules',
   ),
   mutant(
     'a stalled holder relies on a timeout that the next view may lower',

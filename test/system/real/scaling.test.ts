@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { JoinOptions } from 'tutti'
 import { expect, onTestFinished, test } from 'vitest'
 import { freePort } from '../../ports.js'
@@ -56,6 +57,12 @@ class Deployment {
     this.#running.get(name)!.kill('SIGSTOP')
   }
 
+  async stall(name: string, ms: number): Promise<void> {
+    this.freeze(name)
+    await sleep(ms)
+    this.#running.get(name)!.kill('SIGCONT')
+  }
+
   ask(name: string, command: 'keys' | 'members' | 'lock' | 'leave'): Promise<string[] | undefined> {
     this.#running.get(name)!.send(command)
     return this.#answer(name, command)
@@ -102,6 +109,11 @@ test.runIf(FULL)('servers are added, replaced, removed and retuned under writes 
   const failureTimeoutMs = 60_000
   await deployment.start('abc', { servers: 3, failureTimeoutMs })
   await deployment.ask('a', 'lock')
+
+  await deployment.stop('c')
+  await deployment.expectWhole('ab')
+  await deployment.stall('b', 2_000)
+  await deployment.start('c', { servers: 3, failureTimeoutMs })
 
   await deployment.start('de', { servers: 5, failureTimeoutMs })
   await deployment.expectWhole('abcde')
