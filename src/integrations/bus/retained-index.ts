@@ -6,12 +6,6 @@ import { TopicTree } from './topic-tree.js'
 /** The results of the trie are sorted in one piece. A wider pattern scans the values, which are in order already. */
 const NODES_MAX = 8_192
 
-interface Place {
-  readonly topic: string
-  /** Rises in the order of publication. */
-  readonly rank: number
-}
-
 /**
  * Finds the retained values of one copy by pattern, within the budget of each turn. Its trie is built for the first
  * wildcard, so a member that only keeps the values has none.
@@ -19,7 +13,9 @@ interface Place {
 export class RetainedIndex {
   readonly values: RetainedValues
   readonly #budget: TurnBudget
-  readonly #tree = new TopicTree<Place>()
+  readonly #tree = new TopicTree<string>()
+  /** For each topic in the trie, a number that rises in the order of publication. */
+  readonly #ranks = new Map<string, number>()
   #built: Promise<void> | undefined
   #changes = 0
 
@@ -30,8 +26,8 @@ export class RetainedIndex {
 
   changed([kind, topic]: TopicChange): void {
     if (this.#built === undefined) return
-    if (kind === 'clear') this.#tree.delete(topic)
-    else this.#tree.update(topic, () => ({ topic, rank: ++this.#changes }))
+    if (kind === 'retain') this.#rank(topic, ++this.#changes)
+    else if (this.#ranks.delete(topic)) this.#tree.delete(topic)
   }
 
   /** Visits the matching values in the order of publication. It may skip or repeat a topic that changes meanwhile. */
@@ -43,17 +39,22 @@ export class RetainedIndex {
     this.#built ??= this.#build()
     await this.#built
     if (this.#budget.spend()) await this.#budget.renewed()
-    const places = this.#tree.match(pattern, NODES_MAX)
-    if (places === undefined) {
+    const topics = this.#tree.match(pattern, NODES_MAX)
+    if (topics === undefined) {
       const matcher = matcherOf(pattern)
       return this.#scan(value => matcher.test(value.topic) && visit(value))
     }
-    for (const { topic } of places.sort((a, b) => a.rank - b.rank)) visitTopic(topic)
+    for (const topic of topics.sort((a, b) => this.#ranks.get(a)! - this.#ranks.get(b)!)) visitTopic(topic)
   }
 
   #build(): Promise<void> {
     let rank = -this.values.size
-    return this.#scan(({ topic }) => this.#tree.update(topic, place => place ?? { topic, rank: rank++ }))
+    return this.#scan(({ topic }) => this.#ranks.has(topic) || this.#rank(topic, rank++))
+  }
+
+  #rank(topic: string, rank: number): void {
+    if (!this.#ranks.has(topic)) this.#tree.set(topic, topic)
+    this.#ranks.set(topic, rank)
   }
 
   async #scan(visit: (value: RetainedValue) => void): Promise<void> {

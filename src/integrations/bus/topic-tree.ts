@@ -10,15 +10,14 @@ const newNode = <Value>(): TopicNode<Value> => ({ value: undefined, children: un
 export class TopicTree<Value> {
   readonly #root = newNode<Value>()
 
-  /** Replaces the value of the topic with the result of `change`. */
-  update(topic: string, change: (value: Value | undefined) => Value): void {
+  set(topic: string, value: Value): void {
     let node = this.#root
     for (const token of topic.split('.')) {
       node.children ??= new Map()
       if (!node.children.has(token)) node.children.set(token, newNode())
       node = node.children.get(token)!
     }
-    node.value = change(node.value)
+    node.value = value
   }
 
   delete(topic: string): void {
