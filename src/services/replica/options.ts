@@ -67,8 +67,6 @@ export interface ReplicaOptions<State, Change, Origin = ChangeOrigin> {
    *   and returns whether it did.
    */
   enterView?(state: State, members: readonly Member[]): boolean
-  /** @internal Called on a state that was read from the log. */
-  recalled?(state: State): void
   /** @internal These take the place of `apply` and `decoder` for what is read from the log. */
   inReplay?: Pick<ReplicaOptions<State, Change>, 'apply' | 'decoder'>
   /** @internal */

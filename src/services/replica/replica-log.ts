@@ -143,7 +143,6 @@ export class ReplicaLog {
           this.fitFormat(machine, applyChange(machine, loaded, event.change, faults))
         } else if (event.index > (loaded?.index ?? 0)) [loaded, dropIndex] = [undefined, event.index]
       })
-      if (loaded !== undefined) machine.recalled?.(loaded.state)
       return loaded ?? { state: machine.initial(), index: dropIndex, isNew: true }
     })
   }
