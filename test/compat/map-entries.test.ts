@@ -156,7 +156,7 @@ describe.runIf(hasRelease(V0_3))('with a member of 0.3', () => {
 
   test.each(NEW_CALLS)('a group with logs refuses it after %s', async (_, call) => {
     const { sim, join, a, c } = await mixedWorld(V0_3, { log: { dir: 'log' } })
-    await sim.until(call(c.map))
+    await sim.until(call(c.map).then(() => c.group.leave()))
     await sim.until(a.map.sync())
     await expect(join()).rejects.toMatchObject({ code: 'ERR_TUTTI_VERSION' })
   })
