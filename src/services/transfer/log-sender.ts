@@ -159,7 +159,8 @@ export class LogSender {
       // A checkpoint that is under way may replace the file of the last one.
       await this.#checkpoints.idle
       const { states, chunks } = (await lastState(port, persisted))!
-      await to.send(['state', states])
+      // The joiner has no earlier records to fall back on, so it need not know which release wrote the checkpoint.
+      await to.send(['state', { ...states, features: undefined }])
       await to.sendParts(chunks)
       await to.send(['end'])
       return states.index - states.lag
