@@ -117,7 +117,7 @@ export const mapMutants = [
     file: 'src/membership/discovery/admission.ts',
     find: 'if (wouldSkip === undefined)',
     replace: 'if (false)',
-    tests: ['test/compat/map-entries.test.ts'],
+    tests: ['test/compat/searched-logs.test.ts'],
   },
   {
     name: 'maps: lets an older release open a log with new changes',

@@ -116,7 +116,7 @@ export const seatMutants = [
     'membership/quorum/seating.ts',
     'Math.min(stated, Math.max(view.quorumMin, majorityOf(seats.length)))',
     'stated',
-    MOVES,
+    'protocol/recovery/scaling-model',
   ),
   mutant(
     'leavers take the majority of the seats along',
