@@ -104,6 +104,7 @@ const LAYERS = {
       'runtime/traffic',
       'runtime/fifo',
       'runtime/turn-budget',
+      'runtime/wait-monitor',
       'wire/features',
       'services',
       'commit',

@@ -1,8 +1,8 @@
 import { tutti } from '../wire/generated/control.js'
 import type { LogReader } from './log-reader.js'
 import { messagesHead } from './messages-record.js'
-import { typeOf } from './record.js'
 import { lastIndexIn, type PersistentState } from './persistent-state.js'
+import { typeOf } from './record.js'
 
 /** Ends a replicated state in a checkpoint. */
 const END = new Uint8Array(0)
@@ -65,7 +65,11 @@ export async function lastState(port: LogReader, persisted: PersistentState): Pr
 }
 
 /** The oldest checkpoint that the records continue up to `last`. Undefined if they begin with the first message. */
-export async function firstState(port: LogReader, persisted: PersistentState, last: LoadedState): Promise<LoadedState | undefined> {
+export async function firstState(
+  port: LogReader,
+  persisted: PersistentState,
+  last: LoadedState,
+): Promise<LoadedState | undefined> {
   const from = await reachOf(port, persisted, last)
   if (from === 0) return undefined
   for (const number of port.checkpoints.filter(number => number < last.number)) {

@@ -17,7 +17,10 @@ async function alternate(turns, steps) {
 }
 
 async function compare(now, before, { count, turns, orders, results }) {
-  const calls = ([first], call, times = count) => () => first.ask(['repeat', { call, count: times }])
+  const calls =
+    ([first], call, times = count) =>
+    () =>
+      first.ask(['repeat', { call, count: times }])
   const rate = (ms, otherMs) => ({ perSecond: (1_000 * count) / ms, relative: otherMs / ms })
   const heap = async () => (await now[1].ask(['heap'])).megabytes
   await calls(now, 'id', results)()
@@ -25,13 +28,19 @@ async function compare(now, before, { count, turns, orders, results }) {
   const [plain, old, id] = await alternate(turns, [calls(now, 'plain'), calls(before, 'plain'), calls(now, 'id')])
   await calls(now, 'id', 9 * results - (turns + 2) * count)()
   const rows = [
-    ['`send` with `id` and `reply`, against a plain one', { ...rate(id, plain), growth: (await heap()) - fullMegabytes }],
+    [
+      '`send` with `id` and `reply`, against a plain one',
+      { ...rate(id, plain), growth: (await heap()) - fullMegabytes },
+    ],
     ['plain `send`, against 0.3', rate(plain, old)],
   ]
   for (const [call, label] of Object.entries({ set: '`map.set`', publish: '`bus.publish`' }))
     rows.push([`${label}, against 0.3`, rate(...(await alternate(turns, [calls(now, call), calls(before, call)])))])
   for (const [first] of [now, before]) await first.ask(['book', { orders, keeps: true }])
-  const [ms, oldMs] = await alternate(turns, [now, before].map(members => () => members[1].ask(['book', { orders: 0 }])))
+  const [ms, oldMs] = await alternate(
+    turns,
+    [now, before].map(members => () => members[1].ask(['book', { orders: 0 }])),
+  )
   return [...rows, ['objects in a snapshot, against 0.3', { perSecond: (1_000 * orders) / ms, relative: oldMs / ms }]]
 }
 
@@ -44,6 +53,10 @@ export default {
     `One of three processes has 300 calls in flight. The two sides of a row alternate for ${turns} turns of ${count.toLocaleString('en-US')} calls, or of opening a state with ${orders.toLocaleString('en-US')} objects. The heap is compared after \`resultsMax\` results and after ten times as many.`,
   async *round(settings) {
     const release = await buildRelease(RELEASE_0_3)
-    yield* await withMembers(THIS_BUILD, now => withMembers(release, before => compare(now, before, settings), MEMBER), MEMBER)
+    yield* await withMembers(
+      THIS_BUILD,
+      now => withMembers(release, before => compare(now, before, settings), MEMBER),
+      MEMBER,
+    )
   },
 }
