@@ -334,7 +334,12 @@ export class Locks {
   }
 
   #left(): void {
+    const { cause } = this.#group.signal.reason
     for (const { name, fail } of this.#waiting.values())
-      fail(new TuttiError('ERR_TUTTI_LEFT', `this member has left the group while it waited for the lock ${name}`))
+      fail(
+        new TuttiError('ERR_TUTTI_LEFT', `this member has left the group while it waited for the lock ${name}`, {
+          cause,
+        }),
+      )
   }
 }

@@ -36,7 +36,8 @@ const claimsOf = oncePerGroup(async group => {
     while (mustWait() || (winners.state.get(key) ?? id) === id) {
       if (mustWait()) {
         throwIfAborted(signal)
-        if (group.signal.aborted) throw new TuttiError('ERR_TUTTI_LEFT', 'this member has left the group')
+        if (group.signal.aborted)
+          throw new TuttiError('ERR_TUTTI_LEFT', 'this member has left the group', { cause: group.signal.reason.cause })
         await untilPrimary(group, signal)
         continue
       }

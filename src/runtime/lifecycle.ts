@@ -66,7 +66,7 @@ export class Lifecycle {
 
   /** Ends this incarnation. Unless the member is leaving, the next one has a new signal. */
   renew(exclusion?: ExclusionReason): void {
-    this.#life.abort(exclusion && abortedBy(exclusion))
+    this.#life.abort(exclusion && abortedBy(excluded(exclusion)))
     if (!this.isLeaving) this.#life = newController()
   }
 
@@ -83,7 +83,7 @@ export class Lifecycle {
   close(cause: TuttiError | undefined): void {
     this.phase = 'closed'
     this.#cause = cause
-    this.#life.abort()
+    this.#life.abort(cause && abortedBy(cause))
   }
 
   /** The ports are closed, and all events have been emitted. */
@@ -93,9 +93,11 @@ export class Lifecycle {
   }
 }
 
+const excluded = (reason: ExclusionReason): TuttiError =>
+  new TuttiError('ERR_TUTTI_EXCLUDED', `the group has excluded this member (${reason})`)
+
 /** An AbortError like the default reason of a signal, because applications test for that name. */
-function abortedBy(exclusion: ExclusionReason): DOMException {
-  const cause = new TuttiError('ERR_TUTTI_EXCLUDED', `the group has excluded this member (${exclusion})`)
+function abortedBy(cause: TuttiError): DOMException {
   return Object.assign(new DOMException(cause.message, 'AbortError'), { cause })
 }
 
