@@ -52,8 +52,11 @@ export function isDiskFailure(error: unknown): boolean {
 }
 
 /** Whether a call was refused because its member is leaving, or has been stopped by its failing disk. */
-export const isRefusalOfLeaver = ({ code, cause }: TuttiError, { isLeaving }: HostProcess): boolean =>
-  code === 'ERR_TUTTI_LEFT' && (isLeaving || isDiskFailure(cause))
+export function isRefusalOfLeaver({ code, cause }: TuttiError, process: HostProcess): boolean {
+  // The locks of releases before 0.4 give no cause.
+  const isOfDisk = cause === undefined ? process.isOld && process.hasFailingDisk : isDiskFailure(cause)
+  return code === 'ERR_TUTTI_LEFT' && (process.isLeaving || isOfDisk)
+}
 
 /** `leave` gives up after 5 s, but not while it hands over its states. */
 const LEAVE_MS = 8_000
@@ -239,9 +242,11 @@ export class FaultInjector<Own extends string = never> {
         if (isDiskFailure(error)) process.kill({}, DISK_FAILURE)
       }
       process.group!.prependListener('error', die)
+      process.hasFailingDisk = this.#plan.logOf(host) !== undefined
       await this.#breakDisk(host, 'failing')
       // A call to the disk may have failed without having returned yet.
       await this.#plan.work(50)
+      process.hasFailingDisk = false
       this.#cluster.start([host])
     },
   }

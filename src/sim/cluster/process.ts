@@ -51,6 +51,7 @@ export class HostProcess {
   options: JoinOptions = {}
   isRunning = true
   isLeaving = false
+  hasFailingDisk = false
   readonly #site: ClusterSite
   readonly #onStop: (how: string) => void
   /** Whether the simulation knows this process. It still does after the member has left. */
