@@ -56,7 +56,7 @@ class EntriesRun {
     this.#hasLogs = options.logs ?? random.chance(0.4)
     const log = { dir: 'log', checkpointBytes: random.pick([undefined, 4_096]) }
     const stage: EntriesStage = {
-      options: { expect: majority, quorumMin: majority, ...(this.#hasLogs && { log }) },
+      options: { expect: majorityOf(hosts.length), quorumMin: majority, ...(this.#hasLogs && { log }) },
       nextCall: () => ++calls,
       record: (process, observation) => this.#record(process, observation),
     }

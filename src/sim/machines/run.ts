@@ -58,7 +58,7 @@ class MachinesRun {
     this.#upgradedAtMs = isMixed ? Infinity : 0
     const log = { dir: 'log', checkpointBytes: random.pick([undefined, 4_096]) }
     const stage: MachinesStage = {
-      options: { expect: majority, quorumMin: majority, ...(this.#hasLogs && { log }) },
+      options: { expect: majorityOf(hosts.length), quorumMin: majority, ...(this.#hasLogs && { log }) },
       machineOf: process => ({
         ...ledgerMachine(isMixed ? 0 : random.below(1e6)),
         ...(this.#forgets && !process.lacks('results') && { resultsMax: random.pick([2, 5]) }),
