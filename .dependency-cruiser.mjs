@@ -48,7 +48,10 @@ const LAYERS = {
     node: ['crypto'],
   },
 
-  runtime: { layers: [...BELOW_RUNTIME, 'seal', 'multicast', 'engine', 'byzantine'], node: true },
+  runtime: {
+    layers: [...BELOW_RUNTIME, 'seal', 'multicast', 'membership/leases/pledges', 'engine', 'byzantine'],
+    node: true,
+  },
   services: {
     layers: [...BELOW_RUNTIME, 'copies', 'runtime', 'paxos', 'membership/quorum/voters', 'commit', 'byzantine'],
     node: true,

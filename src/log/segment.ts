@@ -21,7 +21,7 @@ export const SEATS_LOG_VERSION = 3
  * can they read the checkpoints and snapshots of level 1.
  */
 export const EPOCHS_LOG_VERSION = 4
-/** Earlier releases would skip or misread the changes and snapshots that need the feature MACHINES. */
+/** Earlier releases would skip or misread the changes and snapshots of the feature MACHINES, and break pledges. */
 export const MACHINES_LOG_VERSION = 5
 export const LOG_VERSION_MAX = MACHINES_LOG_VERSION
 const CRC_AT = FILE_HEADER_BYTES - 4

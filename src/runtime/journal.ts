@@ -4,7 +4,8 @@ import type { TuttiError } from '../errors.js'
 import { messagesHead, messagesRecord } from '../log/messages-record.js'
 import type { PersistentState } from '../log/persistent-state.js'
 import { encodeRecord, RECORD_TYPES } from '../log/record.js'
-import { SEATS_LOG_VERSION } from '../log/segment.js'
+import { MACHINES_LOG_VERSION, SEATS_LOG_VERSION } from '../log/segment.js'
+import { pledgersOf } from '../membership/leases/pledges.js'
 import type { LogEntry, LogPort } from '../ports.js'
 import type { Slab } from '../slab.js'
 import { fromHex } from '../wire/bytes.js'
@@ -199,7 +200,9 @@ export class Journal {
   }
 
   #fitFormat(view: AgreedView | null | undefined): void {
-    if (view?.seats !== undefined) this.#port.raiseVersion?.(SEATS_LOG_VERSION)
+    if (view?.seats === undefined) return
+    // A server that returned with an earlier release would not keep its pledge.
+    this.#port.raiseVersion?.(pledgersOf(view).length > 0 ? MACHINES_LOG_VERSION : SEATS_LOG_VERSION)
   }
 
   #add(records: readonly HeldRecord[]): void {

@@ -52,3 +52,13 @@ test.runIf(FULL && hasRelease(V0_3))('0.3 refuses it', async () => {
     code: 'ERR_TUTTI_UNSUPPORTED',
   })
 })
+
+test.runIf(FULL && hasRelease(V0_3))('0.3 refuses the log of a server that has pledged', async () => {
+  const [dir, network] = [temporaryDirectory(), loopback()]
+  const options = name => ({ ...network, name, servers: 3, log: { dir: `${dir}/${name}` } })
+  const [a, b] = await Promise.all([...'ab'].map(name => join('formats', options(name))))
+  await a.send('stored', { durable: true })
+  await Promise.all([a.leave(), b.leave()])
+  const older = await import(`${buildRelease(V0_3)}/dist/src/index.js`)
+  await expect(older.join('formats', options('b'))).rejects.toMatchObject({ code: 'ERR_TUTTI_UNSUPPORTED' })
+})
