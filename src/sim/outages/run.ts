@@ -74,6 +74,8 @@ class OutagesRun {
       await this.#schedule.outage()
       if (!(await this.#recover(i === outages))) return
     }
+    // The last joiner may have left before the view without it has reached all members.
+    await site.sim.run(SETTLED_MS)
   }
 
   /**
