@@ -165,8 +165,8 @@ export class Beacons {
     const claim = claimIn(beacon)
     const theirs = claim.lineage
     const { lineage: ours, origin, id, logged, seats } = watch.view
-    // 1. b restarts behind a partition, and founds a lineage. 2. It hears a, which waits for c. 3. c restarts, and joins
-    // b. 4. They confirm a write before a continues, and replace a's state.
+    // 1. b restarts behind a partition, and founds a lineage. 2. It hears a, which waits for c. 3. c restarts, and
+    // joins b. 4. They confirm a write before a continues, and replace a's state.
     if (beacon.survivor && isProvisional(watch) && this.leadOver(beacon, watch) < 0) return 'give up'
     // A later view without a quorum may need this member's seat for a restart.
     if (!beacon.canDecide && (seats === undefined || theirs !== ours)) return 'ignore'

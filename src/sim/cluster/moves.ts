@@ -1,4 +1,5 @@
 import type { SeededRandom } from '../random.js'
+import { THIS_RELEASE } from '../release.js'
 import type { SimCluster } from './cluster.js'
 
 /** The procedures of docs/operations, each followed by its way back, so that the same hosts run in the end. */
@@ -108,7 +109,8 @@ export class Moves implements Record<Move, () => Promise<void>> {
   async #add(hosts: readonly string[]): Promise<void> {
     const cluster = this.#cluster
     cluster.note(`the operator starts ${hosts.join(' ')}`)
-    cluster.start(hosts)
+    // A new host gets the build that the others run. The cluster might choose an older one.
+    cluster.start(hosts, cluster.runsOlderRelease ? undefined : THIS_RELEASE)
     await this.#until(`${hosts.join(' ')} have not joined`, () => hosts.every(host => cluster.isReady(host)))
   }
 
