@@ -55,7 +55,7 @@ test.runIf(FULL && hasRelease(V0_3))('0.3 refuses it', async () => {
 
 test.runIf(FULL && hasRelease(V0_3))('0.3 refuses the log of a server that has pledged', async () => {
   const [dir, network] = [temporaryDirectory(), loopback()]
-  const options = name => ({ ...network, name, servers: 3, log: { dir: `${dir}/${name}` } })
+  const options = name => ({ ...network, name, servers: 2, log: { dir: `${dir}/${name}` } })
   const [a, b] = await Promise.all([...'ab'].map(name => join('formats', options(name))))
   await a.send('stored', { durable: true })
   await Promise.all([a.leave(), b.leave()])
