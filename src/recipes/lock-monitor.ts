@@ -64,6 +64,8 @@ export class LockMonitor {
     this.#isPolling = true
     while (this.#waiters.size > 0) {
       await new Promise<void>(resolve => this.#group.after(POLL_MS, resolve))
+      // Without a quorum no holder works, and the group reports what it lacks.
+      if (!this.#group.hasQuorum) continue
       let graph: Map<string, Wait[]> | undefined
       for (const [name, waiters] of this.#waiters) {
         const [sinceMs] = waiters.sinceMs.values()
