@@ -130,6 +130,7 @@ export class ShardUser implements Application {
       this.#wasExcluded = true
     })
     group.on('message', () => {})
+    group.on('reset', () => {})
     group.on('error', error => this.#failed(error))
     this.#watchLife(group)
     if (isWorker) this.startWork()
