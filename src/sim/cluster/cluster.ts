@@ -53,6 +53,8 @@ const LOOK_MS = 50
 export class SimCluster<App extends Application = Application> {
   readonly sim: Simulation
   readonly progress = new ProgressWatch(this)
+  /** Whether faults of the switch are in effect now. */
+  hasCongestion = false
   readonly #plan: ClusterPlan<App>
   readonly #site: ClusterSite
   readonly #hosts = new Map<string, Host<App>>()
@@ -216,11 +218,13 @@ export class SimCluster<App extends Application = Application> {
 
   /** In a congested seed, replaces the last faults of the switch by one or two new ones, until `heal`. */
   congest(): void {
+    this.hasCongestion = this.isCongested
     this.#congester.strike(text => this.note(`FAULT ${text}`))
   }
 
   heal(): void {
     this.note('the network heals')
+    this.hasCongestion = false
     this.sim.heal()
   }
 

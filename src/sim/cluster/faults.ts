@@ -58,6 +58,10 @@ export function isRefusalOfLeaver({ code, cause }: TuttiError, process: HostProc
   return code === 'ERR_TUTTI_LEFT' && (process.isLeaving || isOfDisk)
 }
 
+/** Behind a queue of a second, the view changes of a leaver can take longer than `leave` waits. */
+export const isSlowLeave = ({ code }: TuttiError, { hasCongestion }: SimCluster): boolean =>
+  code === 'ERR_TUTTI_LEAVE_TIMEOUT' && hasCongestion
+
 /** `leave` gives up after 5 s, but not while it hands over its states. */
 const LEAVE_MS = 8_000
 /** How long a rolling restart waits for a process before it continues with the next. */
@@ -285,7 +289,7 @@ export class FaultInjector<Own extends string = never> {
       const [process, application] = [cluster.process(host), cluster.application(host)]
       if (!process?.isActive) continue
       if (application!.leave) application!.leave()
-      else process.leave().catch(error => failures.push(error))
+      else process.leave().catch(error => isSlowLeave(error, cluster) || failures.push(error))
     }
     const isLeaving = (host: string) => cluster.process(host)?.isLeaving
     if (hosts.some(isLeaving)) await this.#plan.work(2)

@@ -75,6 +75,7 @@ export class ResourceHost implements Application {
     this.#spawn(session, async () => {
       const group = await process.join(this.#stage.join)
       group.on('message', () => {})
+      group.on('reset', () => {})
       group.on('view', ({ lineage, id, members }) =>
         this.note({ type: 'note', text: `view ${lineage} ${id}: ${members.map(({ name }) => name).join(' ')}` }),
       )
