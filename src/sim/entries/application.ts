@@ -107,10 +107,6 @@ export class EntryUser implements Application {
     this.#call({ op: 'sync' }, () => this.#map!.sync())
   }
 
-  leave(): void {
-    if (this.process.isActive) this.#call({ op: 'other' }, () => this.process.leave())
-  }
-
   /** Records this member's copy while the group is calm. */
   calm(isMixed: boolean): void {
     if (this.#map === undefined) return

@@ -50,10 +50,6 @@ export class LedgerUser implements Application {
     this.#track(sent.then(result => this.#note({ type: 'return', result, ...call }), rejected))
   }
 
-  leave(): void {
-    if (this.process.isActive) this.#track(this.process.leave())
-  }
-
   stopped(text: string): void {
     this.#stage.record(this.process.id, { type: 'stop', text })
   }

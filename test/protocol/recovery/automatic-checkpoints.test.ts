@@ -140,17 +140,30 @@ test('a checkpoint waits for a reader that begins late and applies each message 
 })
 
 test.runIf(FULL).each(['automatic', 'manual'])(
-  'a state that pins the log is named once, with %s checkpoints',
+  'a state that nobody has open pins the log, and is named once, with %s checkpoints',
   async mode => {
     const world = new SmallLogs()
     const a = await world.start('a', { ...stateless, log: { dir: 'log' } })
     const b = await world.start('b', stateless)
     const sum = { initial: (): number[] => [], apply: (terms: number[], n: number) => void terms.push(n) }
     const replica = await world.until(a.group.replicate('sum', sum))
+    await world.until(replica.send(1))
+    replica.close()
+    const [other] = await world.until(Promise.all([a, b].map(({ group }) => group.replicate('other', sum))))
     for (let i = 0; i < (mode === 'manual' ? 2 : 200); i++) {
-      await world.until(replica.send(1))
+      await world.until(other.send(1))
       if (mode === 'manual') await world.until(b.group.checkpoint())
     }
     expect(world.warnings).toEqual([expect.stringMatching(/^TUTTI_LOG_PINNED.*dropState\("sum"\)/)])
   },
 )
+
+test.runIf(FULL)('a state that only another member has open does not pin the log', async () => {
+  const world = new SmallLogs()
+  const a = await world.start('a', { ...stateless, log: { dir: 'log' } })
+  await world.start('b', stateless)
+  const replica = await world.until(a.group.replicate('sum', { initial: () => 0, apply: (sum, n) => sum + n }))
+  for (let i = 0; i < 200; i++) await world.until(replica.send(1))
+  expect(world.warnings).toEqual([])
+  expect(world.sizes('b', '.state')).not.toEqual([])
+})
