@@ -1,8 +1,8 @@
 import { loadsOf, measure, SIZES } from '../../stall/measure.mjs'
 
 export default {
-  setUpSeconds: 20,
-  roundSeconds: 19,
+  setUpSeconds: 25,
+  roundSeconds: 40,
   settings: SIZES,
   smoke: { ephemerals: 1_000, watchers: 10, watched: 1_000, retained: 1_000 },
   columns: {
