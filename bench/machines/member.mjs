@@ -48,8 +48,10 @@ const commands = {
   },
   heap() {
     setFlagsFromString('--expose-gc')
-    runInNewContext('gc')()
-    return { megabytes: process.memoryUsage().heapUsed / 1e6 }
+    // The second collection waits until the first has freed its buffers.
+    runInNewContext('gc(); gc()')
+    const { heapUsed, arrayBuffers } = process.memoryUsage()
+    return { megabytes: (heapUsed + arrayBuffers) / 1e6 }
   },
   /** The first member creates the book, and the others receive its snapshot. */
   async book({ orders, keeps }) {

@@ -39,7 +39,7 @@ export function removedLine(message: RemovedMessage, isJson: boolean): string | 
 function changeIn(bytes: Uint8Array): { change: unknown; id?: string } {
   if (!isRequest(bytes)) return { change: unpackState(bytes) }
   const { change, id } = unpackRequest(bytes)
-  return { change, id }
+  return { change, id: unpackState(id) }
 }
 
 function contentOf({ channel, data }: RemovedMessage): Content | undefined {

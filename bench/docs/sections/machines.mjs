@@ -48,9 +48,9 @@ export default {
   roundSeconds: 40,
   settings: { count: 25_000, turns: 6, orders: 50_000, results: 100_000 },
   smoke: { count: 300, turns: 1, orders: 100, results: 300 },
-  columns: { perSecond: 'per second', relative: 'relative rate', growth: 'growth of the heap, MB' },
+  columns: { perSecond: 'per second', relative: 'relative rate', growth: 'growth of memory, MB' },
   method: ({ count, turns, orders }) =>
-    `One of three processes has 300 calls in flight. The two sides of a row alternate for ${turns} turns of ${count.toLocaleString('en-US')} calls, or of opening a state with ${orders.toLocaleString('en-US')} objects. The heap is compared after \`resultsMax\` results and after ten times as many.`,
+    `One of three processes has 300 calls in flight. The two sides of a row alternate for ${turns} turns of ${count.toLocaleString('en-US')} calls, or of opening a state with ${orders.toLocaleString('en-US')} objects. The heap and the buffers of another one are compared after \`resultsMax\` results and after ten times as many.`,
   async *round(settings) {
     const release = await buildRelease(RELEASE_0_3)
     yield* await withMembers(

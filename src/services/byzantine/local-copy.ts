@@ -8,6 +8,7 @@ import { CustomMachine } from '../replica/custom-machine.js'
 import type { ResultSlot } from '../replica/machine.js'
 import type { Machine } from '../replica/options.js'
 import { type Inspection, Replica, type ReplicaBackend } from '../replica/replica.js'
+import { decodeResult } from '../replica/results.js'
 import { guarded, type Scheduler, type Steps } from './scheduler.js'
 import { BYZANTINE_ENCODING, decodeSnapshot, encodeSnapshot, ITEM_COST, partsOf } from './snapshot-codec.js'
 import type { CopyBasis, SourceChange } from './snapshot-keeper.js'
@@ -159,7 +160,7 @@ export class LocalCopy {
       const problem = `the replicated state ${this.replica.name} has rejected a change by ${origin.from.name}`
       this.#host.reporter.warn('TUTTI_BAD_CHANGE', `${problem}: ${messageOf(error)}`)
     } finally {
-      if (caller !== undefined) caller.result = custom?.result
+      if (caller !== undefined) caller.result = custom && decodeResult(custom.result)
     }
   }
 

@@ -18,7 +18,6 @@ import type { ResultSlot } from '../replica/machine.js'
 import { checkReplicaOptions } from '../replica/option-checks.js'
 import type { ChangeOptions, Machine, StateMachine } from '../replica/options.js'
 import type { Replica } from '../replica/replica.js'
-import { decodeResult, NO_RESULT } from '../replica/results.js'
 import { encodeChange, LocalCopy, type SnapshotCandidate } from './local-copy.js'
 import { ReplayQueue } from './replay-queue.js'
 import { Scheduler } from './scheduler.js'
@@ -242,8 +241,10 @@ export class ByzantineReplicas {
       if (write.delivery === undefined) throw fellBehind(name)
       if (!write.delivery.isAccepted) throw overflow(name, this.table.faultsMax + 1)
       if (copy.loading !== undefined) await abortable(copy.loading, signal)
-      if (safe && write.result === undefined && copy.mayReply) throw fellBehind(name)
-      return safe ? decodeResult(write.result ?? NO_RESULT) : undefined
+      if (!safe) return undefined
+      if (write.result === undefined && copy.mayReply) throw fellBehind(name)
+      if (write.result?.error !== undefined) throw write.result.error
+      return write.result?.value
     } finally {
       this.#writes.delete(id)
       if (write.delivery !== undefined) copy.callers.delete(write.delivery.index)

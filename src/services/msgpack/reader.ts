@@ -88,6 +88,16 @@ export class ValueReader {
     return undefined
   }
 
+  /** Passes a string, and returns a view of its encoding. */
+  packedText(): Uint8Array {
+    const start = this.#at
+    const code = this.#buffer[start]
+    if (code >= 0xa0 && code < 0xc0) return this.#slice(1 + code - 0xa0)
+    if (code === 0xd9) return this.#slice(2 + (this.#buffer[start + 1] ?? 0))
+    if (typeof this.read() !== 'string') throw malformed('a string was expected')
+    return this.#buffer.subarray(start, this.#at)
+  }
+
   /** Undefined unless the next value is a tagged one. */
   get nextTag(): number | undefined {
     const buffer = this.#buffer

@@ -18,6 +18,8 @@ export const STATE: Dialect = { depthMax: DEPTH_MAX, hasTags: true, keepsUndefin
 
 const INITIAL_BYTES = 2_048
 const IDLE_BYTES_MAX = 1 << 20
+/** This includes a UUID. */
+const SHORT_TEXT_LENGTH_MAX = 48
 const PATH_LENGTH_MAX = 200
 /** Up to this length, release 0.1 encodes lone surrogates. */
 const EXACT_TEXT_LENGTH_MAX = 50
@@ -50,9 +52,9 @@ export class Writer {
     return bytes
   }
 
-  /** All that was written, with one character for each byte. A short string needs far less memory than a buffer. */
-  latin1(): string {
-    return this.#buffer.toString('latin1', 0, this.#at)
+  /** All that was written, until the next `reset`. */
+  view(): Uint8Array {
+    return new FastBuffer(this.#buffer.buffer, 0, this.#at)
   }
 
   /** Like `bytes`, but in memory that is shared with other messages, which saves an allocation. */
@@ -236,7 +238,7 @@ export class Writer {
   }
 
   #string(text: string): void {
-    if (text.length < 32 && this.#shortAscii(text)) return
+    if (text.length <= SHORT_TEXT_LENGTH_MAX && this.#shortAscii(text)) return
     const size = Buffer.byteLength(text)
     if (size !== text.length && LONE_SURROGATE.test(text)) {
       if (text.length <= EXACT_TEXT_LENGTH_MAX) this.#raw(encode(text))
@@ -253,13 +255,15 @@ export class Writer {
 
   /** Faster than two calls of native code. Returns false, and appends nothing, if the text is not ASCII. */
   #shortAscii(text: string): boolean {
-    const start = this.#advance(1 + text.length)
+    const headerBytes = text.length < 32 ? 1 : 2
+    const start = this.#advance(headerBytes + text.length)
     const buffer = this.#buffer
-    buffer[start] = 0xa0 + text.length
+    buffer[start] = headerBytes === 1 ? 0xa0 + text.length : 0xd9
+    if (headerBytes === 2) buffer[start + 1] = text.length
     let bits = 0
     for (let i = 0; i < text.length; i++) {
       const code = text.charCodeAt(i)
-      buffer[start + 1 + i] = code
+      buffer[start + headerBytes + i] = code
       bits |= code
     }
     if (bits >= 0x80) this.#at = start

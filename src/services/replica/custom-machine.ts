@@ -2,9 +2,10 @@ import { types } from 'node:util'
 import { TuttiError } from '../../errors.js'
 import type { Reporter } from '../../runtime/context.js'
 import { type PackedGraph, packGraph } from '../msgpack/graph-writer.js'
+import { Writer } from '../msgpack/writer.js'
 import { builtInMachine } from './built-in.js'
 import { APPROXIMATE, type ChangeContext, type ChangeOrigin, type Machine, type StateMachine } from './options.js'
-import { type EncodedResult, encodeResult, NO_RESULT } from './results.js'
+import { encodeResult, NO_RESULT } from './results.js'
 
 const RESULTS_MAX = 100_000
 
@@ -23,11 +24,12 @@ export class CustomMachine implements Machine {
   readonly resultsMax: number
   /** Whether the next `apply` encodes its result. */
   wantsResult = false
-  /** Of the last `apply`, if it was wanted. */
-  result: EncodedResult = NO_RESULT
+  /** The encoded result of the last `apply`, if it was wanted. The next one overwrites it. */
+  result = NO_RESULT
   hasReplied = false
   readonly #options: Options
   readonly #reporter: Reporter
+  readonly #writer = new Writer()
   readonly #warned = new Set<string>()
   /** Not enumerable, because a program may keep the origin of a change in its state. */
   readonly #replyProperty = { value: (result: unknown): undefined => this.#reply(result) }
@@ -100,7 +102,7 @@ export class CustomMachine implements Machine {
     if (!this.#isApplying)
       throw new TuttiError('ERR_TUTTI_STATE', `replicated state ${this.name}: call \`reply\` before \`apply\` returns`)
     this.hasReplied = true
-    if (this.wantsResult) this.result = encodeResult(result)
+    if (this.wantsResult) this.result = encodeResult(this.#writer, result)
   }
 
   #checkReturned(next: unknown, state: unknown): void {

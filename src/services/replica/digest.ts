@@ -29,8 +29,9 @@ export async function digestOf(copy: Copy, budget: TurnBudget): Promise<string> 
   if (machine instanceof CustomMachine && machine.snapshot !== undefined) await add(chunks)
   else {
     const { state, results } = await restore(machine, chunks, budget)
-    if (machine instanceof CustomMachine) hash.update(await describeGraph([state, results?.list()], budget))
+    if (machine instanceof CustomMachine) hash.update(await describeGraph([state], budget))
     else await add(packedEntries(state as MapEntries))
+    await add(results?.records ?? [])
   }
   return hash.digest('hex').slice(0, DIGEST_DIGITS)
 }

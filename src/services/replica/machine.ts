@@ -3,11 +3,12 @@ import { unpackState } from '../msgpack/index.js'
 import { CustomMachine } from './custom-machine.js'
 import type { ChangeOrigin, Machine } from './options.js'
 import { type ChangeRequest, isRequest, unpackRequest } from './request.js'
-import { type EncodedResult, FORGOTTEN, ResultTable } from './results.js'
+import { ResultTable } from './result-table.js'
+import { type ChangeResult, decodeResult, forgottenResult } from './results.js'
 
 /** A call of this member that waits for the result of its change. */
 export interface ResultSlot {
-  result: EncodedResult | undefined
+  result: ChangeResult | undefined
 }
 
 /** A change as bytes, with the message that carried it. */
@@ -56,7 +57,7 @@ export function applyChange(
   enterView(machine, target, members)
   target.index = origin.index
   const custom = machine instanceof CustomMachine ? machine : undefined
-  let request: ChangeRequest | undefined
+  let request: ChangeRequest<Uint8Array> | undefined
   let change: unknown
   try {
     if (custom !== undefined && isRequest(bytes)) request = unpackRequest(bytes)
@@ -65,11 +66,7 @@ export function applyChange(
     faults.undecodable(error, origin)
     return SKIPPED
   }
-  const earlier = request && earlierResult(target, request)
-  if (earlier !== undefined) {
-    if (caller !== undefined) caller.result = earlier
-    return SKIPPED
-  }
+  if (request !== undefined && answerRepetition(target, request, caller)) return SKIPPED
   if (custom !== undefined) custom.wantsResult = request !== undefined || caller !== undefined
   try {
     const next = machine.apply(target.state, change, origin)
@@ -78,15 +75,23 @@ export function applyChange(
     faults.threw(error, origin)
   }
   if (request !== undefined) target.results!.add(request.id, custom!.result, request.resultsMax)
-  if (caller !== undefined) caller.result = custom?.result
+  if (caller !== undefined) caller.result = custom && decodeResult(custom.result)
   return change
 }
 
-/** Undefined if the request is to be applied. */
-function earlierResult(target: StateContent, { id, since }: ChangeRequest): EncodedResult | undefined {
+/** Returns false if the request is to be applied. */
+function answerRepetition(
+  target: StateContent,
+  { id, since }: ChangeRequest<Uint8Array>,
+  caller: ResultSlot | undefined,
+): boolean {
   target.results ??= new ResultTable()
   const { results } = target
-  return results.get(id) ?? (since !== undefined && results.forgotten > since ? FORGOTTEN : undefined)
+  const first = results.get(id)
+  const mayBeForgotten = since !== undefined && results.forgotten > since
+  if (first === undefined && !mayBeForgotten) return false
+  if (caller !== undefined) caller.result = first === undefined ? forgottenResult() : decodeResult(first)
+  return true
 }
 
 export const replaying = (machine: Machine): Machine =>

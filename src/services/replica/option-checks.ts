@@ -17,7 +17,7 @@ const REPLICA_OPTIONS = new Set([
   'signal',
 ])
 const CHANGE_OPTIONS = new Set(['id', 'safe', 'signal', 'conditional'])
-/** A snapshot copies the list of results in one step, and V8 rehashes it in one. */
+/** The index of the results doubles in a single turn. */
 const RESULTS_LIMIT = 2_000_000
 
 export function checkReplicaOptions(name: string, options: StateMachine<unknown, unknown>): void {

@@ -9,11 +9,13 @@ import type { ToAll } from './messages.js'
 import type { ChangeOptions } from './options.js'
 
 const ID_LENGTH_MAX = 256
+const ID_BYTES_MAX = 3 + 3 * ID_LENGTH_MAX
 /** The most by which a repetition is longer than its request. */
 export const REPETITION_BYTES = 11
 
-export interface ChangeRequest {
-  readonly id: string
+/** Receivers leave the id packed. */
+export interface ChangeRequest<Id = string> {
+  readonly id: Id
   readonly resultsMax: number
   readonly change: unknown
   /**
@@ -40,8 +42,8 @@ export function idOf({ id, safe }: ChangeOptions): string | undefined {
 export const packRequest = (head: Uint8Array, { id, resultsMax, change }: ChangeRequest): Uint8Array =>
   withWriter(writer => {
     writer.reserved()
-    writer.write(id, CHANGE)
-    writer.write(resultsMax, CHANGE)
+    writer.primitive(id)
+    writer.primitive(resultsMax)
     writer.write(change, CHANGE)
     return writer.asBinaryAfter(head)
   })
@@ -53,14 +55,14 @@ export function repetitionOf(message: Uint8Array, since: number): Uint8Array {
 }
 
 /** @throws Error if the bytes are malformed */
-export function unpackRequest(bytes: Uint8Array): ChangeRequest {
+export function unpackRequest(bytes: Uint8Array): ChangeRequest<Uint8Array> {
   const reader = new ValueReader(bytes, 'exact', 1)
-  const id = reader.read()
+  const id = reader.packedText()
   const resultsMax = reader.read()
   const change = reader.read()
   const since = reader.offset < bytes.length ? reader.readAll() : undefined
   const isBounded = typeof resultsMax === 'number' && resultsMax >= 1
-  if (typeof id !== 'string' || !isBounded || (since !== undefined && typeof since !== 'number'))
+  if (id.length > ID_BYTES_MAX || !isBounded || (since !== undefined && typeof since !== 'number'))
     throw malformed('it is not a change with an id')
   return { id, resultsMax, change, since }
 }

@@ -1,21 +1,20 @@
 // A snapshot is what the machine's `snapshot` returns, or else the packed state. That of a custom state with results or
 // with an object graph is *extended* by a preamble, which earlier releases cannot read:
 //
-//   MAGIC  <[isGraph, forgotten, count]>  <[ids, results]> …  the state
-//
-// Each frame in angle brackets is packed, and preceded by its length as a big-endian u32.
+//   MAGIC · is a graph u8 · forgotten results u48 · length of the records u48 · records (result-table.ts) · state
 import type { TurnBudget } from '../../runtime/turn-budget.js'
 import { unpackGraph } from '../msgpack/graph-reader.js'
 import { packState, unpackState } from '../msgpack/index.js'
 import { CustomMachine } from './custom-machine.js'
 import { type StateContent, stepsOf } from './machine.js'
 import type { Machine, SnapshotDecoder } from './options.js'
-import { type EncodedResult, ResultTable } from './results.js'
+import { ResultTable } from './result-table.js'
 
 /** Neither MessagePack nor UTF-8 begins like this. */
 const MAGIC = Buffer.from('\xc1tutti state\xc1\x05', 'latin1')
-const LENGTH_BYTES = 4
-const FRAME_BYTES = 32_768
+const FORGOTTEN_AT = MAGIC.length + 1
+const LENGTH_AT = FORGOTTEN_AT + 6
+const HEAD_BYTES = LENGTH_AT + 6
 
 export interface StateSnapshot {
   readonly chunks: Iterable<Uint8Array>
@@ -35,14 +34,12 @@ export const isExtended = (head: Uint8Array): boolean => MAGIC.equals(head.subar
 export function snapshotOf(machine: Machine, { state, results }: StateContent, tree?: TreeEncoding): StateSnapshot {
   const { parts, isGraph = false } = encodeState(machine, state, tree)
   if (!isGraph && results === undefined) return { chunks: parts, isExtended: false }
-  const [ids, encoded] = results?.list() ?? [[], []]
-  function* chunks(head: Uint8Array): Generator<Uint8Array> {
-    yield head
-    yield* resultFrames(ids, encoded)
-    yield* parts
-  }
-  const head = Buffer.concat([MAGIC, frame([isGraph, results?.forgotten ?? 0, ids.length])])
-  return { chunks: chunks(new Uint8Array(head)), isExtended: true }
+  const records = results?.records ?? []
+  const length = records.reduce((sum, block) => sum + block.length, 0)
+  const head = Buffer.concat([MAGIC, Uint8Array.of(Number(isGraph))], HEAD_BYTES)
+  head.writeUIntBE(results?.forgotten ?? 0, FORGOTTEN_AT, 6)
+  head.writeUIntBE(length, LENGTH_AT, 6)
+  return { chunks: joined([new Uint8Array(head), ...records], parts), isExtended: true }
 }
 
 function encodeState(
@@ -67,25 +64,12 @@ function encodeState(
 function begun(parts: Iterable<Uint8Array>): Iterable<Uint8Array> {
   if (Object.prototype.toString.call(parts) !== '[object Generator]') return parts
   const first = parts[Symbol.iterator]().next()
-  return (function* (): Generator<Uint8Array> {
-    if (!first.done) yield first.value
-    yield* parts
-  })()
+  return first.done ? [] : joined([first.value], parts)
 }
 
-function* resultFrames(ids: readonly string[], results: readonly EncodedResult[]): Generator<Uint8Array> {
-  for (let from = 0, to = 0; from < ids.length; from = to) {
-    for (let bytes = 0; to < ids.length && bytes < FRAME_BYTES; to++) bytes += ids[to].length + results[to].length
-    yield frame([ids.slice(from, to), results.slice(from, to)])
-  }
-}
-
-function frame(value: unknown): Uint8Array {
-  const body = packState(value)
-  const bytes = new Uint8Array(LENGTH_BYTES + body.length)
-  new DataView(bytes.buffer).setUint32(0, body.length)
-  bytes.set(body, LENGTH_BYTES)
-  return bytes
+function* joined(first: Iterable<Uint8Array>, second: Iterable<Uint8Array>): Generator<Uint8Array> {
+  yield* first
+  yield* second
 }
 
 export async function restore(
@@ -134,22 +118,20 @@ export class ContentDecoder implements SnapshotDecoder<StateContent> {
   /** Yields the number of bytes that it takes next. */
   *#readPreamble(): Generator<number, undefined> {
     if (!isExtended(Buffer.concat(this.#parts, MAGIC.length))) return this.#begin(decoderOf(this.#machine))
-    this.#take(MAGIC.length)
-    const [isGraph, forgotten, count] = yield* this.#readFrame<[boolean, number, number]>()
-    const table = new ResultTable(forgotten)
-    while (table.recorded < forgotten + count) {
-      const [ids, results] = yield* this.#readFrame<[string[], EncodedResult[]]>()
-      for (const [at, id] of ids.entries()) table.add(id, results[at], count)
+    yield HEAD_BYTES
+    const head = this.#take(HEAD_BYTES)
+    const isGraph = head[MAGIC.length] === 1
+    let partial: Uint8Array = new Uint8Array(0)
+    for (let left = head.readUIntBE(LENGTH_AT, 6); left > 0; ) {
+      // A large record is not copied again with each part.
+      yield Math.min(left, partial.length + 1)
+      const piece = this.#take(Math.min(left, this.#length))
+      left -= piece.length
+      this.#results ??= new ResultTable(head.readUIntBE(FORGOTTEN_AT, 6))
+      partial = this.#results.addRecords(Buffer.concat([partial, piece]))
     }
-    if (count > 0) this.#results = table
+    if (partial.length > 0) throw incomplete()
     return this.#begin(isGraph ? wholeDecoder(parts => unpackGraph(Buffer.concat(parts))) : decoderOf(this.#machine))
-  }
-
-  *#readFrame<T>(): Generator<number, T> {
-    yield LENGTH_BYTES
-    const length = this.#take(LENGTH_BYTES).readUInt32BE()
-    yield length
-    return unpackState(this.#take(length))
   }
 
   #take(length: number): Buffer {

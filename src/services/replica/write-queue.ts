@@ -5,7 +5,6 @@ import { type Traffic, WRITE } from '../../runtime/traffic.js'
 import type { ResultSlot } from './machine.js'
 import type { ChangeOptions, Need } from './options.js'
 import { repetitionOf } from './request.js'
-import { decodeResult, NO_RESULT } from './results.js'
 
 /** See `Copy`. */
 interface ResultCounts {
@@ -111,11 +110,9 @@ export class WriteQueue {
       const settle = (error?: unknown): void => {
         detach()
         if (error !== undefined) return reject(write.isInDoubt && !signal?.aborted ? unknownFate(error) : error)
-        try {
-          resolve(safe ? decodeResult(write.result ?? NO_RESULT) : undefined)
-        } catch (failure) {
-          reject(failure)
-        }
+        const result = safe ? write.result : undefined
+        if (result?.error === undefined) resolve(result?.value)
+        else reject(result.error)
       }
       const write: Write = {
         message,

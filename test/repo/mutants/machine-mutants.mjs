@@ -2,8 +2,8 @@ export const machineMutants = [
   {
     name: 'machines: applies an id twice',
     file: 'src/services/replica/machine.ts',
-    find: 'results.get(id) ?? ',
-    replace: '',
+    find: 'results.get(id)',
+    replace: 'undefined',
     tests: ['test/services/replica/results.test.ts'],
   },
   {

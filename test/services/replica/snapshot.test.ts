@@ -5,7 +5,7 @@ import { unpackGraph } from '../../../src/services/msgpack/graph-reader.js'
 import { packGraph } from '../../../src/services/msgpack/graph-writer.js'
 import { packState } from '../../../src/services/msgpack/index.js'
 import { CustomMachine } from '../../../src/services/replica/custom-machine.js'
-import { ResultTable } from '../../../src/services/replica/results.js'
+import { ResultTable } from '../../../src/services/replica/result-table.js'
 import { ContentDecoder, snapshotOf } from '../../../src/services/replica/snapshot.js'
 import { byTier } from '../../tier.js'
 
@@ -97,11 +97,12 @@ test('a chain may be longer than the stack', () => {
 
 test('results are restored in their order, however the parts are split', () => {
   const results = new ResultTable()
-  for (let i = 0; i < 3_000; i++) results.add(`a long key, number ${i}`, `\xff${i}`, 2_500)
+  for (let i = 0; i < 3_000; i++) results.add(packState(`a long key, number ${i}`), packState(i), 2_500)
+  const textOf = table => Buffer.concat(table.records).toString('hex')
   const bytes = encode({ state: 1, results })
   for (const step of [7, 4_099, 1e6]) {
     const restored = decode(bytes, step)
-    expect([restored.state, restored.results.forgotten, restored.results.list()]).toEqual([1, 500, results.list()])
+    expect([restored.state, restored.results.forgotten, textOf(restored.results)]).toEqual([1, 500, textOf(results)])
   }
   for (const length of [14, 20, 40_000]) expect(() => decode(bytes.subarray(0, length))).toThrow('incomplete')
 })
