@@ -424,3 +424,13 @@ test.for(EXCEPTIONS)('the exception "%s" applies', exception => {
   expect(violations).toEqual([])
   expect(Object.keys(exceptions).filter(name => exceptions[name] > 0)).toEqual([`excused: ${exception}`])
 })
+
+test.for<[string, Step[], string[]]>([
+  ['behind a partition', [network(false)], []],
+  ['on a healthy network', [], ['no-lost-write']],
+])('a map that has won %s is judged although all die before a read', ([, whileApart, expected]) => {
+  const merge = replaced(whileApart).slice(0, -2)
+  const end = [...kill('a1', 'b2', 'c2'), start('a2'), ...view(1, 'a2', 'Z'), ...reads('a2', read([]))]
+  const { violations } = check(MEMORY, [...merge, ['a1', copy(2), { type: 'discarded', writes: [1] }], ...end])
+  expect(violations.map(({ checker }) => checker)).toEqual(expected)
+})

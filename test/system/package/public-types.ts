@@ -102,6 +102,15 @@ export async function applyInPlace(group: Group): Promise<void> {
   expectTypeOf(state).toEqualTypeOf<{ count: number }>()
   // The result of `list.push` would replace the state.
   expectTypeOf<() => number>().not.toExtend<ReplicaOptions<string[], string>['apply']>()
+  const shop = await group.replicate<{ free: number }, number, { left: number }>('shop', {
+    initial: () => ({ free: 100 }),
+    apply: ({ free }, count, { reply }) => reply({ left: free - count }),
+  })
+  expectTypeOf(await shop.send(2, { id: 'x' })).toEqualTypeOf<{ left: number }>()
+  expectTypeOf(shop.send(2, { safe: false })).toEqualTypeOf<Promise<void>>()
+  const released: ReplicaOptions<number, number> = { initial: () => 0, apply: (sum, n) => sum + n }
+  const sent: Promise<void> = (await group.replicate('sum', released)).send(1)
+  await sent
 }
 
 export async function topics(group: Group): Promise<void> {

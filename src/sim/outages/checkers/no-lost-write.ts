@@ -131,7 +131,10 @@ function holdersOf(history: OutageHistory, { call, process, outcome }: Confirmed
   return holders
 }
 
-/** The changes in the reader's map that processes without the write have applied in another lineage. */
+/**
+ * The changes that processes without the write have applied in another lineage, and that have won: they are in the
+ * reader's map, or in the one for which the last holder gave the write up. That one may have been lost since.
+ */
 function rivalsOf(
   history: OutageHistory,
   write: Confirmed,
@@ -139,11 +142,16 @@ function rivalsOf(
   holders: ReadonlyMap<string, number>,
 ): OutageRecord<'apply'>[] {
   const { lineage } = history.viewAt(write.process, write.outcome.atMs)!
+  const lossOf = (process: string): OutageRecord<'copy'> | undefined =>
+    history
+      .all('copy', process)
+      .find(({ atMs, writes }) => atMs > holders.get(process)! && !writes.includes(write.call))
+  const endOf = (process: string): number => lossOf(process)?.atMs ?? history.stopMs(process)
+  const last = [...holders.keys()].reduce((a, b) => (endOf(b) > endOf(a) ? b : a))
+  const winners = [...read.writes, ...(lossOf(last)?.writes ?? [])]
   return history
     .all('apply')
-    .filter(
-      ({ write, process, atMs }) => read.writes.includes(write) && history.viewAt(process, atMs)?.lineage !== lineage,
-    )
+    .filter(({ write, process, atMs }) => winners.includes(write) && history.viewAt(process, atMs)?.lineage !== lineage)
     .filter(({ process, atMs }) => atMs < (holders.get(process) ?? Infinity))
 }
 
