@@ -16,6 +16,8 @@ const rejected = (code, more = {}) => ({
   isLeaving: false,
   ...more,
 })
+const called = { type: 'call', ...call }
+const discarded = hasLog => ({ type: 'discarded', hasLog })
 const calm = (ids, era = 0) => ({ type: 'calm', ids: [...ids], era })
 
 test.each([
@@ -31,6 +33,9 @@ test.each([
   ['no-errors', 'an unknown fate before a crash', [rejected('FATE_UNKNOWN'), { type: 'stop', text: 'killed' }]],
   ['', 'an unknown fate when the disk fails', [rejected('FATE_UNKNOWN'), { type: 'stop', text: DISK_FAILURE }]],
   ['no-errors', 'one long before that', [rejected('FATE_UNKNOWN'), { type: 'stop', text: DISK_FAILURE, atMs: 2_000 }]],
+  ['', 'an unknown fate after a merge has discarded the copy', [called, discarded(false), rejected('FATE_UNKNOWN')]],
+  ['no-errors', 'the same with logs', [called, discarded(true), rejected('FATE_UNKNOWN')]],
+  ['no-errors', 'the same for a later call', [discarded(false), called, rejected('FATE_UNKNOWN')]],
   ['no-errors', 'a refusal after the upgrade', [rejected('UNSUPPORTED')]],
 ])('%s: %s', (checker, _, observations) => {
   const history = new WorkloadHistory(observations.map((each, i) => ({ atMs: i + 1, process: 'a#1', ...each })))

@@ -61,7 +61,7 @@ export class LedgerUser implements Application {
       this.#note({ type: 'note', text: `view ${id}: ${members.map(each => each.name)}` }),
     )
     this.#ledger = await group.replicate('ledger', this.#stage.machineOf(this.process))
-    this.#ledger.on('discarded', () => this.#note({ type: 'note', text: 'discards its copy' }))
+    this.#ledger.on('discarded', () => this.#note({ type: 'discarded', hasLog: this.#stage.options.log !== undefined }))
   }
 
   #track(call: Promise<void>): void {

@@ -42,6 +42,12 @@ function* sameResult(run: MachinesHistory): Iterable<Finding> {
   }
 }
 
+/** Whether a merge has discarded the caller's copy during the call, and with it any result that only that copy had. */
+function hasLostCopy(history: MachinesHistory['history'], { process, id, atMs }: MachinesRecord<'reject'>): boolean {
+  const beginMs = history.all('call', process).find(call => call.id === id)?.atMs ?? atMs
+  return history.all('discarded', process).some(loss => !loss.hasLog && loss.atMs >= beginMs && loss.atMs <= atMs)
+}
+
 function* noErrors({ history, lossyEras, forgets, upgradedAtMs }: MachinesHistory): Iterable<Finding> {
   for (const error of history.all('error')) yield { process: error.process, what: `${error.message} ${at(error)}` }
   for (const call of history.all('reject')) {
@@ -51,7 +57,8 @@ function* noErrors({ history, lossyEras, forgets, upgradedAtMs }: MachinesHistor
     const allowed: Record<string, boolean> = {
       ERR_TUTTI_LEFT: isLeaving,
       ERR_TUTTI_EXCLUDED: kind !== 'id' || isLeaving,
-      ERR_TUTTI_FATE_UNKNOWN: kind !== 'id' || isLeaving || forgets || lossyEras.has(call.era),
+      ERR_TUTTI_FATE_UNKNOWN:
+        kind !== 'id' || isLeaving || forgets || lossyEras.has(call.era) || hasLostCopy(history, call),
       ERR_TUTTI_UNSUPPORTED: kind === 'id' && call.atMs <= upgradedAtMs,
     }
     if (!allowed[code]) yield { process: call.process, what: `got ${code} for ${call.id} ${at(call)}` }

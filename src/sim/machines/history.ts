@@ -15,6 +15,7 @@ export interface LedgerCall {
 export type MachinesObservation =
   | { readonly type: 'stop' | 'note'; readonly text: string }
   | { readonly type: 'error'; readonly message: string }
+  | { readonly type: 'discarded'; readonly hasLog: boolean }
   | ({ readonly type: 'call' } & LedgerCall)
   | ({ readonly type: 'return'; readonly result: number | undefined } & LedgerCall)
   | ({ readonly type: 'reject'; readonly code: string; readonly isLeaving: boolean } & LedgerCall)
