@@ -177,6 +177,7 @@ export class Discovery {
     if (isElsewhere && nowMs - invitation.atMs < INVITATION_MS) return
     if (invitation?.lineage !== into) this.invitation = { lineage: into, atMs: nowMs }
     this.#defer(nowMs)
+    if (this.#origin !== undefined) this.#groupRestart?.invited(into, nowMs)
     this.#coordinator = from
     const { address, port } = from
     const willing = this.#options.hasPeers

@@ -141,6 +141,16 @@ export class GroupRestart {
   }
 
   /**
+   * A lineage that continues this member's history has invited it. After a re-form, that one needs none of the old
+   * seats, so promises do not stop it, and a restart would be over before its next beacon.
+   */
+  invited(lineage: string, nowMs: number): void {
+    if (lineage === this.#self.view.lineage) return
+    this.groupReceived(nowMs)
+    this.#ballot = 0
+  }
+
+  /**
    * Whether that view has seats, and this member has promised a later ballot than its era. The log must not count in
    * both.
    */

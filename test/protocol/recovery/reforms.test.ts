@@ -45,6 +45,23 @@ describe('servers that have restarted the old group lose against a re-formed one
   test.runIf(FULL).each(Object.keys(writes))('that has confirmed %s, and restarted', write => meet(write, true))
 })
 
+test('old servers that a re-formed group has invited do not restart theirs while it admits them', async () => {
+  const world = new SeatedWorld()
+  const [, , c] = await world.found()
+  world.cutPower('a', 'b')
+  await world.run(2_000)
+  c.group.reform()
+  await world.start('d')
+  await world.run(2_000)
+  await world.write(c, 'after')
+  // They miss its beacons, and its view change takes longer than a restart.
+  const heals = [...'ab'].map(name => world.cut('c', name, { multicastOnly: true }))
+  world.pause('d', 300)
+  world.at(world.nowMs + 300, () => heals.map(heal => heal()))
+  const [a] = await world.restart('a', 'b')
+  expect(a.group.view.lineage).toBe(c.group.view.lineage)
+})
+
 describe('a member that re-forms a running group by mistake loses', () => {
   async function reformApart(world: World, [a, , c]: Application[], meanwhile = async () => {}): Promise<void> {
     const [map] = [await world.openMap(a), await world.openMap(c)]

@@ -45,4 +45,11 @@ export const restartMutants = [
     '',
     'recovery/first-starts',
   ),
+  {
+    name: 'restarts: goes on although a re-formed group has sent an invitation',
+    file: 'src/membership/quorum/group-restart.ts',
+    find: 'if (lineage === this.#self.view.lineage) return',
+    replace: 'return',
+    tests: ['test/protocol/recovery/reforms.test.ts'],
+  },
 ]
