@@ -33,10 +33,8 @@ export interface TopicsStage {
   readsAtFullSpeed: boolean
   /** The incarnations of the processes whose release lacks retained values. */
   readonly oldIncarnations: Set<string>
-  /**
-   * Whether that host has such a process that is still joining, and so does not know its incarnation.
-   */
-  isOldJoining(host: string): boolean
+  /** Whether that host runs such a process. One that joins or rejoins is in a view before it notes its incarnation. */
+  runsOld(host: string): boolean
   /**
    * Records an event, and returns its step.
    * @param figure  the counter to increment
@@ -215,10 +213,8 @@ export class TopicsApplication implements Application {
 
   get #oldMembers(): string[] {
     const { members } = this.process.group!.view
-    const { oldIncarnations, isOldJoining } = this.#scene
-    return members.flatMap(({ name, incarnation }) =>
-      oldIncarnations.has(incarnation) || isOldJoining(name) ? name : [],
-    )
+    const { oldIncarnations, runsOld } = this.#scene
+    return members.flatMap(({ name, incarnation }) => (oldIncarnations.has(incarnation) || runsOld(name) ? name : []))
   }
 
   #publishAny(): void {

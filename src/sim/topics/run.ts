@@ -61,8 +61,7 @@ class TopicsRun {
       era: 0,
       readsAtFullSpeed: false,
       oldIncarnations: new Set(),
-      isOldJoining: host =>
-        this.#cluster.process(host)?.lacks('topics') === true && !this.#cluster.process(host)!.group,
+      runsOld: host => this.#cluster.process(host)?.lacks('topics') === true,
       note: (process, figure, detail) => this.#note(process, figure, detail),
       failed: (process, error) => this.#failed(process, error),
     }

@@ -49,7 +49,7 @@ export const restartMutants = [
     name: 'restarts: goes on although a re-formed group has sent an invitation',
     file: 'src/membership/quorum/group-restart.ts',
     find: 'if (lineage === this.#self.view.lineage) return',
-    replace: 'return',
+    replace: 'if (true) return',
     tests: ['test/protocol/recovery/reforms.test.ts'],
   },
 ]
