@@ -131,7 +131,9 @@ export class Locks {
       const detach = onAbort(signal, () => fail(cancelled()))
       const end = this.#group.readAheadDuring({
         behind: 'messages',
-        awaits: incarnation => this.#replica.state.get(name)?.claims[0].by === incarnation,
+        // A claim may need a notice of every member, which waits behind that member's messages unless they are parked.
+        awaits: (incarnation, hasParking) =>
+          this.holderOf(name)?.by === incarnation || (!hasParking && !this.#isQueued(name, id)),
         reject: error => fail(error),
       })
       const unwatch = isReported ? this.#monitor.watch(name, id) : undefined

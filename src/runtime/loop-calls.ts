@@ -7,7 +7,7 @@ export interface AwaitedCall {
   /** The type of those messages. */
   readonly behind: Delivery['type']
   /** Whether the call waits for the member with that incarnation. */
-  awaits(incarnation: string): boolean
+  awaits(incarnation: string, hasParking: boolean): boolean
   /** Absent if the call has a timeout of its own. */
   reject?(error: TuttiError): void
 }

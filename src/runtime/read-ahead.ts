@@ -207,7 +207,9 @@ export class ReadAhead {
     const isHeld = (type: Delivery['type'], sender: string): boolean =>
       this.#heldBytes(type, sender) >= (type === 'told' ? DIRECT_WINDOW_BYTES : windowBytes) / 2
     return stalled.filter(call =>
-      view.members.some(({ incarnation }) => isHeld(call.behind, incarnation) && call.awaits(incarnation)),
+      view.members.some(
+        ({ incarnation }) => isHeld(call.behind, incarnation) && call.awaits(incarnation, this.#context.hasParking),
+      ),
     )
   }
 
@@ -268,7 +270,9 @@ export class ReadAhead {
   #isInTheWay(delivery: Delivery): boolean {
     const { incarnation } = delivery.from
     if (this.#parking.holdsAllWindows(delivery)) return true
-    return this.#calls.stalled.some(call => call.behind === delivery.type && call.awaits(incarnation))
+    return this.#calls.stalled.some(
+      call => call.behind === delivery.type && call.awaits(incarnation, this.#context.hasParking),
+    )
   }
 
   /** Sets aside the messages that have come for `sequence` since the last call, whatever their size. */

@@ -44,6 +44,15 @@ describe.runIf(FULL && hasRelease(V0_2))('a loop does not deadlock behind the ba
     expect(result).toEqual({ outcome, read: messages })
   })
 
+  test.each([false, true])("the group's first lock (that member has sent its report: %s)", async hasReported => {
+    const { sim, reader, flood } = await mixedPair()
+    if (hasReported) await sim.until(reader.states())
+    void flood(500)
+    const result = read(reader, () => lock(reader, 'import', () => 'held'))
+    await sim.run(20_000)
+    expect(result).toEqual({ outcome: 'ERR_TUTTI_UNREAD', read: 500 })
+  })
+
   test.for(
     (['group', 'two-phase'] as const).flatMap(protocol => [
       { protocol, messages: 40, outcome: 'committed' },

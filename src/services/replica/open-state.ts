@@ -88,7 +88,17 @@ export class OpenState implements CopyListener, WriteTarget {
     this.#handle = handle
     if (opening === undefined) return Promise.resolve(replica)
     this.watchWaits()
-    return opening.promise.finally(onAbort(signal, () => handle.opening && this.#release(handle, aborted(signal!))))
+    const { context, channel } = this.#registry
+    const reject = (error: TuttiError): void => handle.opening && this.#release(handle, error)
+    const detach = onAbort(signal, () => reject(aborted(signal!)))
+    // Without parking, the report of any member can wait behind the messages that a loop has yet to read.
+    const end = context.hasParking
+      ? undefined
+      : channel.readAheadDuring({ behind: 'messages', awaits: (_, hasParking) => !hasParking, reject })
+    return opening.promise.finally(() => {
+      detach()
+      end?.()
+    })
   }
 
   /** Calls that wait, and later ones, reject with the error. */
