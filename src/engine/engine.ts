@@ -428,7 +428,7 @@ export class Engine {
       current.endTurn(nowMs)
     }
     for (const stream of this.#direct.all) {
-      stream.endTurn(nowMs)
+      stream.endTurn(nowMs, this.#departure.hasBegun)
       stream.out.emitDrain()
       // A direct stream outlasts views and keeps its packet size, which may no longer reach this member.
       if (stream.isStarved && current !== null && this.self.packetBytes < this.#packetBytesMax) current.isBroken = true

@@ -198,7 +198,8 @@ export class DirectStream {
     }
   }
 
-  endTurn(nowMs: number): void {
+  /** @param isLeaving  this member waits for the peer's report, which a steady feed would put off for ever */
+  endTurn(nowMs: number, isLeaving = false): void {
     const { out, incoming } = this
     const { control, bulkStreams, reading } = this.#environment
     if (out.beginTurn(nowMs)) this.#packed()
@@ -206,7 +207,7 @@ export class DirectStream {
     out.emit()
     if (out.window.last !== this.#probed || (this.#tailProbe.isStopped && out.isFlowHeld)) {
       this.#probed = out.window.last
-      this.#tailProbe.sent(nowMs, out.isHeld, out.reportsMs)
+      this.#tailProbe.sent(nowMs, out.isHeld || isLeaving, out.reportsMs)
     }
     this.#recovery.due(nowMs)
     out.throttle.endTurn(nowMs)

@@ -1,0 +1,12 @@
+import { expect, test } from 'vitest'
+import { SeatedWorld } from './seated-world.js'
+
+test.each([8, 20])('a server leaves gracefully while it confirms a write every %i ms', async intervalMs => {
+  const world = new SeatedWorld()
+  const [a, , c] = await world.found()
+  for (let ms = 0; ms < 5_000; ms += intervalMs)
+    world.at(world.nowMs + ms, () => void a.group.send('write', { durable: true }))
+  // Until then, a new stream probes after each packet.
+  await world.run(1_500)
+  await expect(world.until(c.group.leave(), 500)).resolves.toBeUndefined()
+})
