@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { STATUS } from '../../src/byzantine/messages.js'
 import { skippedPrimaries } from '../../src/byzantine/pacemaker.js'
-import { Liar } from '../../src/sim/byzantine/liar.js'
+import { Liar } from '../../src/sim/workloads/byzantine/liar.js'
 import { batchOf, Council } from './council.js'
 import { World } from './world.js'
 

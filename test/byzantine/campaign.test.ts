@@ -1,6 +1,11 @@
 import { byzantineWorkload, runWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
-import { checkByzantine, checkProgress, checkSnapshots, type HonestLife } from '../../src/sim/byzantine/checkers.js'
+import {
+  checkByzantine,
+  checkProgress,
+  checkSnapshots,
+  type HonestLife,
+} from '../../src/sim/workloads/byzantine/checkers.js'
 import { byTier, FULL } from '../tier.js'
 import { batchOf, Council } from './council.js'
 

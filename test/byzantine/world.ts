@@ -4,7 +4,7 @@ import { type FaultyEvent, type Group, type JoinOptions, openGroup, type TuttiEr
 import { SeededRandom, Simulation, type SimulationOptions } from 'tutti/sim'
 import { rosterOf } from '../../src/group/byzantine.js'
 import { checkOptions } from '../../src/runtime/options.js'
-import { Liar } from '../../src/sim/byzantine/liar.js'
+import { Liar } from '../../src/sim/workloads/byzantine/liar.js'
 import { resizable } from '../protocol/scenarios/resizable.js'
 
 export const members: Readonly<Record<string, string>> = { a: 'a', b: 'b', c: 'c', d: 'd' }

@@ -2,9 +2,9 @@ import type { JoinOptions } from 'tutti'
 import { runWorkload, transactionsWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { PROTOCOLS, type Protocol } from '../../src/commit/decision.js'
-import { Bank } from '../../src/sim/transactions/bank.js'
-import { checkTransactions } from '../../src/sim/transactions/checkers.js'
-import type { Event } from '../../src/sim/transactions/history.js'
+import { Bank } from '../../src/sim/workloads/transactions/bank.js'
+import { checkTransactions } from '../../src/sim/workloads/transactions/checkers.js'
+import type { Event } from '../../src/sim/workloads/transactions/history.js'
 import { byTier, FULL } from '../tier.js'
 
 const LOGS: JoinOptions = { log: { dir: 'log', sync: 'never' } }

@@ -1,12 +1,12 @@
 import { backpressureWorkload, runWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
-import { checkBackpressure } from '../../src/sim/backpressure/checkers.js'
+import { checkBackpressure } from '../../src/sim/workloads/backpressure/checkers.js'
 import {
   type ApiCall,
   type BackpressureHistory,
   failureOf,
   type Reception,
-} from '../../src/sim/backpressure/history.js'
+} from '../../src/sim/workloads/backpressure/history.js'
 import { byTier, FULL } from '../tier.js'
 
 const call: ApiCall = {

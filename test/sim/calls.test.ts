@@ -1,6 +1,6 @@
 import { callsWorkload, runWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
-import { type CallRecord, checkCalls } from '../../src/sim/calls/checkers.js'
+import { type CallRecord, checkCalls } from '../../src/sim/workloads/calls/checkers.js'
 import { byTier, FULL } from '../tier.js'
 
 const good: CallRecord = {

@@ -1,7 +1,7 @@
 import { entriesWorkload, loadRelease, runWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { WorkloadHistory } from '../../src/sim/cluster/history.js'
-import { checkEntries, ENTRY_CHECKERS } from '../../src/sim/entries/checkers.js'
+import { checkEntries, ENTRY_CHECKERS } from '../../src/sim/workloads/entries/checkers.js'
 import {
   ACCOUNT,
   COUNTER,
@@ -10,7 +10,7 @@ import {
   type EntriesRecord,
   type MapContents,
   PRIVATE,
-} from '../../src/sim/entries/history.js'
+} from '../../src/sim/workloads/entries/history.js'
 import { buildRelease, hasRelease, V0_2 } from '../compat/release.js'
 import { byTier, FULL } from '../tier.js'
 

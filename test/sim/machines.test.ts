@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { judge } from '../../src/sim/cluster/checker.js'
 import { DISK_FAILURE } from '../../src/sim/cluster/faults.js'
 import { WorkloadHistory } from '../../src/sim/cluster/history.js'
-import { MACHINE_CHECKERS } from '../../src/sim/machines/checkers.js'
+import { MACHINE_CHECKERS } from '../../src/sim/workloads/machines/checkers.js'
 import { buildRelease, hasRelease, V0_3 } from '../compat/release.js'
 import { byTier, FULL } from '../tier.js'
 

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest'
 import { LINK_FAULT_KINDS } from '../../src/sim/congestion.js'
-import { FAULT_KINDS, ORDER_STEPS } from '../../src/sim/faults.js'
 import { ORDERS } from '../../src/sim/order-mix.js'
-import { type Schedule, type ScheduledMessage, scheduleOf } from '../../src/sim/schedule.js'
+import { FAULT_KINDS, ORDER_STEPS } from '../../src/sim/workloads/messages/faults.js'
+import { type Schedule, type ScheduledMessage, scheduleOf } from '../../src/sim/workloads/messages/schedule.js'
 
 const seeds = Array.from({ length: 200 }, (_, seed) => seed)
 const schedules = seeds.map(seed => scheduleOf(seed, { orders: ORDERS }))

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { replayOf, runCampaign } from '../../src/sim/campaign.js'
-import type { Run } from '../../src/sim/run.js'
-import type { ScheduleOptions } from '../../src/sim/schedule.js'
+import { replayOf, runCampaign } from '../../src/sim/workloads/messages/campaign.js'
+import type { Run } from '../../src/sim/workloads/messages/run.js'
+import type { ScheduleOptions } from '../../src/sim/workloads/messages/schedule.js'
 import { byTier, FULL } from '../tier.js'
 
 /** Number of seeds for the default shape, and for each size of small groups. `npm run soak -- seeds` runs more. */

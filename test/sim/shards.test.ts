@@ -1,7 +1,7 @@
 import { loadRelease, runWorkload, shardsWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
-import { checkShards, SHARD_CHECKERS } from '../../src/sim/shards/checkers.js'
-import { LOCK, ShardsHistory, type ShardsObservation } from '../../src/sim/shards/history.js'
+import { checkShards, SHARD_CHECKERS } from '../../src/sim/workloads/shards/checkers.js'
+import { LOCK, ShardsHistory, type ShardsObservation } from '../../src/sim/workloads/shards/history.js'
 import { buildRelease, hasRelease, V0_2 } from '../compat/release.js'
 import { byTier, FULL } from '../tier.js'
 

@@ -1,7 +1,7 @@
 import { runWorkload, streamsWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
-import { checkStreams } from '../../src/sim/streams/checkers.js'
-import type { StreamReading, StreamReceipt, StreamRecord } from '../../src/sim/streams/history.js'
+import { checkStreams } from '../../src/sim/workloads/streams/checkers.js'
+import type { StreamReading, StreamReceipt, StreamRecord } from '../../src/sim/workloads/streams/history.js'
 import { byTier, FULL } from '../tier.js'
 
 const reading: StreamReading = {

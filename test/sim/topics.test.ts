@@ -1,7 +1,7 @@
 import { runWorkload, topicsWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
-import { checkTopics } from '../../src/sim/topics/checkers.js'
-import type { ProcessRecord, SubscriptionRecord, TopicCall, Yield } from '../../src/sim/topics/history.js'
+import { checkTopics } from '../../src/sim/workloads/topics/checkers.js'
+import type { ProcessRecord, SubscriptionRecord, TopicCall, Yield } from '../../src/sim/workloads/topics/history.js'
 import { byTier, FULL } from '../tier.js'
 
 /** a retains 0 and 1 on x and 2 on y, clears y, and publishes 4. Then b subscribes, and a publishes 5 and 6. */

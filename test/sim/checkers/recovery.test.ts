@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { checkRecovery, type Holding, type ReceivedLine } from '../../../src/sim/recovery/checkers.js'
+import { checkRecovery, type Holding, type ReceivedLine } from '../../../src/sim/workloads/recovery/checkers.js'
 
 const line = (index: number, text: string, from = 'a'): ReceivedLine => ({ index, from, text })
 const GOOD: Holding = { name: 'a', lines: [line(1, 'x'), line(2, 'y')], entries: [['key', 1]] }

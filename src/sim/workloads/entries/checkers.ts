@@ -1,0 +1,230 @@
+import { isDeepStrictEqual } from 'node:util'
+import type { Violation } from '../../checkers/index.js'
+import { type Finding, judge, type WorkloadCheckers } from '../../cluster/checker.js'
+import {
+  ACCOUNT,
+  COUNTER,
+  type EntriesHistory,
+  type EntriesRecord,
+  type Lacks,
+  PRIVATE,
+  sumOfBalances,
+} from './history.js'
+
+/** A member that is paused while it receives the map starts its timers late. */
+const LATE_MS_MAX = 1_500
+const EXPECTED_CODES = ['ERR_TUTTI_EXCLUDED', 'ERR_TUTTI_FATE_UNKNOWN', 'ERR_TUTTI_LEFT', 'ERR_TUTTI_UNSUPPORTED']
+
+type Operation = EntriesRecord<'call'> & { returned?: EntriesRecord<'return'>; rejected?: EntriesRecord<'reject'> }
+
+/** A history, with its calls by number. */
+interface Run {
+  readonly history: EntriesHistory
+  readonly calls: ReadonlyMap<number, Operation>
+}
+
+const found = ({ process, atMs }: EntriesRecord, what: string): Finding => ({
+  process,
+  what: `${what} (at ${atMs.toFixed(1)} ms)`,
+})
+
+const callsOf = ({ calls }: Run, op: Operation['op']): Operation[] => [...calls.values()].filter(call => call.op === op)
+
+/** The call that wrote that value. */
+const writeOf = ({ calls }: Run, key: string, value: number | undefined): Operation | undefined =>
+  key === COUNTER || key.startsWith(ACCOUNT) || value === undefined ? undefined : calls.get(value)
+
+const isBefore = (earlier: EntriesRecord | undefined, later: EntriesRecord): boolean =>
+  earlier !== undefined && earlier.atMs < later.atMs
+
+/** The writes of private keys that were confirmed before `entry`. */
+const confirmedBefore = (run: Run, entry: EntriesRecord): Operation[] =>
+  callsOf(run, 'set').filter(({ key, returned }) => key!.startsWith(PRIVATE) && isBefore(returned, entry))
+
+function* neverEarly(run: Run): Generator<Finding> {
+  for (const event of run.history.all('event')) {
+    if (event.cause !== 'expired') continue
+    const { atMs = 0, ttl = Number.POSITIVE_INFINITY } = writeOf(run, event.key, event.previous) ?? {}
+    if (event.atMs < atMs + ttl) yield found(event, `saw ${event.key} expire after ${event.atMs - atMs} of ${ttl} ms`)
+  }
+}
+
+function* expiry(run: Run): Generator<Finding> {
+  const events = run.history.all('event')
+  for (const calm of run.history.all('calm')) {
+    for (const [key, value] of Object.entries(calm.copy)) {
+      const write = writeOf(run, key, value)
+      if (write?.ttl === undefined) continue
+      const sightings = events.filter(event => event.key === key && event.value === value)
+      const applied = sightings.filter(({ cause }, i) => cause === 'write' || i === 0)
+      const lateMs = calm.atMs - Math.max(write.atMs, ...applied.map(({ atMs }) => atMs)) - write.ttl
+      if (lateMs > LATE_MS_MAX) yield found(calm, `still has ${key}, ${Math.round(lateMs)} ms after its time`)
+    }
+  }
+}
+
+function* renewal(run: Run): Generator<Finding> {
+  for (const calm of run.history.all('calm'))
+    for (const { key, call, ttl, ephemeral } of confirmedBefore(run, calm))
+      if (ttl === undefined && !ephemeral && !(calm.copy[key!] >= call))
+        yield found(calm, `has lost the write ${call} of ${key}`)
+}
+
+function* agreement({ history }: Run): Generator<Finding> {
+  const calms = history.all('calm')
+  for (const calm of calms) {
+    const first = calms.find(({ atMs }) => atMs === calm.atMs)!
+    if (!isDeepStrictEqual(calm.copy, first.copy)) yield found(calm, `has other entries than ${first.process}`)
+  }
+}
+
+function* goesWithOwner(run: Run): Generator<Finding> {
+  const views = run.history.all('view')
+  const livesOf = (owner: string) => new Set(views.filter(({ process }) => process === owner).map(({ self }) => self))
+  const current = new Map<string, readonly string[]>()
+  for (const entry of run.history.entries) {
+    if (entry.type === 'view') current.set(entry.process, entry.members)
+    const isPresent = (life: string) => current.get(entry.process)?.includes(life)
+    if (entry.type === 'event' && entry.cause === 'left') {
+      const write = writeOf(run, entry.key, entry.previous)
+      if (!write?.ephemeral || [...livesOf(write.process)].every(isPresent))
+        yield found(entry, `saw ${entry.key} go without an owner that has left`)
+    } else if (entry.type === 'view' || entry.type === 'calm') {
+      for (const [key, value] of Object.entries(entry.copy ?? {})) {
+        const write = writeOf(run, key, value)
+        if (write?.ephemeral && ![...livesOf(write.process)].some(isPresent))
+          yield found(entry, `has ${key} in a view without ${write.process}`)
+      }
+    }
+  }
+}
+
+function* returnsWithOwner(run: Run): Generator<Finding> {
+  for (const calm of run.history.all('calm'))
+    for (const { key, call, ephemeral, process } of calm.isMixed ? [] : confirmedBefore(run, calm))
+      if (ephemeral && process === calm.process && !(calm.copy[key!] >= call))
+        yield found(calm, `lacks its own entry ${key}`)
+}
+
+function* increment(run: Run): Generator<Finding> {
+  const calls = callsOf(run, 'increment')
+  const confirmed = calls.filter(({ returned }) => returned !== undefined)
+  const sumOf = ({ returned }: Operation) => returned!.result as number
+  for (const call of confirmed) {
+    const rival = confirmed.find(
+      other =>
+        other !== call && (isBefore(other.returned, call) ? sumOf(other) >= sumOf(call) : sumOf(other) === sumOf(call)),
+    )
+    if (rival !== undefined) yield found(call.returned!, `got ${sumOf(call)}, and ${rival.process} ${sumOf(rival)}`)
+  }
+  const isRefused = ({ rejected }: Operation) =>
+    rejected?.code === 'ERR_TUTTI_EXCLUDED' || rejected?.code === 'ERR_TUTTI_UNSUPPORTED'
+  for (const calm of run.history.all('calm')) {
+    const min = confirmed.filter(({ returned }) => isBefore(returned, calm)).length
+    const max = calls.filter(call => isBefore(call, calm) && !isRefused(call)).length
+    const count = calm.copy[COUNTER] ?? 0
+    if (count < min || count > max) yield found(calm, `counts ${count} after ${min} to ${max} increments`)
+  }
+}
+
+function* transfers({ history }: Run): Generator<Finding> {
+  for (const entry of history.entries) {
+    const copy = 'copy' in entry ? entry.copy : undefined
+    const { of, sum } = entry.type === 'audit' ? entry : { of: 'map', sum: sumOfBalances(Object.entries(copy ?? {})) }
+    if (sum !== 0) yield found(entry, `has a ${of} whose balances add up to ${sum}`)
+  }
+}
+
+function* conditionalDelete(run: Run): Generator<Finding> {
+  const calls = callsOf(run, 'delete-if')
+  for (const event of run.history.all('event'))
+    if (
+      event.value === undefined &&
+      event.cause === 'write' &&
+      !event.key.startsWith(ACCOUNT) &&
+      !calls.some(({ expected }) => expected === event.previous)
+    )
+      yield found(event, `saw ${event.key} deleted, although no condition allowed it`)
+  const deleted = new Set<number | undefined>()
+  for (const { key, expected, returned } of calls) {
+    if (returned === undefined) continue
+    if (returned.copy?.[key!] === expected) yield found(returned, `still has ${key}, which meets the condition`)
+    if (returned.result && deleted.has(expected)) yield found(returned, `has deleted ${key} a second time`)
+    if (returned.result) deleted.add(expected)
+  }
+}
+
+function* sync(run: Run): Generator<Finding> {
+  for (const call of callsOf(run, 'sync')) {
+    const { returned } = call
+    for (const { key, call: write, ttl, ephemeral } of returned === undefined ? [] : confirmedBefore(run, call))
+      if (ttl === undefined && !ephemeral && !(returned!.copy![key!] >= write))
+        yield found(returned!, `does not see the confirmed write ${write} of ${key}`)
+  }
+}
+
+function* watch({ history }: Run): Generator<Finding> {
+  const old = new Set(history.all('start').flatMap(({ process, lacksEntries }) => (lacksEntries ? process : [])))
+  const copies = new Map<string, Record<string, number>>()
+  for (const entry of history.entries) {
+    const copy = copies.get(entry.process) ?? {}
+    copies.set(entry.process, copy)
+    if (entry.type === 'event') {
+      if (copy[entry.key] !== entry.previous) yield found(entry, `has missed a change of ${entry.key}`)
+      if (entry.value === undefined) delete copy[entry.key]
+      else copy[entry.key] = entry.value
+    } else if (entry.type === 'calm' && !old.has(entry.process) && !isDeepStrictEqual(copy, entry.copy))
+      yield found(entry, 'has a watcher whose copy differs from the map')
+  }
+}
+
+/** Whether a release cannot apply the change of that call. */
+const isBeyond = ({ lacksEntries, lacksTransfers = false }: Lacks, { op, ttl, ephemeral }: Operation): boolean =>
+  op === 'transfer'
+    ? lacksTransfers
+    : lacksEntries && (op === 'increment' || op === 'delete-if' || ttl !== undefined || ephemeral === true)
+
+function* refusal({ history, calls }: Run): Generator<Finding> {
+  const sent = [...calls.values()].filter(({ rejected }) => rejected?.code !== 'ERR_TUTTI_UNSUPPORTED')
+  for (const entry of history.all('refused')) {
+    const wouldSkip = sent.some(call => isBeyond(entry, call) && isBefore(call, entry))
+    if (!(entry.hasLog && wouldSkip)) yield found(entry, 'could not join, although it would skip no change')
+  }
+  const starts = history.all('start')
+  for (const entry of history.all('reject')) {
+    const old = new Set(starts.filter(start => isBeyond(start, calls.get(entry.call)!)).map(({ host }) => host))
+    const names = /upgrade (.*)/.exec(entry.message)?.[1].split(', ') ?? ['']
+    const isRight = names.every(name => old.has(name) || (old.size > 0 && name.includes('tutti 0.1')))
+    if (entry.code === 'ERR_TUTTI_UNSUPPORTED' && !isRight)
+      yield found(entry, `names no older member: ${entry.message}`)
+  }
+}
+
+function* noErrors({ history }: Run): Generator<Finding> {
+  for (const entry of history.entries)
+    if (entry.type === 'error' || (entry.type === 'reject' && !EXPECTED_CODES.includes(entry.code)))
+      yield found(entry, entry.message)
+}
+
+export const ENTRY_CHECKERS: WorkloadCheckers<Run> = {
+  'never-early': neverEarly,
+  expiry,
+  renewal,
+  'equal-entries': agreement,
+  'goes-with-owner': goesWithOwner,
+  'returns-with-owner': returnsWithOwner,
+  increment,
+  transfers,
+  'conditional-delete': conditionalDelete,
+  sync,
+  watch,
+  refusal,
+  'no-errors': noErrors,
+}
+
+export function checkEntries(history: EntriesHistory): Violation[] {
+  const calls = new Map<number, Operation>(history.all('call').map(call => [call.call, { ...call }]))
+  for (const entry of history.all('return')) calls.get(entry.call)!.returned = entry
+  for (const entry of history.all('reject')) calls.get(entry.call)!.rejected = entry
+  return judge(ENTRY_CHECKERS, { history, calls }).violations
+}

@@ -1,0 +1,76 @@
+import type { WatchCause } from '../../../recipes/map.js'
+import type { Recorded, WorkloadHistory } from '../../cluster/history.js'
+import { traceLine } from '../../workload.js'
+
+/** The key that all members increment. Other values, except balances, are the number of the call that wrote it. */
+export const COUNTER = 'counter'
+/** Only one process writes a key with this prefix, and nobody deletes it. */
+export const PRIVATE = 'private/'
+/** The prefix of the balances, whose sum is 0. An account without an entry is empty. */
+export const ACCOUNT = 'account/'
+
+export type MapContents = Readonly<Record<string, number>>
+
+export interface EntriesCall {
+  readonly op: 'set' | 'increment' | 'transfer' | 'delete-if' | 'sync' | 'other'
+  readonly key?: string
+  readonly ttl?: number
+  readonly ephemeral?: boolean
+  /** The value that a conditional delete may remove. */
+  readonly expected?: number
+}
+
+/** What the release of a process cannot do. */
+export interface Lacks {
+  readonly lacksEntries: boolean
+  readonly lacksTransfers?: boolean
+}
+
+export type EntriesObservation =
+  | ({ readonly type: 'start'; readonly host: string } & Lacks)
+  /** The sum of the balances in the map, or in the copy that a watcher keeps. */
+  | { readonly type: 'audit'; readonly of: 'map' | 'watcher'; readonly sum: number }
+  | { readonly type: 'stop' | 'note'; readonly text: string }
+  | { readonly type: 'error'; readonly message: string }
+  /** `join` has rejected with ERR_TUTTI_VERSION. */
+  | ({ readonly type: 'refused'; readonly hasLog: boolean } & Lacks)
+  /** `members` are incarnations. `copy` is the map at that view, if it is certain to be current. */
+  | {
+      readonly type: 'view'
+      readonly self: string
+      readonly members: readonly string[]
+      readonly copy?: MapContents | undefined
+    }
+  | ({ readonly type: 'call'; readonly call: number } & EntriesCall)
+  | {
+      readonly type: 'return'
+      readonly call: number
+      readonly result?: unknown
+      readonly copy?: MapContents | undefined
+    }
+  | { readonly type: 'reject'; readonly call: number; readonly code: string; readonly message: string }
+  | {
+      readonly type: 'event'
+      readonly key: string
+      readonly value: number | undefined
+      readonly previous: number | undefined
+      readonly cause: WatchCause
+    }
+  /**
+   * The group is calm. All members record this at the same time. `isMixed` says whether one of them runs a release
+   * without ephemeral entries.
+   */
+  | { readonly type: 'calm'; readonly copy: MapContents; readonly isMixed: boolean }
+
+export type EntriesRecord<Type extends EntriesObservation['type'] = EntriesObservation['type']> = Recorded<
+  EntriesObservation,
+  Type
+>
+
+export type EntriesHistory = WorkloadHistory<EntriesObservation>
+
+export const sumOfBalances = (entries: Iterable<readonly [string, number]>): number =>
+  [...entries].reduce((sum, [key, value]) => (key.startsWith(ACCOUNT) ? sum + value : sum), 0)
+
+export const linesOf = (history: EntriesHistory): string[] =>
+  history.entries.map(({ atMs, process, type, ...rest }) => traceLine(atMs, process, `${type} ${JSON.stringify(rest)}`))

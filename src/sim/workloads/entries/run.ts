@@ -1,0 +1,199 @@
+import { isDeepStrictEqual } from 'node:util'
+import { lacks } from '../../abilities.js'
+import { guaranteesOf } from '../../cluster/checker.js'
+import { SimCluster } from '../../cluster/cluster.js'
+import { FaultInjector, MAJORITY_FAULTS } from '../../cluster/faults.js'
+import { WorkloadHistory } from '../../cluster/history.js'
+import {
+  type ClusterOptions,
+  checkClusterOptions,
+  majorityOf,
+  sizeOf,
+  warnOfWorkloadOptions,
+} from '../../cluster/options.js'
+import { PROGRESS_CHECKERS } from '../../cluster/progress.js'
+import { SeededRandom } from '../../random.js'
+import type { Verdict, Workload } from '../../workload.js'
+import { namesOf } from '../messages/schedule.js'
+import { type EntriesStage, EntryUser, lacksTransfers } from './application.js'
+import { checkEntries, ENTRY_CHECKERS } from './checkers.js'
+import { type EntriesObservation, type EntriesRecord, linesOf } from './history.js'
+
+/** The host that joins for a while. */
+const VISITOR = 'z'
+/** Beside an older member, ephemeral entries try to return once a second. */
+const RETURN_MS = 1_100
+const ACCOUNTS = 4
+
+/**
+ * A workload in which members write expiring and ephemeral entries, increment, transfer, delete, sync and watch, while
+ * hosts and the network fail.
+ */
+export function entriesWorkload(options: ClusterOptions = {}): Workload {
+  warnOfWorkloadOptions('entries', options)
+  checkClusterOptions(options, ['quorumMin'])
+  return {
+    guarantees: guaranteesOf({ ...ENTRY_CHECKERS, ...PROGRESS_CHECKERS }),
+    run: seed => new EntriesRun(seed, options).play(),
+  }
+}
+
+class EntriesRun {
+  readonly #random: SeededRandom
+  readonly #cluster: SimCluster<EntryUser>
+  readonly #history: EntriesRecord[] = []
+  readonly #hasLogs: boolean
+  /** The hosts that could not return after a transfer in their absence, because they would skip it in the log. */
+  readonly #awaitedUpgrades = new Set<string>()
+  readonly #faults: FaultInjector<'visit'>
+
+  constructor(seed: number, options: ClusterOptions) {
+    const random = new SeededRandom(seed).fork().fork()
+    const hosts = namesOf(sizeOf(options, random, [3, 3, 3, 4]))
+    const majority = majorityOf(Math.min(hosts.length, options.votersMax ?? hosts.length))
+    let calls = 0
+    this.#random = random
+    this.#hasLogs = options.logs ?? random.chance(0.4)
+    const log = { dir: 'log', checkpointBytes: random.pick([undefined, 4_096]) }
+    const stage: EntriesStage = {
+      options: { expect: majorityOf(hosts.length), quorumMin: majority, ...(this.#hasLogs && { log }) },
+      nextCall: () => ++calls,
+      record: (process, observation) => this.#record(process, observation),
+    }
+    this.#cluster = new SimCluster(seed, options, {
+      group: 'app',
+      hosts,
+      network: { latencyMs: random.chance(0.3) ? [2, 10] : [0.05, 0.5] },
+      upgradesByHand: lacks(options.release, 'entries'),
+      run: process => {
+        if (this.#hasLogs && lacksTransfers(process) && process.host !== VISITOR)
+          this.#awaitedUpgrades.add(process.host)
+        else this.#awaitedUpgrades.delete(process.host)
+        return new EntryUser(process, stage, process.host === VISITOR)
+      },
+      note: text => this.#record('sim', { type: 'note', text }),
+    })
+    this.#faults = new FaultInjector(this.#cluster, random, {
+      logOf: () => stage.options.log?.dir,
+      durationsMs: [300, 1_200, 2_500, 4_000],
+      work: ms => this.#work(ms),
+      own: { visit: { weight: 5, inflict: host => this.#visit(host) } },
+      exemptions: () => [
+        {
+          faults: MAJORITY_FAULTS,
+          when: !this.#hasLogs,
+          because: 'the checkers expect the map to survive, but it ends with the last of its copies',
+        },
+      ],
+    })
+  }
+
+  async play(): Promise<Verdict> {
+    const { sim } = this.#cluster
+    await this.#schedule().catch(({ message }) => this.#record('sim', { type: 'error', message }))
+    const history = new WorkloadHistory<EntriesObservation>([...this.#history])
+    const violations = [...checkEntries(history), ...this.#cluster.check()]
+    this.#cluster.crash(this.#cluster.hosts)
+    const count = (prefix: string, kinds: readonly string[], seen: readonly string[]) =>
+      Object.fromEntries(kinds.map(kind => [`${prefix}: ${kind}`, seen.filter(each => each === kind).length]))
+    const figures = {
+      'calls refused beside an older release': history
+        .all('reject')
+        .filter(({ code }) => code === 'ERR_TUTTI_UNSUPPORTED').length,
+      'sums of balances read': history.all('audit').length,
+      ...count(
+        'event',
+        ['write', 'expired', 'left', 'sync'],
+        history.all('event').map(({ cause }) => cause),
+      ),
+      ...this.#faults.figures,
+      ...this.#cluster.figures,
+    }
+    return { seed: sim.seed, hash: sim.hash, violations, figures, lines: () => linesOf(history) }
+  }
+
+  async #schedule(): Promise<void> {
+    const [random, cluster] = [this.#random, this.#cluster]
+    const { release, upgrade = true } = cluster.options
+    await this.#calm()
+    for (const host of lacks(release, 'entries') && upgrade ? cluster.shuffled(random) : []) {
+      cluster.upgrade(host)
+      await this.#faults.inflict(random.pick(['crash', 'graceful restart'] as const), host)
+      await this.#calm()
+    }
+    await this.#work(100)
+    for (let rounds = random.pick([1, 1, 2]); rounds > 0; rounds--) {
+      cluster.congest()
+      await this.#faults.inflict()
+      if (random.chance(0.4)) await this.#faults.inflict(random.pick(['partition', 'pause'] as const))
+      cluster.heal()
+      await this.#calm()
+    }
+    await this.#faults.drill()
+    await this.#calm()
+  }
+
+  /** A further host joins, with the older release if there is one. Meanwhile another member may be excluded. */
+  async #visit(host: string): Promise<void> {
+    const cluster = this.#cluster
+    cluster.start([VISITOR], cluster.options.release)
+    const visitor = cluster.process(VISITOR)!
+    await this.#work(this.#random.pick([5, 300]))
+    await cluster.sim.runUntil(() => visitor.group !== undefined || !visitor.isRunning)
+    if (!visitor.isRunning) return cluster.remove(VISITOR)
+    await this.#calm()
+    if (this.#random.chance(0.5)) await this.#faults.inflict('pause', host)
+    await this.#calm()
+    await this.#faults.stop([VISITOR])
+    cluster.remove(VISITOR)
+    if (lacks(cluster.options.release, 'entries')) await this.#work(RETURN_MS)
+  }
+
+  #work(ms: number): Promise<void> {
+    const random = this.#random
+    return this.#cluster.work(random, ms, random.pick([2, 4, 6]), () => {
+      const key = `shared/${random.below(2)}`
+      for (const user of this.#cluster.applications) if (user.isReady) this.#act(user, key)
+    })
+  }
+
+  #act(user: EntryUser, key: string): void {
+    const random = this.#random
+    const ttl = random.pick([5, 100, 1_500, 3_000])
+    if (user.process.lacks('entries')) return user.setOwn(false)
+    if (!lacksTransfers(user.process) && this.#awaitedUpgrades.size === 0 && random.chance(0.4)) {
+      const from = random.below(ACCOUNTS)
+      user.transfer(from, (from + 1 + random.below(ACCOUNTS - 1)) % ACCOUNTS, 1 + random.below(3))
+    }
+    random.pick([
+      () => user.set(key, { ttl }),
+      () => user.set(key),
+      () => user.set(`timed/${random.below(20)}`, { ttl, ephemeral: random.chance(0.3) }),
+      () => user.set(`owned/${random.below(3)}`, { ephemeral: true }),
+      () => user.setOwn(true),
+      () => user.setOwn(false),
+      () => user.renew(50, 50 + random.between(-1, 3)),
+      () => user.increment(),
+      () => user.deleteIf(key),
+      () => user.sync(),
+    ])()
+  }
+
+  /** Waits until the hosts are in one view and have no calls, and records their copies. */
+  async #calm(): Promise<void> {
+    const cluster = this.#cluster
+    await cluster.mustSettle({ calmMs: 300 })
+    const isEqual = () => {
+      const copies = cluster.applications.filter(({ isReady }) => isReady).map(({ copy }) => copy)
+      return copies.every(copy => isDeepStrictEqual(copy, copies[0]))
+    }
+    // An expiry may still be in flight.
+    for (let ms = 0; ms < 2_000 && !isEqual(); ms += 10) await cluster.sim.run(10)
+    const isMixed = cluster.processes.some(process => process.lacks('entries'))
+    for (const user of cluster.applications) user.calm(isMixed)
+  }
+
+  #record(process: string, observation: EntriesObservation): void {
+    this.#history.push({ ...observation, atMs: this.#cluster.sim.nowMs, process })
+  }
+}

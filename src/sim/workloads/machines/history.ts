@@ -1,0 +1,41 @@
+import type { Recorded, WorkloadHistory } from '../../cluster/history.js'
+import { traceLine } from '../../workload.js'
+
+/** `plain` has neither an id nor a result, and `reply` only a result. */
+export type SendKind = 'plain' | 'reply' | 'id'
+
+export interface LedgerCall {
+  readonly kind: SendKind
+  /** Names the change in the ledger. Only changes of the kind `id` are repeated. */
+  readonly id: string
+  /** Rises after each fault that the state need not survive. */
+  readonly era: number
+}
+
+export type MachinesObservation =
+  | { readonly type: 'stop' | 'note'; readonly text: string }
+  | { readonly type: 'error'; readonly message: string }
+  | { readonly type: 'discarded'; readonly hasLog: boolean }
+  | ({ readonly type: 'call' } & LedgerCall)
+  | ({ readonly type: 'return'; readonly result: number | undefined } & LedgerCall)
+  | ({ readonly type: 'reject'; readonly code: string; readonly isLeaving: boolean } & LedgerCall)
+  /** The ids in a member's ledger while the group is calm. */
+  | { readonly type: 'calm'; readonly ids: readonly string[]; readonly era: number }
+
+export type MachinesRecord<Type extends MachinesObservation['type'] = MachinesObservation['type']> = Recorded<
+  MachinesObservation,
+  Type
+>
+
+export interface MachinesHistory {
+  readonly history: WorkloadHistory<MachinesObservation>
+  /** The eras in which every copy may have been lost. */
+  readonly lossyEras: ReadonlySet<number>
+  /** Whether `resultsMax` is so low that results are forgotten. */
+  readonly forgets: boolean
+  /** Until then, an older release ran. */
+  readonly upgradedAtMs: number
+}
+
+export const linesOf = ({ history }: MachinesHistory): string[] =>
+  history.entries.map(({ atMs, process, type, ...rest }) => traceLine(atMs, process, `${type} ${JSON.stringify(rest)}`))

@@ -1,0 +1,33 @@
+import type { StateMachine } from '../../../services/replica/options.js'
+
+interface Posting {
+  readonly id: string
+  /** Changed through one reference, and read through the other. */
+  followers: number
+}
+
+export interface LedgerState {
+  /** Drawn by `initial`, so the copies agree on it only if they begin with the same call of that. */
+  readonly salt: number
+  readonly postings: Posting[]
+  last?: Posting
+}
+
+export interface LedgerChange {
+  readonly id: string
+  /** False while an older release runs, which has neither `reply` nor snapshots with shared references. */
+  readonly isFull: boolean
+}
+
+/** The result of a change is its place in the ledger. */
+export const ledgerMachine = (salt: number): StateMachine<LedgerState, LedgerChange, number> => ({
+  initial: () => ({ salt, postings: [] }),
+  apply(ledger, { id, isFull }, { reply }) {
+    const posting = { id, followers: 0 }
+    const place = ledger.postings.push(posting) - 1
+    if (!isFull) return
+    if (ledger.last !== undefined) ledger.last.followers++
+    ledger.last = posting
+    reply(place)
+  },
+})

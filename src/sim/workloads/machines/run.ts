@@ -1,0 +1,169 @@
+import { lacks } from '../../abilities.js'
+import { guaranteesOf, judge } from '../../cluster/checker.js'
+import { SimCluster } from '../../cluster/cluster.js'
+import { FaultInjector, MAJORITY_FAULTS } from '../../cluster/faults.js'
+import { WorkloadHistory } from '../../cluster/history.js'
+import {
+  type ClusterOptions,
+  checkClusterOptions,
+  majorityOf,
+  sizeOf,
+  warnOfWorkloadOptions,
+} from '../../cluster/options.js'
+import { PROGRESS_CHECKERS } from '../../cluster/progress.js'
+import { SeededRandom } from '../../random.js'
+import type { Verdict, Workload } from '../../workload.js'
+import { namesOf } from '../messages/schedule.js'
+import { LedgerUser, type MachinesStage } from './application.js'
+import { MACHINE_CHECKERS } from './checkers.js'
+import { linesOf, type MachinesObservation, type MachinesRecord, type SendKind } from './history.js'
+import { ledgerMachine } from './ledger.js'
+
+/** A workload in which members change a custom state, and repeat each other's ids, while hosts and the network fail. */
+export function machinesWorkload(options: ClusterOptions = {}): Workload {
+  warnOfWorkloadOptions('machines', options)
+  checkClusterOptions(options, ['quorumMin'])
+  return {
+    guarantees: [
+      'deterministic-apply',
+      'faithful-snapshot',
+      ...guaranteesOf({ ...MACHINE_CHECKERS, ...PROGRESS_CHECKERS }),
+    ],
+    run: seed => new MachinesRun(seed, options).play(),
+  }
+}
+
+class MachinesRun {
+  readonly #random: SeededRandom
+  readonly #cluster: SimCluster<LedgerUser>
+  readonly #faults: FaultInjector
+  readonly #history: MachinesRecord[] = []
+  readonly #hasLogs: boolean
+  readonly #forgets: boolean
+  readonly #lossyEras = new Set<number>()
+  /** The ids of this era that an application may repeat. */
+  #ids: string[] = []
+  #era = 0
+  #calls = 0
+  #upgradedAtMs: number
+
+  constructor(seed: number, options: ClusterOptions) {
+    const random = new SeededRandom(seed).fork().fork()
+    const hosts = namesOf(sizeOf(options, random, [3, 3, 3, 4]))
+    const majority = majorityOf(Math.min(hosts.length, options.votersMax ?? hosts.length))
+    const isMixed = lacks(options.release, 'results')
+    this.#random = random
+    this.#hasLogs = options.logs ?? random.chance(0.5)
+    this.#forgets = random.chance(0.25)
+    this.#upgradedAtMs = isMixed ? Infinity : 0
+    const log = { dir: 'log', checkpointBytes: random.pick([undefined, 4_096]) }
+    const stage: MachinesStage = {
+      options: { expect: majorityOf(hosts.length), quorumMin: majority, ...(this.#hasLogs && { log }) },
+      machineOf: process => ({
+        ...ledgerMachine(isMixed ? 0 : random.below(1e6)),
+        ...(this.#forgets && !process.lacks('results') && { resultsMax: random.pick([2, 5]) }),
+      }),
+      record: (process, observation) => this.#record(process, observation),
+    }
+    this.#cluster = new SimCluster(seed, options, {
+      group: 'app',
+      hosts,
+      network: { latencyMs: random.chance(0.3) ? [2, 10] : [0.05, 0.5] },
+      upgradesByHand: isMixed,
+      run: process => new LedgerUser(process, stage),
+      note: text => this.#record('sim', { type: 'note', text }),
+    })
+    this.#faults = new FaultInjector(this.#cluster, random, {
+      logOf: () => stage.options.log?.dir,
+      durationsMs: [300, 1_200, 2_500, 4_000],
+      work: ms => this.#work(ms),
+    })
+  }
+
+  async play(): Promise<Verdict> {
+    const cluster = this.#cluster
+    await this.#schedule().catch(({ message }) => this.#record('sim', { type: 'error', message }))
+    const history = new WorkloadHistory<MachinesObservation>([...this.#history])
+    const run = { history, lossyEras: this.#lossyEras, forgets: this.#forgets, upgradedAtMs: this.#upgradedAtMs }
+    const violations = [...judge(MACHINE_CHECKERS, run).violations, ...cluster.check()]
+    cluster.crash(cluster.hosts)
+    const confirmed = history.all('return').filter(({ kind }) => kind === 'id')
+    const rejected = (code: string): number =>
+      history.all('reject').filter(each => each.kind === 'id' && each.code === code).length
+    const figures = {
+      'confirmed calls with an id': confirmed.length,
+      'of them repetitions': confirmed.length - new Set(confirmed.map(({ id }) => id)).size,
+      'calls with an id and an unknown fate': rejected('ERR_TUTTI_FATE_UNKNOWN'),
+      'calls refused beside an older release': rejected('ERR_TUTTI_UNSUPPORTED'),
+      ...this.#faults.figures,
+      ...cluster.figures,
+    }
+    return { seed: cluster.sim.seed, hash: cluster.sim.hash, violations, figures, lines: () => linesOf(run) }
+  }
+
+  async #schedule(): Promise<void> {
+    const [random, cluster, faults] = [this.#random, this.#cluster, this.#faults]
+    await this.#calm()
+    if (this.#upgradedAtMs > 0 && cluster.options.upgrade !== false) await this.#upgrade()
+    await this.#work(100)
+    for (let rounds = random.pick([1, 2]); rounds > 0; rounds--) {
+      const fault = faults.draw()
+      // Without logs, a state ends with the last of its copies.
+      const isLossy = !this.#hasLogs && MAJORITY_FAULTS.some(each => each === fault)
+      if (isLossy) await this.#calm().then(() => this.#lossyEras.add(this.#beginEra()))
+      cluster.congest()
+      await faults.inflict(fault)
+      if (random.chance(0.5)) await faults.inflict(random.pick(['partition', 'pause'] as const))
+      cluster.heal()
+      await this.#calm()
+      if (isLossy) this.#beginEra()
+    }
+    await faults.drill()
+    await this.#work(20)
+    await this.#calm()
+  }
+
+  async #upgrade(): Promise<void> {
+    const [random, cluster] = [this.#random, this.#cluster]
+    for (const host of cluster.shuffled(random)) {
+      cluster.upgrade(host)
+      await this.#faults.inflict(random.pick(['crash', 'graceful restart'] as const), host)
+      await this.#calm()
+    }
+    this.#upgradedAtMs = cluster.sim.nowMs
+  }
+
+  #beginEra(): number {
+    this.#ids = []
+    return ++this.#era
+  }
+
+  #work(ms: number): Promise<void> {
+    return this.#cluster.work(this.#random, ms, this.#random.pick([2, 4, 6]), () => {
+      for (const user of this.#cluster.applications) if (user.isReady) this.#send(user)
+    })
+  }
+
+  #send(user: LedgerUser): void {
+    const random = this.#random
+    const withoutId = this.#upgradedAtMs === Infinity ? 'plain' : 'reply'
+    const kind: SendKind = user.process.lacks('results') || random.chance(0.25) ? withoutId : 'id'
+    const isRepetition = kind === 'id' && this.#ids.length > 0 && random.chance(0.4)
+    const id = isRepetition ? random.pick(this.#ids.slice(random.pick([0, -3]))) : `change ${++this.#calls}`
+    // An application that repeats a forgotten id has its change applied again.
+    if (kind === 'id' && !isRepetition && !this.#forgets) this.#ids.push(id)
+    user.send({ kind, id, era: this.#era })
+  }
+
+  /** Waits until the hosts are in one view, have no calls and have caught up, and records their copies. */
+  async #calm(): Promise<void> {
+    const cluster = this.#cluster
+    const isLevel = (): boolean => new Set(cluster.applications.map(({ ids }) => ids.join())).size === 1
+    await cluster.mustSettle({ calmMs: 300, also: isLevel })
+    for (const { process, ids } of cluster.applications) this.#record(process.id, { type: 'calm', ids, era: this.#era })
+  }
+
+  #record(process: string, observation: MachinesObservation): void {
+    this.#history.push({ ...observation, atMs: this.#cluster.sim.nowMs, process })
+  }
+}

@@ -1,0 +1,178 @@
+import { guaranteesOf } from '../../cluster/checker.js'
+import { type ClusterOptions, checkClusterOptions, warnOfWorkloadOptions } from '../../cluster/options.js'
+import { SeededRandom } from '../../random.js'
+import { THIS_RELEASE } from '../../release.js'
+import type { Verdict, Workload } from '../../workload.js'
+import type { OutageApplication } from './application.js'
+import { checkOutages, OUTAGE_CHECKERS } from './checkers/index.js'
+import { RECOVERY_MS, RETURN_MS, vacancyIn, waitsRightly } from './checkers/recovery.js'
+import { Deployment } from './deployment.js'
+import type { OutageHistory } from './history.js'
+import { rule } from './oracle.js'
+import type { OutagePlan } from './plan.js'
+import { planOf } from './plan.js'
+import { OUTAGE_FAULTS, OutageSchedule } from './schedule.js'
+
+const LOOK_MS = 50
+const SEATS_LOOK_MS = 500
+/** How long all members must have been in one view before their states are read. */
+const SETTLED_MS = 300
+
+/**
+ * A workload in which servers use a map, durable messages and a lock through the outages of ordinary operation, without
+ * an operator. After each outage, an oracle decides whether the group has to continue.
+ */
+export function outagesWorkload(options: ClusterOptions = {}): Workload {
+  warnOfWorkloadOptions('outages', options)
+  checkClusterOptions(options, ['quorumMin'])
+  return { guarantees: guaranteesOf(OUTAGE_CHECKERS), run: seed => new OutagesRun(seed, options).play() }
+}
+
+class OutagesRun {
+  readonly #site: Deployment
+  readonly #schedule: OutageSchedule
+
+  constructor(seed: number, options: ClusterOptions) {
+    const random = new SeededRandom(seed).fork().fork()
+    this.#site = new Deployment(seed, options, planOf(random, options))
+    this.#schedule = new OutageSchedule(random, this.#site)
+  }
+
+  async play(): Promise<Verdict> {
+    const site = this.#site
+    const { sim, cluster, plan } = site
+    site.note({ type: 'note', text: JSON.stringify(plan) })
+    await this.#outages().catch(({ name, stack }: Error) =>
+      site.note({ type: 'error', code: name, message: `${stack}` }),
+    )
+    // The checkers demand no liveness of crashed members.
+    if (waitsRightly(site.history)) cluster.crash(cluster.hosts)
+    const ofMessages = sim.check()
+    cluster.crash(cluster.hosts)
+    const { history } = site
+    const { violations, exceptions } = checkOutages(history)
+    violations.push(...ofMessages)
+    const { faults } = this.#schedule
+    const figures = {
+      ...figuresOf(plan, history),
+      ...Object.fromEntries(OUTAGE_FAULTS.map(kind => [`fault: ${kind}`, faults.filter(each => each === kind).length])),
+      ...cluster.figures,
+      ...exceptions,
+    }
+    return { seed: sim.seed, hash: sim.hash, violations, figures, lines: () => history.lines() }
+  }
+
+  async #outages(): Promise<void> {
+    const site = this.#site
+    const { extraPods, hasClient, outages } = site.plan
+    await this.#schedule.found()
+    if (!(await this.#recover(true))) return
+    if (hasClient) site.start(site.add('client'))
+    for (let i = 0; i < extraPods; i++) site.start(site.add('server'))
+    if (extraPods > 0 && !(await this.#observe())) return
+    for (let i = 1; i <= outages; i++) {
+      await this.#schedule.outage()
+      if (!(await this.#recover(i === outages))) return
+    }
+    // The last joiner may have left before the view without it has reached all members.
+    await site.sim.run(SETTLED_MS)
+  }
+
+  /**
+   * Brings back the hosts that are away if the group waits, or if `isWanted` is set. Returns whether the group
+   * continues.
+   */
+  async #recover(isWanted: boolean): Promise<boolean> {
+    const continues = await this.#observe()
+    const isWhole = this.#site.hosts.every(({ isEnabled, diskState }) => isEnabled && diskState === 'working')
+    if (isWhole || (continues && !isWanted)) return continues
+    this.#schedule.repair(1)
+    return this.#observe()
+  }
+
+  /** Watches the group after the faults have ended, and asks it to admit a joiner. Returns whether it continues. */
+  async #observe(): Promise<boolean> {
+    const site = this.#site
+    const { cluster, plan } = site
+    site.supervise(0)
+    site.note({ type: 'calm' })
+    // It has no vote, so it cannot help the group.
+    const joiner = site.add('joiner')
+    site.start(joiner, plan.isMixed ? THIS_RELEASE : undefined)
+    const isDone = ({ duties }: OutageApplication) =>
+      duties.every(op => cluster.applications.some(each => each.duties.includes(op) && each.proof?.has(op)))
+    const users = () => cluster.applications.filter(({ role }) => role !== 'witness')
+    const continues = await this.#until(() => users().length > 1 && users().every(isDone), RECOVERY_MS)
+    site.note({ type: 'deadline' })
+    if (continues) {
+      if (await this.#until(() => this.#isSettled, RETURN_MS, SETTLED_MS)) await this.#awaitSeats()
+      for (const host of site.hosts) {
+        const application = site.application(host)
+        if (!application?.hasProved || host.diskState !== 'working') continue
+        application.read()
+        host.isBlank = false
+      }
+    }
+    site.note({ type: 'judged' })
+    for (const application of cluster.applications) application.proof = undefined
+    await site.stop([joiner])
+    site.retire(joiner)
+    return continues
+  }
+
+  /** Whether all processes with working disks have done their duties and are in one view. */
+  get #isSettled(): boolean {
+    const site = this.#site
+    const healthy = site.hosts
+      .filter(host => host.isEnabled && host.diskState === 'working')
+      .map(host => site.application(host))
+    if (!healthy.every(application => application?.hasProved)) return false
+    const views = healthy.map(application => application!.process.group!.view)
+    return views.every(({ lineage, id }) => lineage === views[0].lineage && id === views[0].id)
+  }
+
+  async #awaitSeats(): Promise<void> {
+    const site = this.#site
+    for (let ms = 0; ms < RECOVERY_MS && vacancyIn(site.history) !== undefined; ms += SEATS_LOOK_MS)
+      await site.sim.run(SEATS_LOOK_MS)
+  }
+
+  /** Lets time pass until the condition has held for `holdMs`. Returns whether it began to hold in time. */
+  async #until(isMet: () => boolean, msMax: number, holdMs = 0): Promise<boolean> {
+    const { sim, cluster } = this.#site
+    const endMs = sim.nowMs + msMax
+    for (let heldMs = 0; ; ) {
+      this.#site.supervise()
+      for (const application of cluster.applications) application.prove()
+      heldMs = isMet() ? heldMs + LOOK_MS : 0
+      if (heldMs > holdMs) return true
+      if (heldMs === 0 && sim.nowMs >= endMs) return false
+      await sim.run(LOOK_MS)
+    }
+  }
+}
+
+/** How often the situations of the workload occurred in one run. */
+function figuresOf(plan: OutagePlan, history: OutageHistory): Record<string, number> {
+  const demands = history.aftermaths.map(({ calm }) => rule(history.upTo(calm)).demand)
+  const count = (wanted: string): number => demands.filter(demand => demand === wanted).length
+  const views = history.all('store').filter(({ as }) => as === 'view')
+  const seated = views.find(({ view }) => view.seats !== undefined)
+  return {
+    'runs with logs': Number(plan.hasLogs),
+    'runs with servers': Number(plan.size === 'servers'),
+    'runs without a stated size': Number(plan.size === 'none'),
+    'runs with a witness': Number(plan.hasWitness),
+    'runs with a client': Number(plan.hasClient),
+    'runs with extra pods': Number(plan.extraPods > 0),
+    'runs that switch seats off': Number(
+      views.some(({ view }) => view.id > (seated?.view.id ?? Infinity) && !view.seats),
+    ),
+    'the group must continue': count('continue'),
+    'the group must wait': count('wait'),
+    'the group may do either': count('open'),
+    'confirmed writes': history.confirmed('write').length,
+    'confirmed durable messages': history.confirmed('send').length,
+    leases: history.all('grant').length,
+  }
+}

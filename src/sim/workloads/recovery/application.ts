@@ -1,0 +1,78 @@
+import { text } from 'node:stream/consumers'
+import type { TuttiError } from '../../../errors.js'
+import type { ReplicatedMap } from '../../../recipes/map.js'
+import type { JoinOptions } from '../../../runtime/join-options.js'
+import type { Violation } from '../../checkers/index.js'
+import type { Application, HostProcess } from '../../cluster/process.js'
+import type { Holding, ReceivedLine } from './checkers.js'
+
+/** What the application of a host does in one run. */
+export interface RecoveryProgram {
+  readonly options: JoinOptions
+  readonly hasState: boolean
+  readonly hasMap: boolean
+  /** Errors that no fault of the campaign explains. */
+  readonly errors: Violation[]
+  /** How long a process waits before it opens the map. */
+  mapDelayMs(): number
+}
+
+/** An application whose messages are its state. */
+export class Orders implements Application {
+  readonly process: HostProcess
+  map: ReplicatedMap<number> | undefined
+  lines: ReceivedLine[] = []
+  readonly #program: RecoveryProgram
+
+  constructor(process: HostProcess, program: RecoveryProgram) {
+    this.process = process
+    this.#program = program
+    this.#run().catch(error => {
+      if (!process.isRunning) return
+      this.#note(error)
+      process.kill()
+    })
+  }
+
+  get unfinished(): string | undefined {
+    return this.#program.hasMap && this.map === undefined ? 'has not opened the map' : undefined
+  }
+
+  get holding(): Holding {
+    return { name: this.process.host, lines: this.lines, entries: [...(this.map ?? [])] }
+  }
+
+  leave(): void {
+    if (this.process.group !== undefined) this.process.leave().catch(() => {})
+  }
+
+  checkpoint(): void {
+    this.process.group?.checkpoint().catch(error => this.#note(error))
+  }
+
+  async #run(): Promise<void> {
+    const { process } = this
+    const { options, hasState, hasMap, mapDelayMs } = this.#program
+    const state = {
+      snapshot: () => JSON.stringify(this.lines),
+      restore: async (chunks: AsyncIterable<Buffer>) => {
+        this.lines = JSON.parse(await text(chunks))
+      },
+    }
+    const group = await process.join({ ...options, state: hasState ? state : undefined })
+    group.on('message', message =>
+      this.lines.push({ index: message.index!, from: message.from.name, text: message.text() }),
+    )
+    group.on('reset', () => this.lines.splice(0))
+    group.on('error', error => this.#note(error))
+    if (!hasMap) return
+    await process.sleep(mapDelayMs())
+    this.map = await process.release.ReplicatedMap.open<number>(group, 'stock')
+  }
+
+  #note({ code, message }: TuttiError): void {
+    if (code === 'ERR_TUTTI_LEFT' || /(EIO|ENOSPC): simulated/.test(message)) return
+    const what = `had the error ${code}: ${message}`
+    this.#program.errors.push({ checker: 'no-errors', process: this.process.host, what })
+  }
+}

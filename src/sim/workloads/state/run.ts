@@ -1,0 +1,253 @@
+import { lacks } from '../../abilities.js'
+import { guaranteesOf } from '../../cluster/checker.js'
+import { SimCluster } from '../../cluster/cluster.js'
+import { type ClusterFault, FaultInjector } from '../../cluster/faults.js'
+import { checkClusterOptions, warnOfWorkloadOptions } from '../../cluster/options.js'
+import { PROGRESS_CHECKERS } from '../../cluster/progress.js'
+import { ORDERS } from '../../order-mix.js'
+import { SeededRandom } from '../../random.js'
+import type { Simulation } from '../../simulation.js'
+import type { Verdict, Workload } from '../../workload.js'
+import { type StateStage, StateUser } from './application.js'
+import { checkHistory, STATE_CHECKERS } from './checkers/index.js'
+import { STATES, StateHistory } from './history.js'
+import type { StatePlan } from './plan.js'
+import { hostPlanOf, planOf, type StateOptions } from './plan.js'
+
+/** A member that was excluded several times waits for up to 30 s. */
+const SETTLE_MS = 40_000
+/** How long the operator watches a group of an older release without a quorum before calling `reform`. */
+const REFORM_MS = 10_000
+const DURATIONS_MS = [300, 1_200, 2_500, 2_500, 4_000, 7_000]
+
+/** The faults that a group with members before 0.3 must survive, one at a time. */
+const MIXED_FAULTS: readonly ClusterFault[] = ['crash', 'graceful restart', 'pause', 'packet loss']
+
+/**
+ * A workload in which applications use a map, a custom replicated state, a lock, a leader and `runOnce`, while hosts
+ * and the network fail.
+ */
+export function stateWorkload(options: StateOptions = {}): Workload {
+  warnOfWorkloadOptions('state', options)
+  checkClusterOptions(options)
+  return {
+    guarantees: guaranteesOf({ ...STATE_CHECKERS, ...PROGRESS_CHECKERS }),
+    run: seed => new StateRun(seed, options).play(),
+  }
+}
+
+class StateRun {
+  readonly #random: SeededRandom
+  readonly #sim: Simulation
+  readonly #stage: StateStage
+  readonly #cluster: SimCluster<StateUser>
+  readonly #faults: FaultInjector<'holders cut off' | 'close and reopen'>
+
+  constructor(seed: number, options: StateOptions) {
+    this.#random = new SeededRandom(seed).fork().fork()
+    const plan = planOf(this.#random, options)
+    this.#cluster = new SimCluster(seed, options, {
+      group: 'app',
+      hosts: plan.members.map(({ name }) => name),
+      network: { latencyMs: plan.latencyMs },
+      upgradesByHand: plan.isMixed,
+      run: process => new StateUser(process, hostPlanOf(plan, process.host), this.#stage),
+      note: text => this.#say(text),
+    })
+    this.#sim = this.#cluster.sim
+    this.#stage = { sim: this.#sim, plan, entries: [], calls: 0 }
+    this.#faults = new FaultInjector(this.#cluster, this.#random, {
+      logOf: () => plan.options.log?.dir,
+      durationsMs: DURATIONS_MS,
+      work: ms => this.#work(ms),
+      own: {
+        'holders cut off': { weight: 3, inflict: host => this.#cutOffHolders(host) },
+        'close and reopen': { weight: 3, inflict: () => this.#reopen() },
+      },
+    })
+  }
+
+  async play(): Promise<Verdict> {
+    const { sim, plan, entries } = this.#stage
+    const { members, ...settings } = plan
+    for (const part of [settings, ...members]) this.#say(JSON.stringify(part))
+    try {
+      await this.#schedule()
+    } catch (error) {
+      entries.push({ type: 'error', message: String((error as Error).stack), atMs: sim.nowMs, process: 'sim' })
+    }
+    const ofMessages = this.#cluster.check()
+    for (const application of this.#cluster.applications) application.end()
+    const history = new StateHistory(plan, entries)
+    const { violations, exceptions } = checkHistory(history)
+    violations.push(...ofMessages)
+    const figures = {
+      ...figuresOf(plan, history),
+      ...this.#faults.figures,
+      ...this.#cluster.figures,
+      ...exceptions,
+    }
+    return { seed: sim.seed, hash: sim.hash, violations, figures, lines: () => history.lines() }
+  }
+
+  async #schedule(): Promise<void> {
+    const random = this.#random
+    const { hasLogs, isMixed, faults } = this.#stage.plan
+    // Logs of groups that were founded apart never merge.
+    if (!hasLogs && !isMixed && random.chance(0.15)) {
+      this.#cluster.partition(this.#cluster.some(random))
+      this.#cluster.start()
+      await this.#work(2_500)
+      this.#cluster.heal()
+    } else if (!(await this.#settle())) return
+    await this.#work(100)
+    if (isMixed && !(await this.#upgrade())) return
+    for (let i = 0; i < faults; i++) {
+      this.#cluster.congest()
+      await this.#faults.inflict()
+      if (random.chance(0.8)) this.#cluster.heal()
+      await this.#work(random.pick([5, 50, 500, 1_500]))
+    }
+    this.#cluster.heal()
+    await this.#faults.drill()
+    if (!(await this.#settle())) return
+    // A write through each copy shows that it is still attached.
+    for (const application of this.#users) for (const state of application.host.mayOpen) application.open(state)
+    if (!(await this.#settle())) return
+    for (const application of this.#users) {
+      application.update()
+      application.append(true)
+    }
+    await this.#settle()
+  }
+
+  /** Replaces the older release, one host at a time. Returns whether the group has settled after each step. */
+  async #upgrade(): Promise<boolean> {
+    for (const host of this.#cluster.shuffled(this.#random)) {
+      if (!(await this.#settle())) return false
+      this.#cluster.upgrade(host)
+      await this.#faults.inflict(this.#random.pick(['crash', 'graceful restart'] as const), host)
+      await this.#work(300)
+      if (!(await this.#settle())) return false
+      if (this.#random.chance(0.3)) await this.#faults.inflict(this.#random.pick(MIXED_FAULTS))
+      this.#cluster.heal()
+    }
+    return this.#settle()
+  }
+
+  /** The only holder of a state is cut off, and the others open it. */
+  async #cutOffHolders(host: string): Promise<void> {
+    const random = this.#random
+    const state = random.pick(STATES)
+    const holders = this.#users.filter(application => application.has(state))
+    for (const holder of holders.slice(1)) holder.close(state)
+    await this.#work(50)
+    this.#cluster.partition([holders[0]?.host.name ?? host])
+    await this.#work(random.pick([1, 1_000]))
+    for (const other of this.#users) if (other.host.mayOpen.includes(state)) other.open(state)
+    await this.#work(random.pick(DURATIONS_MS))
+  }
+
+  async #reopen(): Promise<void> {
+    const random = this.#random
+    const state = random.pick(STATES)
+    for (const holder of this.#users.filter(application => application.has(state))) {
+      if (!holder.process.isActive) continue
+      holder.close(state)
+      if (random.chance(0.7)) holder.open(state)
+      await this.#sim.run(random.pick([0, 1, 30]))
+    }
+  }
+
+  /**
+   * Lets time pass, with a few calls at random moments. Some periods are idle, so that not every side of a partition
+   * makes changes.
+   */
+  #work(ms: number): Promise<void> {
+    const random = this.#random
+    return this.#cluster.work(random, ms, random.pick([0, 2, 4, 8]), () => {
+      const act = this.#action()
+      for (const application of this.#users) {
+        if (random.chance(0.5)) act(application)
+        else application.send(random.pick(ORDERS))
+      }
+    })
+  }
+
+  /** Draws a call, which several members then make at the same time. */
+  #action(): (application: StateUser) => void {
+    const random = this.#random
+    const key = `slot-${random.below(2 + this.#stage.calls / 15)}`
+    return random.pick<(application: StateUser) => void>([
+      application => application.set(),
+      application => application.add(key),
+      application => application.update(),
+      application => application.append(true),
+      application => application.append(random.chance(0.5)),
+      application => application.runOnce(key),
+      application => application.lock(random.pick([1, 1, 20, 20, 200, 1_500])),
+      application => {
+        for (const state of application.host.mayOpen) application.open(state)
+        application.acceptLoss()
+      },
+    ])
+  }
+
+  /**
+   * Keeps all hosts running until they are in one view, with a leader and without pending calls. Returns whether that
+   * happened.
+   */
+  async #settle(): Promise<boolean> {
+    const cluster = this.#cluster
+    const isLed = (): boolean =>
+      cluster.applications.some(({ isLeader }) => isLeader) ||
+      !cluster.applications.some(({ host }) => host.isCandidate)
+    // All hosts return, so only a group that lacks the rules of recovery may need an operator.
+    let mayReform = lacks(cluster.options.release, 'recovery')
+    for (let ms = 0; ms < SETTLE_MS; ms += REFORM_MS) {
+      if (await cluster.settle({ calmMs: 300, msMax: REFORM_MS, also: isLed })) return true
+      if (mayReform) mayReform = !this.#reform()
+    }
+    this.#stage.entries.push({ type: 'unsettled', atMs: this.#sim.nowMs, process: 'sim' })
+    return false
+  }
+
+  /** If no member has a quorum, calls `reform` at the one with the newest view. Returns whether it did. */
+  #reform(): boolean {
+    const survivors = this.#cluster.applications.filter(({ process }) => process.isActive)
+    if (survivors.length === 0 || survivors.some(({ process }) => process.group!.hasQuorum)) return false
+    survivors.sort((a, b) => b.viewAtMs - a.viewAtMs)[0].reform()
+    return true
+  }
+
+  /** The processes that can make a call now. */
+  get #users(): StateUser[] {
+    return this.#cluster.applications.filter(({ process, host }) => process.isActive && !host.isWitness)
+  }
+
+  #say(text: string): void {
+    this.#stage.entries.push({ type: 'note', text, atMs: this.#sim.nowMs, process: 'sim' })
+  }
+}
+
+/** Counts the situations of a run. A campaign proves nothing about a situation that it never reached. */
+function figuresOf(plan: StatePlan, history: StateHistory): Record<string, number> {
+  const lineagesOf = (process: string) => new Set(history.all('view', process).map(view => view.lineage)).size
+  return {
+    'runs with logs': Number(plan.hasLogs),
+    'runs with frequent checkpoints': Number(plan.checkpointBytes !== undefined),
+    'runs with a witness': Number(plan.members.some(host => host.isWitness)),
+    'runs with quorumMin': Number(plan.quorumMin > 1),
+    'runs with small limits': Number(plan.options.limits !== undefined),
+    processes: history.all('start').length,
+    'processes that changed lineage': history.all('start').filter(({ process }) => lineagesOf(process) > 1).length,
+    calls: history.calls.size,
+    'rejected calls': history.all('reject').length,
+    'confirmed writes': [...history.calls.keys()].filter(call => history.isConfirmed(call)).length,
+    winners: history.all('return').filter(({ won }) => won).length,
+    leases: history.all('grant').length,
+    'copies replaced': history.all('copy').filter(({ why }) => why === 'replaced').length,
+    'copies discarded': history.all('discarded').length,
+    'waits for a state': history.all('waiting').filter(({ reason }) => reason === 'state').length,
+  }
+}

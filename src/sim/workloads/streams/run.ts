@@ -1,0 +1,164 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import type { Group } from '../../../group/group.js'
+import type { Member } from '../../../types.js'
+import type { Violation } from '../../checkers/index.js'
+import { guaranteesOf } from '../../cluster/checker.js'
+import { SimCluster } from '../../cluster/cluster.js'
+import { FaultInjector } from '../../cluster/faults.js'
+import { type ClusterOptions, checkClusterOptions, sizeOf, warnOfWorkloadOptions } from '../../cluster/options.js'
+import { PROGRESS_CHECKERS } from '../../cluster/progress.js'
+import { SeededRandom } from '../../random.js'
+import { THIS_RELEASE } from '../../release.js'
+import type { Simulation } from '../../simulation.js'
+import { traceLine, type Verdict, type Workload } from '../../workload.js'
+import { namesOf } from '../messages/schedule.js'
+import { Streamer, type StreamsStage, type Written } from './application.js'
+import { checkStreams, STREAM_CHECKERS } from './checkers.js'
+
+/** A workload in which members write and read streams, and abort some of them, while processes and the network fail. */
+export function streamsWorkload(options: ClusterOptions = {}): Workload {
+  warnOfWorkloadOptions('streams', options)
+  checkClusterOptions(options)
+  return {
+    guarantees: guaranteesOf({ ...STREAM_CHECKERS, ...PROGRESS_CHECKERS }),
+    run: seed => new StreamsRun(seed, options).play(),
+  }
+}
+
+class StreamsRun implements StreamsStage {
+  readonly random: SeededRandom
+  readonly streams: Written[] = []
+  readonly #sim: Simulation
+  readonly #cluster: SimCluster<Streamer>
+  readonly #faults: FaultInjector<'join'>
+  readonly #applications: Streamer[] = []
+  readonly #viewWatchers = new Map<() => void, Group>()
+  readonly #figures: Record<string, number> = {}
+  readonly #lines: string[] = []
+  readonly #errors: Violation[] = []
+
+  constructor(seed: number, options: ClusterOptions) {
+    const random = new SeededRandom(seed).fork().fork()
+    const logs = options.logs ?? random.chance(0.3)
+    const mayContinue = !logs && options.servers === undefined
+    const partition = mayContinue ? random.pick(['majority', 'continue'] as const) : 'majority'
+    this.random = random
+    this.#cluster = new SimCluster(
+      seed,
+      { ...options, logs },
+      {
+        group: 'streams',
+        hosts: namesOf(sizeOf(options, random, [3, 3, 4])),
+        run: process => {
+          this.#applications.push(new Streamer(process, this, { partition, failureTimeoutMs: 400 }))
+          return this.#applications.at(-1)!
+        },
+        note: text => this.#lines.push(traceLine(this.#sim.nowMs, 'sim', text)),
+      },
+    )
+    this.#sim = this.#cluster.sim
+    this.#faults = new FaultInjector(this.#cluster, random, {
+      logOf: () => (logs ? 'log' : undefined),
+      durationsMs: [100, 450, 900],
+      leadsMs: [0.5, 5, 40],
+      work: ms => this.#work(ms),
+      own: {
+        join: {
+          weight: 4,
+          inflict: () => this.#cluster.start([namesOf(this.#cluster.hosts.length + 1).at(-1)!], options.release),
+        },
+      },
+    })
+  }
+
+  async play(): Promise<Verdict> {
+    const sim = this.#sim
+    subscribe('tutti:view', this.#installed)
+    try {
+      await this.#cluster.mustSettle()
+      await this.#round()
+      if (this.#cluster.options.upgrade !== false) await this.#upgrade()
+      await this.#round()
+      if (this.#cluster.isCongested) await this.#congest()
+      await this.#faults.drill()
+      await this.#cluster.mustSettle({ calmMs: 200 })
+      for (const application of this.#cluster.applications.slice(0, 2)) application.act(true)
+      await this.#cluster.mustSettle()
+    } catch (error) {
+      this.failed('sim', error)
+    }
+    unsubscribe('tutti:view', this.#installed)
+    const violations = [
+      ...this.#errors,
+      ...checkStreams(this.streams.map(({ record }) => record)),
+      ...this.#cluster.check(),
+    ]
+    const figures = { ...this.#figures, ...this.#faults.figures, ...this.#cluster.figures }
+    return { seed: sim.seed, hash: sim.hash, violations, figures, lines: () => this.#lines }
+  }
+
+  applicationOf({ name, incarnation }: Member): Streamer | undefined {
+    const ofHost = this.#applications.filter(({ process }) => process.host === name)
+    // An application learns its incarnation only when `join` resolves.
+    return ofHost.find(({ lives }) => lives.has(incarnation)) ?? ofHost.at(-1)
+  }
+
+  onView(group: Group, look: () => void): () => void {
+    this.#viewWatchers.set(look, group)
+    return () => this.#viewWatchers.delete(look)
+  }
+
+  note(who: string, figure: string, details = ''): void {
+    this.#figures[figure] = (this.#figures[figure] ?? 0) + 1
+    this.#lines.push(traceLine(this.#sim.nowMs, who, `${figure} ${details}`))
+  }
+
+  failed(process: string, error: unknown): void {
+    this.#errors.push({ checker: 'stream-termination', process, what: `failed: ${error}` })
+  }
+
+  readonly #installed = (message: unknown): void => {
+    for (const [look, group] of this.#viewWatchers) if (group === (message as { group: Group }).group) look()
+  }
+
+  /** One fault, whose victim has just begun to write. */
+  async #round(): Promise<void> {
+    const cluster = this.#cluster
+    const { random } = this
+    const victim = random.pick(cluster.hosts)
+    cluster.application(victim)!.act(false)
+    await this.#faults.inflict(this.#faults.draw(), victim)
+    await this.#work(5)
+    cluster.heal()
+    cluster.start()
+    await this.#work(random.pick([5, 300]))
+    await cluster.mustSettle()
+  }
+
+  /** Replaces the members that lack streams one by one. Streams begin just when the last one has left. */
+  async #upgrade(): Promise<void> {
+    for (const process of this.#cluster.processes.filter(each => each.lacks('streams'))) {
+      await this.#sim.until(process.leave())
+      await this.#work(2)
+      this.#cluster.start([process.host], THIS_RELEASE)
+      await this.#cluster.mustSettle()
+    }
+  }
+
+  /**
+   * Congests the network. No other fault strikes meanwhile, because congestion can exclude members, and together with a
+   * crash that could lose the quorum for good.
+   */
+  async #congest(): Promise<void> {
+    this.#cluster.congest()
+    await this.#work(600)
+    this.#cluster.heal()
+  }
+
+  #work(ms: number): Promise<void> {
+    return this.#cluster.work(this.random, ms, 2, () => {
+      const { applications } = this.#cluster
+      if (applications.length > 0) this.random.pick(applications).act(false)
+    })
+  }
+}

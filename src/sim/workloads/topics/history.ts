@@ -1,0 +1,110 @@
+import type { Order } from '../../../types.js'
+
+/** A place in the group's total order. It rises from one lineage to the next. */
+export type Token = bigint
+
+/** A call of `publish` or `clear`. Steps count all events of a run. */
+export interface TopicCall {
+  /** Also the data of the message. */
+  readonly id: number
+  readonly process: string
+  readonly host: string
+  readonly kind: 'plain' | 'retain' | 'clear'
+  readonly topic: string
+  readonly order: Order
+  readonly safe: boolean
+  /** Whether it has `queue: false`. */
+  readonly awaitsQuorum?: boolean
+  /** Whether it must yield to values that others retain while its member is out of the group. */
+  readonly mustYield?: boolean
+  /** The hosts in its member's view when it ended. */
+  hosts?: readonly string[]
+  readonly step: number
+  /** The last message that its process had received. */
+  readonly after?: Token | undefined
+  /** How many separations its process had begun. */
+  readonly life: number
+  /** Whether the call was made after all faults had ended. */
+  readonly isCalm: boolean
+  /**
+   * 'confirmed' if the call resolved in the same incarnation, with a quorum throughout. Otherwise 'resolved', 'ended'
+   * with its process, or an error.
+   */
+  outcome?: string
+  /** Members without retained values that were in the view when it was made, or when it ended. */
+  oldMembers: { readonly some: readonly string[]; readonly throughout: readonly string[] }
+}
+
+/** A call of a subscriber that every process has for each topic. */
+export interface TopicReceipt {
+  readonly id: number
+  readonly topic: string
+  /** Undefined if the message is not in total order. */
+  readonly token?: Token | undefined
+  /** The number of 'missed' events before it. */
+  readonly segment: number
+}
+
+export interface Yield {
+  readonly id: number
+  readonly topic: string
+  readonly from: string
+  readonly retained: boolean
+  /** The segment in which it was read, unless the member was separated. */
+  readonly segment?: number | undefined
+  /** With the option `missed`: the segment in which that was last called, or the subscription began. */
+  readonly markedSegment?: number | undefined
+  readonly step: number
+}
+
+export interface SubscriptionRecord {
+  readonly pattern: string
+  readonly overflow: 'wait' | 'drop-oldest' | 'latest'
+  readonly highWaterMark: number
+  /** How many receipts its process had at the beginning. */
+  readonly begin: number
+  readonly segment: number
+  /** How it learns of gaps: by its option `missed` or by the event. Undefined in a release without the option. */
+  readonly gaps?: 'option' | 'event' | undefined
+  readonly yields: Yield[]
+  /** Whether its process stayed in the group from the start until the first message that is not a retained value. */
+  isStartCalm?: boolean
+  dropped: number
+  /** The most messages that were unread while every member of the group had retained values. */
+  unreadMax: number
+  /** Whether it was open at the end of the run, and was read to its end. */
+  isComplete: boolean
+}
+
+export interface ProcessRecord {
+  readonly id: string
+  /** Whether its release has only plain messages. */
+  readonly isPlain: boolean
+  readonly receipts: TopicReceipt[]
+  readonly subscriptions: SubscriptionRecord[]
+  /** How many separations have begun. */
+  life: number
+  /** Whether the process was running at the end. */
+  isFinal: boolean
+}
+
+export interface TopicsHistory {
+  /** The calls, by id. */
+  readonly calls: readonly TopicCall[]
+  readonly processes: readonly ProcessRecord[]
+}
+
+/** Whether an error asks for the upgrade of one of these members. */
+export const namesOneOf = (error: string, names: readonly string[]): boolean =>
+  names.some(name => error.includes(` ${name} (0.`))
+
+const expressions = new Map<string, RegExp>()
+
+/** Matches a topic by the rules of NATS, independently of the code under test. */
+export function matches(pattern: string, topic: string): boolean {
+  if (!expressions.has(pattern)) {
+    const tokens = pattern.split('.').map(token => (token === '*' ? '[^.]+' : token === '>' ? '.+' : token))
+    expressions.set(pattern, new RegExp(`^${tokens.join('\\.')}$`))
+  }
+  return expressions.get(pattern)!.test(topic)
+}

@@ -1,0 +1,203 @@
+import { lacks } from '../../abilities.js'
+import type { Violation } from '../../checkers/index.js'
+import { guaranteesOf } from '../../cluster/checker.js'
+import { SimCluster } from '../../cluster/cluster.js'
+import { FaultInjector, MAJORITY_FAULTS } from '../../cluster/faults.js'
+import {
+  type ClusterOptions,
+  checkClusterOptions,
+  majorityOf,
+  sizeOf,
+  warnOfWorkloadOptions,
+} from '../../cluster/options.js'
+import type { HostProcess } from '../../cluster/process.js'
+import { PROGRESS_CHECKERS } from '../../cluster/progress.js'
+import { SeededRandom } from '../../random.js'
+import { THIS_RELEASE } from '../../release.js'
+import type { Simulation } from '../../simulation.js'
+import { traceLine, type Verdict, type Workload } from '../../workload.js'
+import { namesOf } from '../messages/schedule.js'
+import { TopicsApplication, type TopicsStage } from './application.js'
+import { checkTopics, TOPIC_CHECKERS } from './checkers.js'
+import type { ProcessRecord } from './history.js'
+
+const GUEST = 'guest'
+
+/**
+ * A workload in which members publish, retain and clear values, and read them at different speeds, while processes and
+ * the network fail.
+ */
+export function topicsWorkload(options: ClusterOptions = {}): Workload {
+  warnOfWorkloadOptions('topics', options)
+  checkClusterOptions(options, ['TopicBus'])
+  if (options.servers === 2) throw new RangeError('the workload topics needs at least 3 servers, so that one can fail')
+  return {
+    guarantees: guaranteesOf({ ...TOPIC_CHECKERS, ...PROGRESS_CHECKERS }),
+    run: seed => new TopicsRun(seed, options).play(),
+  }
+}
+
+class TopicsRun {
+  readonly #sim: Simulation
+  readonly #random: SeededRandom
+  readonly #cluster: SimCluster<TopicsApplication>
+  readonly #faults: FaultInjector<'join' | 'crash of all'>
+  readonly #servers: readonly string[]
+  readonly #hasLogs: boolean
+  readonly #scene: TopicsStage
+  readonly #processes: ProcessRecord[] = []
+  readonly #figures: Record<string, number> = {}
+  readonly #lines: string[] = []
+  readonly #errors: Violation[] = []
+
+  constructor(seed: number, options: ClusterOptions) {
+    const random = new SeededRandom(seed).fork().fork()
+    this.#random = random
+    this.#hasLogs = options.logs ?? random.chance(0.3)
+    this.#servers = namesOf(sizeOf(options, random, [3, 3, 4]))
+    this.#scene = {
+      random,
+      calls: [],
+      era: 0,
+      readsAtFullSpeed: false,
+      oldIncarnations: new Set(),
+      runsOld: host => this.#cluster.process(host)?.lacks('topics') === true,
+      note: (process, figure, detail) => this.#note(process, figure, detail),
+      failed: (process, error) => this.#failed(process, error),
+    }
+    this.#cluster = new SimCluster(
+      seed,
+      { ...options, logs: this.#hasLogs },
+      {
+        group: 'topics',
+        hosts: this.#servers,
+        run: process => this.#run(process),
+        note: text => this.#lines.push(traceLine(this.#sim.nowMs, 'sim', text)),
+      },
+    )
+    this.#sim = this.#cluster.sim
+    this.#faults = new FaultInjector(this.#cluster, random, {
+      logOf: host => (this.#hasLogs && host !== GUEST ? 'log' : undefined),
+      durationsMs: [60, 800, 1_200],
+      leadsMs: [1, 10, 50],
+      work: ms => this.#work(ms),
+      own: {
+        join: { weight: 4, inflict: () => this.#cluster.start([GUEST]) },
+        'crash of all': { weight: 12, inflict: () => this.#crashAll() },
+      },
+      exemptions: () => [
+        {
+          faults: MAJORITY_FAULTS,
+          when: !this.#hasLogs,
+          because: 'the checkers expect retained values to survive, but they end with the last of their copies',
+        },
+        {
+          faults: [...MAJORITY_FAULTS.filter(fault => fault !== 'crash of all'), 're-form'],
+          because: 'the checkers must know when a restart from the logs gives the places of messages again',
+        },
+      ],
+    })
+  }
+
+  async play(): Promise<Verdict> {
+    const cluster = this.#cluster
+    try {
+      await cluster.mustSettle()
+      await this.#round(() => this.#faults.inflict())
+      // No value can be retained before the upgrade.
+      if (lacks(cluster.options.release, 'topics') && cluster.options.upgrade !== false) {
+        await this.#round(() => this.#upgrade())
+        await this.#round(() => this.#faults.inflict('join'))
+      }
+      for (let left = this.#hasLogs ? 2 : 1; left > 0; left--) await this.#round(() => this.#faults.inflict())
+      if (cluster.isCongested) {
+        cluster.congest()
+        await this.#work(600)
+        cluster.heal()
+      }
+      await this.#end()
+    } catch (error) {
+      this.#failed('sim', error)
+    }
+    const violations = [
+      ...this.#errors,
+      ...checkTopics({ calls: this.#scene.calls, processes: this.#processes }),
+      ...cluster.check(),
+    ]
+    const figures = { ...this.#figures, ...this.#faults.figures, ...cluster.figures }
+    return { seed: this.#sim.seed, hash: this.#sim.hash, violations, figures, lines: () => this.#lines }
+  }
+
+  async #round(disturb: () => Promise<void>): Promise<void> {
+    const cluster = this.#cluster
+    await disturb()
+    await this.#work(3)
+    cluster.heal()
+    cluster.start()
+    for (const ms of [30, 300]) await this.#work(ms)
+    await cluster.mustSettle()
+  }
+
+  #crashAll(): void {
+    this.#cluster.crash(this.#cluster.hosts, { losesPower: this.#random.chance(0.5) })
+    this.#scene.era++
+  }
+
+  async #upgrade(): Promise<void> {
+    for (const { host } of this.#cluster.processes.filter(process => process.lacks('topics'))) {
+      await this.#faults.stop([host])
+      this.#cluster.start([host], THIS_RELEASE)
+      await this.#work(30)
+      await this.#cluster.mustSettle()
+    }
+  }
+
+  #work(ms: number): Promise<void> {
+    return this.#cluster.work(this.#random, ms, 5, () => {
+      const { applications } = this.#cluster
+      if (applications.length > 0) this.#random.pick(applications).act()
+    })
+  }
+
+  async #end(): Promise<void> {
+    const cluster = this.#cluster
+    // Settle first while some readers are still stalled.
+    await cluster.mustSettle({ calmMs: 300 })
+    this.#scene.readsAtFullSpeed = true
+    for (const application of cluster.applications) application.wakeReaders()
+    await this.#faults.drill()
+    await cluster.mustSettle()
+    for (const step of ['calm', 'publishLast', 'subscribeLast', 'publishEnd'] as const) {
+      for (const application of cluster.applications) application[step]()
+      await cluster.mustSettle({ calmMs: 100 })
+    }
+    for (const application of cluster.applications) application.finish()
+  }
+
+  #run(process: HostProcess): TopicsApplication {
+    const { servers } = this.#cluster.options
+    const quorumMin = majorityOf(this.#servers.length)
+    const application = new TopicsApplication(
+      process,
+      {
+        failureTimeoutMs: 400,
+        // Unread messages soon close a window.
+        limits: { windowBytesMax: 16_384 },
+        ...(servers === undefined && !process.release.lacks?.has('quorumMin') && { expect: quorumMin }),
+        ...(process.host === GUEST && { voter: false, log: undefined }),
+      },
+      this.#scene,
+    )
+    this.#processes.push(application.record)
+    return application
+  }
+
+  #note(process: string, figure: string, detail = ''): number {
+    this.#figures[figure] = (this.#figures[figure] ?? 0) + 1
+    return this.#lines.push(traceLine(this.#sim.nowMs, process, `${figure} ${detail}`))
+  }
+
+  #failed(process: string, error: unknown): void {
+    this.#errors.push({ checker: 'topic-termination', process, what: `failed: ${(error as Error).message}` })
+  }
+}
