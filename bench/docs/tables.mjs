@@ -7,18 +7,13 @@ import { median } from '../../build/bench/harness/figures.js'
 // biome-ignore format: one figure a line
 const HEADLINE = [
   ['Receiving 100 Mbit/s from a link: CPU, % of a core', 'wire', 'tutti, 100 Mbit/s', 'receiverPercent', 'TCP'],
-  ['Receiving from a 1 Gbit/s link: CPU per packet, µs', 'wire', 'tutti, 1 Gbit/s', 'receiverMicros', 'TCP'],
-  ['Goodput on that link, % of the link', 'wire', 'tutti, 1 Gbit/s', 'goodput', 'TCP'],
   ['A feed of 1,000 messages/s: CPU of all processes per message, µs', 'feed-cost', 'tutti, 1,000 messages/s', 'totalMicros', 'NATS'],
   ['Latency of that feed: p99, ms', 'feed-cost', 'tutti, 1,000 messages/s', 'p99Ms', 'NATS'],
-  ['A feed of 100 messages/s: CPU of all processes per message, µs', 'feed-cost', 'tutti, 100 messages/s', 'totalMicros', 'NATS'],
   ['Goodput of one sender on 100 Mbit/s links, % of the link', 'links', 'tutti', 'one', 'TCP'],
   ['The same with 1 % loss at each receiver', 'links', 'tutti', 'loss1', 'TCP'],
   ['FIFO order on loopback, 100 B: messages/s at each member', 'throughput', 'FIFO, 100 B', 'messagesPerSecond'],
-  ['FIFO order on loopback, 1,000 B: messages/s', 'throughput', 'FIFO, 1,000 B', 'messagesPerSecond'],
   ['Total order on loopback, 1,000 B: messages/s', 'throughput', 'total, 1,000 B', 'messagesPerSecond'],
   ['Latency in total order without load: p50, ms', 'latency', 'no load', 'p50Ms'],
-  ['Latency in total order without load: p99, ms', 'latency', 'no load', 'p99Ms'],
   ['New view after `kill -9` of a member, ms', 'failover', 'kill -9 of a member', 'viewMs'],
 ]
 

@@ -6,9 +6,9 @@ const WARM_UP_SECONDS = 1
 
 const all = (members, ...command) => Promise.all(members.map(member => member.ask(command)))
 
-/** Calls `use` with three member processes of that build. @param program  of each process */
-export async function withMembers(build, use, program = MEMBER) {
-  const options = { build, port: randomInt(20_000, 32_000), interface: '127.0.0.1' }
+/** Calls `use` with three member processes, which run `program` and get `settings` among their options. */
+export async function withMembers(use, program = MEMBER, settings = {}) {
+  const options = { ...settings, port: randomInt(20_000, 32_000), interface: '127.0.0.1' }
   const members = ['a', 'b', 'c'].map(name => new Forked(program, { ...options, name }))
   try {
     await all(members, 'open')

@@ -1,13 +1,12 @@
 // A member process of the section `entries`. It answers each command with the command's result.
-import { createRequire } from 'node:module'
 import { setTimeout as delay } from 'node:timers/promises'
-import { pathToFileURL } from 'node:url'
+import { join } from 'tutti'
+import { ReplicatedMap } from 'tutti/map'
 
 const BATCH = 500
 const TICK_MS = 5
 
-const { build, ...options } = JSON.parse(process.argv[2])
-const load = entry => import(pathToFileURL(createRequire(`${build}/package.json`).resolve(entry)).href)
+const options = JSON.parse(process.argv[2])
 let map
 let exclusions = 0
 
@@ -19,7 +18,6 @@ const CALLS = {
 
 const commands = {
   async open() {
-    const [{ join }, { ReplicatedMap }] = await Promise.all(['tutti', 'tutti/map'].map(load))
     const group = await join('entries', { ...options, expect: 3, waiting: () => {} })
     group.on('excluded', () => exclusions++)
     map = await ReplicatedMap.open(group, 'data')

@@ -15,8 +15,8 @@ const NAMES = ['a', 'b', 'c']
  *
  * @param isServer  whether the members have logs, `servers: 3` and an open map
  */
-export const tuttiCluster = (build, isServer) => async (dir, keep) => {
-  const common = { build, ...freeGroup(NAMES.length + 1), interface: '127.0.0.1' }
+export const tuttiCluster = isServer => async (dir, keep) => {
+  const common = { ...freeGroup(NAMES.length + 1), interface: '127.0.0.1' }
   const optionsOf = name =>
     isServer ? { servers: NAMES.length, log: { dir: `${dir}/${name}` }, hasMap: true } : { expect: NAMES.length }
   const members = NAMES.map(name => keep(new Forked(MEMBER, { ...common, ...optionsOf(name), name })))

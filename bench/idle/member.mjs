@@ -1,17 +1,14 @@
 // A member that joins, and then does nothing. It answers each command with the command's result.
-import { createRequire } from 'node:module'
-import { pathToFileURL } from 'node:url'
+import { join } from 'tutti'
 
-const { build, group: groupName, hasMap, ...options } = JSON.parse(process.argv[2])
-const load = entry => import(pathToFileURL(createRequire(`${build}/package.json`).resolve(entry)).href)
+const { group: groupName, hasMap, ...options } = JSON.parse(process.argv[2])
 let group
 
 const commands = {
   async open() {
-    const { join } = await load('tutti')
     group = await join(groupName, { ...options, waiting: () => {} })
     if (hasMap) {
-      const { ReplicatedMap } = await load('tutti/map')
+      const { ReplicatedMap } = await import('tutti/map')
       await (await ReplicatedMap.open(group, 'data')).set(options.name, 1)
     }
     return { pid: process.pid }

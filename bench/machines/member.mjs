@@ -1,4 +1,4 @@
-// A member process of the section `machines`. It answers each command with the command's result.
+// A member process with a state machine, a map and a bus. It answers each command with the command's result.
 import { randomUUID } from 'node:crypto'
 import { createRequire } from 'node:module'
 import { pathToFileURL } from 'node:url'
@@ -8,7 +8,8 @@ import { runInNewContext } from 'node:vm'
 const IN_FLIGHT = 300
 
 const { build, ...options } = JSON.parse(process.argv[2])
-const load = entry => import(pathToFileURL(createRequire(`${build}/package.json`).resolve(entry)).href)
+const { resolve } = createRequire(build === undefined ? import.meta.url : `${build}/package.json`)
+const load = entry => import(pathToFileURL(resolve(entry)).href)
 const prefix = randomUUID().slice(0, 28)
 let group
 let calls

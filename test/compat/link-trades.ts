@@ -1,6 +1,6 @@
 import type { Figure, Recorded, Score } from './link-records.js'
 
-/** Judges a scenario against the best release, and against the trades that docs/performance.md states. */
+/** Judges a scenario against the best release, and against the trades that bench/README.md states. */
 
 export interface Trade {
   readonly scenario: string
@@ -43,8 +43,8 @@ export function objectionsTo(score: Score, { releases }: Recorded, trades: reado
     const best = figure === 'goodput' ? Math.max(...reached) : Math.min(...reached)
     const isBehind = value !== undefined && isWorse(figure, value, LIMITS[figure]!(best))
     const facts = `${figure} is ${value}, and the best release has ${best}`
-    if (trade === undefined) return isBehind ? `${facts}: fix it, or state the trade in docs/performance.md` : []
-    if (!isBehind) return `${facts}: remove the trade from docs/performance.md`
+    if (trade === undefined) return isBehind ? `${facts}: fix it, or state the trade in bench/README.md` : []
+    if (!isBehind) return `${facts}: remove the trade from bench/README.md`
     return isWorse(figure, value, trade.worst) ? `${facts}: the trade accepts only ${trade.worst}` : []
   })
 }

@@ -20,7 +20,7 @@ const TARGETS: [names: RegExp, Score][] = [
   [/^two-groups\//, { goodput: 30 }],
 ]
 
-const TRADES = tradesIn(textOf('docs/performance.md'))
+const TRADES = tradesIn(textOf('bench/README.md'))
 const CHOSEN = byTier(/^frames-(pause|doze-pair)\//, /./)
 
 function missedTargets(name: string, score: Score): string[] {

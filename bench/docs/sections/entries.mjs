@@ -1,7 +1,4 @@
-import { buildRelease, THIS_BUILD } from '../../builds.mjs'
 import { expireTogether, rateOf, withMembers } from '../../entries/measure.mjs'
-
-const FIRST_RELEASE = 'ebd9a3f'
 
 export default {
   roundSeconds: 20,
@@ -17,16 +14,13 @@ export default {
   method: ({ seconds }) =>
     `Three processes. Each rate is measured for ${seconds} s, and each counter is checked against its calls.`,
   async *round({ seconds, entries, fillMs }) {
-    const updates = members => rateOf(members, 'update', 1, seconds)
-    const first = await withMembers(await buildRelease(FIRST_RELEASE), updates)
-    yield* await withMembers(THIS_BUILD, async members => {
-      const update = await updates(members)
+    yield* await withMembers(async members => {
+      const update = await rateOf(members, 'update', 1, seconds)
       const set = await rateOf([members[0]], 'set', 300, seconds)
       const increment = await rateOf([members[0]], 'increment', 300, seconds)
       return [
         ['`increment` of one key, 300 in flight', { perSecond: increment, percent: (100 * increment) / set }],
         ['`update` of one key by three members, one at a time each', { perSecond: update }],
-        ['the same with release 0.1', { perSecond: first }],
         [`${entries.toLocaleString('en-US')} entries expire together`, await expireTogether(members, entries, fillMs)],
       ]
     })

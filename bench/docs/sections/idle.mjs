@@ -1,4 +1,3 @@
-import { buildPreviousRelease, PREVIOUS_RELEASE, THIS_BUILD } from '../../builds.mjs'
 import { etcdCluster, measure, tuttiCluster } from '../../idle/measure.mjs'
 import { has } from '../../peers/packages.mjs'
 import { labelOf, STORES } from '../../stores/stores.mjs'
@@ -14,11 +13,9 @@ export default {
     `All groups run at the same time, and after a warm-up of ${warmUpSeconds} s each round lasts ${seconds} s.
     Each figure is the mean of three processes, with all their threads.`,
   async *warmRounds(settings) {
-    const release = await buildPreviousRelease()
     const rows = [
-      ['default options', tuttiCluster(THIS_BUILD, false)],
-      [`the same with release ${PREVIOUS_RELEASE.version}`, tuttiCluster(release, false)],
-      ['with a log, `servers: 3` and an open map', tuttiCluster(THIS_BUILD, true)],
+      ['default options', tuttiCluster(false)],
+      ['with a log, `servers: 3` and an open map', tuttiCluster(true)],
       ...(has(STORES.etcd.program) ? [[labelOf(STORES.etcd), etcdCluster]] : []),
     ]
     const clusters = rows.map(([, cluster]) => cluster)

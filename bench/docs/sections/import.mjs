@@ -1,7 +1,5 @@
 import { createRequire } from 'node:module'
-import { pathToFileURL } from 'node:url'
 import { freePort } from '../../../build/bench/harness/ports.js'
-import { buildPreviousRelease, PREVIOUS_RELEASE } from '../../builds.mjs'
 import { measureImports } from '../../import/measure.mjs'
 
 const { devDependencies: versions } = createRequire(import.meta.url)('../../../package.json')
@@ -14,16 +12,13 @@ export default {
   method: ({ samples }) =>
     `A round takes the median of ${samples} processes for each row. The files are in the page cache.`,
   async *round({ samples }) {
-    const previous = pathToFileURL(createRequire(`${await buildPreviousRelease()}/package.json`).resolve('tutti')).href
     const joinOptions = { interface: '127.0.0.1', port: freePort() }
     const ioredis = `ioredis ${versions.ioredis}`
     const programs = {
       tutti: { specifier: 'tutti' },
       [ioredis]: { specifier: 'ioredis' },
       [`nats ${versions.nats}`]: { specifier: 'nats' },
-      [`tutti ${PREVIOUS_RELEASE.version}`]: { specifier: previous },
       'tutti, with `join` and `leave`': { specifier: 'tutti', joinOptions },
-      [`tutti ${PREVIOUS_RELEASE.version}, with \`join\` and \`leave\``]: { specifier: previous, joinOptions },
     }
     const labels = Object.keys(programs)
     const results = measureImports(Object.values(programs), samples)

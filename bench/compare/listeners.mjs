@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto'
 import { Forked } from '../../build/bench/harness/forked.js'
 
-const MEMBER = new URL('./member.mjs', import.meta.url)
+const MEMBER = new URL('./listener-member.mjs', import.meta.url)
 const NAMES = ['a', 'b', 'c', 'd']
 /** A member whose process waits for the CPU must not be excluded. */
 const FAILURE_TIMEOUT_MS = 30_000
