@@ -3,6 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { join } from 'tutti'
 import { TopicBus } from 'tutti/bus'
 
+// `quorumMin: 1` accepts that a merge may lose retained values, since new ones follow soon.
 const group = await join('market', { quorumMin: 1, leaveOn: ['SIGINT', 'SIGTERM'] })
 const bus = new TopicBus(group)
 const prices = new Map(process.argv.slice(2).map(symbol => [symbol, 100]))

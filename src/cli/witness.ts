@@ -20,7 +20,7 @@ A witness never leads and never founds a group, so it may start first. It runs
 until Ctrl-C or SIGTERM.
 
 Example:
-  tutti witness orders --name witness`,
+  tutti witness orders --name witness --servers 3 --secret-file secret`,
     )
   return addMemberOptions(command).action(runWitness)
 }

@@ -20,7 +20,7 @@ test('a test runs every example', () => {
 })
 
 test('a guide shows the present text of an example: a block of code after a line with only a link to its file', () => {
-  const blocks = filesIn('docs', /\.md$/).flatMap(path =>
+  const blocks = ['README.md', ...filesIn('docs', /\.md$/)].flatMap(path =>
     [...textOf(path).matchAll(/^\[[^\]]+\]\(([^\s)]+)\):\n\n```\w+\n([\s\S]*?)^```$/gm)].map(([, link, code]) => ({
       path,
       file: join(path, '..', link),

@@ -41,6 +41,18 @@ test('every link leads to a file, and to a heading in it', () => {
   expect(broken.map(({ link }) => link)).toEqual([])
 })
 
+test('a link that quotes a page has the words of that page', () => {
+  const wordsOf = (text: string) => text.replace(/\[|\]\([^)]*\)|\*/g, '').replace(/\s+/g, ' ')
+  const quotes = documents.flatMap(path =>
+    [...textOf(path).matchAll(/\["([^"]+)"\]\(([^)#]+)/g)].map(([, quote, to]) => ({ path, quote, to })),
+  )
+  expect(quotes.length).toBeGreaterThan(0)
+  const outdated = quotes.filter(
+    ({ path, quote, to }) => !wordsOf(textOf(join(dirname(path), to))).includes(wordsOf(quote)),
+  )
+  expect(outdated).toEqual([])
+})
+
 test('documents in the package link only to files in the package', () => {
   const entries = [...packageJson.files, 'README.md', 'LICENSE', 'package.json']
   const isListed = (path: string) => entries.some(entry => `${path}/`.startsWith(`${entry}/`))
