@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { build } from 'esbuild'
 import { loadRelease, Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import manifest from '../../../package.json' with { type: 'json' }
@@ -33,6 +34,13 @@ test('an import of tutti loads a few files, without the code of what the program
   const optional =
     /^(bench|src\/(byzantine\/engine|services\/byzantine|wire\/generated\/byzantine|sim|cli|integrations|recipes))/
   expect(sources.filter(path => optional.test(path))).toEqual([])
+})
+
+test('a program that uses every entry point bundles without warnings', async () => {
+  const contents = entries.map((path, i) => `export * as entry${i} from '${path}'`).join('\n')
+  const options = { bundle: true, platform: 'node', format: 'esm', packages: 'external', write: false } as const
+  const { warnings } = await build({ ...options, logLevel: 'silent', stdin: { contents, resolveDir: root } })
+  expect(warnings.map(({ text }) => text)).toEqual([])
 })
 
 // An import of node:process evaluates every property of `process`, and so opens the standard input.
