@@ -2,28 +2,43 @@ import { Command, CommanderError } from 'commander'
 import { endWithReader, report, WRONG_USAGE } from './exit.js'
 import { version } from './version.js'
 
-/** Each command is loaded only when it is used, because loading all of them takes a third of the startup time. */
-const COMMANDS = new Map<string, () => Promise<Command>>([
-  ['demo', async () => (await import('./demo/command.js')).demoCommand()],
-  ['draw', async () => (await import('./draw/command.js')).drawCommand()],
-  ['chat', async () => (await import('./chat.js')).chatCommand()],
-  ['send', async () => (await import('./files/send.js')).sendCommand()],
-  ['receive', async () => (await import('./files/receive.js')).receiveCommand()],
-  ['pipe', async () => (await import('./pipe/command.js')).pipeCommand()],
-  ['witness', async () => (await import('./witness.js')).witnessCommand()],
-  ['state', async () => (await import('./state.js')).stateCommand()],
-  ['remove', async () => (await import('./remove.js')).removeCommand()],
-  ['reform', async () => (await import('./reform.js')).reformCommand()],
-  ['reconfigure', async () => (await import('./reconfigure.js')).reconfigureCommand()],
-  ['backup', async () => (await import('./backup.js')).backupCommand()],
-  ['restore', async () => (await import('./restore.js')).restoreCommand()],
-  ['key', async () => (await import('./key.js')).keyCommand()],
-  ['top', async () => (await import('./top/command.js')).topCommand()],
-  ['probe', async () => (await import('./probe.js')).probeCommand()],
-  ['bench', async () => (await import('./bench/command.js')).benchCommand()],
-  ['log', async () => (await import('./log.js')).logCommand()],
-  ['sim', async () => (await import('./sim.js')).simCommand()],
-])
+/**
+ * The commands, under their headings in the help. Each is loaded only when it is used, because loading all of them
+ * takes a third of the startup time.
+ */
+const GROUPS: Record<string, Record<string, () => Promise<Command>>> = {
+  'Try it:': {
+    demo: async () => (await import('./demo/command.js')).demoCommand(),
+    draw: async () => (await import('./draw/command.js')).drawCommand(),
+    chat: async () => (await import('./chat.js')).chatCommand(),
+  },
+  'Send and receive:': {
+    send: async () => (await import('./files/send.js')).sendCommand(),
+    receive: async () => (await import('./files/receive.js')).receiveCommand(),
+    pipe: async () => (await import('./pipe/command.js')).pipeCommand(),
+  },
+  'Deploy:': {
+    probe: async () => (await import('./probe.js')).probeCommand(),
+    key: async () => (await import('./key.js')).keyCommand(),
+    witness: async () => (await import('./witness.js')).witnessCommand(),
+  },
+  'Inspect:': {
+    top: async () => (await import('./top/command.js')).topCommand(),
+    state: async () => (await import('./state.js')).stateCommand(),
+    log: async () => (await import('./log.js')).logCommand(),
+  },
+  'Maintain and recover:': {
+    remove: async () => (await import('./remove.js')).removeCommand(),
+    reconfigure: async () => (await import('./reconfigure.js')).reconfigureCommand(),
+    backup: async () => (await import('./backup.js')).backupCommand(),
+    restore: async () => (await import('./restore.js')).restoreCommand(),
+    reform: async () => (await import('./reform.js')).reformCommand(),
+  },
+  'Measure and test:': {
+    bench: async () => (await import('./bench/command.js')).benchCommand(),
+    sim: async () => (await import('./sim.js')).simCommand(),
+  },
+}
 
 /**
  * Runs the command line and sets the exit code.
@@ -61,15 +76,21 @@ async function programFor(wanted: string | undefined): Promise<Command> {
       `
 Examples:
   tutti demo                      see five members work in spite of lost packets
+  tutti demo --web                watch the protocols as diagrams in a browser
   tutti chat lobby --name alice   chat with others on the local network
   tutti probe                     check whether multicast works on this machine
 
 Exit codes: 0 done, 1 failed, 2 wrong usage.`,
     )
 
-  const load = COMMANDS.get(wanted ?? '')
-  for (const command of await Promise.all((load ? [load] : [...COMMANDS.values()]).map(load => load()))) {
-    program.addCommand(command.copyInheritedSettings(program))
+  const isKnown = Object.values(GROUPS).some(commands => Object.hasOwn(commands, wanted ?? ''))
+  for (const [heading, commands] of Object.entries(GROUPS)) {
+    for (const [name, load] of Object.entries(commands))
+      if (name === wanted || !isKnown)
+        program.addCommand((await load()).copyInheritedSettings(program).helpGroup(heading))
   }
   return program
+    .commandsGroup('Help:')
+    .helpCommand('help [command]', 'show the arguments and options of a command')
+    .configureHelp({ subcommandTerm: command => command.name() })
 }

@@ -24,6 +24,6 @@ export async function runHere(...args: string[]): Promise<Ended> {
 
 /** The commands that the output of `tutti --help` lists. */
 export function commandsIn(help: string): string[] {
-  const [list] = help.split('\nCommands:\n')[1].split('\n\n')
-  return [...list.matchAll(/^ {2}(\S+)/gm)].map(([, name]) => name).filter(name => name !== 'help')
+  const [lists] = help.split('\nExamples:\n')
+  return [...lists.matchAll(/^ {2}([a-z]+)/gm)].map(([, name]) => name).filter(name => name !== 'help')
 }

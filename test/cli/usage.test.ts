@@ -6,27 +6,15 @@ import { byTier, FULL } from '../tier.js'
 import { ownGroup, runTutti } from './pipe-process.js'
 import { commandsIn, runHere } from './run-here.js'
 
-const COMMANDS = [
-  'demo',
-  'draw',
-  'chat',
-  'send',
-  'receive',
-  'pipe',
-  'witness',
-  'state',
-  'remove',
-  'reform',
-  'reconfigure',
-  'backup',
-  'restore',
-  'key',
-  'top',
-  'probe',
-  'bench',
-  'log',
-  'sim',
-]
+const GROUPS = {
+  'Try it': ['demo', 'draw', 'chat'],
+  'Send and receive': ['send', 'receive', 'pipe'],
+  Deploy: ['probe', 'key', 'witness'],
+  Inspect: ['top', 'state', 'log'],
+  'Maintain and recover': ['remove', 'reconfigure', 'backup', 'restore', 'reform'],
+  'Measure and test': ['bench', 'sim'],
+}
+const COMMANDS = Object.values(GROUPS).flat()
 
 describe('usage', () => {
   it.each(COMMANDS)('tutti %s --help has an example', async command => {
@@ -36,10 +24,14 @@ describe('usage', () => {
     expect(stdout.split('\n').filter(line => line.length > 80)).toEqual([])
   })
 
-  it('tutti --help names every command', async () => {
+  it('tutti --help lists every command in its group, and mentions the web demo', async () => {
     const { code, stdout } = await runHere('--help')
     expect(code).toBe(0)
     expect(commandsIn(stdout)).toEqual(COMMANDS)
+    for (const [heading, commands] of Object.entries(GROUPS))
+      expect(commandsIn(stdout.split(`\n${heading}:\n`)[1].split('\n\n')[0])).toEqual(commands)
+    expect(stdout).toContain('tutti demo --web')
+    expect(stdout.split('\n').filter(line => line.length > 80)).toEqual([])
   })
 
   it.runIf(FULL)('the help ends without an error when its reader closes the output', async () => {

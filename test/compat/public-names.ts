@@ -78,7 +78,7 @@ function declaredNames(root: string, entries: ReadonlyMap<string, string>): Name
 async function commandNames(root: string, bin: string): Promise<Names> {
   const flagsIn = (help: string) => help.match(/(?<=^ {2})(-\w, )?--[\w-]+/gm)?.flatMap(each => each.split(', ')) ?? []
   const help = await node(root, bin, '--help')
-  const [section] = help.split('\nCommands:\n')[1].split('\n\n')
+  const [section] = help.split('\nExamples:\n')
   const commands = section.match(/(?<=^ {2})[a-z]+/gm) ?? []
   const names: Names = { 'command line: tutti': [...commands, ...flagsIn(help)] }
   for (const command of commands) {
