@@ -1,28 +1,21 @@
-import { randomInt } from 'node:crypto'
-import { EventEmitter, once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Command, InvalidArgumentError } from 'commander'
 import type { Order } from 'tutti'
-import { endWithReader, FAILED } from '../exit.js'
+import { NAMES } from '../../sim/diagram/names.js'
 import { positiveNumber } from '../member-options.js'
 import { byzantineDemo } from './byzantine.js'
 import { commitDemo } from './commit.js'
 import { DemoDisplay, type DemoFlags } from './display.js'
 import { DemoMember } from './member.js'
 import { type DemoProof, prove } from './proof.js'
+import { DemoStage, notInTime, STEP_MS_MAX } from './stage.js'
 import { voteDemo } from './vote.js'
 import { addDiagramOptions, type DiagramFlags, showDiagram } from './web/command.js'
 
 /** The subcommands of `tutti demo`. */
 const NAMED_DEMOS: readonly (() => Command)[] = [commitDemo, voteDemo, byzantineDemo]
 
-const NAMES = [
-  ...['violin', 'viola', 'cello', 'flute', 'oboe', 'clarinet', 'bassoon', 'horn'],
-  ...['trumpet', 'trombone', 'tuba', 'timpani', 'harp', 'celesta', 'piano', 'piccolo'],
-]
 /** The strongest order: all members deliver the messages of all senders in one sequence. */
 const ORDER: Order = 'total'
 const MEMBERS_MIN = 3
@@ -31,12 +24,11 @@ const PARTS = 5
 const TICK_MS = 20
 const MESSAGES_PER_TICK = 20
 const STATS_EVERY_TICKS = 25
-/** How long the demo waits for the members at each step. */
-const SETTLE_MS_MAX = 30_000
 
 export function demoCommand(): Command {
   const command: Command = new Command('demo')
     .description('five processes on this machine send messages to each other; packets are lost, one process is killed')
+    .summary('see a group survive faults: in the terminal, or with --web as diagrams in a browser')
     .option('--members <n>', `member processes, ${MEMBERS_MIN} to ${NAMES.length}`, membersOf, 5)
     .option('--seconds <s>', 'how long they send', positiveNumber, 8)
     .option('--loss <share>', 'share of packets that each member loses, 0 to 0.5', lossOf, 0.1)
@@ -57,10 +49,7 @@ Examples:
   tutti demo --web`,
     )
     .action(async (flags: DemoFlags & DiagramFlags) => {
-      if (await showDiagram(flags, command)) return
-      // If the demo exits, the members leave, because their standard input ends.
-      endWithReader()
-      process.exitCode = await new Demo(flags).run()
+      if (!(await showDiagram(flags, command))) await DemoStage.run(stage => new Demo(stage, flags).run())
     })
   addDiagramOptions(command)
   for (const demo of NAMED_DEMOS) command.addCommand(demo().exitOverride())
@@ -70,46 +59,20 @@ Examples:
 class Demo {
   readonly #flags: DemoFlags
   readonly #members: DemoMember[] = []
-  readonly #changes = new EventEmitter()
-  readonly #stopped = new AbortController()
+  readonly #stage: DemoStage
   readonly #display: DemoDisplay
-  readonly #pipeArguments: readonly string[]
-  /** The directory for the logs of all members. */
-  readonly #dir = mkdtempSync(join(tmpdir(), 'tutti-demo-'))
 
-  constructor(flags: DemoFlags) {
+  constructor(stage: DemoStage, flags: DemoFlags) {
+    this.#stage = stage
     this.#flags = flags
     this.#display = new DemoDisplay(flags, this.#members)
-    this.#pipeArguments = [
-      `demo-${process.pid}-${randomInt(2 ** 32)}`,
-      ...['--interface', '127.0.0.1', '--port', String(randomInt(20_000, 32_000))],
-      ...['--faults', `loss=${flags.loss}`, '--order', ORDER],
-    ]
   }
 
-  async run(): Promise<number> {
-    // Clean up on exit, which also covers the case that the reader of the output has gone.
-    process.once('exit', () => {
-      for (const member of this.#members) member.kill()
-      rmSync(this.#dir, { recursive: true, force: true, maxRetries: 5 })
-    })
-    const interrupt = () => this.#stop(new Error('interrupted'))
-    process.once('SIGINT', interrupt)
-    process.once('SIGTERM', interrupt)
-    try {
-      const proof = await this.#perform()
-      this.#display.end(proof)
-      return proof.faults.length === 0 ? 0 : FAILED
-    } catch (error) {
-      // The first failure is the cause; `error` may only be its consequence.
-      throw this.#stopped.signal.aborted ? this.#stopped.signal.reason : error
-    } finally {
-      this.#display.stop()
-      this.#stop(new Error('the demo is over'))
-      process.off('SIGINT', interrupt)
-      process.off('SIGTERM', interrupt)
-      await Promise.allSettled(this.#members.map(member => member.exited))
-    }
+  /** Resolves with whether all members have delivered the same messages. */
+  async run(): Promise<boolean> {
+    const proof = await this.#perform().finally(() => this.#display.stop())
+    this.#display.end(proof)
+    return proof.faults.length === 0
   }
 
   /** Runs the demo: one member joins late, one is killed and started again, and one leaves. */
@@ -121,7 +84,7 @@ class Demo {
     const [reference, leaver] = this.#members
     this.#display.start()
     this.#display.event(`${count - 1} processes start`)
-    await this.#until('joined the group', () => this.#members.every(member => member.view !== undefined))
+    await this.#stage.until('the members to join', () => this.#members.every(member => member.view !== undefined))
     await this.#sendFor(part)
 
     this.#display.event(`${names[count - 1]} joins`)
@@ -133,7 +96,7 @@ class Demo {
     victim.kill()
     await victim.exited
     await this.#sendFor(part)
-    await this.#until(`excluded ${victim.name}`, () => isWithout(reference, victim.name))
+    await this.#stage.until(`the exclusion of ${victim.name}`, () => isWithout(reference, victim.name))
 
     this.#display.event(`${victim.name} starts again, and reads its log`)
     await this.#join(victim.name)
@@ -143,7 +106,7 @@ class Demo {
     const leaving = leaver.leave()
     await this.#sendFor(part)
     await leaving
-    await this.#until('delivered all messages', () => this.#hasSettled(reference))
+    await this.#stage.until('all messages', () => this.#hasSettled(reference))
     await this.#takeStats()
     for (const member of this.#present.reverse()) await member.leave()
     return prove(this.#members, reference)
@@ -156,26 +119,20 @@ class Demo {
     const startMs = performance.now()
     while (!haveAllVotes()) {
       const waitedMs = performance.now() - startMs
-      if (waitedMs > SETTLE_MS_MAX) throw notInTime(`${name} did not join the group`)
+      if (waitedMs > STEP_MS_MAX) throw notInTime(`${name} to join`)
       await this.#sendFor(TICK_MS)
       // The joiner reads all earlier messages. On a busy machine it catches up only if the others slow down.
-      await delay(Math.max(3 * TICK_MS, waitedMs / 8), undefined, { signal: this.#stopped.signal })
+      await delay(Math.max(3 * TICK_MS, waitedMs / 8), undefined, { signal: this.#stage.signal })
     }
   }
 
   #start(name: string, expect: number): DemoMember {
-    const options = [...this.#pipeArguments, '--log', join(this.#dir, name), '--expect', String(expect)]
-    const member = new DemoMember(name, options)
-    member.on('change', () => this.#changes.emit('change'))
-    member.exited.catch(error => this.#stop(error))
+    const stage = this.#stage
+    const traffic = ['--faults', `loss=${this.#flags.loss}`, '--order', ORDER]
+    const options = [...stage.meetingPoint(), ...traffic, '--log', join(stage.dir, name), '--expect', String(expect)]
+    const member = stage.adopt(new DemoMember(name, options))
     this.#members.push(member)
     return member
-  }
-
-  /** Ends the demo and all its processes. */
-  #stop(reason: Error): void {
-    this.#stopped.abort(reason)
-    for (const member of this.#members) member.kill()
   }
 
   get #present(): DemoMember[] {
@@ -189,7 +146,7 @@ class Demo {
         member.send(MESSAGES_PER_TICK)
         if (tick % STATS_EVERY_TICKS === 0) member.requestStats()
       }
-      await delay(TICK_MS, undefined, { signal: this.#stopped.signal })
+      await delay(TICK_MS, undefined, { signal: this.#stage.signal })
     }
   }
 
@@ -206,28 +163,8 @@ class Demo {
     const present = this.#present
     const before = present.map(member => member.stats)
     for (const member of present) member.requestStats()
-    await this.#until('reported their counters', () => present.every((member, i) => member.stats !== before[i]))
+    await this.#stage.until('the counters', () => present.every((member, i) => member.stats !== before[i]))
   }
-
-  /**
-   * Waits until the condition holds.
-   * @param step  what the members will have done by then, for the error message
-   */
-  async #until(step: string, condition: () => boolean): Promise<void> {
-    const timeout = AbortSignal.timeout(SETTLE_MS_MAX)
-    const signal = AbortSignal.any([timeout, this.#stopped.signal])
-    try {
-      while (!condition()) await once(this.#changes, 'change', { signal })
-    } catch (error) {
-      if (timeout.aborted) throw notInTime(`not all members ${step}`)
-      throw error
-    }
-  }
-}
-
-function notInTime(failure: string): Error {
-  const remedy = 'If this machine is busy, try fewer `--members`; else check `tutti probe --interface 127.0.0.1`.'
-  return new Error(`${failure} within ${SETTLE_MS_MAX / 1000} s. ${remedy}`)
 }
 
 function isWithout({ view }: DemoMember, name: string): boolean {

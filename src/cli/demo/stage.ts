@@ -8,7 +8,7 @@ import { PipeChild, type PipeEvent } from './pipe-child.js'
 import { causeAt } from './view-line.js'
 
 /** How long a demo waits for its members at each step. */
-const STEP_MS_MAX = 30_000
+export const STEP_MS_MAX = 30_000
 
 /** A member of a named demo, with all its events. */
 export class DemoPlayer extends PipeChild {
@@ -33,15 +33,16 @@ export class DemoPlayer extends PipeChild {
   }
 }
 
-/** The processes of a named demo. They meet on loopback, and none outlives the demo. */
+/** The processes of a demo. They meet on loopback, and none outlives the demo. */
 export class DemoStage {
   /** A temporary directory, for logs and keys. */
   readonly dir = mkdtempSync(join(tmpdir(), 'tutti-demo-'))
   readonly #id = `${process.pid}-${randomInt(2 ** 32)}`
   readonly #port = String(randomInt(20_000, 32_000))
-  readonly #members: DemoPlayer[] = []
+  readonly #members: PipeChild[] = []
   readonly #changes = new EventEmitter()
   readonly #stopped = new AbortController()
+  readonly signal: AbortSignal = this.#stopped.signal
 
   /**
    * Runs a demo and sets the exit code.
@@ -58,37 +59,43 @@ export class DemoStage {
     })
     try {
       process.exitCode = (await perform(stage)) ? 0 : FAILED
+    } catch (error) {
+      // The first failure is the cause; `error` may only be its consequence.
+      throw stage.signal.reason ?? error
     } finally {
       stage.#stop(new Error('the demo is over'))
-      await Promise.allSettled(stage.#members.map(member => member.exited))
+      await Promise.allSettled(stage.#members.map(member => member.ended))
     }
   }
 
-  /**
-   * Starts a member.
-   * @param args  further options of `tutti pipe`
-   * @param group  the name of its group, for a demo with several
-   */
-  start(name: string, args: readonly string[], group = 'demo'): DemoPlayer {
-    const network = ['--interface', '127.0.0.1', '--port', this.#port]
-    const member = new DemoPlayer(name, [`${group}-${this.#id}`, ...network, ...args])
-    member.on('event', () => this.#changes.emit('change'))
+  /** The first arguments of `tutti pipe`. A demo with several groups names each. */
+  meetingPoint(group = 'demo'): string[] {
+    return [`${group}-${this.#id}`, '--interface', '127.0.0.1', '--port', this.#port]
+  }
+
+  /** @param args  further options of `tutti pipe` */
+  start(name: string, args: readonly string[], group?: string): DemoPlayer {
+    return this.adopt(new DemoPlayer(name, [...this.meetingPoint(group), ...args]))
+  }
+
+  /** Ends the demo if the member fails, and the member when the demo ends. */
+  adopt<Member extends PipeChild & { readonly exited: Promise<void> }>(member: Member): Member {
+    if (this.signal.aborted) member.kill()
+    member.on('change', () => this.#changes.emit('change'))
     member.exited.catch(error => this.#stop(error))
     this.#members.push(member)
     return member
   }
 
   /**
-   * Resolves with the first truthy result of `find`, which runs after each event.
+   * Resolves with the first truthy result of `find`, which runs whenever a member has written events.
    * @param awaited  what is being waited for, for the error message
    */
   async until<T>(awaited: string, find: () => T | undefined | false): Promise<T> {
-    const remedy = 'If this machine is not busy, check `tutti probe --interface 127.0.0.1`.'
-    const late = new Error(`waited ${STEP_MS_MAX / 1000} s for ${awaited}. ${remedy}`)
-    const timer = setTimeout(() => this.#stop(late), STEP_MS_MAX)
+    const timer = setTimeout(() => this.#stop(notInTime(awaited)), STEP_MS_MAX)
     try {
       for (;;) {
-        this.#stopped.signal.throwIfAborted()
+        this.signal.throwIfAborted()
         const found = find()
         if (found) return found
         await once(this.#changes, 'change')
@@ -103,4 +110,10 @@ export class DemoStage {
     for (const member of this.#members) member.kill()
     this.#changes.emit('change')
   }
+}
+
+export function notInTime(awaited: string): Error {
+  const remedy =
+    'Either this machine is too busy for so many members, or `tutti probe --interface 127.0.0.1` finds a fault.'
+  return new Error(`waited ${STEP_MS_MAX / 1000} s for ${awaited}. ${remedy}`)
 }

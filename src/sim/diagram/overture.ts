@@ -1,5 +1,6 @@
 import { type Chapter, EPILOGUE_MS } from './chapters/chapter.js'
-import { NAMES, Scene } from './scene.js'
+import { NAMES } from './names.js'
+import { Scene } from './scene.js'
 
 const LANES = NAMES.slice(0, 4)
 const [FIRST, SECOND, UNLUCKY, VICTIM] = LANES

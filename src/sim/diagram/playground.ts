@@ -1,6 +1,7 @@
 import { SeededRandom } from '../random.js'
 import type { AudienceAct, Caption, Counter, Mark } from './marks.js'
-import { NAMES, Scene } from './scene.js'
+import { NAMES } from './names.js'
+import { Scene } from './scene.js'
 
 /** Acts take effect at multiples of this time, so a run does not depend on the steps in which it is advanced. */
 export const TICK_MS = 10

@@ -19,11 +19,6 @@ const READ_MS = 0.4
 const WARM_UP_MS = 1_500
 const GROUP = 'orchestra'
 
-export const NAMES: readonly string[] = [
-  ...['violin', 'viola', 'cello', 'flute', 'oboe', 'clarinet', 'bassoon', 'horn'],
-  ...['trumpet', 'trombone', 'tuba', 'timpani', 'harp', 'celesta', 'piano', 'piccolo'],
-]
-
 export interface SceneOptions {
   readonly seed: number
   /** Called with each mark in turn. Returns the counters after it. */

@@ -1,4 +1,5 @@
-import { NAMES, Scene } from '../scene.js'
+import { NAMES } from '../names.js'
+import { Scene } from '../scene.js'
 import { type Chapter, EPILOGUE_MS } from './chapter.js'
 
 const LANES = NAMES.slice(0, 5)

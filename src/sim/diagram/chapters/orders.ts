@@ -1,5 +1,6 @@
 import type { Order } from '../../../types.js'
-import { NAMES, Scene } from '../scene.js'
+import { NAMES } from '../names.js'
+import { Scene } from '../scene.js'
 import { type Chapter, EPILOGUE_MS } from './chapter.js'
 
 const LANES = NAMES.slice(0, 4)

@@ -1,6 +1,7 @@
 import { json } from 'node:stream/consumers'
 import { MISSED } from '../dissector.js'
-import { NAMES, Scene } from '../scene.js'
+import { NAMES } from '../names.js'
+import { Scene } from '../scene.js'
 import { type Chapter, EPILOGUE_MS } from './chapter.js'
 
 const LANES = NAMES.slice(0, 3)
