@@ -48,7 +48,10 @@ export async function compile() {
   cpSync('src/wire/generated', 'build/src/wire/generated', { recursive: true })
 }
 
-/** Code that several entry points use goes into shared chunks, so that each class exists once in a process. */
+/**
+ * Code that several entry points use goes into shared chunks, so that each class exists once in a process. esbuild
+ * orders the chunks with bare imports. `sideEffects` in package.json lists them, or a user's bundler would warn of each.
+ */
 export async function bundle() {
   const ownImports = resolver(/^tutti(\/|$)/, ({ path }) => {
     const source = sourceOfImport(path)
@@ -89,7 +92,7 @@ export async function compileModules(sources) {
 async function compilePages() {
   rmSync('dist/pages', { recursive: true, force: true })
   for (const { name, folder, shared } of PAGES) {
-    cpSync(`${folder}/page`, `dist/pages/${name}/page`, { recursive: true })
+    cpSync(`${folder}/page`, `dist/pages/${name}`, { recursive: true })
     await build({ ...COMMON, entryPoints: shared.map(each => `${folder}/${each}.ts`), outdir: `dist/pages/${name}` })
   }
 }

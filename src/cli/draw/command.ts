@@ -71,22 +71,13 @@ async function draw(groupName: string, flags: DrawFlags): Promise<void> {
     const board = await Promise.race([Board.open(group), stopped])
     if (board === undefined) return
     site = new DrawSite(board, name.slice(0, NAME_CHARS_MAX))
-    const port = await listenAt(site, listen, httpPort)
+    const port = await site.listen(listen, httpPort, HTTP_PORT)
     print(greeting(group, listen, port))
     await Promise.race([stopped, left])
     if (!stop.signal.aborted) throw failure ?? new TuttiError('ERR_TUTTI_LEFT', 'this member has left the group')
   } finally {
     site?.close()
     await group.leave()
-  }
-}
-
-async function listenAt(site: DrawSite, host: string, port: number | undefined): Promise<number> {
-  try {
-    return await site.listen(host, port ?? HTTP_PORT)
-  } catch (error) {
-    if (port !== undefined || (error as NodeJS.ErrnoException).code !== 'EADDRINUSE') throw error
-    return site.listen(host, 0)
   }
 }
 

@@ -19,14 +19,14 @@ export const diagramMutants = [
   },
   {
     name: 'diagram: another site can start a run',
-    file: 'src/cli/demo/web/site.ts',
+    file: 'src/cli/page-server.ts',
     find: 'headers.origin !== ',
     replace: 'false && headers.origin !== ',
     tests: COMMAND,
   },
   {
     name: 'diagram: the page is served under any name',
-    file: 'src/cli/demo/web/site.ts',
+    file: 'src/cli/page-server.ts',
     find: '!isAddress(headers.host)',
     replace: 'false',
     tests: COMMAND,

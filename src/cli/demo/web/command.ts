@@ -41,10 +41,7 @@ export async function showDiagram({ web, listen, svg, seed }: DiagramFlags, comm
 async function serve(host: string, wanted: true | number, seed: number | undefined): Promise<void> {
   const { DemoSite } = await import('./site.js')
   const site = new DemoSite(error => process.stderr.write(`${printable(error.message)}\n`))
-  const port = await site.listen(host, wanted === true ? WEB_PORT : wanted).catch(error => {
-    if (wanted !== true || error.code !== 'EADDRINUSE') throw error
-    return site.listen(host, 0)
-  })
+  const port = await site.listen(host, wanted === true ? undefined : wanted, WEB_PORT)
   const style = styler(process.stdout)
   const urls = addressesOf(host).map(address => {
     const url = `http://${isIP(address) === 6 ? `[${address}]` : address}:${port}/`

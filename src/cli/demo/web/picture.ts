@@ -41,7 +41,7 @@ export async function pictureOf(seed: number): Promise<string> {
       {},
       `${story} Drawn by tutti demo --svg from a run of the simulator with seed ${seed}, without heartbeats and repeated packets.`,
     ),
-    shape('style', {}, readFileSync(distFile('pages/demo/page/diagram.css'), 'utf8')),
+    shape('style', {}, readFileSync(distFile('pages/demo/diagram.css'), 'utf8')),
     shape('rect', { class: 'paper', x: 0.5, y: 0.5, width: WIDTH - 1, height: HEIGHT - 1, rx: 10 }),
     moved(MARGIN, MARGIN / 2, [...sheet.names, moved(sheet.gutter + shiftX, 0, Object.values(layers).flat())]),
     ...legend,
