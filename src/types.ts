@@ -209,6 +209,8 @@ export interface MemberReport {
   readonly seats?: readonly ReportedSeat[]
   /** The id that a seat of the member's log would have. Absent if `seats` is absent, or the member has no log. */
   readonly seat?: string
+  /** Present with `confirm: 'majority'`: up to 16 members that lag the most, as in `Stats.lagMs`. */
+  readonly laggards?: readonly { readonly rank: number; readonly ms: number }[]
   /** Present in a Byzantine group. */
   readonly health?: Health
   /**
@@ -317,6 +319,11 @@ export interface Stats extends Sending {
    * to them alone.
    */
   slowReaders: string[]
+  /**
+   * With `confirm: 'majority'`, by name and including this member: how long ago the sequencer delivered the oldest
+   * message that the member has not. Less than 10 ms counts as 0. Empty in any other group.
+   */
+  lagMs: Record<string, number>
   /** The fault of the disk that holds this member's log. Null if the disk works, or there is no log. */
   diskFault: DiskFault | null
   /**

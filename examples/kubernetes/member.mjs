@@ -15,6 +15,7 @@ const joining = join('orders', {
   secret: TUTTI_SECRET,
   log: LOG_DIR ? { dir: LOG_DIR } : undefined,
   servers: Number(SERVERS),
+  confirm: LOG_DIR ? 'majority' : 'all', // with logs, writes do not wait for a stalled or dead pod
   failureTimeoutMs: 3_000, // a busy node can stall a pod for longer than the default
   leaveOn: ['SIGINT', 'SIGTERM'],
 })

@@ -17,6 +17,7 @@ export interface NetworkFlags {
 export interface MemberFlags extends NetworkFlags {
   readonly name?: string
   readonly servers?: number
+  readonly confirm?: 'all' | 'majority'
   readonly quorumMin?: number
   readonly votersMax?: number
   readonly bytesPerSecondMax?: number
@@ -25,6 +26,7 @@ export interface MemberFlags extends NetworkFlags {
 export function addMemberOptions(command: Command): Command {
   const name = "this member's name, unique in the group (default: host name and a random number)"
   const servers = "number of voters in the deployment, including witnesses (default: the group's value)"
+  const confirm = 'with logs and --servers: whom a write waits for (default: all)'
   const quorumMin = "minimum number of voters for a leader, locks and confirmed writes (default: the group's value)"
   const votersMax = "for large groups: maximum number of voters (default: the group's value)"
   const rate = 'maximum send rate of this member per second, such as 5MB or 40Mbit (default: no cap)'
@@ -32,6 +34,7 @@ export function addMemberOptions(command: Command): Command {
     command
       .option('--name <name>', name)
       .option('--servers <voters>', servers, wholeNumber)
+      .addOption(new Option('--confirm <members>', confirm).choices(['all', 'majority']))
       .option('--quorum-min <voters>', quorumMin, wholeNumber)
       .option('--voters-max <voters>', votersMax, wholeNumber)
       .option('--bytes-per-second-max <rate>', rate, bytesPerSecond),
@@ -57,8 +60,8 @@ export function addNetworkOptions(command: Command): Command {
 
 /** Converts the options for `join`, which checks their values. */
 export function joinOptionsOf(flags: MemberFlags): JoinOptions {
-  const { name, servers, quorumMin, votersMax, bytesPerSecondMax } = flags
-  return { name, servers, quorumMin, votersMax, bytesPerSecondMax, ...networkOptionsOf(flags) }
+  const { name, servers, confirm, quorumMin, votersMax, bytesPerSecondMax } = flags
+  return { name, servers, confirm, quorumMin, votersMax, bytesPerSecondMax, ...networkOptionsOf(flags) }
 }
 
 /** Converts the options for `openObserver`. */

@@ -493,6 +493,11 @@ export class Engine {
     return this.#sends.read(nowMs)
   }
 
+  /** See `ViewStreams.lagsMs`. */
+  lagsMs(nowMs: number): number[] | undefined {
+    return this.#current?.lagsMs(nowMs)
+  }
+
   /** Names of the members whose applications have lately held up this one's messages, to the group or to them alone. */
   get slowReaders(): readonly string[] {
     return this.#sends.slowReaders
@@ -610,5 +615,5 @@ function reasonOfExclusion(
   if (pause.ms >= view.failureTimeoutMs / 2 && nowMs - pause.atMs < BLAME_PAUSE_MS) return 'paused'
   if (!hasQuorum) return 'silent'
   if (recovery.isStuck) return 'no-progress'
-  return view.slowMs > 0 && (isLagging || delivery.hasUnread) ? 'slow' : 'silent'
+  return (view.slowMs > 0 || view.confirm !== undefined) && (isLagging || delivery.hasUnread) ? 'slow' : 'silent'
 }

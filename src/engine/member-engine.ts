@@ -42,6 +42,7 @@ export interface MemberEngine extends Pick<Engine, State | Inputs>, Partial<Pick
   readonly surveys: SurveyProtocol
   /** Only in a Byzantine group. */
   health?(nowMs: number): Health
+  lagsMs?: Engine['lagsMs']
   readonly status: Pick<
     MemberStatus,
     'hasView' | 'hasQuorum' | 'leader' | 'blocker' | 'unanswered' | 'formerLeasesEndMs'

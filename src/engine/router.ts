@@ -115,7 +115,8 @@ export class Router {
     const { current } = views
     const isOurs = current !== null && current.view.tag === tag
     // A status without a stamp is a report to all members. The stamps of heartbeats extend leases.
-    if (!isOurs || !(body.report || body.announce || (body.beat && !body.beat.stamp))) this.hasOtherNews = true
+    if (!isOurs || !(body.report || body.ack || body.announce || (body.beat && !body.beat.stamp)))
+      this.hasOtherNews = true
     const stream = isOurs ? undefined : direct.of(tag, from)
     if (stream !== undefined) return stream.control(tag, body, nowMs)
     if (body.survey) return surveys.answer(body.survey, lengthOf(bytes, at), from, nowMs)

@@ -9,6 +9,8 @@ import type { Blocker, MemberStatus } from './member-status.js'
 import type { RecentChanges } from './recent-changes.js'
 import { SurveyProtocol } from './survey-protocol.js'
 
+const LAGGARDS_MAX = 16
+
 /** The parts of the engine that surveys use. */
 interface SurveyedEngine {
   readonly self: Peer
@@ -22,6 +24,7 @@ interface SurveyedEngine {
   readonly standing: Standing
   readonly seats: Pick<MemberReport, 'seat' | 'seats'>
   sending(nowMs: number): Sending
+  lagsMs(nowMs: number): number[] | undefined
 }
 
 /** The surveys of a crash-tolerant member. */
@@ -49,6 +52,7 @@ export class Surveys extends SurveyProtocol {
     const [place, waiting] = [this.#place(nowMs), this.#waiting(nowMs)]
     const { voter = false, meta } = (place && this.#engine.view.members[place.rank]) ?? {}
     const changes = place === null ? [] : this.#changes.report(nowMs)
+    const laggards = this.#engine.lagsMs(nowMs)?.flatMap((ms, rank) => (ms > 0 ? { rank, ms } : []))
     return {
       name,
       incarnation,
@@ -64,6 +68,7 @@ export class Surveys extends SurveyProtocol {
       sending: this.#engine.sending(nowMs),
       standing: this.#engine.standing,
       ...this.#engine.seats,
+      ...(laggards && { laggards: laggards.sort((a, b) => b.ms - a.ms).slice(0, LAGGARDS_MAX) }),
       ...(changes.length > 0 && { changes }),
       counters: reportedCounters(counters),
     }

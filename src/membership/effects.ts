@@ -24,10 +24,8 @@ export interface ClosableStreams {
   readonly hasMessages: boolean
   /** Packets are missing that no member can resend. */
   readonly isBroken: boolean
-  readonly slow: {
-    /** Ranks of the members that keep this one's window closed for longer than the group allows. */
-    readonly excludable: readonly number[]
-  }
+  /** Ranks of the members that keep this one's window closed for longer than the group allows. */
+  readonly tooSlow: readonly number[]
   /** Ranks of the members that keep this one's stream waiting, and answer none of its requests. */
   unreachable(nowMs: number): readonly number[]
   /** Every member holds the stream of `rank` up to this packet, as far as this member knows. */

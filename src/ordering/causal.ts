@@ -138,9 +138,9 @@ export class CausalOrder implements OrderClass {
     if (!lane.queue.isFirstSafe) return true
     lane.past ??= this.#last.slice()
     const effects = this.#effects
-    if (!effects.isStable(rank, lane.queue.first)) return false
+    if (!effects.isCommitted(rank, lane.queue.first)) return false
     for (let other = 0; other < lane.past.length; other++) {
-      if (!effects.isStable(other, lane.past[other])) return false
+      if (!effects.isCommitted(other, lane.past[other])) return false
     }
     return true
   }

@@ -37,7 +37,7 @@ export class FifoOrder implements OrderClass {
     for (const [rank, queue] of this.queues.entries()) {
       while (queue !== undefined && queue.length > 0) {
         const { first, isFirstSafe } = queue
-        if (isFirstSafe && !this.#effects.isStable(rank, first)) break
+        if (isFirstSafe && !this.#effects.isCommitted(rank, first)) break
         queue.shift()
         this.waiting--
         this.#effects.deliver(rank, first, isFirstSafe)

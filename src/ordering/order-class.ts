@@ -2,8 +2,11 @@ import type { PacketQueue } from './packet-queue.js'
 
 /** The functions that a view provides to its order classes. */
 export interface OrderingEffects {
-  /** Whether every member of the view holds the stream of `rank` up to packet `seq`. */
-  isStable(rank: number, seq: number): boolean
+  /**
+   * Whether every cut will cover the stream of `rank` up to packet `seq`, because all members hold it or, with
+   * `confirm: 'majority'`, a majority of the seats.
+   */
+  isCommitted(rank: number, seq: number): boolean
   /** Delivers packet `seq` of `rank`, which is the next one in this order. */
   deliver(rank: number, seq: number, isSafe: boolean): void
 }

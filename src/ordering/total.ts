@@ -65,6 +65,11 @@ export class TotalOrder implements OrderClass {
     return true
   }
 
+  /** Whether a run has placed packet `seq` of `rank`. */
+  isPlaced(rank: number, seq: number): boolean {
+    return distance(this.#placed[rank], seq) >= 0
+  }
+
   /** Every packet of `rank` up to `seq` was placed and delivered. */
   passed(rank: number, seq: number): void {
     this.#placed[rank] = later(this.#placed[rank], seq)
@@ -112,14 +117,14 @@ export class TotalOrder implements OrderClass {
   }
 
   /**
-   * A safe packet also needs a place that cannot change (C8). All members must hold the run that places it, the runs
-   * before that, and the data of every earlier index.
+   * A safe packet also needs a place that cannot change (C8). The run that places it, the runs before that, and the
+   * data of every earlier index must be committed too.
    */
   #isSafe(rank: number, seq: number, placedBy: number): boolean {
     const effects = this.#effects
-    if (!effects.isStable(rank, seq) || !effects.isStable(0, placedBy)) return false
+    if (!effects.isCommitted(rank, seq) || !effects.isCommitted(0, placedBy)) return false
     for (let other = 0; other < this.#last.length; other++) {
-      if (!effects.isStable(other, this.#last[other])) return false
+      if (!effects.isCommitted(other, this.#last[other])) return false
     }
     return true
   }

@@ -97,6 +97,11 @@ export interface JoinOptions {
    */
   servers?: number | undefined
   /**
+   * With `log` and `servers`: whom a message or a write waits for. With 'majority', a slow or dead member delays nobody
+   * unless it is the sequencer. It takes effect once all servers state it. Default 'all'.
+   */
+  confirm?: 'all' | 'majority' | undefined
+  /**
    * `join` resolves, and messages are sent, once the group has this many members. Default: a majority of `servers`, or
    * else 1.
    */

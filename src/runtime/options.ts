@@ -50,6 +50,7 @@ export interface CheckedOptions {
   readonly safe: boolean
   readonly peers: readonly Endpoint[] | ((signal: AbortSignal) => Promise<Endpoint[]>) | undefined
   readonly servers: number | undefined
+  readonly confirm: 'majority' | undefined
   readonly expect: number
   readonly quorumMin: number | undefined
   readonly votersMax: number | undefined
@@ -94,6 +95,7 @@ const KNOWN = new Set([
     'waiting',
     'leaveOn',
     'servers',
+    'confirm',
     'quorumMin',
     'votersMax',
     'witness',
@@ -177,6 +179,7 @@ export function checkOptions(
     state: stateOf(options),
     log: logOf(options),
     byzantine: byzantineOf(options),
+    confirm: confirmOf(options),
     keyring: secret === undefined && plaintext === undefined ? undefined : checkKeyring(group, secret, plaintext),
     waiting: listener('waiting', options.waiting),
     logger: logger(options.logger),
@@ -222,6 +225,7 @@ export function engineConfigOf(
       quorumMin: options.quorumMin,
       votersMax: options.votersMax,
       servers: options.servers,
+      confirm: options.confirm,
       failureTimeoutMs:
         options.voter && options.explicit.includes('failureTimeoutMs') ? options.rules.failureTimeoutMs : undefined,
       expect: roleOf(options) === undefined ? options.expect : undefined,
@@ -274,6 +278,15 @@ function votingOf(options: JoinOptions): Voting {
   // A non-voter may share its options with the servers, but has no say in the rules of the group.
   if (!voter) return { servers: undefined, expect, quorumMin: undefined, votersMax: undefined, witness, voter }
   return { servers, expect, quorumMin, votersMax, witness, voter }
+}
+
+function confirmOf({ confirm = 'all', voter, log, servers }: JoinOptions): 'majority' | undefined {
+  if (confirm !== 'all' && confirm !== 'majority') throw wrong(`confirm is 'all' or 'majority', not ${show(confirm)}`)
+  if (confirm === 'all' || voter === false) return undefined
+  const missing = Object.entries({ log, servers }).flatMap(([option, value]) => (value === undefined ? option : []))
+  if (missing.length === 0) return confirm
+  const remedy = `pass ${missing.join(' and ')}, or voter: false if this member is not a server`
+  throw wrong(`confirm: 'majority' relies on the logs of a majority of the servers: ${remedy}`)
 }
 
 function explicitOf({ failureTimeoutMs, partition, slowMember, limits }: JoinOptions): GroupWideOption[] {
@@ -467,6 +480,7 @@ function refuseInByzantineGroup(options: JoinOptions): void {
     witness: options.witness && fixed,
     'voter: false': options.voter === false && fixed,
     servers: options.servers !== undefined && fixed,
+    "confirm: 'majority'": options.confirm === 'majority' && 'it always waits for more than two thirds of its members',
     quorumMin: options.quorumMin !== undefined && fixed,
     votersMax: options.votersMax !== undefined && fixed,
     slowMember: slowMember !== 'wait' && fixed,

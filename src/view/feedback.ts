@@ -44,6 +44,8 @@ export interface Feedback {
 export interface FeedbackOptions {
   readonly topology: Topology
   readonly rank: number
+  /** This member has a seat in a view with `confirm: 'majority'`, so its reports must not wait for its section. */
+  readonly reportsDirectly: boolean
   readonly contacts: Contacts
   readonly out: SendStream
   readonly incoming: ReceiveStreams

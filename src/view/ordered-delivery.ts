@@ -42,8 +42,10 @@ export interface OrderedDeliveryOptions {
   readonly outbox: Outbox
   /** By rank. */
   source(rank: number): PacketSource
-  /** Whether every member of the view holds the stream of `rank` up to packet `seq`. */
-  isStable(rank: number, seq: number): boolean
+  /** As in `OrderingEffects`. */
+  isCommitted(rank: number, seq: number): boolean
+  /** An order run shows that the sequencer holds the stream of `rank` up to packet `seq`. */
+  onPlaced(rank: number, seq: number): void
   /** A message of `rank` was assembled from several packets. */
   assembled(rank: number): void
   /** Packet `seq` of `rank` requests a report. */
@@ -95,19 +97,19 @@ export class OrderedDelivery implements DeliverySink {
     this.index = options.index
     this.#open = new OpenDeliveries(options.outbox)
     this.#readers = new Array(size).fill(undefined)
-    const isStable = (rank: number, seq: number) => this.#isClosing || options.isStable(rank, seq)
+    const isCommitted = (rank: number, seq: number) => this.#isClosing || options.isCommitted(rank, seq)
     const deliver = (order: number) => (rank: number, seq: number, isSafe: boolean) =>
       this.#deliver(order, rank, seq, isSafe)
     const before = plus(firstSeq, -1)
-    this.#fifo = new FifoOrder(size, { isStable, deliver: deliver(FIFO) })
+    this.#fifo = new FifoOrder(size, { isCommitted, deliver: deliver(FIFO) })
     this.causal = new CausalOrder(size, before, {
-      isStable,
+      isCommitted,
       deliver: deliver(CAUSAL),
       addVector: (rank, seq, sums) => this.#addVector(rank, seq, sums),
       waits: () => options.counters.causalWaits++,
     })
     this.#total = new TotalOrder(size, before, {
-      isStable,
+      isCommitted,
       deliver: deliver(TOTAL),
       hasCome: (rank, seq) => distance(this.reader(rank).upTo, seq) >= 0,
       // A sender is never more than a ring ahead of what any member has consumed.
@@ -147,6 +149,11 @@ export class OrderedDelivery implements DeliverySink {
   /** A safe packet waits here. */
   get isSafeWaiting(): boolean {
     return this.#safeWaiting > 0
+  }
+
+  /** A safe packet waits here for the reports of all members. */
+  get awaitsStability(): boolean {
+    return this.#safeWaiting > 0 && this.#options.view.confirm === undefined
   }
 
   /** The next packets of `rank` in sequence, up to packet `last`. */
@@ -211,7 +218,9 @@ export class OrderedDelivery implements DeliverySink {
       return
     }
     this.hasWaiting = true
-    const isSafeNews = isSafe && rank !== this.#options.rank
+    // A seat acknowledges a packet together with its order run.
+    const awaitsRun = this.#options.view.confirm !== undefined && order === TOTAL && !this.#total.isPlaced(rank, seq)
+    const isSafeNews = isSafe && rank !== this.#options.rank && !awaitsRun
     if (isSafeNews) this.#hasSafeArrived = true
     if (isSafeNews || (order === TOTAL && this.#isSequencer)) this.answers.owe((flags & BULK) !== 0)
     if (order === ORDER_RUNS) return this.#orderRuns(rank, seq, bytes, at)
@@ -233,7 +242,8 @@ export class OrderedDelivery implements DeliverySink {
 
   #orderRuns(rank: number, seq: number, bytes: Uint8Array, at: number): void {
     const place = (sender: number, last: number) => {
-      if (!this.#total.place(sender, last, seq)) this.#malformed()
+      if (this.#total.place(sender, last, seq)) this.#options.onPlaced(sender, last)
+      else this.#malformed()
     }
     if (rank !== 0 || !readRuns(bytes, at, place)) this.#malformed()
   }

@@ -3,9 +3,15 @@ import type { DepartureReason, Member, View, ViewChange, ViewEvent } from '../ty
 import type { AgreedView } from '../wire/view-codec.js'
 
 /** A view as the application receives it. */
-export function publish({ lineage, id, members, primary }: AgreedView): View {
+export function publish({ lineage, id, members, primary, confirm }: AgreedView): View {
   // Frozen, because the engine finds members by their position in it.
-  const view: View = { lineage, id, members: Object.freeze(publishedMembers(members)), primary }
+  const view: View = {
+    lineage,
+    id,
+    members: Object.freeze(publishedMembers(members)),
+    primary,
+    ...(confirm && { confirm }),
+  }
   return Object.freeze(Object.defineProperty(view, INSPECT, { value: inspectView }))
 }
 

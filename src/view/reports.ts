@@ -135,7 +135,7 @@ export class Reports implements Feedback {
   #report(nowMs: number): void {
     const { delivery, incoming, contacts, stability, bulkStreams, control } = this.#options
     const safe = this.#safe
-    const isSafeReport = safe.due(delivery.hasSafeNews, delivery.isSafeWaiting, nowMs)
+    const isSafeReport = safe.due(delivery.hasSafeNews, delivery.awaitsStability, nowMs)
     const isSafeDue = isSafeReport && (safe.asks || !this.#isPiggybacked)
     delivery.hasSafeNews = false
     this.#isPiggybacked = false

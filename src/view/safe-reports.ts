@@ -20,10 +20,13 @@ export class SafeReports {
   asks = false
   /** Another member requests the number up to which all members hold this one's stream. */
   isStableWanted = false
-  #intervalMs = REQUEST_MS_MIN
+  readonly #firstMs: number
+  #intervalMs = 0
   #sentUpTo: number
 
-  constructor(before: number) {
+  /** @param waitMs  the least time before a request */
+  constructor(before: number, waitMs = 0) {
+    this.#firstMs = Math.max(REQUEST_MS_MIN, waitMs)
     this.#sentUpTo = before
   }
 
@@ -37,7 +40,7 @@ export class SafeReports {
       return hasNews || isRequested
     }
     if (hasNews || this.deadlineMs === Number.POSITIVE_INFINITY) {
-      this.#intervalMs = REQUEST_MS_MIN
+      this.#intervalMs = this.#firstMs
       this.deadlineMs = nowMs + this.#intervalMs
       return hasNews || isRequested
     }

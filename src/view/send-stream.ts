@@ -82,8 +82,10 @@ export class SendStream {
   readonly to: Endpoint | null
   /** Null: the window is constant. */
   share: SharedWindow | null = null
-  /** Number of the last packet with safe messages. */
+  /** Number of the last packet whose messages wait until it is stable. */
   lastSafe: number
+  /** Safe messages wait only for a majority of the seats. */
+  commitsByMajority = false
   /** The view is closing: nothing more is sent in it. */
   isWedged = false
   /** The member has no quorum, so it accepts nothing: it could not tell whether the message will ever be delivered. */
@@ -501,7 +503,7 @@ export class SendStream {
     if (counted === this.#packetBytes && throttle.isLinkLimited) packer.addFlags(BULK)
     packer.close()
     window.push(packer.slab, at, counted)
-    if (this.#class & SAFE_CLASS) this.lastSafe = window.last
+    if (this.#class & SAFE_CLASS && !this.commitsByMajority) this.lastSafe = window.last
     else if (isMilestone(window.last)) this.lastSafe = later(this.lastSafe, plus(window.last, -window.capacity))
     this.#effects.closed(window.last, packer.slab, at)
   }

@@ -18,8 +18,12 @@ import type { AgreedView } from '../wire/view-codec.js'
 import { CausalStamp } from './causal-stamp.js'
 import { Contacts } from './contacts.js'
 import type { Environment } from './environment.js'
-import type { Feedback } from './feedback.js'
+import type { Feedback, FeedbackOptions } from './feedback.js'
 import { LossRecovery } from './loss-recovery.js'
+import { Commits } from './majority/commits.js'
+import { LagMeter } from './majority/lag-meter.js'
+import { LaggardWatch } from './majority/laggard-watch.js'
+import { SeatMajority } from './majority/seat-majority.js'
 import { OrderedDelivery } from './ordered-delivery.js'
 import { publish } from './published.js'
 import { ReceiveStream } from './receive-stream.js'
@@ -77,6 +81,10 @@ export class ViewStreams {
   #probed: number
   readonly #stability: Stability
   readonly #feedback: Feedback
+  /** These three exist in a view with `confirm: 'majority'`. */
+  readonly #commits: Commits | undefined
+  readonly #laggards: LaggardWatch | undefined
+  readonly #lags: LagMeter | undefined
   /** The streams that have received packets in this turn. */
   readonly #receiving: ReceiveStream[] = []
   /** Ranks of the members whose packets have requested a report on their arrival. */
@@ -103,7 +111,7 @@ export class ViewStreams {
     const windows = windowOf(view, windowBytesMax)
     const { windowBytes, capacity, reportPackets } = windows
     const shape = { firstSeq: FIRST_SEQ, capacity }
-    const isStable = (rank: number, seq: number) => this.#isStable(rank, seq)
+    const majority = view.confirm && new SeatMajority(view)
     const hasSwitches = hasFeature(view, CHANNEL_SWITCHES)
     this.delivery = new OrderedDelivery({
       ...shape,
@@ -117,7 +125,8 @@ export class ViewStreams {
       counters,
       outbox,
       source: rank => this.#windowOf(rank),
-      isStable,
+      isCommitted: (rank, seq) => this.#isStable(rank, seq) || this.#commits?.has(rank, seq) === true,
+      onPlaced: (rank, seq) => this.#commits?.onHeld(0, rank, seq),
       assembled: rank => this.#assembled(rank),
       requested: (rank, seq) => this.#feedback.requested(rank, seq),
     })
@@ -134,6 +143,7 @@ export class ViewStreams {
       },
       new CausalStamp(this.delivery.causal, this.rank),
     )
+    this.out.commitsByMajority = majority !== undefined
     this.out.writesSwitches = hasSwitches
     this.out.expectsParking = hasFeature(view, PARKING)
     throttle.congestion = congestionControlOf(view, this.rank, this.out.window, windows, environment)
@@ -162,37 +172,53 @@ export class ViewStreams {
       )
     })
     if (topology.hasFollowers) out.share = new SharedWindow(out, windows, packetBytes, rank)
-    this.#feedback = new (topology.hasFollowers ? SectionReports : Reports)(
-      {
-        topology,
-        rank,
-        contacts,
-        out,
-        incoming: this.incoming,
-        delivery,
-        stability: this.#stability,
-        tailProbe: this.#tailProbe,
-        roundTrip: recovery.roundTrip,
-        bulkStreams: environment.bulkStreams,
-        hostDelay: environment.hostDelay,
-        reading: environment.reading,
-        counters,
-        random: environment.random,
-        received: origin => this.#received(origin),
-        parked: origins => (environment.parked.isEmpty ? undefined : origins.map(origin => this.#parkedBytes(origin))),
-        exists: (origin, last, source) => this.#exists(origin, last, source === origin),
-        acknowledge: this.#acknowledge.bind(this),
-        control,
-      },
-      nowMs,
-    )
-    this.slow = new SlowWatch(view, rank, out, member => this.#feedback.isExact(member), environment.slowCounts)
+    const parts: FeedbackOptions = {
+      topology,
+      rank,
+      reportsDirectly: majority?.ranks.includes(rank) === true,
+      contacts,
+      out,
+      incoming: this.incoming,
+      delivery,
+      stability: this.#stability,
+      tailProbe: this.#tailProbe,
+      roundTrip: recovery.roundTrip,
+      bulkStreams: environment.bulkStreams,
+      hostDelay: environment.hostDelay,
+      reading: environment.reading,
+      counters,
+      random: environment.random,
+      received: origin => this.#received(origin),
+      parked: origins => (environment.parked.isEmpty ? undefined : origins.map(origin => this.#parkedBytes(origin))),
+      exists: (origin, last, source) => this.#exists(origin, last, source === origin),
+      acknowledge: this.#acknowledge.bind(this),
+      control,
+    }
+    this.#feedback = new (topology.hasFollowers ? SectionReports : Reports)(parts, nowMs)
+    const isExact = (member: number): boolean => this.#feedback.isExact(member)
+    this.slow = new SlowWatch(view, rank, out, isExact, environment.slowCounts)
+    this.#commits = majority && new Commits(parts, majority)
+    this.#laggards = majority && new LaggardWatch(view, parts, majority, isExact)
+    this.#lags = majority && new LagMeter(parts, nowMs)
   }
 
   get deadlineMs(): number {
     const feedbackAtMs = this.#isQuiet ? Number.POSITIVE_INFINITY : this.#feedback.deadlineMs
     const atMs = Math.min(feedbackAtMs, this.#tailProbe.deadlineMs, this.recovery.deadlineMs, this.slow.deadlineMs)
-    return this.isWedged ? atMs : Math.min(atMs, this.out.deadlineMs, this.delivery.answers.deadlineMs)
+    if (this.isWedged) return atMs
+    const majorityAtMs = Math.min(this.#commits?.deadlineMs ?? atMs, this.#lags?.deadlineMs ?? atMs)
+    return Math.min(atMs, majorityAtMs, this.out.deadlineMs, this.delivery.answers.deadlineMs)
+  }
+
+  /** See ClosableStreams. */
+  get tooSlow(): readonly number[] {
+    return this.#laggards?.excludable.length ? this.#laggards.excludable : this.slow.excludable
+  }
+
+  /** By rank: how far each member is behind, in milliseconds. Undefined without `confirm: 'majority'`. */
+  lagsMs(nowMs: number): number[] | undefined {
+    const lags = this.#lags
+    return lags && this.view.members.map((_, rank) => lags.of(rank, nowMs))
   }
 
   /** Data packets of this view. */
@@ -220,8 +246,13 @@ export class ViewStreams {
 
   /** A control frame of the reliable multicast. Returns false if it is of another kind. */
   control(rank: number, body: Control, nowMs: number): boolean {
-    const { nack, announce, beat, suspect } = body
+    const { nack, announce, beat, suspect, ack, lag } = body
     this.#isExpected = false
+    if (ack || lag) {
+      const isSound = ack ? this.#commits?.onAck(rank, ack) : this.#lags?.onLag(rank, lag!, nowMs)
+      if (!isSound) countDrop(this.#environment.counters, 'malformed')
+      return true
+    }
     if (announce || beat || suspect) this.contacts.multicast(rank, nowMs)
     // Heartbeats know the round trip from before the load, which a sender that begins later could not measure.
     if (beat) this.out.throttle.congestion?.path.estimate.bound(this.#reportTrips * this.recovery.roundTrip.measuredMs)
@@ -297,6 +328,8 @@ export class ViewStreams {
       }
       // Parked messages can keep the window closed before the first packet.
       if (out.window.last !== this.#probed || (this.#tailProbe.isStopped && out.isFlowHeld)) this.#noteSent(nowMs)
+      this.#commits?.endTurn(nowMs)
+      this.#lags?.endTurn(nowMs)
     }
     this.recovery.due(nowMs)
     out.throttle.endTurn(nowMs)
@@ -307,6 +340,7 @@ export class ViewStreams {
     if (!this.#isQuiet) this.#feedback.endTurn(nowMs)
     if (isReportEarly) this.#answerRequests(nowMs)
     this.slow.endTurn(nowMs)
+    this.#laggards?.endTurn(nowMs)
     this.#isExpected = !this.topology.hasFollowers && this.recovery.deadlineMs === Number.POSITIVE_INFINITY
     delivery.endTurn()
   }
@@ -441,6 +475,7 @@ export class ViewStreams {
   #acknowledge(rank: number, received: number, consumed: number, arrivals?: ArrivalReport, promptAtMs?: number): void {
     const isPacked = this.out.acknowledge(rank, received, consumed, arrivals, promptAtMs)
     this.#stability.told(this.rank, this.out.received.min)
+    if (rank !== this.rank) this.#commits?.onReport(rank)
     if (isPacked) this.#packed()
   }
 

@@ -70,6 +70,9 @@ export const REFORMS = 1 << 19
  */
 export const MACHINES = 1 << 20
 
+/** `confirm: 'majority'` (docs/internals/majority.md). */
+export const MAJORITY = 1 << 21
+
 /** In a bare majority of the seats, locks outlast the stall of another server (membership/leases/pledges.ts). */
 export const PLEDGES = 1 << 24
 
@@ -92,6 +95,7 @@ export const FEATURES =
   LINK_CHECKS |
   REFORMS |
   MACHINES |
+  MAJORITY |
   PLEDGES |
   MAP_ENTRIES
 

@@ -37,4 +37,6 @@ export interface View {
    * quorum.
    */
   readonly primary: boolean
+  /** Present if `confirm: 'majority'` is in effect, so that messages wait only for a majority of the servers. */
+  readonly confirm?: 'majority' | undefined
 }

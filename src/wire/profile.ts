@@ -35,6 +35,8 @@ export interface Profile {
   readonly votersMax?: number | undefined
   readonly servers?: number | undefined
   readonly failureTimeoutMs?: number | undefined
+  /** Present if the member states that option. */
+  readonly confirm?: 'majority' | undefined
   /** The random id of the member's log. */
   readonly seat?: string | undefined
   /** The highest era, or ballot of a restart, that its log knows. */
@@ -64,6 +66,7 @@ export function encodeProfile(profile: Profile): tutti.Profile.$Properties {
     seat,
     promised,
     failureTimeoutMs: profile.failureTimeoutMs,
+    majority: profile.confirm && true,
     backlogged: isBacklogged,
     leaving: profile.isLeaving,
     packetBytes: profile.packetBytes,
@@ -84,6 +87,7 @@ export function decodeProfile(profile: tutti.Profile.$Properties | null | undefi
     promised: Number.isSafeInteger(promised) && promised! > 0 ? promised! : undefined,
     expect: expect || undefined,
     failureTimeoutMs: decodeFailureTimeout(profile?.failureTimeoutMs),
+    confirm: profile?.majority ? 'majority' : undefined,
     isBacklogged: backlogged || undefined,
     isLeaving: profile?.leaving || undefined,
     packetBytes: isPacketSize(profile?.packetBytes) ? profile.packetBytes : undefined,

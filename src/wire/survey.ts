@@ -108,7 +108,7 @@ export function reportedCounters(counters: { readonly [name in ReportedCounter]?
 
 /** @param bytesMax  size of the longest packet. The report has as many names as fit into it */
 export function encodeReport(report: MemberReport, nonce: number, bytesMax: number): ControlBody {
-  const { name, incarnation, version, voter, atMs, place, waiting, sending, counters } = report
+  const { name, incarnation, version, voter, atMs, place, waiting, sending, laggards, counters } = report
   const surveyed: tutti.Surveyed.$Properties = {
     nonce,
     now: atMs,
@@ -129,6 +129,7 @@ export function encodeReport(report: MemberReport, nonce: number, bytesMax: numb
     Object.assign(surveyed, { lineage: fromHex(lineage), view, size, rank, leader })
   }
   surveyed.seat = encodeSeatId(report.seat)
+  if (laggards) surveyed.lag = { ranks: laggards.map(({ rank }) => rank), ms: laggards.map(({ ms }) => ms) }
   if (report.health) surveyed.health = encodeHealth(report.health)
   let room = bytesMax - HEADER_BYTES - WRAPPER_BYTES - tutti.Surveyed.encode(surveyed).finish().length
   const fitting = (names: readonly string[] = []) =>
@@ -161,7 +162,7 @@ export function encodeReport(report: MemberReport, nonce: number, bytesMax: numb
 
 /** Returns undefined if the report is malformed. */
 function decodeReport(surveyed: tutti.Surveyed.$Properties, endpoint: Endpoint): MemberReport | undefined {
-  const { name, incarnation, now, reason, waiting, plaintext, diskFault } = surveyed
+  const { name, incarnation, now, reason, waiting, plaintext, diskFault, lag } = surveyed
   if (!name || utf8.encode(name).length > NAME_BYTES_MAX || incarnation?.length !== 8) return undefined
   const counters = reportedCounters(surveyed)
   const numbers = [now ?? 0, surveyed.bytesPerSecond ?? 0, surveyed.roundTripMs ?? 0, ...Object.values(counters)]
@@ -186,6 +187,7 @@ function decodeReport(surveyed: tutti.Surveyed.$Properties, endpoint: Endpoint):
     sending: sendingOf(surveyed),
     standing: surveyed.standing ? decodeStanding(surveyed.standing) : null,
     ...seatsOf(surveyed),
+    ...(lag && { laggards: (lag.ranks ?? []).map((rank, i) => ({ rank, ms: lag.ms?.[i] ?? 0 })) }),
     ...(surveyed.health && decodeHealth(surveyed.health)),
     ...(changes.length > 0 && { changes }),
     counters,

@@ -23,6 +23,8 @@ export interface Peer extends Member {
   readonly role?: Role | undefined
   /** The random id of the member's log. Known in logged views with `servers`. */
   readonly seat?: string | undefined
+  /** Present if the member states that option. Known in views with the feature MAJORITY. */
+  readonly confirm?: 'majority' | undefined
 }
 
 /** The rules that the founder sets for all views of its group. */
@@ -130,6 +132,7 @@ export function identityOf(peer: Peer): tutti.Identity.$Properties {
     hasLog: peer.hasLog,
     role: encodeRole(peer.role),
     seat: encodeSeatId(peer.seat),
+    majority: peer.confirm && true,
     meta: encodeMeta(peer.meta),
   }
 }
@@ -153,6 +156,7 @@ export function peerOf(identity: tutti.Identity.$Properties | null | undefined):
     hasLog: identity?.hasLog ?? false,
     role: decodeRole(identity?.role),
     seat: decodeSeatId(identity?.seat),
+    confirm: identity?.majority ? 'majority' : undefined,
     ...(meta && { meta }),
   }
 }
@@ -185,6 +189,7 @@ export function encodeView(view: AgreedView): tutti.View.$Properties {
     votersMax: view.votersMax,
     servers: view.servers,
     ...encodeSeating(view),
+    majority: view.confirm && true,
     expect: view.expect || undefined,
     weight: view.weight,
     reforms: view.reforms,
@@ -238,6 +243,7 @@ export function decodeView(view: tutti.View.$Properties | null | undefined, dept
     votersMax: decodeVotersMax(view?.votersMax),
     servers: decodeServers(view?.servers),
     ...seating,
+    confirm: view?.majority && seating.seats ? 'majority' : undefined,
     expect: view?.expect ?? 0,
     weight: view?.weight || undefined,
     reforms: view?.reforms || undefined,

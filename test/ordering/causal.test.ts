@@ -45,7 +45,7 @@ class Member {
     this.#self = self
     this.#world = world
     this.order = new CausalOrder(SIZE, BEFORE, {
-      isStable: (rank, seq) => seq === BEFORE || world.isHeldByAll(world.find(rank, seq)),
+      isCommitted: (rank, seq) => seq === BEFORE || world.isHeldByAll(world.find(rank, seq)),
       addVector: (rank, seq, sums) => {
         for (const [other, rise] of world.find(rank, seq).rises.entries()) sums[other] += rise
       },

@@ -18,7 +18,7 @@ test('FIFO order keeps safe packets, and later packets of the same sender, until
       const got: string[][] = [[], [], []]
       const model: { seq: number; isSafe: boolean }[][] = [[], [], []]
       const order = new FifoOrder(3, {
-        isStable: (rank, seq) => distance(stable[rank], seq) >= 0,
+        isCommitted: (rank, seq) => distance(stable[rank], seq) >= 0,
         deliver: (rank, seq, isSafe) => got[rank].push(`${seq} ${isSafe}`),
       })
       for (const { rank, what, count } of acts) {

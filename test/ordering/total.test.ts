@@ -68,7 +68,7 @@ class Member {
       this.order.close()
     }
     this.order = new TotalOrder(SIZE, BEFORE, {
-      isStable: (rank, seq) => isClosing || members.every(({ taken }) => has(taken, rank, seq)),
+      isCommitted: (rank, seq) => isClosing || members.every(({ taken }) => has(taken, rank, seq)),
       hasCome: (rank, seq) => has(this.taken, rank, seq),
       mayBe: () => true,
       deliver: (rank, seq, isSafe) => {
@@ -176,7 +176,7 @@ describe('members that receive the streams at different speeds', () => {
 describe('an invalid order run', () => {
   const newOrder = (delivered: number[] = []) =>
     new TotalOrder(SIZE, BEFORE, {
-      isStable: () => true,
+      isCommitted: () => true,
       hasCome: () => false,
       mayBe: (_, seq) => distance(seq, BEFORE) <= 64,
       deliver: (_, seq) => delivered.push(seq),

@@ -33,8 +33,10 @@ const SENDING: readonly Column[] = [
   sendingColumn('round trip', ({ roundTripMs }) => (roundTripMs === null ? '-' : durationText(roundTripMs))),
   sendingColumn('limited by', ({ limitedBy }) => limitedBy ?? '-'),
 ]
+const LAG: Column = { heading: 'lag', cell: ({ lagMs }) => `${thousands(lagMs ?? 0)} ms` }
 /** A terminal of this width has room for RATES and SENDING in one table. */
 const WIDE_CHARS = 116
+const LAG_CHARS = 10
 /** The rest of the line is for the rates. */
 const NAME_CHARS_MAX = 34
 const VERSION_CHARS_MAX = 16
@@ -84,7 +86,9 @@ function noticeOf({ members, waiting, problem, remedy }: Wait): string[] {
 }
 
 function ratesOf(members: readonly MemberOverview[], lineChars: number): string[] {
-  const parts = lineChars >= WIDE_CHARS ? [[...RATES, ...SENDING]] : [RATES, SENDING]
+  const hasLags = members.some(({ lagMs }) => lagMs !== undefined)
+  const sending = hasLags ? [...SENDING, LAG] : SENDING
+  const parts = lineChars >= WIDE_CHARS + (hasLags ? LAG_CHARS : 0) ? [[...RATES, ...sending]] : [RATES, sending]
   return parts.flatMap(part => ['', ...tableOf(members, part, lineChars)])
 }
 

@@ -29,6 +29,7 @@ const COUNTERS: Record<
     | 'readPath'
     | 'sealed'
     | 'slowReaders'
+    | 'lagMs'
     | 'diskFault'
     | 'awaitedDisks'
     | 'health'
@@ -100,15 +101,34 @@ export function watchBlocks(group: Group): void {
 
 /** The members that `tutti_slow_reader` has named, the most recent last. */
 const namedReaders = new WeakMap<Group, readonly string[]>()
-const FORMER_READERS_MAX = 64
+const FORMER_NAMES_MAX = 64
 
 /** A member that was named once stays at 0, because OpenTelemetry repeats the last value of a series that ends. */
+function seriesOf(
+  group: Group,
+  memory: WeakMap<Group, readonly string[]>,
+  names: readonly string[],
+  read: (member: string) => number,
+): Value[] {
+  const former = (memory.get(group) ?? []).filter(name => !names.includes(name))
+  const named = [...former.slice(-FORMER_NAMES_MAX), ...names]
+  memory.set(group, named)
+  return named.map(member => ({ labels: { group: group.name, member }, value: read(member) }))
+}
+
 function readSlowReaders(group: Group): Value[] {
   const { slowReaders } = group.stats()
-  const former = (namedReaders.get(group) ?? []).filter(name => !slowReaders.includes(name))
-  const named = [...former.slice(-FORMER_READERS_MAX), ...slowReaders]
-  namedReaders.set(group, named)
-  return named.map(member => ({ labels: { group: group.name, member }, value: Number(slowReaders.includes(member)) }))
+  return seriesOf(group, namedReaders, slowReaders, member => Number(slowReaders.includes(member)))
+}
+
+/** The members that `tutti_lag_seconds` has named. */
+const namedLaggards = new WeakMap<Group, readonly string[]>()
+
+/** This member and those that have lagged. A series for every pair of members would be too many in a large group. */
+function readLags(group: Group): Value[] {
+  const lagsMs = new Map(Object.entries(group.stats().lagMs))
+  const names = [...lagsMs].flatMap(([name, ms]) => (ms > 0 || name === group.self.name ? name : []))
+  return seriesOf(group, namedLaggards, names, member => (lagsMs.get(member) ?? 0) / 1_000)
 }
 
 export const METRICS: readonly Metric[] = [
@@ -151,6 +171,13 @@ export const METRICS: readonly Metric[] = [
     type: 'gauge',
     aggregator: 'max',
     read: readSlowReaders,
+  },
+  {
+    name: 'tutti_lag_seconds',
+    help: 'How far a member is behind the sequencer, in a group that confirms by majority',
+    type: 'gauge',
+    aggregator: 'max',
+    read: readLags,
   },
   {
     name: 'tutti_disk_fault',

@@ -34,6 +34,8 @@ export interface MemberOverview {
   readonly isLeader: boolean
   /** Names of the members that wait for this one. */
   readonly waitedForBy: readonly string[]
+  /** Present with `confirm: 'majority'`: how far the member is behind, as in `Stats.lagMs`. */
+  readonly lagMs?: number
   /** The member's latest report, or undefined if it has not answered for a few seconds. */
   readonly report: MemberReport | undefined
   /** The rates per second between its last two reports, or undefined if it has reported only once. */
@@ -95,7 +97,7 @@ export class ReportCollector {
     // Include the previous survey, because an answer may be lost or late.
     const recent = answers.filter(({ survey }) => this.#survey - survey <= 1).map(({ report }) => report)
     const waits = waitsOf(recent)
-    const places = recent.flatMap(({ name, place }) => (place === null ? [] : [{ ...place, name }]))
+    const places = recent.flatMap(({ name, place, laggards }) => (place === null ? [] : [{ ...place, name, laggards }]))
     const newest = new Map<string, number>()
     for (const { lineage, view } of places) newest.set(lineage, Math.max(view, newest.get(lineage) ?? 0))
     const rowOf = (name: string, rank: number | null, leader: number | null, answer: Answer | undefined) => ({
@@ -109,7 +111,12 @@ export class ReportCollector {
     const views = [...newest].map(([lineage, id]) => {
       const here = places.filter(place => place.lineage === lineage && place.view === id)
       const leader = here.find(({ leader }) => leader !== null)?.leader ?? null
-      const members = namesOf(here).map((name, rank) => rowOf(name, rank, leader, latest(answers, name, lineage)))
+      // The sequencer measures the lags, so its figures are the latest.
+      const { laggards } = here.reduce((a, b) => (b.rank < a.rank ? b : a))
+      const members = namesOf(here).map((name, rank) => ({
+        ...rowOf(name, rank, leader, latest(answers, name, lineage)),
+        ...(laggards && { lagMs: laggards.find(each => each.rank === rank)?.ms ?? 0 }),
+      }))
       return { lineage, id, members }
     })
     const known = new Set(views.flatMap(({ members }) => members.map(({ report }) => report?.incarnation)))

@@ -145,7 +145,7 @@ export const HTML: string = `<!doctype html>
     return made
   }
 
-  function row({ name, rank, isLeader, waitedForBy, report, rates }, max) {
+  function row({ name, lagMs, rank, isLeader, waitedForBy, report, rates }, max) {
     const isAwaited = waitedForBy.length > 0
     const seen = health?.members.find(each => each.name === name)
     const notes = [
@@ -154,6 +154,7 @@ export const HTML: string = `<!doctype html>
       name === health?.primary && 'primary',
       ...(seen ? faultsOf(seen) : []),
       rank === null && 'not in a view',
+      lagMs > 0 && digits(lagMs) + ' ms behind',
       report?.diskFault && 'disk ' + report.diskFault,
       report ? isAwaited && 'holds up the group' : 'does not answer',
     ]

@@ -1,7 +1,17 @@
-import { FOLLOWERS, hasFeature, PARKING, PRESENCE, SEATS, SHARED_STATE, TIMEOUT_CHANGES } from '../../wire/features.js'
+import {
+  FOLLOWERS,
+  hasFeature,
+  MAJORITY,
+  PARKING,
+  PRESENCE,
+  SEATS,
+  SHARED_STATE,
+  TIMEOUT_CHANGES,
+} from '../../wire/features.js'
 import { FAILURE_TIMEOUT_MS } from '../../wire/limits.js'
 import { withMeta } from '../../wire/meta.js'
 import type { Profile } from '../../wire/profile.js'
+import { absentSeats, holdsSeat } from '../../wire/seats.js'
 import { Topology } from '../../wire/topology.js'
 import { type AgreedView, headcount, type Peer } from '../../wire/view-codec.js'
 import type { Joiner } from '../discovery/invitations.js'
@@ -76,6 +86,23 @@ export function nextVotersMax(
   if (!hasFeature({ features: nextFeatures(view, profiles, joining) }, FOLLOWERS)) return undefined
   const votersMax = highest('votersMax', staying, profiles, joining) ?? view.votersMax
   return votersMax && Math.max(votersMax, highest('quorumMin', staying, profiles, joining) ?? view.quorumMin)
+}
+
+/**
+ * Completes a view that follows `before` with the option `confirm`. It begins when all seats are present and state it,
+ * and lasts while the present ones do.
+ */
+export function withConfirm(
+  before: AgreedView,
+  next: AgreedView,
+  profileOf: (peer: Peer) => Profile | undefined,
+): AgreedView {
+  const isKnown = hasFeature(next, MAJORITY)
+  const members = next.members.map(peer => ({ ...peer, confirm: isKnown ? profileOf(peer)?.confirm : undefined }))
+  const isStated = isKnown && members.every(peer => peer.confirm !== undefined || !holdsSeat(next, peer))
+  const isAgreed =
+    next.seats !== undefined && (before.confirm !== undefined || absentSeats(next.seats, members).length === 0)
+  return { ...next, members, confirm: isStated && isAgreed ? 'majority' : undefined }
 }
 
 /** Whether a member of the view after `view` is backlogged. */

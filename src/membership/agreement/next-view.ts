@@ -23,6 +23,7 @@ import {
   nextVotersMax,
   type Profiles,
   soleTerms,
+  withConfirm,
 } from './negotiation.js'
 
 /**
@@ -163,7 +164,9 @@ function successor(
     packetBytes,
     replaced: [],
   }
-  return { next, merged: [...merged] }
+  const profileOf = ({ incarnation }: Peer): Profile | undefined =>
+    profiles.get(incarnation) ?? joining.find(({ peer }) => peer.incarnation === incarnation)?.profile
+  return { next: withConfirm(view, next, profileOf), merged: [...merged] }
 }
 
 /**

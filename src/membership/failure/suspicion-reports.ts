@@ -114,8 +114,8 @@ export class SuspicionReports {
       unreachable.length === this.#unreachable.length && unreachable.every((rank, i) => rank === this.#unreachable[i])
     this.#unreachable = unreachable
     if (this.#detector.due(nowMs, probe) || !isSame) this.#changed(nowMs)
-    const { excludable } = this.#streams.slow
-    const slow = this.#removed.size === 0 ? excludable : [...excludable, ...this.#removed]
+    const { tooSlow } = this.#streams
+    const slow = this.#removed.size === 0 ? tooSlow : [...tooSlow, ...this.#removed]
     if (slow.length > 0) {
       this.#suspicions.slow(slow, nowMs)
       if (nowMs >= this.#slowUntilMs) this.#timer.restart(nowMs)

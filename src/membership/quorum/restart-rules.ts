@@ -7,7 +7,7 @@ import { withMeta } from '../../wire/meta.js'
 import type { Profile } from '../../wire/profile.js'
 import { absentSeats, allSeats, holdsSeat, isSeatMajority } from '../../wire/seats.js'
 import { type AgreedView, compareViews, compareVotes, type Peer } from '../../wire/view-codec.js'
-import { soleTerms } from '../agreement/negotiation.js'
+import { soleTerms, withConfirm } from '../agreement/negotiation.js'
 import { votersOf } from './voters.js'
 
 /** What a member that has a log and no view tells the others. */
@@ -134,7 +134,7 @@ export function foundingView(
   const features = others.reduce((features, { profile }) => features & profile!.features, alone.features) >>> 0
   const metas = hasFeature({ features }, PRESENCE) ? [founder, ...others].map(({ profile }) => profile!.meta) : []
   const members = [{ ...alone.members[0], endpoint }, ...joiners].map((peer, rank) => withMeta(peer, metas[rank]))
-  return {
+  const next = {
     ...alone,
     // A member enters no view that directly follows its last one (DecisionLog).
     id: lastId + 2,
@@ -145,6 +145,7 @@ export function foundingView(
     packetBytes: Math.min(...members.map(({ packetBytes }) => packetBytes)),
     replaced: replaced.filter(each => !hasSeats(each)),
   }
+  return withConfirm(view, next, peer => [founder, ...others][members.indexOf(peer)].profile)
 }
 
 /** The other promisers with seats. If a process has restarted during the ballot, only its last incarnation counts. */

@@ -134,7 +134,7 @@ export class SectionReports implements Feedback {
       if (topology.headOf(rank) !== rank) return false
       this.#acknowledgeSection(rank, received, consumed, report, hostDelay.promptAtMs(report.waited, nowMs))
     } else {
-      acknowledge(rank, received, consumed, { ahead: report.ahead, parked: report.parked })
+      acknowledge(rank, received, consumed, report, hostDelay.promptAtMs(report.waited, nowMs))
       this.#options.out.noteBusy(rank, report.busy === true)
       this.#overdue.answered(rank, received, consumed, report.asks === true)
       if (report.asks) this.#safe.isStableWanted = true
@@ -218,7 +218,7 @@ export class SectionReports implements Feedback {
   }
 
   #report(nowMs: number): void {
-    const { delivery } = this.#options
+    const { delivery, incoming, contacts, control, reportsDirectly } = this.#options
     const due = this.#due
     for (const [origin, packets] of this.#requests) {
       const { consumed } = delivery.reader(origin)
@@ -230,11 +230,13 @@ export class SectionReports implements Feedback {
     }
     // A safe message may depend on any packet before it.
     if (delivery.hasSafeNews) for (const origin of this.#fresh) due.add(origin)
-    this.#safe.due(delivery.hasSafeNews, delivery.isSafeWaiting, nowMs)
+    this.#safe.due(delivery.hasSafeNews, delivery.awaitsStability, nowMs)
     delivery.hasSafeNews = false
     // The core asks on behalf of all, and its heartbeats pass the answers on.
     if (this.#safe.asks && !this.#isFollower) this.#askOrigins(nowMs)
     if (due.size === 0) return
+    if (reportsDirectly)
+      for (const origin of due) control(contacts.endpoints[origin], { report: incoming.open(origin).report(nowMs) })
     this.#tally([...due], true, nowMs)
     for (const origin of due) this.#fresh.delete(origin)
     due.clear()

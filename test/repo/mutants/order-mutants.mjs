@@ -45,22 +45,22 @@ export const orderMutants = [
   {
     name: 'orders: delivers a safe causal message before its causes are stable',
     file: 'src/ordering/causal.ts',
-    find: 'if (!effects.isStable(other, lane.past[other])) return false',
+    find: 'if (!effects.isCommitted(other, lane.past[other])) return false',
     replace: 'if (lane.past[other] < 0) return false',
     tests: ['test/ordering/causal.test.ts'],
   },
   {
     name: 'orders: delivers a safe message before the earlier ones in total order are stable',
     file: 'src/ordering/total.ts',
-    find: 'if (!effects.isStable(other, this.#last[other])) return false',
+    find: 'if (!effects.isCommitted(other, this.#last[other])) return false',
     replace: 'if (this.#last[other] < 0) return false',
     tests: ['test/ordering/total.test.ts'],
   },
   {
     name: 'orders: delivers a safe message before its order run is stable',
     file: 'src/ordering/total.ts',
-    find: 'if (!effects.isStable(rank, seq) || !effects.isStable(0, placedBy)) return false',
-    replace: 'if (!effects.isStable(rank, seq) || placedBy < 0) return false',
+    find: 'if (!effects.isCommitted(rank, seq) || !effects.isCommitted(0, placedBy)) return false',
+    replace: 'if (!effects.isCommitted(rank, seq) || placedBy < 0) return false',
     tests: ['test/ordering/total.test.ts'],
   },
   {
