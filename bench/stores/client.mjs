@@ -1,4 +1,5 @@
 // A client process of measure.mjs. It answers each command with the command's result.
+import { setTimeout as delay } from 'node:timers/promises'
 import { CLIENTS } from './clients.mjs'
 
 const { library, options, name, keys, valueBytes } = JSON.parse(process.argv[2])
@@ -28,6 +29,24 @@ const commands = {
     } while (performance.now() < endMs)
     return durationsMs
   },
+  /** The same, but the writes begin at a fixed rate and do not wait for each other. */
+  async steady({ seconds, perSecond }) {
+    const startMs = performance.now()
+    const durationsMs = []
+    for (let i = 0; i < seconds * perSecond; i++) {
+      const waitMs = startMs + (1_000 * i) / perSecond - performance.now()
+      if (waitMs > 0) await delay(waitMs)
+      const beginMs = performance.now()
+      durationsMs.push(write().then(() => performance.now() - beginMs))
+    }
+    return Promise.all(durationsMs)
+  },
+  /** Whether this client's server orders the writes. It is 'down' if it confirms none. */
+  role: () =>
+    write().then(
+      async () => ((await store.isLeader()) ? 'leader' : 'follower'),
+      () => 'down',
+    ),
   /** Returns the number of writes. All of them are confirmed. */
   async concurrent({ seconds, inFlight }) {
     const before = writes
