@@ -1,7 +1,5 @@
 import type { EngineEvent, SendBlockReason } from '../contract/events.js'
 import { BLOCKED_MS } from '../view/held-time.js'
-import { holdOf } from '../view/send-limit.js'
-import type { SendStream } from '../view/send-stream.js'
 
 const NOBODY: readonly string[] = []
 
@@ -68,13 +66,4 @@ export class BlockWatch {
   end(): EngineEvent[] {
     return this.#reported === null ? [] : [{ type: 'unblocked', reason: this.#reported }]
   }
-}
-
-/** Why messages wait now, or null. @param out  the stream of the current view, if there is one */
-export function reasonOf(hasQuorum: boolean, out: SendStream | undefined): SendBlockReason | null {
-  if (!hasQuorum) return 'no-quorum'
-  if (out === undefined || !out.isHeld) return null
-  if (out.isWedged) return 'view-change'
-  // The cap is the member's own choice, and lets messages through in time.
-  return holdOf(out) === 'cap' ? null : 'window'
 }

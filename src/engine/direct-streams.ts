@@ -5,7 +5,7 @@ import { Slab } from '../slab.js'
 import type { Endpoint, SendLimit, View } from '../types.js'
 import { DIRECT_WINDOW_BYTES, DirectStream, streamTag } from '../view/direct-stream.js'
 import type { Environment } from '../view/environment.js'
-import { sendLimitOf } from '../view/send-limit.js'
+import { laggingReadersOf, sendLimitOf } from '../view/send-limit.js'
 import { tagOfClass } from '../wire/channel-tags.js'
 import type { ControlBody } from '../wire/control-codec.js'
 import { isSame } from '../wire/endpoints.js'
@@ -77,7 +77,7 @@ export class DirectStreams {
     if (this.#streams.size === 0 && !this.#isSelfAwaited) return NOBODY
     const peers = this.#isSelfAwaited ? [this.#options.self] : []
     for (const { out, peer } of this.#streams.values())
-      if (out.laggingReaders.length + out.busyReaders.length > 0) peers.push(peer)
+      if (laggingReadersOf(out).length + out.busyReaders.length > 0) peers.push(peer)
     return peers
   }
 

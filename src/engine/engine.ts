@@ -20,14 +20,14 @@ import type { DiskFault, Endpoint, ExclusionReason, MemberReport, Sealing, Sendi
 import type { BusyWatch } from '../view/busy-watch.js'
 import { environmentOf } from '../view/environment.js'
 import { ParkedBytes } from '../view/parked-bytes.js'
-import { type Hold, holdOf } from '../view/send-limit.js'
+import { blockReasonOf, type WaitReason, waitReasonOf } from '../view/send-limit.js'
 import { REFUSED, TAKEN } from '../view/send-stream.js'
 import type { ViewStreams } from '../view/view-streams.js'
 import type { ControlBody } from '../wire/control-codec.js'
 import { FEATURES } from '../wire/features.js'
 import { NO_RANK } from '../wire/header.js'
 import type { AgreedView, Peer } from '../wire/view-codec.js'
-import { BlockWatch, reasonOf } from './block-watch.js'
+import { BlockWatch } from './block-watch.js'
 import { ControlSender } from './control-sender.js'
 import { LEAVE_MS_MAX, LeaveProcedure, UNSENT_ON_LEAVE } from './departure.js'
 import { DirectStreams } from './direct-streams.js'
@@ -392,9 +392,9 @@ export class Engine {
   }
 
   /** Why messages to the member with that incarnation wait for the window. */
-  holdOf(to: string): Hold {
+  waitReasonOf(to: string): WaitReason {
     const stream = to === this.self.incarnation ? undefined : this.#direct.to(to)
-    return stream === undefined ? 'window' : holdOf(stream.out)
+    return stream === undefined ? 'window' : waitReasonOf(stream.out)
   }
 
   /**
@@ -582,7 +582,7 @@ export class Engine {
   #watchBlocks(nowMs: number): void {
     const { current } = this.#views
     const out = current?.out
-    const reason = reasonOf(this.#membership.hasQuorum, out)
+    const reason = blockReasonOf(this.#membership.hasQuorum, out)
     const event = this.#blocks.look(reason, out?.consumed.min ?? 0, nowMs, this.#waitingFor, current?.slow.names)
     if (event?.type === 'blocked') this.counters.blocks++
     if (event !== null) this.outbox.events.push(event)

@@ -30,7 +30,7 @@ type ViewChanges =
   | 'reviewVotes'
   | 'carriedOver'
   | 'formerMembers'
-  | 'holdOf'
+  | 'waitReasonOf'
   | 'slowTold'
   | 'parked'
   | 'park'

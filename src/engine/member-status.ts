@@ -4,14 +4,13 @@ import { stallCreditMs } from '../membership/leases/stall-credit.js'
 import type { Membership } from '../membership/membership.js'
 import { outageRemedy } from '../membership/quorum/outage.js'
 import type { Member } from '../types.js'
-import { type Hold, holdOf } from '../view/send-limit.js'
+import { blockReasonOf, slowReadersOf, type WaitReason, waitReasonOf } from '../view/send-limit.js'
 import type { AgreedView } from '../wire/view-codec.js'
-import { reasonOf } from './block-watch.js'
 import type { Views } from './views.js'
 
 /** Why a member has no view, or cannot send or leave now. */
 export interface Blocker {
-  readonly reason: SendBlockReason | Hold | JoinBlockerReason
+  readonly reason: SendBlockReason | WaitReason | JoinBlockerReason
   /** Names of the members for which this one waits. */
   readonly members: readonly string[]
   /** Replaces the usual remedy for the reason. */
@@ -57,7 +56,7 @@ export class MemberStatus {
     const disks = this.awaitedDisks(nowMs)
     if (disks.length > 0) return { reason: 'log', members: disks }
     const reason =
-      reasonOf(this.#membership.hasQuorum, current.out) ?? (current.slow.names.length > 0 ? 'window' : null)
+      blockReasonOf(this.#membership.hasQuorum, current.out) ?? (current.slow.names.length > 0 ? 'window' : null)
     return reason && this.blockerFor(reason, nowMs)
   }
 
@@ -73,7 +72,7 @@ export class MemberStatus {
     const members = this.waitingFor(reason, nowMs)
     const outage = reason === 'no-quorum' && this.#membership.watch?.quorumLoss.outage(nowMs)
     if (outage) return { reason, members, remedy: outageRemedy(members, outage) }
-    return { reason: mayBeNetwork ? holdOf(current.out) : reason, members }
+    return { reason: mayBeNetwork ? waitReasonOf(current.out) : reason, members }
   }
 
   /** Names of the members for which this one waits. */
@@ -82,7 +81,7 @@ export class MemberStatus {
     if (reason !== 'window' || current === null) return this.#membership.watch?.waiting(nowMs) ?? []
     const { slow, out, view } = current
     if (slow.names.length > 0) return slow.names
-    const { slowReaders } = out
+    const slowReaders = slowReadersOf(out)
     return (slowReaders.length > 0 ? slowReaders : out.waitingFor).map(rank => view.members[rank].name)
   }
 

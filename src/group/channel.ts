@@ -1,7 +1,7 @@
 import { countDrop } from '../contract/counters.js'
 import type { TuttiError } from '../errors.js'
 import { INSPECT, type Inspect, print } from '../inspect.js'
-import { Discarder } from '../runtime/discarder.js'
+import { Discarder } from '../runtime/unread/discarder.js'
 import type { Member, View } from '../types.js'
 import { channelTag } from '../wire/channel-tags.js'
 import type { Group } from './group.js'
@@ -42,7 +42,7 @@ export class Channel extends Messenger<ChannelEvents> {
     this.#closed = closed
     this.messaging = messaging
     this.connect(messaging)
-    if (!receive) this.events.discarder = new Discarder(this.events, messaging.readAhead, messaging.context)
+    if (!receive) this.events.discarder = new Discarder(this.events, messaging.context)
     this.events.begin()
   }
 

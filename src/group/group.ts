@@ -14,7 +14,6 @@ import { Driver, type DriverSink } from '../runtime/driver.js'
 import type { EventQueue } from '../runtime/event-queue.js'
 import type { JoinOptions } from '../runtime/join-options.js'
 import type { Lifecycle } from '../runtime/lifecycle.js'
-import type { AwaitedCall } from '../runtime/loop-calls.js'
 import {
   type CheckedOptions,
   checkFlag,
@@ -24,13 +23,14 @@ import {
   LOG_TIMEOUT_MS,
   packetBytesOf,
 } from '../runtime/options.js'
-import { Parking } from '../runtime/parking.js'
 import { Reachability } from '../runtime/reachability.js'
-import { ReadAhead } from '../runtime/read-ahead.js'
 import { SendManager } from '../runtime/send-manager.js'
 import { ServiceRegistry } from '../runtime/service-registry.js'
 import type { Transfer, TransferListener } from '../runtime/transfer.js'
 import type { TurnBudget } from '../runtime/turn-budget.js'
+import type { AwaitedCall } from '../runtime/unread/loop-calls.js'
+import { Parking } from '../runtime/unread/parking.js'
+import { ReadAhead } from '../runtime/unread/read-ahead.js'
 import { checkKeyring } from '../seal/keyring.js'
 import { SealedNetwork } from '../seal/sealed-network.js'
 import type { Secret } from '../seal/secrets.js'
@@ -162,13 +162,8 @@ export class Group extends Messenger<GroupEvents> {
       },
       drained: () => drains.emit(),
     })
-    const parking = new Parking(
-      context,
-      this.#queues,
-      () => this.#transfer.held,
-      delivery => readAhead.has(delivery),
-    )
-    const readAhead: ReadAhead = new ReadAhead(context, sends, this.#queues, parking, () => drains.isAwaited)
+    const parking = new Parking(context, this.#queues, () => this.#transfer.held)
+    const readAhead: ReadAhead = new ReadAhead(context, sends, this.#queues, () => drains.isAwaited)
     const registry = new ServiceRegistry(context, sends, readAhead)
     this.#context = context
     this.#lifecycle = context.lifecycle
@@ -531,7 +526,7 @@ export class Group extends Messenger<GroupEvents> {
     const calls = this.#services.trusting?.calls
     if (calls?.isAnswering) for (const part of calls.split(batch)) this.#dispatch(part, hasView)
     else this.#dispatch(batch, hasView)
-    this.#parking.arrived(hasView)
+    this.#parking.onDelivered(hasView)
     this.#sends.pump()
   }
 
@@ -555,10 +550,10 @@ export class Group extends Messenger<GroupEvents> {
     // In a group with logs, a member without one never votes.
     const neverVotes = !this.#context.options.voter || (this.#context.engine.isLogged && !this.hasLog)
     const hasRights = this.#isEnrolled || (this.#context.view !== null && neverVotes)
-    // This member gets its vote only after every member's report. An older release queues its report behind messages
-    // that the application cannot read until `join` resolves.
+    // Before 0.3: the reports that this member needs for its vote wait behind messages that the application cannot read
+    // until `join` resolves.
     const isHeldUp = !hasRights && this.#services.trusting?.replicas.awaitsReports && !this.#context.hasParking
-    if (isHeldUp) this.#messaging.readAhead.setAsideAll(this.events)
+    if (isHeldUp) this.#messaging.readAhead.countUnbounded(this.events)
     const isMissing = this.#transfer.provider !== undefined || !hasRights
     if (isMissing || this.#lacksMembers) return
     if (this.#meta.isMissing) return

@@ -5,11 +5,11 @@ import type { MemberContext } from '../runtime/context.js'
 import type { Dispatcher } from '../runtime/dispatcher.js'
 import { EventQueue } from '../runtime/event-queue.js'
 import { checkSendOptions } from '../runtime/options.js'
-import type { Parking } from '../runtime/parking.js'
-import type { ReadAhead } from '../runtime/read-ahead.js'
 import type { SendManager } from '../runtime/send-manager.js'
 import { addressee, bytesOf, classOf, classWith, type SendOptions, type TellOptions } from '../runtime/send-options.js'
 import type { Sent } from '../runtime/send-queue.js'
+import type { Parking } from '../runtime/unread/parking.js'
+import type { ReadAhead } from '../runtime/unread/read-ahead.js'
 import type { Answer, AnswerOptions, CallHandler, CallOptions, CallReply } from '../services/calls/types.js'
 import { type Reply, Request } from '../services/request.js'
 import type { StreamMeta } from '../services/streams/meta.js'
@@ -65,7 +65,7 @@ export abstract class Messenger<
    */
   constructor(name: string, tag: number) {
     super({ captureRejections: true })
-    const consume = (delivery: Delivery) => this.#messaging.readAhead.consume(delivery)
+    const consume = (delivery: Delivery) => this.#messaging.context.unread.consume(delivery)
     const after = (ms: number, fire: () => void) => this.#messaging.context.driver.after(ms, fire)
     this.#tag = tag
     this.#channelClass = tag === 0 ? 0 : classOfChannel(tag)

@@ -140,7 +140,7 @@ function heldTell(context: MemberContext, sends: SendManager): Pending | null {
     const subject = sends.heldFor(incarnation)
     if (subject === undefined) continue
     const isSlow = () => context.engine.slowTold?.includes(name) === true
-    const reason = isSlow() ? 'window' : (engine.holdOf?.(incarnation) ?? 'window')
+    const reason = isSlow() ? 'window' : (engine.waitReasonOf?.(incarnation) ?? 'window')
     const members = reason === 'cap' ? [] : [name]
     const remedy =
       reason === 'window'

@@ -199,9 +199,7 @@ class RelayedChange extends Delivery {
     return this.#message.length
   }
 
-  override moveOut(): number {
-    return this.bytes
-  }
+  override moveOut(): void {}
 
   override messages(): Message<'message'>[] {
     return [this.#message]

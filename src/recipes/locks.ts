@@ -131,9 +131,8 @@ export class Locks {
       const detach = onAbort(signal, () => fail(cancelled()))
       const end = this.#group.readAheadDuring({
         behind: 'messages',
-        // A claim may need a notice of every member, which waits behind that member's messages unless they are parked.
-        awaits: (incarnation, hasParking) =>
-          this.holderOf(name)?.by === incarnation || (!hasParking && !this.#isQueued(name, id)),
+        awaits: incarnation => this.holderOf(name)?.by === incarnation,
+        awaitsProtocol: () => !this.#isQueued(name, id),
         reject: error => fail(error),
       })
       const unwatch = isReported ? this.#monitor.watch(name, id) : undefined

@@ -9,6 +9,7 @@ import { Lifecycle } from './lifecycle.js'
 import type { CheckedOptions } from './options.js'
 import { TaskMonitor } from './task-monitor.js'
 import { TurnBudget } from './turn-budget.js'
+import { UnreadLedger } from './unread/ledger.js'
 import { type Pending, type Waiting, WaitMonitor } from './wait-monitor.js'
 
 /** Tells the application about problems that do not end the membership. */
@@ -34,6 +35,7 @@ export class MemberContext {
   readonly waits: WaitMonitor
   readonly tasks: TaskMonitor
   readonly budget: TurnBudget
+  readonly unread: UnreadLedger
   /** The last installed view. The engine's view can be ahead of it. */
   view: View | null = null
   /** This member's place in `view`, or -1. */
@@ -59,6 +61,7 @@ export class MemberContext {
     this.waits = new WaitMonitor(driver, pending, waiting => reporter.waiting(waiting))
     this.tasks = new TaskMonitor(driver, waiting => reporter.waiting(waiting))
     this.budget = new TurnBudget(clock, this.nextTurn)
+    this.unread = new UnreadLedger(driver)
     this.#incarnation = driver.engine.self.incarnation
   }
 
@@ -84,7 +87,11 @@ export class MemberContext {
     return !this.lifecycle.isClosed && this.engine.status.hasView ? this.engine.view.tag : undefined
   }
 
-  /** Whether the members of the engine's view park unread messages, which then hold up no protocol. */
+  /**
+   * Whether the members of the engine's view park unread messages, so that protocols can pass them. Releases before 0.3
+   * and Byzantine groups do not. There, any report, vote or safe message can wait behind the messages that this member
+   * has not read, so whoever waits for one must keep reading, or read ahead.
+   */
   get hasParking(): boolean {
     const { engine } = this
     return engine.park !== undefined && engine.status.hasView && hasFeature(engine.view, PARKING)

@@ -1,9 +1,9 @@
 import { type DeliveredEvent, Delivery, type StateEvent } from '../delivery.js'
 import type { MemberContext } from './context.js'
 import type { EventQueue } from './event-queue.js'
-import type { ReadAhead } from './read-ahead.js'
 import type { ServiceRegistry } from './service-registry.js'
 import type { Transfer } from './transfer.js'
+import type { ReadAhead } from './unread/read-ahead.js'
 
 /**
  * Routes each view and message: to the group's queue, to that of a channel, to a service or to the transfer. The
@@ -71,9 +71,9 @@ export class Dispatcher {
   relay(delivery: Delivery): void {
     const queue = this.#queues.get(delivery.channel)
     // This member has not opened the channel.
-    if (queue === undefined) return this.#readAhead.consume(delivery)
+    if (queue === undefined) return this.#context.unread.consume(delivery)
     if (queue.discarder?.take(delivery)) return
-    this.#readAhead.add([delivery], queue)
+    this.#readAhead.onQueued([delivery], queue)
     queue.push([delivery])
   }
 
@@ -93,8 +93,14 @@ export class Dispatcher {
 
   #toGroup(batch: DeliveredEvent[]): void {
     if (batch.length === 0 || this.#transfer.hold(batch)) return
-    this.#readAhead.add(batch, this.#events)
-    this.#events.push(this.#context.options.receive ? batch : this.#readAhead.discard(batch))
+    this.#readAhead.onQueued(batch, this.#events)
+    this.#events.push(this.#context.options.receive ? batch : this.#discardMulticasts(batch))
+  }
+
+  /** Returns the other events. */
+  #discardMulticasts(batch: readonly DeliveredEvent[]): DeliveredEvent[] {
+    for (const event of batch) if (event.type === 'messages') this.#context.unread.consume(event)
+    return batch.filter(event => event.type !== 'messages')
   }
 
   #toChannel(delivery: Delivery): void {

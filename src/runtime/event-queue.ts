@@ -3,9 +3,8 @@ import { TuttiError } from '../errors.js'
 import type { ViewEvent } from '../types.js'
 import { viewEvent } from '../view/published.js'
 import { condense } from './condensed-views.js'
-import type { Discarder } from './discarder.js'
 import { iterate } from './event-iterator.js'
-import { unreadAmong } from './unread.js'
+import type { Discarder } from './unread/discarder.js'
 
 /** The events that are delivered in sequence. */
 const SEQUENCE = new Set<string | symbol>(['view', 'message', 'batch', 'told', 'excluded', 'merged', 'recovered'])
@@ -64,8 +63,7 @@ export class EventQueue {
   #isFlushing = false
   #isPulling = false
   #wake: (() => void) | null = null
-  /** Number of events that iterators have yielded. */
-  taken = 0
+  #taken = 0
   /** Index of the last message in total order that the application has received. */
   position = 0
   /** Only a channel with `receive: false` has one. */
@@ -222,6 +220,16 @@ export class EventQueue {
     this.#isFlushing = false
   }
 
+  /** Rises whenever a loop takes an event. If it stands still while sends wait, the loop is taken to be stuck. */
+  get taken(): number {
+    return this.#taken
+  }
+
+  /** A loop has taken a message that a listener had buffered for it. */
+  onProgress(): void {
+    this.#taken++
+  }
+
   get hasReader(): boolean {
     return this.#isIterated || this.#hasListener
   }
@@ -271,7 +279,7 @@ export class EventQueue {
       more: () => (this.#hasEnded ? null : this.#awoken()),
       close: () => {
         this.#isIterated = false
-        this.discarder?.iteratorEnded()
+        this.discarder?.onIteratorEnd()
         this.#wake?.()
         this.flush()
       },
@@ -309,7 +317,7 @@ export class EventQueue {
       }
       const event = this.#takeOne()
       if (event === null) continue
-      this.taken++
+      this.#taken++
       return event
     }
     return null
@@ -416,4 +424,24 @@ function keptBefore<T extends Held>(next: ViewEvent, held: T[], consume: (delive
   if (!hasGap && held.some(event => event instanceof Delivery)) return held
   for (const event of held) if (event instanceof Delivery) consume(event)
   return held.filter(event => event.type !== 'view' && !(event instanceof Delivery))
+}
+
+/**
+ * The deliveries among `events` from `from` on, in order.
+ * @param isKnown  the search begins after the last delivery for which it holds
+ */
+export function unreadAmong(
+  events: readonly unknown[],
+  from: number,
+  isLeftOut: (delivery: Delivery) => boolean,
+  isKnown?: (delivery: Delivery) => boolean,
+): Delivery[] {
+  const unread: Delivery[] = []
+  for (let i = events.length - 1; i >= from; i--) {
+    const event = events[i]
+    if (!(event instanceof Delivery)) continue
+    if (isKnown?.(event)) break
+    if (!isLeftOut(event)) unread.push(event)
+  }
+  return unread.reverse()
 }

@@ -6,11 +6,11 @@ import { windowOf } from '../multicast/flow-control.js'
 import { channelTag, classOfChannel, TAG_BYTES, tagOfClass } from '../wire/channel-tags.js'
 import type { AgreedView } from '../wire/view-codec.js'
 import type { MemberContext } from './context.js'
-import type { AwaitedCall } from './loop-calls.js'
-import type { ReadAhead } from './read-ahead.js'
 import type { SendManager } from './send-manager.js'
 import { bytesOf, classOf } from './send-options.js'
 import type { Traffic } from './traffic.js'
+import type { AwaitedCall } from './unread/loop-calls.js'
+import type { ReadAhead } from './unread/read-ahead.js'
 
 export interface MulticastOptions {
   readonly safe: boolean
@@ -107,12 +107,7 @@ export class ServiceChannel {
 
   /** These messages are processed, so their sender's window can open. */
   consume(delivery: Delivery): void {
-    this.#readAhead.consume(delivery)
-  }
-
-  /** Copies unread messages, and counts them as consumed. Returns their bytes. */
-  setAside(delivery: Delivery): number {
-    return this.#readAhead.setAside(delivery)
+    this.#context.unread.consume(delivery)
   }
 
   countMalformed(): void {

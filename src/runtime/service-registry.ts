@@ -2,10 +2,10 @@ import { Delivery } from '../delivery.js'
 import type { TuttiError } from '../errors.js'
 import type { ViewEvent } from '../types.js'
 import type { MemberContext } from './context.js'
-import type { ReadAhead } from './read-ahead.js'
 import type { SendManager } from './send-manager.js'
 import type { Service } from './service.js'
 import { ServiceChannel } from './service-channel.js'
+import type { ReadAhead } from './unread/read-ahead.js'
 import type { Pending } from './wait-monitor.js'
 
 /** The services of a member. It passes them their events, in the order of delivery across all reserved channels. */

@@ -159,31 +159,6 @@ export class SendStream {
     return lanes.isHolding || (this.#pending !== null && !lanes.isOpen(this.#pending.lane))
   }
 
-  /**
-   * Ranks of the members that keep the window closed, or would without the others, because they have not read what they
-   * have received.
-   */
-  get slowReaders(): readonly number[] {
-    if (!this.isFlowHeld) return NOBODY
-    const { window, flow, read } = this
-    const ranks = new Set([
-      ...this.#lanes.lastRanks,
-      ...read.ranksBehind(window.packedBytes - (flow.windowBytes * 3) / 4),
-    ])
-    return [...ranks].filter(rank => this.#isMostlyUnread(rank))
-  }
-
-  /**
-   * The slow readers whose applications are known to be the cause, because they have parked messages. The packets of
-   * the others may wait for their order or for a log. Without parking, nothing tells them apart.
-   */
-  get laggingReaders(): readonly number[] {
-    if (!this.expectsParking) return this.slowReaders
-    return this.isFlowHeld && this.read.hasAnyParked
-      ? this.slowReaders.filter(rank => this.read.hasParked(rank))
-      : NOBODY
-  }
-
   /** Ranks of the members for whose reports messages wait while their applications block their event loops. */
   get busyReaders(): readonly number[] {
     return this.hasBusy ? this.waitingFor.filter(rank => this.#busy.has(rank)) : NOBODY
@@ -198,16 +173,6 @@ export class SendStream {
     else if (this.hasBusy) this.#busy.delete(rank)
     const { congestion } = this.throttle
     if (congestion !== null) congestion.hasBusyReader = this.hasBusy
-  }
-
-  /** Whether most of what that member has not read has arrived. The rest is on its way, or behind a gap. */
-  #isMostlyUnread(rank: number): boolean {
-    const { window, received, consumed, read } = this
-    if (read.hasParked(rank))
-      return 2 * read.behindOf(rank, window.bytesUpTo(received.of(rank))) >= read.behindOf(rank, window.packedBytes)
-    // Safe messages wait until they have arrived everywhere.
-    const arrived = distance(received.min, consumed.of(rank))
-    return arrived > 0 && arrived >= distance(window.last, received.min)
   }
 
   /** The bytes that some receiver is not known to have read. */

@@ -1,6 +1,6 @@
 import type { AgreedView } from '../wire/view-codec.js'
 import { BLOCKED_MS, HeldTime } from './held-time.js'
-import { holdOf } from './send-limit.js'
+import { causeOf, laggingReadersOf, slowReadersOf } from './send-limit.js'
 import type { SendStream } from './send-stream.js'
 
 /** After so long without progress, a member counts as slow even if it has parked nothing: its log may be stuck. */
@@ -93,7 +93,7 @@ export class SlowWatch {
     this.isCounting = true
     // The counts hardly fall during a view change, and while it is not yet known whose messages are unread.
     const isClosed =
-      ranks.length > 0 || this.#out.isWedged || (!this.#out.isPaused && isFlowHeld && holdOf(this.#out) === 'window')
+      ranks.length > 0 || this.#out.isWedged || (!this.#out.isPaused && isFlowHeld && causeOf(this.#out) === 'reader')
     this.counts.naming.look(this.#membersOf(ranks), nowMs, isClosed)
     if (this.#view.slowMs > 0) this.counts.exclusion.look(this.#membersOf(this.#others(ranks)), nowMs, isClosed)
   }
@@ -104,7 +104,7 @@ export class SlowWatch {
     if (out.isWedged || out.isPaused) return NOBODY
     const { busyReaders } = out
     if (!out.isFlowHeld) return busyReaders
-    const ranks = this.#isStalled ? out.slowReaders : out.laggingReaders
+    const ranks = this.#isStalled ? slowReadersOf(out) : laggingReadersOf(out)
     const known = ranks.filter(rank => rank === this.#self || this.#isExact(rank))
     return busyReaders.length === 0 ? known : [...new Set([...known, ...busyReaders])]
   }

@@ -122,8 +122,7 @@ export class Receiver {
   }
 
   progressed(subscription: TopicSubscription, hasRoom: boolean): void {
-    // Count this as progress, because the member's sends fail if they wait for a reader that has stalled.
-    this.channel.events.taken++
+    this.channel.events.onProgress()
     if (hasRoom && this.#full.delete(subscription)) this.#regulate()
   }
 

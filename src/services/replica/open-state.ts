@@ -91,10 +91,9 @@ export class OpenState implements CopyListener, WriteTarget {
     const { context, channel } = this.#registry
     const reject = (error: TuttiError): void => handle.opening && this.#release(handle, error)
     const detach = onAbort(signal, () => reject(aborted(signal!)))
-    // Without parking, the report of any member can wait behind the messages that a loop has yet to read.
     const end = context.hasParking
       ? undefined
-      : channel.readAheadDuring({ behind: 'messages', awaits: (_, hasParking) => !hasParking, reject })
+      : channel.readAheadDuring({ behind: 'messages', awaitsProtocol: () => true, reject })
     return opening.promise.finally(() => {
       detach()
       end?.()

@@ -2,7 +2,7 @@ import { abortable, aborted, deferred, onAbort } from '../../async.js'
 import type { Abort, Decision } from '../../commit/decision.js'
 import type { OperationOf } from '../../commit/table.js'
 import { TuttiError } from '../../errors.js'
-import type { AwaitedCall } from '../../runtime/loop-calls.js'
+import type { AwaitedCall } from '../../runtime/unread/loop-calls.js'
 import type { ChangeOrigin } from '../replica/options.js'
 import { type Committed, TransactionError } from './types.js'
 
@@ -26,8 +26,6 @@ export interface CallerOutput {
   /** See ServiceChannel. */
   afterQueued(act: () => void): void
   readAheadDuring(call: AwaitedCall): () => void
-  /** Without parking, the vote of any member can wait behind its messages to this one. */
-  hasParking(): boolean
 }
 
 interface Call {
@@ -77,7 +75,7 @@ export class TransactionCaller {
     const ends = VOTE_PATHS.map(behind =>
       this.#output.readAheadDuring({
         behind,
-        awaits: () => !this.#output.hasParking(),
+        awaitsProtocol: () => true,
         reject: error => this.#giveUp(id, error),
       }),
     )

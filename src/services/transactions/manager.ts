@@ -103,7 +103,6 @@ export class TransactionManager implements SessionOwner {
       after: (ms, act) => host.context.driver.after(ms, act),
       afterQueued: act => host.channel.afterQueued(act),
       readAheadDuring: call => host.channel.readAheadDuring(call),
-      hasParking: () => host.context.hasParking,
     })
     this.heuristics = new Heuristics(host, this)
     this.resource =

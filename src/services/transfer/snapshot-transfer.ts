@@ -133,7 +133,8 @@ export class SnapshotTransfer implements Transfer {
       if (event.type === 'view' && this.#held.every(isTold)) this.#held.unshift(event)
       else this.#held.push(event)
       // Beyond the bound the messages keep the senders' windows closed, because this member could never catch up.
-      if (event instanceof Delivery && this.#heldBytes < bytesMax) this.#heldBytes += this.#channel.setAside(event)
+      if (event instanceof Delivery && this.#heldBytes < bytesMax)
+        this.#heldBytes += this.#context.unread.countAsRead(event)
     }
     return true
   }

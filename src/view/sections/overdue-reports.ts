@@ -1,6 +1,7 @@
 import type { tutti } from '../../wire/generated/control.js'
 import { distance } from '../../wire/seqno.js'
 import type { FeedbackOptions } from '../feedback.js'
+import { laggingReadersOf } from '../send-limit.js'
 
 /** Round trips after which the reports of a section are overdue: data, tally and report make one and a half. */
 const SECTION_ROUND_TRIPS = 3
@@ -81,7 +82,7 @@ export class OverdueReports {
     const waitedMs = nowMs - this.sinceMs - slackMs
     if (out.isWedged) return {}
     // These are asked at once, because a reader that is slow but steady makes progress all the time.
-    const readers = [...new Set([...out.laggingReaders, ...out.busyReaders])].slice(0, DIRECT_MEMBERS_MAX)
+    const readers = [...new Set([...laggingReadersOf(out), ...out.busyReaders])].slice(0, DIRECT_MEMBERS_MAX)
     if (waitedMs < (this.#isUrgent ? SECTION_ROUND_TRIPS * roundTrip.groupMs : DIRECT_IDLE_MS))
       return { waiting: readers }
     const late = this.#late()

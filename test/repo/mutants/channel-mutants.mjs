@@ -44,7 +44,7 @@ export const channelMutants = [
   },
   {
     name: 'channels: reads less than a window of tiny messages ahead',
-    file: 'src/runtime/read-ahead.ts',
+    file: 'src/runtime/unread/ledger.ts',
     find: 'isShared ? 0 : DELIVERY_BYTES',
     replace: 'DELIVERY_BYTES',
     tests: ['test/group/alternating-channels.test.ts'],

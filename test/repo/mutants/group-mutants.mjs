@@ -100,16 +100,16 @@ export const groupMutants = [
   },
   {
     name: 'takes a member for slow from which no report has arrived',
-    file: 'src/view/send-stream.ts',
-    find: '.filter(rank => this.#isMostlyUnread(rank))',
+    file: 'src/view/send-limit.ts',
+    find: '.filter(rank => isMostlyUnread(out, rank))',
     replace: '',
     tests: ['test/protocol/scenarios/exclusions.test.ts'],
   },
   {
     name: 'blames a reader for packets that wait for their order',
     file: 'src/view/slow-watch.ts',
-    find: 'this.#isStalled ? out.slowReaders : out.laggingReaders',
-    replace: 'out.slowReaders',
+    find: 'this.#isStalled ? slowReadersOf(out) : laggingReadersOf(out)',
+    replace: 'slowReadersOf(out)',
     tests: ['test/group/slow-readers.test.ts'],
   },
   {

@@ -280,8 +280,8 @@ export const mutants = [
   },
   {
     name: 'makes senders wait for the late listener of a channel that only publishes',
-    file: 'src/runtime/discarder.ts',
-    find: 'this.#consumer.setAside(delivery)',
+    file: 'src/runtime/unread/discarder.ts',
+    find: 'this.#context.unread.countAsRead(delivery)',
     replace: '0',
     tests: ['test/group/unread-channels.test.ts'],
   },

@@ -1,13 +1,15 @@
-import type { Delivery } from '../delivery.js'
-import type { TuttiError } from '../errors.js'
-import type { EventQueue } from './event-queue.js'
+import type { Delivery } from '../../delivery.js'
+import type { TuttiError } from '../../errors.js'
+import type { EventQueue } from '../event-queue.js'
 
 /** A call whose result may wait behind messages that other members have queued for this one. */
 export interface AwaitedCall {
   /** The type of those messages. */
   readonly behind: Delivery['type']
-  /** Whether the call waits for the member with that incarnation. */
-  awaits(incarnation: string, hasParking: boolean): boolean
+  /** Whether the call waits for something that this member sends in order, such as a reply. */
+  awaits?(incarnation: string): boolean
+  /** Whether it waits for a report or vote of any member. That matters only without `MemberContext.hasParking`. */
+  awaitsProtocol?(): boolean
   /** Absent if the call has a timeout of its own. */
   reject?(error: TuttiError): void
 }
@@ -22,9 +24,9 @@ type Loop = readonly [queue: EventQueue, taken: number]
 export class LoopCalls {
   readonly #queues: ReadonlyMap<number, EventQueue>
   readonly #calls = new Map<AwaitedCall, readonly Loop[]>()
-  /** By loop: the number of events that it had taken at the last look. */
+  /** By loop: the number of events that it had taken at the last poll. */
   #taken = new Map<EventQueue, number>()
-  /** The calls whose loop has not moved between the last two looks. */
+  /** The calls whose loop has not moved between the last two polls. */
   stalled: readonly AwaitedCall[] = []
 
   constructor(queues: ReadonlyMap<number, EventQueue>) {
@@ -51,7 +53,7 @@ export class LoopCalls {
     this.#calls.delete(call)
   }
 
-  look(): void {
+  poll(): void {
     const before = this.#taken
     const isStalled = ([queue]: Loop): boolean => queue.isLoopBusy && queue.taken === before.get(queue)
     this.stalled = [...this.#calls].filter(([, loops]) => loops.some(isStalled)).map(([call]) => call)

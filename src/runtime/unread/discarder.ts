@@ -1,5 +1,5 @@
-import type { Delivery } from '../delivery.js'
-import type { MemberContext } from './context.js'
+import type { Delivery } from '../../delivery.js'
+import type { MemberContext } from '../context.js'
 
 /** How long messages wait for a reader after the channel was opened, or its iterator has ended. */
 const GRACE_MS = 1_000
@@ -12,13 +12,6 @@ export interface Discarded {
   flush(): void
 }
 
-/** The ways to stop unread messages from keeping their senders' windows closed. */
-export interface Consumer {
-  consume(delivery: Delivery): void
-  /** Copies the messages first. Returns their bytes. */
-  setAside(delivery: Delivery): number
-}
-
 /**
  * Discards the messages of a channel with `receive: false` while nobody reads them. There are two grace periods:
  *
@@ -28,21 +21,19 @@ export interface Consumer {
  */
 export class Discarder {
   readonly #events: Discarded
-  readonly #consumer: Consumer
   readonly #context: MemberContext
   #grace: 'opened' | 'iterated' | null = null
   #deadlineMs = 0
   #isTimerArmed = false
   #copiedBytes = 0
 
-  constructor(events: Discarded, consumer: Consumer, context: MemberContext) {
+  constructor(events: Discarded, context: MemberContext) {
     this.#events = events
-    this.#consumer = consumer
     this.#context = context
     this.#beginGrace('opened')
   }
 
-  iteratorEnded(): void {
+  onIteratorEnd(): void {
     this.#beginGrace('iterated')
   }
 
@@ -50,9 +41,9 @@ export class Discarder {
   take(delivery: Delivery): boolean {
     if (this.#grace === 'opened' && this.#copiedBytes >= this.#context.options.windowBytesMax) this.#endGrace()
     if (this.#grace === 'iterated' || !this.#events.awaitsReader) return false
-    if (this.#grace === null) this.#consumer.consume(delivery)
+    if (this.#grace === null) this.#context.unread.consume(delivery)
     else {
-      this.#copiedBytes += this.#consumer.setAside(delivery)
+      this.#copiedBytes += this.#context.unread.countAsRead(delivery)
       this.#events.push([delivery])
     }
     return true

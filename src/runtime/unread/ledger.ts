@@ -1,0 +1,85 @@
+import type { Delivery } from '../../delivery.js'
+import type { Driver } from '../driver.js'
+
+/** Memory that a delivery needs besides its messages, which may be empty. */
+export const DELIVERY_BYTES = 512
+
+/** The budget to which a delivery is charged while it counts as read: see `ReadAhead`. */
+export type Allowance = 'general' | 'own' | 'awaited'
+
+type Entry =
+  | { readonly state: 'parked'; readonly bytes: number }
+  | { readonly state: 'counted as read'; readonly bytes: number; readonly allowance: Allowance }
+
+/**
+ * Tracks the deliveries that the application has not read. Each moves only down this list, and may skip a state:
+ *
+ * - `in packet`: it points into the receive buffer, and holds up all lanes of its sender. It needs no entry.
+ * - `parked`: it is copied, and holds up only the sender's application.
+ * - `counted as read`: it is copied, and holds up nothing.
+ *
+ * `Parking`, `ReadAhead`, `Discarder` and the state transfer decide when. See docs/internals/flow-control.md.
+ */
+export class UnreadLedger {
+  /** Until this many bytes count as read, a delivery that shares its packet is charged without `DELIVERY_BYTES`. */
+  sharedBytesMax = 0
+  /** Called when the application has read a delivery that was charged to an allowance. */
+  onRefund = (): void => {}
+  readonly #driver: Driver
+  readonly #entries = new Map<Delivery, Entry>()
+  readonly #charged: Record<Allowance, number> = { general: 0, own: 0, awaited: 0 }
+
+  constructor(driver: Driver) {
+    this.#driver = driver
+  }
+
+  /** Size of all deliveries that count as read. */
+  get countedBytes(): number {
+    return this.#charged.general + this.#charged.own + this.#charged.awaited
+  }
+
+  chargedTo(allowance: Allowance): number {
+    return this.#charged[allowance]
+  }
+
+  readonly isParked = (delivery: Delivery): boolean => this.#entries.get(delivery)?.state === 'parked'
+  readonly countsAsRead = (delivery: Delivery): boolean => this.#entries.get(delivery)?.state === 'counted as read'
+
+  park(delivery: Delivery): void {
+    this.#move(delivery, { state: 'parked', bytes: delivery.bytes + DELIVERY_BYTES })
+  }
+
+  /** Returns the bytes that were charged. */
+  countAsRead(delivery: Delivery, allowance: Allowance = 'general'): number {
+    const isShared = delivery.sharesPacket && this.countedBytes < this.sharedBytesMax
+    const bytes = delivery.bytes + (isShared ? 0 : DELIVERY_BYTES)
+    this.#move(delivery, { state: 'counted as read', bytes, allowance })
+    return bytes
+  }
+
+  /** The delivery has been read or discarded. */
+  consume(delivery: Delivery): void {
+    if (this.#entries.size === 0) this.#driver.consume(delivery)
+    else this.#move(delivery, undefined)
+  }
+
+  #move(delivery: Delivery, to: Entry | undefined): void {
+    const driver = this.#driver
+    const from = this.#entries.get(delivery)
+    if (to === undefined) this.#entries.delete(delivery)
+    else {
+      if (from === undefined) delivery.moveOut()
+      this.#entries.set(delivery, to)
+      if (to.state === 'parked') driver.engine.park!(delivery, to.bytes)
+      else this.#charged[to.allowance] += to.bytes
+    }
+    if (from === undefined) driver.consume(delivery)
+    else if (from.state === 'parked') {
+      driver.engine.unpark!(delivery, from.bytes)
+      driver.poke()
+    } else {
+      this.#charged[from.allowance] -= from.bytes
+      this.onRefund()
+    }
+  }
+}

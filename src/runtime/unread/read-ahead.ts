@@ -1,0 +1,258 @@
+import { type DeliveredEvent, Delivery } from '../../delivery.js'
+import { TuttiError } from '../../errors.js'
+import { windowOf } from '../../multicast/flow-control.js'
+import { DIRECT_WINDOW_BYTES } from '../../view/direct-stream.js'
+import type { MemberContext } from '../context.js'
+import type { EventQueue } from '../event-queue.js'
+import type { SendManager } from '../send-manager.js'
+import { type Allowance, DELIVERY_BYTES, type UnreadLedger } from './ledger.js'
+import { type AwaitedCall, LoopCalls } from './loop-calls.js'
+
+/** The size of an allowance at most, in multiples of this member's largest window. */
+const WINDOWS_MAX = 4
+const ALLOWANCES = 3
+/** The allowances double after this time in which no event was read and no message was accepted. */
+const STALL_MS = 100
+/** Waiting calls are rejected after this time without progress, if the allowances are used up. */
+const READER_STUCK_MS = 5_000
+
+/**
+ * Small messages on alternating channels can be one delivery each. With `DELIVERY_BYTES` counted, the bound would end
+ * before one window of them does, and the window would never open. So that overhead counts for them only once this many
+ * times the size of all windows counts as read.
+ */
+const SHARED_PACKETS_WINDOWS = 2
+
+/**
+ * Lets a loop that reads the group await its own `send`. The window opens when every member has read what this one
+ * sent, and this one reads nothing while its loop waits. So its unread messages count as read, up to an allowance,
+ * which also frees other members whose loops wait for this one. The same lets a loop await a reply or a lock that
+ * another member has queued behind its messages to this one.
+ *
+ * The allowance begins with the size of all senders' windows and doubles while nothing makes progress, so that a reader
+ * that is merely slow still holds the senders back. This member's own messages, and those that hold up a call, each
+ * have a further allowance of that size, which other senders cannot use up.
+ */
+export class ReadAhead {
+  readonly #context: MemberContext
+  readonly #sends: SendManager
+  readonly #queues: ReadonlyMap<number, EventQueue>
+  readonly #ledger: UnreadLedger
+  readonly #hasDrainListener: () => boolean
+  readonly #calls: LoopCalls
+  /** By stalled call: for how long the bound has kept it waiting. */
+  #fullMs = new Map<AwaitedCall, number>()
+  #isWatchingCalls = false
+  /** The current size of each allowance. */
+  #allowedBytes = 0
+  /** Something is unread that would count if more bytes were allowed. */
+  #isFull = false
+  #isWatching = false
+  #progress = 0
+  #stalledMs = 0
+
+  /** @param queues  of the group and its open channels */
+  constructor(
+    context: MemberContext,
+    sends: SendManager,
+    queues: ReadonlyMap<number, EventQueue>,
+    hasDrainListener: () => boolean,
+  ) {
+    this.#context = context
+    this.#sends = sends
+    this.#queues = queues
+    this.#ledger = context.unread
+    this.#ledger.onRefund = () => {
+      if (this.#isFull && this.#ledger.countedBytes < this.#allowedBytes / 2) this.#countAll()
+    }
+    this.#hasDrainListener = hasDrainListener
+    this.#calls = new LoopCalls(queues)
+  }
+
+  /** A send or a call has to wait, perhaps for this member's reader. */
+  begin(): void {
+    // Without a quorum nothing is sent, however much counts as read.
+    if (this.#isWatching || this.#context.engine.isStranded) return
+    this.#stalledMs = 0
+    this.#progress = this.#progressNow
+    const windowsBytes = this.#windowsBytes
+    if (this.#ledger.countedBytes === 0) this.#allowedBytes = windowsBytes
+    this.#ledger.sharedBytesMax = SHARED_PACKETS_WINDOWS * windowsBytes
+    this.#watch()
+  }
+
+  /** Reads ahead if a loop waits for that call. Returns a function for its end. */
+  during(call: AwaitedCall): () => void {
+    if (!this.#calls.add(call)) return NOTHING
+    if (!this.#isWatchingCalls) this.#watchCalls()
+    return () => this.#calls.delete(call)
+  }
+
+  /** These events are about to enter `queue`. */
+  onQueued(batch: readonly DeliveredEvent[], queue: EventQueue): void {
+    if (!this.#isWatching || !queue.isHolding) return
+    for (const event of batch) if (event instanceof Delivery) this.#count(event)
+  }
+
+  #watch(): void {
+    this.#isWatching = true
+    this.#countAll()
+    this.#context.driver.after(STALL_MS, () => this.#poll())
+  }
+
+  #poll(): void {
+    this.#isWatching = false
+    const sends = this.#sends
+    const isDrainAwaited = sends.isOfferRefused && this.#hasDrainListener()
+    const doSendsWait = sends.isWaiting || isDrainAwaited
+    if (this.#context.engine.isStranded || !(doSendsWait || this.#calls.stalled.length > 0)) return
+    const progress = this.#progressNow
+    if (progress !== this.#progress || !this.#isFull || !doSendsWait) this.#stalledMs = 0
+    else {
+      this.#stalledMs += STALL_MS
+      if (this.#stalledMs >= READER_STUCK_MS) return sends.reject(stuck(this.#ledger.countedBytes))
+      this.#allowMore()
+    }
+    this.#progress = progress
+    this.#watch()
+  }
+
+  #allowMore(): void {
+    this.#allowedBytes = Math.min(2 * this.#allowedBytes, this.#allowedBytesMax)
+  }
+
+  get #allowedBytesMax(): number {
+    return Math.max(WINDOWS_MAX * this.#context.options.windowBytesMax, 2 * this.#windowsBytes)
+  }
+
+  /** The most that this member reads ahead, in all allowances together. */
+  get bytesMax(): number {
+    return ALLOWANCES * this.#allowedBytesMax
+  }
+
+  #watchCalls(): void {
+    this.#isWatchingCalls = true
+    this.#context.driver.after(STALL_MS, () => this.#pollCalls())
+  }
+
+  #pollCalls(): void {
+    this.#calls.poll()
+    const blocked = this.#context.engine.isStranded ? [] : this.#blockedCalls()
+    this.#fullMs = new Map(blocked.map(call => [call, (this.#fullMs.get(call) ?? 0) + STALL_MS]))
+    for (const [call, fullMs] of this.#fullMs)
+      if (fullMs >= READER_STUCK_MS && this.#calls.isAwaited(call)) call.reject?.(stuckCall(this.#ledger.countedBytes))
+    this.#isWatchingCalls = false
+    if (!this.#calls.isEmpty) this.#watchCalls()
+  }
+
+  /**
+   * Reads further ahead for the stalled calls. Returns those that still wait for a member whose window this one keeps
+   * closed.
+   */
+  #blockedCalls(): AwaitedCall[] {
+    const { stalled } = this.#calls
+    if (stalled.length === 0) return []
+    if (this.#isFull && this.#isWatching) this.#allowMore()
+    this.begin()
+    if (!this.#isFull) return []
+    const { view } = this.#context.engine
+    const { windowBytes } = windowOf(view, this.#context.options.windowBytesMax)
+    const isHeld = (type: Delivery['type'], sender: string): boolean =>
+      this.#heldBytes(type, sender) >= (type === 'told' ? DIRECT_WINDOW_BYTES : windowBytes) / 2
+    return stalled.filter(call =>
+      view.members.some(({ incarnation }) => isHeld(call.behind, incarnation) && this.#awaits(call, incarnation)),
+    )
+  }
+
+  #awaits(call: AwaitedCall, sender: string): boolean {
+    return call.awaits?.(sender) === true || (!this.#context.hasParking && call.awaitsProtocol?.() === true)
+  }
+
+  /** How much of a sender's window this member's unread messages take. */
+  #heldBytes(type: Delivery['type'], sender: string): number {
+    const { engine, hasParking } = this.#context
+    if (engine.parked === undefined) return 0
+    if (hasParking) return engine.parked.of(type, sender)
+    return [...this.#queues.values()]
+      .flatMap(queue => queue.unread(this.#ledger.countsAsRead))
+      .filter(delivery => delivery.type === type && delivery.from.incarnation === sender)
+      .reduce((sum, { bytes }) => sum + bytes + DELIVERY_BYTES, 0)
+  }
+
+  /** Changes whenever the application reads an event, or a waiting message makes progress. */
+  get #progressNow(): number {
+    let taken = 0
+    for (const queue of this.#queues.values()) taken += queue.taken
+    return taken + this.#sends.progress
+  }
+
+  /** Size of the windows of all senders together. */
+  get #windowsBytes(): number {
+    const { view } = this.#context.engine
+    return windowOf(view, this.#context.options.windowBytesMax).totalBytes
+  }
+
+  #countAll(): void {
+    this.#isFull = false
+    for (const queue of this.#queues.values()) {
+      if (queue.isHolding) for (const delivery of queue.unread(this.#ledger.countsAsRead)) this.#count(delivery)
+    }
+  }
+
+  /** Counts an unread delivery as read, if that is allowed. */
+  #count(delivery: Delivery): void {
+    const engine = this.#context.engine
+    // No window waits for messages of a view that has ended, unless they are parked.
+    const isOver = delivery.type === 'messages' && delivery.view !== engine.progress(null)?.view
+    if (isOver && !this.#ledger.isParked(delivery)) return
+    const allowance = this.#allowanceFor(delivery)
+    if (allowance === undefined) this.#isFull = true
+    else this.#ledger.countAsRead(delivery, allowance)
+  }
+
+  #allowanceFor(delivery: Delivery): Allowance | undefined {
+    const allowed = this.#allowedBytes
+    if (this.#ledger.countedBytes < allowed) return 'general'
+    const isOwn = delivery.from.incarnation === this.#context.engine.self.incarnation
+    const allowance = isOwn ? 'own' : 'awaited'
+    const hasRoom = this.#ledger.chargedTo(allowance) < allowed || this.#ledger.countedBytes < 2 * allowed
+    return hasRoom && (isOwn || this.#isInTheWay(delivery)) ? allowance : undefined
+  }
+
+  /** Whether these messages of another member hold up a send or a call of this one. */
+  #isInTheWay(delivery: Delivery): boolean {
+    if (this.#holdsAllWindows(delivery)) return true
+    return this.#calls.stalled.some(
+      call => call.behind === delivery.type && this.#awaits(call, delivery.from.incarnation),
+    )
+  }
+
+  /** Whether these messages count against the windows of all members, because their sender has gone. */
+  #holdsAllWindows(delivery: Delivery): boolean {
+    const { parked, view } = this.#context.engine
+    if (!this.#ledger.isParked(delivery) || parked!.excess === 0) return false
+    return !view.members.some(({ incarnation }) => incarnation === delivery.from.incarnation)
+  }
+
+  /** Counts the messages that have entered `queue` since the last call as read, whatever their size. */
+  countUnbounded(queue: EventQueue): void {
+    const { countsAsRead } = this.#ledger
+    for (const delivery of queue.unread(countsAsRead, countsAsRead)) this.#ledger.countAsRead(delivery)
+  }
+}
+
+const stuck = (bytes: number) =>
+  new TuttiError(
+    'ERR_TUTTI_UNREAD',
+    `this send waits for the window while ${bytes} bytes that came for this member are not read: read in one loop and ` +
+      'send in another, or do not await `send` in the loop that reads',
+  )
+
+const stuckCall = (bytes: number) =>
+  new TuttiError(
+    'ERR_TUTTI_UNREAD',
+    `the result of this call waits behind more than the ${bytes} bytes that came for this member and are not read: do not ` +
+      'await it in the loop that reads, or raise limits.windowBytesMax',
+  )
+
+const NOTHING = (): void => {}
