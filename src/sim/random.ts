@@ -66,3 +66,9 @@ export class SeededRandom implements RandomPort {
     return new SeededRandom(this.next() * 2 ** 21 + (this.next() >>> 11))
   }
 }
+
+/** Returns the items in a random order. */
+export function shuffled<Item>(random: SeededRandom, items: readonly Item[]): Item[] {
+  const rest = [...items]
+  return items.map(() => rest.splice(random.below(rest.length), 1)[0])
+}

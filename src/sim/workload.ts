@@ -52,7 +52,3 @@ function* seedsFrom(first: number, count: number): Generator<number> {
     throw new RangeError(`seeds are integers from 0 to 2^53 - 1, not ${first} and ${count - 1} more`)
   for (let seed = first; seed < first + count; seed++) yield seed
 }
-
-/** Formats one line of a human-readable trace. */
-export const traceLine = (atMs: number, who: string, what: string): string =>
-  `${atMs.toFixed(1).padStart(9)}  ${who.padEnd(5)} ${what}`

@@ -1,4 +1,4 @@
-import { checkers, type Violation } from '../checkers/index.js'
+import type { Violation } from '../checkers/index.js'
 
 /** A violation, or the name of a case that the guarantee excludes. */
 export type Finding<Exception extends string = never> = Omit<Violation, 'checker'> | Exception
@@ -50,8 +50,5 @@ export function forEachSubject<History, Subject>(
   ])
   return Object.fromEntries(entries)
 }
-
-/** The names of a workload's checkers, and of those of messages and views, which every workload runs too. */
-export const guaranteesOf = (own: object): string[] => [...Object.keys(own), ...checkers.map(({ name }) => name)]
 
 export const at = ({ atMs }: { readonly atMs: number }): string => `at ${Math.round(atMs)} ms`

@@ -1,12 +1,15 @@
 import type { Violation } from '../checkers/index.js'
 import { Congester } from '../congestion.js'
-import { SeededRandom } from '../random.js'
+import { SeededRandom, shuffled } from '../random.js'
 import { type Release, THIS_RELEASE } from '../release.js'
 import { type CrashOptions, Simulation, type SimulationOptions } from '../simulation.js'
-import { judge } from './checker.js'
+import type { Verdict } from '../workload.js'
+import { type Judgement, judge } from './checker.js'
+import { describe, type Observation, type Recorded } from './history.js'
 import type { ClusterOptions } from './options.js'
 import { type Application, type ClusterSite, HostProcess } from './process.js'
 import { PROGRESS_CHECKERS, ProgressWatch } from './progress.js'
+import { Timeline } from './timeline.js'
 
 /** What a workload decides about its cluster. */
 export interface ClusterPlan<App extends Application> {
@@ -22,8 +25,8 @@ export interface ClusterPlan<App extends Application> {
    * upgrade them.
    */
   readonly upgradesByHand?: boolean
-  /** Gets a line of text for each fault, and each change of the network. */
-  note?(text: string): void
+  /** The guarantee that an unexpected error breaks. Default: 'no-errors'. */
+  readonly errorsBreak?: string
 }
 
 export interface SettleOptions {
@@ -33,6 +36,12 @@ export interface SettleOptions {
   readonly msMax?: number
   /** A further condition. */
   also?(): boolean
+}
+
+/** The findings of a workload's own checkers, and its own figures. */
+export interface OwnVerdict extends Partial<Judgement> {
+  readonly violations: Violation[]
+  readonly figures?: Verdict['figures']
 }
 
 interface Host<App> {
@@ -52,6 +61,7 @@ const LOOK_MS = 50
  */
 export class SimCluster<App extends Application = Application> {
   readonly sim: Simulation
+  readonly timeline: Timeline
   readonly progress = new ProgressWatch(this)
   /** Whether faults of the switch are in effect now. */
   hasCongestion = false
@@ -68,6 +78,7 @@ export class SimCluster<App extends Application = Application> {
   constructor(seed: number, options: ClusterOptions, plan: ClusterPlan<App>) {
     const { group, hosts, network } = plan
     this.sim = new Simulation({ ...network, seed })
+    this.timeline = new Timeline(this.sim)
     this.#plan = plan
     this.#site = { sim: this.sim, group, options }
     this.#congester = new Congester(this.sim, hosts, options)
@@ -121,6 +132,24 @@ export class SimCluster<App extends Application = Application> {
     return [...this.sim.check(), ...judge(PROGRESS_CHECKERS, this.progress.periods).violations]
   }
 
+  /** Awaits the steps of a run, and ends it. `judgeOwn` applies the workload's own checkers. */
+  async verdict(steps: Promise<void>, judgeOwn: () => OwnVerdict): Promise<Verdict> {
+    const { sim, timeline } = this
+    await steps.catch(error => timeline.failed('sim', error))
+    const { errorsBreak: checker = 'no-errors' } = this.#plan
+    const own = judgeOwn()
+    const violations = [...timeline.errors.map(error => ({ checker, ...error })), ...own.violations, ...this.check()]
+    const figures = { ...own.figures, ...timeline.figures, ...this.figures, ...own.exceptions }
+    this.crash(this.hosts)
+    return { seed: sim.seed, hash: sim.hash, violations, figures, lines: () => timeline.lines() }
+  }
+
+  /** Adds an observation to the timeline, and returns its entry for a history. */
+  observe<All extends Observation>(process: string, observation: All): Recorded<All> {
+    this.timeline.note(process, () => describe(observation))
+    return { ...observation, atMs: this.sim.nowMs, process }
+  }
+
   /** Changes the option `servers` of the processes that start from now on. */
   resize(servers: number): void {
     this.note(`new processes have servers: ${servers}`)
@@ -137,6 +166,11 @@ export class SimCluster<App extends Application = Application> {
     return this.process(host) && this.#hosts.get(host)!.application
   }
 
+  /** The `log.dir` of the host's latest process, if it has one. */
+  logOf(host: string): string | undefined {
+    return this.#hosts.get(host)?.process?.options.log?.dir
+  }
+
   /** Whether the application on that host can make calls. */
   isReady(host: string): boolean {
     return this.process(host)?.isActive === true && this.application(host)!.isReady !== false
@@ -144,7 +178,7 @@ export class SimCluster<App extends Application = Application> {
 
   /** Adds a line to the timeline of the run. */
   note(text: string): void {
-    this.#plan.note?.(text)
+    this.timeline.note('sim', text)
   }
 
   /** Lets `ms` pass, and calls `act` at `count` random moments meanwhile. */
@@ -161,8 +195,7 @@ export class SimCluster<App extends Application = Application> {
 
   /** The hosts in a random order. */
   shuffled(random: SeededRandom, hosts: readonly string[] = this.hosts): string[] {
-    const rest = [...hosts]
-    return hosts.map(() => rest.splice(random.below(rest.length), 1)[0])
+    return shuffled(random, hosts)
   }
 
   /** Picks some of the hosts at random: at least one, and not all. */

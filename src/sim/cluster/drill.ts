@@ -44,7 +44,6 @@ export interface DrillSite extends Omit<MoveSite, 'watch'> {
  * while the group must keep working.
  */
 export class Drill {
-  readonly figures = { 'drills with a lasting fault': 0, "drills with an operator's move": 0 }
   readonly #site: DrillSite
 
   constructor(site: DrillSite) {
@@ -82,7 +81,7 @@ export class Drill {
   #endure(fault: ClusterFault): Promise<void> {
     const site = this.#site
     const diskMs = DISK_FAULTS.some(each => each === fault) ? DISK_TIMEOUT_MS : 0
-    this.figures['drills with a lasting fault']++
+    site.cluster.timeline.count('sim', 'drills with a lasting fault')
     return site.cluster.progress.during(fault, STALL_MS + diskMs, async () => {
       await site.inflict(fault, LASTING_MS + diskMs)
       await site.work(AFTERMATH_MS)
@@ -91,8 +90,7 @@ export class Drill {
 
   #move(move: Move): Promise<void> {
     const { cluster } = this.#site
-    this.figures["drills with an operator's move"]++
-    cluster.note(`MOVE ${move}`)
+    cluster.timeline.count('sim', "drills with an operator's move", move)
     return new Moves({ ...this.#site, watch: act => cluster.progress.during(move, STALL_MS, act) })[move]()
   }
 }

@@ -27,8 +27,6 @@ export interface OwnFault {
 
 /** What a workload decides about its faults. */
 export interface FaultPlan<Own extends string> {
-  /** The `log.dir` of a host, or undefined if it keeps no log. */
-  logOf(host: string): string | undefined
   /** How long a fault may last. Some values should exceed the members' `failureTimeoutMs`. */
   readonly durationsMs: readonly number[]
   /** How long the applications may work before a fault strikes. By default, calls are still under way then. */
@@ -79,7 +77,6 @@ export class FaultInjector<Own extends string = never> {
   readonly #cluster: SimCluster
   readonly #random: SeededRandom
   readonly #plan: FaultPlan<Own>
-  readonly #counts = new Map<ClusterFault | Own, number>()
   readonly #drill: Drill
   #durationsMs: readonly number[]
   /** When the member with the last full disk has found that it has room again. */
@@ -100,16 +97,11 @@ export class FaultInjector<Own extends string = never> {
     })
   }
 
-  /** How often each fault has struck. It includes those that could have, and have not. */
-  get figures(): Record<string, number> {
-    const faults = [...this.#possible, ...this.#counts.keys()]
-    const counts = faults.map(fault => [`fault: ${fault}`, this.#counts.get(fault) ?? 0])
-    return { ...Object.fromEntries(counts), ...this.#drill.figures }
-  }
-
   draw(): ClusterFault | Own {
     const weightOf = (fault: ClusterFault | Own): number =>
       this.#plan.own?.[fault as Own]?.weight ?? WEIGHTS[fault as ClusterFault] ?? 2
+    // The figures also name the faults that could have struck, and have not.
+    for (const fault of this.#possible) this.#cluster.timeline.figures[`fault: ${fault}`] ??= 0
     return this.#random.pick(this.#possible.flatMap(fault => Array<typeof fault>(weightOf(fault)).fill(fault)))
   }
 
@@ -117,9 +109,14 @@ export class FaultInjector<Own extends string = never> {
   async inflict(fault: ClusterFault | Own = this.draw(), host = this.#random.pick(this.#cluster.hosts)): Promise<void> {
     const { own, leadsMs = [0.3, 2, 20] } = this.#plan
     if (leadsMs.length > 0) await this.#plan.work(this.#random.pick(leadsMs))
-    this.#counts.set(fault, (this.#counts.get(fault) ?? 0) + 1)
-    this.#cluster.note(`FAULT ${fault}`)
+    this.#cluster.timeline.count('sim', `fault: ${fault}`)
     await (own?.[fault as Own]?.inflict ?? this.#common[fault as ClusterFault])(host)
+  }
+
+  /** Restarts a host with the current release. */
+  upgrade(host: string): Promise<void> {
+    this.#cluster.upgrade(host)
+    return this.inflict(this.#random.pick(['crash', 'graceful restart'] as const), host)
   }
 
   /** Ends the run's faults, in some seeds with a `Drill`. */
@@ -142,7 +139,7 @@ export class FaultInjector<Own extends string = never> {
   /** Drops the faults that this run must not get now. */
   #without<Fault extends ClusterFault | Move | Own>(faults: readonly Fault[]): Fault[] {
     const { hosts, options } = this.#cluster
-    const hasLogs = hosts.some(host => this.#plan.logOf(host) !== undefined)
+    const hasLogs = hosts.some(host => this.#cluster.logOf(host) !== undefined)
     const exemptions: Exemption<ClusterFault | Move | Own>[] = [
       { faults: DISK_FAULTS, when: !hasLogs, because: 'there are no disks' },
       {
@@ -246,7 +243,7 @@ export class FaultInjector<Own extends string = never> {
         if (isDiskFailure(error)) process.kill({}, DISK_FAILURE)
       }
       process.group!.prependListener('error', die)
-      process.hasFailingDisk = this.#plan.logOf(host) !== undefined
+      process.hasFailingDisk = this.#cluster.logOf(host) !== undefined
       await this.#breakDisk(host, 'failing')
       // A call to the disk may have failed without having returned yet.
       await this.#plan.work(50)
@@ -302,15 +299,14 @@ export class FaultInjector<Own extends string = never> {
     const process = this.#cluster.process(host)
     if (process?.isActive) {
       this.#cluster.note(`${host} pauses for ${ms} ms`)
-      const application = this.#cluster.application(host)!
-      if (application.pause) application.pause(ms)
-      else process.pause(ms)
+      this.#cluster.application(host)!.paused?.(ms)
+      process.pause(ms)
     }
     return this.#plan.work(ms)
   }
 
   async #breakDisk(host: string, state: DiskState): Promise<void> {
-    const dir = this.#plan.logOf(host)
+    const dir = this.#cluster.logOf(host)
     // The simulation opens a log before it starts the member, which could not report a disk that is bad by then.
     if (dir === undefined || this.#cluster.process(host)?.group === undefined) return
     const disk = this.#cluster.sim.disk(host, dir)

@@ -3,6 +3,21 @@ export interface Observation {
   readonly type: string
 }
 
+/** What the processes of every workload record. The checkers ignore notes, which are for people. */
+export type ProcessObservation =
+  | { type: 'stop'; how: string }
+  | { type: 'pause'; ms: number }
+  | { type: 'error'; code?: string; message: string }
+  | { type: 'note'; text: string }
+
+/** The line of an observation in the timeline, such as `grant name: lock, token: 7`. */
+export function describe({ type, ...fields }: Observation): string {
+  const textOf = (value: unknown): string => (typeof value === 'object' ? JSON.stringify(value) : String(value))
+  if (type === 'note') return Object.values(fields).join(' ')
+  const stated = Object.entries(fields).filter(([, value]) => value !== undefined)
+  return `${type} ${stated.map(([name, value]) => `${name}: ${textOf(value)}`).join(', ')}`.trimEnd()
+}
+
 /** An observation in a history. `process` is the name of a host and the number of its start, such as `b#2`. */
 export type Recorded<All extends Observation, Type extends All['type'] = All['type']> = Readonly<
   All & { type: Type; atMs: number; process: string }

@@ -57,6 +57,10 @@ function checkCount(name: string, value: number | undefined, min: number, max: n
     throw new RangeError(`${name} must be a whole number from ${min} to ${max}, not ${value}`)
 }
 
+/** Returns member names: a to z, then z1, z2 and so on. */
+export const namesOf = (count: number): string[] =>
+  Array.from({ length: count }, (_, i) => (i < 26 ? String.fromCharCode(97 + i) : `z${i - 25}`))
+
 /** The number of hosts that the options ask for, or else one of `sizes`. */
 export function sizeOf({ votersMax, servers }: ClusterOptions, random: SeededRandom, sizes: readonly number[]): number {
   return votersMax === undefined ? (servers ?? random.pick(sizes)) : votersMax + 1 + random.below(4)

@@ -17,8 +17,7 @@ export interface Application {
   readonly isReady?: boolean
   /** Leaves the group, and records a failure to do so. Default: `process.leave()`. */
   leave?(): void
-  /** Pauses the process, and records that. Default: `process.pause(ms)`. */
-  pause?(ms: number): void
+  paused?(ms: number): void
   /**
    * Called when its process has ended.
    * @param how  the cause, such as "killed"

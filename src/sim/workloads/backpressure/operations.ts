@@ -1,3 +1,5 @@
+import type { SimCluster } from '../../cluster/cluster.js'
+import type { Timeline } from '../../cluster/timeline.js'
 import type { Simulation } from '../../simulation.js'
 import { type ApiCall, type BackpressureHistory, failureOf } from './history.js'
 
@@ -8,6 +10,7 @@ interface Circumstances extends Partial<Pick<ApiCall, 'isInLoop' | 'paths'>> {
 /** Records the calls of all members, and notes which of them have a reason to wait. */
 export class Operations {
   readonly #sim: Simulation
+  readonly #timeline: Timeline
   readonly #history: BackpressureHistory
   readonly #waitingSendsMax: number
   /** The unfinished calls of each member. */
@@ -17,8 +20,9 @@ export class Operations {
   /** Number of unfinished sends, by path. */
   readonly #backlogs = new Map<string, number>()
 
-  constructor(sim: Simulation, history: BackpressureHistory, waitingSendsMax: number) {
+  constructor({ sim, timeline }: SimCluster, history: BackpressureHistory, waitingSendsMax: number) {
     this.#sim = sim
+    this.#timeline = timeline
     this.#history = history
     this.#waitingSendsMax = waitingSendsMax
   }
@@ -49,6 +53,7 @@ export class Operations {
     const operation: ApiCall = { member, kind, startMs, isInLoop, paths, isBehindBacklog, wasQueueFull: false }
     const open = this.#open.get(member) ?? new Set()
     this.#history.operations.push(operation)
+    this.#timeline.note(member, () => describe(operation))
     this.#open.set(member, open.add(operation))
     if (!isBehindBacklog) this.#unhindered.add(operation)
     if (open.size > this.#waitingSendsMax) for (const each of open) each.wasQueueFull = true
@@ -79,3 +84,10 @@ export class Operations {
 }
 
 export const isInDoubt = ({ failure }: ApiCall): boolean => failure?.codes[0] === 'ERR_TUTTI_FATE_UNKNOWN'
+
+function describe({ kind, isInLoop, isBehindBacklog, startMs, endMs, failure }: ApiCall): string {
+  const how = `${isInLoop ? ' in a loop' : ''}${isBehindBacklog && kind !== 'send' ? ' behind a backlog' : ''}`
+  const end =
+    endMs === undefined ? 'never ends' : `${failure?.codes[0] ?? 'done'} after ${(endMs - startMs).toFixed(1)} ms`
+  return `${kind}${how}: ${end}`
+}

@@ -1,9 +1,8 @@
 import { PROTOCOLS, type Protocol } from '../../../commit/decision.js'
 import type { Order } from '../../../types.js'
-import { type ClusterOptions, sizeOf } from '../../cluster/options.js'
+import { type ClusterOptions, namesOf, sizeOf } from '../../cluster/options.js'
 import { ORDERS } from '../../order-mix.js'
 import type { SeededRandom } from '../../random.js'
-import { namesOf } from '../messages/schedule.js'
 
 /** Where messages are read: in the group's own sequence, or in that of a channel. */
 export const STREAMS = ['group', 'jobs'] as const

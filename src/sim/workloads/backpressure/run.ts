@@ -1,14 +1,14 @@
 import { deferred } from '../../../async.js'
 import { lacks } from '../../abilities.js'
-import { guaranteesOf } from '../../cluster/checker.js'
 import { SimCluster } from '../../cluster/cluster.js'
-import { type ClusterOptions, checkClusterOptions, warnOfWorkloadOptions } from '../../cluster/options.js'
+import type { ClusterOptions } from '../../cluster/options.js'
+import { clusterWorkload } from '../../cluster/workload.js'
 import { SeededRandom } from '../../random.js'
-import { traceLine, type Verdict, type Workload } from '../../workload.js'
+import type { Verdict, Workload } from '../../workload.js'
 import { type BackpressureStage, Shop } from './application.js'
 import { readAheadBytes, unreadBytesMax } from './bounds.js'
 import { BACKPRESSURE_CHECKERS, checkBackpressure } from './checkers.js'
-import { type ApiCall, type BackpressureHistory, failureOf, pathOf } from './history.js'
+import { type ApiCall, type BackpressureHistory, pathOf } from './history.js'
 import { Operations } from './operations.js'
 import { type BacklogStep, type Flood, PROTOCOL_CALLS, planOf } from './plan.js'
 
@@ -25,17 +25,22 @@ const MARATHON_CALLS = 2_200
  */
 const MIXED_GUARANTEES = ['write-order', 'handover', 'delivery']
 
+const guaranteesOf = ({ release }: ClusterOptions): string[] =>
+  lacks(release, 'parking') ? MIXED_GUARANTEES : Object.keys(BACKPRESSURE_CHECKERS)
+
 /**
  * A workload in which members use locks, maps, calls and transactions, and join and leave, while slow readers keep
  * other members' windows closed.
  */
 export function backpressureWorkload(options: ClusterOptions = {}): Workload {
-  warnOfWorkloadOptions('backpressure', options)
-  checkClusterOptions(options, ['group.call', 'transactions'])
-  const guarantees = guaranteesOf(BACKPRESSURE_CHECKERS).filter(
-    name => !(name in BACKPRESSURE_CHECKERS && lacks(options.release, 'parking')) || MIXED_GUARANTEES.includes(name),
-  )
-  return { guarantees, run: seed => new BackpressureRun(seed, options).play(guarantees) }
+  const guarantees = guaranteesOf(options)
+  return clusterWorkload(options, {
+    name: 'backpressure',
+    guarantees,
+    needs: ['group.call', 'transactions'],
+    hasDrills: false,
+    Run: BackpressureRun,
+  })
 }
 
 class BackpressureRun {
@@ -46,7 +51,6 @@ class BackpressureRun {
   readonly #slowJoiners = new Set<string>()
   /** The members that make calls. */
   readonly #callers = new Set<Shop>()
-  readonly #notes: { readonly atMs: number; readonly text: string }[] = []
   #isRelieved = false
   #joiners = 0
   #members: number
@@ -65,7 +69,6 @@ class BackpressureRun {
         hosts: founders,
         network: { loss },
         run: process => new Shop(process, this.#stage, this.#slowJoiners.has(process.host)),
-        note: text => this.#note(text),
       },
     )
     const { sim, isCongested } = this.#cluster
@@ -82,27 +85,27 @@ class BackpressureRun {
     // No member fails, and neither loss nor congestion may exclude one.
     const failureTimeoutMs = isCongested || loss > 0 ? 3_000 : undefined
     const join = { limits, failureTimeoutMs }
-    const operations = new Operations(sim, history, limits.waitingSendsMax)
+    const operations = new Operations(this.#cluster, history, limits.waitingSendsMax)
     this.#stage = { sim, random, plan, join, history, operations, relief: this.#relief.promise }
     this.#members = this.#membersMax = founders.length
   }
 
-  async play(guarantees: readonly string[]): Promise<Verdict> {
-    const { sim, plan, history } = this.#stage
-    this.#note(JSON.stringify(plan))
-    try {
-      await this.#found()
-      await this.#holdBack()
-      await this.#settle()
-    } catch (error) {
-      history.errors.push({ member: 'sim', ...failureOf(error) })
-    }
-    for (const reception of history.receptions)
-      reception.unreadBytesMax = unreadBytesMax(plan, reception.member, this.#membersMax)
-    const violations = [...checkBackpressure(history), ...sim.check()].filter(({ checker }) =>
-      guarantees.includes(checker),
-    )
-    return { seed: sim.seed, hash: sim.hash, violations, figures: this.#figures(), lines: () => this.#lines() }
+  play(): Promise<Verdict> {
+    const { plan, history } = this.#stage
+    const guarantees = guaranteesOf(this.#cluster.options)
+    this.#cluster.note(JSON.stringify(plan))
+    return this.#cluster.verdict(this.#schedule(), () => {
+      for (const reception of history.receptions)
+        reception.unreadBytesMax = unreadBytesMax(plan, reception.member, this.#membersMax)
+      const violations = checkBackpressure(history).filter(({ checker }) => guarantees.includes(checker))
+      return { violations, figures: this.#figures() }
+    })
+  }
+
+  async #schedule(): Promise<void> {
+    await this.#found()
+    await this.#holdBack()
+    await this.#settle()
   }
 
   async #found(): Promise<void> {
@@ -132,7 +135,7 @@ class BackpressureRun {
       if (plan.floods.some(({ from, to }) => operations.backlog(pathOf(from, to)) > 0)) this.#backloggedSteps++
       for (const flood of plan.floods) this.#overfill(flood)
       if (at === congestedAt) this.#congest()
-      this.#note(`step: ${step}`)
+      this.#cluster.note(`step: ${step}`)
       await this.#take(step)
       for (let sinceMs = operations.unhinderedSinceMs; sinceMs !== undefined; sinceMs = operations.unhinderedSinceMs) {
         if (sim.nowMs - sinceMs > history.latencyMsMax) return
@@ -221,7 +224,7 @@ class BackpressureRun {
 
   async #settle(): Promise<void> {
     const { sim, plan, operations, history } = this.#stage
-    this.#note('all readers read')
+    this.#cluster.note('all readers read')
     for (const reception of history.receptions)
       if (plan.readers.every(({ name, style }) => style !== 'loop' || name === reception.member))
         reception.soleSinceMs = sim.nowMs
@@ -258,21 +261,6 @@ class BackpressureRun {
     return this.#cluster.application(name)!
   }
 
-  #note(text: string): void {
-    this.#notes.push({ atMs: this.#stage.sim.nowMs, text })
-  }
-
-  #lines(): string[] {
-    const calls = this.#stage.history.operations.map(operation => ({
-      atMs: operation.startMs,
-      who: operation.member,
-      text: describe(operation),
-    }))
-    return [...this.#notes.map(note => ({ ...note, who: 'sim' })), ...calls]
-      .sort((a, b) => a.atMs - b.atMs)
-      .map(({ atMs, who, text }) => traceLine(atMs, who, text))
-  }
-
   #figures(): Record<string, number> {
     const { plan, history } = this.#stage
     const count = (test: (operation: ApiCall) => unknown): number => history.operations.filter(test).length
@@ -290,14 +278,6 @@ class BackpressureRun {
       'calls in reading loops': count(({ isInLoop }) => isInLoop),
       'refused by a full queue': failures('ERR_TUTTI_OVERFLOW'),
       'beyond the read-ahead': failures('ERR_TUTTI_UNREAD'),
-      ...this.#cluster.figures,
     }
   }
-}
-
-function describe({ kind, isInLoop, isBehindBacklog, startMs, endMs, failure }: ApiCall): string {
-  const how = `${isInLoop ? ' in a loop' : ''}${isBehindBacklog && kind !== 'send' ? ' behind a backlog' : ''}`
-  const end =
-    endMs === undefined ? 'never ends' : `${failure?.codes[0] ?? 'done'} after ${(endMs - startMs).toFixed(1)} ms`
-  return `${kind}${how}: ${end}`
 }

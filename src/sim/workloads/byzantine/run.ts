@@ -110,7 +110,6 @@ class ByzantineRun implements ByzantineStage {
     )
     this.sim = this.#cluster.sim
     this.#injector = new FaultInjector(this.#cluster, random, {
-      logOf: host => this.#cluster.process(host)?.options.log?.dir,
       durationsMs: [50, 700, 3_000],
       leadsMs: [],
       work: ms => this.#cluster.work(random, ms, 2, () => this.#call()),

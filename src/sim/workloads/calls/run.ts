@@ -1,18 +1,15 @@
 import type { TuttiError } from '../../../errors.js'
 import type { Group } from '../../../group/group.js'
 import type { GroupState, Member } from '../../../types.js'
-import type { Violation } from '../../checkers/index.js'
-import { guaranteesOf } from '../../cluster/checker.js'
 import { SimCluster } from '../../cluster/cluster.js'
 import { FaultInjector } from '../../cluster/faults.js'
 import { MOVES_WITH_NEW_HOSTS } from '../../cluster/moves.js'
-import { type ClusterOptions, checkClusterOptions, warnOfWorkloadOptions } from '../../cluster/options.js'
+import { type ClusterOptions, namesOf } from '../../cluster/options.js'
 import type { Application, HostProcess } from '../../cluster/process.js'
-import { PROGRESS_CHECKERS } from '../../cluster/progress.js'
+import { clusterWorkload } from '../../cluster/workload.js'
 import { SeededRandom } from '../../random.js'
 import type { Simulation } from '../../simulation.js'
-import { traceLine, type Verdict, type Workload } from '../../workload.js'
-import { namesOf } from '../messages/schedule.js'
+import type { Verdict, Workload } from '../../workload.js'
 import { CALL_CHECKERS, type CallRecord, checkCalls } from './checkers.js'
 
 export interface CallsOptions extends ClusterOptions {
@@ -42,13 +39,15 @@ interface Registration {
  * network fail.
  */
 export function callsWorkload(options: CallsOptions = {}): Workload {
-  warnOfWorkloadOptions('calls', options, ['tooManyWrong'])
-  checkClusterOptions(options, ['group.call'])
   if (options.servers === 2) throw new RangeError('the workload calls needs at least 3 servers, to outvote a wrong one')
-  return {
-    guarantees: guaranteesOf({ ...CALL_CHECKERS, ...PROGRESS_CHECKERS }),
-    run: seed => new CallsRun(seed, options).play(),
-  }
+  const guarantees = Object.keys(CALL_CHECKERS)
+  return clusterWorkload(options, {
+    name: 'calls',
+    guarantees,
+    needs: ['group.call'],
+    ownOptions: ['tooManyWrong'],
+    Run: CallsRun,
+  })
 }
 
 class CallsRun {
@@ -66,9 +65,6 @@ class CallsRun {
   readonly #registrations: Registration[] = []
   /** By request, with the number of registrations before the call. */
   readonly #calls = new Map<string, { readonly record: CallRecord; readonly registered: number }>()
-  readonly #figures: Record<string, number> = {}
-  readonly #lines: string[] = []
-  readonly #errors: Violation[] = []
 
   constructor(seed: number, options: CallsOptions) {
     const { tooManyWrong, logs, votersMax, servers } = options
@@ -81,13 +77,12 @@ class CallsRun {
     this.#isClientGuest = votersMax === undefined && servers === this.#replicas.length
     this.#cluster = new SimCluster(seed, options, {
       group: 'calls',
+      errorsBreak: 'call-termination',
       hosts: [...this.#replicas, CLIENT],
       run: process => this.#run(process),
-      note: text => this.#lines.push(traceLine(this.#sim.nowMs, 'sim', text)),
     })
     this.#sim = this.#cluster.sim
     this.#faults = new FaultInjector(this.#cluster, random, {
-      logOf: host => (logs && !(host === CLIENT && this.#isClientGuest) ? 'log' : undefined),
       durationsMs: [100, 900, 900],
       work: ms => this.#work(ms),
       own: {
@@ -101,25 +96,22 @@ class CallsRun {
       this.#correct.splice(random.below(this.#correct.length), 1)
   }
 
-  async play(): Promise<Verdict> {
+  play(): Promise<Verdict> {
+    return this.#cluster.verdict(this.#schedule(), () => ({ violations: checkCalls(this.#history) }))
+  }
+
+  async #schedule(): Promise<void> {
     const sim = this.#sim
-    try {
-      // Logs of groups that were founded apart never merge.
-      if (this.#random.chance(0.2) && !this.#cluster.options.logs) await this.#foundApart()
-      await this.#cluster.mustSettle()
-      for (let left = this.#random.pick([1, 1, 1, 2]); left > 0; left--) await this.#round()
-      if (this.#cluster.isCongested) await this.#congest()
-      await this.#faults.drill()
-      await sim.run(100)
-      await this.#cluster.mustSettle()
-      for (const application of this.#cluster.applications) this.#call(application, true)
-      for (let ms = 0; ms < 5_000 && this.#history.some(isOpen); ms += 50) await sim.run(50)
-    } catch (error) {
-      this.#failed('sim', error)
-    }
-    const violations = [...this.#errors, ...checkCalls(this.#history), ...this.#cluster.check()]
-    const figures = { ...this.#figures, ...this.#faults.figures, ...this.#cluster.figures }
-    return { seed: sim.seed, hash: sim.hash, violations, figures, lines: () => this.#lines }
+    // Logs of groups that were founded apart never merge.
+    if (this.#random.chance(0.2) && !this.#cluster.options.logs) await this.#foundApart()
+    await this.#cluster.mustSettle()
+    for (let left = this.#random.pick([1, 1, 1, 2]); left > 0; left--) await this.#round()
+    if (this.#cluster.isCongested) await this.#congest()
+    await this.#faults.drill()
+    await sim.run(100)
+    await this.#cluster.mustSettle()
+    for (const application of this.#cluster.applications) this.#call(application, true)
+    for (let ms = 0; ms < 5_000 && this.#history.some(isOpen); ms += 50) await sim.run(50)
   }
 
   get #history(): CallRecord[] {
@@ -178,7 +170,7 @@ class CallsRun {
       for (const call of calls) if (isOpen(call) && !process.isLeaving) call.outcome = 'crashed'
     }
     const application = { process, state: 0, calls, stopped }
-    this.#join(application).catch(error => this.#failed(process.host, error))
+    this.#join(application).catch(error => this.#cluster.timeline.failed(process.host, error))
     return application
   }
 
@@ -205,10 +197,10 @@ class CallsRun {
     group.on('message', message => {
       application.state = (application.state * 31 + Number(message.text())) % 1_000_003
     })
-    group.on('error', error => application.process.isRunning && this.#failed(name, error))
-    group.on('excluded', () => this.#note(name, 'exclusions'))
-    group.on('merged', (_, won) => won || this.#note(name, 'lost merges'))
-    group.on('dissent', ({ from }) => this.#note(name, 'outvoted answers', from.name))
+    group.on('error', error => application.process.isRunning && this.#cluster.timeline.failed(name, error))
+    group.on('excluded', () => this.#cluster.timeline.count(name, 'exclusions'))
+    group.on('merged', (_, won) => won || this.#cluster.timeline.count(name, 'lost merges'))
+    group.on('dissent', ({ from }) => this.#cluster.timeline.count(name, 'outvoted answers', from.name))
     // Make calls while members join and receive the state.
     group.on('view', (_, { joined }) => {
       if (joined.length === 0 || !this.#random.chance(0.4)) return
@@ -226,14 +218,14 @@ class CallsRun {
       const value = isCorrect ? record.correct : this.#random.chance(0.9) ? 'wrong' : null
       const state = delayMs === 0 ? String(application.state) : undefined
       if (record.executions.length === 0 && !record.isCalm) record.required = this.#present(group, registered)
-      record.executions.push({ replica: idOf(group.self), step: this.#lines.length, value, state })
-      this.#note(group.self.name, 'executions', `${record.request}: ${value}`)
+      const step = this.#cluster.timeline.count(group.self.name, 'executions', `${record.request}: ${value}`)
+      record.executions.push({ replica: idOf(group.self), step, value, state })
       if (value === null) throw new Error('a faulty replica')
       return delayMs === 0 ? value : this.#sim.sleep(delayMs).then(() => value)
     })
     answering.then(
       () => this.#registrations.push({ replica: idOf(group.self), lineage: group.view.lineage, life: group.signal }),
-      (error: TuttiError) => error.code === 'ERR_TUTTI_LEFT' || this.#failed(group.self.name, error),
+      (error: TuttiError) => error.code === 'ERR_TUTTI_LEFT' || this.#cluster.timeline.failed(group.self.name, error),
     )
   }
 
@@ -264,7 +256,7 @@ class CallsRun {
     }
     calls.push(record)
     this.#calls.set(request, { record, registered: this.#registrations.length })
-    this.#note(record.caller, `calls: ${mode}`, request)
+    this.#cluster.timeline.count(record.caller, `calls: ${mode}`, request)
     try {
       const reply = await group.call(request, { answer: mode, electorateMin })
       record.outcome ??= 'resolved'
@@ -276,16 +268,11 @@ class CallsRun {
     } catch (error) {
       record.outcome = (error as TuttiError).code
     }
-    this.#note(record.caller, `outcome: ${record.outcome}`, `${request} ${JSON.stringify(record.reply) ?? ''}`)
-  }
-
-  #note(who: string, figure: string, details = ''): void {
-    this.#figures[figure] = (this.#figures[figure] ?? 0) + 1
-    this.#lines.push(traceLine(this.#sim.nowMs, who, `${figure} ${details}`))
-  }
-
-  #failed(process: string, error: unknown): void {
-    this.#errors.push({ checker: 'call-termination', process, what: `failed: ${error}` })
+    this.#cluster.timeline.count(
+      record.caller,
+      `outcome: ${record.outcome}`,
+      `${request} ${JSON.stringify(record.reply) ?? ''}`,
+    )
   }
 }
 

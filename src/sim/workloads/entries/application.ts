@@ -3,7 +3,8 @@ import type { Group } from '../../../group/group.js'
 import type { ReplicatedMap } from '../../../recipes/map.js'
 import type { JoinOptions } from '../../../runtime/join-options.js'
 import type { Member } from '../../../types.js'
-import type { Application, HostProcess } from '../../cluster/process.js'
+import type { HostProcess } from '../../cluster/process.js'
+import { RecordingApplication, type RecordingStage } from '../../cluster/recording-application.js'
 import {
   ACCOUNT,
   COUNTER,
@@ -15,47 +16,37 @@ import {
 } from './history.js'
 
 /** What the applications of one run share. */
-export interface EntriesStage {
+export interface EntriesStage extends RecordingStage<EntriesObservation> {
   readonly options: JoinOptions
   nextCall(): number
-  record(process: string, observation: EntriesObservation): void
 }
 
 export const lacksTransfers = ({ release }: HostProcess): boolean => release.lacks?.has('map.updateMany') === true
 
 /** One process. It uses a map through the public API, and records all that it sees. */
-export class EntryUser implements Application {
-  readonly process: HostProcess
-  readonly #stage: EntriesStage
+export class EntryUser extends RecordingApplication<EntriesObservation, EntriesStage> {
   #map: ReplicatedMap<number> | undefined
   /** The copy that the watcher keeps. */
   readonly #watched = new Map<string, number>()
-  #pending = 0
   /** The signal of the incarnation in which the copy was last known to be current. */
   #currentIn: AbortSignal | undefined
   /** This member's incarnation at the last 'view' event. */
   #heardAs: string | undefined
-  #isSilent = false
 
   /** @param isVisitor  the group may refuse it for its release */
   constructor(process: HostProcess, stage: EntriesStage, isVisitor: boolean) {
-    this.process = process
-    this.#stage = stage
+    super(process, stage)
     const lacks = { lacksEntries: process.lacks('entries'), lacksTransfers: lacksTransfers(process) }
-    this.#note({ type: 'start', host: process.host, ...lacks })
+    this.note({ type: 'start', host: process.host, ...lacks })
     this.#call({ op: 'other' }, async () => {
       const group = await process.join(stage.options).catch((error: TuttiError) => {
         if (!isVisitor || error.code !== 'ERR_TUTTI_VERSION') throw error
-        this.#note({ type: 'refused', ...lacks, hasLog: stage.options.log !== undefined })
+        this.note({ type: 'refused', ...lacks, hasLog: stage.options.log !== undefined })
         process.kill({}, `could not join: ${error.message}`)
       })
       // A member that lacks lifetimes cannot open a map that has had them.
       if (group !== undefined) await this.#joined(group, !(isVisitor && lacks.lacksEntries))
     })
-  }
-
-  get unfinished(): string | undefined {
-    return this.#pending > 0 ? `waits for ${this.#pending} calls` : undefined
   }
 
   get isReady(): boolean {
@@ -73,7 +64,7 @@ export class EntryUser implements Application {
 
   /** Writes an entry with a ttl, and makes it permanent after `afterMs`. */
   renew(ttl: number, afterMs: number): void {
-    const key = `${PRIVATE}${this.#stage.nextCall()}`
+    const key = `${PRIVATE}${this.stage.nextCall()}`
     this.set(key, { ttl })
     this.#call({ op: 'other' }, () => this.process.sleep(afterMs).then(() => void (this.isReady && this.set(key))))
   }
@@ -93,7 +84,7 @@ export class EntryUser implements Application {
   }
 
   audit(of: 'map' | 'watcher'): void {
-    this.#note({ type: 'audit', of, sum: sumOfBalances(of === 'map' ? this.#map! : this.#watched) })
+    this.note({ type: 'audit', of, sum: sumOfBalances(of === 'map' ? this.#map! : this.#watched) })
   }
 
   /** Deletes the value that this member sees now, if any. */
@@ -111,46 +102,41 @@ export class EntryUser implements Application {
   calm(isMixed: boolean): void {
     if (this.#map === undefined) return
     this.#currentIn = this.process.group!.signal
-    this.#note({ type: 'calm', copy: this.copy, isMixed })
+    this.note({ type: 'calm', copy: this.copy, isMixed })
   }
 
   get copy(): MapContents {
     return Object.fromEntries(this.#map ?? [])
   }
 
-  stopped(text: string): void {
-    this.#note({ type: 'stop', text })
-    this.#isSilent = true
-  }
-
   async #joined(group: Group, opens: boolean): Promise<void> {
-    group.on('error', ({ code, message }) => this.#note({ type: 'error', message: `${code}: ${message}` }))
+    group.on('error', error => this.failed(error))
     group.on('view', async ({ members }) => {
       const view = viewOf(group, members)
       this.#heardAs = view.self
-      this.#note(view)
+      this.note(view)
       // The map follows in the same turn, which may bring a further view.
       await Promise.resolve()
       const isCurrent = this.#currentIn === group.signal && !group.signal.aborted && members === group.view.members
-      if (isCurrent) this.#note({ ...view, copy: this.copy })
+      if (isCurrent) this.note({ ...view, copy: this.copy })
     })
     if (!opens) return
     const map = await this.process.release.ReplicatedMap.open<number>(group, 'entries')
     this.#map = map
     map.on('change', key => key.startsWith(ACCOUNT) && this.audit('map'))
-    map.on('discarded', () => this.#note({ type: 'note', text: 'discards its copy' }))
+    map.on('discarded', () => this.note({ type: 'note', text: 'discards its copy' }))
     if (!this.process.lacks('entries'))
       this.#watch(group, map).catch(({ code, message }: TuttiError) => {
         // A member that stops by itself emits the cause as `error`.
-        if (code !== 'ERR_TUTTI_LEFT') this.#note({ type: 'error', message })
+        if (code !== 'ERR_TUTTI_LEFT') this.note({ type: 'error', message })
       })
   }
 
   async #watch(group: Group, map: ReplicatedMap<number>): Promise<void> {
     for await (const { key, value, previous, cause } of map.watch({ initial: true })) {
       // After an exclusion, the listeners get the new view only behind the replay of the log.
-      if (cause === 'left' && this.#heardAs !== group.self.incarnation) this.#note(viewOf(group, group.view.members))
-      this.#note({ type: 'event', key, value, previous, cause })
+      if (cause === 'left' && this.#heardAs !== group.self.incarnation) this.note(viewOf(group, group.view.members))
+      this.note({ type: 'event', key, value, previous, cause })
       if (!key.startsWith(ACCOUNT)) continue
       this.#watched.set(key, value ?? 0)
       this.#call({ op: 'other' }, () => this.process.sleep(0).then(() => this.audit('watcher')))
@@ -158,20 +144,15 @@ export class EntryUser implements Application {
   }
 
   #call(subject: EntriesCall, act: (call: number) => Promise<unknown>): void {
-    const call = this.#stage.nextCall()
+    const call = this.stage.nextCall()
     const isRead = subject.op === 'sync' || subject.op === 'delete-if'
-    this.#pending++
-    this.#note({ type: 'call', call, ...subject })
-    act(call)
-      .then(
-        result => this.#note({ type: 'return', call, result, copy: isRead ? this.copy : undefined }),
-        ({ code, name, message }: TuttiError) => this.#note({ type: 'reject', call, code: code ?? name, message }),
-      )
-      .finally(() => this.#pending--)
-  }
-
-  #note(observation: EntriesObservation): void {
-    if (!this.#isSilent) this.#stage.record(this.process.id, observation)
+    this.note({ type: 'call', call, ...subject })
+    void this.track(
+      act(call).then(
+        result => this.note({ type: 'return', call, result, copy: isRead ? this.copy : undefined }),
+        ({ code, name, message }: TuttiError) => this.note({ type: 'reject', call, code: code ?? name, message }),
+      ),
+    )
   }
 }
 

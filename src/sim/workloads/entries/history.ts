@@ -1,6 +1,5 @@
 import type { WatchCause } from '../../../recipes/map.js'
-import type { Recorded, WorkloadHistory } from '../../cluster/history.js'
-import { traceLine } from '../../workload.js'
+import type { ProcessObservation, Recorded, WorkloadHistory } from '../../cluster/history.js'
 
 /** The key that all members increment. Other values, except balances, are the number of the call that wrote it. */
 export const COUNTER = 'counter'
@@ -27,11 +26,10 @@ export interface Lacks {
 }
 
 export type EntriesObservation =
+  | ProcessObservation
   | ({ readonly type: 'start'; readonly host: string } & Lacks)
   /** The sum of the balances in the map, or in the copy that a watcher keeps. */
   | { readonly type: 'audit'; readonly of: 'map' | 'watcher'; readonly sum: number }
-  | { readonly type: 'stop' | 'note'; readonly text: string }
-  | { readonly type: 'error'; readonly message: string }
   /** `join` has rejected with ERR_TUTTI_VERSION. */
   | ({ readonly type: 'refused'; readonly hasLog: boolean } & Lacks)
   /** `members` are incarnations. `copy` is the map at that view, if it is certain to be current. */
@@ -71,6 +69,3 @@ export type EntriesHistory = WorkloadHistory<EntriesObservation>
 
 export const sumOfBalances = (entries: Iterable<readonly [string, number]>): number =>
   [...entries].reduce((sum, [key, value]) => (key.startsWith(ACCOUNT) ? sum + value : sum), 0)
-
-export const linesOf = (history: EntriesHistory): string[] =>
-  history.entries.map(({ atMs, process, type, ...rest }) => traceLine(atMs, process, `${type} ${JSON.stringify(rest)}`))

@@ -1,23 +1,16 @@
 import { isDeepStrictEqual } from 'node:util'
 import { lacks } from '../../abilities.js'
-import { guaranteesOf } from '../../cluster/checker.js'
 import { SimCluster } from '../../cluster/cluster.js'
 import { FaultInjector, MAJORITY_FAULTS } from '../../cluster/faults.js'
 import { WorkloadHistory } from '../../cluster/history.js'
-import {
-  type ClusterOptions,
-  checkClusterOptions,
-  majorityOf,
-  sizeOf,
-  warnOfWorkloadOptions,
-} from '../../cluster/options.js'
-import { PROGRESS_CHECKERS } from '../../cluster/progress.js'
+import { type ClusterOptions, majorityOf, namesOf, sizeOf } from '../../cluster/options.js'
+import { tally } from '../../cluster/timeline.js'
+import { clusterWorkload } from '../../cluster/workload.js'
 import { SeededRandom } from '../../random.js'
 import type { Verdict, Workload } from '../../workload.js'
-import { namesOf } from '../messages/schedule.js'
 import { type EntriesStage, EntryUser, lacksTransfers } from './application.js'
 import { checkEntries, ENTRY_CHECKERS } from './checkers.js'
-import { type EntriesObservation, type EntriesRecord, linesOf } from './history.js'
+import type { EntriesObservation, EntriesRecord } from './history.js'
 
 /** The host that joins for a while. */
 const VISITOR = 'z'
@@ -30,12 +23,8 @@ const ACCOUNTS = 4
  * hosts and the network fail.
  */
 export function entriesWorkload(options: ClusterOptions = {}): Workload {
-  warnOfWorkloadOptions('entries', options)
-  checkClusterOptions(options, ['quorumMin'])
-  return {
-    guarantees: guaranteesOf({ ...ENTRY_CHECKERS, ...PROGRESS_CHECKERS }),
-    run: seed => new EntriesRun(seed, options).play(),
-  }
+  const guarantees = Object.keys(ENTRY_CHECKERS)
+  return clusterWorkload(options, { name: 'entries', guarantees, needs: ['quorumMin'], Run: EntriesRun })
 }
 
 class EntriesRun {
@@ -71,10 +60,8 @@ class EntriesRun {
         else this.#awaitedUpgrades.delete(process.host)
         return new EntryUser(process, stage, process.host === VISITOR)
       },
-      note: text => this.#record('sim', { type: 'note', text }),
     })
     this.#faults = new FaultInjector(this.#cluster, random, {
-      logOf: () => stage.options.log?.dir,
       durationsMs: [300, 1_200, 2_500, 4_000],
       work: ms => this.#work(ms),
       own: { visit: { weight: 5, inflict: host => this.#visit(host) } },
@@ -88,28 +75,18 @@ class EntriesRun {
     })
   }
 
-  async play(): Promise<Verdict> {
-    const { sim } = this.#cluster
-    await this.#schedule().catch(({ message }) => this.#record('sim', { type: 'error', message }))
-    const history = new WorkloadHistory<EntriesObservation>([...this.#history])
-    const violations = [...checkEntries(history), ...this.#cluster.check()]
-    this.#cluster.crash(this.#cluster.hosts)
-    const count = (prefix: string, kinds: readonly string[], seen: readonly string[]) =>
-      Object.fromEntries(kinds.map(kind => [`${prefix}: ${kind}`, seen.filter(each => each === kind).length]))
-    const figures = {
-      'calls refused beside an older release': history
-        .all('reject')
-        .filter(({ code }) => code === 'ERR_TUTTI_UNSUPPORTED').length,
-      'sums of balances read': history.all('audit').length,
-      ...count(
-        'event',
-        ['write', 'expired', 'left', 'sync'],
-        history.all('event').map(({ cause }) => cause),
-      ),
-      ...this.#faults.figures,
-      ...this.#cluster.figures,
-    }
-    return { seed: sim.seed, hash: sim.hash, violations, figures, lines: () => linesOf(history) }
+  play(): Promise<Verdict> {
+    return this.#cluster.verdict(this.#schedule(), () => {
+      const history = new WorkloadHistory<EntriesObservation>(this.#history)
+      const refusals = history.all('reject').filter(({ code }) => code === 'ERR_TUTTI_UNSUPPORTED')
+      const causes = history.all('event').map(({ cause }) => cause)
+      const figures = {
+        'calls refused beside an older release': refusals.length,
+        'sums of balances read': history.all('audit').length,
+        ...tally('event', ['write', 'expired', 'left', 'sync'], causes),
+      }
+      return { violations: checkEntries(history), figures }
+    })
   }
 
   async #schedule(): Promise<void> {
@@ -117,8 +94,7 @@ class EntriesRun {
     const { release, upgrade = true } = cluster.options
     await this.#calm()
     for (const host of lacks(release, 'entries') && upgrade ? cluster.shuffled(random) : []) {
-      cluster.upgrade(host)
-      await this.#faults.inflict(random.pick(['crash', 'graceful restart'] as const), host)
+      await this.#faults.upgrade(host)
       await this.#calm()
     }
     await this.#work(100)
@@ -194,6 +170,6 @@ class EntriesRun {
   }
 
   #record(process: string, observation: EntriesObservation): void {
-    this.#history.push({ ...observation, atMs: this.#cluster.sim.nowMs, process })
+    this.#history.push(this.#cluster.observe(process, observation))
   }
 }

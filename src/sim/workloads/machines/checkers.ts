@@ -53,7 +53,7 @@ function* noErrors({ history, lossyEras, forgets, upgradedAtMs }: MachinesHistor
   for (const call of history.all('reject')) {
     const { kind, code } = call
     const [stop] = history.all('stop', call.process)
-    const isLeaving = call.isLeaving || (stop?.text === DISK_FAILURE && stop.atMs < call.atMs + CLOSING_MS)
+    const isLeaving = call.isLeaving || (stop?.how === DISK_FAILURE && stop.atMs < call.atMs + CLOSING_MS)
     const allowed: Record<string, boolean> = {
       ERR_TUTTI_LEFT: isLeaving,
       ERR_TUTTI_EXCLUDED: kind !== 'id' || isLeaving,

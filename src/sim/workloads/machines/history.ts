@@ -1,5 +1,4 @@
-import type { Recorded, WorkloadHistory } from '../../cluster/history.js'
-import { traceLine } from '../../workload.js'
+import type { ProcessObservation, Recorded, WorkloadHistory } from '../../cluster/history.js'
 
 /** `plain` has neither an id nor a result, and `reply` only a result. */
 export type SendKind = 'plain' | 'reply' | 'id'
@@ -13,8 +12,7 @@ export interface LedgerCall {
 }
 
 export type MachinesObservation =
-  | { readonly type: 'stop' | 'note'; readonly text: string }
-  | { readonly type: 'error'; readonly message: string }
+  | ProcessObservation
   | { readonly type: 'discarded'; readonly hasLog: boolean }
   | ({ readonly type: 'call' } & LedgerCall)
   | ({ readonly type: 'return'; readonly result: number | undefined } & LedgerCall)
@@ -36,6 +34,3 @@ export interface MachinesHistory {
   /** Until then, an older release ran. */
   readonly upgradedAtMs: number
 }
-
-export const linesOf = ({ history }: MachinesHistory): string[] =>
-  history.entries.map(({ atMs, process, type, ...rest }) => traceLine(atMs, process, `${type} ${JSON.stringify(rest)}`))

@@ -1,36 +1,21 @@
 import { lacks } from '../../abilities.js'
-import { guaranteesOf, judge } from '../../cluster/checker.js'
-import { SimCluster } from '../../cluster/cluster.js'
+import { judge } from '../../cluster/checker.js'
+import { type OwnVerdict, SimCluster } from '../../cluster/cluster.js'
 import { FaultInjector, MAJORITY_FAULTS } from '../../cluster/faults.js'
 import { WorkloadHistory } from '../../cluster/history.js'
-import {
-  type ClusterOptions,
-  checkClusterOptions,
-  majorityOf,
-  sizeOf,
-  warnOfWorkloadOptions,
-} from '../../cluster/options.js'
-import { PROGRESS_CHECKERS } from '../../cluster/progress.js'
+import { type ClusterOptions, majorityOf, namesOf, sizeOf } from '../../cluster/options.js'
+import { clusterWorkload } from '../../cluster/workload.js'
 import { SeededRandom } from '../../random.js'
 import type { Verdict, Workload } from '../../workload.js'
-import { namesOf } from '../messages/schedule.js'
 import { LedgerUser, type MachinesStage } from './application.js'
 import { MACHINE_CHECKERS } from './checkers.js'
-import { linesOf, type MachinesObservation, type MachinesRecord, type SendKind } from './history.js'
+import type { MachinesObservation, MachinesRecord, SendKind } from './history.js'
 import { ledgerMachine } from './ledger.js'
 
 /** A workload in which members change a custom state, and repeat each other's ids, while hosts and the network fail. */
 export function machinesWorkload(options: ClusterOptions = {}): Workload {
-  warnOfWorkloadOptions('machines', options)
-  checkClusterOptions(options, ['quorumMin'])
-  return {
-    guarantees: [
-      'deterministic-apply',
-      'faithful-snapshot',
-      ...guaranteesOf({ ...MACHINE_CHECKERS, ...PROGRESS_CHECKERS }),
-    ],
-    run: seed => new MachinesRun(seed, options).play(),
-  }
+  const guarantees = ['deterministic-apply', 'faithful-snapshot', ...Object.keys(MACHINE_CHECKERS)]
+  return clusterWorkload(options, { name: 'machines', guarantees, needs: ['quorumMin'], Run: MachinesRun })
 }
 
 class MachinesRun {
@@ -71,22 +56,20 @@ class MachinesRun {
       network: { latencyMs: random.chance(0.3) ? [2, 10] : [0.05, 0.5] },
       upgradesByHand: isMixed,
       run: process => new LedgerUser(process, stage),
-      note: text => this.#record('sim', { type: 'note', text }),
     })
     this.#faults = new FaultInjector(this.#cluster, random, {
-      logOf: () => stage.options.log?.dir,
       durationsMs: [300, 1_200, 2_500, 4_000],
       work: ms => this.#work(ms),
     })
   }
 
-  async play(): Promise<Verdict> {
-    const cluster = this.#cluster
-    await this.#schedule().catch(({ message }) => this.#record('sim', { type: 'error', message }))
+  play(): Promise<Verdict> {
+    return this.#cluster.verdict(this.#schedule(), () => this.#judge())
+  }
+
+  #judge(): OwnVerdict {
     const history = new WorkloadHistory<MachinesObservation>([...this.#history])
     const run = { history, lossyEras: this.#lossyEras, forgets: this.#forgets, upgradedAtMs: this.#upgradedAtMs }
-    const violations = [...judge(MACHINE_CHECKERS, run).violations, ...cluster.check()]
-    cluster.crash(cluster.hosts)
     const confirmed = history.all('return').filter(({ kind }) => kind === 'id')
     const rejected = (code: string): number =>
       history.all('reject').filter(each => each.kind === 'id' && each.code === code).length
@@ -95,10 +78,8 @@ class MachinesRun {
       'of them repetitions': confirmed.length - new Set(confirmed.map(({ id }) => id)).size,
       'calls with an id and an unknown fate': rejected('ERR_TUTTI_FATE_UNKNOWN'),
       'calls refused beside an older release': rejected('ERR_TUTTI_UNSUPPORTED'),
-      ...this.#faults.figures,
-      ...cluster.figures,
     }
-    return { seed: cluster.sim.seed, hash: cluster.sim.hash, violations, figures, lines: () => linesOf(run) }
+    return { ...judge(MACHINE_CHECKERS, run), figures }
   }
 
   async #schedule(): Promise<void> {
@@ -124,10 +105,9 @@ class MachinesRun {
   }
 
   async #upgrade(): Promise<void> {
-    const [random, cluster] = [this.#random, this.#cluster]
-    for (const host of cluster.shuffled(random)) {
-      cluster.upgrade(host)
-      await this.#faults.inflict(random.pick(['crash', 'graceful restart'] as const), host)
+    const cluster = this.#cluster
+    for (const host of cluster.shuffled(this.#random)) {
+      await this.#faults.upgrade(host)
       await this.#calm()
     }
     this.#upgradedAtMs = cluster.sim.nowMs
@@ -164,6 +144,6 @@ class MachinesRun {
   }
 
   #record(process: string, observation: MachinesObservation): void {
-    this.#history.push({ ...observation, atMs: this.#cluster.sim.nowMs, process })
+    this.#history.push(this.#cluster.observe(process, observation))
   }
 }

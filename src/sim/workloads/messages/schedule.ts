@@ -1,5 +1,11 @@
 import type { Order } from '../../../types.js'
-import { type ClusterOptions, checkClusterOptions, majorityOf, warnOfWorkloadOptions } from '../../cluster/options.js'
+import {
+  type ClusterOptions,
+  checkClusterOptions,
+  majorityOf,
+  namesOf,
+  warnOfWorkloadOptions,
+} from '../../cluster/options.js'
 import { congestionRandom } from '../../congestion.js'
 import { OrderMix } from '../../order-mix.js'
 import { SeededRandom } from '../../random.js'
@@ -141,10 +147,6 @@ function sizeOfGroup(random: SeededRandom): number {
   const draw = random.fraction()
   return draw < 0.15 ? 10 + random.below(3) : draw < 0.3 ? 2 + random.below(3) : 5 + random.below(4)
 }
-
-/** Returns member names: a to z, then z1, z2 and so on. */
-export const namesOf = (count: number): string[] =>
-  Array.from({ length: count }, (_, i) => (i < 26 ? String.fromCharCode(97 + i) : `z${i - 25}`))
 
 function membersOf(
   names: readonly string[],

@@ -9,17 +9,17 @@ import type { ReplicatedMap } from '../../../recipes/map.js'
 import type { JoinOptions } from '../../../runtime/join-options.js'
 import type { Endpoint, GroupState, View } from '../../../types.js'
 import { majorityOf } from '../../cluster/options.js'
-import type { Application, HostProcess } from '../../cluster/process.js'
+import type { HostProcess } from '../../cluster/process.js'
+import { RecordingApplication, type RecordingStage } from '../../cluster/recording-application.js'
 import { type HostRole, type OutageObservation, type OutageOperation, votes } from './history.js'
 import { tapLog } from './log-tap.js'
 import type { OutagePlan } from './plan.js'
 
 /** What the applications of one run share. */
-export interface OutageStage {
+export interface OutageStage extends RecordingStage<OutageObservation> {
   readonly plan: OutagePlan
   /** Number of calls so far. */
   calls: number
-  note(process: string, observation: OutageObservation): void
 }
 
 /** What a process has achieved since the faults ended. */
@@ -32,13 +32,11 @@ const RETRY_MS = 50
  * One process. It writes to a map, sends durable messages and takes a lock through the public API, and records all that
  * it sees.
  */
-export class OutageApplication implements Application {
-  readonly process: HostProcess
+export class OutageApplication extends RecordingApplication<OutageObservation, OutageStage> {
   readonly role: HostRole
   readonly name: string
   /** What it has achieved since the faults ended. Undefined while they last. */
   proof: Achievements | undefined
-  readonly #stage: OutageStage
   readonly #dir: string | undefined
   #endpoint: Endpoint | undefined
   #map: ReplicatedMap<number> | undefined
@@ -47,14 +45,13 @@ export class OutageApplication implements Application {
 
   /** @param dir  the directory of its log, if it keeps one */
   constructor(process: HostProcess, role: HostRole, dir: string | undefined, stage: OutageStage) {
+    super(process, stage)
     const { host, id, isOld } = process
-    this.process = process
     this.role = role
     this.name = stage.plan.hasNewNames ? id.replace('#', '-') : host
-    this.#stage = stage
     this.#dir = dir
     const lacksRecovery = process.lacks('recovery')
-    this.#note({ type: 'start', host, name: this.name, role, disk: dir && `${host}/${dir}`, isOld, lacksRecovery })
+    this.note({ type: 'start', host, name: this.name, role, disk: dir && `${host}/${dir}`, isOld, lacksRecovery })
     subscribe(VIEWS, this.#installed)
     void this.#run()
   }
@@ -63,7 +60,7 @@ export class OutageApplication implements Application {
   get duties(): OutageOperation[] {
     if (this.role === 'witness') return ['join']
     if (this.role === 'joiner') return ['open']
-    return this.#stage.plan.hasLogs ? ['write', 'send', 'lock'] : ['write', 'lock']
+    return this.stage.plan.hasLogs ? ['write', 'send', 'lock'] : ['write', 'lock']
   }
 
   get hasProved(): boolean {
@@ -98,7 +95,7 @@ export class OutageApplication implements Application {
   /** Records its state. */
   read(): void {
     if (this.#map !== undefined)
-      this.#note({
+      this.note({
         type: 'read',
         writes: [...this.#map.values()],
         messages: this.#dir ? [...this.#messages] : undefined,
@@ -109,14 +106,9 @@ export class OutageApplication implements Application {
     if (this.process.isActive) void this.#call('leave', () => this.process.leave())
   }
 
-  pause(ms: number): void {
-    this.#stage.note(this.process.id, { type: 'pause', ms })
-    this.process.pause(ms)
-  }
-
-  stopped(how: string): void {
+  override stopped(how: string): void {
     unsubscribe(VIEWS, this.#installed)
-    this.#stage.note(this.process.id, { type: 'stop', how })
+    super.stopped(how)
   }
 
   async #run(): Promise<void> {
@@ -129,12 +121,12 @@ export class OutageApplication implements Application {
   }
 
   #options(): JoinOptions {
-    const { size, servers, log, failureTimeoutMs } = this.#stage.plan
+    const { size, servers, log, failureTimeoutMs } = this.stage.plan
     const majority = majorityOf(servers)
     const sizes = { servers: { servers }, quorumMin: { expect: majority, quorumMin: majority }, none: {} }
     const write = (line: string): void => {
       const { code, msg } = JSON.parse(line)
-      if (code !== undefined) this.#note({ type: 'warning', code, text: msg })
+      if (code !== undefined) this.note({ type: 'warning', code, text: msg })
     }
     return {
       ...(votes(this) ? sizes[size] : { voter: false, servers: undefined }),
@@ -144,7 +136,7 @@ export class OutageApplication implements Application {
       failureTimeoutMs,
       log: this.#dir === undefined ? undefined : { ...log, dir: this.#dir },
       logger: pino({ level: 'warn' }, { write }),
-      waiting: ({ reason, members, remedy }) => this.#note({ type: 'waiting', reason, members, remedy }),
+      waiting: ({ reason, members, remedy }) => this.note({ type: 'waiting', reason, members, remedy }),
     }
   }
 
@@ -160,7 +152,7 @@ export class OutageApplication implements Application {
 
   readonly #tap = (ports: Ports): Ports => {
     this.#endpoint = ports.network.endpoint
-    return { ...ports, log: ports.log && tapLog(ports.log, observation => this.#note(observation)) }
+    return { ...ports, log: ports.log && tapLog(ports.log, observation => this.note(observation)) }
   }
 
   /** The diagnostics channel also has the views before `join` resolves. */
@@ -168,27 +160,27 @@ export class OutageApplication implements Application {
     const { group, view } = message as { group: Group; view: View }
     if (group.self.endpoint !== this.#endpoint) return
     const names = (isVoter: boolean) => view.members.filter(({ voter }) => voter === isVoter).map(({ name }) => name)
-    this.#note({ type: 'view', lineage: view.lineage, id: view.id, voters: names(true), others: names(false) })
+    this.note({ type: 'view', lineage: view.lineage, id: view.id, voters: names(true), others: names(false) })
   }
 
   #listen(group: Group): void {
     group.on('message', message => this.#messages.push(Number(message.text())))
     group.on('reset', () => this.#messages.splice(0))
-    group.on('excluded', () => this.#note({ type: 'excluded' }))
+    group.on('excluded', () => this.note({ type: 'excluded' }))
     group.on('blocked', (reason, names) =>
-      this.#note({ type: 'note', text: `is blocked (${[reason, ...names].join(' ')})` }),
+      this.note({ type: 'note', text: `is blocked (${[reason, ...names].join(' ')})` }),
     )
-    group.on('error', ({ code, message }) => this.#note({ type: 'error', code, message }))
+    group.on('error', error => this.failed(error))
   }
 
   async #open(): Promise<void> {
     const map = await this.process.release.ReplicatedMap.open<number>(this.process.group!, 'stock')
-    const copied = () => this.#note({ type: 'copy', writes: [...map.values()] })
+    const copied = () => this.note({ type: 'copy', writes: [...map.values()] })
     this.#map = map
     copied()
-    map.on('change', (_, write) => this.#note({ type: 'apply', write: write! }))
+    map.on('change', (_, write) => this.note({ type: 'apply', write: write! }))
     map.on('replaced', copied)
-    map.on('discarded', lost => this.#note({ type: 'discarded', writes: [...lost.values()] }))
+    map.on('discarded', lost => this.note({ type: 'discarded', writes: [...lost.values()] }))
   }
 
   #write(): Promise<boolean> {
@@ -205,11 +197,11 @@ export class OutageApplication implements Application {
     const hold = async ({ token, signal }: Lease, call: number): Promise<void> => {
       if (signal.aborted) return
       wasHeld = true
-      this.#note({ type: 'grant', token, call, writes: [...this.#map!.values()] })
+      this.note({ type: 'grant', token, call, writes: [...this.#map!.values()] })
       await new Promise<void>(resolve => {
         let isHeld = true
         const end = (): void => {
-          if (isHeld) this.#note({ type: 'release' })
+          if (isHeld) this.note({ type: 'release' })
           isHeld = false
           if (this.process.isRunning) resolve()
         }
@@ -225,20 +217,16 @@ export class OutageApplication implements Application {
 
   /** Resolves to whether the call has succeeded. */
   async #call(op: OutageOperation, act: (call: number) => Promise<unknown>): Promise<boolean> {
-    const call = ++this.#stage.calls
-    this.#note({ type: 'call', call, op })
+    const call = ++this.stage.calls
+    this.note({ type: 'call', call, op })
     try {
       await act(call)
-      this.#note({ type: 'return', call })
+      this.note({ type: 'return', call })
       return true
     } catch (error) {
       const { code, name, message } = error as TuttiError
-      this.#note({ type: 'reject', call, code: code ?? name, message })
+      this.note({ type: 'reject', call, code: code ?? name, message })
       return false
     }
-  }
-
-  #note(observation: OutageObservation): void {
-    if (this.process.isRunning) this.#stage.note(this.process.id, observation)
   }
 }

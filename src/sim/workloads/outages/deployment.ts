@@ -1,11 +1,10 @@
 import { lacks } from '../../abilities.js'
 import { SimCluster } from '../../cluster/cluster.js'
-import { type ClusterOptions, majorityOf } from '../../cluster/options.js'
+import { type ClusterOptions, majorityOf, namesOf } from '../../cluster/options.js'
 import type { HostProcess } from '../../cluster/process.js'
 import type { Release } from '../../release.js'
 import type { SimDisk } from '../../sim-disk.js'
 import type { Simulation } from '../../simulation.js'
-import { namesOf } from '../messages/schedule.js'
 import { OutageApplication, type OutageStage } from './application.js'
 import { type HostRole, OutageHistory, type OutageObservation, type OutageRecord, votes } from './history.js'
 import type { OutagePlan } from './plan.js'
@@ -45,7 +44,7 @@ export class Deployment {
 
   constructor(seed: number, options: ClusterOptions, plan: OutagePlan) {
     const { servers, hasWitness, latencyMs, reusesPorts } = plan
-    const stage: OutageStage = { plan, calls: 0, note: (process, observation) => this.note(observation, process) }
+    const stage: OutageStage = { plan, calls: 0, record: (process, observation) => this.note(observation, process) }
     this.plan = plan
     this.cluster = new SimCluster(seed, options, {
       group: 'shop',
@@ -55,7 +54,6 @@ export class Deployment {
         return new OutageApplication(process, host.role, this.#dirOf(host), stage)
       },
       network: { latencyMs, reusesPorts },
-      note: text => this.note({ type: 'note', text }),
     })
     this.sim = this.cluster.sim
     for (let i = 1; i <= servers; i++) this.add(hasWitness && i === servers ? 'witness' : 'server')
@@ -86,14 +84,8 @@ export class Deployment {
     return this.cluster.application(name)
   }
 
-  /** The `log.dir` of a host, unless it has none or its disk is bad. */
-  workingLogOf(name: string): string | undefined {
-    const host = this.#hosts.get(name)!
-    return host.diskState === 'working' ? this.#dirOf(host) : undefined
-  }
-
   note(observation: OutageObservation, process = 'sim'): void {
-    this.#entries.push({ ...observation, atMs: this.sim.nowMs, process })
+    this.#entries.push(this.cluster.observe(process, observation))
   }
 
   /** Adds a host with a new name and address. Its process does not run yet. */

@@ -1,5 +1,5 @@
+import { type ProcessObservation, type Recorded, WorkloadHistory } from '../../cluster/history.js'
 import { majorityOf } from '../../cluster/options.js'
-import { traceLine } from '../../workload.js'
 
 /** What the oracle and the checkers know about the deployment. */
 export interface OutageScope {
@@ -30,6 +30,7 @@ export interface StoredView {
 
 /** What a process does and sees. Writes and messages are identified by the number of their call. */
 export type OutageObservation =
+  | ProcessObservation
   | {
       type: 'start'
       host: string
@@ -39,10 +40,8 @@ export type OutageObservation =
       isOld: boolean
       lacksRecovery: boolean
     }
-  | { type: 'stop'; how: string }
   | { type: 'view'; lineage: string; id: number; voters: readonly string[]; others: readonly string[] }
   | { type: 'excluded' }
-  | { type: 'pause'; ms: number }
   /** The process appends a view to its log: one that it installs, or one for which it votes. */
   | { type: 'store'; as: 'view' | 'vote'; view: StoredView; incarnation: string }
   | { type: 'synced'; tag: number }
@@ -58,7 +57,6 @@ export type OutageObservation =
   | { type: 'release' }
   | { type: 'waiting'; reason: string; members: readonly string[]; remedy: string }
   | { type: 'warning'; code: string; text: string }
-  | { type: 'error'; code: string; message: string }
   // The remaining observations come from the schedule.
   | { type: 'power'; host: string; isOn: boolean }
   | { type: 'disk'; disk: string; state: 'working' | 'hung' | 'full' }
@@ -69,16 +67,11 @@ export type OutageObservation =
   | { type: 'deadline' }
   /** All processes are back in the group, or the time for that is over. */
   | { type: 'judged' }
-  | { type: 'note'; text: string }
 
-export type OutageRecord<T extends OutageObservation['type'] = OutageObservation['type']> = Extract<
+export type OutageRecord<T extends OutageObservation['type'] = OutageObservation['type']> = Recorded<
   OutageObservation,
-  { type: T }
-> & {
-  readonly atMs: number
-  /** Such as `a#2`, the second process of the host a. */
-  readonly process: string
-}
+  T
+>
 
 export type OutageCall = OutageRecord<'call'> & { readonly outcome: OutageRecord<'return' | 'reject'> | undefined }
 
@@ -90,21 +83,13 @@ export interface Aftermath {
 }
 
 /** Everything that happened in one run, in order. */
-export class OutageHistory {
+export class OutageHistory extends WorkloadHistory<OutageObservation> {
   readonly scope: OutageScope
-  readonly entries: readonly OutageRecord[]
   readonly calls: ReadonlyMap<number, OutageCall>
-  /** The entries by type, and by type and process. */
-  readonly #byType = new Map<string, OutageRecord[]>()
 
   constructor(scope: OutageScope, entries: readonly OutageRecord[]) {
+    super(entries)
     this.scope = scope
-    this.entries = entries
-    for (const entry of entries)
-      for (const key of [entry.type, `${entry.type} ${entry.process}`]) {
-        if (!this.#byType.has(key)) this.#byType.set(key, [])
-        this.#byType.get(key)!.push(entry)
-      }
     const outcomes = new Map([...this.all('return'), ...this.all('reject')].map(entry => [entry.call, entry]))
     this.calls = new Map(this.all('call').map(entry => [entry.call, { ...entry, outcome: outcomes.get(entry.call) }]))
   }
@@ -117,11 +102,6 @@ export class OutageHistory {
   get aftermaths(): Aftermath[] {
     const [calms, deadlines] = [this.all('calm'), this.all('deadline')]
     return this.all('judged').map((judged, i) => ({ calm: calms[i], deadline: deadlines[i], judged }))
-  }
-
-  /** The entries of one type, of one process or of all. */
-  all<T extends OutageRecord['type']>(type: T, process?: string): readonly OutageRecord<T>[] {
-    return (this.#byType.get(process === undefined ? type : `${type} ${process}`) ?? []) as unknown as OutageRecord<T>[]
   }
 
   /** The history as it was at that entry. */
@@ -138,11 +118,6 @@ export class OutageHistory {
 
   startOf(process: string): OutageRecord<'start'> {
     return this.all('start', process)[0]
-  }
-
-  /** When the process stopped, or Infinity if it did not. */
-  stopMs(process: string): number {
-    return this.all('stop', process)[0]?.atMs ?? Infinity
   }
 
   /** The processes that run at that time. */
@@ -166,83 +141,10 @@ export class OutageHistory {
     return changes.some(({ isHealthy }, i) => !isHealthy && (changes[i + 1]?.atMs ?? Infinity) >= fromMs)
   }
 
-  lines(): string[] {
-    return this.entries.map(entry => traceLine(entry.atMs, entry.process, this.#describe(entry)))
-  }
-
   /** Names a call, such as `write 17`. */
   nameOf(call: number): string {
     return `${this.calls.get(call)?.op} ${call}`
   }
-
-  #describe(entry: OutageRecord): string {
-    switch (entry.type) {
-      case 'start':
-        return `starts as ${entry.role} ${entry.name}${entry.disk ? ` with ${entry.disk}` : ''}${entry.isOld ? ', old release' : ''}`
-      case 'stop':
-        return `stops: ${entry.how}`
-      case 'view':
-        return `view ${entry.id} of ${entry.lineage.slice(0, 4)}: ${[...entry.voters, ...entry.others.map(name => `(${name})`)].join(' ')}`
-      case 'excluded':
-        return 'is excluded'
-      case 'pause':
-        return `pauses for ${entry.ms} ms`
-      case 'store':
-        return `${entry.as === 'view' ? 'stores' : 'votes for'} ${describeView(entry.view)}`
-      case 'synced':
-        return `has the view with the tag ${entry.tag} on disk`
-      case 'call':
-        return `calls ${this.nameOf(entry.call)}`
-      case 'return':
-        return `${this.nameOf(entry.call)} returns`
-      case 'reject':
-        return `${this.nameOf(entry.call)} rejects with ${entry.code}: ${entry.message}`
-      case 'apply':
-        return `applies write ${entry.write}`
-      case 'copy':
-        return `gets the map [${entry.writes.join(' ')}]`
-      case 'discarded':
-        return `discards the map [${entry.writes.join(' ')}]`
-      case 'read':
-        return `has the map [${entry.writes.join(' ')}]${entry.messages ? ` and the messages [${entry.messages.join(' ')}]` : ''}`
-      case 'grant':
-        return `holds the lock, token ${entry.token}`
-      case 'release':
-        return 'releases the lock'
-      case 'waiting':
-        return `waits (${[entry.reason, ...entry.members].join(' ')}): ${entry.remedy}`
-      case 'warning':
-        return `warns ${entry.code}: ${entry.text}`
-      case 'error':
-        return `error ${entry.code}: ${entry.message}`
-      case 'power':
-        return `host ${entry.host} is ${entry.isOn ? 'up' : 'down'}`
-      case 'disk':
-        return `disk ${entry.disk} is ${entry.state}`
-      case 'network':
-        return entry.isHealthy ? 'the network heals' : 'the network has faults'
-      case 'calm':
-        return 'CALM: the faults have ended'
-      case 'deadline':
-        return 'the time for the group ends'
-      case 'judged':
-        return 'the time for its members ends'
-      case 'note':
-        return entry.text
-    }
-  }
 }
 
 export const votes = ({ role }: { readonly role: HostRole }): boolean => role === 'server' || role === 'witness'
-
-function describeView({ lineage, era, id, tag, isProvisional, members, seats, formerSeats }: StoredView): string {
-  const short = (ids: readonly string[]) => ids.map(seat => seat.slice(0, 4)).join(' ')
-  const names = members.map(
-    ({ name, voter, seat }) => `${voter ? name : `(${name})`}${seat ? `:${short([seat])}` : ''}`,
-  )
-  return [
-    `${isProvisional ? 'provisional ' : ''}view ${id} of ${lineage.slice(0, 4)}, era ${era}, tag ${tag}: ${names.join(' ')}`,
-    ...(seats ? [`seats ${short(seats)}`] : []),
-    ...(formerSeats ? [`former seats ${short(formerSeats)}`] : []),
-  ].join('; ')
-}

@@ -1,5 +1,6 @@
-import { guaranteesOf } from '../../cluster/checker.js'
-import { type ClusterOptions, checkClusterOptions, warnOfWorkloadOptions } from '../../cluster/options.js'
+import type { ClusterOptions } from '../../cluster/options.js'
+import { tally } from '../../cluster/timeline.js'
+import { clusterWorkload } from '../../cluster/workload.js'
 import { SeededRandom } from '../../random.js'
 import { THIS_RELEASE } from '../../release.js'
 import type { Verdict, Workload } from '../../workload.js'
@@ -23,9 +24,14 @@ const SETTLED_MS = 300
  * an operator. After each outage, an oracle decides whether the group has to continue.
  */
 export function outagesWorkload(options: ClusterOptions = {}): Workload {
-  warnOfWorkloadOptions('outages', options)
-  checkClusterOptions(options, ['quorumMin'])
-  return { guarantees: guaranteesOf(OUTAGE_CHECKERS), run: seed => new OutagesRun(seed, options).play() }
+  const guarantees = Object.keys(OUTAGE_CHECKERS)
+  return clusterWorkload(options, {
+    name: 'outages',
+    guarantees,
+    needs: ['quorumMin'],
+    hasDrills: false,
+    Run: OutagesRun,
+  })
 }
 
 class OutagesRun {
@@ -38,28 +44,19 @@ class OutagesRun {
     this.#schedule = new OutageSchedule(random, this.#site)
   }
 
-  async play(): Promise<Verdict> {
+  play(): Promise<Verdict> {
     const site = this.#site
-    const { sim, cluster, plan } = site
-    site.note({ type: 'note', text: JSON.stringify(plan) })
-    await this.#outages().catch(({ name, stack }: Error) =>
-      site.note({ type: 'error', code: name, message: `${stack}` }),
-    )
-    // The checkers demand no liveness of crashed members.
-    if (waitsRightly(site.history)) cluster.crash(cluster.hosts)
-    const ofMessages = sim.check()
-    cluster.crash(cluster.hosts)
-    const { history } = site
-    const { violations, exceptions } = checkOutages(history)
-    violations.push(...ofMessages)
-    const { faults } = this.#schedule
-    const figures = {
-      ...figuresOf(plan, history),
-      ...Object.fromEntries(OUTAGE_FAULTS.map(kind => [`fault: ${kind}`, faults.filter(each => each === kind).length])),
-      ...cluster.figures,
-      ...exceptions,
-    }
-    return { seed: sim.seed, hash: sim.hash, violations, figures, lines: () => history.lines() }
+    const { cluster, plan } = site
+    cluster.note(JSON.stringify(plan))
+    return cluster.verdict(this.#outages(), () => {
+      // The checkers demand no liveness of crashed members.
+      if (waitsRightly(site.history)) cluster.crash(cluster.hosts)
+      const { history } = site
+      return {
+        ...checkOutages(history),
+        figures: { ...figuresOf(plan, history), ...tally('fault', OUTAGE_FAULTS, []) },
+      }
+    })
   }
 
   async #outages(): Promise<void> {

@@ -1,6 +1,7 @@
 import { CLUSTER_FAULTS, MAJORITY_FAULTS } from '../../cluster/fault-kinds.js'
 import { type Exemption, FaultInjector } from '../../cluster/faults.js'
 import type { SeededRandom } from '../../random.js'
+import { shuffled } from '../../random.js'
 import { type Release, THIS_RELEASE } from '../../release.js'
 import type { Deployment, OutageHost } from './deployment.js'
 
@@ -50,8 +51,6 @@ const DURATIONS_MS = [300, 1_200, 2_500, 4_000, 7_000]
 
 /** Draws the faults of one run, and the calls of the applications between them. */
 export class OutageSchedule {
-  /** The faults that have struck so far. */
-  readonly faults: OutageFault[] = []
   readonly #random: SeededRandom
   readonly #site: Deployment
   readonly #common: FaultInjector
@@ -60,7 +59,6 @@ export class OutageSchedule {
     this.#random = random
     this.#site = site
     this.#common = new FaultInjector(site.cluster, random, {
-      logOf: name => site.workingLogOf(name),
       durationsMs: DURATIONS_MS,
       leadsMs: [],
       work: ms => this.#work(ms),
@@ -71,7 +69,7 @@ export class OutageSchedule {
   async found(): Promise<void> {
     const random = this.#random
     const site = this.#site
-    const hosts = this.#shuffled(site.hosts).slice(random.chance(0.15) ? 1 : 0)
+    const hosts = shuffled(this.#random, site.hosts).slice(random.chance(0.15) ? 1 : 0)
     const isLate = random.chance(0.3)
     if (isLate) this.#partition(this.#some())
     for (const host of hosts) {
@@ -138,8 +136,7 @@ export class OutageSchedule {
     const random = this.#random
     const site = this.#site
     const voter = random.pick(site.voters)
-    this.faults.push(fault)
-    site.note({ type: 'note', text: `FAULT ${fault}` })
+    if (OWN_FAULTS.some(own => own === fault)) site.cluster.timeline.count('sim', `fault: ${fault}`)
     // The fault strikes while calls are under way.
     await this.#work(random.pick([0.3, 2, 20]))
     switch (fault) {
@@ -150,7 +147,7 @@ export class OutageSchedule {
       case 'power cut':
         return this.#each(random.chance(0.6) ? [voter] : this.#some(), host => site.power(host, false))
       case 'power cut of all':
-        return this.#each(this.#shuffled(site.hosts), host => site.power(host, false))
+        return this.#each(shuffled(this.#random, site.hosts), host => site.power(host, false))
       case 'loss during maintenance':
         return this.#loseDuringMaintenance()
       case 'reboot':
@@ -168,7 +165,7 @@ export class OutageSchedule {
       case 'reboot of the switch':
         return this.#rebootSwitch()
       case 'leave':
-        return site.stop(random.chance(0.6) ? [voter] : this.#shuffled(site.hosts).slice(random.below(2)))
+        return site.stop(random.chance(0.6) ? [voter] : shuffled(this.#random, site.hosts).slice(random.below(2)))
       case 'rolling restart':
         return this.#roll()
       case 'rolling upgrade':
@@ -189,6 +186,8 @@ export class OutageSchedule {
         return site.loseDisk(voter)
       default:
         site.disturb()
+        // A slow disk works again in the end, which the oracle would not know of a bad one.
+        if (fault === 'slow disk' && voter.diskState !== 'working') return
         return this.#common.inflict(fault, voter.name)
     }
   }
@@ -197,7 +196,7 @@ export class OutageSchedule {
   async #loseDuringMaintenance(): Promise<void> {
     const random = this.#random
     const site = this.#site
-    const voters = this.#shuffled(site.voters)
+    const voters = shuffled(this.#random, site.voters)
     const minority = Math.max(1, (site.plan.servers - 1) >> 1)
     const away = voters.splice(0, minority)
     if (random.chance(0.5)) await site.stop(away)
@@ -239,7 +238,7 @@ export class OutageSchedule {
   /** Restarts one host after another, each once the previous one has joined or timed out. */
   async #roll(release?: Release): Promise<void> {
     const site = this.#site
-    for (const host of this.#shuffled(site.hosts)) {
+    for (const host of shuffled(this.#random, site.hosts)) {
       await site.stop([host])
       site.start(host, release)
       for (let ms = 0; ms < 3_000 && !site.application(host)?.process.isActive; ms += 200) await this.#work(200)
@@ -276,16 +275,12 @@ export class OutageSchedule {
   /** Lets time pass, with a few calls at random moments. */
   async #work(ms: number): Promise<void> {
     const random = this.#random
-    const { sim, cluster, plan } = this.#site
-    const startMs = sim.nowMs
-    const moments = Array.from({ length: random.pick([0, 1, 2, 4]) }, () => startMs + random.between(0, ms))
-    for (const atMs of moments.sort((a, b) => a - b)) {
-      await sim.run(atMs - sim.nowMs)
+    const { cluster, plan } = this.#site
+    await cluster.work(random, ms, random.pick([0, 1, 2, 4]), () => {
       const op = random.pick(['write', 'lock', plan.hasLogs ? 'send' : 'write'] as const)
       for (const application of cluster.applications)
         if (random.chance(0.5)) application.use(op, random.pick([1, 20, 200, 1_000]))
-    }
-    await sim.run(startMs + ms - sim.nowMs)
+    })
     this.#site.supervise()
   }
 
@@ -303,15 +298,10 @@ export class OutageSchedule {
     return this.#site.hosts.filter(({ role }) => role === 'server')
   }
 
-  #shuffled(hosts: readonly OutageHost[]): OutageHost[] {
-    const rest = [...hosts]
-    return hosts.map(() => rest.splice(this.#random.below(rest.length), 1)[0])
-  }
-
   /** At least one host, and not all unless there is only one. It is more often a majority than a minority. */
   #some(): OutageHost[] {
     const { hosts } = this.#site
     const draw = () => 1 + this.#random.below(hosts.length - 1)
-    return this.#shuffled(hosts).slice(0, Math.max(draw(), draw()))
+    return shuffled(this.#random, hosts).slice(0, Math.max(draw(), draw()))
   }
 }

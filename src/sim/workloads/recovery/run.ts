@@ -1,17 +1,15 @@
 import { PACKET_BYTES_MIN } from '../../../wire/limits.js'
 import { SEAL_BYTES } from '../../../wire/sealed.js'
 import type { Violation } from '../../checkers/index.js'
-import { guaranteesOf } from '../../cluster/checker.js'
 import { SimCluster } from '../../cluster/cluster.js'
 import { FaultInjector, setDiskState } from '../../cluster/faults.js'
-import { type ClusterOptions, checkClusterOptions, sizeOf, warnOfWorkloadOptions } from '../../cluster/options.js'
-import { PROGRESS_CHECKERS } from '../../cluster/progress.js'
+import { type ClusterOptions, namesOf, sizeOf } from '../../cluster/options.js'
+import { clusterWorkload } from '../../cluster/workload.js'
 import { SeededRandom } from '../../random.js'
 import type { SimDisk } from '../../sim-disk.js'
 import type { Simulation } from '../../simulation.js'
 import { traceText } from '../../trace.js'
 import type { Verdict, Workload } from '../../workload.js'
-import { namesOf } from '../messages/schedule.js'
 import { Orders, type RecoveryProgram } from './application.js'
 import { checkRecovery, RECOVERY_CHECKERS } from './checkers.js'
 
@@ -27,11 +25,9 @@ export interface RecoveryOptions extends ClusterOptions {}
  * restart. Their disks fail, stall or fill up. In some seeds they also write checkpoints, or change a replicated map.
  */
 export function recoveryWorkload(options: RecoveryOptions = {}): Workload {
-  warnOfWorkloadOptions('recovery', options)
-  checkClusterOptions(options)
   if (options.logs === false) throw new RangeError('the workload recovery is about logs, and cannot run without them')
-  const guarantees = [...guaranteesOf({ ...RECOVERY_CHECKERS, ...PROGRESS_CHECKERS }), 'no-errors']
-  return { guarantees, run: seed => new RecoveryRun(seed, options).play() }
+  const guarantees = [...Object.keys(RECOVERY_CHECKERS), 'no-errors']
+  return clusterWorkload(options, { name: 'recovery', guarantees, Run: RecoveryRun })
 }
 
 class RecoveryRun {
@@ -73,7 +69,6 @@ class RecoveryRun {
     })
     this.#sim = this.#cluster.sim
     this.#faults = new FaultInjector(this.#cluster, random, {
-      logOf: host => (host === GUEST ? undefined : log.dir),
       durationsMs: [10, 400, 2_000],
       leadsMs: [],
       work: async ms => {
@@ -103,7 +98,7 @@ class RecoveryRun {
       'writes confirmed': this.#written.length,
       'messages replayed': events.filter(line => line.event === 'message' && line.replay).length,
       'recoveries with orphans': events.filter(line => line.event === 'recovered' && line.orphans).length,
-      ...this.#faults.figures,
+      ...this.#cluster.timeline.figures,
       ...this.#cluster.figures,
     }
     return { seed, hash, violations, figures, lines: () => trace.map(traceText) }

@@ -6,12 +6,13 @@ import type { JoinOptions } from '../../../runtime/join-options.js'
 import type { ShardList } from '../../../services/machines/shards.js'
 import type { MemberMeta, View, ViewChange } from '../../../types.js'
 import { isRefusalOfLeaver } from '../../cluster/faults.js'
-import type { Application, HostProcess } from '../../cluster/process.js'
+import type { HostProcess } from '../../cluster/process.js'
+import { RecordingApplication, type RecordingStage } from '../../cluster/recording-application.js'
 import type { SeededRandom } from '../../random.js'
 import { LOCK, type ShardsObservation } from './history.js'
 
 /** What the applications of one run share. */
-export interface ShardsStage {
+export interface ShardsStage extends RecordingStage<ShardsObservation> {
   readonly random: SeededRandom
   readonly shards: ShardList
   readonly options: JoinOptions
@@ -19,7 +20,6 @@ export interface ShardsStage {
   readonly isMixed: boolean
   /** A new number for a call or a lease. */
   nextId(): number
-  record(process: string, observation: ShardsObservation): void
 }
 
 /** How long the work on a shard goes on after its signal has aborted. */
@@ -29,31 +29,22 @@ const CLEANUP_MS = [0, 0, 5, 40, 250]
  * One process. It works on shards and contends for a lock through the public API. With a release before 0.3, it only
  * takes the lock.
  */
-export class ShardUser implements Application {
-  readonly process: HostProcess
-  readonly #stage: ShardsStage
+export class ShardUser extends RecordingApplication<ShardsObservation, ShardsStage> {
   /** Aborts the current call of `shards`, if there is one. */
   #working: AbortController | undefined
-  #pending = 0
-  #isSilent = false
   #wasExcluded = false
 
   constructor(process: HostProcess, stage: ShardsStage, meta: MemberMeta | undefined, isWorker: boolean) {
-    this.process = process
-    this.#stage = stage
-    this.#note({ type: 'start', lacksPresence: process.lacks('presence'), meta })
+    super(process, stage)
+    this.note({ type: 'start', lacksPresence: process.lacks('presence'), meta })
     process.join({ ...stage.options, meta }).then(
       group => this.#joined(group, isWorker),
       (error: TuttiError) => {
         // A group cannot have both metadata and a member that lacks it.
-        if (!(stage.isMixed && error.code === 'ERR_TUTTI_VERSION')) this.#failed(error)
+        if (!(stage.isMixed && error.code === 'ERR_TUTTI_VERSION')) this.failed(error)
         process.kill({}, `could not join: ${error.message}`)
       },
     )
-  }
-
-  get unfinished(): string | undefined {
-    return this.#pending > 0 ? `waits for ${this.#pending} calls` : undefined
   }
 
   get isWorking(): boolean {
@@ -61,33 +52,33 @@ export class ShardUser implements Application {
   }
 
   startWork(): void {
-    if (this.isWorking || this.#pending > 0 || this.process.lacks('shards')) return
+    if (this.isWorking || this.unfinished !== undefined || this.process.lacks('shards')) return
     this.#working = new AbortController()
     const { signal } = this.#working
-    this.#note({ type: 'work', isOn: true })
+    this.note({ type: 'work', isOn: true })
     const work = (shard: number | string, lease: Lease) => this.#own(String(shard), lease)
     const shards = this.process.release.shards!
-    const [group, list] = [this.process.group!, this.#stage.shards]
+    const [group, list] = [this.process.group!, this.stage.shards]
     const call =
       typeof list === 'number'
         ? shards(group, 'jobs', list, work, { signal })
         : shards(group, 'jobs', list, work, { signal })
-    call.catch(error => this.#failed(error))
-    onAbort(signal, () => this.#await(call))
+    const ended = call.catch(error => this.failed(error))
+    onAbort(signal, () => this.track(ended))
   }
 
   endWork(): void {
     if (!this.isWorking) return
-    this.#note({ type: 'work', isOn: false })
+    this.note({ type: 'work', isOn: false })
     this.#working!.abort()
     this.#working = undefined
   }
 
   lock(holdMs: number, isTry: boolean): void {
     const { group, release } = this.process
-    const call = this.#stage.nextId()
+    const call = this.stage.nextId()
     const ifAvailable = isTry && !this.process.lacks('ifAvailable')
-    this.#note({ type: 'call', call, ifAvailable })
+    this.note({ type: 'call', call, ifAvailable })
     const hold = async (lease: Lease | null) => {
       if (lease === null) return 'taken'
       const term = this.#grant(LOCK, lease)
@@ -95,33 +86,22 @@ export class ShardUser implements Application {
         onAbort(lease.signal, resolve)
         void this.process.sleep(holdMs).then(resolve)
       })
-      if (!lease.signal.aborted) this.#note({ type: 'revoke', term })
-      this.#note({ type: 'finish', term })
+      if (!lease.signal.aborted) this.note({ type: 'revoke', term })
+      this.note({ type: 'finish', term })
       return 'held'
     }
     const result = ifAvailable ? release.lock(group!, LOCK, hold, { ifAvailable }) : release.lock(group!, LOCK, hold)
     const failed = (error: TuttiError) => {
-      if (!isRefusalOfLeaver(error, this.process)) this.#failed(error)
+      if (!isRefusalOfLeaver(error, this.process)) this.failed(error)
       return 'failed' as const
     }
-    this.#await(result.catch(failed).then(outcome => this.#note({ type: 'return', call, outcome })))
-  }
-
-  pause(ms: number): void {
-    if (!this.process.isActive) return
-    this.#note({ type: 'pause', ms })
-    this.process.pause(ms)
+    void this.track(result.catch(failed).then(outcome => this.note({ type: 'return', call, outcome })))
   }
 
   leave(): void {
     if (!this.process.isActive) return
-    this.#note({ type: 'leave' })
-    this.process.leave().catch((error: TuttiError) => error.code === 'ERR_TUTTI_LEAVE_TIMEOUT' || this.#failed(error))
-  }
-
-  stopped(how: string): void {
-    this.#note({ type: 'stop', how })
-    this.#isSilent = true
+    this.note({ type: 'leave' })
+    this.process.leave().catch((error: TuttiError) => error.code === 'ERR_TUTTI_LEAVE_TIMEOUT' || this.failed(error))
   }
 
   #joined(group: Group, isWorker: boolean): void {
@@ -131,7 +111,7 @@ export class ShardUser implements Application {
     })
     group.on('message', () => {})
     group.on('reset', () => {})
-    group.on('error', error => this.#failed(error))
+    group.on('error', error => this.failed(error))
     this.#watchLife(group)
     if (isWorker) this.startWork()
   }
@@ -139,13 +119,13 @@ export class ShardUser implements Application {
   #watchLife(group: Group): void {
     onAbort(group.signal, () => {
       if (this.process.isLeaving) return
-      this.#note({ type: 'separated' })
+      this.note({ type: 'separated' })
       queueMicrotask(() => this.#watchLife(group))
     })
   }
 
   #view(group: Group, { lineage, id, members }: View, { departures, stayed }: ViewChange): void {
-    this.#note({
+    this.note({
       type: 'view',
       lineage,
       id,
@@ -157,15 +137,15 @@ export class ShardUser implements Application {
   }
 
   async #own(shard: string, lease: Lease): Promise<void> {
-    const cleanupMs = this.#stage.random.pick(CLEANUP_MS)
+    const cleanupMs = this.stage.random.pick(CLEANUP_MS)
     const term = this.#grant(shard, lease)
-    const finish = () => this.#note({ type: 'finish', term })
+    const finish = () => this.note({ type: 'finish', term })
     // Work that needs no cleanup returns at once, as if it had started a timer.
     if (cleanupMs === 0) return void onAbort(lease.signal, finish)
     await new Promise<void>(resolve => onAbort(lease.signal, resolve))
     await this.process.sleep(cleanupMs)
     // The code of a killed process does not go on.
-    if (this.#isSilent) await new Promise(() => {})
+    if (!this.process.isRunning) await new Promise(() => {})
     if (this.process.isLeaving && !this.#wasExcluded && !this.process.lacks('machines')) this.#save(shard)
     finish()
   }
@@ -175,30 +155,16 @@ export class ShardUser implements Application {
     try {
       this.process.group!.offer(shard)
     } catch (error) {
-      this.#failed(error as TuttiError)
+      this.failed(error as TuttiError)
     }
   }
 
   #grant(name: string, { token, signal }: Lease): number {
     const { view, self } = this.process.group!
-    const term = this.#stage.nextId()
+    const term = this.stage.nextId()
     const members = view.members.map(({ incarnation }) => incarnation)
-    this.#note({ type: 'grant', term, name, token, lineage: view.lineage, self: self.incarnation, members })
-    onAbort(signal, () => this.#note({ type: 'revoke', term }))
+    this.note({ type: 'grant', term, name, token, lineage: view.lineage, self: self.incarnation, members })
+    onAbort(signal, () => this.note({ type: 'revoke', term }))
     return term
-  }
-
-  #await(call: Promise<unknown>): void {
-    const settled = () => this.#pending--
-    this.#pending++
-    call.then(settled, settled)
-  }
-
-  #failed({ code, message }: TuttiError): void {
-    this.#note({ type: 'error', message: `had the error ${code}: ${message}` })
-  }
-
-  #note(observation: ShardsObservation): void {
-    if (!this.#isSilent) this.#stage.record(this.process.id, observation)
   }
 }

@@ -1,6 +1,5 @@
 import type { DepartureReason, MemberMeta } from '../../../types.js'
-import { type Recorded, WorkloadHistory } from '../../cluster/history.js'
-import { traceLine } from '../../workload.js'
+import { type ProcessObservation, type Recorded, WorkloadHistory } from '../../cluster/history.js'
 
 /** The name of the lock that the members contend for. Shards have numbers or other names. */
 export const LOCK = 'lock'
@@ -16,10 +15,9 @@ export type ShardsStep = 'join' | 'leave' | 'crash' | 'start of work' | 'end of 
 
 /** What an application does or sees. */
 export type ShardsObservation =
+  | ProcessObservation
   | { type: 'start'; lacksPresence: boolean; meta: MemberMeta | undefined }
   | { type: 'leave' }
-  | { type: 'stop'; how: string }
-  | { type: 'pause'; ms: number }
   /** The member is excluded, or its lineage has ended. */
   | { type: 'separated' }
   | {
@@ -54,9 +52,6 @@ export type ShardsObservation =
   | { type: 'step'; step: ShardsStep }
   /** All hosts have run on a healthy network for long enough. */
   | { type: 'calm' }
-  | { type: 'error'; message: string }
-  /** A note for people, which the checkers ignore. */
-  | { type: 'note'; text: string }
 
 export type ShardsRecord<T extends ShardsObservation['type'] = ShardsObservation['type']> = Recorded<
   ShardsObservation,
@@ -129,18 +124,4 @@ export class Ownership {
     const { owners, workers } = this
     return workers.size === 0 ? [] : shards.filter(shard => !workers.has(owners.get(shard) ?? ''))
   }
-}
-
-export const linesOf = ({ entries }: ShardsHistory): string[] =>
-  entries.map(entry => traceLine(entry.atMs, entry.process, describe(entry)))
-
-function describe(entry: ShardsRecord): string {
-  if (entry.type === 'note') return entry.text
-  if (entry.type === 'grant') return `grant ${entry.term}: ${entry.name}, token ${entry.token}`
-  if (entry.type === 'view') {
-    const departures = entry.departures.map(({ name, reason }) => `; ${name}: ${reason}`).join('')
-    return `view ${entry.id} of ${entry.lineage.slice(0, 4)}: ${entry.members.map(({ name }) => name).join(' ')}${departures}`
-  }
-  const { type, atMs: _, process: __, ...fields } = entry
-  return Object.keys(fields).length === 0 ? type : `${type} ${JSON.stringify(fields)}`
 }

@@ -1,25 +1,17 @@
 import { countOf, shardAt } from '../../../services/machines/shards.js'
 import { lacks } from '../../abilities.js'
-import { guaranteesOf } from '../../cluster/checker.js'
 import { SimCluster } from '../../cluster/cluster.js'
 import { FaultInjector } from '../../cluster/faults.js'
-import {
-  type ClusterOptions,
-  checkClusterOptions,
-  majorityOf,
-  sizeOf,
-  warnOfWorkloadOptions,
-} from '../../cluster/options.js'
+import { type ClusterOptions, majorityOf, namesOf, sizeOf } from '../../cluster/options.js'
 import type { HostProcess } from '../../cluster/process.js'
-import { PROGRESS_CHECKERS } from '../../cluster/progress.js'
+import { tally } from '../../cluster/timeline.js'
+import { clusterWorkload } from '../../cluster/workload.js'
 import { SeededRandom } from '../../random.js'
 import type { Verdict, Workload } from '../../workload.js'
-import { namesOf } from '../messages/schedule.js'
 import { type ShardsStage, ShardUser } from './application.js'
 import { checkShards, SHARD_CHECKERS } from './checkers.js'
 import {
   LOCK,
-  linesOf,
   Ownership,
   ShardsHistory,
   type ShardsObservation,
@@ -39,16 +31,9 @@ const CONTEST_MS = 600
  * and the network fail.
  */
 export function shardsWorkload(options: ClusterOptions = {}): Workload {
-  warnOfWorkloadOptions('shards', options)
-  checkClusterOptions(options)
-  return {
-    guarantees: guaranteesOf({ ...SHARD_CHECKERS, ...PROGRESS_CHECKERS }),
-    run: seed => new ShardsRun(seed, options).play(),
-  }
+  const guarantees = Object.keys(SHARD_CHECKERS)
+  return clusterWorkload(options, { name: 'shards', guarantees, Run: ShardsRun })
 }
-
-/** Thrown if the group has not settled, so that the run cannot continue. */
-class Unsettled extends Error {}
 
 class ShardsRun {
   readonly #random: SeededRandom
@@ -89,29 +74,18 @@ class ShardsRun {
       hosts,
       network: { latencyMs: random.chance(0.3) ? [2, 10] : [0.05, 0.5] },
       run: process => this.#run(process),
-      note: text => this.#record('sim', { type: 'note', text }),
     })
     this.#faults = new FaultInjector(this.#cluster, random, {
-      logOf: () => this.#stage.options.log?.dir,
       durationsMs: [300, 1_200, 2_500, 4_000],
       work: ms => this.#work(ms),
     })
   }
 
-  async play(): Promise<Verdict> {
-    const { sim } = this.#cluster
-    try {
-      await this.#schedule()
-    } catch (error) {
-      const { message, stack } = error as Error
-      this.#record('sim', { type: 'error', message: error instanceof Unsettled ? message : String(stack) })
-    }
-    const history = new ShardsHistory(this.#scope, [...this.#entries])
-    const { violations, exceptions } = checkShards(history)
-    violations.push(...this.#cluster.check())
-    this.#cluster.crash(this.#cluster.hosts)
-    const figures = { ...this.#figures(history), ...this.#cluster.figures, ...exceptions }
-    return { seed: sim.seed, hash: sim.hash, violations, figures, lines: () => linesOf(history) }
+  play(): Promise<Verdict> {
+    return this.#cluster.verdict(this.#schedule(), () => {
+      const history = new ShardsHistory(this.#scope, this.#entries)
+      return { ...checkShards(history), figures: this.#figures(history) }
+    })
   }
 
   #run(process: HostProcess): ShardUser {
@@ -204,7 +178,7 @@ class ShardsRun {
     const hasSettled = await this.#cluster.settle({ calmMs: CALM_MS, also })
     const reasons = this.#cluster.unsettled.map(({ process, what }) => `${process} ${what}`)
     if (reasons.length === 0) this.#record('sim', { type: 'calm' })
-    if (!hasSettled) throw new Unsettled(`has not settled: ${reasons.join('; ') || 'the shards are not spread'}`)
+    if (!hasSettled) throw new Error(`has not settled: ${reasons.join('; ') || 'the shards are not spread'}`)
   }
 
   /** The processes that can make a call now. */
@@ -213,26 +187,23 @@ class ShardsRun {
   }
 
   #record(process: string, observation: ShardsObservation): void {
-    const entry = { ...observation, atMs: this.#cluster.sim.nowMs, process }
+    const entry = this.#cluster.observe(process, observation)
     this.#entries.push(entry)
     this.#ownership.apply(entry)
   }
 
   #figures(history: ShardsHistory): Record<string, number> {
     const reasons = history.all('view').flatMap(({ departures }) => departures.map(({ reason }) => reason))
-    const counts = (prefix: string, kinds: readonly string[], seen: readonly string[]) =>
-      Object.fromEntries(kinds.map(kind => [`${prefix}: ${kind}`, seen.filter(each => each === kind).length]))
     return {
       'leases of shards': history.all('grant').filter(({ name }) => name !== LOCK).length,
       'calls that found the lock taken': history.all('return').filter(({ outcome }) => outcome === 'taken').length,
       'joins refused beside an older release': history.all('stop').filter(({ how }) => how.includes('`meta`')).length,
-      ...counts('departure', ['graceful', 'excluded', 'unknown'], reasons),
-      ...counts(
+      ...tally('departure', ['graceful', 'excluded', 'unknown'], reasons),
+      ...tally(
         'step',
         [...STEPS, 'join', 'start of work'],
         history.all('step').map(({ step }) => step),
       ),
-      ...this.#faults.figures,
     }
   }
 }

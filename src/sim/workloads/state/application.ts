@@ -6,16 +6,16 @@ import type { ReplicatedMap } from '../../../recipes/map.js'
 import type { JoinOptions } from '../../../runtime/join-options.js'
 import type { Waiting } from '../../../runtime/wait-monitor.js'
 import type { Order, View } from '../../../types.js'
-import type { Application, HostProcess } from '../../cluster/process.js'
+import type { HostProcess } from '../../cluster/process.js'
+import { RecordingApplication, type RecordingStage } from '../../cluster/recording-application.js'
 import type { Simulation } from '../../simulation.js'
 import type { StateName, StateObservation, StateOperation, StateRecord } from './history.js'
 import type { HostPlan, StatePlan } from './plan.js'
 
 /** What the applications of one run share. */
-export interface StateStage {
+export interface StateStage extends RecordingStage<StateObservation> {
   readonly sim: Simulation
   readonly plan: StatePlan
-  readonly entries: StateRecord[]
   /** Number of calls so far. */
   calls: number
 }
@@ -31,17 +31,12 @@ const openList = (group: Group) => group.replicate('list', LIST)
 const writesOf = (values: Iterable<Value>): number[] => [...values].flatMap(value => value.writes)
 
 /** One process. It uses shared state through the public API, and records all that it sees. */
-export class StateUser implements Application {
+export class StateUser extends RecordingApplication<StateObservation, StateStage> {
   readonly host: HostPlan
-  readonly process: HostProcess
-  readonly #stage: StateStage
   readonly #opening = new Set<StateName>()
   #map: ReplicatedMap<Value> | undefined
   #list: Awaited<ReturnType<typeof openList>> | undefined
-  #pending = 0
   #sends = 0
-  /** Once set, the process records nothing more. */
-  #isSilent = false
   isLeader = false
   /** When this member installed its latest view. */
   viewAtMs = 0
@@ -49,16 +44,11 @@ export class StateUser implements Application {
   #waiting: Waiting | undefined
 
   constructor(process: HostProcess, host: HostPlan, stage: StateStage) {
-    this.process = process
+    super(process, stage)
     this.host = host
-    this.#stage = stage
     const role = host.isWitness ? 'witness' : process.isOld ? 'old release' : 'member'
-    this.#note({ type: 'start', role, servers: process.servers })
+    this.note({ type: 'start', role, servers: process.servers })
     this.#call('join', {}, async () => this.#joined(await process.join(this.#options())))
-  }
-
-  get unfinished(): string | undefined {
-    return this.#pending > 0 ? `waits for ${this.#pending} calls` : undefined
   }
 
   has(state: StateName): boolean {
@@ -75,7 +65,7 @@ export class StateUser implements Application {
 
   close(state: StateName): void {
     if (!this.has(state)) return
-    this.#note({ type: 'close', state })
+    this.note({ type: 'close', state })
     if (state === 'map') {
       this.#map!.close()
       this.#map = undefined
@@ -111,7 +101,7 @@ export class StateUser implements Application {
    * Sends a plain message for the message checkers, unless the logs take checkpoints, which would then need a `state`.
    */
   send(order: Order): void {
-    if (this.#stage.plan.checkpointBytes === undefined)
+    if (this.stage.plan.checkpointBytes === undefined)
       this.process.group!.offer(`${this.process.id} ${++this.#sends}`, { order })
   }
 
@@ -137,39 +127,26 @@ export class StateUser implements Application {
   }
 
   reform(): void {
-    this.#note({ type: 'reform' })
+    this.note({ type: 'reform' })
     this.process.group!.reform()
-  }
-
-  pause(ms: number): void {
-    if (!this.process.isActive) return
-    this.#note({ type: 'pause', ms })
-    this.process.pause(ms)
   }
 
   leave(): void {
     if (this.process.isActive) this.#call('leave', {}, () => this.process.leave())
   }
 
-  stopped(how: string): void {
-    this.#note({ type: 'stop', how })
-    this.#isSilent = true
-  }
-
-  /** Records the final copies, and ends the process. */
+  /** Records the final copies. */
   end(): void {
     if (this.#map) this.#copy('map', 'final', this.#map.values())
     if (this.#list) this.#copy('list', 'final', this.#list.state)
-    this.#note({ type: 'end' })
-    this.#isSilent = true
-    this.process.kill()
+    this.note({ type: 'end' })
   }
 
   #options(): JoinOptions {
-    const { options, quorumMin, checkpointBytes } = this.#stage.plan
+    const { options, quorumMin, checkpointBytes } = this.stage.plan
     const write = (line: string): void => {
       const { code, msg } = JSON.parse(line)
-      this.#note({ type: 'warning', code, text: msg })
+      this.note({ type: 'warning', code, text: msg })
     }
     return {
       ...options,
@@ -180,7 +157,7 @@ export class StateUser implements Application {
       waiting: waiting => {
         const { reason, remedy } = waiting
         this.#waiting = waiting
-        this.#note({ type: 'waiting', reason, remedy })
+        this.note({ type: 'waiting', reason, remedy })
       },
     }
   }
@@ -188,56 +165,56 @@ export class StateUser implements Application {
   #joined(group: Group): void {
     group.on('view', view => this.#view(view))
     group.on('message', () => {})
-    group.on('reset', () => this.#note({ type: 'note', text: 'reset' }))
-    group.on('excluded', (_, reason) => this.#note({ type: 'note', text: `is excluded: ${reason}` }))
-    group.on('quorum', has => this.#note({ type: 'note', text: has ? 'has a quorum' : 'has no quorum' }))
-    group.on('error', error => this.#failed(error))
+    group.on('reset', () => this.note({ type: 'note', text: 'reset' }))
+    group.on('excluded', (_, reason) => this.note({ type: 'note', text: `is excluded: ${reason}` }))
+    group.on('quorum', has => this.note({ type: 'note', text: has ? 'has a quorum' : 'has no quorum' }))
+    group.on('error', error => this.failed(error))
     for (const state of this.host.opens) this.open(state)
     // An older member keeps the keys of runOnce only after its own first call.
-    if (this.#stage.plan.isMixed) this.runOnce('start')
+    if (this.stage.plan.isMixed) this.runOnce('start')
     if (!this.host.isCandidate) return
     const lead = async (lease: Lease) => {
       this.isLeader = true
       await this.#hold('leader', lease)
       this.isLeader = false
     }
-    this.process.release.leader(group, 'leader', lead).catch(error => this.#failed(error))
+    this.process.release.leader(group, 'leader', lead).catch(error => this.failed(error))
   }
 
   #view({ lineage, id, members }: View): void {
-    this.viewAtMs = this.#stage.sim.nowMs
+    this.viewAtMs = this.stage.sim.nowMs
     const names = (votes: boolean) => members.filter(({ voter }) => voter === votes).map(({ name }) => name)
-    this.#note({ type: 'view', lineage, id, voters: names(true), others: names(false) })
+    this.note({ type: 'view', lineage, id, voters: names(true), others: names(false) })
   }
 
   async #openMap(): Promise<void> {
     const map = await this.process.release.ReplicatedMap.open<Value>(this.process.group!, 'stock')
     this.#map = map
     this.#copy('map', 'opened', map.values())
-    map.on('change', (_, value) => this.#note({ type: 'apply', state: 'map', write: value!.writes.at(-1)! }))
+    map.on('change', (_, value) => this.note({ type: 'apply', state: 'map', write: value!.writes.at(-1)! }))
     map.on('replaced', () => this.#copy('map', 'replaced', map.values()))
-    map.on('discarded', lost => this.#note({ type: 'discarded', state: 'map', writes: writesOf(lost.values()) }))
+    map.on('discarded', lost => this.note({ type: 'discarded', state: 'map', writes: writesOf(lost.values()) }))
   }
 
   async #openList(): Promise<void> {
     const list = await openList(this.process.group!)
     this.#list = list
     this.#copy('list', 'opened', list.state)
-    list.on('change', value => this.#note({ type: 'apply', state: 'list', write: value.writes[0] }))
+    list.on('change', value => this.note({ type: 'apply', state: 'list', write: value.writes[0] }))
     list.on('replaced', state => this.#copy('list', 'replaced', state))
-    list.on('discarded', lost => this.#note({ type: 'discarded', state: 'list', writes: writesOf(lost) }))
+    list.on('discarded', lost => this.note({ type: 'discarded', state: 'list', writes: writesOf(lost) }))
   }
 
   /** Holds a lease until it aborts, or until the work is done. */
   #hold(name: string, { token, signal }: Lease, work?: Promise<void>): Promise<void> {
     return new Promise(resolve => {
       if (signal.aborted) return resolve()
-      this.#note({ type: 'grant', name, token })
+      this.note({ type: 'grant', name, token })
       let isHeld = true
       const release = () => {
-        if (isHeld) this.#note({ type: 'release', name, token })
+        if (isHeld) this.note({ type: 'release', name, token })
         isHeld = false
-        if (!this.#isSilent) resolve()
+        if (this.process.isRunning) resolve()
       }
       signal.addEventListener('abort', release, { once: true })
       void work?.then(release)
@@ -249,36 +226,25 @@ export class StateUser implements Application {
     subject: { state?: StateName; key?: string },
     act: (call: number) => Promise<unknown>,
   ): void {
-    const call = ++this.#stage.calls
-    const settled = (outcome: StateObservation) => {
-      if (--this.#pending === 0) this.#waiting = undefined
-      this.#note(outcome)
-    }
-    this.#pending++
-    this.#note({ type: 'call', call, op, ...subject })
-    act(call).then(
-      result => settled({ type: 'return', call, ...(typeof result === 'boolean' && { won: result }) }),
+    const call = ++this.stage.calls
+    this.note({ type: 'call', call, op, ...subject })
+    const settled = act(call).then(
+      result => this.note({ type: 'return', call, ...(typeof result === 'boolean' && { won: result }) }),
       ({ code, name, message }: TuttiError) => {
-        settled({ type: 'reject', call, code: code ?? name, message })
+        this.note({ type: 'reject', call, code: code ?? name, message })
         if (op === 'join') this.process.kill({}, 'could not join')
       },
     )
+    void this.track(settled).then(() => {
+      if (this.unfinished === undefined) this.#waiting = undefined
+    })
   }
 
   #value(...writes: number[]): Value {
-    return { writes, filler: '.'.repeat(this.#stage.plan.fillerBytes) }
+    return { writes, filler: '.'.repeat(this.stage.plan.fillerBytes) }
   }
 
   #copy(state: StateName, why: StateRecord<'copy'>['why'], values: Iterable<Value>): void {
-    this.#note({ type: 'copy', state, why, writes: writesOf(values) })
-  }
-
-  #failed({ code, message }: TuttiError): void {
-    this.#note({ type: 'error', message: `${code}: ${message}` })
-  }
-
-  #note(observation: StateObservation): void {
-    if (!this.#isSilent)
-      this.#stage.entries.push({ ...observation, atMs: this.#stage.sim.nowMs, process: this.process.id })
+    this.note({ type: 'copy', state, why, writes: writesOf(values) })
   }
 }

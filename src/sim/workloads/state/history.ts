@@ -1,4 +1,4 @@
-import { traceLine } from '../../workload.js'
+import { type ProcessObservation, type Recorded, WorkloadHistory } from '../../cluster/history.js'
 
 /** `map` is a ReplicatedMap, and `list` a custom replicated state. */
 export const STATES = ['map', 'list'] as const
@@ -12,10 +12,9 @@ export type StateOperation = (typeof WRITES)[number] | 'join' | 'leave' | 'open'
  * such numbers.
  */
 export type StateObservation =
+  | ProcessObservation
   /** `servers` overrides the `quorumMin` of the scope, because an operator may change it. */
   | { type: 'start'; role: 'member' | 'witness' | 'old release'; servers?: number | undefined }
-  | { type: 'stop'; how: string }
-  | { type: 'pause'; ms: number }
   | { type: 'view'; lineage: string; id: number; voters: readonly string[]; others: readonly string[] }
   | { type: 'call'; call: number; op: StateOperation; state?: StateName; key?: string }
   /** `won`: the result of `add` or `runOnce`. */
@@ -30,18 +29,12 @@ export type StateObservation =
   | { type: 'waiting'; reason: string; remedy: string }
   | { type: 'warning'; code: string | undefined; text: string }
   | { type: 'reform' }
-  | { type: 'error'; message: string }
   /** The process still runs after the network has healed and the group has had time to settle. */
   | { type: 'end' }
   /** The group has not settled in time, although all hosts ran on a healed network. */
   | { type: 'unsettled' }
-  /** A note for people, which the checkers ignore. */
-  | { type: 'note'; text: string }
 
-/** `process` is the name of a host and the number of its start, such as `b#2`. */
-export type StateRecord<T extends StateObservation['type'] = StateObservation['type']> = Readonly<
-  Extract<StateObservation, { type: T }> & { atMs: number; process: string }
->
+export type StateRecord<T extends StateObservation['type'] = StateObservation['type']> = Recorded<StateObservation, T>
 
 /** The options of a group that determine the scope of its guarantees. */
 export interface StateScope {
@@ -59,31 +52,21 @@ export interface StateCall extends StateRecord<'call'> {
 }
 
 /** The observations of all processes of a run, in the order of simulated time. */
-export class StateHistory {
+export class StateHistory extends WorkloadHistory<StateObservation> {
   readonly scope: StateScope
-  readonly entries: readonly StateRecord[]
   readonly calls: ReadonlyMap<number, StateCall>
   readonly #views = new Map<StateRecord, StateRecord<'view'> | undefined>()
-  readonly #byType = new Map<string, StateRecord[]>()
 
   constructor(scope: StateScope, entries: readonly StateRecord[]) {
+    super(entries)
     this.scope = scope
-    this.entries = entries
     const views = new Map<string, StateRecord<'view'>>()
     for (const entry of entries) {
       if (entry.type === 'view') views.set(entry.process, entry)
       this.#views.set(entry, views.get(entry.process))
-      if (!this.#byType.has(entry.type)) this.#byType.set(entry.type, [])
-      this.#byType.get(entry.type)!.push(entry)
     }
     const outcomes = new Map([...this.all('return'), ...this.all('reject')].map(entry => [entry.call, entry]))
     this.calls = new Map(this.all('call').map(entry => [entry.call, { ...entry, outcome: outcomes.get(entry.call) }]))
-  }
-
-  /** The entries of one type, of one process or of all. */
-  all<T extends StateRecord['type']>(type: T, process?: string): readonly StateRecord<T>[] {
-    const entries = (this.#byType.get(type) ?? []) as unknown as StateRecord<T>[]
-    return process === undefined ? entries : entries.filter(entry => entry.process === process)
   }
 
   /** The view of the entry's process at that time. */
@@ -106,11 +89,6 @@ export class StateHistory {
     return this.all('copy').filter(copy => copy.why === 'final' && copy.state === state)
   }
 
-  /** When the process stopped, or Infinity if it did not. */
-  stopMs(process: string): number {
-    return this.all('stop', process)[0]?.atMs ?? Infinity
-  }
-
   /** How long the process was paused within a period. */
   pausedMs(process: string, fromMs: number, toMs: number): number {
     const overlap = ({ atMs, ms }: StateRecord<'pause'>) =>
@@ -124,60 +102,11 @@ export class StateHistory {
     return hasLogs || quorumMin > hosts / 2 || this.lineageAt(first) === this.lineageAt(second)
   }
 
-  lines(): string[] {
-    return this.entries.map(entry => traceLine(entry.atMs, entry.process, this.#describe(entry)))
-  }
-
   /** Names a call, such as `add 17 (map slot-2)`. */
   nameOf(call: number): string {
     const { op = 'write', state, key } = this.calls.get(call) ?? {}
     const subject = [state, key].filter(Boolean).join(' ')
     return `${op} ${call}${subject && ` (${subject})`}`
-  }
-
-  #describe(entry: StateRecord): string {
-    switch (entry.type) {
-      case 'start':
-        return `starts as ${entry.role}`
-      case 'stop':
-        return `stops: ${entry.how}`
-      case 'pause':
-        return `is paused for ${entry.ms} ms`
-      case 'view':
-        return `view ${entry.id} of ${entry.lineage.slice(0, 4)}: ${[...entry.voters, ...entry.others.map(name => `(${name})`)].join(' ')}`
-      case 'call':
-        return `calls ${this.nameOf(entry.call)}`
-      case 'return':
-        return `${this.nameOf(entry.call)} returns ${entry.won ?? ''}`.trimEnd()
-      case 'reject':
-        return `${this.nameOf(entry.call)} rejects with ${entry.code}: ${entry.message}`
-      case 'apply':
-        return `applies ${this.nameOf(entry.write)}`
-      case 'copy':
-        return `${entry.state} ${entry.why}: [${entry.writes.join(' ')}]`
-      case 'discarded':
-        return `${entry.state} discarded: [${entry.writes.join(' ')}]`
-      case 'close':
-        return `closes ${entry.state}`
-      case 'grant':
-        return `holds ${entry.name}, token ${entry.token}`
-      case 'release':
-        return `releases ${entry.name}`
-      case 'waiting':
-        return `waits (${entry.reason}): ${entry.remedy}`
-      case 'warning':
-        return `warns: ${entry.text}`
-      case 'error':
-        return `error: ${entry.message}`
-      case 'reform':
-        return 'calls reform'
-      case 'end':
-        return 'runs at the end'
-      case 'unsettled':
-        return 'the group has not settled'
-      case 'note':
-        return entry.text
-    }
   }
 }
 

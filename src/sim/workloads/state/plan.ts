@@ -1,9 +1,8 @@
 import type { JoinOptions } from '../../../runtime/join-options.js'
 import { lacks } from '../../abilities.js'
 import { plannedHostOf } from '../../cluster/moves.js'
-import { type ClusterOptions, majorityOf, sizeOf } from '../../cluster/options.js'
+import { type ClusterOptions, majorityOf, namesOf, sizeOf } from '../../cluster/options.js'
 import type { SeededRandom } from '../../random.js'
-import { namesOf } from '../messages/schedule.js'
 import { STATES, type StateName, type StateScope } from './history.js'
 
 /**

@@ -1,16 +1,14 @@
 import { lacks } from '../../abilities.js'
-import { guaranteesOf } from '../../cluster/checker.js'
 import { SimCluster } from '../../cluster/cluster.js'
 import { type ClusterFault, FaultInjector } from '../../cluster/faults.js'
-import { checkClusterOptions, warnOfWorkloadOptions } from '../../cluster/options.js'
-import { PROGRESS_CHECKERS } from '../../cluster/progress.js'
+import { clusterWorkload } from '../../cluster/workload.js'
 import { ORDERS } from '../../order-mix.js'
 import { SeededRandom } from '../../random.js'
 import type { Simulation } from '../../simulation.js'
 import type { Verdict, Workload } from '../../workload.js'
 import { type StateStage, StateUser } from './application.js'
 import { checkHistory, STATE_CHECKERS } from './checkers/index.js'
-import { STATES, StateHistory } from './history.js'
+import { STATES, StateHistory, type StateRecord } from './history.js'
 import type { StatePlan } from './plan.js'
 import { hostPlanOf, planOf, type StateOptions } from './plan.js'
 
@@ -28,18 +26,15 @@ const MIXED_FAULTS: readonly ClusterFault[] = ['crash', 'graceful restart', 'pau
  * and the network fail.
  */
 export function stateWorkload(options: StateOptions = {}): Workload {
-  warnOfWorkloadOptions('state', options)
-  checkClusterOptions(options)
-  return {
-    guarantees: guaranteesOf({ ...STATE_CHECKERS, ...PROGRESS_CHECKERS }),
-    run: seed => new StateRun(seed, options).play(),
-  }
+  const guarantees = Object.keys(STATE_CHECKERS)
+  return clusterWorkload(options, { name: 'state', guarantees, Run: StateRun })
 }
 
 class StateRun {
   readonly #random: SeededRandom
   readonly #sim: Simulation
   readonly #stage: StateStage
+  readonly #entries: StateRecord[] = []
   readonly #cluster: SimCluster<StateUser>
   readonly #faults: FaultInjector<'holders cut off' | 'close and reopen'>
 
@@ -52,12 +47,15 @@ class StateRun {
       network: { latencyMs: plan.latencyMs },
       upgradesByHand: plan.isMixed,
       run: process => new StateUser(process, hostPlanOf(plan, process.host), this.#stage),
-      note: text => this.#say(text),
     })
     this.#sim = this.#cluster.sim
-    this.#stage = { sim: this.#sim, plan, entries: [], calls: 0 }
+    this.#stage = {
+      sim: this.#sim,
+      plan,
+      calls: 0,
+      record: (process, observation) => this.#entries.push(this.#cluster.observe(process, observation)),
+    }
     this.#faults = new FaultInjector(this.#cluster, this.#random, {
-      logOf: () => plan.options.log?.dir,
       durationsMs: DURATIONS_MS,
       work: ms => this.#work(ms),
       own: {
@@ -67,27 +65,15 @@ class StateRun {
     })
   }
 
-  async play(): Promise<Verdict> {
-    const { sim, plan, entries } = this.#stage
+  play(): Promise<Verdict> {
+    const { plan } = this.#stage
     const { members, ...settings } = plan
-    for (const part of [settings, ...members]) this.#say(JSON.stringify(part))
-    try {
-      await this.#schedule()
-    } catch (error) {
-      entries.push({ type: 'error', message: String((error as Error).stack), atMs: sim.nowMs, process: 'sim' })
-    }
-    const ofMessages = this.#cluster.check()
-    for (const application of this.#cluster.applications) application.end()
-    const history = new StateHistory(plan, entries)
-    const { violations, exceptions } = checkHistory(history)
-    violations.push(...ofMessages)
-    const figures = {
-      ...figuresOf(plan, history),
-      ...this.#faults.figures,
-      ...this.#cluster.figures,
-      ...exceptions,
-    }
-    return { seed: sim.seed, hash: sim.hash, violations, figures, lines: () => history.lines() }
+    for (const part of [settings, ...members]) this.#cluster.note(JSON.stringify(part))
+    return this.#cluster.verdict(this.#schedule(), () => {
+      for (const application of this.#cluster.applications) application.end()
+      const history = new StateHistory(plan, this.#entries)
+      return { ...checkHistory(history), figures: figuresOf(plan, history) }
+    })
   }
 
   async #schedule(): Promise<void> {
@@ -125,8 +111,7 @@ class StateRun {
   async #upgrade(): Promise<boolean> {
     for (const host of this.#cluster.shuffled(this.#random)) {
       if (!(await this.#settle())) return false
-      this.#cluster.upgrade(host)
-      await this.#faults.inflict(this.#random.pick(['crash', 'graceful restart'] as const), host)
+      await this.#faults.upgrade(host)
       await this.#work(300)
       if (!(await this.#settle())) return false
       if (this.#random.chance(0.3)) await this.#faults.inflict(this.#random.pick(MIXED_FAULTS))
@@ -208,7 +193,7 @@ class StateRun {
       if (await cluster.settle({ calmMs: 300, msMax: REFORM_MS, also: isLed })) return true
       if (mayReform) mayReform = !this.#reform()
     }
-    this.#stage.entries.push({ type: 'unsettled', atMs: this.#sim.nowMs, process: 'sim' })
+    this.#stage.record('sim', { type: 'unsettled' })
     return false
   }
 
@@ -223,10 +208,6 @@ class StateRun {
   /** The processes that can make a call now. */
   get #users(): StateUser[] {
     return this.#cluster.applications.filter(({ process, host }) => process.isActive && !host.isWitness)
-  }
-
-  #say(text: string): void {
-    this.#stage.entries.push({ type: 'note', text, atMs: this.#sim.nowMs, process: 'sim' })
   }
 }
 

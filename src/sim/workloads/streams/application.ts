@@ -7,6 +7,7 @@ import type { GroupReadStream } from '../../../services/streams/read-stream.js'
 import type { GroupWriteStream } from '../../../services/streams/write-stream.js'
 import type { Member } from '../../../types.js'
 import type { Application, HostProcess } from '../../cluster/process.js'
+import type { Timeline } from '../../cluster/timeline.js'
 import type { SeededRandom } from '../../random.js'
 import { idOf, type StreamReading, type StreamRecord } from './history.js'
 
@@ -35,14 +36,13 @@ export interface Written {
 /** What the applications of one run share. */
 export interface StreamsStage {
   readonly random: SeededRandom
+  readonly timeline: Timeline
   /** The streams, by number. */
   readonly streams: Written[]
   /** The process that has, or had, that member. */
   applicationOf(member: Member): Streamer | undefined
   /** Calls `look` whenever that member installs a view. Returns a function that ends this. */
   onView(group: Group, look: () => void): () => void
-  note(who: string, figure: string, details?: string): void
-  failed(who: string, error: unknown): void
 }
 
 /** Writes streams, and reads those of others: quickly, slowly, partly or not at all. */
@@ -59,7 +59,7 @@ export class Streamer implements Application {
     this.process = process
     this.#stage = stage
     this.listensOn = process.lacks('streams') ? [] : ['', CHANNEL].filter(() => stage.random.chance(0.85))
-    this.#join(options).catch(error => stage.failed(process.host, error))
+    this.#join(options).catch(error => stage.timeline.failed(process.host, error))
   }
 
   get unfinished(): string | undefined {
@@ -86,9 +86,9 @@ export class Streamer implements Application {
     group.on('rejoining', incarnation => this.lives.add(incarnation))
     group.on('message', () => {})
     group.on('reset', () => {})
-    group.on('error', error => this.process.isRunning && this.#stage.failed(host, error))
-    group.on('excluded', () => this.#stage.note(host, 'exclusions'))
-    group.on('merged', (_, won) => won || this.#stage.note(host, 'lost merges'))
+    group.on('error', error => this.process.isRunning && this.#stage.timeline.failed(host, error))
+    group.on('excluded', () => this.#stage.timeline.count(host, 'exclusions'))
+    group.on('merged', (_, won) => won || this.#stage.timeline.count(host, 'lost merges'))
     for (const channel of this.listensOn)
       messengerOf(group, channel).on('stream', stream => void this.#read(group, channel, stream))
   }
@@ -112,7 +112,7 @@ export class Streamer implements Application {
     const written = { record, writer, confirmedBytes: 0 }
     streams.push(written)
     this.#open.add(record)
-    this.#stage.note(this.process.host, 'streams', `${record.name} on "${channel}"`)
+    this.#stage.timeline.count(this.process.host, 'streams', `${record.name} on "${channel}"`)
     const unwatch = this.#watchViews(group, record)
     writer.on('finish', () => this.#takeReceipts(group, written))
     this.#produce(written, number)
@@ -122,7 +122,11 @@ export class Streamer implements Application {
     record.outcome ??= error?.code ?? 'finished'
     if (error !== undefined) record.problem = error.message
     this.#open.delete(record)
-    this.#stage.note(this.process.host, `writers: ${record.outcome}`, `${record.name} ${record.problem ?? ''}`)
+    this.#stage.timeline.count(
+      this.process.host,
+      `writers: ${record.outcome}`,
+      `${record.name} ${record.problem ?? ''}`,
+    )
   }
 
   /** The events of a group with logs can lag behind its view, so this follows the views as they are installed. */
@@ -175,7 +179,7 @@ export class Streamer implements Application {
       const id = idOf(member)
       const since = record.views.findIndex(others => others.includes(id))
       const reading = record.readings.find(each => each.member === id)
-      this.#stage.note(group.self.name, `receivers: ${state}`, `${record.name} ${id}`)
+      this.#stage.timeline.count(group.self.name, `receivers: ${state}`, `${record.name} ${id}`)
       return {
         member: id,
         state,
@@ -213,7 +217,11 @@ export class Streamer implements Application {
     if (!reading.isStored) await stream.waitUntil(consuming.then(() => this.#store(reading)))
     await consuming
     this.#open.delete(reading)
-    this.#stage.note(this.process.host, `readers: ${reading.outcome}`, `${record.name} after ${reading.bytes} bytes`)
+    this.#stage.timeline.count(
+      this.process.host,
+      `readers: ${reading.outcome}`,
+      `${record.name} after ${reading.bytes} bytes`,
+    )
   }
 
   async #consume(stream: GroupReadStream, reading: StreamReading, number: number): Promise<void> {

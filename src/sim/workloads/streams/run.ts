@@ -1,41 +1,31 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { Group } from '../../../group/group.js'
 import type { Member } from '../../../types.js'
-import type { Violation } from '../../checkers/index.js'
-import { guaranteesOf } from '../../cluster/checker.js'
 import { SimCluster } from '../../cluster/cluster.js'
 import { FaultInjector } from '../../cluster/faults.js'
-import { type ClusterOptions, checkClusterOptions, sizeOf, warnOfWorkloadOptions } from '../../cluster/options.js'
-import { PROGRESS_CHECKERS } from '../../cluster/progress.js'
+import { type ClusterOptions, namesOf, sizeOf } from '../../cluster/options.js'
+import type { Timeline } from '../../cluster/timeline.js'
+import { clusterWorkload } from '../../cluster/workload.js'
 import { SeededRandom } from '../../random.js'
 import { THIS_RELEASE } from '../../release.js'
-import type { Simulation } from '../../simulation.js'
-import { traceLine, type Verdict, type Workload } from '../../workload.js'
-import { namesOf } from '../messages/schedule.js'
+import type { Verdict, Workload } from '../../workload.js'
 import { Streamer, type StreamsStage, type Written } from './application.js'
 import { checkStreams, STREAM_CHECKERS } from './checkers.js'
 
 /** A workload in which members write and read streams, and abort some of them, while processes and the network fail. */
 export function streamsWorkload(options: ClusterOptions = {}): Workload {
-  warnOfWorkloadOptions('streams', options)
-  checkClusterOptions(options)
-  return {
-    guarantees: guaranteesOf({ ...STREAM_CHECKERS, ...PROGRESS_CHECKERS }),
-    run: seed => new StreamsRun(seed, options).play(),
-  }
+  const guarantees = Object.keys(STREAM_CHECKERS)
+  return clusterWorkload(options, { name: 'streams', guarantees, Run: StreamsRun })
 }
 
 class StreamsRun implements StreamsStage {
   readonly random: SeededRandom
   readonly streams: Written[] = []
-  readonly #sim: Simulation
+  readonly timeline: Timeline
   readonly #cluster: SimCluster<Streamer>
   readonly #faults: FaultInjector<'join'>
   readonly #applications: Streamer[] = []
   readonly #viewWatchers = new Map<() => void, Group>()
-  readonly #figures: Record<string, number> = {}
-  readonly #lines: string[] = []
-  readonly #errors: Violation[] = []
 
   constructor(seed: number, options: ClusterOptions) {
     const random = new SeededRandom(seed).fork().fork()
@@ -48,17 +38,16 @@ class StreamsRun implements StreamsStage {
       { ...options, logs },
       {
         group: 'streams',
+        errorsBreak: 'stream-termination',
         hosts: namesOf(sizeOf(options, random, [3, 3, 4])),
         run: process => {
           this.#applications.push(new Streamer(process, this, { partition, failureTimeoutMs: 400 }))
           return this.#applications.at(-1)!
         },
-        note: text => this.#lines.push(traceLine(this.#sim.nowMs, 'sim', text)),
       },
     )
-    this.#sim = this.#cluster.sim
+    this.timeline = this.#cluster.timeline
     this.#faults = new FaultInjector(this.#cluster, random, {
-      logOf: () => (logs ? 'log' : undefined),
       durationsMs: [100, 450, 900],
       leadsMs: [0.5, 5, 40],
       work: ms => this.#work(ms),
@@ -71,30 +60,22 @@ class StreamsRun implements StreamsStage {
     })
   }
 
-  async play(): Promise<Verdict> {
-    const sim = this.#sim
+  play(): Promise<Verdict> {
     subscribe('tutti:view', this.#installed)
-    try {
-      await this.#cluster.mustSettle()
-      await this.#round()
-      if (this.#cluster.options.upgrade !== false) await this.#upgrade()
-      await this.#round()
-      if (this.#cluster.isCongested) await this.#congest()
-      await this.#faults.drill()
-      await this.#cluster.mustSettle({ calmMs: 200 })
-      for (const application of this.#cluster.applications.slice(0, 2)) application.act(true)
-      await this.#cluster.mustSettle()
-    } catch (error) {
-      this.failed('sim', error)
-    }
-    unsubscribe('tutti:view', this.#installed)
-    const violations = [
-      ...this.#errors,
-      ...checkStreams(this.streams.map(({ record }) => record)),
-      ...this.#cluster.check(),
-    ]
-    const figures = { ...this.#figures, ...this.#faults.figures, ...this.#cluster.figures }
-    return { seed: sim.seed, hash: sim.hash, violations, figures, lines: () => this.#lines }
+    const steps = this.#schedule().finally(() => unsubscribe('tutti:view', this.#installed))
+    return this.#cluster.verdict(steps, () => ({ violations: checkStreams(this.streams.map(({ record }) => record)) }))
+  }
+
+  async #schedule(): Promise<void> {
+    await this.#cluster.mustSettle()
+    await this.#round()
+    if (this.#cluster.options.upgrade !== false) await this.#upgrade()
+    await this.#round()
+    if (this.#cluster.isCongested) await this.#congest()
+    await this.#faults.drill()
+    await this.#cluster.mustSettle({ calmMs: 200 })
+    for (const application of this.#cluster.applications.slice(0, 2)) application.act(true)
+    await this.#cluster.mustSettle()
   }
 
   applicationOf({ name, incarnation }: Member): Streamer | undefined {
@@ -106,15 +87,6 @@ class StreamsRun implements StreamsStage {
   onView(group: Group, look: () => void): () => void {
     this.#viewWatchers.set(look, group)
     return () => this.#viewWatchers.delete(look)
-  }
-
-  note(who: string, figure: string, details = ''): void {
-    this.#figures[figure] = (this.#figures[figure] ?? 0) + 1
-    this.#lines.push(traceLine(this.#sim.nowMs, who, `${figure} ${details}`))
-  }
-
-  failed(process: string, error: unknown): void {
-    this.#errors.push({ checker: 'stream-termination', process, what: `failed: ${error}` })
   }
 
   readonly #installed = (message: unknown): void => {
@@ -138,7 +110,7 @@ class StreamsRun implements StreamsStage {
   /** Replaces the members that lack streams one by one. Streams begin just when the last one has left. */
   async #upgrade(): Promise<void> {
     for (const process of this.#cluster.processes.filter(each => each.lacks('streams'))) {
-      await this.#sim.until(process.leave())
+      await this.#cluster.sim.until(process.leave())
       await this.#work(2)
       this.#cluster.start([process.host], THIS_RELEASE)
       await this.#cluster.mustSettle()

@@ -4,6 +4,7 @@ import type { PublishOptions, Subscription, TopicBus } from '../../../integratio
 import type { JoinOptions } from '../../../runtime/join-options.js'
 import { isRefusalOfLeaver } from '../../cluster/faults.js'
 import type { Application, HostProcess } from '../../cluster/process.js'
+import type { Timeline } from '../../cluster/timeline.js'
 import type { SeededRandom } from '../../random.js'
 import {
   matches,
@@ -23,6 +24,7 @@ const SUBSCRIPTIONS_MAX = 4
 /** What the applications of one run share. */
 export interface TopicsStage {
   readonly random: SeededRandom
+  readonly timeline: Timeline
   readonly calls: TopicCall[]
   /**
    * How often all processes have crashed. That can undo messages that were not durable, whose places are then given
@@ -35,12 +37,6 @@ export interface TopicsStage {
   readonly oldIncarnations: Set<string>
   /** Whether that host runs such a process. One that joins or rejoins is in a view before it notes its incarnation. */
   runsOld(host: string): boolean
-  /**
-   * Records an event, and returns its step.
-   * @param figure  the counter to increment
-   */
-  note(process: string, figure: string, detail?: string): number
-  failed(process: string, error: unknown): void
 }
 
 interface Reader {
@@ -88,7 +84,7 @@ export class TopicsApplication implements Application {
     process
       .join(options)
       .then(group => this.#open(group))
-      .catch(error => scene.failed(process.id, error))
+      .catch(error => scene.timeline.failed(process.id, error))
   }
 
   get unfinished(): string | undefined {
@@ -161,7 +157,7 @@ export class TopicsApplication implements Application {
     bus.on('missed', () => {
       this.#segment++
       this.#isSeparated = false
-      scene.note(id, 'separations')
+      scene.timeline.count(id, 'separations')
     })
     const watchLife = (): void => {
       if (isPlain) scene.oldIncarnations.add(group.self.incarnation)
@@ -189,14 +185,14 @@ export class TopicsApplication implements Application {
    */
   #failedLate(error: TuttiError): void {
     const isRefusal = error.code === 'ERR_TUTTI_UNSUPPORTED' && namesOneOf(error.message, this.#oldMembers)
-    if (!isRefusal && !isRefusalOfLeaver(error, this.process)) this.#scene.failed(this.process.id, error)
+    if (!isRefusal && !isRefusalOfLeaver(error, this.process)) this.#scene.timeline.failed(this.process.id, error)
   }
 
   #received(id: number, topic: string, token: Token | undefined): void {
     const { order, safe } = this.#scene.calls[id]
     this.record.receipts.push({ id, topic, token, segment: this.#segment })
     if (order === 'total' && safe) this.#token = token
-    this.#scene.note(this.process.id, 'messages received', `${id} at ${token}`)
+    this.#scene.timeline.count(this.process.id, 'messages received', `${id} at ${token}`)
     this.#hasMetOld ||= this.#oldMembers.length > 0
     for (const reader of this.#readers) {
       if (!matches(reader.record.pattern, topic)) continue
@@ -236,7 +232,11 @@ export class TopicsApplication implements Application {
     const { id: process, host } = this.process
     const bus = this.#bus!
     const id = calls.length
-    const step = this.#scene.note(process, `calls: ${kind}`, `${id} on ${topic}, ${order}${safe ? ', safe' : ''}`)
+    const step = this.#scene.timeline.count(
+      process,
+      `calls: ${kind}`,
+      `${id} on ${topic}, ${order}${safe ? ', safe' : ''}`,
+    )
     const before = this.#oldMembers
     const oldMembers = { some: before, throughout: [] }
     const { life } = this.record
@@ -266,7 +266,7 @@ export class TopicsApplication implements Application {
       call.hosts = this.process.group!.view.members.map(({ name }) => name)
       this.#hasCopy ||= kind === 'retain' && outcome === 'confirmed'
       call.oldMembers = { some: [...before, ...now], throughout: before.filter(name => now.includes(name)) }
-      this.#scene.note(process, `calls that ended as ${outcome.split(':')[0]}`, `${id}`)
+      this.#scene.timeline.count(process, `calls that ended as ${outcome.split(':')[0]}`, `${id}`)
     }
     calls.push(call)
     this.#pending.add(call)
@@ -296,7 +296,7 @@ export class TopicsApplication implements Application {
     const gaps = this.#hasOptions ? this.#scene.random.pick(['option', 'event'] as const) : undefined
     const missed = (): void => {
       reader.markedSegment = this.#segment
-      this.#scene.note(this.process.id, 'gaps marked', pattern)
+      this.#scene.timeline.count(this.process.id, 'gaps marked', pattern)
     }
     const record = { pattern, overflow, highWaterMark, gaps, begin, segment: this.#segment }
     const reader: Reader = {
@@ -306,10 +306,10 @@ export class TopicsApplication implements Application {
       due: 0,
       read: 0,
     }
-    this.#scene.note(this.process.id, 'subscriptions', `${pattern}, ${overflow}, ${highWaterMark}`)
+    this.#scene.timeline.count(this.process.id, 'subscriptions', `${pattern}, ${overflow}, ${highWaterMark}`)
     this.record.subscriptions.push(reader.record)
     this.#readers.add(reader)
-    this.#read(reader, delayMs).catch(error => this.#scene.failed(this.process.id, error))
+    this.#read(reader, delayMs).catch(error => this.#scene.timeline.failed(this.process.id, error))
   }
 
   #unsubscribe(reader: Reader): void {
@@ -322,7 +322,7 @@ export class TopicsApplication implements Application {
     const life = this.#isSeparated ? -1 : this.record.life
     for await (const { topic, data, from, retained } of subscription) {
       const figure = retained ? 'retained values read' : 'messages read'
-      const step = this.#scene.note(this.process.id, figure, `${data} for ${record.pattern}`)
+      const step = this.#scene.timeline.count(this.process.id, figure, `${data} for ${record.pattern}`)
       const segments = { segment: this.#isSeparated ? undefined : this.#segment, markedSegment: reader.markedSegment }
       record.yields.push({ id: data as number, topic, from: from.name, retained, step, ...segments })
       record.dropped = subscription.dropped

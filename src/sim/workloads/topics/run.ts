@@ -1,22 +1,12 @@
 import { lacks } from '../../abilities.js'
-import type { Violation } from '../../checkers/index.js'
-import { guaranteesOf } from '../../cluster/checker.js'
 import { SimCluster } from '../../cluster/cluster.js'
 import { FaultInjector, MAJORITY_FAULTS } from '../../cluster/faults.js'
-import {
-  type ClusterOptions,
-  checkClusterOptions,
-  majorityOf,
-  sizeOf,
-  warnOfWorkloadOptions,
-} from '../../cluster/options.js'
+import { type ClusterOptions, majorityOf, namesOf, sizeOf } from '../../cluster/options.js'
 import type { HostProcess } from '../../cluster/process.js'
-import { PROGRESS_CHECKERS } from '../../cluster/progress.js'
+import { clusterWorkload } from '../../cluster/workload.js'
 import { SeededRandom } from '../../random.js'
 import { THIS_RELEASE } from '../../release.js'
-import type { Simulation } from '../../simulation.js'
-import { traceLine, type Verdict, type Workload } from '../../workload.js'
-import { namesOf } from '../messages/schedule.js'
+import type { Verdict, Workload } from '../../workload.js'
 import { TopicsApplication, type TopicsStage } from './application.js'
 import { checkTopics, TOPIC_CHECKERS } from './checkers.js'
 import type { ProcessRecord } from './history.js'
@@ -28,17 +18,12 @@ const GUEST = 'guest'
  * the network fail.
  */
 export function topicsWorkload(options: ClusterOptions = {}): Workload {
-  warnOfWorkloadOptions('topics', options)
-  checkClusterOptions(options, ['TopicBus'])
   if (options.servers === 2) throw new RangeError('the workload topics needs at least 3 servers, so that one can fail')
-  return {
-    guarantees: guaranteesOf({ ...TOPIC_CHECKERS, ...PROGRESS_CHECKERS }),
-    run: seed => new TopicsRun(seed, options).play(),
-  }
+  const guarantees = Object.keys(TOPIC_CHECKERS)
+  return clusterWorkload(options, { name: 'topics', guarantees, needs: ['TopicBus'], Run: TopicsRun })
 }
 
 class TopicsRun {
-  readonly #sim: Simulation
   readonly #random: SeededRandom
   readonly #cluster: SimCluster<TopicsApplication>
   readonly #faults: FaultInjector<'join' | 'crash of all'>
@@ -46,15 +31,22 @@ class TopicsRun {
   readonly #hasLogs: boolean
   readonly #scene: TopicsStage
   readonly #processes: ProcessRecord[] = []
-  readonly #figures: Record<string, number> = {}
-  readonly #lines: string[] = []
-  readonly #errors: Violation[] = []
 
   constructor(seed: number, options: ClusterOptions) {
     const random = new SeededRandom(seed).fork().fork()
     this.#random = random
     this.#hasLogs = options.logs ?? random.chance(0.3)
     this.#servers = namesOf(sizeOf(options, random, [3, 3, 4]))
+    this.#cluster = new SimCluster(
+      seed,
+      { ...options, logs: this.#hasLogs },
+      {
+        group: 'topics',
+        errorsBreak: 'topic-termination',
+        hosts: this.#servers,
+        run: process => this.#run(process),
+      },
+    )
     this.#scene = {
       random,
       calls: [],
@@ -62,22 +54,9 @@ class TopicsRun {
       readsAtFullSpeed: false,
       oldIncarnations: new Set(),
       runsOld: host => this.#cluster.process(host)?.lacks('topics') === true,
-      note: (process, figure, detail) => this.#note(process, figure, detail),
-      failed: (process, error) => this.#failed(process, error),
+      timeline: this.#cluster.timeline,
     }
-    this.#cluster = new SimCluster(
-      seed,
-      { ...options, logs: this.#hasLogs },
-      {
-        group: 'topics',
-        hosts: this.#servers,
-        run: process => this.#run(process),
-        note: text => this.#lines.push(traceLine(this.#sim.nowMs, 'sim', text)),
-      },
-    )
-    this.#sim = this.#cluster.sim
     this.#faults = new FaultInjector(this.#cluster, random, {
-      logOf: host => (this.#hasLogs && host !== GUEST ? 'log' : undefined),
       durationsMs: [60, 800, 1_200],
       leadsMs: [1, 10, 50],
       work: ms => this.#work(ms),
@@ -99,33 +78,27 @@ class TopicsRun {
     })
   }
 
-  async play(): Promise<Verdict> {
+  play(): Promise<Verdict> {
+    const history = { calls: this.#scene.calls, processes: this.#processes }
+    return this.#cluster.verdict(this.#schedule(), () => ({ violations: checkTopics(history) }))
+  }
+
+  async #schedule(): Promise<void> {
     const cluster = this.#cluster
-    try {
-      await cluster.mustSettle()
-      await this.#round(() => this.#faults.inflict())
-      // No value can be retained before the upgrade.
-      if (lacks(cluster.options.release, 'topics') && cluster.options.upgrade !== false) {
-        await this.#round(() => this.#upgrade())
-        await this.#round(() => this.#faults.inflict('join'))
-      }
-      for (let left = this.#hasLogs ? 2 : 1; left > 0; left--) await this.#round(() => this.#faults.inflict())
-      if (cluster.isCongested) {
-        cluster.congest()
-        await this.#work(600)
-        cluster.heal()
-      }
-      await this.#end()
-    } catch (error) {
-      this.#failed('sim', error)
+    await cluster.mustSettle()
+    await this.#round(() => this.#faults.inflict())
+    // No value can be retained before the upgrade.
+    if (lacks(cluster.options.release, 'topics') && cluster.options.upgrade !== false) {
+      await this.#round(() => this.#upgrade())
+      await this.#round(() => this.#faults.inflict('join'))
     }
-    const violations = [
-      ...this.#errors,
-      ...checkTopics({ calls: this.#scene.calls, processes: this.#processes }),
-      ...cluster.check(),
-    ]
-    const figures = { ...this.#figures, ...this.#faults.figures, ...cluster.figures }
-    return { seed: this.#sim.seed, hash: this.#sim.hash, violations, figures, lines: () => this.#lines }
+    for (let left = this.#hasLogs ? 2 : 1; left > 0; left--) await this.#round(() => this.#faults.inflict())
+    if (cluster.isCongested) {
+      cluster.congest()
+      await this.#work(600)
+      cluster.heal()
+    }
+    await this.#end()
   }
 
   async #round(disturb: () => Promise<void>): Promise<void> {
@@ -190,14 +163,5 @@ class TopicsRun {
     )
     this.#processes.push(application.record)
     return application
-  }
-
-  #note(process: string, figure: string, detail = ''): number {
-    this.#figures[figure] = (this.#figures[figure] ?? 0) + 1
-    return this.#lines.push(traceLine(this.#sim.nowMs, process, `${figure} ${detail}`))
-  }
-
-  #failed(process: string, error: unknown): void {
-    this.#errors.push({ checker: 'topic-termination', process, what: `failed: ${(error as Error).message}` })
   }
 }

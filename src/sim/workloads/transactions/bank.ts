@@ -25,9 +25,8 @@ export class Bank {
       hosts: names,
       network,
       run: process => this.#host(process.host).run(process),
-      note: text => this.hosts[0].note({ type: 'note', text }),
     })
-    const stage = { sim: this.cluster.sim, history: this.history, join, options }
+    const stage = { sim: this.cluster.sim, timeline: this.cluster.timeline, history: this.history, join, options }
     this.hosts = names.map(name => new ResourceHost(name, stage))
   }
 

@@ -7,7 +7,9 @@ import type {
 } from '../../../recipes/transactions.js'
 import type { JoinOptions } from '../../../runtime/join-options.js'
 import type { Order } from '../../../types.js'
+import { describe } from '../../cluster/history.js'
 import type { Application, HostProcess } from '../../cluster/process.js'
+import type { Timeline } from '../../cluster/timeline.js'
 import type { CrashOptions, Simulation } from '../../simulation.js'
 import type { Event, TransactionsObservation } from './history.js'
 
@@ -23,6 +25,7 @@ type Part = Behaviour & { readonly call: number }
 
 export interface TransactionsStage {
   readonly sim: Simulation
+  readonly timeline: Timeline
   readonly history: Event[]
   readonly join: JoinOptions
   readonly options: TransactionsOptions
@@ -147,6 +150,7 @@ export class ResourceHost implements Application {
   note(observation: TransactionsObservation): void {
     const event = { ...observation, host: this.name, atMs: this.#stage.sim.nowMs }
     this.#stage.history.push(event)
+    this.#stage.timeline.note(this.name, () => describe(observation))
   }
 
   async #open(session: Session): Promise<void> {

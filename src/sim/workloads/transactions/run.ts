@@ -1,20 +1,12 @@
 import { PROTOCOLS, type Protocol } from '../../../commit/decision.js'
 import type { JoinOptions } from '../../../runtime/join-options.js'
-import { guaranteesOf } from '../../cluster/checker.js'
 import { FaultInjector, MAJORITY_FAULTS } from '../../cluster/faults.js'
 import { MOVES_WITH_NEW_HOSTS } from '../../cluster/moves.js'
-import {
-  type ClusterOptions,
-  checkClusterOptions,
-  majorityOf,
-  sizeOf,
-  warnOfWorkloadOptions,
-} from '../../cluster/options.js'
-import { PROGRESS_CHECKERS } from '../../cluster/progress.js'
+import { type ClusterOptions, majorityOf, namesOf, sizeOf } from '../../cluster/options.js'
+import { clusterWorkload } from '../../cluster/workload.js'
 import { ORDERS } from '../../order-mix.js'
 import { SeededRandom } from '../../random.js'
-import { traceLine, type Verdict, type Workload } from '../../workload.js'
-import { namesOf } from '../messages/schedule.js'
+import type { Verdict, Workload } from '../../workload.js'
 import { Bank } from './bank.js'
 import { checkTransactions, TRANSACTION_CHECKERS } from './checkers.js'
 import type { Event } from './history.js'
@@ -27,12 +19,8 @@ const PREPARE_MS_MAX = 100
  * network fail too.
  */
 export function transactionsWorkload(options: ClusterOptions = {}): Workload {
-  warnOfWorkloadOptions('transactions', options)
-  checkClusterOptions(options, ['transactions'])
-  return {
-    guarantees: guaranteesOf({ ...TRANSACTION_CHECKERS, ...PROGRESS_CHECKERS }),
-    run: seed => new TransactionRun(seed, options).play(),
-  }
+  const guarantees = Object.keys(TRANSACTION_CHECKERS)
+  return clusterWorkload(options, { name: 'transactions', guarantees, needs: ['transactions'], Run: TransactionRun })
 }
 
 class TransactionRun {
@@ -61,7 +49,6 @@ class TransactionRun {
     this.#bank = new Bank(seed, deployment, { names, join, options: { protocol, prepareMsMax: PREPARE_MS_MAX } })
     this.#hosts = this.#bank.hosts
     this.#faults = new FaultInjector(this.#bank.cluster, random, {
-      logOf: () => join.log?.dir,
       durationsMs: [5, 100, 900, 900],
       // `round` chooses the moment.
       leadsMs: [],
@@ -78,25 +65,23 @@ class TransactionRun {
     })
   }
 
-  async play(): Promise<Verdict> {
+  play(): Promise<Verdict> {
     const { history, cluster } = this.#bank
-    const { sim, isCongested } = cluster
-    const [first] = this.#hosts
-    first.note({ type: 'note', text: JSON.stringify({ ...this.#join, protocol: this.#protocol }) })
-    try {
-      let rounds = this.#random.pick([1, 1, 1, 2]) + Number(isCongested)
-      while ((await this.#bank.settle()) && rounds-- > 0) await this.#round(isCongested && rounds === 0)
-      await this.#faults.drill()
-      await this.#bank.settle()
-      // A request of a crashed process may still be on its way to the resource.
-      await sim.run(2 * PREPARE_MS_MAX)
-    } catch (error) {
-      first.note({ type: 'error', text: String((error as Error).stack) })
-    }
-    const lines = (): string[] =>
-      history.map(({ atMs, host, ...rest }) => traceLine(atMs, host, Object.values(rest).join(' ')))
-    const violations = [...checkTransactions(history), ...cluster.check()]
-    return { seed: sim.seed, hash: sim.hash, violations, figures: this.#figures(), lines }
+    return cluster.verdict(this.#schedule(), () => ({
+      violations: checkTransactions(history),
+      figures: this.#figures(),
+    }))
+  }
+
+  async #schedule(): Promise<void> {
+    const { sim, isCongested } = this.#bank.cluster
+    this.#bank.cluster.note(JSON.stringify({ ...this.#join, protocol: this.#protocol }))
+    let rounds = this.#random.pick([1, 1, 1, 2]) + Number(isCongested)
+    while ((await this.#bank.settle()) && rounds-- > 0) await this.#round(isCongested && rounds === 0)
+    await this.#faults.drill()
+    await this.#bank.settle()
+    // A request of a crashed process may still be on its way to the resource.
+    await sim.run(2 * PREPARE_MS_MAX)
   }
 
   /**
@@ -139,7 +124,7 @@ class TransactionRun {
   }
 
   #figures(): Record<string, number> {
-    const { history, cluster } = this.#bank
+    const { history } = this.#bank
     const count = (test: (event: Event) => boolean): number => history.filter(test).length
     const notes = (start: string): number => count(event => event.type === 'note' && event.text.startsWith(start))
     return Object.fromEntries([
@@ -151,8 +136,6 @@ class TransactionRun {
       ]),
       ['calls of separated members', notes('asks')],
       ['reports of blocking', notes('blocked')],
-      ...Object.entries(this.#faults.figures),
-      ...Object.entries(cluster.figures),
     ])
   }
 }

@@ -1,0 +1,44 @@
+import { messageOf } from '../../errors.js'
+import type { Violation } from '../checkers/index.js'
+
+/** The account of a run for people: its lines of text, how often each situation occurred, and unexpected errors. */
+export class Timeline {
+  readonly figures: Record<string, number> = {}
+  readonly errors: Omit<Violation, 'checker'>[] = []
+  readonly #clock: { readonly nowMs: number }
+  readonly #notes: { atMs: number; who: string; text: string | (() => string) }[] = []
+
+  constructor(clock: { readonly nowMs: number }) {
+    this.#clock = clock
+  }
+
+  /**
+   * Adds a line, and returns its number.
+   * @param text  a function is called only if the lines are read
+   */
+  note(who: string, text: string | (() => string)): number {
+    return this.#notes.push({ atMs: this.#clock.nowMs, who, text })
+  }
+
+  /** Like `note`, and increments a figure. */
+  count(who: string, figure: string, details = ''): number {
+    this.figures[figure] = (this.figures[figure] ?? 0) + 1
+    return this.note(who, `${figure} ${details}`)
+  }
+
+  failed(process: string, error: unknown): void {
+    this.errors.push({ process, what: `failed: ${messageOf(error)}` })
+    this.note(process, String((error as Error).stack ?? error))
+  }
+
+  lines(): string[] {
+    return this.#notes.map(
+      ({ atMs, who, text }) =>
+        `${atMs.toFixed(1).padStart(9)}  ${who.padEnd(5)} ${typeof text === 'string' ? text : text()}`,
+    )
+  }
+}
+
+/** Figures that say how often each of `kinds` is among `seen`. */
+export const tally = (prefix: string, kinds: readonly string[], seen: readonly string[]): Record<string, number> =>
+  Object.fromEntries(kinds.map(kind => [`${prefix}: ${kind}`, seen.filter(each => each === kind).length]))

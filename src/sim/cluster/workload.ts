@@ -1,0 +1,31 @@
+import { checkers } from '../checkers/index.js'
+import type { Verdict, Workload } from '../workload.js'
+import { type ClusterOptions, checkClusterOptions, warnOfWorkloadOptions } from './options.js'
+import { PROGRESS_CHECKERS } from './progress.js'
+
+interface WorkloadPlan<Options> {
+  readonly name: string
+  /** The names of its own checkers. Those of messages and views apply too. */
+  readonly guarantees: readonly string[]
+  /** Default: true. */
+  readonly hasDrills?: boolean
+  /** What it uses of a release, by the names in `Release.lacks`. */
+  readonly needs?: readonly string[]
+  /** Its options besides those of the cluster. */
+  readonly ownOptions?: readonly string[]
+  readonly Run: new (seed: number, options: Options) => { play(): Promise<Verdict> }
+}
+
+/** @throws RangeError if the options make no sense together */
+export function clusterWorkload<Options extends ClusterOptions>(
+  options: Options,
+  plan: WorkloadPlan<Options>,
+): Workload {
+  const { name, guarantees, hasDrills = true, needs, ownOptions, Run } = plan
+  warnOfWorkloadOptions(name, options, ownOptions)
+  checkClusterOptions(options, needs)
+  return {
+    guarantees: [...guarantees, ...Object.keys(hasDrills ? PROGRESS_CHECKERS : {}), ...checkers.map(each => each.name)],
+    run: seed => new Run(seed, options).play(),
+  }
+}
