@@ -6,9 +6,9 @@ import { Consensus } from '../../src/byzantine/consensus.js'
 import { type ByzantineReport, STATUS } from '../../src/byzantine/messages.js'
 import { QuorumReports } from '../../src/byzantine/quorum-reports.js'
 import { isSame } from '../../src/wire/endpoints.js'
+import { type App, ByzantineWorld } from '../setup/byzantine-world.js'
 import { byTier, casesByTier, FULL } from '../tier.js'
 import { BYTES_PER_MS, flood, goodputAt, LINKS } from './flood.js'
-import { type App, World } from './world.js'
 
 afterEach(() => vi.restoreAllMocks())
 
@@ -78,22 +78,22 @@ describe('links', () => {
   )
 
   test("another member's message is decided while the primary sends a large one", async () => {
-    const world = new World({}, LINKS)
-    const [a, b] = await world.join()
+    const world = new ByzantineWorld({}, LINKS)
+    const [a, b] = await world.startAll()
     const blocked = vi.fn()
     a.group.on('blocked', blocked)
     const sent = a.group.send('x'.repeat(1_500_000))
-    await world.sim.run(200)
-    await world.sim.until(b.group.send('small'), 50)
-    await world.sim.until(sent, 600)
+    await world.run(200)
+    await world.until(b.group.send('small'), 50)
+    await world.until(sent, 600)
     expect(blocked).not.toHaveBeenCalled()
   })
 
   test.runIf(FULL)('bytesPerSecondMax caps a member, and its stats name the limit', async () => {
-    const world = new World({}, LINKS)
-    const [a, b] = await world.join('abcd', { a: { bytesPerSecondMax: 500_000 } })
+    const world = new ByzantineWorld({}, LINKS)
+    const [a, b] = await world.startAll('abcd', { a: { bytesPerSecondMax: 500_000 } })
     flood(a)
-    await world.sim.run(1_300)
+    await world.run(1_300)
     const { bytesPerSecond, limitedBy, roundTripMs } = a.group.stats()
     expect(bytesPerSecond / 500_000).toBeCloseTo(1, 1)
     expect([limitedBy, b.group.stats().limitedBy]).toEqual(['cap', null])
@@ -109,8 +109,8 @@ describe('a faulty member', () => {
   }
 
   test.runIf(FULL).each(casesByTier(Object.keys(lies), [1]))('that %s changes nothing', async lie => {
-    const world = new World({}, LINKS)
-    const [a, b, , d] = await world.join()
+    const world = new ByzantineWorld({}, LINKS)
+    const [a, b, , d] = await world.startAll()
     const send = d.liar.send.bind(d.liar)
     d.liar.send = (to, frame) => {
       if (!frame.report) return send(to, frame)
@@ -119,19 +119,19 @@ describe('a faulty member', () => {
     }
     flood(a)
     expect(await goodputAt(world, b)).toBeGreaterThan(0.8)
-    expect(world.sim.traffic.portDrops).toBe(0)
+    expect(world.traffic.portDrops).toBe(0)
     expect(a.group.stats().limitedBy).toBe('network')
   })
 
   test('that poses as an older one and requests without end leaves the sender most of its link', async () => {
-    const world = new World({}, LINKS)
-    const [a, b, , d] = await world.join()
+    const world = new ByzantineWorld({}, LINKS)
+    const [a, b, , d] = await world.startAll()
     const send = d.liar.send.bind(d.liar)
     const { encode } = STATUS
     vi.spyOn(STATUS, 'encode').mockImplementation(status =>
       encode({ ...status, reportsArrivals: !isSame(status, d.group.self.endpoint) }),
     )
-    await world.sim.run(300)
+    await world.run(300)
     let digest: string | undefined
     vi.spyOn(a.liar, 'send').mockImplementation((to, frame) => {
       if (frame.claim) digest ??= frame.claim.digest
@@ -141,7 +141,7 @@ describe('a faulty member', () => {
     const request = (): void => {
       if (digest !== undefined)
         send(a.group.self.endpoint, { fetch: { digest, ranges: Array(8).fill([0, 999]).flat() } })
-      world.sim.at(world.sim.nowMs + 10, request)
+      world.at(world.nowMs + 10, request)
     }
     request()
     expect(await goodputAt(world, b)).toBeGreaterThan(0.55)
@@ -152,41 +152,44 @@ describe('a faulty member', () => {
   test.runIf(FULL)(
     'that requests without end leaves small messages a third of their rate, and gets a third of the link',
     async () => {
-      const world = new World({}, { bytesPerMs: 12_500 })
-      const [a, , , d] = await world.join()
-      await world.sim.until(a.group.send(new Uint8Array(200_000)))
+      const world = new ByzantineWorld({}, { bytesPerMs: 12_500 })
+      const [a, , , d] = await world.startAll()
+      await world.until(a.group.send(new Uint8Array(200_000)))
       let sends = 0
       const sendAll = async () => {
         for (; ; sends++) await a.group.send('payment')
       }
       const rate = async (ms: number): Promise<number> => {
         sends = 0
-        await world.sim.run(ms)
+        await world.run(ms)
         return sends / ms
       }
       void sendAll()
       const healthy = await rate(40)
       d.liar.lies = ['greedy']
-      await world.sim.run(byTier(150, 500))
-      const { wireBytes } = world.sim.traffic
+      await world.run(byTier(150, 500))
+      const { wireBytes } = world.traffic
       const ms = byTier(300, 1_000)
       expect(await rate(ms)).toBeGreaterThan(healthy / 3)
-      expect((world.sim.traffic.wireBytes - wireBytes) / ms).toBeGreaterThan(12_500)
+      expect((world.traffic.wireBytes - wireBytes) / ms).toBeGreaterThan(12_500)
     },
   )
 })
 
 describe('a joiner', () => {
   /** Three members, which have a checkpoint of that size and have dropped the batches before it. */
-  async function foundWith(stateBytes: number, checkpointBytes: number): Promise<{ world: World; apps: App[] }> {
+  async function foundWith(
+    stateBytes: number,
+    checkpointBytes: number,
+  ): Promise<{ world: ByzantineWorld; apps: App[] }> {
     const state = {
       snapshot: () => new Uint8Array(stateBytes),
       restore: (chunks: AsyncIterable<Buffer>) => buffer(chunks),
     }
-    const world = new World({ state, checkpointBytes }, LINKS)
-    const apps = await world.join('abc')
-    for (let i = 0; i < 3; i++) await world.sim.until(apps[0].group.send(String(i).repeat(checkpointBytes)))
-    await world.sim.run(300)
+    const world = new ByzantineWorld({ state, checkpointBytes }, LINKS)
+    const apps = await world.startAll('abc')
+    for (let i = 0; i < 3; i++) await world.until(apps[0].group.send(String(i).repeat(checkpointBytes)))
+    await world.run(300)
     return { world, apps }
   }
 
@@ -195,22 +198,21 @@ describe('a joiner', () => {
     async slowdown => {
       const stateBytes = byTier(3_000_000, 20_000_000) / slowdown
       const { world } = await foundWith(stateBytes, 65_536)
-      const { sim } = world
-      sim.shape({ bytesPerMs: BYTES_PER_MS / slowdown }, 'd')
-      const [startMs, { wireBytes }] = [sim.nowMs, sim.traffic]
-      await world.join('d')
-      expect((stateBytes * slowdown) / (sim.nowMs - startMs) / BYTES_PER_MS).toBeGreaterThan(byTier(0.5, 0.75))
-      expect((sim.traffic.wireBytes - wireBytes) / stateBytes).toBeLessThan(byTier(1.5, 1.25))
+      world.shape({ bytesPerMs: BYTES_PER_MS / slowdown }, 'd')
+      const [startMs, { wireBytes }] = [world.nowMs, world.traffic]
+      await world.startAll('d')
+      expect((stateBytes * slowdown) / (world.nowMs - startMs) / BYTES_PER_MS).toBeGreaterThan(byTier(0.5, 0.75))
+      expect((world.traffic.wireBytes - wireBytes) / stateBytes).toBeLessThan(byTier(1.5, 1.25))
     },
   )
 
   test.runIf(FULL)('behind a slow port gets a checkpoint that the others replace meanwhile', async () => {
     const { world, apps } = await foundWith(300_000, 65_536)
-    world.sim.shape({ bytesPerMs: BYTES_PER_MS / 10, queueBytes: 32_768 }, 'd')
+    world.shape({ bytesPerMs: BYTES_PER_MS / 10, queueBytes: 32_768 }, 'd')
     flood(apps[0])
-    const joining = world.start('d')
+    const joining = world.spawn('d')
     const passedBytes = 3_000 * BYTES_PER_MS * (await goodputAt(world, apps[1], 3_000))
     expect(passedBytes).toBeGreaterThan(3 * 65_536)
-    await world.sim.until(joining, 15_000)
+    await world.until(joining, 15_000)
   })
 })

@@ -1,4 +1,4 @@
-import type { App, World } from './world.js'
+import type { App, ByzantineWorld } from '../setup/byzantine-world.js'
 
 /** Slow links need few packets for a second. */
 export const BYTES_PER_MS = 2_500
@@ -16,9 +16,9 @@ export function flood({ group }: App): void {
 }
 
 /** The share of a link that arrives at a member as messages of `flood`, after a start. */
-export async function goodputAt({ sim }: World, { group }: App, ms = 1_200): Promise<number> {
-  await sim.run(400)
+export async function goodputAt(world: ByzantineWorld, { group }: App, ms = 1_200): Promise<number> {
+  await world.run(400)
   const before = group.stats().messagesIn
-  await sim.run(ms)
+  await world.run(ms)
   return (1_000 * (group.stats().messagesIn - before)) / ms / BYTES_PER_MS
 }

@@ -10,9 +10,9 @@ import { digestOf, MEMBERS_MAX } from '../../src/byzantine/roster.js'
 import { Outbox } from '../../src/contract/outbox.js'
 import { openSignatures } from '../../src/node/signatures.js'
 import { lengthOf } from '../../src/wire/header.js'
+import { ByzantineWorld } from '../setup/byzantine-world.js'
 import { byTier } from '../tier.js'
 import { batchOf, Council } from './council.js'
-import { World } from './world.js'
 
 const council = new Council()
 
@@ -105,11 +105,11 @@ describe('wire format', () => {
   })
 
   test('a member that garbles its frames stops nobody', async () => {
-    const world = new World()
-    const [a, b] = await world.join()
+    const world = new ByzantineWorld()
+    const [a, b] = await world.startAll()
     const random = new SeededRandom(1)
     const send = a.liar.send.bind(a.liar)
-    world.sim.auditor.faulty.add('a')
+    world.auditor.faulty.add('a')
     a.liar.send = (to, frame: ByzantineFrame) => {
       const bytes = Uint8Array.from(FRAME.encode(frame))
       bytes[random.below(Math.min(bytes.length, 24))] = random.below(256)
@@ -118,9 +118,9 @@ describe('wire format', () => {
     for (let i = 0; i < byTier(5, 150); i++) {
       a.group.offer('noise')
       await world.talk(b, 1)
-      await world.sim.run(1_000)
+      await world.run(1_000)
     }
-    expect(world.sim.check()).toEqual([])
+    expect(world.check()).toEqual([])
     expect(b.group.stats().dropped.signature).toBeGreaterThan(0)
   })
 })

@@ -4,7 +4,7 @@ import { expect, test, vi } from 'vitest'
 import { linesOf } from '../../src/cli/top/lines.js'
 import { commonHealth, healthOf, healthText } from '../../src/health.js'
 import { ReportCollector } from '../../src/integrations/observe/overview.js'
-import { type App, World } from './world.js'
+import { type App, ByzantineWorld } from '../setup/byzantine-world.js'
 
 const textAt = ({ group }: App): string => healthText(group.stats().health!)
 
@@ -15,65 +15,63 @@ function healthz({ group }: App): [number, string] {
 }
 
 test('a member that dies shows in the event, the stats, /healthz and one warning, until it is back', async () => {
-  const world = new World()
-  const { sim } = world
-  const [, b] = await world.join()
+  const world = new ByzantineWorld()
+  const [, b] = await world.startAll()
   const events: number[] = []
   b.group.on('health', ({ faultsLeft }) => events.push(faultsLeft))
-  await sim.run(2_000)
+  await world.run(2_000)
   expect([events, textAt(b), healthz(b)]).toEqual([[], 'all members are up; the group tolerates 1 fault', [200, 'ok']])
-  sim.crash('a')
+  world.crash('a')
   await world.talk(b, 1)
-  await sim.run(2_000)
+  await world.run(2_000)
   expect([events, b.warnings, b.group.stats().health!.primary]).toEqual([[0], [], 'b'])
   expect(healthz(b)).toEqual([200, 'ok, but a is down; one more fault would stop the group'])
-  await sim.run(11_000)
+  await world.run(11_000)
   expect(b.warnings).toEqual(['TUTTI_DEGRADED'])
-  await world.join('a')
-  await sim.run(500)
+  await world.startAll('a')
+  await world.run(500)
   expect(events.at(-1)).toBe(1)
 })
 
 test('members that run but cannot vote make /healthz fail', async () => {
-  const world = new World()
-  const [a] = await world.join()
+  const world = new ByzantineWorld()
+  const [a] = await world.startAll()
   for (const name of 'cd') {
-    world.sim.crash(name)
-    void world.start(name)
+    world.crash(name)
+    void world.spawn(name)
   }
-  await world.sim.run(1_500)
+  await world.run(1_500)
   expect(healthz(a)).toEqual([503, expect.stringContaining('too few members vote: c is joining, d is joining')])
 })
 
 test('a member that misses batches is behind, and a false height makes nobody else look so', async () => {
-  const world = new World()
-  const [a, , c] = await world.join()
+  const world = new ByzantineWorld()
+  const [a, , c] = await world.startAll()
   c.liar.lies = ['false-status']
-  await world.sim.run(2_500)
+  await world.run(2_500)
   expect(a.group.stats().health!.members.filter(({ name, condition }) => name !== 'c' && condition !== 'up')).toEqual(
     [],
   )
   c.liar.lies = []
-  world.sim.impair({ loss: 1 }, { to: 'd' })
+  world.impair({ loss: 1 }, { to: 'd' })
   await world.talk(a, 1)
-  await world.sim.run(2_500)
+  await world.run(2_500)
   expect(textAt(a)).toBe('d is behind; one more fault would stop the group')
 })
 
 test('a survey shows the convicted member and the primary in tutti top, and causes no warning', async () => {
-  const world = new World()
-  const { sim } = world
-  const [a, b, c] = await world.join()
-  const twin = await sim.twin('a')
-  await sim.until(Promise.all([a.group.send('left'), twin.send('right')]))
-  for (const host of ['a', "a'"]) sim.crash(host)
+  const world = new ByzantineWorld()
+  const [a, b, c] = await world.startAll()
+  const twin = await world.twin('a')
+  await world.until(Promise.all([a.group.send('left'), twin.send('right')]))
+  for (const host of ['a', "a'"]) world.crash(host)
   await world.talk(b, 1)
-  await sim.run(2_000)
+  await world.run(2_000)
   const reports = new ReportCollector('g')
   const heard: MemberReport[] = []
   b.group.on('report', report => heard.push(report))
   reports.add(b.group.survey())
-  await sim.run(10)
+  await world.run(10)
   for (const report of heard) reports.add(report)
   expect(heard.find(({ name }) => name === 'c')!.health).toEqual(c.group.stats().health)
   const text = linesOf(reports.overview).join('\n')

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import { certifiedOpenings } from '../../src/byzantine/catch-up.js'
 import type { ByzantineStatus } from '../../src/byzantine/messages.js'
-import { type App, members, World } from './world.js'
+import { type App, ByzantineWorld, members } from '../setup/byzantine-world.js'
 
 type List = Readonly<Record<string, string>>
 
@@ -12,11 +12,11 @@ const NEW_D = { ...members, d: 'new d' }
 const SEVEN = { ...members, e: 'e', f: 'f', g: 'g' }
 const UNREAD = { a: { reads: false }, b: { reads: false }, c: { reads: false }, d: { reads: false } }
 
-const change = ({ sim }: World, apps: readonly App[], list: List) =>
-  sim.until(Promise.all(apps.map(({ group }) => group.reconfigure({ members: list }))))
+const change = (world: ByzantineWorld, apps: readonly App[], list: List) =>
+  world.until(Promise.all(apps.map(({ group }) => group.reconfigure({ members: list }))))
 
-const enter = (world: World, name: string, list: List, firstStart = true) =>
-  world.start(name, { members: list, host: list[name], firstStart })
+const enter = (world: ByzantineWorld, name: string, list: List, firstStart = true) =>
+  world.spawn(name, { members: list, host: list[name], firstStart })
 
 const read = (app: App) => app.group.on('message', message => app.texts.push(message.text()))
 
@@ -36,18 +36,18 @@ describe.each([
     ['a group that grows', 'abcd', 'e', SEVEN],
     ['a group that replaces a key while a member is down', 'abd', 'd', NEW_D],
   ])('%s', async (_, names, newcomer, list) => {
-    const world = new World(setup)
-    const apps = await world.join(names, UNREAD)
+    const world = new ByzantineWorld(setup)
+    const apps = await world.startAll(names, UNREAD)
     for (const app of apps) answerOrders(app).catch(() => {})
     const joining = enter(world, newcomer, list)
-    await world.sim.run(300)
+    await world.run(300)
     for (let i = 0; i < 20; i++) apps[0].group.offer('order')
     await change(world, apps, list)
     expect(apps[0].texts.filter(text => text === 'order').length).toBeLessThan(20)
-    const fresh = await world.sim.until(joining, 5_000)
-    await world.sim.run(500)
+    const fresh = await world.until(joining, 5_000)
+    await world.run(500)
     await world.talk(fresh, 1)
-    expect([fresh.texts, fresh.errors, world.sim.check()]).toEqual([apps[0].texts, [], []])
+    expect([fresh.texts, fresh.errors, world.check()]).toEqual([apps[0].texts, [], []])
   })
 })
 
@@ -61,31 +61,30 @@ test('B35: an opening needs the signatures of k + 1 members', () => {
 })
 
 test('B36: a newcomer that has no state yet finds its votes after a power cut, and its state after the next', async () => {
-  const world = new World(LOGGED)
-  const { sim } = world
-  const apps = await world.join('abd', UNREAD)
+  const world = new ByzantineWorld(LOGGED)
+  const apps = await world.startAll('abd', UNREAD)
   const [a, b] = apps
   await world.talk(a, 1)
   enter(world, 'd', NEW_D).catch(() => {})
   await change(world, apps, NEW_D)
   await world.talk(a, 3)
-  sim.crash('new d', { losesPower: true })
+  world.crash('new d', { losesPower: true })
   // a and b are too few to admit it again.
   const joining = enter(world, 'd', NEW_D, false)
   await world.talk(a, 1)
   for (const app of [a, b]) read(app)
-  await sim.until(joining)
+  await world.until(joining)
   await world.talk(a, 1)
-  await sim.run(300)
-  sim.crash('new d', { losesPower: true })
-  const fresh = await sim.until(enter(world, 'd', NEW_D, false))
+  await world.run(300)
+  world.crash('new d', { losesPower: true })
+  const fresh = await world.until(enter(world, 'd', NEW_D, false))
   await world.talk(fresh, 1)
-  expect([fresh.texts.length, fresh.texts, sim.check()]).toEqual([7, a.texts, []])
+  expect([fresh.texts.length, fresh.texts, world.check()]).toEqual([7, a.texts, []])
 })
 
 describe('a snapshot that fails', () => {
   async function failingWorld(checkpointBytes?: number) {
-    const world = new World({ checkpointBytes })
+    const world = new ByzantineWorld({ checkpointBytes })
     const outage = { isOn: true }
     const apps: App[] = []
     const stateOf = (rank: number) => ({
@@ -96,13 +95,13 @@ describe('a snapshot that fails', () => {
       restore() {},
     })
     const setups = Object.fromEntries([...'abcd'].map((name, rank) => [name, { state: stateOf(rank) }]))
-    apps.push(...(await world.join('abcd', setups)))
+    apps.push(...(await world.startAll('abcd', setups)))
     return { world, apps, outage }
   }
 
   async function grow() {
     const { world, apps, outage } = await failingWorld()
-    const joining = world.start('e', { members: SEVEN, firstStart: true, hasState: true })
+    const joining = world.spawn('e', { members: SEVEN, firstStart: true, hasState: true })
     await world.talk(apps[0], 1)
     await change(world, apps, SEVEN)
     await world.talk(apps[0], 2)
@@ -111,9 +110,9 @@ describe('a snapshot that fails', () => {
 
   test('at the start of an epoch is repeated before later messages, and reported once', async () => {
     const { world, apps, outage, joining } = await grow()
-    await world.sim.run(1_000)
+    await world.run(1_000)
     outage.isOn = false
-    const e = await world.sim.until(joining, 5_000)
+    const e = await world.until(joining, 5_000)
     await world.talk(e, 1)
     expect([e.texts.length, e.texts]).toEqual([4, apps[0].texts])
     expect(apps[0].errors.map(({ message }) => message)).toEqual(['state.snapshot failed: connection refused'])
@@ -123,9 +122,9 @@ describe('a snapshot that fails', () => {
     const { world, apps, outage, joining } = await grow()
     let hasJoined = false
     joining.then(() => (hasJoined = true))
-    await world.sim.runUntil(() => apps.every(({ texts }) => texts.length === 3), 35_000)
+    await world.runUntil(() => apps.every(({ texts }) => texts.length === 3), 35_000)
     outage.isOn = false
-    await world.sim.run(2_500)
+    await world.run(2_500)
     // A snapshot would now have messages from after the checkpoint.
     expect(hasJoined).toBe(false)
   })
@@ -138,32 +137,32 @@ describe('a snapshot that fails', () => {
 })
 
 test('B37: without `state`, a restart replays the messages from before several changes', async () => {
-  const world = new World({ log: { dir: 'log' } })
-  const apps = await world.join()
+  const world = new ByzantineWorld({ log: { dir: 'log' } })
+  const apps = await world.startAll()
   const [a] = apps
   let list = members
   for (const [rank, name] of [...'bcd'].entries()) {
     await world.talk(a, 2)
     list = { ...list, [name]: `new ${name}` }
     await change(world, apps, list)
-    apps[rank + 1] = await world.sim.until(enter(world, name, list, false))
+    apps[rank + 1] = await world.until(enter(world, name, list, false))
   }
-  await world.sim.until(a.group.leave())
-  const [again] = await world.join('a', { a: { members: list } })
-  await world.sim.run(100)
+  await world.until(a.group.leave())
+  const [again] = await world.startAll('a', { a: { members: list } })
+  await world.run(100)
   expect([again.texts.length, again.texts, again.group.view.id]).toEqual([6, a.texts, 4])
   expect([...a.warnings, ...again.warnings]).toEqual([])
 })
 
 test('B38: members approve a list only while they hear a quorum of it, with the right keys', async () => {
-  const world = new World()
-  const apps = await world.join()
+  const world = new ByzantineWorld()
+  const apps = await world.startAll()
   const calls = Promise.all(apps.map(({ group }) => group.reconfigure({ members: SEVEN })))
   enter(world, 'e', { ...SEVEN, e: 'another key' }).catch(() => {})
-  await world.sim.run(3_000)
+  await world.run(3_000)
   await world.talk(apps[0], 1)
   expect(apps[0].group.view.id).toBe(1)
-  expect(world.waits.findLast(({ call }) => call === 'reconfigure')).toMatchObject({ members: ['e', 'f', 'g'] })
-  const [f] = await world.sim.until(Promise.all([enter(world, 'f', SEVEN), calls]))
+  expect(world.reports.findLast(({ call }) => call === 'reconfigure')).toMatchObject({ members: ['e', 'f', 'g'] })
+  const [f] = await world.until(Promise.all([enter(world, 'f', SEVEN), calls]))
   await world.talk(f, 1)
 })

@@ -6,8 +6,8 @@ import { reconfigure } from '../../src/cli/operator/reconfiguration.js'
 import { Observer } from '../../src/group/observer.js'
 import { checkOptions } from '../../src/runtime/options.js'
 import { decodeAnswer } from '../../src/wire/approval.js'
+import { ByzantineWorld, members } from '../setup/byzantine-world.js'
 import { FULL } from '../tier.js'
-import { members, World } from './world.js'
 
 const NEW_D = { ...members, d: 'new d' }
 const SECRET = 'a secret that is long enough for a group'
@@ -15,7 +15,7 @@ let operators = 0
 
 /** Runs the command with these keys. The simulator lends a key only to a member, so each gets a host that never joins. */
 async function command(
-  { sim }: World,
+  world: ByzantineWorld,
   list: Record<string, string>,
   keys: string[],
   secret?: string,
@@ -24,7 +24,7 @@ async function command(
   const open = (key: string) =>
     new Promise<Ports>(resolve => {
       const byzantine = { key, members: { own: key, x: 'x', y: 'y', z: 'z' } }
-      void sim.start(
+      void world.start(
         'g',
         { name: 'own', byzantine },
         (_group, _options, ports) => {
@@ -46,62 +46,62 @@ async function command(
     return { members: listed, subject, signatures: subject === '' ? [] : signatures }
   }
   const observer = new Observer('g', ports[0], checkOptions('g', { secret }).keyring)
-  const operator = new Operator(observer as never, { now: () => sim.nowMs, sleep: ms => sim.sleep(ms) })
+  const operator = new Operator(observer as never, { now: () => world.nowMs, sleep: ms => world.sleep(ms) })
   const note = (wait: number | string) => waits.push(wait)
   return reconfigure(operator, { approve, timeoutMs: 10_000, waiting: note, postponed: note })
 }
 
 test('two operators and a call replace a key while a member is down', async () => {
-  const world = new World()
-  const [a] = await world.join()
-  world.sim.crash('d')
+  const world = new ByzantineWorld()
+  const [a] = await world.startAll()
+  world.crash('d')
   const waits: number[] = []
   const commands = [command(world, NEW_D, ['b'], undefined, waits)]
-  await world.sim.run(3_000)
+  await world.run(3_000)
   commands.push(command(world, NEW_D, ['c']))
-  await world.sim.run(3_000)
+  await world.run(3_000)
   expect([waits, a.group.view.id]).toEqual([[2, 1], 1])
-  await world.sim.until(Promise.all([...commands, a.group.reconfigure({ members: NEW_D })]))
-  await world.sim.until(command(world, NEW_D, ['d']))
+  await world.until(Promise.all([...commands, a.group.reconfigure({ members: NEW_D })]))
+  await world.until(command(world, NEW_D, ['d']))
   expect(a.group.view.id).toBe(2)
 })
 
 test('one operator with 2k + 1 keys changes a group with a secret to a list of several packets', async () => {
-  const { sim } = new World()
-  const start = (name: string) => sim.launch(name, 'g', { name, secret: SECRET, byzantine: { key: name, members } })
-  const [a] = await sim.until(Promise.all([...'abcd'].map(start)))
+  const world = new ByzantineWorld()
+  const start = (name: string) => world.launch(name, 'g', { name, secret: SECRET, byzantine: { key: name, members } })
+  const [a] = await world.until(Promise.all([...'abcd'].map(start)))
   const list = { ...members, ...Object.fromEntries([...'efg'].map(name => [name.repeat(255), name])) }
   const name = 'e'.repeat(255)
   const byzantine = { key: 'e', members: list, firstStart: true }
-  sim.launch('e', 'g', { name, secret: SECRET, byzantine }).catch(() => {})
-  await sim.until(command({ sim } as World, list, [...'abc'], SECRET))
+  world.launch('e', 'g', { name, secret: SECRET, byzantine }).catch(() => {})
+  await world.until(command(world, list, [...'abc'], SECRET))
   expect(a.view.members).toHaveLength(7)
 })
 
 test('B38: the command waits until a quorum of the new members runs, and names the others', async () => {
-  const world = new World()
-  const [a] = await world.join()
-  world.sim.crash('c')
-  await world.sim.run(1_500)
+  const world = new ByzantineWorld()
+  const [a] = await world.startAll()
+  world.crash('c')
+  await world.run(1_500)
   const waits: string[] = []
   const done = command(world, NEW_D, [...'abd'], undefined, waits)
-  await world.sim.run(2_000)
+  await world.run(2_000)
   expect([waits, a.group.view.id]).toEqual([[expect.stringContaining('start 1 of c, d with the new list')], 1])
-  await world.sim.until(Promise.all([done, world.start('d', { members: NEW_D, host: 'new d', firstStart: true })]))
+  await world.until(Promise.all([done, world.spawn('d', { members: NEW_D, host: 'new d', firstStart: true })]))
 })
 
 test.runIf(FULL)('the command names the cause of a refusal, and gives up without enough approvals', async () => {
-  const world = new World()
+  const world = new ByzantineWorld()
   const fails = (code: string, text: string, list: Record<string, string>, ...keys: string[]) =>
-    expect(world.sim.until(command(world, list, keys))).rejects.toMatchObject({
+    expect(world.until(command(world, list, keys))).rejects.toMatchObject({
       code,
       message: expect.stringContaining(text),
     })
   await fails('ERR_TUTTI_NETWORK', 'no member of g answers', NEW_D, 'a')
-  const plain = await world.sim.join('g', { name: 'plain' })
+  const plain = await world.join('g', { name: 'plain' })
   await fails('ERR_TUTTI_UNSUPPORTED', 'not a Byzantine group', NEW_D, 'a')
-  await world.sim.until(plain.leave())
-  await world.join()
+  await world.until(plain.leave())
+  await world.startAll()
   await fails('ERR_TUTTI_NOT_MEMBER', 'key 2 of 2', NEW_D, 'a', 'new d')
   await fails('ERR_TUTTI_OPTION', 'several steps', { ...NEW_D, c: 'new c' }, 'a', 'b', 'c')
   await fails('ERR_TUTTI_ABORTED', '1 more of its members', NEW_D, 'a', 'b', 'b')

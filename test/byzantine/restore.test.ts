@@ -12,8 +12,8 @@ import { type Archive, decodeArchive, encodeArchive } from '../../src/services/b
 import { type Audited, audit } from '../../src/services/byzantine/backup/audit.js'
 import { checkTrust, restoreArchive } from '../../src/services/byzantine/backup/restore.js'
 import { archiveLog } from '../../src/services/byzantine/backup/stopped-log.js'
+import { type App, ByzantineWorld, members } from '../setup/byzantine-world.js'
 import { byTier, FULL } from '../tier.js'
-import { type App, members, World } from './world.js'
 
 type List = Readonly<Record<string, string>>
 
@@ -21,7 +21,7 @@ const listOf = (names: string): List => Object.fromEntries([...names].map(name =
 const { messageBytesMax } = checkOptions('g', {})
 
 /** A world with an operator, who has all keys. */
-class Site extends World {
+class Site extends ByzantineWorld {
   readonly #checkpointBytes: number
 
   constructor(checkpointBytes = 131_072) {
@@ -37,19 +37,19 @@ class Site extends World {
       port = signatures!
       throw new Error('not a member')
     }
-    await expect(this.sim.until(this.sim.launch('operator', 'g', options, take))).rejects.toThrow('not a member')
+    await expect(this.until(this.launch('operator', 'g', options, take))).rejects.toThrow('not a member')
     return port
   }
 
   async backUp(host: string, list = members, dir = 'log'): Promise<Audited> {
     const known = { signatures: await this.keys(list), messageBytesMax, checkpointBytes: this.#checkpointBytes }
-    this.sim.crash(host)
-    const disk = this.sim.disk(host, dir).mount()
-    return this.check(await this.sim.until(archiveLog(disk, known, 0).finally(() => disk.release())), list)
+    this.crash(host)
+    const disk = this.disk(host, dir).mount()
+    return this.verify(await this.until(archiveLog(disk, known, 0).finally(() => disk.release())), list)
   }
 
   /** Passes the archive through a file. */
-  async check(archive: Archive, list = members): Promise<Audited> {
+  async verify(archive: Archive, list = members): Promise<Audited> {
     return audit(await decodeArchive(encodeArchive(archive), 'file'), await this.keys(list), 'It')
   }
 
@@ -62,30 +62,30 @@ class Site extends World {
     }
     let lineage = ''
     for (const name of names) {
-      const log = await this.sim.until(this.sim.disk(list[name], dir).open({ group: 'g', salt: 1, sync: 'never' }))
-      lineage = await this.sim.until(restoreArchive(archive, log, next, name))
+      const log = await this.until(this.disk(list[name], dir).open({ group: 'g', salt: 1, sync: 'never' }))
+      lineage = await this.until(restoreArchive(archive, log, next, name))
     }
     return lineage
   }
 
-  launch(names: string, list: List, dir = 'new'): Promise<App>[] {
-    return [...names].map(name => this.start(name, { members: list, host: list[name], log: { dir } }))
+  spawnAll(names: string, list: List, dir = 'new'): Promise<App>[] {
+    return [...names].map(name => this.spawn(name, { members: list, host: list[name], log: { dir } }))
   }
 
-  run(names: string, list: List, dir = 'new'): Promise<App[]> {
-    return this.sim.until(Promise.all(this.launch(names, list, dir)))
+  restart(names: string, list: List, dir = 'new'): Promise<App[]> {
+    return this.until(Promise.all(this.spawnAll(names, list, dir)))
   }
 
   stop(names: string, list = members): void {
-    for (const name of names) this.sim.crash(list[name])
+    for (const name of names) this.crash(list[name])
   }
 
   async expectHistory(apps: readonly App[], texts: readonly string[]): Promise<void> {
     for (const app of apps) await this.talk(app, 1)
-    await this.sim.runUntil(() => apps.every(app => app.texts.length === apps[0].texts.length))
+    await this.runUntil(() => apps.every(app => app.texts.length === apps[0].texts.length))
     expect(apps[0].texts.slice(0, -apps.length)).toEqual(texts)
     for (const app of apps) expect([app.texts, app.errors, app.faults]).toEqual([apps[0].texts, [], []])
-    await this.sim.run(500)
+    await this.run(500)
     expect(apps.flatMap(({ errors }) => errors)).toEqual([])
   }
 }
@@ -93,12 +93,12 @@ class Site extends World {
 /** A group that has decided so many messages, and a change of a map. */
 async function siteWith(count: number, checkpointBytes?: number): Promise<{ site: Site; old: App[] }> {
   const site = new Site(checkpointBytes)
-  const old = await site.join()
+  const old = await site.startAll()
   await site.talk(old[0], count)
   const map = await ReplicatedMap.open(old[1].group, 'm')
-  await site.sim.until(map.set('key', 'value'))
+  await site.until(map.set('key', 'value'))
   await site.talk(old[0], 1)
-  await site.sim.run(300)
+  await site.run(300)
   return { site, old }
 }
 
@@ -120,13 +120,13 @@ describe('a restored group', () => {
       expect([archive.checkpoint !== undefined, archive.unprovenCheckpoint]).toEqual([count > 1, undefined])
       const names = Object.keys(list).join('')
       const lineage = await site.restore(archive, names, list)
-      const apps = await site.run(names, list)
+      const apps = await site.restart(names, list)
       await site.expectHistory(apps, old[3].texts)
       expect(apps[0].group.view.members.map(({ name }) => name)).toEqual([...names])
       expect([apps[0].group.view.lineage, lineage === old[0].group.view.lineage]).toEqual([lineage, false])
       expect(apps.flatMap(({ warnings }) => warnings)).toEqual([])
       site.stop(names, list)
-      const again = await site.run(names, list)
+      const again = await site.restart(names, list)
       await site.expectHistory(again, apps[0].texts)
       expect(await entriesAt(again[3])).toEqual([['key', 'value']])
     },
@@ -138,9 +138,9 @@ describe('a restored group', () => {
     site.stop('abc')
     await site.restore(await site.backUp('d'), names.slice(0, 2), list)
     // These hear only one restored member at first.
-    const early = site.launch(names[0] + names[2], list)
-    await site.sim.run(1_000)
-    const apps = await site.sim.until(Promise.all([...early, ...site.launch(names[1] + names[3], list)]))
+    const early = site.spawnAll(names[0] + names[2], list)
+    await site.run(1_000)
+    const apps = await site.until(Promise.all([...early, ...site.spawnAll(names[1] + names[3], list)]))
     await site.expectHistory(apps, old[3].texts)
     expect(await entriesAt(apps[3])).toEqual([['key', 'value']])
   })
@@ -150,34 +150,34 @@ describe('a restored group', () => {
     const [list, third] = [listOf('abcd'), listOf('wxyz')]
     await site.restore(await site.backUp('d'), 'abcd', list)
     const texts = [...old[0].texts]
-    const apps = await site.run('abcd', list)
+    const apps = await site.restart('abcd', list)
     await site.expectHistory(old.slice(0, 3), texts)
     await site.expectHistory(apps, texts)
     await site.restore(await site.backUp('new a', list, 'new'), 'wxyz', third)
-    await site.expectHistory(await site.run('wxyz', third), apps[0].texts)
+    await site.expectHistory(await site.restart('wxyz', third), apps[0].texts)
   })
 
   test('comes from a log in which the members have changed, and can shrink', async () => {
     const { site, old } = await siteWith(2)
     const seven = { ...members, ...listOf('efg') }
-    const first = site.start('e', { members: seven, host: seven.e, firstStart: true })
-    await site.sim.until(Promise.all(old.map(({ group }) => group.reconfigure({ members: seven }))))
-    const e = await site.sim.until(first)
-    await site.run('fg', seven, 'log')
+    const first = site.spawn('e', { members: seven, host: seven.e, firstStart: true })
+    await site.until(Promise.all(old.map(({ group }) => group.reconfigure({ members: seven }))))
+    const e = await site.until(first)
+    await site.restart('fg', seven, 'log')
     await site.talk(e, 2)
     site.stop('bcdfg', seven)
     await expect(site.backUp('a')).rejects.toMatchObject({ code: 'ERR_TUTTI_MEMBERS' })
     await site.restore(await site.backUp('new e', seven), 'wxyz', listOf('wxyz'))
-    await site.expectHistory(await site.run('wxyz', listOf('wxyz')), e.texts)
+    await site.expectHistory(await site.restart('wxyz', listOf('wxyz')), e.texts)
   })
 
   test('B45: has the large snapshots that k + 1 members have attested, and no others', async () => {
     const site = new Site(8_388_608)
-    const old = await site.join()
+    const old = await site.startAll()
     const maps = await Promise.all(old.map(({ group }) => ReplicatedMap.open(group, 'm')))
     for (const key of 'vwxyz') {
-      await site.sim.until(maps[0].set(key, key.repeat(40_000)))
-      await site.sim.run(300)
+      await site.until(maps[0].set(key, key.repeat(40_000)))
+      await site.run(300)
     }
     site.stop('abc')
     const archive = await site.backUp('d')
@@ -187,11 +187,11 @@ describe('a restored group', () => {
       { ...last, bytes },
       { ...last, bytes, digest: digestOf(bytes) },
     ]
-    expect((await site.check({ ...archive, snapshots: [...forged, last] })).snapshots.length).toBe(1)
+    expect((await site.verify({ ...archive, snapshots: [...forged, last] })).snapshots.length).toBe(1)
     await site.restore(archive, 'ab', members)
     // No member opens the map before the others have fetched the first checkpoint.
-    const apps = await site.run('abcd', members)
-    expect(await site.sim.until(entriesAt(apps[3]))).toEqual([...maps[0]])
+    const apps = await site.restart('abcd', members)
+    expect(await site.until(entriesAt(apps[3]))).toEqual([...maps[0]])
     await site.expectHistory(apps, [])
   })
 
@@ -204,9 +204,9 @@ describe('a restored group', () => {
     await site.restore(first, 'abc', members)
     if (kind === 'another backup') await site.restore(second, 'd', members)
     if (kind === 'another label') await site.restore(first, 'd', members, { label: 'again' })
-    const refusal = site.launch('d', members, kind === 'the old log' ? 'log' : 'new')[0].catch(({ code }) => code)
-    await site.expectHistory(await site.run('abc', members), old[2].texts)
-    expect(await site.sim.until(refusal)).toBe('ERR_TUTTI_LINEAGE')
+    const refusal = site.spawnAll('d', members, kind === 'the old log' ? 'log' : 'new')[0].catch(({ code }) => code)
+    await site.expectHistory(await site.restart('abc', members), old[2].texts)
+    expect(await site.until(refusal)).toBe('ERR_TUTTI_LINEAGE')
   })
 
   test('B46: does not begin again beside a member that has gone on', async () => {
@@ -214,15 +214,15 @@ describe('a restored group', () => {
     site.stop('abc')
     const archive = await site.backUp('d')
     await site.restore(archive, 'abcd', members)
-    await site.talk((await site.run('abcd', members))[0], 2)
+    await site.talk((await site.restart('abcd', members))[0], 2)
     site.stop('abcd')
     await site.restore(archive, 'abc', members, { dir: 'again' })
     let confirmed = 0
-    for (const app of [...site.launch('abc', members, 'again'), ...site.launch('d', members)])
+    for (const app of [...site.spawnAll('abc', members, 'again'), ...site.spawnAll('d', members)])
       app.then(({ group }) => group.send('again')).then(() => confirmed++)
-    await site.sim.run(6_000)
+    await site.run(6_000)
     expect(confirmed).toBe(0)
-    expect(site.waits.some(({ remedy }) => /the log of d has.*tutti restore/.test(remedy))).toBe(true)
+    expect(site.reports.some(({ remedy }) => /the log of d has.*tutti restore/.test(remedy))).toBe(true)
   })
 
   test('B47: refuses a member of an earlier restore of the same backup', async () => {
@@ -230,11 +230,11 @@ describe('a restored group', () => {
     site.stop('abc')
     const archive = await site.backUp('d')
     await site.restore(archive, 'abcd', members)
-    await site.talk((await site.run('abcd', members))[0], 1)
+    await site.talk((await site.restart('abcd', members))[0], 1)
     site.stop('abcd')
     await site.restore(archive, 'abc', members, { dir: 'again' })
-    await site.expectHistory(await site.run('abc', members, 'again'), old[3].texts)
-    await expect(site.run('d', members)).rejects.toThrow('separate restores')
+    await site.expectHistory(await site.restart('abc', members, 'again'), old[3].texts)
+    await expect(site.restart('d', members)).rejects.toThrow('separate restores')
   })
 })
 
@@ -292,7 +292,7 @@ describe('an altered backup', () => {
       [{ header: { ...header, group: 'h' } }, 'another group'],
       [{ header: { ...header, hasState: false } }, 'was altered'],
     ]
-    for (const [change, text] of cases) await expect(site.check({ ...archive, ...change })).rejects.toThrow(text)
+    for (const [change, text] of cases) await expect(site.verify({ ...archive, ...change })).rejects.toThrow(text)
   })
 
   test("B44: is refused if a forger's own keys have signed it", async () => {
@@ -305,8 +305,8 @@ describe('an altered backup', () => {
       checkpoint: undefined,
       decisions,
     }
-    await site.check(forged, list)
-    await expect(site.check(forged)).rejects.toThrow('signatures by other keys')
+    await site.verify(forged, list)
+    await expect(site.verify(forged)).rejects.toThrow('signatures by other keys')
   })
 
   test('B43: is refused if k + 1 members have not signed its checkpoint, unless the operator vouches for it', async () => {
@@ -315,8 +315,8 @@ describe('an altered backup', () => {
     const repeated = { ...header, proof: { ...header.proof!, statuses: [status, status] } }
     const renamed = { ...header, proof: { ...header.proof!, statuses: [...'abcd'].map(name => ({ ...status, name })) } }
     for (const change of [{ checkpoint: otherCheckpoint() }, { header: repeated }, { header: renamed }])
-      await expect(site.check({ ...archive, ...change })).rejects.toThrow('not the one that the members have signed')
-    const stripped = await site.check({
+      await expect(site.verify({ ...archive, ...change })).rejects.toThrow('not the one that the members have signed')
+    const stripped = await site.verify({
       ...archive,
       checkpoint: otherCheckpoint(),
       header: { ...header, proof: undefined },

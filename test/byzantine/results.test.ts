@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
 import { BOOK, SHOP } from '../services/replica/shop.js'
-import { World } from './world.js'
+import { ByzantineWorld } from '../setup/byzantine-world.js'
 
 async function open(machine) {
-  const world = new World()
-  const apps = await world.join('abcd')
-  return { sim: world.sim, copies: await Promise.all(apps.map(({ group }) => group.replicate('shop', machine))) }
+  const world = new ByzantineWorld()
+  const apps = await world.startAll('abcd')
+  return { sim: world, copies: await Promise.all(apps.map(({ group }) => group.replicate('shop', machine))) }
 }
 
 test('each caller gets its reply, and an id is refused', async () => {

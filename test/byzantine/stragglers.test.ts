@@ -3,9 +3,9 @@ import { afterEach, describe, expect, test, vi } from 'vitest'
 import { Floor } from '../../src/byzantine/floor.js'
 import { STATUS } from '../../src/byzantine/messages.js'
 import { isSame } from '../../src/wire/endpoints.js'
+import { type App, ByzantineWorld } from '../setup/byzantine-world.js'
 import { byTier, FULL } from '../tier.js'
 import { BYTES_PER_MS, flood, goodputAt, LINKS } from './flood.js'
-import { type App, World } from './world.js'
 
 afterEach(() => vi.restoreAllMocks())
 
@@ -33,12 +33,12 @@ describe('a member behind a slow port', () => {
   )
 
   /** a floods, and the port of d is that many times slower. */
-  async function floodWith(slowdown: number): Promise<{ world: World; apps: App[]; restore: () => void }> {
-    const world = new World({}, LINKS)
-    const apps = await world.join()
-    const restore = world.sim.shape({ bytesPerMs: BYTES_PER_MS / slowdown, queueBytes: 32_768 }, 'd')
+  async function floodWith(slowdown: number): Promise<{ world: ByzantineWorld; apps: App[]; restore: () => void }> {
+    const world = new ByzantineWorld({}, LINKS)
+    const apps = await world.startAll()
+    const restore = world.shape({ bytesPerMs: BYTES_PER_MS / slowdown, queueBytes: 32_768 }, 'd')
     flood(apps[0])
-    await world.sim.run(2_000)
+    await world.run(2_000)
     return { world, apps, restore }
   }
 
@@ -51,8 +51,8 @@ describe('a member behind a slow port', () => {
 
   test('is given up when it falls silent', async () => {
     const { world, apps } = await floodWith(10)
-    world.sim.crash('d', { isSilent: true })
-    await world.sim.run(1_500)
+    world.crash('d', { isSilent: true })
+    await world.run(1_500)
     expect(await goodputAt(world, apps[1])).toBeGreaterThan(0.7)
   })
 
@@ -64,29 +64,28 @@ describe('a member behind a slow port', () => {
   test.runIf(FULL)('catches up after an outage while the sender continues', async () => {
     const { world, apps } = await floodWith(5)
     const [, b, , d] = apps
-    world.sim.pause('d', 3_000)
-    await world.sim.run(4_000)
+    world.pause('d', 3_000)
+    await world.run(4_000)
     expect(b.texts.length - d.texts.length).toBeGreaterThan(2_000)
-    await world.sim.run(25_000)
+    await world.run(25_000)
     expect(b.texts.length - d.texts.length).toBeLessThan(200)
   })
 })
 
 describe('a faulty member that poses as a straggler', () => {
   /** d delays its reports ever more. */
-  async function floodBesideLiar(): Promise<{ world: World; apps: App[] }> {
-    const world = new World({}, LINKS)
-    const { sim } = world
-    const apps = await world.join()
+  async function floodBesideLiar(): Promise<{ world: ByzantineWorld; apps: App[] }> {
+    const world = new ByzantineWorld({}, LINKS)
+    const apps = await world.startAll()
     const { liar } = apps[3]
     const send = liar.send.bind(liar)
-    const startMs = sim.nowMs
+    const startMs = world.nowMs
     liar.send = (to, frame) => {
-      if (frame.report) sim.at(sim.nowMs + Math.min(sim.nowMs - startMs, 700), () => send(to, frame))
+      if (frame.report) world.at(world.nowMs + Math.min(world.nowMs - startMs, 700), () => send(to, frame))
       else send(to, frame)
     }
     flood(apps[0])
-    await sim.run(1_000)
+    await world.run(1_000)
     return { world, apps }
   }
 

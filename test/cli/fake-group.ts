@@ -13,7 +13,7 @@ import {
   TuttiError,
   type View,
 } from 'tutti'
-import { viewOf } from '../protocol/recovery/views.js'
+import { viewOf } from '../membership/views.js'
 
 const encoder = new TextEncoder()
 

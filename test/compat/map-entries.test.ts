@@ -2,7 +2,7 @@ import { ReplicatedMap } from 'tutti/map'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { ReplicaLog } from '../../src/services/replica/replica-log.js'
 import { loadRelease } from '../../src/sim/release.js'
-import { follow, mapWorld } from '../recipes/map-world.js'
+import { follow, mapWorld } from '../setup/maps.js'
 import { FULL } from '../tier.js'
 import { loopback, temporaryDirectory } from './loopback.js'
 import { buildRelease, hasRelease, type Release, V0_1, V0_2, V0_3 } from './release.js'
@@ -12,7 +12,7 @@ async function mixedWorld(commit: Release, options = {}, current = {}) {
   const release = await loadRelease(buildRelease(commit))
   const world = await mapWorld<number>({ ...options, ...current })
   const join = () =>
-    world.sim.until(world.sim.launch('old', 'shop', { name: 'old', waiting() {}, ...options }, release.openGroup))
+    world.sim.until(world.sim.launch('old', 'orders', { name: 'old', waiting() {}, ...options }, release.openGroup))
   const open = async (group: Awaited<ReturnType<typeof join>>) =>
     world.sim.until(release.ReplicatedMap.open<number>(group, 'data'))
   return { ...world, join, open }
@@ -94,7 +94,7 @@ describe.runIf(hasRelease(V0_2))('with an older member', () => {
     await sim.until(c.map.increment('k'))
     if (isSaved) await sim.until(Promise.all([a, b, c].map(({ group }) => group.checkpoint())))
     for (const name of 'abc') sim.crash(name, { losesPower: true })
-    await Promise.all([...'abc'].map(name => sim.join('shop', { name, waiting() {}, ...options })))
+    await Promise.all([...'abc'].map(name => sim.join('orders', { name, waiting() {}, ...options })))
     await expect(join()).rejects.toMatchObject({ code: 'ERR_TUTTI_VERSION' })
   })
 
@@ -118,7 +118,7 @@ describe.runIf(hasRelease(V0_2))('with an older member', () => {
     expect((await open(old)).get('k')).toBeUndefined()
     await sim.until(old.checkpoint())
     await sim.until(old.leave())
-    const upgraded = await sim.join('shop', { name: 'old', ...options })
+    const upgraded = await sim.join('orders', { name: 'old', ...options })
     await sim.until(upgraded.checkpoint())
     expect((await sim.until(ReplicatedMap.open(upgraded, 'data'))).get('k')).toBe(1)
   })

@@ -2,7 +2,8 @@ import { expect, test } from 'vitest'
 import { planReform, reformGroup } from '../../src/cli/operator/reforming.js'
 import { removeMember } from '../../src/cli/operator/removal.js'
 import { loadRelease } from '../../src/sim/release.js'
-import { NO_LOG, namesAt, OperatedWorld } from '../protocol/operator/world.js'
+import { namesIn } from '../setup/logged-world.js'
+import { NO_LOG, OperatedWorld } from '../setup/operated-world.js'
 import { buildRelease, hasRelease, V0_2 } from './release.js'
 
 /** Starts members of 0.2, which have the names in `older`, and then one of this release named z. */
@@ -11,7 +12,7 @@ async function mixed(older: string, failureTimeoutMs?: number) {
   const world = new OperatedWorld()
   for (const name of older)
     await world.until(world.launch(name, 'orders', { name, failureTimeoutMs, waiting() {} }, openGroup))
-  const z = await world.start('z', { ...NO_LOG, state: undefined, failureTimeoutMs })
+  const z = await world.spawn('z', { ...NO_LOG, state: undefined, failureTimeoutMs })
   await world.run(500)
   return { world, z, operator: await world.operator() }
 }
@@ -21,7 +22,7 @@ test.runIf(hasRelease(V0_2))('a member of 0.2 cannot be told to leave, but helps
   await expect(world.until(removeMember(operator, 'b', 30_000))).rejects.toThrow(/runs tutti 0.2.0.*stop its process/)
   world.crash('b', { isSilent: true })
   await world.until(removeMember(operator, 'b', 30_000), 10_000)
-  expect(namesAt(z)).toEqual(['a', 'z'])
+  expect(namesIn(z)).toEqual(['a', 'z'])
 })
 
 test.runIf(hasRelease(V0_2))('a member of 0.2 cannot be the founder, but joins it', async () => {

@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, renameS
 import { createRequire } from 'node:module'
 import { join, relative } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
+import { FULL } from '../tier.js'
 
 /** Builds an earlier release from the git history, for tests that run it beside the current code. */
 
@@ -17,15 +18,21 @@ export const ROOT = fileURLToPath(new URL('../..', import.meta.url))
 /** Below node_modules, a release finds the installed dependencies, and the test runner loads it untransformed. */
 const CACHE = join(ROOT, 'node_modules/.cache/tutti-releases')
 
-/** False in a shallow clone or a source archive, where the tests that need the release are skipped. */
-export const hasRelease = (commit: Release = V0_1): boolean =>
+const isInHistory = (commit: Release): boolean =>
   spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: ROOT }).status === 0
+
+/**
+ * Whether a test may use the release. The quick tier builds none, except to catch mutants, and a shallow clone or a
+ * source archive has none.
+ */
+export const hasRelease = (commit: Release = V0_1): boolean =>
+  (FULL || process.env.MUTANT === '1') && isInHistory(commit)
 
 /** The directory of the built release. The first call takes several seconds. */
 export function buildRelease(commit: Release = V0_1): string {
   const dir = join(CACHE, commit)
   if (existsSync(dir)) return dir
-  if (!hasRelease(commit)) throw new Error(`the git history lacks the release ${commit}: run git fetch --unshallow`)
+  if (!isInHistory(commit)) throw new Error(`the git history lacks the release ${commit}: run git fetch --unshallow`)
   mkdirSync(CACHE, { recursive: true })
   const draft = mkdtempSync(`${dir}-`)
   try {

@@ -1,15 +1,15 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { ReplicaLog } from '../../src/services/replica/replica-log.js'
 import { loadRelease } from '../../src/sim/release.js'
-import { World } from '../protocol/recovery/world.js'
+import { LoggedWorld } from '../setup/logged-world.js'
 import { buildRelease, hasRelease, V0_2 } from './release.js'
 
 test.runIf(hasRelease(V0_2))(
   'a member of 0.2 waits while the log is searched for changes that it would skip',
   async () => {
     const { openGroup } = await loadRelease(buildRelease(V0_2))
-    const world = new World()
-    const { group } = await world.start('a')
+    const world = new LoggedWorld()
+    const { group } = await world.spawn('a')
     const search = vi.spyOn(ReplicaLog.prototype, 'needsAny').mockReturnValue(undefined)
     onTestFinished(() => search.mockRestore())
     const joined = world.launch(

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { loadRelease } from '../../src/sim/release.js'
-import { SeatedWorld, votersIn } from '../protocol/recovery/seated-world.js'
+import { SeatedWorld, votersIn } from '../setup/logged-world.js'
 import { loopback, temporaryDirectory } from './loopback.js'
 import { buildRelease, hasRelease, V0_2 } from './release.js'
 

@@ -13,7 +13,7 @@ import { CAUSAL, FIFO, ORDER_RUNS, SAFE_CLASS, TOTAL } from '../../src/wire/orde
 import { runsBytes, writeRuns } from '../../src/wire/order-runs.js'
 import { PREFIX_BYTES } from '../../src/wire/packer.js'
 import { distance, plus } from '../../src/wire/seqno.js'
-import { viewOf } from '../protocol/recovery/views.js'
+import { viewOf } from '../membership/views.js'
 
 const FIRST = -16
 const CAPACITY = 64

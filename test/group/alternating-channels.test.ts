@@ -1,8 +1,8 @@
 import type { Channel, Group, JoinOptions, SendOptions } from 'tutti'
 import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
+import { membersOf } from '../setup/world.js'
 import { byTier } from '../tier.js'
-import { membersOf } from './world.js'
 
 const LIMITS = { windowBytesMax: 16_384 }
 const newWorld = (seed = 1): Simulation => new Simulation({ seed, packetBytes: 512 })

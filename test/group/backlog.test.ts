@@ -4,8 +4,8 @@ import { ReplicatedMap } from 'tutti/map'
 import type { Simulation } from 'tutti/sim'
 import { transactions } from 'tutti/transactions'
 import { beforeEach, describe, expect, test } from 'vitest'
+import { membersOf, newWorld, SMALL_WINDOW } from '../setup/world.js'
 import { byTier, casesByTier, FULL } from '../tier.js'
-import { membersOf, newWorld, SMALL_WINDOW } from './world.js'
 
 /** Protocols beside messages that wait for a reader. */
 

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import type { Channel, Group } from 'tutti'
 import type { Simulation } from 'tutti/sim'
 import { beforeEach, expect, test } from 'vitest'
-import { listen, membersOf, newWorld } from './world.js'
+import { listen, membersOf, newWorld } from '../setup/world.js'
 
 const DATA = new Uint8Array(400)
 

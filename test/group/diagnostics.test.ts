@@ -1,6 +1,6 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { expect, test } from 'vitest'
-import { membersOf, newWorld } from './world.js'
+import { membersOf, newWorld } from '../setup/world.js'
 
 test('diagnostics channels report an exclusion and the messages that it costs', async () => {
   const sim = newWorld()

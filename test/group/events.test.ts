@@ -1,8 +1,8 @@
 import { Message } from 'tutti'
 import { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
+import { iterate, listen, membersOf, newWorld, votersOf } from '../setup/world.js'
 import { FULL } from '../tier.js'
-import { iterate, listen, membersOf, newWorld, votersOf } from './world.js'
 
 let sim: ReturnType<typeof newWorld>
 beforeEach(() => {

@@ -2,8 +2,8 @@ import { Simulation } from 'tutti/sim'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { Engine } from '../../src/engine/engine.js'
 import { SimClock } from '../../src/sim/sim-clock.js'
+import { membersOf } from '../setup/world.js'
 import { FULL } from '../tier.js'
-import { membersOf } from './world.js'
 
 /** What a member does while nothing is sent, and that it notices failures as quickly as a busy one. */
 

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test } from 'vitest'
-import { iterate, listen, membersOf, newWorld } from './world.js'
+import { iterate, listen, membersOf, newWorld } from '../setup/world.js'
 
 let sim: ReturnType<typeof newWorld>
 beforeEach(() => {

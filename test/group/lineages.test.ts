@@ -1,8 +1,8 @@
 import type { Group } from 'tutti'
 import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
+import { listen } from '../setup/world.js'
 import { FULL } from '../tier.js'
-import { listen } from './world.js'
 
 /**
  * Two lineages meet while processes pause, leave, or lose a quorum: the live members continue. Each of these schedules once

@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import type { Message } from 'tutti'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { listen, membersOf, newWorld } from './world.js'
+import { listen, membersOf, newWorld } from '../setup/world.js'
 
 let sim: ReturnType<typeof newWorld>
 beforeEach(() => {

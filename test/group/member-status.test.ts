@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import type { Group, Waiting } from 'tutti'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { listen, membersOf, newWorld } from './world.js'
+import { listen, membersOf, newWorld } from '../setup/world.js'
 
 /** The place of a member in its group: leader, quorum, and the reasons for which calls wait. */
 

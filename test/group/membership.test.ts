@@ -1,7 +1,7 @@
 import { type Group, type Sent, TuttiError } from 'tutti'
 import { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { iterate, listen, membersOf, newWorld, votersOf } from './world.js'
+import { iterate, listen, membersOf, newWorld, votersOf } from '../setup/world.js'
 
 /** The events that an application receives when members crash, pause, or lose their connection. */
 

@@ -10,9 +10,9 @@ import { decodeMeta } from '../../src/wire/meta.js'
 import type { Profile } from '../../src/wire/profile.js'
 import type { Peer } from '../../src/wire/view-codec.js'
 import { buildRelease, hasRelease, V0_2 } from '../compat/release.js'
-import { peerOf, viewOf } from '../protocol/recovery/views.js'
+import { peerOf, viewOf } from '../membership/views.js'
+import { newWorld } from '../setup/world.js'
 import { FULL } from '../tier.js'
-import { newWorld } from './world.js'
 
 const metasAt = ({ view }: Group) => Object.fromEntries(view.members.map(({ name, meta }) => [name, meta]))
 /** Metadata with so many bytes as JSON. */

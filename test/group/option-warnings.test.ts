@@ -2,7 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import pino from 'pino'
 import { type JoinOptions, type NetworkHandler, openGroup, type Ports, TuttiError } from 'tutti'
 import { expect, onTestFinished, test } from 'vitest'
-import { newWorld } from './world.js'
+import { newWorld } from '../setup/world.js'
 
 /** The warnings of the second of three members. */
 async function warningsOf(group: string, options: JoinOptions = {}, founder: JoinOptions = {}): Promise<string[]> {

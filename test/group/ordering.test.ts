@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import type { Batch, Group, Message, Order } from '../../src/index.js'
 import type { Simulation } from '../../src/sim/index.js'
+import { membersOf, newWorld } from '../setup/world.js'
 import { FULL } from '../tier.js'
-import { membersOf, newWorld } from './world.js'
 
 /** Orders, safe delivery and batches as an application sees them. */
 

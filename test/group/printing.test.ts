@@ -1,7 +1,7 @@
 import { inspect } from 'node:util'
 import { type Batch, type Message, TuttiError } from 'tutti'
 import { expect, test } from 'vitest'
-import { listen, membersOf, newWorld } from './world.js'
+import { listen, membersOf, newWorld } from '../setup/world.js'
 
 /** Printed objects, parsed messages, and the texts of errors and warnings. */
 

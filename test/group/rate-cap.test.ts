@@ -4,8 +4,8 @@ import { expect, test, vi } from 'vitest'
 import { Engine } from '../../src/engine/engine.js'
 import { checkOptions } from '../../src/runtime/options.js'
 import { isSame } from '../../src/wire/endpoints.js'
+import { Feed, lanOf } from '../setup/traffic.js'
 import { casesByTier, FULL } from '../tier.js'
-import { Feed, lanOf } from './feed.js'
 
 /** The option `bytesPerSecondMax`. */
 

@@ -1,7 +1,7 @@
 import type { Order } from 'tutti'
 import type { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { iterate, listen, membersOf, newWorld } from './world.js'
+import { iterate, listen, membersOf, newWorld } from '../setup/world.js'
 
 /** When the promise of a safe send resolves, and when it rejects. */
 

@@ -2,9 +2,9 @@ import { once } from 'node:events'
 import type { Group, SendLimit, Waiting } from 'tutti'
 import type { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
-import { World } from '../byzantine/world.js'
+import { ByzantineWorld } from '../setup/byzantine-world.js'
+import { Feed, LINK, lanOf, samples } from '../setup/traffic.js'
 import { casesByTier, FULL } from '../tier.js'
-import { Feed, LINK, lanOf, samples } from './feed.js'
 
 /** `bytesPerSecond`, `roundTripMs` and `limitedBy`. */
 
@@ -183,11 +183,11 @@ test('a feed at the cap is neither blocked nor reported, though a packet takes o
 })
 
 test('a member of a Byzantine group has its rate', async () => {
-  const world = new World()
-  const [{ group }] = await world.join()
-  await world.sim.until(group.send(new Uint8Array(50_000)))
-  await world.sim.run(200)
+  const world = new ByzantineWorld()
+  const [{ group }] = await world.startAll()
+  await world.until(group.send(new Uint8Array(50_000)))
+  await world.run(200)
   expect(group.stats().bytesPerSecond / 50_000).toBeCloseTo(1.05, 1)
-  await world.sim.run(1_200)
+  await world.run(1_200)
   expect(group.stats().bytesPerSecond).toBe(0)
 })

@@ -1,7 +1,7 @@
 import { Group, TuttiError } from 'tutti'
 import { beforeEach, describe, expect, test } from 'vitest'
+import { listen, membersOf, newWorld } from '../setup/world.js'
 import { FULL } from '../tier.js'
-import { listen, membersOf, newWorld } from './world.js'
 
 let sim: ReturnType<typeof newWorld>
 beforeEach(() => {

@@ -3,8 +3,8 @@ import { runInNewContext } from 'node:vm'
 import type { Group, JoinOptions, Waiting } from 'tutti'
 import type { Simulation, SimulationOptions } from 'tutti/sim'
 import { afterEach, describe, expect, test } from 'vitest'
+import { Feed, lanOf, SlowReader, samples } from '../setup/traffic.js'
 import { byTier, casesByTier, FULL } from '../tier.js'
-import { Feed, lanOf, SlowReader, samples } from './feed.js'
 
 const limits = { windowBytesMax: 65_536 }
 const excluding = (afterMs: number): JoinOptions => ({

@@ -1,6 +1,6 @@
 import type { Group } from 'tutti'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { listen, membersOf, newWorld } from './world.js'
+import { listen, membersOf, newWorld } from '../setup/world.js'
 
 /** Direct messages between members whose incarnations or lineages end. */
 

@@ -1,8 +1,8 @@
 import type { Channel, Group, GroupEvent, Member, ViewEvent } from 'tutti'
 import type { Simulation } from 'tutti/sim'
 import { beforeEach, expect, test } from 'vitest'
+import { listen, membersOf, newWorld } from '../setup/world.js'
 import { FULL } from '../tier.js'
-import { listen, membersOf, newWorld } from './world.js'
 
 let sim: Simulation
 beforeEach(() => {

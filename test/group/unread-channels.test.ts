@@ -1,7 +1,7 @@
 import type { Channel, ChannelOptions, Group } from 'tutti'
 import type { Simulation } from 'tutti/sim'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import { listen, membersOf, newWorld, SMALL_WINDOW } from './world.js'
+import { listen, membersOf, newWorld, SMALL_WINDOW } from '../setup/world.js'
 
 /** Messages of several windows. */
 const COUNT = 300

@@ -3,7 +3,7 @@ import pino from 'pino'
 import type { Waiting } from 'tutti'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { INVITED, obstacleOf } from '../../src/membership/discovery/join-blockers.js'
-import { membersOf, newWorld } from './world.js'
+import { membersOf, newWorld } from '../setup/world.js'
 
 let sim: ReturnType<typeof newWorld>
 let seen: Waiting[]

@@ -6,7 +6,7 @@ import type { Group } from 'tutti'
 import { TopicBus } from 'tutti/bus'
 import type { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { membersOf, newWorld } from '../group/world.js'
+import { membersOf, newWorld } from '../setup/world.js'
 
 let sim: Simulation
 beforeEach(() => {

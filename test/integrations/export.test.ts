@@ -2,7 +2,7 @@ import type { Group } from 'tutti'
 import { type Export, type Exported, type ExportStream, exportTo } from 'tutti/export'
 import { SeededRandom, type Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { listen, membersOf, newWorld } from '../group/world.js'
+import { listen, membersOf, newWorld } from '../setup/world.js'
 import { byTier, FULL } from '../tier.js'
 
 let sim: Simulation

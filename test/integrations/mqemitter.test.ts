@@ -4,7 +4,7 @@ import { type Group, pack } from 'tutti'
 import { MQEmitterTutti } from 'tutti/mqemitter'
 import type { Simulation } from 'tutti/sim'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { membersOf, newWorld } from '../group/world.js'
+import { membersOf, newWorld } from '../setup/world.js'
 import { leaveAll, localMembers } from './local-members.js'
 
 /** The published tests for every implementation of the interface. */

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { Aedes } from 'aedes'
 import { SeededRandom, Simulation } from 'tutti/sim'
 import { afterEach, expect, test, vi } from 'vitest'
-import { membersOf } from '../group/world.js'
+import { membersOf } from '../setup/world.js'
 import { byTier } from '../tier.js'
 import { brokerAt, closeAll, Device, settle } from './mqtt-world.js'
 

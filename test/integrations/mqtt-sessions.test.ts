@@ -2,7 +2,7 @@ import type { Aedes } from 'aedes'
 import type { Group } from 'tutti'
 import type { Simulation } from 'tutti/sim'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { membersOf, newWorld } from '../group/world.js'
+import { membersOf, newWorld } from '../setup/world.js'
 import { brokerAt, Device, settle } from './mqtt-world.js'
 
 let sim: Simulation

@@ -2,7 +2,7 @@ import { MemoryStore, type Options } from 'express-rate-limit'
 import { TuttiStore } from 'tutti/rate-limit'
 import { SeededRandom, Simulation } from 'tutti/sim'
 import { afterEach, expect, test, vi } from 'vitest'
-import { membersOf } from '../group/world.js'
+import { membersOf } from '../setup/world.js'
 import { byTier } from '../tier.js'
 
 /** What a `keyGenerator` may return. */

@@ -4,7 +4,7 @@ import type { Group } from 'tutti'
 import { TuttiStore } from 'tutti/rate-limit'
 import type { Simulation } from 'tutti/sim'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import { membersOf, newWorld } from '../group/world.js'
+import { membersOf, newWorld } from '../setup/world.js'
 
 describe('the store', () => {
   let sim: Simulation

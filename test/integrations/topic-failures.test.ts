@@ -1,7 +1,7 @@
 import type { JoinOptions } from 'tutti'
 import { type PublishOptions, type SubscribeOptions, TopicBus } from 'tutti/bus'
 import { describe, expect, test } from 'vitest'
-import { newWorld } from '../group/world.js'
+import { newWorld } from '../setup/world.js'
 
 const RETAIN = { retain: true }
 

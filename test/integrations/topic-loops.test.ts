@@ -7,7 +7,7 @@ import { RetainedIndex } from '../../src/integrations/bus/retained-index.js'
 import { TURN_STEPS, TurnBudget } from '../../src/runtime/turn-budget.js'
 import { TOPICS_MACHINE, type TopicChange } from '../../src/services/machines/topics.js'
 import { matches } from '../../src/sim/workloads/topics/history.js'
-import { membersOf, newWorld } from '../group/world.js'
+import { membersOf, newWorld } from '../setup/world.js'
 
 afterEach(() => vi.restoreAllMocks())
 

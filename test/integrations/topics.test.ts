@@ -4,8 +4,8 @@ import type { Simulation } from 'tutti/sim'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { TOPICS_MACHINE } from '../../src/services/machines/topics.js'
 import { ValueReader } from '../../src/services/msgpack/reader.js'
-import { World } from '../byzantine/world.js'
-import { membersOf, newWorld } from '../group/world.js'
+import { ByzantineWorld } from '../setup/byzantine-world.js'
+import { membersOf, newWorld } from '../setup/world.js'
 import { FULL } from '../tier.js'
 
 let sim: Simulation
@@ -385,12 +385,12 @@ describe('a retained value', () => {
 })
 
 test('a Byzantine group has subscriptions, and refuses retained values', async () => {
-  const world = new World()
-  const [a, b] = (await world.join()).map(({ group }) => new TopicBus(group))
+  const world = new ByzantineWorld()
+  const [a, b] = (await world.startAll()).map(({ group }) => new TopicBus(group))
   const subscription = b.subscribe('q.*', { highWaterMark: 1 })
-  await world.sim.until(Promise.all([1, 2, 3].map(i => a.publish('q.a', i))))
+  await world.until(Promise.all([1, 2, 3].map(i => a.publish('q.a', i))))
   const log = read(subscription)
-  await world.sim.run(50)
+  await world.run(50)
   expect(log).toEqual(['q.a=1', 'q.a=2', 'q.a=3'])
   for (const call of [a.publish('q.a', 1, RETAIN), a.clear('q.a')].map(each => each.catch(({ code }) => code)))
     expect(await call).toBe('ERR_TUTTI_UNSUPPORTED')

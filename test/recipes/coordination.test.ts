@@ -3,7 +3,7 @@ import { leader } from 'tutti/leader'
 import { type Lease, lock } from 'tutti/lock'
 import { runOnce } from 'tutti/run-once'
 import { expect, test, vi } from 'vitest'
-import { membersOf, newWorld } from '../group/world.js'
+import { membersOf, newWorld } from '../setup/world.js'
 
 async function open() {
   const sim = newWorld()

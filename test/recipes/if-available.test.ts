@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import type { Group } from 'tutti'
 import { lock } from 'tutti/lock'
 import { expect, test } from 'vitest'
-import { membersOf, newWorld } from '../group/world.js'
+import { membersOf, newWorld } from '../setup/world.js'
 
 async function world() {
   const sim = newWorld()

@@ -1,7 +1,7 @@
 import type { Group } from 'tutti'
 import { type Lease, leader } from 'tutti/leader'
 import { expect, test } from 'vitest'
-import { membersOf, newWorld } from '../group/world.js'
+import { membersOf, newWorld } from '../setup/world.js'
 
 /** Members that stand for one leadership. The work returns at once, as if it had started a timer. */
 async function candidates(...names: string[]) {

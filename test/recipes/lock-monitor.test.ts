@@ -2,7 +2,7 @@ import type { Group } from 'tutti'
 import { leader } from 'tutti/leader'
 import { lock } from 'tutti/lock'
 import { expect, test, vi } from 'vitest'
-import { mapWorld } from './map-world.js'
+import { mapWorld } from '../setup/maps.js'
 
 async function lockWorld() {
   const { sim, ...world } = await mapWorld()

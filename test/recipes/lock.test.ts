@@ -2,7 +2,7 @@ import type { Group } from 'tutti'
 import { type Lease, type LockOptions, lock } from 'tutti/lock'
 import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
-import { membersOf, newWorld } from '../group/world.js'
+import { membersOf, newWorld } from '../setup/world.js'
 import { byTier, FULL } from '../tier.js'
 
 /** Notes the holders of one lock. A holder ends when its signal aborts or its work is done. */

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { follow, mapWorld } from './map-world.js'
+import { follow, mapWorld } from '../setup/maps.js'
 
 describe('increment', () => {
   test('gives each call its own sum', async () => {

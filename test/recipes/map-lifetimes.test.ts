@@ -1,8 +1,8 @@
 import { ReplicatedMap } from 'tutti/map'
 import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
+import { follow, mapWorld } from '../setup/maps.js'
 import { FULL } from '../tier.js'
-import { follow, mapWorld } from './map-world.js'
 
 const LOGS = { log: { dir: 'log' } }
 const DEPLOYMENTS = [
@@ -81,7 +81,7 @@ describe('an entry with a ttl', () => {
 
   test('is timed by a witness, and is gone before the map opens again', async () => {
     const { sim, start, a, b, c } = await mapWorld()
-    await sim.join('shop', { name: 'w', witness: true })
+    await sim.join('orders', { name: 'w', witness: true })
     await sim.until(Promise.all([a.map.set('short', 1, { ttl: 1_000 }), a.map.set('long', 1, { ttl: 3_000 })]))
     await sim.run(100)
     for (const { map } of [a, b, c]) map.close()
@@ -124,7 +124,7 @@ describe('an entry with a ttl', () => {
   test('is gone when the map opens after a restart of all servers, before they have a lease', async () => {
     const sim = new Simulation({ seed: 1 })
     const start = () =>
-      [...'abc'].map(name => ReplicatedMap.open(sim.join('shop', { name, servers: 3, ...LOGS }), 'data'))
+      [...'abc'].map(name => ReplicatedMap.open(sim.join('orders', { name, servers: 3, ...LOGS }), 'data'))
     const [map] = await sim.until(Promise.all(start()))
     await sim.until(map.set('k', 1, { ttl: 3_000 }))
     for (const name of 'abc') sim.crash(name)
@@ -251,7 +251,7 @@ test('wrong lifetimes are refused', async () => {
 
 test('a witness that opens the map expires entries only if no server has it', async () => {
   const { sim, a, b, c } = await mapWorld()
-  const witness = await sim.join('shop', { name: 'w', witness: true })
+  const witness = await sim.join('orders', { name: 'w', witness: true })
   const map = await sim.until(ReplicatedMap.open(witness, 'data'))
   const by: string[] = []
   map.on('change', (_, value, from) => value === undefined && by.push(from.name))

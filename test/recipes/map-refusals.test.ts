@@ -1,6 +1,6 @@
 import type { ReplicatedMap } from 'tutti/map'
 import { expect, test } from 'vitest'
-import { mapWorld } from './map-world.js'
+import { mapWorld } from '../setup/maps.js'
 
 function claim(owner: string | undefined): string {
   if (owner !== undefined) throw new Error(`taken by ${owner}`)

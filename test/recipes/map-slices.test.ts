@@ -3,7 +3,7 @@ import type { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { SlicedQueue, STRIDE, visiting } from '../../src/recipes/sliced-queue.js'
 import { TURN_STEPS, TurnBudget } from '../../src/runtime/turn-budget.js'
-import { follow, mapWorld } from './map-world.js'
+import { follow, mapWorld } from '../setup/maps.js'
 
 const MANY = TURN_STEPS + 1_000
 const keysOf = (length: number): string[] => Array.from({ length }, (_, i) => `${i}`)

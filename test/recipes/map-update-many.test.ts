@@ -2,7 +2,7 @@ import { leader } from 'tutti/leader'
 import { lock } from 'tutti/lock'
 import type { ReplicatedMap } from 'tutti/map'
 import { expect, expectTypeOf, test } from 'vitest'
-import { follow, mapWorld } from './map-world.js'
+import { follow, mapWorld } from '../setup/maps.js'
 
 const transfer = (map: ReplicatedMap<number>, from: string, to: string) =>
   map.updateMany([from, to], ([debited = 0, credited = 0]) => [debited - 1, credited + 1])

@@ -3,8 +3,8 @@ import fc from 'fast-check'
 import { ReplicatedMap } from 'tutti/map'
 import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
-import { membersOf, newWorld } from '../group/world.js'
 import { nested, values } from '../services/values.js'
+import { membersOf, newWorld } from '../setup/world.js'
 import { casesByTier, FULL } from '../tier.js'
 
 async function open<V>() {

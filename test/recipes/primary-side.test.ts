@@ -3,7 +3,7 @@ import { leader } from 'tutti/leader'
 import { lock } from 'tutti/lock'
 import { runCoordinator, runOnce } from 'tutti/run-once'
 import { expect, test } from 'vitest'
-import { membersOf, newWorld } from '../group/world.js'
+import { membersOf, newWorld } from '../setup/world.js'
 
 const PRIMARY = { primaryOnly: true }
 const nothing = () => {}

@@ -1,7 +1,7 @@
 import type { RunCoordinator } from 'node-cron'
 import { runCoordinator, runOnce } from 'tutti/run-once'
 import { expect, test } from 'vitest'
-import { membersOf, newWorld } from '../group/world.js'
+import { membersOf, newWorld } from '../setup/world.js'
 import { FULL } from '../tier.js'
 
 test('each key is for one member', async () => {

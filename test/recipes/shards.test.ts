@@ -4,7 +4,7 @@ import { type Lease, shards } from 'tutti/shards'
 import { SeededRandom } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { SHARDS_MACHINE, type ShardChange } from '../../src/services/machines/shards.js'
-import { membersOf, newWorld } from '../group/world.js'
+import { membersOf, newWorld } from '../setup/world.js'
 import { FULL } from '../tier.js'
 
 /** Members whose work takes `cleanupMs` to stop, and fails if its shard is in use. */

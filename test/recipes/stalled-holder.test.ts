@@ -2,7 +2,7 @@ import type { Group, JoinOptions } from 'tutti'
 import { lock } from 'tutti/lock'
 import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
-import { membersOf } from '../group/world.js'
+import { membersOf } from '../setup/world.js'
 import { FULL } from '../tier.js'
 
 /** The holder of a lock stalls, in a group whose `failureTimeoutMs` is raised. */

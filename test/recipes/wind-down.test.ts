@@ -4,7 +4,7 @@ import { type Lease, leader } from 'tutti/leader'
 import { ReplicatedMap } from 'tutti/map'
 import { shards } from 'tutti/shards'
 import { describe, expect, test } from 'vitest'
-import { membersOf, newWorld } from '../group/world.js'
+import { membersOf, newWorld } from '../setup/world.js'
 
 type Work = (lease: Lease) => Promise<void>
 

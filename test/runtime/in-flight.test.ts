@@ -5,7 +5,7 @@ import { InFlight } from '../../src/runtime/in-flight.js'
 import type { PendingSend, Sent } from '../../src/runtime/send-queue.js'
 import { NOT_REUSED } from '../../src/slab.js'
 import type { Member, Order, View, ViewEvent } from '../../src/types.js'
-import { viewOf } from '../protocol/recovery/views.js'
+import { viewOf } from '../membership/views.js'
 
 const self: Member = { name: 'a', incarnation: 'me', endpoint: { address: '10.0.0.1', port: 1 }, voter: true }
 const SAFE_TOTAL = 2 + SAFE_CLASS

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import type { Group, SendOptions } from 'tutti'
 import { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { listen, membersOf, newWorld } from '../group/world.js'
+import { listen, membersOf, newWorld } from '../setup/world.js'
 import { byTier, FULL } from '../tier.js'
 
 /** Loops that read a group and wait for their own sends. */

@@ -2,29 +2,29 @@ import { inspect } from 'node:util'
 import { pino } from 'pino'
 import { type Endpoint, type Group, type JoinOptions, type NetworkHandler, openGroup } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
-import { recoveryWorkload, runCampaign, runWorkload, Simulation, stateWorkload } from 'tutti/sim'
+import { recoveryWorkload, runCampaign, runWorkload, stateWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { portableCipher } from '../../src/seal/cipher.js'
 import { GroupSecret } from '../../src/seal/keyring.js'
 import { epochIdOf, isSealed, PROBE, SEAL_BYTES, sealedTagOf, writeSealedHeader } from '../../src/wire/sealed.js'
 import { control } from '../protocol/hostile/forge.js'
+import { World } from '../setup/world.js'
 import { byTier, FULL, SOAK } from '../tier.js'
 
 const [OLD, NEW] = ['the old secret of a test', 'the new secret of a test']
 const NAMES = ['annabel', 'bernard', 'cordelia']
 
 /** Simulated members whose datagrams are captured, and can be sent to them again under any source address. */
-class World {
-  readonly sim = new Simulation()
+class TappedWorld extends World {
   readonly captured: [bytes: Uint8Array, from: Endpoint][] = []
-  readonly warnings: string[] = []
+  readonly logLines: string[] = []
   readonly endpoints = new Map<string, Endpoint>()
   readonly #handlers = new Map<string, NetworkHandler>()
 
-  async join(name: string, options: JoinOptions = { secret: OLD }): Promise<Group> {
+  override async spawn(name: string, options: JoinOptions = { secret: OLD }): Promise<Group> {
     const logger = pino(
       { level: 'warn' },
-      { write: line => line.includes('TUTTI_NO_SIZE') || this.warnings.push(`${name}: ${line}`) },
+      { write: line => line.includes('TUTTI_NO_SIZE') || this.logLines.push(`${name}: ${line}`) },
     )
     const open: typeof openGroup = (group, options, ports) => {
       const { network } = ports
@@ -48,12 +48,12 @@ class World {
       }
       return openGroup(group, options, ports)
     }
-    const group = await this.sim.until(this.sim.launch(name, 'test', { ...options, name, logger }, open))
+    const group = await this.until(this.launch(name, 'test', { ...options, name, logger }, open))
     return group.on('message', () => {}).on('view', () => {})
   }
 
   assemble(options: JoinOptions = { secret: OLD }): Promise<Group[]> {
-    return Promise.all(NAMES.map(name => this.join(name, { ...options, expect: 3 })))
+    return Promise.all(NAMES.map(name => this.spawn(name, { ...options, expect: 3 })))
   }
 
   replay(datagrams = [...this.captured]): void {
@@ -63,61 +63,57 @@ class World {
 
   /** Rejects if the group pauses. */
   async talk(groups: readonly Group[]): Promise<void> {
-    await this.sim.until(
-      Promise.all(groups.map(group => group.send(`confidential ${this.sim.nowMs}`, { safe: true }))),
-      50,
-    )
-    await this.sim.run(20)
+    await this.until(Promise.all(groups.map(group => group.send(`confidential ${this.nowMs}`, { safe: true }))), 50)
+    await this.run(20)
   }
 }
 
 const viewsOf = (groups: readonly Group[]) => groups.map(({ view }) => view.id)
 
 test.each([OLD, undefined])('a capture shows names and payloads only without a secret: %s', async secret => {
-  const world = new World()
+  const world = new TappedWorld()
   const groups = await world.assemble({ secret })
   await world.talk(groups)
-  await world.sim.until(groups[0].send('long'.repeat(1_000), { safe: true }))
+  await world.until(groups[0].send('long'.repeat(1_000), { safe: true }))
   const capture = Buffer.concat(world.captured.map(([bytes]) => bytes))
   for (const text of [...NAMES, 'confidential', 'longlong']) expect(capture.includes(text)).toBe(!secret)
   expect([groups[0].stats().sealed, groups[0].survey().sealed ?? false]).toEqual([!!secret, !!secret])
-  expect(inspect([groups, world.sim.trace], { depth: 9, showHidden: true })).not.toContain(OLD)
+  expect(inspect([groups, world.trace], { depth: 9, showHidden: true })).not.toContain(OLD)
 })
 
 test.runIf(FULL)('replays and forgeries change no view and cause no pause, even at a later member', async () => {
-  const world = new World()
+  const world = new TappedWorld()
   const groups = await world.assemble()
   await world.talk(groups)
-  await world.sim.until(groups.shift()!.leave())
-  await world.sim.run(1_000)
-  groups.push(await world.join('latecomer'))
-  await world.sim.run(100)
+  await world.until(groups.shift()!.leave())
+  await world.run(1_000)
+  groups.push(await world.spawn('latecomer'))
+  await world.run(100)
   const views = viewsOf(groups)
-  world.sim.intrude()
+  world.intrude()
   world.replay()
   for (let i = 0; i < 20; i++) await world.talk(groups)
-  expect([viewsOf(groups), world.sim.check()]).toEqual([views, []])
+  expect([viewsOf(groups), world.check()]).toEqual([views, []])
   expect(Object.keys(groups[2].stats().dropped)).toEqual(expect.arrayContaining(['replayed', 'forged']))
 })
 
 test('plain beacons and the recording of a dead group do not delay a join', async () => {
-  const world = new World()
-  const { sim } = world
+  const world = new TappedWorld()
   await world.assemble()
-  await sim.run(600)
-  for (const name of NAMES) sim.crash(name)
+  await world.run(600)
+  for (const name of NAMES) world.crash(name)
   const recording = [...world.captured]
   recording.push([control('test', { hail: { canDecide: true } })[0], recording[0][1]])
-  const startMs = sim.nowMs
-  for (const ms of [10, 250]) sim.at(startMs + ms, () => world.replay(recording))
-  await world.join('founder')
-  expect(sim.nowMs - startMs).toBeLessThan(310)
+  const startMs = world.nowMs
+  for (const ms of [10, 250]) world.at(startMs + ms, () => world.replay(recording))
+  await world.spawn('founder')
+  expect(world.nowMs - startMs).toBeLessThan(310)
 })
 
 test('a rotation drops no packet, and neither it nor a rejoin repeats a nonce', async () => {
-  const world = new World()
+  const world = new TappedWorld()
   const groups = await world.assemble()
-  await world.sim.run(500)
+  await world.run(500)
   const state = () => [viewsOf(groups), groups.map(group => group.stats().droppedPackets)]
   const before = state()
   for (const secrets of [[OLD, NEW], [NEW, OLD], [NEW]]) {
@@ -126,14 +122,14 @@ test('a rotation drops no packet, and neither it nor a rejoin repeats a nonce', 
       await world.talk(groups)
     }
   }
-  expect([state(), world.warnings]).toEqual([before, []])
-  world.sim.pause(NAMES[2], 3_000)
-  await world.sim.run(5_000)
+  expect([state(), world.logLines]).toEqual([before, []])
+  world.pause(NAMES[2], 3_000)
+  await world.run(5_000)
   await world.talk(groups)
   expect(groups[2].stats().exclusions).toBe(1)
   const nonces = world.captured.map(([bytes]) => `${bytes.subarray(8, 12)} ${bytes.subarray(16, 32)}`)
   expect(new Set(nonces).size).toBe(nonces.length)
-  expect((await world.join('former', { secret: OLD })).view.members).toHaveLength(1)
+  expect((await world.spawn('former', { secret: OLD })).view.members).toHaveLength(1)
 })
 
 test.each([
@@ -141,36 +137,36 @@ test.each([
   [OLD, undefined, /stranger: .*this process has none/],
   [undefined, OLD, /stranger: .*without a secret/],
 ])('a group with %s and a joiner with %s stay apart, with a warning', async (secret, own, warning) => {
-  const world = new World()
-  await world.join('member', { secret })
-  const [stranger] = await Promise.all([world.join('stranger', { secret: own }), world.sim.run(2_000)])
+  const world = new TappedWorld()
+  await world.spawn('member', { secret })
+  const [stranger] = await Promise.all([world.spawn('stranger', { secret: own }), world.run(2_000)])
   expect(stranger.view.members).toHaveLength(1)
-  expect(world.warnings.join('')).toMatch(warning)
-  expect(world.warnings.join('')).not.toContain('secret of a test')
+  expect(world.logLines.join('')).toMatch(warning)
+  expect(world.logLines.join('')).not.toContain('secret of a test')
 })
 
 test('a member that skips a step of a rotation is told to compare the secrets, not to re-form', async () => {
-  const world = new World()
+  const world = new TappedWorld()
   const [hasty, ...others] = await world.assemble()
-  await world.sim.run(500)
+  await world.run(500)
   hasty.rekey([NEW, OLD])
-  await world.sim.run(8_000)
-  const waits = world.warnings.filter(line => line.includes(' waits: '))
+  await world.run(8_000)
+  const waits = world.logLines.filter(line => line.includes(' waits: '))
   expect(waits).not.toEqual([])
   expect(waits.filter(line => !line.includes('compare the secrets first'))).toEqual([])
   for (const group of others) group.rekey([OLD, NEW])
-  await world.sim.runUntil(() => [hasty, ...others].every(({ view }) => view.members.length === 3 && view.id > 2))
+  await world.runUntil(() => [hasty, ...others].every(({ view }) => view.members.length === 3 && view.id > 2))
 })
 
 test('an open member answers sealed packets with one notice, and a notice with none', async () => {
-  const world = new World()
-  await world.join('closed')
+  const world = new TappedWorld()
+  await world.spawn('closed')
   const recording = world.captured.splice(0)
-  world.sim.crash('closed')
-  await world.join('open', {})
+  world.crash('closed')
+  await world.spawn('open', {})
   const notices = () => world.captured.filter(([bytes]) => isSealed(bytes, 0))
   world.replay(recording)
-  await world.sim.run(300)
+  await world.run(300)
   world.replay(notices())
   expect(notices().map(([bytes]) => bytes.length)).toEqual([32])
 })
@@ -178,30 +174,29 @@ test('an open member answers sealed packets with one notice, and a notice with n
 test.runIf(FULL).each(FULL ? [undefined, { dir: 'log' }] : [undefined])(
   'a running group is closed, and keeps its state: log %o',
   async log => {
-    const world = new World()
-    const { sim } = world
+    const world = new TappedWorld()
     const groups = await world.assemble({ log })
-    const mapOf = (group: Group) => sim.until(ReplicatedMap.open(group, 'prices'))
+    const mapOf = (group: Group) => world.until(ReplicatedMap.open(group, 'prices'))
     const [map] = await Promise.all(groups.map(mapOf))
-    await sim.until(map.set('tea', 3))
+    await world.until(map.set('tea', 3))
     expect(() => groups[0].rekey(OLD)).toThrow(/restart it/)
     for (const plaintext of ['send', 'accept', undefined] as const) {
       for (const [i, name] of NAMES.entries()) {
-        await sim.until(groups[i].leave())
-        groups[i] = await world.join(name, { secret: OLD, plaintext, log })
+        await world.until(groups[i].leave())
+        groups[i] = await world.spawn(name, { secret: OLD, plaintext, log })
         expect((await mapOf(groups[i])).get('tea')).toBe(3)
         expect([groups[i].view.members.length, groups[i].stats().sealed]).toEqual([3, plaintext === undefined])
       }
     }
-    expect(world.warnings).toEqual([])
+    expect(world.logLines).toEqual([])
   },
 )
 
 test('a Byzantine group continues after one member has sealed high counters in the sessions of all', async () => {
-  const world = new World()
+  const world = new TappedWorld()
   const members = { a: 'a', b: 'b', c: 'c', d: 'd' }
   const groups = await Promise.all(
-    Object.keys(members).map(key => world.join(key, { secret: OLD, expect: 4, byzantine: { key, members } })),
+    Object.keys(members).map(key => world.spawn(key, { secret: OLD, expect: 4, byzantine: { key, members } })),
   )
   const secret = new GroupSecret('test', Buffer.from(OLD))
   const faulty = world.endpoints.get('d')!
@@ -214,41 +209,41 @@ test('a Byzantine group continues after one member has sealed high counters in t
   })
   world.replay(probes)
   const others = groups.slice(0, 3)
-  await world.sim.until(Promise.all(others.map(group => group.send('afterwards'))), 3_000)
+  await world.until(Promise.all(others.map(group => group.send('afterwards'))), 3_000)
   expect(probes).toHaveLength(4)
 })
 
 test('a Byzantine group is closed by rekey', async () => {
-  const world = new World()
+  const world = new TappedWorld()
   const members = { a: 'a', b: 'b', c: 'c', d: 'd' }
   const groups = await Promise.all(
     Object.keys(members).map(key =>
-      world.join(key, { secret: OLD, plaintext: 'send', expect: 4, byzantine: { key, members } }),
+      world.spawn(key, { secret: OLD, plaintext: 'send', expect: 4, byzantine: { key, members } }),
     ),
   )
   for (const plaintext of ['accept', undefined] as const) {
     for (const group of groups) {
       group.rekey(OLD, { plaintext })
-      await world.sim.until(group.send(`${plaintext}`.repeat(2_000)), 200)
+      await world.until(group.send(`${plaintext}`.repeat(2_000)), 200)
     }
   }
-  await world.sim.run(500)
-  expect([groups[0].stats().sealed, world.sim.check(), world.warnings]).toEqual([true, [], []])
+  await world.run(500)
+  expect([groups[0].stats().sealed, world.check(), world.logLines]).toEqual([true, [], []])
 })
 
 test('a member behind the smallest MTU of IPv6 joins a group whose view needs several packets', async () => {
-  const world = new World()
+  const world = new TappedWorld()
   const names = [...'abcdef'].map(letter => letter.repeat(200))
-  const groups = await Promise.all(names.map(name => world.join(name, { secret: OLD, expect: names.length })))
-  const joining = world.join('tunnel', { secret: OLD, packetBytes: 1_232 })
-  world.sim.impair({ bytesMax: 1_232 }, { to: 'tunnel' })
+  const groups = await Promise.all(names.map(name => world.spawn(name, { secret: OLD, expect: names.length })))
+  const joining = world.spawn('tunnel', { secret: OLD, packetBytes: 1_232 })
+  world.impair({ bytesMax: 1_232 }, { to: 'tunnel' })
   const joiner = await joining
   await world.talk([...groups, joiner])
   expect([joiner.view.members.length, joiner.stats().exclusions]).toEqual([7, 0])
 })
 
 test('the seal must fit into a packet', async () => {
-  await expect(new World().join('a', { secret: OLD, packetBytes: 559 })).rejects.toThrow(/from 560/)
+  await expect(new TappedWorld().spawn('a', { secret: OLD, packetBytes: 559 })).rejects.toThrow(/from 560/)
 })
 
 test.runIf(FULL).each([35, 297])('a short run has time to recover from its last fault: seed %i', async seed => {

@@ -1,6 +1,6 @@
 import { ReplicatedMap } from 'tutti/map'
 import { expect, test } from 'vitest'
-import { membersOf, newWorld } from '../group/world.js'
+import { membersOf, newWorld } from '../setup/world.js'
 
 const BACKLOG = 200
 const limits = { windowBytesMax: 65_536 }

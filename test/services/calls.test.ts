@@ -4,7 +4,7 @@ import { loadRelease, type Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test, vi } from 'vitest'
 import { decode, encode } from '../../src/services/calls/payload.js'
 import { buildRelease, hasRelease } from '../compat/release.js'
-import { membersOf, newWorld } from '../group/world.js'
+import { membersOf, newWorld } from '../setup/world.js'
 
 let sim: Simulation
 beforeEach(() => {

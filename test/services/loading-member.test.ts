@@ -3,7 +3,7 @@ import { ReplicatedMap } from 'tutti/map'
 import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { openGroup } from '../../src/group/open-group.js'
-import { membersOf } from '../group/world.js'
+import { membersOf } from '../setup/world.js'
 import { FULL } from '../tier.js'
 
 /** A member stalls or dies during a transfer that takes about six seconds. */

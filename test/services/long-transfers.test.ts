@@ -2,7 +2,7 @@ import type { Group } from 'tutti'
 import { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { HeldRecords } from '../../src/runtime/held-records.js'
-import { SMALL_WINDOW } from '../group/world.js'
+import { SMALL_WINDOW } from '../setup/world.js'
 import { casesByTier } from '../tier.js'
 
 const HELD_BYTES_MAX = 2_000

@@ -1,7 +1,7 @@
 import type { Group, Request } from 'tutti'
 import type { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { listen, membersOf, newWorld } from '../group/world.js'
+import { listen, membersOf, newWorld } from '../setup/world.js'
 import { casesByTier, FULL } from '../tier.js'
 
 let sim: Simulation

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import type { Group, GroupState, JoinOptions, StateOrigin } from 'tutti'
 import { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { SMALL_WINDOW } from '../group/world.js'
+import { SMALL_WINDOW } from '../setup/world.js'
 import { FULL } from '../tier.js'
 
 let sim: Simulation

@@ -8,7 +8,7 @@ import { describe, expect, test, vi } from 'vitest'
 import { ServiceChannel } from '../../src/runtime/service-channel.js'
 import { IN_ORDER } from '../../src/runtime/traffic.js'
 import { buildRelease, hasRelease, V0_2 } from '../compat/release.js'
-import { membersOf, newWorld, SMALL_WINDOW } from '../group/world.js'
+import { membersOf, newWorld, SMALL_WINDOW } from '../setup/world.js'
 import { FULL } from '../tier.js'
 
 const WINDOW = SMALL_WINDOW.windowBytesMax

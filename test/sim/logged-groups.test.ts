@@ -1,11 +1,11 @@
 import { checkTrace } from 'tutti/sim'
 import { expect, test } from 'vitest'
-import { World } from '../protocol/recovery/world.js'
+import { LoggedWorld } from '../setup/logged-world.js'
 import { FULL } from '../tier.js'
 
 /** b and c lose a message with their power, and give its index to another one. Then a rejoins. */
-async function restartWithOrphan(hasMap: boolean): Promise<World> {
-  const world = new World()
+async function restartWithOrphan(hasMap: boolean): Promise<LoggedWorld> {
+  const world = new LoggedWorld()
   const [a] = await world.startThree()
   if (hasMap) await world.until((await world.openMap(a)).set('key', 1))
   await world.confirm(a, 'kept')
@@ -26,7 +26,7 @@ test.runIf(FULL).each([false, true])('replays and orphans are not violations (wi
 })
 
 test('messages of its first view that a member restores from a checkpoint are not missing', async () => {
-  const world = new World()
+  const world = new LoggedWorld()
   const [a, b, c] = await world.startThree()
   const checkpoint = () => world.until(Promise.all([a, b].map(({ group }) => group.checkpoint())))
   const untilViewOf = (size: number) => world.runUntil(() => a.group.view.members.length === size)

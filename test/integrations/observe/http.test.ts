@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net'
 import type { Group, View } from 'tutti'
 import { observe } from 'tutti/observe'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { membersOf, newWorld } from '../../group/world.js'
+import { membersOf, newWorld } from '../../setup/world.js'
 import { FULL } from '../../tier.js'
 
 /** Its types are in a package of their own. */

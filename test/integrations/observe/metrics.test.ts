@@ -9,8 +9,8 @@ import type { Group } from 'tutti'
 import { registerOpenTelemetry, registerPrometheus } from 'tutti/observe'
 import { beforeEach, expect, test } from 'vitest'
 import { METRICS, metricsText } from '../../../src/integrations/observe/metrics.js'
-import { Feed, lanOf, SlowReader } from '../../group/feed.js'
-import { membersOf, newWorld } from '../../group/world.js'
+import { Feed, lanOf, SlowReader } from '../../setup/traffic.js'
+import { membersOf, newWorld } from '../../setup/world.js'
 import { FULL } from '../../tier.js'
 
 let sim: ReturnType<typeof newWorld>

@@ -1,7 +1,7 @@
 import type { Group } from 'tutti'
 import { beforeEach, expect, test } from 'vitest'
 import { ReportCollector } from '../../../src/integrations/observe/overview.js'
-import { membersOf, newWorld } from '../../group/world.js'
+import { membersOf, newWorld } from '../../setup/world.js'
 
 /** The overview of simulated groups, as one of their members sees them. */
 

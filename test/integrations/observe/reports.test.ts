@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { expect, test } from 'vitest'
 import manifest from '../../../package.json' with { type: 'json' }
 import { Surveyor } from '../../../src/wire/survey.js'
-import { membersOf, newWorld } from '../../group/world.js'
+import { membersOf, newWorld } from '../../setup/world.js'
 
 test('members report their vote, and the version in package.json', async () => {
   const sim = newWorld()

@@ -5,7 +5,7 @@ import { ViewHistory } from '../../../src/integrations/observe/view-history.js'
 import { tutti } from '../../../src/wire/generated/control.js'
 import { HEADER_BYTES } from '../../../src/wire/header.js'
 import { encodeReport, Surveyor } from '../../../src/wire/survey.js'
-import { membersOf } from '../../group/world.js'
+import { membersOf } from '../../setup/world.js'
 
 let sim: Simulation
 let history: ViewHistory

@@ -2,7 +2,7 @@ import type { Server } from 'socket.io'
 import type { Group } from 'tutti'
 import type { Simulation } from 'tutti/sim'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
-import { membersOf, newWorld } from '../../group/world.js'
+import { membersOf, newWorld } from '../../setup/world.js'
 import { client, closeAll, serve, settled, until } from './world.js'
 
 let sim: Simulation

@@ -2,7 +2,7 @@ import { encode } from '@msgpack/msgpack'
 import type { Group } from 'tutti'
 import type { Simulation } from 'tutti/sim'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import { membersOf, newWorld } from '../../group/world.js'
+import { membersOf, newWorld } from '../../setup/world.js'
 import { FULL } from '../../tier.js'
 import { balance, client, closeAll, serve, settled, until } from './world.js'
 

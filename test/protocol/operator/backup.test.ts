@@ -10,8 +10,9 @@ import { openBackup, verifyBackup } from '../../../src/log/backup/reader.js'
 import { restore } from '../../../src/log/backup/restore.js'
 import { checkRestoreOptions, type RestoreOptions } from '../../../src/runtime/restore-options.js'
 import { SeededRandom } from '../../../src/sim/random.js'
+import { namesIn } from '../../setup/logged-world.js'
+import { NO_LOG, OperatedWorld } from '../../setup/operated-world.js'
 import { FULL } from '../../tier.js'
-import { NO_LOG, namesAt, OperatedWorld } from './world.js'
 
 const secret = '5f0c8a1be4d7936250aa17c3e98b4d6f'
 const CHECKPOINTS: JoinOptions = { log: { dir: 'log', sync: 'never', checkpointBytes: 2_000 } }
@@ -90,7 +91,7 @@ test('the commands tell a restore on one server from a restore on two', async ()
   }
   async function restoreAndStart(host: string): Promise<void> {
     await restoreAt(world, host, bytes, { servers: 3 })
-    world.start(host, { servers: 3 }).catch(() => {})
+    world.spawn(host, { servers: 3 }).catch(() => {})
     await world.run(1_000)
   }
   await restoreAndStart('x')
@@ -125,7 +126,7 @@ test('a restored group has its new options, frees old locks with higher tokens, 
   const bytes = await takeBackup(world, 'b')
   world.cutPower('a', 'b', 'c')
   await restoreAt(world, 'x', bytes, { messageBytesMax: 1_000 })
-  const x = await world.start('x')
+  const x = await world.spawn('x')
   expect(await world.until(lock(x.group, 'printer', ({ token }) => token))).toBeGreaterThan(held)
   await expect(x.group.send(new Uint8Array(1_001))).rejects.toMatchObject({ code: 'ERR_TUTTI_MESSAGE_SIZE' })
   await world.confirm(x, 'new')
@@ -135,7 +136,7 @@ test('a restored group has its new options, frees old locks with higher tokens, 
 
 test.runIf(FULL)('a group with `servers` is restored to one server, and the others join it', async () => {
   const world = new OperatedWorld()
-  const start = (names: string) => Promise.all([...names].map(name => world.start(name, { servers: 3 })))
+  const start = (names: string) => Promise.all([...names].map(name => world.spawn(name, { servers: 3 })))
   const [a] = await start('abc')
   await world.confirm(a, 'old')
   const bytes = await takeBackup(world, 'b')
@@ -159,10 +160,10 @@ test('a restored group never merges with the old one', async () => {
   await world.confirm(a, 'both')
   await restoreAt(world, 'x', await takeBackup(world, 'b'))
   await world.confirm(a, 'old')
-  const x = await world.start('x')
+  const x = await world.spawn('x')
   await world.confirm(x, 'new')
   await world.run(5_000)
-  expect([namesAt(a), a.texts, namesAt(x), x.texts]).toEqual([['a', 'b'], ['both', 'old'], ['x'], ['both', 'new']])
+  expect([namesIn(a), a.texts, namesIn(x), x.texts]).toEqual([['a', 'b'], ['both', 'old'], ['x'], ['both', 'new']])
   expect(x.errors[0]).toMatchObject({ code: 'ERR_TUTTI_LINEAGE' })
 })
 
@@ -197,6 +198,6 @@ test('the source of a backup is a junior with a log, in a group that has a quoru
   await world.run(3_000)
   await expect(world.until(backupSources(operator))).rejects.toMatchObject({ code: 'ERR_TUTTI_QUORUM' })
   world.cutPower('c')
-  await world.start('d', NO_LOG)
+  await world.spawn('d', NO_LOG)
   await expect(world.until(backupSources(operator))).rejects.toThrow('orders keeps no log')
 })

@@ -1,8 +1,9 @@
 import type { JoinOptions } from 'tutti'
 import { expect, test } from 'vitest'
 import { planReform, reformGroup, reviewPlan } from '../../../src/cli/operator/reforming.js'
+import { namesIn } from '../../setup/logged-world.js'
+import { NO_LOG, OperatedWorld } from '../../setup/operated-world.js'
 import { FULL } from '../../tier.js'
-import { NO_LOG, namesAt, OperatedWorld } from './world.js'
 
 const secret = '5f0c8a1be4d7936250aa17c3e98b4d6f'
 
@@ -41,7 +42,7 @@ test('the longest log continues, also if its member has restarted and waits in `
   await world.run(100)
   world.crash('e')
   world.cutPower('a', 'b', 'c')
-  const restarted = Promise.all([world.start('d'), world.start('e')])
+  const restarted = Promise.all([world.spawn('d'), world.spawn('e')])
   await world.run(3_000)
   const operator = await world.operator()
   expect(await world.until(planReform(operator, 'd'))).toMatchObject({ founder: { name: 'd' }, ahead: ['e'] })
@@ -55,7 +56,7 @@ test('the longest log continues, also if its member has restarted and waits in `
 test.runIf(FULL)('an empty server neither counts as a quorum nor becomes the founder', async () => {
   const { world, operator } = await stranded()
   world.cutPower('d')
-  const empty = world.start('blank', { expect: 2 })
+  const empty = world.spawn('blank', { expect: 2 })
   await world.run(3_000)
   await expect(world.until(planReform(operator, 'blank'))).rejects.toMatchObject({ code: 'ERR_TUTTI_STATE' })
   await expect(world.until(planReform(operator, 'x'))).rejects.toMatchObject({ code: 'ERR_TUTTI_NOT_MEMBER' })
@@ -100,17 +101,17 @@ test('a plan is void once its founder is in another view', async () => {
   const plan = await world.until(planReform(operator))
   await world.until(reformGroup(operator, plan))
   await world.until(d.group.send('settled', { durable: true }))
-  for (const name of 'fg') await world.start(name)
+  for (const name of 'fg') await world.spawn(name)
   await world.run(500)
   world.cutPower('e', 'f', 'g')
   await world.run(3_000)
   await expect(world.until(reformGroup(operator, plan))).rejects.toThrow('has changed meanwhile')
-  expect(namesAt(d)).toEqual([...'defg'])
+  expect(namesIn(d)).toEqual([...'defg'])
 })
 
 test.runIf(FULL)('an operator without the secret of a closed group reaches nobody', async () => {
   const { world, d, operator } = await stranded({ secret })
   const { founder } = await world.until(planReform(operator))
   expect(await world.until((await world.operator()).instruct(founder, { action: 'reform' }))).toBeUndefined()
-  expect(namesAt(d)).toHaveLength(5)
+  expect(namesIn(d)).toHaveLength(5)
 })

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
 import { removeMember } from '../../../src/cli/operator/removal.js'
+import { namesIn } from '../../setup/logged-world.js'
+import { NO_LOG, OperatedWorld } from '../../setup/operated-world.js'
 import { FULL } from '../../tier.js'
-import { NO_LOG, namesAt, OperatedWorld } from './world.js'
 
 const PATIENT = { ...NO_LOG, failureTimeoutMs: 60_000 }
 const secret = '5f0c8a1be4d7936250aa17c3e98b4d6f'
@@ -18,7 +19,7 @@ test.each([
   await world.run(5_000)
   const [removed] = members.splice('abc'.indexOf(name), 1)
   expect(removed.errors).toMatchObject([{ code: 'ERR_TUTTI_REMOVED' }])
-  expect(members.map(namesAt)).toEqual(Array(2).fill([...'abc'.replace(name, '')]))
+  expect(members.map(namesIn)).toEqual(Array(2).fill([...'abc'.replace(name, '')]))
   await world.until(members[0].group.send('on', { safe: true }))
 })
 
@@ -28,7 +29,7 @@ test.each(['a', 'c'])('the silent member %s is excluded long before the failure 
   world.crash(name, { isSilent: true })
   const removed = await world.until(removeMember(await world.operator(), name, 30_000), 10_000)
   expect(removed).toEqual({ removed: name, how: 'excluded' })
-  expect(namesAt(b)).toEqual([...'abc'.replace(name, '')])
+  expect(namesIn(b)).toEqual([...'abc'.replace(name, '')])
   await world.until(b.group.send('on', { safe: true }), 1_000)
 })
 
@@ -41,19 +42,19 @@ test.runIf(FULL)(
     const operator = await world.operator()
     await expect(world.until(removeMember(operator, 'd', 5_000))).rejects.toThrow('also waits for e')
     await world.until(removeMember(operator, 'e', 30_000), 10_000)
-    expect(namesAt(a)).toEqual(['a', 'b', 'c'])
+    expect(namesIn(a)).toEqual(['a', 'b', 'c'])
   },
 )
 
 test('a member is not removed if the group could not write without it', async () => {
   const world = new OperatedWorld()
-  const [a] = await Promise.all([...'ab'].map(name => world.start(name, { ...NO_LOG, quorumMin: 2 })))
+  const [a] = await Promise.all([...'ab'].map(name => world.spawn(name, { ...NO_LOG, quorumMin: 2 })))
   await world.run(500)
   await expect(world.until(removeMember(await world.operator(), 'b', 30_000))).rejects.toMatchObject({
     code: 'ERR_TUTTI_QUORUM',
     message: expect.stringContaining('start another server first'),
   })
-  expect(namesAt(a)).toEqual(['a', 'b'])
+  expect(namesIn(a)).toEqual(['a', 'b'])
 })
 
 test('a removal refuses an unknown name, a group without a quorum, and one that does not answer', async () => {

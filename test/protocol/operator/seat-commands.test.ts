@@ -2,14 +2,15 @@ import { expect, test } from 'vitest'
 import type { Operator } from '../../../src/cli/operator/operator.js'
 import { planReform, reformGroup } from '../../../src/cli/operator/reforming.js'
 import { removeSeat, seatsIn } from '../../../src/cli/operator/seats.js'
+import { namesIn } from '../../setup/logged-world.js'
+import { OperatedWorld } from '../../setup/operated-world.js'
 import { FULL } from '../../tier.js'
-import { namesAt, OperatedWorld } from './world.js'
 
 const SERVERS = { servers: 3 }
 
 async function three() {
   const world = new OperatedWorld()
-  const members = await Promise.all([...'abc'].map(name => world.start(name, SERVERS)))
+  const members = await Promise.all([...'abc'].map(name => world.spawn(name, SERVERS)))
   await world.run(500)
   return { world, members, operator: await world.operator() }
 }
@@ -58,11 +59,11 @@ test.runIf(FULL)('a group that is re-formed from one seat gives new ones to new 
   world.cutPower('b', 'c')
   await world.run(2_000)
   await world.until(reformGroup(operator, await world.until(planReform(operator))))
-  const d = await world.start('d', SERVERS)
-  await world.start('e', SERVERS)
+  const d = await world.spawn('d', SERVERS)
+  await world.spawn('e', SERVERS)
   world.cutPower('a')
   await world.confirm(d, 'two')
-  expect([namesAt(d), d.texts]).toEqual([
+  expect([namesIn(d), d.texts]).toEqual([
     ['d', 'e'],
     ['one', 'two'],
   ])

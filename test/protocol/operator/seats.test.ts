@@ -1,14 +1,15 @@
 import { expect, test } from 'vitest'
 import { planReform, reformGroup } from '../../../src/cli/operator/reforming.js'
 import { removeMember } from '../../../src/cli/operator/removal.js'
+import { namesIn } from '../../setup/logged-world.js'
+import { OperatedWorld } from '../../setup/operated-world.js'
 import { FULL } from '../../tier.js'
-import { namesAt, OperatedWorld } from './world.js'
 
 const SERVERS = { servers: 3 }
 
 async function seated() {
   const world = new OperatedWorld()
-  const members = await Promise.all([...'abc'].map(name => world.start(name, SERVERS)))
+  const members = await Promise.all([...'abc'].map(name => world.spawn(name, SERVERS)))
   await world.confirm(members[0], 'kept')
   await world.run(500)
   return { world, members, operator: await world.operator() }
@@ -22,8 +23,8 @@ test.runIf(FULL).each(['fail', 'leave', 'fail, and the third restarts'])(
     else world.cutPower('a', 'b')
     const isRestarted = how.endsWith('restarts')
     if (isRestarted) world.cutPower('c')
-    const survivor = isRestarted ? world.start('c', SERVERS) : Promise.resolve(members[2])
-    const replacement = world.start('x', SERVERS)
+    const survivor = isRestarted ? world.spawn('c', SERVERS) : Promise.resolve(members[2])
+    const replacement = world.spawn('x', SERVERS)
     await world.run(3_000)
     const plan = await world.until(planReform(operator))
     expect(plan).toMatchObject({ founder: { name: 'c' }, missing: ['a', 'b'] })
@@ -40,5 +41,5 @@ test('one of three seated servers can be removed, but not a second one', async (
   await world.until(removeMember(operator, 'a', 30_000))
   await expect(world.until(removeMember(operator, 'b', 30_000))).rejects.toMatchObject({ code: 'ERR_TUTTI_QUORUM' })
   await world.confirm(members[1], 'new')
-  expect(namesAt(members[1])).toEqual(['b', 'c'])
+  expect(namesIn(members[1])).toEqual(['b', 'c'])
 })

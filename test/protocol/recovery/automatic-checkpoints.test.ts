@@ -1,23 +1,18 @@
 import { text } from 'node:stream/consumers'
 import type { JoinOptions } from 'tutti'
 import { expect, test, vi } from 'vitest'
+import { type Application, LoggedWorld } from '../../setup/logged-world.js'
 import { byTier, FULL } from '../../tier.js'
-import { type Application, World } from './world.js'
 
 const log = { dir: 'log', checkpointBytes: 3_000 }
 
-class SmallLogs extends World {
-  readonly warnings: string[] = []
-  readonly logger = {
-    debug: () => {},
-    info: () => {},
-    error: () => {},
-    warn: ({ code }: { code?: string }, text?: string) =>
-      void (code && code !== 'TUTTI_NO_SIZE' && this.warnings.push(`${code}: ${text}`)),
+class SmallLogs extends LoggedWorld {
+  get logWarnings(): string[] {
+    return this.warnings.filter(line => !line.includes('TUTTI_NO_SIZE'))
   }
 
-  override async start(name: string, options: JoinOptions = {}): Promise<Application> {
-    const application = await super.start(name, { log, logger: this.logger, ...options })
+  override async spawn(name: string, options: JoinOptions = {}): Promise<Application> {
+    const application = await super.spawn(name, { log, ...options })
     await this.run(100)
     return application
   }
@@ -43,39 +38,39 @@ test.runIf(FULL).each([[1, 600], byTier([20, 30], [50, 12])])(
   async (runs, writes) => {
     const world = new SmallLogs()
     for (let run = 0; run < runs; run++) {
-      const a = await world.start('a', stateless)
+      const a = await world.spawn('a', stateless)
       await world.count(a, writes)
       await world.until(a.group.leave())
       expect(world.logBytes('a')).toBeLessThan(20_000)
     }
-    expect((await world.openMap(await world.start('a', stateless))).get('n')).toBe(600)
-    expect(world.warnings).toEqual([])
+    expect((await world.openMap(await world.spawn('a', stateless))).get('n')).toBe(600)
+    expect(world.logWarnings).toEqual([])
   },
 )
 
 test('a program without `state` keeps the messages that follow a checkpoint, also through a witness', async () => {
   const world = new SmallLogs()
-  const a = await world.start('a', stateless)
-  await world.start('w', { ...stateless, witness: true, logger: { ...world.logger, warn: () => {} } })
+  const a = await world.spawn('a', stateless)
+  await world.spawn('w', { ...stateless, witness: true, logger: { info() {}, warn() {} } })
   await world.count(a, 100)
   expect(world.sizes('a', '.state')).not.toEqual([])
   await world.fill(a)
-  expect(world.warnings).toEqual([expect.stringMatching(/^TUTTI_LOG_LARGE.*option `state`/)])
+  expect(world.logWarnings).toEqual([expect.stringMatching(/^\w TUTTI_LOG_LARGE.*option `state`/)])
   await world.until(a.group.leave())
   expect(a.texts).toHaveLength(150)
-  for (const name of ['b', 'a']) expect((await world.start(name, stateless)).texts).toEqual(a.texts)
+  for (const name of ['b', 'a']) expect((await world.spawn(name, stateless)).texts).toEqual(a.texts)
 })
 
 test.runIf(FULL)('a state replaces its messages, and is carried over while only a map changes', async () => {
   const world = new SmallLogs()
-  const a = await world.start('a')
+  const a = await world.spawn('a')
   await world.fill(a, 10)
   await world.count(a, 500)
   expect(world.logBytes('a')).toBeLessThan(20_000)
   world.cutPower('a')
-  for (const name of ['a', 'b']) expect((await world.start(name)).texts).toEqual(a.texts)
-  await world.start('c', stateless)
-  expect(world.warnings).toEqual([expect.stringMatching(/^TUTTI_REPLAY_INCOMPLETE/)])
+  for (const name of ['a', 'b']) expect((await world.spawn(name)).texts).toEqual(a.texts)
+  await world.spawn('c', stateless)
+  expect(world.logWarnings).toEqual([expect.stringMatching(/^\w TUTTI_REPLAY_INCOMPLETE/)])
 })
 
 test('a large state is written again only when the log has grown by its size, also after a restart', async () => {
@@ -83,7 +78,7 @@ test('a large state is written again only when the log has grown by its size, al
   const state = { snapshot: vi.fn(() => 'x'.repeat(50_000)), restore: () => {} }
   const calls = []
   for (let run = 0; run < 3; run++) {
-    const a = await world.start('a', { state })
+    const a = await world.spawn('a', { state })
     await world.fill(a, 80)
     await world.until(a.group.leave())
     calls.push(state.snapshot.mock.calls.length)
@@ -94,32 +89,32 @@ test('a large state is written again only when the log has grown by its size, al
 test('a program that has passed its own state is not asked for a snapshot, also after a restart', async () => {
   const world = new SmallLogs()
   const state = { snapshot: vi.fn(() => ''), restore: () => {} }
-  const a = await world.start('a', { state })
+  const a = await world.spawn('a', { state })
   await world.until(a.group.checkpoint({ data: '[]', index: 0 }))
   await world.fill(a, 30)
   await world.until(a.group.leave())
-  await world.fill(await world.start('a', { state }))
+  await world.fill(await world.spawn('a', { state }))
   expect(state.snapshot).not.toHaveBeenCalled()
-  expect(world.warnings).toEqual([expect.stringMatching(/^TUTTI_LOG_LARGE.*more often/)])
+  expect(world.logWarnings).toEqual([expect.stringMatching(/^\w TUTTI_LOG_LARGE.*more often/)])
 })
 
 test.each([
-  ['throws', { snapshot: () => Promise.reject(new Error('no ink')) }, /^TUTTI_CHECKPOINT_FAILED.*no ink/],
-  ['returns nothing', { snapshot: () => undefined as never }, /^TUTTI_CHECKPOINT_FAILED.*undefined/],
-  ['never returns', { snapshot: () => new Promise<string>(() => {}) }, /^TUTTI_LOG_LARGE/],
-  ['is for manual use', { snapshot: () => '[]', manualCheckpoints: true }, /^TUTTI_LOG_LARGE/],
+  ['throws', { snapshot: () => Promise.reject(new Error('no ink')) }, /^\w TUTTI_CHECKPOINT_FAILED.*no ink/],
+  ['returns nothing', { snapshot: () => undefined as never }, /^\w TUTTI_CHECKPOINT_FAILED.*undefined/],
+  ['never returns', { snapshot: () => new Promise<string>(() => {}) }, /^\w TUTTI_LOG_LARGE/],
+  ['is for manual use', { snapshot: () => '[]', manualCheckpoints: true }, /^\w TUTTI_LOG_LARGE/],
 ])('a snapshot that %s costs no message, and causes one warning', async (_, state, warning) => {
   const world = new SmallLogs()
-  const a = await world.start('a', { state: { ...state, restore: () => {} } })
+  const a = await world.spawn('a', { state: { ...state, restore: () => {} } })
   await world.fill(a)
   await world.until(a.group.leave())
-  expect([...a.errors, ...world.warnings]).toEqual([expect.stringMatching(warning)])
-  expect((await world.start('a')).texts).toHaveLength(150)
+  expect([...a.errors, ...world.logWarnings]).toEqual([expect.stringMatching(warning)])
+  expect((await world.spawn('a')).texts).toHaveLength(150)
 })
 
 test('a checkpoint waits for a reader that begins late and applies each message slowly', async () => {
   const world = new SmallLogs()
-  const a = await world.start('a', { log: { ...log, checkpointBytes: Number.POSITIVE_INFINITY } })
+  const a = await world.spawn('a', { log: { ...log, checkpointBytes: Number.POSITIVE_INFINITY } })
   await world.fill(a, 40)
   const texts: string[] = []
   const state = { snapshot: () => JSON.stringify(texts), restore: text }
@@ -136,15 +131,15 @@ test('a checkpoint waits for a reader that begins late and applies each message 
   await world.run(1_000)
   expect(world.sizes('b', '.state')).not.toEqual([])
   await world.until(b.leave())
-  expect((await world.start('b')).texts).toEqual(a.texts)
+  expect((await world.spawn('b')).texts).toEqual(a.texts)
 })
 
 test.runIf(FULL).each(['automatic', 'manual'])(
   'a state that nobody has open pins the log, and is named once, with %s checkpoints',
   async mode => {
     const world = new SmallLogs()
-    const a = await world.start('a', { ...stateless, log: { dir: 'log' } })
-    const b = await world.start('b', stateless)
+    const a = await world.spawn('a', { ...stateless, log: { dir: 'log' } })
+    const b = await world.spawn('b', stateless)
     const sum = { initial: (): number[] => [], apply: (terms: number[], n: number) => void terms.push(n) }
     const replica = await world.until(a.group.replicate('sum', sum))
     await world.until(replica.send(1))
@@ -154,16 +149,16 @@ test.runIf(FULL).each(['automatic', 'manual'])(
       await world.until(other.send(1))
       if (mode === 'manual') await world.until(b.group.checkpoint())
     }
-    expect(world.warnings).toEqual([expect.stringMatching(/^TUTTI_LOG_PINNED.*dropState\("sum"\)/)])
+    expect(world.logWarnings).toEqual([expect.stringMatching(/^\w TUTTI_LOG_PINNED.*dropState\("sum"\)/)])
   },
 )
 
 test.runIf(FULL)('a state that only another member has open does not pin the log', async () => {
   const world = new SmallLogs()
-  const a = await world.start('a', { ...stateless, log: { dir: 'log' } })
-  await world.start('b', stateless)
+  const a = await world.spawn('a', { ...stateless, log: { dir: 'log' } })
+  await world.spawn('b', stateless)
   const replica = await world.until(a.group.replicate('sum', { initial: () => 0, apply: (sum, n) => sum + n }))
   for (let i = 0; i < 200; i++) await world.until(replica.send(1))
-  expect(world.warnings).toEqual([])
+  expect(world.logWarnings).toEqual([])
   expect(world.sizes('b', '.state')).not.toEqual([])
 })

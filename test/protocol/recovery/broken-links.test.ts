@@ -1,5 +1,5 @@
 import { beforeEach, expect, test } from 'vitest'
-import { namesIn, SeatedWorld } from './seated-world.js'
+import { namesIn, SeatedWorld } from '../../setup/logged-world.js'
 
 let world: SeatedWorld
 beforeEach(() => {
@@ -22,7 +22,7 @@ test.each([[['bc', 'cb']], [['bc']], [['cb']]])(
     const sent = c.group.send('late').catch(() => {})
     await world.run(10_000)
     expect([a.group.view.id, namesIn(a)]).toEqual([id, ['a', 'b']])
-    expect(world.waits.get('c')).toMatchObject({
+    expect(world.waits.c).toMatchObject({
       reason: 'network',
       members: ['b'],
       remedy: expect.stringMatching(/link/),
@@ -35,7 +35,7 @@ test.each([[['bc', 'cb']], [['bc']], [['cb']]])(
 
 test('it returns when the other end has been replaced', async () => {
   const { a, b } = await withoutC(['bc', 'cb'])
-  await world.start('d')
+  await world.spawn('d')
   await world.until(b.group.leave())
   await world.run(1_000)
   expect(namesIn(a)).toEqual(['a', 'c', 'd'])

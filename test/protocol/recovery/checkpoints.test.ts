@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest'
+import { LoggedWorld } from '../../setup/logged-world.js'
 import { FULL } from '../../tier.js'
-import { World } from './world.js'
 
 test.runIf(FULL)(
   'a joiner receives the changes of a map that was not open when the checkpoint was written',
   async () => {
-    const world = new World()
-    let a = await world.start('a')
+    const world = new LoggedWorld()
+    let a = await world.spawn('a')
     for (let i = 0; i < 2; i++) {
       await world.fill(a)
       await world.until(a.group.checkpoint())
@@ -17,17 +17,17 @@ test.runIf(FULL)(
     await world.fill(a)
     await world.until(a.group.checkpoint())
     world.crash('a')
-    a = await world.start('a')
-    const b = await world.start('b')
+    a = await world.spawn('a')
+    const b = await world.spawn('b')
     await world.until(a.group.leave())
-    const c = await world.start('c')
+    const c = await world.spawn('c')
     expect([...(await world.openMap(c))]).toEqual([['apples', 3]])
     expect([b.texts.length, c.texts.length]).toEqual([450, 450])
   },
 )
 
 test.runIf(FULL)('a checkpoint of a member that is behind does not replace the one that it receives', async () => {
-  const world = new World()
+  const world = new LoggedWorld()
   const [a, b, c] = await world.startThree()
   await world.confirm(a, 'one')
   const connect = world.partition(['c'])
@@ -45,12 +45,12 @@ test.runIf(FULL)('a checkpoint of a member that is behind does not replace the o
 })
 
 test.runIf(FULL)('a joiner writes a checkpoint to its disk while the rest arrives', async () => {
-  const world = new World({ bytesPerMs: 3_000 })
-  const a = await world.start('a')
+  const world = new LoggedWorld({ bytesPerMs: 3_000 })
+  const a = await world.spawn('a')
   await world.confirm(a, 'x'.repeat(2_200_000))
   for (let i = 0; i < 2; i++) await world.until(a.group.checkpoint())
   await world.run(1_500)
-  const joining = world.start('b')
+  const joining = world.spawn('b')
   await world.runUntil(() => a.group.view.members.length === 2)
   await world.run(600)
   const [, part] = [...world.disk('b', 'log').files].find(([name]) => name.endsWith('.state.tmp')) ?? []
@@ -60,37 +60,37 @@ test.runIf(FULL)('a joiner writes a checkpoint to its disk while the rest arrive
 })
 
 test('a member ends with a clear error if `restore` throws', async () => {
-  const world = new World()
-  const a = await world.start('a')
+  const world = new LoggedWorld()
+  const a = await world.spawn('a')
   await world.confirm(a, 'one')
   await world.until(a.group.checkpoint())
   world.crash('a')
   const restore = () => Promise.reject(new Error('out of paper'))
-  const { group, errors } = await world.start('a', { state: { snapshot: () => '', restore } })
+  const { group, errors } = await world.spawn('a', { state: { snapshot: () => '', restore } })
   await world.until(new Promise<void>(resolve => group.on('left', resolve)))
   expect(errors).toMatchObject([{ code: 'ERR_TUTTI_STATE', message: 'state.restore failed: out of paper' }])
 })
 
 test('a damaged checkpoint is refused, and the log is not left locked', async () => {
-  const world = new World()
-  const a = await world.start('a')
+  const world = new LoggedWorld()
+  const a = await world.spawn('a')
   await world.confirm(a, 'one')
   await world.until(a.group.checkpoint())
   await world.until(a.group.leave())
   for (const [name, file] of world.disk('a', 'log').files) if (name.endsWith('.state')) file.truncate(100)
-  for (let i = 0; i < 2; i++) await expect(world.start('a')).rejects.toMatchObject({ code: 'ERR_TUTTI_LOG_CORRUPT' })
+  for (let i = 0; i < 2; i++) await expect(world.spawn('a')).rejects.toMatchObject({ code: 'ERR_TUTTI_LOG_CORRUPT' })
 })
 
 test.each([-1, 1.5, 2, Number.NaN])('a checkpoint with the index %d is refused after one message', async index => {
-  const world = new World()
-  const a = await world.start('a')
+  const world = new LoggedWorld()
+  const a = await world.spawn('a')
   await world.confirm(a, 'one')
   await expect(world.until(a.group.checkpoint({ data: '', index }))).rejects.toMatchObject({ code: 'ERR_TUTTI_OPTION' })
 })
 
 test('a checkpoint that is under way when the member leaves is written', async () => {
-  const world = new World()
-  const a = await world.start('a')
+  const world = new LoggedWorld()
+  const a = await world.spawn('a')
   await world.confirm(a, 'one')
   const saved = a.group.checkpoint()
   await world.until(a.group.leave())
@@ -100,7 +100,7 @@ test('a checkpoint that is under way when the member leaves is written', async (
 })
 
 test('a member that cannot read its checkpoint for a joiner ends, and another one sends it', async () => {
-  const world = new World()
+  const world = new LoggedWorld()
   const members = await world.startThree()
   const [a] = members
   await world.confirm(a, 'one')

@@ -3,11 +3,11 @@ import { PassThrough } from 'node:stream'
 import type { Waiting } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 import { describe, expect, test } from 'vitest'
+import { type Application, LoggedWorld } from '../../setup/logged-world.js'
 import { FULL } from '../../tier.js'
-import { type Application, World } from './world.js'
 
 test('a durable send reports the disks for which it waits', async () => {
-  const world = new World()
+  const world = new LoggedWorld()
   const [a] = await world.startThree()
   world.stall('sync', 'b', 'c')
   void a.group.send('one', { durable: true })
@@ -16,7 +16,7 @@ test('a durable send reports the disks for which it waits', async () => {
 })
 
 test.runIf(FULL)('durable sends that follow each other without a pause report nothing', async () => {
-  const world = new World()
+  const world = new LoggedWorld()
   const [a] = await world.startThree()
   world.impair({ delayMs: [20, 20] })
   const reports: Waiting[] = []
@@ -27,7 +27,7 @@ test.runIf(FULL)('durable sends that follow each other without a pause report no
 })
 
 test('a member that still receives the log confirms its message only when a quorum has it on disk', async () => {
-  const world = new World()
+  const world = new LoggedWorld()
   const [a, , c] = await world.startThree()
   // The transfer waits for this checkpoint, which never ends.
   void c.group.checkpoint({ data: new PassThrough(), index: 0 })
@@ -47,7 +47,7 @@ test('a member that still receives the log confirms its message only when a quor
 
 describe('a sender of durable messages in a row', () => {
   async function subscribed(seed = 1) {
-    const world = new World({ seed })
+    const world = new LoggedWorld({ seed })
     const [a, b, c] = await world.startThree()
     for (const text of ['one', 'two', 'three']) await world.confirm(b, text)
     await world.run(100)
@@ -55,7 +55,7 @@ describe('a sender of durable messages in a row', () => {
   }
 
   /** How many messages each member sends during `act`, including those to single members. */
-  async function sentDuring(world: World, members: Application[], act: () => Promise<void>) {
+  async function sentDuring(world: LoggedWorld, members: Application[], act: () => Promise<void>) {
     const before = members.map(({ group }) => group.stats().messagesOut)
     await act()
     await world.run(100)
@@ -64,7 +64,7 @@ describe('a sender of durable messages in a row', () => {
 
   test.runIf(FULL)('gets one answer from each voter without asking, also after a change of the view', async () => {
     const { world, a, b, c } = await subscribed()
-    const guest = await world.start('guest', { log: undefined, state: undefined })
+    const guest = await world.spawn('guest', { log: undefined, state: undefined })
     await world.run(1_000)
     for (const text of ['four', 'five']) await world.confirm(b, text)
     await world.run(100)
@@ -104,10 +104,10 @@ describe('a member without a log in a group with logs', () => {
   const GUEST = { log: undefined, state: undefined }
 
   test.runIf(FULL)('waits for the disks of the voters with a durable send', async () => {
-    const world = new World()
+    const world = new LoggedWorld()
     await world.startThree()
-    const guest = await world.start('guest', GUEST)
-    const map = (await Promise.all([world.openMap(await world.start('d')), world.openMap(guest)]))[1]
+    const guest = await world.spawn('guest', GUEST)
+    const map = (await Promise.all([world.openMap(await world.spawn('d')), world.openMap(guest)]))[1]
     await world.confirm(guest, 'one')
     world.stall('sync', 'a', 'b', 'c')
     expect(await world.isPending(guest.group.send('two', { durable: true }))).toBe(true)
@@ -115,39 +115,39 @@ describe('a member without a log in a group with logs', () => {
   })
 
   test('causes one change of the view', async () => {
-    const world = new World()
-    await world.start('a')
-    const { group } = await world.start('guest', GUEST)
+    const world = new LoggedWorld()
+    await world.spawn('a')
+    const { group } = await world.spawn('guest', GUEST)
     await world.run(1_000)
     expect(group.view.id).toBe(2)
   })
 
   test('waits for the last member with a log to return', async () => {
-    const world = new World()
-    const a = await world.start('a')
-    const guest = await world.start('guest', GUEST)
+    const world = new LoggedWorld()
+    const a = await world.spawn('a')
+    const guest = await world.spawn('guest', GUEST)
     await world.confirm(guest, 'one')
     await world.until(a.group.leave())
-    const again = await world.start('a')
+    const again = await world.spawn('a')
     await world.confirm(guest, 'two')
     expect(again.texts).toEqual(['one', 'two'])
   })
 
   test('gives way if it has started before the members with the history', async () => {
-    const world = new World()
-    await world.confirm(await world.start('a'), 'one')
+    const world = new LoggedWorld()
+    await world.confirm(await world.spawn('a'), 'one')
     world.cutPower('a')
-    const guest = await world.start('guest', GUEST)
-    const again = await world.start('a')
+    const guest = await world.spawn('guest', GUEST)
+    const again = await world.spawn('a')
     await world.runUntil(() => guest.group.view.members.length === 2)
     await world.confirm(guest, 'two')
     expect(again.texts).toEqual(['one', 'two'])
   })
 
   test('sends messages for the log also while it is excluded', async () => {
-    const world = new World()
+    const world = new LoggedWorld()
     const [a] = await world.startThree()
-    const guest = await world.start('guest', GUEST)
+    const guest = await world.spawn('guest', GUEST)
     world.pause('guest', 2_000)
     await world.until(once(guest.group, 'excluded'))
     await world.until(guest.group.send('one'))
@@ -156,11 +156,11 @@ describe('a member without a log in a group with logs', () => {
   })
 
   test('does not begin a map anew that the logs have', async () => {
-    const world = new World()
-    await world.until((await world.openMap(await world.start('a'))).set('apples', 3))
+    const world = new LoggedWorld()
+    await world.until((await world.openMap(await world.spawn('a'))).set('apples', 3))
     world.cutPower('a')
-    const a = await world.start('a')
-    const guest = await world.start('guest', GUEST)
+    const a = await world.spawn('a')
+    const guest = await world.spawn('guest', GUEST)
     const opening = ReplicatedMap.open(guest.group, 'stock')
     const [{ remedy }] = await world.until(once(guest.group, 'waiting'), 3_000)
     expect(remedy).toMatch(/no member with a log has opened .* map stock/)

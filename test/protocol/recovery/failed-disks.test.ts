@@ -1,17 +1,16 @@
 import { pino } from 'pino'
-import type { Group, JoinOptions } from 'tutti'
+import type { JoinOptions } from 'tutti'
 import { describe, expect, test } from 'vitest'
-import { SMALL_WINDOW } from '../../group/world.js'
+import { LoggedWorld } from '../../setup/logged-world.js'
+import { SMALL_WINDOW } from '../../setup/world.js'
 import { FULL } from '../../tier.js'
-import { World } from './world.js'
 
 type Fault = 'hung' | 'hung in its syncs' | 'full'
 
 const OPTIONS = { quorumMin: { quorumMin: 2 }, servers: { servers: 3 } } satisfies Record<string, JoinOptions>
 
 /** Members with logs, and what each of them has reported. */
-class Servers extends World {
-  readonly groups: Record<string, Group> = {}
+class Servers extends LoggedWorld {
   readonly texts: Record<string, string[]> = {}
   readonly reports: Record<string, string[]> = {}
   readonly remedies: Record<string, string[]> = {}
@@ -28,7 +27,7 @@ class Servers extends World {
       const remedies: string[] = []
       this.remedies[name] = remedies
       const waiting: JoinOptions['waiting'] = ({ reason, members }) => remedies.push(`${reason} ${members}`)
-      started.push(this.start(name, { packetBytes: 1_400, limits: SMALL_WINDOW, ...options, waiting }))
+      started.push(this.spawn(name, { packetBytes: 1_400, limits: SMALL_WINDOW, ...options, waiting }))
       await this.run(400)
     }
     for (const { group, texts } of await Promise.all(started)) {
@@ -152,7 +151,7 @@ describe.each(['quorumMin', 'servers'] as const)('three servers with %s', option
     world.break('b', 'hung')
     world.crash('c')
     await world.run(8_000)
-    const { group } = await world.until(world.start('c', { ...OPTIONS[option], packetBytes: 1_400 }), 8_000)
+    const { group } = await world.until(world.spawn('c', { ...OPTIONS[option], packetBytes: 1_400 }), 8_000)
     await world.until(group.send('again', { durable: true }), 1_000)
     await world.runUntil(() => world.members('a') === 'ac', 1_000)
     world.repair('b')
@@ -180,7 +179,7 @@ describe.each(['quorumMin', 'servers'] as const)('three servers with %s', option
     await world.run(100)
     world.cutPower('a', 'b')
     world.crash('c')
-    world.start('c', { ...OPTIONS[option], logger: pino({ enabled: false }) }).catch(() => {})
+    world.spawn('c', { ...OPTIONS[option], logger: pino({ enabled: false }) }).catch(() => {})
     await world.run(500)
     world.break('c', 'hung')
     await world.open('ab', OPTIONS[option])
@@ -200,7 +199,7 @@ describe('with seats', () => {
     world.break(name, fault)
     world.write(other).catch(() => {})
     await world.runUntil(() => world.groups[other].stats().awaitedDisks.length > 0)
-    const { group } = await world.start('b', { ...OPTIONS.servers, packetBytes: 1_400 })
+    const { group } = await world.spawn('b', { ...OPTIONS.servers, packetBytes: 1_400 })
     await world.until(group.send('again', { durable: true }), 3_000)
     await world.runUntil(() => world.reports[name].length === 2, 1_000)
     expect(world.reports[name]).toEqual([`disk ${fault}`, 'excluded disk'])
@@ -215,7 +214,7 @@ describe('with seats', () => {
       world.crash('b')
       await world.until(world.write('a'))
       world.groups[name].once('view', () => world.break(name, 'hung'))
-      const { group } = await world.start('b', { ...OPTIONS.servers, packetBytes: 1_400 })
+      const { group } = await world.spawn('b', { ...OPTIONS.servers, packetBytes: 1_400 })
       await world.until(group.send('again', { durable: true }), 3_000)
     },
   )
@@ -293,7 +292,7 @@ test.runIf(FULL)('with `log.timeoutMs: Infinity` the member stays', async () => 
 })
 
 test.each([0, 999, 1.5, '5000'])('`log.timeoutMs: %j` is refused', async timeoutMs => {
-  const joining = new World().start('a', { log: { dir: 'log', timeoutMs: timeoutMs as number } })
+  const joining = new LoggedWorld().spawn('a', { log: { dir: 'log', timeoutMs: timeoutMs as number } })
   await expect(joining).rejects.toThrow('log.timeoutMs must be a whole number from 1000 to 3600000')
 })
 

@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest'
 import { isBlank } from '../../../src/membership/quorum/restart-rules.js'
 import type { AgreedView } from '../../../src/wire/view-codec.js'
-import { SeatedWorld, votersIn } from './seated-world.js'
+import { SeatedWorld, votersIn } from '../../setup/logged-world.js'
 
 /** a and b wait for a third server. */
 async function halfStarted(seed = 1) {
   const world = new SeatedWorld({ seed })
   const joins = []
   for (const name of 'ab') {
-    const join = world.start(name)
+    const join = world.spawn(name)
     // It never resolves if the test ends this process.
     join.catch(() => {})
     joins.push(join)
@@ -20,7 +20,7 @@ async function halfStarted(seed = 1) {
 test.each([1, 2, 3])('a first start follows one that was given up, with a new disk at one server (%i)', async seed => {
   const { world } = await halfStarted(seed)
   for (const name of 'ab') world.crash(name)
-  const [b] = await world.until(Promise.all([world.start('b'), world.replace('a'), world.start('c')]), 5_000)
+  const [b] = await world.until(Promise.all([world.spawn('b'), world.replace('a'), world.spawn('c')]), 5_000)
   await world.write(b, 'one')
   expect(votersIn(b)).toEqual(['a', 'b', 'c'])
 })
@@ -28,7 +28,7 @@ test.each([1, 2, 3])('a first start follows one that was given up, with a new di
 test('a server that still waits for its first start does not insist on the lost disk of another', async () => {
   const { world, joins } = await halfStarted()
   world.crash('a')
-  const [b] = await world.until(Promise.all([joins[1], world.replace('a'), world.start('c')]), 10_000)
+  const [b] = await world.until(Promise.all([joins[1], world.replace('a'), world.spawn('c')]), 10_000)
   await world.write(b, 'one')
   expect(votersIn(b)).toEqual(['a', 'b', 'c'])
 })
@@ -36,13 +36,13 @@ test('a server that still waits for its first start does not insist on the lost 
 test('a blank log does not replace the group that the others have established without it', async () => {
   const { world, joins } = await halfStarted()
   world.crash('b')
-  const [a] = await Promise.all([joins[0], world.start('c'), world.start('d')])
+  const [a] = await Promise.all([joins[0], world.spawn('c'), world.spawn('d')])
   await world.write(a, 'one')
   world.cutPower('a', 'c', 'd')
   // One at a time, so that a meets the group of b before it can restart its own.
   const returns = []
   for (const name of 'bacd') {
-    returns.push(world.start(name))
+    returns.push(world.spawn(name))
     await world.run(2_000)
   }
   const members = await Promise.all(returns)

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { SeatedWorld } from './seated-world.js'
+import { SeatedWorld } from '../../setup/logged-world.js'
 
 test.each([8, 20])('a server leaves gracefully while it confirms a write every %i ms', async intervalMs => {
   const world = new SeatedWorld()

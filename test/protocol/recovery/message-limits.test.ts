@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
-import { World } from './world.js'
+import { LoggedWorld } from '../../setup/logged-world.js'
 
 test.each([64, 300, 16_384])(
   'a joiner receives a checkpoint and the largest messages with a limit of %d',
   async bytes => {
-    const world = new World()
-    const a = await world.start('a', { limits: { messageBytesMax: bytes } })
+    const world = new LoggedWorld()
+    const a = await world.spawn('a', { limits: { messageBytesMax: bytes } })
     for (let i = 0; i < 6; i++) {
       await world.confirm(a, `${i}`.repeat(bytes))
       if (i < 3) await world.until(a.group.checkpoint())
@@ -16,10 +16,10 @@ test.each([64, 300, 16_384])(
 )
 
 test.each([6, 16_384])('a joiner receives a state that exceeds a limit of %d', async bytes => {
-  const world = new World()
-  const a = await world.start('a', { log: undefined, limits: { messageBytesMax: bytes } })
+  const world = new LoggedWorld()
+  const a = await world.spawn('a', { log: undefined, limits: { messageBytesMax: bytes } })
   a.texts.push('x'.repeat(5 * bytes))
-  expect((await world.start('b', { log: undefined })).texts).toEqual(a.texts)
+  expect((await world.spawn('b', { log: undefined })).texts).toEqual(a.texts)
 })
 
 test.each([
@@ -28,7 +28,7 @@ test.each([
   [1, { dir: 'log' }],
   [12, { dir: 'log' }],
 ])('join names a limit of %d that is too small for a transfer (log: %o)', async (bytes, log) => {
-  const world = new World()
-  await world.start('a', { log, limits: { messageBytesMax: bytes } })
-  await expect(world.start('b', { log })).rejects.toThrow('limits.messageBytesMax')
+  const world = new LoggedWorld()
+  await world.spawn('a', { log, limits: { messageBytesMax: bytes } })
+  await expect(world.spawn('b', { log })).rejects.toThrow('limits.messageBytesMax')
 })

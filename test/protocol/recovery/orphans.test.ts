@@ -1,13 +1,13 @@
 import { once } from 'node:events'
 import { beforeEach, expect, test } from 'vitest'
+import { type Application, LoggedWorld } from '../../setup/logged-world.js'
 import { FULL } from '../../tier.js'
-import { type Application, World } from './world.js'
 
-let world: World
+let world: LoggedWorld
 let a: Application
 let others: Application[]
 beforeEach(async () => {
-  world = new World()
+  world = new LoggedWorld()
   a = (await world.startThree())[0]
   await world.confirm(a, 'one')
 })

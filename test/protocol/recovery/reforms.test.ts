@@ -1,8 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { precedes } from '../../../src/membership/discovery/precedence.js'
+import { type Application, LoggedWorld, namesIn, SeatedWorld } from '../../setup/logged-world.js'
 import { FULL } from '../../tier.js'
-import { namesIn, SeatedWorld } from './seated-world.js'
-import { type Application, World } from './world.js'
 
 describe('servers that have restarted the old group lose against a re-formed one', () => {
   const writes: Record<string, (world: SeatedWorld, member: Application) => Promise<unknown>> = {
@@ -21,7 +20,7 @@ describe('servers that have restarted the old group lose against a re-formed one
     await world.run(2_000)
     let c = old[2]
     c.group.reform()
-    await world.start('d')
+    await world.spawn('d')
     await world.run(2_000)
     await writes[write](world, c)
     if (restartsNew) {
@@ -51,7 +50,7 @@ test('old servers that a re-formed group has invited do not restart theirs while
   world.cutPower('a', 'b')
   await world.run(2_000)
   c.group.reform()
-  await world.start('d')
+  await world.spawn('d')
   await world.run(2_000)
   await world.write(c, 'after')
   // They miss its beacons, and its view change takes longer than a restart.
@@ -63,7 +62,7 @@ test('old servers that a re-formed group has invited do not restart theirs while
 })
 
 describe('a member that re-forms a running group by mistake loses', () => {
-  async function reformApart(world: World, [a, , c]: Application[], meanwhile = async () => {}): Promise<void> {
+  async function reformApart(world: LoggedWorld, [a, , c]: Application[], meanwhile = async () => {}): Promise<void> {
     const [map] = [await world.openMap(a), await world.openMap(c)]
     await world.until(map.set('before', 1))
     const heal = world.partition(['c'])
@@ -79,7 +78,7 @@ describe('a member that re-forms a running group by mistake loses', () => {
   }
 
   test('if it has written nothing', async () => {
-    const world = new World()
+    const world = new LoggedWorld()
     await reformApart(world, await world.startThree())
   })
 

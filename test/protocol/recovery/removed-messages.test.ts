@@ -2,14 +2,13 @@ import type { JoinOptions, RemovedMessages } from 'tutti'
 import { describe, expect, test } from 'vitest'
 import { openBackup } from '../../../src/log/backup/reader.js'
 import { SimFile } from '../../../src/sim/sim-file.js'
+import { type Application, LoggedWorld } from '../../setup/logged-world.js'
 import { FULL } from '../../tier.js'
-import { type Application, World } from './world.js'
 
 type Copy = ReadonlyMap<string, Uint8Array>
 
 /** Servers whose disks can be copied and put back. */
-class Copied extends World {
-  readonly warnings: string[] = []
+class Copied extends LoggedWorld {
   readonly removals: RemovedMessages[] = []
   readonly #options: JoinOptions
 
@@ -18,10 +17,8 @@ class Copied extends World {
     this.#options = options
   }
 
-  override async start(name: string, options: JoinOptions = {}): Promise<Application> {
-    const warn = ({ code }: { code?: string }, text?: string) => void (code && this.warnings.push(`${code}: ${text}`))
-    const logger = { debug() {}, info() {}, error() {}, warn }
-    const application = await super.start(name, { logger, ...this.#options, ...options })
+  override async spawn(name: string, options: JoinOptions = {}): Promise<Application> {
+    const application = await super.spawn(name, { ...this.#options, ...options })
     application.group.on('recovered', ({ removed }) => removed && this.removals.push(removed))
     return application
   }
@@ -89,7 +86,7 @@ describe.each([
     const [{ first, last, file }] = world.removals
     expect([last - first + 1, file]).toEqual([2, `simulated/${world.kept('a')}`])
     expect(world.warnings).toEqual([
-      expect.stringMatching(`^TUTTI_MESSAGES_REMOVED: .* messages ${first} to ${last} .* kept in ${file}`),
+      expect.stringMatching(`^. TUTTI_MESSAGES_REMOVED: .* messages ${first} to ${last} .* kept in ${file}`),
     ])
     expect(await world.keptText()).toMatch(/yesterday.*today 1.*today 2/s)
   })
@@ -99,7 +96,7 @@ describe.each([
     const b = await world.restoreTwo(async a => {
       for (let i = 0; i < views; i++) {
         if (i % 2 === 0)
-          await world.start(`tool${i}`, {
+          await world.spawn(`tool${i}`, {
             log: undefined,
             state: undefined,
             voter: false,

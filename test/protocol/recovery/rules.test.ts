@@ -1,9 +1,9 @@
 import { beforeEach, expect, test } from 'vitest'
-import { World } from './world.js'
+import { LoggedWorld } from '../../setup/logged-world.js'
 
-let world: World
+let world: LoggedWorld
 beforeEach(() => {
-  world = new World()
+  world = new LoggedWorld()
 })
 
 test('no member delivers a message that may lie beyond the cut (R1, R17)', async () => {
@@ -30,20 +30,20 @@ test('a voter confirms a message of its log, not one of its window (R3)', async 
 test.each([1, 2, 3, 4])(
   'a member syncs its view, so it does not wait for members that have left (R8; seed %i)',
   async seed => {
-    world = new World({ seed })
-    const a = await world.start('a')
-    await world.start('b')
+    world = new LoggedWorld({ seed })
+    const a = await world.spawn('a')
+    await world.spawn('b')
     await world.until(a.group.leave())
     await world.run(100)
     world.cutPower('b')
-    expect((await world.start('b')).group.view.members).toHaveLength(1)
+    expect((await world.spawn('b')).group.view.members).toHaveLength(1)
   },
 )
 
 test('a joiner votes only when the log is on its disk (R13)', async () => {
-  const a = await world.start('a')
+  const a = await world.spawn('a')
   await world.confirm(a, 'one')
-  const joining = world.start('b')
+  const joining = world.spawn('b')
   await world.runUntil(() => a.group.view.members.length === 2)
   world.stall('sync', 'b')
   expect(await world.isPending(joining)).toBe(true)
@@ -57,9 +57,9 @@ test('a sender counts its own copy when that is on disk (R14)', async () => {
 })
 
 test('a founder admits no member before its first view is on disk (R15)', async () => {
-  const a = await world.start('a')
+  const a = await world.spawn('a')
   world.stall('sync', 'a')
-  expect(await world.isPending(world.start('b'))).toBe(true)
+  expect(await world.isPending(world.spawn('b'))).toBe(true)
   expect(a.group.view.id).toBe(1)
 })
 
@@ -69,7 +69,7 @@ test('a joiner gives up its log only when a quorum has the new view on disk', as
   world.crash('c')
   await world.confirm(a, 'two')
   for (const { group } of [a, a, b, b]) await world.until(group.checkpoint())
-  const joining = world.start('c')
+  const joining = world.spawn('c')
   await world.runUntil(() => a.group.view.members.length === 3)
   world.stall('sync', 'a', 'b')
   expect(await world.isPending(joining)).toBe(true)
@@ -77,10 +77,10 @@ test('a joiner gives up its log only when a quorum has the new view on disk', as
 })
 
 test('a member does not restart the lineage that it has ended for another one', async () => {
-  const a = await world.start('a')
+  const a = await world.spawn('a')
   await world.confirm(a, 'one')
   const connect = world.partition(['a'])
-  const b = await world.start('b')
+  const b = await world.spawn('b')
   const sizes: number[] = []
   b.group.on('view', ({ members }) => sizes.push(members.length))
   // The admission takes longer than a restart of b alone.

@@ -1,9 +1,9 @@
 import type { JoinOptions } from 'tutti'
 import { lock } from 'tutti/lock'
 import { beforeEach, describe, expect, test } from 'vitest'
+import type { Application } from '../../setup/logged-world.js'
+import { namesIn, SeatedWorld, votersIn } from '../../setup/logged-world.js'
 import { FULL } from '../../tier.js'
-import { namesIn, SeatedWorld, votersIn } from './seated-world.js'
-import type { Application } from './world.js'
 
 let world: SeatedWorld
 beforeEach(() => {
@@ -24,7 +24,7 @@ async function hold({ group }: Application, name = 'job'): Promise<AbortSignal> 
 
 async function restart({ group }: Application, options: JoinOptions = {}): Promise<Application> {
   await world.until(group.leave())
-  return world.start(group.self.name, options)
+  return world.spawn(group.self.name, options)
 }
 
 const leaveTogether = (members: readonly Application[], ms = 500) =>
@@ -137,7 +137,7 @@ describe('a lock', () => {
 
   test('does not outlast a stall of its holder during a view change that lowers the timeout', async () => {
     const [, , c] = await world.found(['a', 'b', 'c'], { failureTimeoutMs: 600 })
-    const patient = await world.start('d', { failureTimeoutMs: 10_000 })
+    const patient = await world.spawn('d', { failureTimeoutMs: 10_000 })
     const signal = await hold(c)
     // c promises, and cannot know whether the others decide.
     world.stall('sync', 'a', 'b')
@@ -162,7 +162,7 @@ describe('a lock', () => {
     world = new SeatedWorld({ seed, loss: seed % 2 === 0 ? 0.02 : 0 })
     const options = { failureTimeoutMs: 60_000 }
     const start = (names: string, servers: number) =>
-      Promise.all([...names].map(name => world.start(name, { ...options, servers })))
+      Promise.all([...names].map(name => world.spawn(name, { ...options, servers })))
     const keeps = async (member: Application, move: () => Promise<unknown>) => {
       const signal = await hold(member, `${world.nowMs}`)
       await move()
@@ -183,8 +183,8 @@ describe('a lock', () => {
 
   test('of a server that is cut off ends within the probation of a restart, which also binds later joiners', async () => {
     const [a] = await world.found()
-    await world.start('d')
-    await world.start('e')
+    await world.spawn('d')
+    await world.spawn('e')
     const signal = await hold(a)
     world.partition(['a'])
     world.cutPower('b', 'c', 'd', 'e')

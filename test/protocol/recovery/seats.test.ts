@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest'
+import { namesIn, SeatedWorld, votersIn } from '../../setup/logged-world.js'
 import { FULL } from '../../tier.js'
-import { namesIn, SeatedWorld, votersIn } from './seated-world.js'
 
 let world: SeatedWorld
 beforeEach(() => {
@@ -9,11 +9,11 @@ beforeEach(() => {
 
 describe('the first founding', () => {
   test('needs all servers, and says so (S6)', async () => {
-    const joins = [world.start('a'), world.start('b')]
+    const joins = [world.spawn('a'), world.spawn('b')]
     expect(await world.isPending(Promise.race(joins))).toBe(true)
-    expect(world.waits.get('a')).toMatchObject({ call: 'join', reason: 'members' })
-    expect(world.waits.get('a')!.remedy).toContain('all 3 servers')
-    const [a] = await Promise.all([...joins, world.start('c')])
+    expect(world.waits.a).toMatchObject({ call: 'join', reason: 'members' })
+    expect(world.waits.a.remedy).toContain('all 3 servers')
+    const [a] = await Promise.all([...joins, world.spawn('c')])
     expect(votersIn(a)).toEqual(['a', 'b', 'c'])
   })
 
@@ -21,9 +21,9 @@ describe('the first founding', () => {
     const [a] = await world.found()
     await world.write(a, 'one')
     world.cutPower('a', 'b', 'c')
-    const joins = [world.replace('b'), world.start('d')]
+    const joins = [world.replace('b'), world.spawn('d')]
     expect(await world.isPending(Promise.race(joins))).toBe(true)
-    const [b] = await Promise.all([...joins, world.start('a'), world.start('c')])
+    const [b] = await Promise.all([...joins, world.spawn('a'), world.spawn('c')])
     await world.run(100)
     expect(b.texts).toEqual(['one'])
   })
@@ -43,7 +43,7 @@ describe('a majority of the seats', () => {
     await world.write(b, 'one')
     world.cutPower('a')
     await world.run(3_000)
-    const returned = await world.start('c')
+    const returned = await world.spawn('c')
     await world.write(b, 'two')
     expect([b.texts, returned.texts]).toEqual([
       ['one', 'two'],
@@ -91,7 +91,7 @@ describe('a majority of the seats', () => {
     for (const { group } of others) await world.until(group.leave())
     const abort = new AbortController()
     expect(await world.isPending(a.group.send('one', { signal: abort.signal }))).toBe(true)
-    expect(world.waits.get('a')).toMatchObject({ reason: 'no-quorum', members: ['c', 'd', 'e'] })
+    expect(world.waits.a).toMatchObject({ reason: 'no-quorum', members: ['c', 'd', 'e'] })
     abort.abort()
     await world.until(a.group.leave(), 100)
     await world.until(b.group.leave(), 100)
@@ -103,7 +103,7 @@ describe('a majority of the seats', () => {
     await world.write(b, 'one')
     await world.until(b.group.leave())
     world.cutPower('a')
-    const returned = world.start('b')
+    const returned = world.spawn('b')
     await world.run(1_000)
     world.heal()
     await world.write(c, 'two')
@@ -117,10 +117,10 @@ describe('a seat', () => {
     await world.until(c.group.leave())
     await world.write(a, 'one')
     world.cutPower('a', 'b')
-    const joins = [world.replace('b'), world.start('c')]
+    const joins = [world.replace('b'), world.spawn('c')]
     expect(await world.isPending(Promise.race(joins))).toBe(true)
-    for (const name of 'bc') expect(world.waits.get(name)).toMatchObject({ reason: 'no-quorum', members: ['a', 'b'] })
-    const [b] = await Promise.all([...joins, world.start('a')])
+    for (const name of 'bc') expect(world.waits[name]).toMatchObject({ reason: 'no-quorum', members: ['a', 'b'] })
+    const [b] = await Promise.all([...joins, world.spawn('a')])
     await world.run(100)
     expect(b.texts).toEqual(['one'])
   })
@@ -141,7 +141,7 @@ describe('a seat', () => {
     const [a] = await world.found()
     await world.write(a, 'one')
     world.cutPower('c')
-    const d = await world.start('d')
+    const d = await world.spawn('d')
     await world.write(d, 'two')
     world.cutPower('a', 'b', 'd')
     const [b] = await world.restart('b', 'd')
@@ -150,7 +150,7 @@ describe('a seat', () => {
 
   test('is not given to a further member until one is free', async () => {
     const [a, b] = await world.found()
-    const d = await world.start('d')
+    const d = await world.spawn('d')
     await world.write(d, 'one')
     await world.run(1_000)
     const { id } = d.group.view
@@ -165,7 +165,7 @@ describe('a seat', () => {
   test.runIf(FULL)('passes through a rolling deployment with new names and disks', async () => {
     let members = await world.found()
     for (const name of ['d', 'e', 'f']) {
-      const fresh = await world.start(name)
+      const fresh = await world.spawn(name)
       await world.until(members[0].group.leave())
       members = [...members.slice(1), fresh]
       await world.write(fresh, name)
@@ -178,7 +178,7 @@ describe('a seat', () => {
   test('is added when the group grows, and removed when it shrinks', async () => {
     const members = await world.found()
     world.servers = 5
-    members.push(await world.start('d'), await world.start('e'))
+    members.push(await world.spawn('d'), await world.spawn('e'))
     expect(votersIn(members[4])).toEqual(['a', 'b', 'c', 'd', 'e'])
     world.servers = 3
     for (const { group } of members.slice(3)) await world.until(group.leave())
@@ -191,11 +191,11 @@ describe('a seat', () => {
 
 test('a group without seats adopts them in a rolling restart', async () => {
   const plain = { servers: undefined, expect: 1 }
-  const members = [await world.start('a', plain), await world.start('b', plain), await world.start('c', plain)]
+  const members = [await world.spawn('a', plain), await world.spawn('b', plain), await world.spawn('c', plain)]
   await world.write(members[0], 'one')
   for (const [i, name] of ['a', 'b', 'c'].entries()) {
     await world.until(members[i].group.leave())
-    members[i] = await world.start(name)
+    members[i] = await world.spawn(name)
   }
   await world.until(members[2].group.leave())
   await world.write(members[0], 'two')
@@ -214,9 +214,9 @@ test('a log that has promised a failed restart joins in a higher era (S3)', asyn
   world.crash('c')
   world.cut('c', 'a')
   world.cut('c', 'b')
-  const joins = [world.start('b'), world.start('c')]
+  const joins = [world.spawn('b'), world.spawn('c')]
   await world.run(5_000)
-  await world.start('a')
+  await world.spawn('a')
   const b = await joins[0]
   await world.write(b, 'two')
   world.heal()
@@ -261,16 +261,16 @@ describe('a log that must be replaced (S5)', () => {
     await trimPastB()
     world.shape({ bytesPerMs: 50, queueBytes: 2_048 }, 'b')
     void world.launch('a', 'orders', { name: 'a', packetBytes: 512, log: { dir: 'log' }, waiting() {} })
-    let joining = world.start('b')
+    let joining = world.spawn('b')
     joining.catch(() => {})
     await world.runUntil(() => hasFile(ending))
     await world.run(ending === '.state' ? 30 : 0)
     world.cutPower('a')
     if (fate === 'crashes') {
       world.crash('b')
-      joining = world.start('b')
+      joining = world.spawn('b')
     }
-    const [b, c] = await Promise.all([joining, world.start('c')])
+    const [b, c] = await Promise.all([joining, world.spawn('c')])
     await world.write(c, 'two')
     await world.run(100)
     expect([b.texts, c.texts]).toEqual(Array(2).fill(['one', 'two']))

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
-import { World } from './world.js'
+import { LoggedWorld } from '../../setup/logged-world.js'
 
 test('a member that loses a merge and reads the log late has the messages of the views that it skips', async () => {
-  const world = new World()
+  const world = new LoggedWorld()
   const options = { name: 'b', packetBytes: 512, log: { dir: 'log' } }
   world.partition(['a'], ['b'])
-  const a = await world.start('a')
+  const a = await world.spawn('a')
   await world.confirm(a, 'before the merge')
   const b = await world.join('orders', options)
   const seen: string[] = []
@@ -25,7 +25,7 @@ test('a member that loses a merge and reads the log late has the messages of the
   world.heal()
   await world.run(5_000)
   await world.confirm(a, 'in a skipped view')
-  await world.start('c')
+  await world.spawn('c')
   await world.run(1_000)
   resume()
   await world.run(1_000)

@@ -1,14 +1,13 @@
 import type { Waiting } from 'tutti'
 import { describe, expect, test } from 'vitest'
-import { namesIn, SeatedWorld } from './seated-world.js'
-import { World } from './world.js'
+import { LoggedWorld, namesIn, SeatedWorld } from '../../setup/logged-world.js'
 
 const NAMES = ['a', 'b', 'c']
 
 describe.each(['with', 'without'])('a restart %s seats', kind => {
   /** All three have confirmed a message, and only the log of a has a later one. */
-  async function afterPowerCut(): Promise<World> {
-    const world = kind === 'with' ? new SeatedWorld() : new World()
+  async function afterPowerCut(): Promise<LoggedWorld> {
+    const world = kind === 'with' ? new SeatedWorld() : new LoggedWorld()
     const [a] = await (world instanceof SeatedWorld ? world.found() : world.startThree())
     await world.confirm(a, 'confirmed')
     await world.run(100)
@@ -23,7 +22,7 @@ describe.each(['with', 'without'])('a restart %s seats', kind => {
     const world = await afterPowerCut()
     const repairs = ['b', 'c'].map(name => world.cut(name, 'a'))
     const fromMs = world.nowMs
-    const deaf = world.start('a')
+    const deaf = world.spawn('a')
     const [b, c] = await world.restart('b', 'c')
     await world.confirm(b, 'next')
     expect(world.nowMs - fromMs).toBeLessThan(6_000)
@@ -39,7 +38,7 @@ describe.each(['with', 'without'])('a restart %s seats', kind => {
     for (const name of NAMES) world.disk(name, 'log').delayMs = 500
     const remedies: string[] = []
     const waiting = ({ remedy }: Waiting) => remedies.push(remedy)
-    const members = await world.until(Promise.all(NAMES.map(name => world.start(name, { waiting }))), 45_000)
+    const members = await world.until(Promise.all(NAMES.map(name => world.spawn(name, { waiting }))), 45_000)
     await world.until(members[1].group.send('next', { durable: true }), 30_000)
     await world.runUntil(() => members[1].texts.length === 3)
     expect(remedies.join()).toContain('disks are slow')

@@ -1,24 +1,19 @@
 import type { Group, JoinOptions, Replica } from 'tutti'
 import { expect, test } from 'vitest'
+import { type Application, LoggedWorld } from '../../setup/logged-world.js'
 import { FULL } from '../../tier.js'
-import { type Application, World } from './world.js'
 
 const COUNTER = { initial: () => 0, apply: (count: number) => count + 1 }
 
 /** Two servers and a witness, whose logs are due for a checkpoint after 3 KB. */
-class Witnessed extends World {
-  readonly warnings: string[] = []
-
-  override start(name: string, options: JoinOptions = {}): Promise<Application> {
-    const warn = ({ code }: { code?: string }, text?: string) =>
-      void (code && this.warnings.push(`${name} ${code}: ${text}`))
-    const logger = { debug() {}, info() {}, error() {}, warn }
+class Witnessed extends LoggedWorld {
+  override spawn(name: string, options: JoinOptions = {}): Promise<Application> {
     const role = name === 'w' ? { witness: true, state: undefined } : {}
-    return super.start(name, { log: { dir: 'log', checkpointBytes: 3_000 }, quorumMin: 2, logger, ...options, ...role })
+    return super.spawn(name, { log: { dir: 'log', checkpointBytes: 3_000 }, quorumMin: 2, ...options, ...role })
   }
 
   async startAll(options?: JoinOptions): Promise<Application[]> {
-    const members = await Promise.all(['a', 'b', 'w'].map(name => this.start(name, options)))
+    const members = await Promise.all(['a', 'b', 'w'].map(name => this.spawn(name, options)))
     await this.run(2_000)
     return members
   }
@@ -54,7 +49,7 @@ test.each([{ servers: 3, quorumMin: undefined }, ...(FULL ? [{}] : [])])(
     await world.until(a.group.leave())
     await world.run(500)
     world.cutPower('w')
-    const [again] = await Promise.all(['b', 'w'].map(name => world.start(name, options)))
+    const [again] = await Promise.all(['b', 'w'].map(name => world.spawn(name, options)))
     await world.run(100)
     expect(again.texts).toEqual(a.texts)
     expect((await world.counter(again)).state).toBe(100)
@@ -75,7 +70,7 @@ test.runIf(FULL)('a checkpoint passes a small limit for messages', async () => {
 test.runIf(FULL)('a witness asks the next server if one has no checkpoint', async () => {
   const world = new Witnessed()
   const never = { log: { dir: 'log', checkpointBytes: Number.POSITIVE_INFINITY }, quorumMin: 1 }
-  const [a, b] = [await world.start('a', never), await world.start('b'), await world.start('w')]
+  const [a, b] = [await world.spawn('a', never), await world.spawn('b'), await world.spawn('w')]
   const [counter] = [await world.counter(a), await world.counter(b)]
   await world.count(counter, 100)
   expect(world.bytes('a', '.log')).toBeGreaterThan(35_000)
@@ -84,8 +79,8 @@ test.runIf(FULL)('a witness asks the next server if one has no checkpoint', asyn
 
 test('a witness warns if no server has one', async () => {
   const world = new Witnessed()
-  const a = await world.start('a', { log: { dir: 'log', checkpointBytes: Number.POSITIVE_INFINITY }, quorumMin: 1 })
-  await world.start('w')
+  const a = await world.spawn('a', { log: { dir: 'log', checkpointBytes: Number.POSITIVE_INFINITY }, quorumMin: 1 })
+  await world.spawn('w')
   await world.fill(a)
   expect(world.warnings).toEqual([expect.stringMatching(/^w TUTTI_LOG_LARGE.*checkpoints of a server/)])
 })

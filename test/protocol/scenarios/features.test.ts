@@ -2,8 +2,8 @@ import type { openGroup } from 'tutti'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { FEATURES } from '../../../src/wire/features.js'
 import { hasRelease, importRelease } from '../../compat/release.js'
+import { World } from '../../setup/world.js'
 import { FULL } from '../../tier.js'
-import { Cluster } from './cluster.js'
 import { Story } from './story.js'
 
 test('a feature begins one view after the last member without it, which may pass that decision on', () => {
@@ -35,73 +35,73 @@ describe.runIf(FULL && hasRelease())('with members of the last release (FULL=1)'
   }, 120_000)
 
   test.each(['leave', 'crash'] as const)('roles and quorumMin begin after the %s of the old coordinator', async end => {
-    const cluster = new Cluster(1)
-    await cluster.add('w', { witness: true })
-    await cluster.add('o', {}, old)
-    await cluster.add('a', { quorumMin: 2 })
-    expect(cluster.lastView('a').agreed).toMatchObject({ features: 0, quorumMin: 1 })
-    await cluster[end]('o')
-    await cluster.sim.run(3_000)
-    expect(cluster.lastView('a').agreed).toMatchObject({ features: FEATURES, quorumMin: 2 })
-    expect(cluster.leaders).toEqual(['a'])
-    await expect(cluster.sim.until(cluster.start('o', {}, old))).rejects.toMatchObject({
+    const world = new World()
+    await world.add('w', { witness: true })
+    await world.add('o', {}, old)
+    await world.add('a', { quorumMin: 2 })
+    expect(world.lastView('a').agreed).toMatchObject({ features: 0, quorumMin: 1 })
+    await world[end]('o')
+    await world.run(3_000)
+    expect(world.lastView('a').agreed).toMatchObject({ features: FEATURES, quorumMin: 2 })
+    expect(world.leaders).toEqual(['a'])
+    await expect(world.until(world.spawn('o', {}, old))).rejects.toMatchObject({
       code: 'ERR_TUTTI_VERSION',
       message: expect.stringContaining('quorumMin'),
     })
   })
 
   test('votersMax begins after the last old member, and then keeps old members out', async () => {
-    const cluster = new Cluster(1)
-    await cluster.add('o', {}, old)
-    for (const name of 'abcd') await cluster.add(name, { votersMax: 3 })
-    const voters = () => cluster.groups.d.view.members.filter(({ voter }) => voter).length
+    const world = new World()
+    await world.add('o', {}, old)
+    for (const name of 'abcd') await world.add(name, { votersMax: 3 })
+    const voters = () => world.groups.d.view.members.filter(({ voter }) => voter).length
     expect(voters()).toBe(5)
-    await cluster.leave('o')
-    await cluster.sim.run(3_000)
+    await world.leave('o')
+    await world.run(3_000)
     expect(voters()).toBe(3)
-    await expect(cluster.sim.until(cluster.start('o', {}, old))).rejects.toMatchObject({
+    await expect(world.until(world.spawn('o', {}, old))).rejects.toMatchObject({
       code: 'ERR_TUTTI_VERSION',
       message: expect.stringContaining('votersMax'),
     })
   })
 
   test.each([1, 2, 3])('all agree on each view while an old member comes and goes under loss (%i)', async seed => {
-    const cluster = new Cluster(seed)
-    for (const name of 'abw') await cluster.add(name, { witness: name === 'w' })
-    cluster.sim.impair({ loss: 0.15 })
+    const world = new World({ seed })
+    for (const name of 'abw') await world.add(name, { witness: name === 'w' })
+    world.impair({ loss: 0.15 })
     for (let round = 0; round < 3; round++) {
-      await cluster.sim.until(cluster.start('o', {}, old))
-      await cluster.sim.runUntil(() => cluster.lastView('a').agreed.features === 0)
-      await cluster.leave('o')
-      await cluster.sim.runUntil(() => cluster.lastView('a').agreed.features === FEATURES)
+      await world.until(world.spawn('o', {}, old))
+      await world.runUntil(() => world.lastView('a').agreed.features === 0)
+      await world.leave('o')
+      await world.runUntil(() => world.lastView('a').agreed.features === FEATURES)
     }
-    await cluster.sim.run(1_000)
-    const { a, b, w } = cluster.views
+    await world.run(1_000)
+    const { a, b, w } = world.views
     for (const { agreed } of [...b, ...w]) expect(agreed).toEqual(a.find(({ view }) => view.id === agreed.id)?.agreed)
   })
 
   test.each([1, 2, 3, 4])('an old lineage wins over a provisional one, and merges with any other (%i)', async seed => {
-    const cluster = new Cluster(seed)
-    await cluster.add('o', {}, old)
-    const { lineage } = cluster.groups.o.view
-    await cluster.addLate('a', { quorumMin: 2 })
-    await cluster.untilOne('o', 'a')
-    expect(cluster.groups.a.view.lineage).toBe(lineage)
-    await cluster.leave('a')
-    cluster.sim.partition(['o'])
-    for (const name of 'bc') await cluster.add(name)
-    cluster.sim.heal()
-    await cluster.untilOne('o', 'b', 'c')
+    const world = new World({ seed })
+    await world.add('o', {}, old)
+    const { lineage } = world.groups.o.view
+    await world.addLate('a', { quorumMin: 2 })
+    await world.untilOne('o', 'a')
+    expect(world.groups.a.view.lineage).toBe(lineage)
+    await world.leave('a')
+    world.partition(['o'])
+    for (const name of 'bc') await world.add(name)
+    world.heal()
+    await world.untilOne('o', 'b', 'c')
   })
 
   test('an old member without a quorum joins its partner, which has rebooted with quorumMin', async () => {
-    const cluster = new Cluster(1, { expect: 2 })
-    for (const name of 'ab') await cluster.add(name, {}, old)
-    cluster.crash('a', true)
-    await cluster.sim.run(3_000)
-    await cluster.addLate('a', { quorumMin: 2 })
-    await cluster.untilOne('a', 'b')
-    expect(cluster.groups.b.view.lineage).toBe(cluster.groups.a.view.lineage)
+    const world = new World({}, { expect: 2 })
+    for (const name of 'ab') await world.add(name, {}, old)
+    world.crash('a', { isSilent: true })
+    await world.run(3_000)
+    await world.addLate('a', { quorumMin: 2 })
+    await world.untilOne('a', 'b')
+    expect(world.groups.b.view.lineage).toBe(world.groups.a.view.lineage)
   })
 })
 

@@ -1,18 +1,18 @@
 import { lock } from 'tutti/lock'
 import { expect, test } from 'vitest'
-import { Cluster } from './cluster.js'
+import { World } from '../../setup/world.js'
 
 test('a lock that waits for voters does not blame its last holder', async () => {
-  const cluster = new Cluster(1, { quorumMin: 3 })
-  const { sim, groups, waits } = cluster
-  for (const name of 'abc') await cluster.add(name)
-  await sim.until(lock(groups.a, 'import', () => {}))
-  await sim.until(new Promise(held => void lock(groups.c, 'import', () => new Promise(() => held(true)))))
-  cluster.crash('c', true)
+  const world = new World({}, { quorumMin: 3 })
+  const { groups, waits } = world
+  for (const name of 'abc') await world.add(name)
+  await world.until(lock(groups.a, 'import', () => {}))
+  await world.until(new Promise(held => void lock(groups.c, 'import', () => new Promise(() => held(true)))))
+  world.crash('c', { isSilent: true })
   for (const name of ['export', 'import']) {
-    await sim.run(3_000)
+    await world.run(3_000)
     void lock(groups.a, name, () => {})
   }
-  await sim.run(3_000)
+  await world.run(3_000)
   expect(waits.a).toMatchObject({ reason: 'voters' })
 })

@@ -1,21 +1,21 @@
 import { type Group, type JoinOptions, openGroup } from 'tutti'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { SEAL_BYTES } from '../../../src/wire/sealed.js'
-import { World } from '../../byzantine/world.js'
 import { hasRelease, importRelease } from '../../compat/release.js'
+import { ByzantineWorld } from '../../setup/byzantine-world.js'
+import { resizable } from '../../setup/resizable.js'
+import { World } from '../../setup/world.js'
 import { FULL } from '../../tier.js'
-import { Cluster } from './cluster.js'
-import { resizable } from './resizable.js'
 
 const LONG = 'x'.repeat(5_000)
 
 /** Members whose interfaces drop longer packets than they send. */
-class Hosts extends Cluster {
+class Hosts extends World {
   readonly #resize = new Map<string, (packetBytes: number) => void>()
   readonly #undo = new Map<string, () => void>()
 
-  override start(name: string, options: JoinOptions = {}, open = openGroup): Promise<Group> {
-    return super.start(name, options, (group, options, ports) => {
+  override spawn(name: string, options: JoinOptions = {}, open = openGroup): Promise<Group> {
+    return super.spawn(name, options, (group, options, ports) => {
       this.#resize.set(name, resizable(ports.network))
       return open(group, options, ports)
     })
@@ -27,7 +27,7 @@ class Hosts extends Cluster {
 
   resize(name: string, packetBytes: number): void {
     this.#undo.get(name)?.()
-    this.#undo.set(name, this.sim.impair({ bytesMax: packetBytes }, { to: name }))
+    this.#undo.set(name, this.impair({ bytesMax: packetBytes }, { to: name }))
     this.#resize.get(name)!(packetBytes)
   }
 
@@ -48,11 +48,11 @@ test.each([
   const { id } = hosts.groups.a.view
   for (const packetBytes of [1252, 1400]) {
     hosts.resize(name, packetBytes)
-    await hosts.sim.run(500)
+    await hosts.run(500)
     expect(hosts.packetBytesOf('a')).toBe(packetBytes - (options.secret ? SEAL_BYTES : 0))
-    await hosts.sim.until(hosts.groups[name === 'a' ? 'b' : 'a'].send(LONG))
+    await hosts.until(hosts.groups[name === 'a' ? 'b' : 'a'].send(LONG))
   }
-  await hosts.sim.run(1_000)
+  await hosts.run(1_000)
   expect(hosts.groups.a.view.id).toBe(id + 2)
   expect(log.filter(line => line.endsWith(LONG))).toHaveLength(2)
   expect(log).not.toContain('excluded')
@@ -70,7 +70,7 @@ test('a member that is alone admits a joiner after its MTU has fallen', async ()
 test('a joiner enters once it knows the MTU that has kept it out', async () => {
   const hosts = new Hosts(1)
   await hosts.add('a')
-  hosts.sim.impair({ bytesMax: 1252 }, { to: 'b' })
+  hosts.impair({ bytesMax: 1252 }, { to: 'b' })
   await hosts.add('b')
   expect(hosts.groups.b).toBeUndefined()
   hosts.resize('b', 1252)
@@ -89,10 +89,10 @@ test.each([
   const log = hosts.logs[small]
   hosts.groups[sender].offer(LONG)
   hosts.resize(small, 1252)
-  await hosts.sim.run(5_000)
+  await hosts.run(5_000)
   await hosts.untilOne(...names)
-  await hosts.sim.until(hosts.groups[sender].send(`${LONG}!`))
-  await hosts.sim.run(100)
+  await hosts.until(hosts.groups[sender].send(`${LONG}!`))
+  await hosts.run(100)
   expect(log).toContain(`${sender}: ${LONG}!`)
 })
 
@@ -101,28 +101,28 @@ test('a member rejoins if a direct stream from before its MTU fell no longer rea
   await hosts.addAll('abc')
   const { a } = hosts.groups
   const log = hosts.logs.b
-  await hosts.sim.until(a.tell('b', 'first'))
+  await hosts.until(a.tell('b', 'first'))
   hosts.resize('b', 1252)
-  await hosts.sim.run(5_000)
+  await hosts.run(5_000)
   expect(log).not.toContain('excluded')
   a.tell('b', LONG).catch(() => {})
-  await hosts.sim.runUntil(() => log.includes('excluded'), 5_000)
-  await hosts.sim.run(1_000)
+  await hosts.runUntil(() => log.includes('excluded'), 5_000)
+  await hosts.run(1_000)
   await hosts.untilOne('a', 'b', 'c')
-  await hosts.sim.until(a.tell('b', `${LONG}!`))
-  await hosts.sim.run(100)
+  await hosts.until(a.tell('b', `${LONG}!`))
+  await hosts.run(100)
   expect(log).toContain(`a to me: ${LONG}!`)
 })
 
 test('Byzantine members send smaller packets after the MTU of one has fallen', async () => {
-  const world = new World()
-  const [a, , , d] = await world.join()
-  world.sim.impair({ bytesMax: 1252 }, { to: 'd' })
-  await world.sim.until(a.group.send(LONG))
-  await world.sim.run(500)
+  const world = new ByzantineWorld()
+  const [a, , , d] = await world.startAll()
+  world.impair({ bytesMax: 1252 }, { to: 'd' })
+  await world.until(a.group.send(LONG))
+  await world.run(500)
   expect(d.texts).toEqual([])
   d.resize(1252)
-  await world.sim.runUntil(() => d.texts.length > 0, 2_000)
+  await world.runUntil(() => d.texts.length > 0, 2_000)
   expect(d.texts).toEqual([LONG])
 })
 
@@ -139,13 +139,13 @@ describe.runIf(FULL && hasRelease())('beside a member of the last release (FULL=
     await hosts.add('p', {}, old)
     const { id } = hosts.groups.a.view
     hosts.resize('b', 1252)
-    await hosts.sim.run(3_000)
+    await hosts.run(3_000)
     expect(hosts.groups.a.view.id).toBe(id)
     await hosts.leave('o')
-    await hosts.sim.run(3_000)
+    await hosts.run(3_000)
     const log = hosts.logs.b
-    await hosts.sim.until(hosts.groups.p.send(LONG))
-    await hosts.sim.run(100)
+    await hosts.until(hosts.groups.p.send(LONG))
+    await hosts.run(100)
     expect([hosts.packetBytesOf('a'), log.at(-1)]).toEqual([1252, `p: ${LONG}`])
   })
 })

@@ -4,39 +4,39 @@ import { describe, expect, test } from 'vitest'
 import { precedes } from '../../../src/membership/discovery/precedence.js'
 import { Census } from '../../../src/membership/quorum/census.js'
 import { hasRelease, importRelease, RELEASES, V0_2 } from '../../compat/release.js'
+import { World } from '../../setup/world.js'
 import { byTier, FULL } from '../../tier.js'
-import { Cluster } from './cluster.js'
 import { total } from './orders.js'
 import { Story, viewsOf } from './story.js'
 
-/** A cluster in which every member opens one map. */
-class Shop extends Cluster {
+/** A world in which every member opens one map. */
+class Shop extends World {
   readonly maps: Record<string, ReplicatedMap<number>> = {}
 
   /** Starts these servers together, and gives them a second. */
   async open(names: string, options: JoinOptions = {}): Promise<void> {
     for (const name of names) {
       delete this.maps[name]
-      void this.start(name, options).then(async group => {
+      void this.spawn(name, options).then(async group => {
         this.maps[name] = await ReplicatedMap.open<number>(group, 'prices')
       })
     }
-    await this.sim.run(1_000)
+    await this.run(1_000)
   }
 
   /** Lets time pass until each of these members has the apples. */
   untilStocked(names: string): Promise<void> {
-    return this.sim.runUntil(() => [...names].every(name => this.maps[name]?.get('apples') === 3), 9_000)
+    return this.runUntil(() => [...names].every(name => this.maps[name]?.get('apples') === 3), 9_000)
   }
 
   /** The hosts lose power, and are silent until they start again. */
   async powerOff(names: string): Promise<void> {
-    for (const name of names) this.crash(name, true)
-    await this.sim.run(3_000)
+    for (const name of names) this.crash(name, { isSilent: true })
+    await this.run(3_000)
   }
 
   get reportedLosses(): string[] {
-    return this.warnings.filter(({ code }) => code === 'TUTTI_POSSIBLE_LOSS').map(({ name }) => name)
+    return this.warnings.filter(line => line.includes('TUTTI_POSSIBLE_LOSS')).map(line => line.split(' ')[0])
   }
 }
 
@@ -44,8 +44,8 @@ class Shop extends Cluster {
 async function stocked(names: string, common: JoinOptions = {}): Promise<Shop> {
   const shop = new Shop(1, common)
   for (const name of names) await (name === 'w' ? shop.add(name, { witness: true }) : shop.open(name))
-  await shop.sim.until(shop.maps[names[0]].set('apples', 3))
-  await shop.sim.run(500)
+  await shop.until(shop.maps[names[0]].set('apples', 3))
+  await shop.run(500)
   return shop
 }
 
@@ -72,11 +72,11 @@ describe('if the dead voters cannot have decided anything', () => {
     const shop = await stocked('ab')
     await shop.open('c', { voter: false })
     const { a, b, c } = shop.groups
-    await shop.sim.until(Promise.all([a.tell(c.self, 'hello'), b.tell(c.self, 'hello')]))
-    await shop.sim.run(1_000)
+    await shop.until(Promise.all([a.tell(c.self, 'hello'), b.tell(c.self, 'hello')]))
+    await shop.run(1_000)
     shop.crash('a')
-    await shop.sim.runUntil(() => c.view.lineage !== a.view.lineage, 3_000)
-    await shop.sim.until(shop.maps.c.set('pears', 4), 2_000)
+    await shop.runUntil(() => c.view.lineage !== a.view.lineage, 3_000)
+    await shop.until(shop.maps.c.set('pears', 4), 2_000)
     expect(Object.fromEntries(shop.maps.c)).toEqual({ apples: 3, pears: 4 })
   })
 
@@ -125,7 +125,7 @@ describe('if the dead voters cannot have decided anything', () => {
     for (const name of 'ab') shop.crash(name)
     await shop.untilOne(...'cde')
     expect(shop.views.e.at(-1)!.change.stayed).toHaveLength(3)
-    await shop.sim.until(shop.maps.e.set('pears', 4))
+    await shop.until(shop.maps.e.set('pears', 4))
     expect([shop.groups.e.self.incarnation, shop.reportedLosses]).toEqual([incarnation, []])
   })
 })
@@ -142,7 +142,7 @@ describe('if the dead voters may have gone on', () => {
     await shop.open('bcde', { voter: false })
     const returning = 'vwxy'.slice(0, needed - 1)
     await shop.open(returning.slice(1))
-    await shop.sim.run(3_000)
+    await shop.run(3_000)
     expect(shop.waits.a).toMatchObject({ reason: 'no-quorum', members: [...'bcde'] })
     expect(shop.waits.a.remedy).toContain(`continues once ${needed} members are running`)
     expect(shop.waits.b.remedy).toBe(shop.waits.a.remedy)
@@ -155,7 +155,7 @@ describe('if the dead voters may have gone on', () => {
     const shop = await stocked('abc', { servers: 3 })
     await shop.powerOff('bc')
     await shop.open('bd')
-    await shop.sim.run(5_000)
+    await shop.run(5_000)
     for (const name of 'abd') expect(shop.waits[name].remedy).toContain('and c may still be running')
     expect(shop.reportedLosses).toEqual([])
   })
@@ -174,23 +174,23 @@ describe('if the dead voters may have gone on', () => {
     await shop.powerOff('abc')
     await shop.open('abc')
     await shop.untilStocked('abc')
-    await shop.sim.runUntil(() => shop.groups.f.view.members.length === 6, 3_000)
+    await shop.runUntil(() => shop.groups.f.view.members.length === 6, 3_000)
     expect(shop.reportedLosses).toEqual(['d'])
   })
 
   test('the survivor of a later view continues, not the senior', async () => {
     const shop = await stocked('abcde', { quorumMin: 2 })
-    const connect = shop.sim.partition(['a'])
+    const connect = shop.partition(['a'])
     // The senior is the sequencer, and so delivers more messages than the others.
     for (let i = 0; i < 100; i++) shop.groups.a.send('plums', { order: 'total' }).catch(() => {})
-    await shop.sim.runUntil(() => shop.groups.b.view.members.length === 4)
+    await shop.runUntil(() => shop.groups.b.view.members.length === 4)
     await shop.open('f')
-    await shop.sim.until(shop.maps.b.set('pears', 4))
+    await shop.until(shop.maps.b.set('pears', 4))
     await shop.powerOff('bcde')
     connect()
     await shop.open('bcde')
     await shop.untilStocked('bcde')
-    await shop.sim.runUntil(() => shop.maps.a.get('pears') === 4, 5_000)
+    await shop.runUntil(() => shop.maps.a.get('pears') === 4, 5_000)
     expect(shop.reportedLosses).toEqual(['f'])
   })
 
@@ -214,9 +214,9 @@ describe('if the dead voters may have gone on', () => {
   test('servers that have founded a lighter lineage count, and get the state', async () => {
     const shop = await stocked('abc')
     await shop.powerOff('bc')
-    const connect = shop.sim.partition(['a'])
+    const connect = shop.partition(['a'])
     await shop.open('bc')
-    await shop.sim.until(shop.maps.b.set('pears', 4))
+    await shop.until(shop.maps.b.set('pears', 4))
     connect()
     await shop.untilStocked('bc')
   })
@@ -224,27 +224,27 @@ describe('if the dead voters may have gone on', () => {
   test('a server that has restarted with a late network does not begin anew with the next one', async () => {
     const shop = await stocked('abc', { servers: 3 })
     await shop.powerOff('bc')
-    const connect = shop.sim.partition(['b'])
+    const connect = shop.partition(['b'])
     await shop.open('b')
     connect()
-    await shop.sim.run(3_000)
+    await shop.run(3_000)
     expect(shop.waits.b).toMatchObject({ reason: 'no-quorum' })
-    const map = await shop.sim.until(shop.start('c').then(group => ReplicatedMap.open<number>(group, 'prices')))
-    await shop.sim.until(map.set('pears', 4))
+    const map = await shop.until(shop.spawn('c').then(group => ReplicatedMap.open<number>(group, 'prices')))
+    await shop.until(map.set('pears', 4))
     await shop.untilStocked('ab')
     expect(Object.fromEntries(map)).toEqual({ apples: 3, pears: 4 })
-    await shop.sim.run(1_000)
-    expect(shop.sim.check()).toEqual([])
+    await shop.run(1_000)
+    expect(shop.check()).toEqual([])
   })
 
   test('a witness continues for the first server, even one that has moved to another host', async () => {
     const shop = await stocked('abw')
     await shop.leave('b')
     await shop.powerOff('a')
-    const moved = shop.sim
-      .launch('elsewhere', 'shop', { name: 'a', quorumMin: 1 })
+    const moved = shop
+      .launch('elsewhere', 'orders', { name: 'a', quorumMin: 1 })
       .then(group => ReplicatedMap.open(group, 'prices'))
-    expect((await shop.sim.until(moved)).get('apples')).toBe(3)
+    expect((await shop.until(moved)).get('apples')).toBe(3)
   })
 
   test('a witness does not wait for the second server', async () => {
@@ -271,29 +271,29 @@ describe('a server that restarts beside an excluded member, with no stated size,
     shop.groups.c.once('rejoining', () => {
       for (const name of 'ab') shop.crash(name)
     })
-    shop.sim.pause('c', 2_000)
-    await shop.sim.run(6_000 + 97 * seed)
+    shop.pause('c', 2_000)
+    await shop.run(6_000 + 97 * seed)
     return shop
   }
 
   test.each(byTier([1, 2], [1, 2, 3, 4, 5, 6]))('gets its map, although it writes at once (%i)', async seed => {
     const shop = await orphaned(seed)
     const write = async () => {
-      const map = await ReplicatedMap.open<number>(await shop.start('a'), 'prices')
+      const map = await ReplicatedMap.open<number>(await shop.spawn('a'), 'prices')
       await map.set('pears', 4)
       return map
     }
-    const map = await shop.sim.until(write(), 1_000)
-    await shop.sim.run(1_000)
+    const map = await shop.until(write(), 1_000)
+    await shop.run(1_000)
     for (const copy of [map, shop.maps.c]) expect(Object.fromEntries(copy)).toEqual({ apples: 3, pears: 4 })
   })
 
   test('goes on alone if that member stops meanwhile', async () => {
     const shop = await orphaned(1)
-    const joining = shop.start('a')
-    await shop.sim.run(250)
-    shop.crash('c', true)
-    expect((await shop.sim.until(joining, 1_500)).view.members.map(({ name }) => name)).toEqual(['a'])
+    const joining = shop.spawn('a')
+    await shop.run(250)
+    shop.crash('c', { isSilent: true })
+    expect((await shop.until(joining, 1_500)).view.members.map(({ name }) => name)).toEqual(['a'])
   })
 })
 
@@ -301,30 +301,30 @@ describe('a provisional lineage', () => {
   test('grants no lease and confirms no write for an excluded member, which can re-form it', async () => {
     const shop = await stocked('abcde', { expect: 3 })
     shop.crash('e')
-    shop.groups.d.once('rejoining', () => shop.sim.partition(['d', 'e']))
-    shop.sim.pause('d', 2_000)
-    await shop.sim.run(2_500)
+    shop.groups.d.once('rejoining', () => shop.partition(['d', 'e']))
+    shop.pause('d', 2_000)
+    await shop.run(2_500)
     await shop.open('e')
     let isConfirmed = false
     void shop.maps.d.set('pears', 4).then(() => (isConfirmed = true))
-    await shop.sim.run(4_000)
+    await shop.run(4_000)
     expect(shop.groups.d.view.members.map(({ name }) => name)).toEqual(['e', 'd'])
     expect([isConfirmed, shop.groups.d.hasQuorum, shop.groups.d.leader]).toEqual([false, false, undefined])
     expect(shop.waits.d).toMatchObject({ call: 'send', reason: 'members' })
     shop.groups.d.reform()
-    await shop.sim.runUntil(() => isConfirmed, 3_000)
+    await shop.runUntil(() => isConfirmed, 3_000)
   })
 
   test.each<JoinOptions>([{ voter: false }, {}])('of an empty log keeps out a client with %j', async client => {
     const shop = new Shop(1)
     const server = (dir: string) => ({ expect: 2, quorumMin: 2, log: { dir } })
     await shop.open('abc', server('old'))
-    await shop.sim.until(shop.maps.a.set('apples', 3))
+    await shop.until(shop.maps.a.set('apples', 3))
     await shop.powerOff('c')
-    const connect = shop.sim.partition(['c', 't'])
+    const connect = shop.partition(['c', 't'])
     await shop.open('c', server('new'))
     await shop.open('t', client)
-    await shop.sim.run(2_000)
+    await shop.run(2_000)
     expect(shop.waits.t).toMatchObject({
       reason: 'members',
       remedy: expect.stringContaining('start the other servers'),
@@ -341,15 +341,15 @@ describe('a provisional lineage', () => {
       const shop = new Shop(1)
       const server = { expect: 2, quorumMin: 2, log: { dir: 'log' } }
       await shop.open('ab', server)
-      await shop.sim.until(shop.maps.a.set('apples', 3))
-      const connect = shop.sim.partition(['c', 't'])
+      await shop.until(shop.maps.a.set('apples', 3))
+      const connect = shop.partition(['c', 't'])
       await shop.add('c', server, openGroup)
       await shop.open('t', { voter: false })
-      await shop.sim.run(2_000)
+      await shop.run(2_000)
       expect(shop.waits.t).toMatchObject({ reason: 'members', remedy: expect.stringContaining('fewer than 2') })
       connect()
       await shop.untilStocked('t')
-      await shop.sim.runUntil(() => shop.groups.c?.view.lineage === shop.groups.a.view.lineage, 3_000)
+      await shop.runUntil(() => shop.groups.c?.view.lineage === shop.groups.a.view.lineage, 3_000)
     },
   )
 
@@ -358,7 +358,7 @@ describe('a provisional lineage', () => {
     await shop.open('a', { expect: 3 })
     shop.crash('a')
     await shop.open('a')
-    await shop.sim.runUntil(() => shop.leaders.includes('a'), 3_000)
+    await shop.runUntil(() => shop.leaders.includes('a'), 3_000)
   })
 })
 
@@ -367,25 +367,25 @@ test('a client that has heard the group does not blame the firewall when all ser
   await shop.powerOff('a')
   await shop.open('t', { voter: false })
   await shop.powerOff('b')
-  await shop.sim.run(3_000)
+  await shop.run(3_000)
   expect(shop.waits.t.reason).toBe('search')
 })
 
 describe('in a merge', () => {
   /** c restarts behind a partition, and changes the map. */
   async function restartAlone(shop: Shop): Promise<() => void> {
-    const connect = shop.sim.partition(['c'])
+    const connect = shop.partition(['c'])
     await shop.open('c')
-    await shop.sim.until(shop.maps.c.set('pears', 4))
+    await shop.until(shop.maps.c.set('pears', 4))
     return connect
   }
 
   test('members without a quorum stay away from a lighter lineage', async () => {
     const shop = await stocked('abc')
-    const connectB = shop.sim.partition(['b'])
+    const connectB = shop.partition(['b'])
     await shop.powerOff('c')
     ;(await restartAlone(shop))()
-    await shop.sim.run(3_000)
+    await shop.run(3_000)
     connectB()
     await shop.untilStocked('abc')
   })
@@ -393,18 +393,18 @@ describe('in a merge', () => {
   test('weight outlasts the members, and outranks voters', async () => {
     const shop = await stocked('abc')
     for (const name of 'bc') await shop.leave(name)
-    const connect = shop.sim.partition(['a'])
+    const connect = shop.partition(['a'])
     await shop.open('bc')
-    await shop.sim.until(shop.maps.b.set('pears', 4))
+    await shop.until(shop.maps.b.set('pears', 4))
     connect()
     await shop.untilStocked('abc')
   })
 
   test('weight outranks forks', async () => {
     const shop = await stocked('abc', { partition: 'continue' })
-    shop.sim.partition(['a'], ['b'], ['c'])
-    await shop.sim.run(4_000)
-    shop.sim.heal()
+    shop.partition(['a'], ['b'], ['c'])
+    await shop.run(4_000)
+    shop.heal()
     await shop.untilOne(...'abc')
     await shop.powerOff('c')
     ;(await restartAlone(shop))()
@@ -414,12 +414,10 @@ describe('in a merge', () => {
   test('a side is not heavier for a first change that it has applied alone', async () => {
     const shop = new Shop(1, { partition: 'continue' })
     for (const name of 'abc') await shop.open(name)
-    const sales = await shop.sim.until(
-      shop.groups.a.replicate('sales', { initial: () => 0, apply: (n: number) => n + 1 }),
-    )
-    const connect = shop.sim.partition(['a'])
+    const sales = await shop.until(shop.groups.a.replicate('sales', { initial: () => 0, apply: (n: number) => n + 1 }))
+    const connect = shop.partition(['a'])
     sales.send(1, { safe: false }).catch(() => {})
-    await shop.sim.run(4_000)
+    await shop.run(4_000)
     connect()
     await shop.untilOne(...'abc')
     expect(shop.groups.a.view.primary).toBe(true)
@@ -434,11 +432,11 @@ describe('in a merge', () => {
   test('the changes of a majority outrank weight', async () => {
     const shop = await stocked('abc', { servers: 3 })
     for (const name of 'bc') await shop.leave(name)
-    const connect = shop.sim.partition(['a'])
+    const connect = shop.partition(['a'])
     await shop.open('bc')
-    await shop.sim.until(shop.maps.b.set('pears', 4))
+    await shop.until(shop.maps.b.set('pears', 4))
     connect()
-    await shop.sim.runUntil(() => shop.maps.a.get('pears') === 4, 5_000)
+    await shop.runUntil(() => shop.maps.a.get('pears') === 4, 5_000)
   })
 
   test('a re-formed group has the weight that the other survivors ask for', async () => {
@@ -452,7 +450,7 @@ describe('in a merge', () => {
     const shop = await stocked('a', { log: { dir: 'log' } })
     await shop.powerOff('a')
     await shop.open('xy', { log: undefined })
-    await shop.sim.until(shop.maps.x.set('pears', 4))
+    await shop.until(shop.maps.x.set('pears', 4))
     await shop.open('a')
     await shop.untilStocked('axy')
   })
@@ -464,17 +462,17 @@ describe.runIf(FULL && hasRelease()).each(RELEASES)('a survivor of the release %
     { timeout: 120_000 },
     async isSilent => {
       const { openGroup } = await importRelease<typeof import('tutti')>('tutti', release)
-      const cluster = new Cluster(1)
-      for (const name of 'aocde') await cluster.add(name, {}, name === 'o' ? openGroup : undefined)
-      for (const name of 'cde') cluster.crash(name, isSilent)
-      await cluster.sim.run(3_000)
+      const world = new World()
+      for (const name of 'aocde') await world.add(name, {}, name === 'o' ? openGroup : undefined)
+      for (const name of 'cde') world.crash(name, { isSilent })
+      await world.run(3_000)
       const returning = isSilent ? [...'cde'] : []
-      for (const name of returning) await cluster.add(name)
-      await cluster.untilOne('a', 'o', ...returning)
-      const told = cluster.groups.o.channel('tells')
+      for (const name of returning) await world.add(name)
+      await world.untilOne('a', 'o', ...returning)
+      const told = world.groups.o.channel('tells')
       const received = new Promise(resolve => told.once('told', resolve))
-      void cluster.groups.a.channel('tells').tell(cluster.groups.o.self, 'hello')
-      await cluster.sim.until(received)
+      void world.groups.a.channel('tells').tell(world.groups.o.self, 'hello')
+      await world.until(received)
     },
   )
 })
@@ -482,12 +480,12 @@ describe.runIf(FULL && hasRelease()).each(RELEASES)('a survivor of the release %
 test('a survivor does not wait for more processes beside a lighter group that runs', async () => {
   const shop = await stocked('abc')
   await shop.powerOff('ab')
-  const heal = shop.sim.partition(['c'])
+  const heal = shop.partition(['c'])
   await shop.open('a')
-  await shop.sim.until(shop.maps.a.set('pears', 4))
+  await shop.until(shop.maps.a.set('pears', 4))
   await shop.open('b')
   shop.crash('b')
-  await shop.sim.run(2_000)
+  await shop.run(2_000)
   heal()
   await shop.untilStocked('ac')
   expect(shop.reportedLosses).toEqual(['c'])

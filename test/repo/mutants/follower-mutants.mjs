@@ -17,7 +17,7 @@ export const followerMutants = [
     file: 'src/membership/leases/leadership.ts',
     find: 'Math.min(this.leaseEndMs(nowMs) - nowMs, LEASE_MS)',
     replace: 'LEASE_MS',
-    tests: ['test/protocol/scenarios/leader.test.ts'],
+    tests: ['test/membership/leader.test.ts'],
   },
   {
     name: 'followers: lends a lease after it has promised a ballot',

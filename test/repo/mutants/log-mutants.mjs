@@ -125,7 +125,7 @@ export const logMutants = [
     'membership/quorum/restart-rules.ts',
     'a.index === b.index ? a.incarnation < b.incarnation : a.index > b.index',
     'a.incarnation < b.incarnation',
-    'protocol/recovery/group-restart',
+    'membership/group-restart',
   ),
   mutant(
     'continues a group without a quorum of its last view',
@@ -223,7 +223,7 @@ export const logMutants = [
     'membership/quorum/restart-rules.ts',
     'return [view, ...later.filter(',
     'return [later[0] ?? view, ...later.filter(',
-    'protocol/recovery/group-restart',
+    'membership/group-restart',
   ),
   mutant(
     'confirms a message that is not in its log yet (R3)',
@@ -237,21 +237,21 @@ export const logMutants = [
     'membership/quorum/group-restart.ts',
     'ballot <= highestBallot(self) && !isRepeated',
     'ballot < this.#promised',
-    'protocol/recovery/group-restart',
+    'membership/group-restart',
   ),
   mutant(
     'forgets the incarnation of a vote (R6)',
     'log/persistent-state.ts',
     'if (incarnation?.length === 8) this.lives.add(toHex(incarnation))',
     '',
-    'protocol/recovery/group-restart',
+    'membership/group-restart',
   ),
   mutant(
     'ignores views that may have been decided (R7)',
     'membership/quorum/restart-rules.ts',
     'votes.length === 0 ? []',
     'votes.length >= 0 ? []',
-    'protocol/recovery/group-restart',
+    'membership/group-restart',
   ),
   mutant(
     'does not sync its views (R8)',
@@ -265,7 +265,7 @@ export const logMutants = [
     'membership/quorum/restart-rules.ts',
     'view), era, replaced }',
     'view), replaced }',
-    'protocol/recovery/group-restart',
+    'membership/group-restart',
   ),
   mutant(
     'keeps the orphans in its log (R10, R12)',
@@ -335,7 +335,7 @@ export const logMutants = [
     'services/checkpoint/checkpointer.ts',
     'pinning.length === 0 ? 0 : index - from',
     '0',
-    'services/saved-maps',
+    'services/replica/saved-maps',
   ),
   mutant(
     'keeps a map with orphans',
@@ -356,6 +356,6 @@ export const logMutants = [
     'membership/quorum/group-restart.ts',
     '.every(isPlausible)',
     '.some(isPlausible)',
-    'protocol/recovery/group-restart',
+    'membership/group-restart',
   ),
 ]

@@ -26,6 +26,7 @@ const COPIED = [
 /** Tried if a mutant passes its own `tests`. */
 const FALLBACK = [
   'test/engine',
+  'test/membership',
   'test/protocol/scenarios',
   'test/protocol/adversary',
   'test/group',

@@ -6,8 +6,8 @@ const mutant = (name, file, find, replace, test) => ({
   tests: [`test/${test}.test.ts`],
 })
 
-const PLEDGES = 'protocol/recovery/pledges'
-const MODEL = 'protocol/recovery/scaling-model'
+const PLEDGES = 'membership/pledges'
+const MODEL = 'membership/scaling-model'
 const MOVES = 'protocol/recovery/seat-moves'
 
 /** Edits that break what keeps locks and writes safe while servers stall, come and go. */
@@ -60,14 +60,14 @@ export const scalingMutants = [
     'membership/quorum/group-restart',
     'if (this.awaited(nowMs).length > 0) return',
     '',
-    'protocol/recovery/seat-rules',
+    'membership/seat-rules',
   ),
   mutant(
     'a server begins a restart despite its pledge',
     'membership/quorum/group-restart',
     ' || this.awaited(nowMs).length > 0',
     '',
-    'protocol/recovery/seat-rules',
+    'membership/seat-rules',
   ),
   mutant(
     'a stalled holder relies on a timeout that the next view may lower',

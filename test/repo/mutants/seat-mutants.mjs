@@ -9,7 +9,7 @@ const mutant = (name, file, find, replace, test) => ({
 const SCENARIOS = 'protocol/recovery/seats'
 const MOVES = 'protocol/recovery/seat-moves'
 const LINKS = 'protocol/recovery/broken-links'
-const RULES = 'protocol/recovery/seat-rules'
+const RULES = 'membership/seat-rules'
 
 /** Edits that break the rules of docs/internals/seats.md. */
 export const seatMutants = [
@@ -116,7 +116,7 @@ export const seatMutants = [
     'membership/quorum/seating.ts',
     'Math.min(stated, Math.max(view.quorumMin, majorityOf(seats.length)))',
     'stated',
-    'protocol/recovery/scaling-model',
+    'membership/scaling-model',
   ),
   mutant(
     'leavers take the majority of the seats along',

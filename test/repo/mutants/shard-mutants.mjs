@@ -7,7 +7,7 @@ const ifAvailable = (name, find, replace) =>
   mutant(`ifAvailable: ${name}`, 'src/recipes/locks.ts', find, replace, 'test/recipes/if-available.test.ts')
 const meta = (name, file, find, replace) => mutant(`presence: ${name}`, file, find, replace, 'test/group/meta.test.ts')
 const departure = (name, file, find, replace) =>
-  mutant(`presence: ${name}`, file, find, replace, 'test/group/departures.test.ts')
+  mutant(`presence: ${name}`, file, find, replace, 'test/membership/departures.test.ts')
 
 /** Mutants of shards, `ifAvailable`, metadata and the reasons for departures. */
 export const shardMutants = [

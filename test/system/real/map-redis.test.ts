@@ -3,7 +3,7 @@
 import { Redis } from 'ioredis'
 import { expect, onTestFinished, test } from 'vitest'
 import { SeededRandom } from '../../../src/sim/random.js'
-import { mapWorld } from '../../recipes/map-world.js'
+import { mapWorld } from '../../setup/maps.js'
 import { byTier } from '../../tier.js'
 import { isInstalled, RunningServer, redis } from './export-servers.js'
 

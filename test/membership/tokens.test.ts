@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { membersOf, newWorld } from './world.js'
+import { membersOf, newWorld } from '../setup/world.js'
 
 test('tokens grow for a member whose lineage ends in favour of an older one', async () => {
   const sim = newWorld()

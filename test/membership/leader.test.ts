@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest'
-import { Leadership, unknownLeases } from '../../../src/membership/leases/leadership.js'
-import { electorateOfVoters } from '../../../src/paxos/quorum.js'
-import type { Member } from '../../engine/harness.js'
-import { byTier } from '../../tier.js'
-import { viewOf } from '../recovery/views.js'
-import { Story } from './story.js'
+import { Leadership, unknownLeases } from '../../src/membership/leases/leadership.js'
+import { electorateOfVoters } from '../../src/paxos/quorum.js'
+import type { Member } from '../engine/harness.js'
+import { Story } from '../protocol/scenarios/story.js'
+import { byTier } from '../tier.js'
+import { viewOf } from './views.js'
 
 const TOTAL = 2
 

@@ -1,7 +1,7 @@
 import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
+import { membersOf, newWorld } from '../setup/world.js'
 import { byTier } from '../tier.js'
-import { membersOf, newWorld } from './world.js'
 
 /** The time for which a member can act for the group: `hasQuorum`, the event 'quorum', `signal` and `gone`. */
 

@@ -4,8 +4,8 @@ import { departuresFrom } from '../../src/membership/agreement/departures.js'
 import { loadRelease } from '../../src/sim/release.js'
 import { FEATURES, PRESENCE } from '../../src/wire/features.js'
 import { buildRelease, hasRelease, V0_2 } from '../compat/release.js'
-import { viewOf } from '../protocol/recovery/views.js'
-import { membersOf, newWorld } from './world.js'
+import { membersOf, newWorld } from '../setup/world.js'
+import { viewOf } from './views.js'
 
 function departuresAt(group: Group): string[] {
   const log: string[] = []

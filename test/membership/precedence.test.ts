@@ -1,31 +1,31 @@
 import { describe, expect, test } from 'vitest'
-import { Cluster } from './cluster.js'
-import { Story } from './story.js'
+import { Story } from '../protocol/scenarios/story.js'
+import { World } from '../setup/world.js'
 
 const SEEDS = [1, 2, 3, 4, 5]
 
 describe('a provisional lineage', () => {
   test.each(SEEDS)('loses against an established one, even a smaller one (%i)', async seed => {
-    const cluster = new Cluster(seed)
-    await cluster.add('a')
-    const { lineage } = cluster.groups.a.view
-    cluster.sim.partition(['a'])
-    for (const name of 'bc') await cluster.add(name, { expect: 3 })
-    cluster.sim.heal()
-    await cluster.untilOne('a', 'b', 'c')
-    expect(cluster.groups.c.view.lineage).toBe(lineage)
+    const world = new World({ seed })
+    await world.add('a')
+    const { lineage } = world.groups.a.view
+    world.partition(['a'])
+    for (const name of 'bc') await world.add(name, { expect: 3 })
+    world.heal()
+    await world.untilOne('a', 'b', 'c')
+    expect(world.groups.c.view.lineage).toBe(lineage)
   })
 
   test('does not attract a member whose missing voter may be alive', async () => {
-    const cluster = new Cluster(1, { expect: 2 })
-    for (const name of 'ab') await cluster.add(name)
-    cluster.sim.partition(['a'])
-    await cluster.addLate('c')
-    await cluster.sim.run(8_000)
-    expect(cluster.leaders).toEqual(['a'])
-    expect(cluster.waits).toMatchObject({ b: { reason: 'no-quorum', members: ['a'] }, c: { reason: 'members' } })
-    cluster.sim.heal()
-    await cluster.untilOne('a', 'b', 'c')
+    const world = new World({}, { expect: 2 })
+    for (const name of 'ab') await world.add(name)
+    world.partition(['a'])
+    await world.addLate('c')
+    await world.run(8_000)
+    expect(world.leaders).toEqual(['a'])
+    expect(world.waits).toMatchObject({ b: { reason: 'no-quorum', members: ['a'] }, c: { reason: 'members' } })
+    world.heal()
+    await world.untilOne('a', 'b', 'c')
   })
 
   test('attracts it once that voter is dead, but not for a process with its name', () => {
@@ -97,14 +97,14 @@ describe.each(SEEDS)('of two established lineages (%i)', seed => {
 })
 
 test('history outlasts the members that made it, and a state transfer is not history', async () => {
-  const cluster = new Cluster(1, { state: { snapshot: () => new Uint8Array(1), restore() {} } })
-  cluster.sim.partition(['x', 'a'])
-  await cluster.add('x')
-  await cluster.sim.until(cluster.groups.x.send('history'))
-  for (const name of 'abc') await cluster.add(name)
-  await cluster.leave('x')
-  const { lineage } = cluster.groups.a.view
-  cluster.sim.heal()
-  await cluster.untilOne('a', 'b', 'c')
-  expect(cluster.groups.c.view.lineage).toBe(lineage)
+  const world = new World({}, { state: { snapshot: () => new Uint8Array(1), restore() {} } })
+  world.partition(['x', 'a'])
+  await world.add('x')
+  await world.until(world.groups.x.send('history'))
+  for (const name of 'abc') await world.add(name)
+  await world.leave('x')
+  const { lineage } = world.groups.a.view
+  world.heal()
+  await world.untilOne('a', 'b', 'c')
+  expect(world.groups.c.view.lineage).toBe(lineage)
 })

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
-import { RestartDelay } from '../../../src/membership/leases/restart-delay.js'
-import { GroupRestart } from '../../../src/membership/quorum/group-restart.js'
-import { ballotOf } from '../../../src/paxos/ballot.js'
-import type { LogEntry } from '../../../src/ports.js'
-import { fromHex } from '../../../src/wire/bytes.js'
-import { tutti } from '../../../src/wire/generated/control.js'
-import { type AgreedView, compareViews, encodeView } from '../../../src/wire/view-codec.js'
+import { RestartDelay } from '../../src/membership/leases/restart-delay.js'
+import { GroupRestart } from '../../src/membership/quorum/group-restart.js'
+import { ballotOf } from '../../src/paxos/ballot.js'
+import type { LogEntry } from '../../src/ports.js'
+import { fromHex } from '../../src/wire/bytes.js'
+import { tutti } from '../../src/wire/generated/control.js'
+import { type AgreedView, compareViews, encodeView } from '../../src/wire/view-codec.js'
 import { incarnationOf, installed, peerOf, standingOf, viewOf, voted } from './views.js'
 
 type Revive = tutti.Revive.$Properties

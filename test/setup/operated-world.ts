@@ -1,15 +1,15 @@
 import type { JoinOptions } from 'tutti'
 import type { SimulationOptions } from 'tutti/sim'
-import { Operator } from '../../../src/cli/operator/operator.js'
-import { Observer } from '../../../src/group/observer.js'
-import type { Ports } from '../../../src/ports.js'
-import { checkOptions } from '../../../src/runtime/options.js'
-import { type Application, World } from '../recovery/world.js'
+import { Operator } from '../../src/cli/operator/operator.js'
+import { Observer } from '../../src/group/observer.js'
+import type { Ports } from '../../src/ports.js'
+import { checkOptions } from '../../src/runtime/options.js'
+import { type Application, LoggedWorld } from './logged-world.js'
 
 export const NO_LOG: JoinOptions = { log: undefined }
 
 /** A simulated network with an operator's host. */
-export class OperatedWorld extends World {
+export class OperatedWorld extends LoggedWorld {
   /** Each sends a packet again that the operator has sent to one member. */
   readonly repetitions: (() => void)[] = []
 
@@ -17,8 +17,8 @@ export class OperatedWorld extends World {
     super({ packetBytes: 1_400, ...options })
   }
 
-  override start(name: string, options: JoinOptions = {}): Promise<Application> {
-    return super.start(name, { packetBytes: undefined, ...options })
+  override spawn(name: string, options: JoinOptions = {}): Promise<Application> {
+    return super.spawn(name, { packetBytes: undefined, ...options })
   }
 
   async operator(options: JoinOptions = {}): Promise<Operator> {
@@ -42,10 +42,8 @@ export class OperatedWorld extends World {
   /** Starts members in this order of seniority. Resolves when all of them vote. */
   async startAll(names: string, options: JoinOptions = {}): Promise<Application[]> {
     const members: Application[] = []
-    for (const name of names) members.push(await this.start(name, options))
+    for (const name of names) members.push(await this.spawn(name, options))
     await this.run(500)
     return members
   }
 }
-
-export const namesAt = ({ group }: Application): string[] => group.view.members.map(({ name }) => name).sort()

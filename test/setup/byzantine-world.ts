@@ -1,11 +1,12 @@
 import { text } from 'node:stream/consumers'
 import { pino } from 'pino'
 import { type FaultyEvent, type Group, type JoinOptions, openGroup, type TuttiError, type Waiting } from 'tutti'
-import { SeededRandom, Simulation, type SimulationOptions } from 'tutti/sim'
+import { SeededRandom, type SimulationOptions } from 'tutti/sim'
 import { rosterOf } from '../../src/group/byzantine.js'
 import { checkOptions } from '../../src/runtime/options.js'
 import { Liar } from '../../src/sim/workloads/byzantine/liar.js'
-import { resizable } from '../protocol/scenarios/resizable.js'
+import { resizable } from './resizable.js'
+import { World } from './world.js'
 
 export const members: Readonly<Record<string, string>> = { a: 'a', b: 'b', c: 'c', d: 'd' }
 
@@ -33,21 +34,21 @@ interface Setup extends JoinOptions {
 }
 
 /** A simulated Byzantine group of a, b, c and d. The first primary is a. */
-export class World {
-  readonly sim: Simulation
-  readonly waits: Waiting[] = []
+export class ByzantineWorld extends World {
+  /** Every report of a call that waits. */
+  readonly reports: Waiting[] = []
   readonly #setup: Setup
 
   constructor(setup: Setup = {}, options: SimulationOptions = {}) {
-    this.sim = new Simulation(options)
+    super(options)
     this.#setup = setup
   }
 
-  join(names = 'abcd', setups: Record<string, Setup> = {}): Promise<App[]> {
-    return this.sim.until(Promise.all([...names].map(name => this.start(name, setups[name]))))
+  startAll(names = 'abcd', setups: Record<string, Setup> = {}): Promise<App[]> {
+    return this.until(Promise.all([...names].map(name => this.spawn(name, setups[name]))))
   }
 
-  async start(name: string, setup: Setup = {}): Promise<App> {
+  override async spawn(name: string, setup: Setup = {}): Promise<App> {
     const all = { members, ...this.#setup, ...setup }
     const { checkpointBytes, firstStart, members: listed, host = name, hasState, reads = true, ...rest } = all
     const app = { texts: [], faults: [], errors: [], warnings: [] } as unknown as App
@@ -61,12 +62,12 @@ export class World {
       name,
       byzantine: { key: listed[name], members: listed, checkpointBytes, firstStart },
       state: hasState ? state : undefined,
-      waiting: (waiting: Waiting) => this.waits.push(waiting),
+      waiting: (waiting: Waiting) => this.reports.push(waiting),
       logger: pino({ level: 'warn' }, { write: line => app.warnings.push(JSON.parse(line).code) }),
       ...rest,
     }
-    app.group = await this.sim.launch(host, 'g', options, (group, _, ports) => {
-      app.liar = new Liar(this.sim, ports, rosterOf(checkOptions(group, options), ports), name, new SeededRandom(1))
+    app.group = await this.launch(host, 'g', options, (group, _, ports) => {
+      app.liar = new Liar(this, ports, rosterOf(checkOptions(group, options), ports), name, new SeededRandom(1))
       app.resize = resizable(app.liar)
       return openGroup(group, options, { ...ports, network: app.liar })
     })
@@ -77,7 +78,7 @@ export class World {
 
   /** Sends one message for each height. */
   async talk({ group }: App, count: number): Promise<void> {
-    for (let i = 0; i < count; i++) await this.sim.until(group.send(`${group.self.name} at ${this.sim.nowMs}`))
-    await this.sim.run(20)
+    for (let i = 0; i < count; i++) await this.until(group.send(`${group.self.name} at ${this.nowMs}`))
+    await this.run(20)
   }
 }

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { ViewAgreement } from '../../../src/membership/agreement/view-agreement.js'
-import { ballotOf } from '../../../src/paxos/ballot.js'
+import { ViewAgreement } from '../../src/membership/agreement/view-agreement.js'
+import { ballotOf } from '../../src/paxos/ballot.js'
 import { viewOf } from './views.js'
 
 const FIRST = ballotOf(1, 0)

@@ -1,5 +1,6 @@
 import type { Group, JoinOptions } from 'tutti'
-import { Simulation, type SimulationOptions } from 'tutti/sim'
+import type { Simulation, SimulationOptions } from 'tutti/sim'
+import { World } from './world.js'
 
 /** 100 Mbit/s. */
 export const LINK = { bytesPerMs: 12_500 }
@@ -12,10 +13,10 @@ export async function lanOf(
   ofAll: JoinOptions = {},
   deaf = '',
 ): Promise<{ sim: Simulation; groups: Group[] }> {
-  const sim = new Simulation({ seed: 3, receiveBufferBytes: 8_388_608, latencyMs: [0.1, 0.15], ...network })
+  const sim = new World({ seed: 3, receiveBufferBytes: 8_388_608, latencyMs: [0.1, 0.15], ...network }, { logger: undefined, ...ofAll })
   const groups: Group[] = []
   for (const name of names) {
-    const group = await sim.join('orders', { ...ofAll, ...(groups.length === 0 && ofFirst), name })
+    const group = await sim.member(name, groups.length === 0 ? ofFirst : {})
     if (!deaf.includes(name)) group.on('message', () => {}).on('told', () => {})
     groups.push(group)
   }

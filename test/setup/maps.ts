@@ -1,12 +1,12 @@
 import type { JoinOptions } from 'tutti'
 import { type MapWatcher, ReplicatedMap } from 'tutti/map'
-import { Simulation } from 'tutti/sim'
+import { World } from './world.js'
 
 /** Members a, b and c with one map. */
 export async function mapWorld<V = unknown>(options: JoinOptions = {}) {
-  const sim = new Simulation({ seed: 7 })
+  const sim = new World({ seed: 7 }, { quorumMin: 1, ...options })
   const start = async (name: string, own: JoinOptions = {}) => {
-    const group = await sim.join('shop', { quorumMin: 1, waiting() {}, ...options, ...own, name })
+    const group = await sim.member(name, own)
     return { group, map: await sim.until(ReplicatedMap.open<V>(group, 'data')) }
   }
   const [a, b, c] = [await start('a'), await start('b'), await start('c')]

@@ -2,8 +2,8 @@ import type { Group } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 import type { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { listen, membersOf, newWorld } from '../group/world.js'
-import { FULL } from '../tier.js'
+import { listen, membersOf, newWorld } from '../../setup/world.js'
+import { FULL } from '../../tier.js'
 
 let sim: Simulation
 beforeEach(() => {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { NEVER } from '../../../src/membership/failure/failure-detector.js'
-import { isSurvivor } from '../../../src/membership/quorum/survivor.js'
+import { NEVER } from '../../src/membership/failure/failure-detector.js'
+import { isSurvivor } from '../../src/membership/quorum/survivor.js'
 
 // The senior may not have received the withdrawal, and may then exclude the junior earlier than its echo has promised.
 test.each([

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
-import { nextView } from '../../../src/membership/agreement/next-view.js'
-import { electorateOf } from '../../../src/membership/quorum/voters.js'
-import { FEATURES } from '../../../src/wire/features.js'
-import type { Profile } from '../../../src/wire/profile.js'
-import { type AgreedView, lacksSeats, lacksVoters, type Peer } from '../../../src/wire/view-codec.js'
-import { FULL, SOAK } from '../../tier.js'
+import { nextView } from '../../src/membership/agreement/next-view.js'
+import { electorateOf } from '../../src/membership/quorum/voters.js'
+import { FEATURES } from '../../src/wire/features.js'
+import type { Profile } from '../../src/wire/profile.js'
+import { type AgreedView, lacksSeats, lacksVoters, type Peer } from '../../src/wire/view-codec.js'
+import { FULL, SOAK } from '../tier.js'
 import { peerOf, viewOf } from './views.js'
 
 /**

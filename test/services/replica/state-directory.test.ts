@@ -4,7 +4,7 @@ import { ReplicatedMap } from 'tutti/map'
 import { runOnce } from 'tutti/run-once'
 import { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { FULL } from '../tier.js'
+import { FULL } from '../../tier.js'
 
 let sim: Simulation
 let warnings: string[]

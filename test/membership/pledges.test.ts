@@ -1,11 +1,11 @@
 import { lock } from 'tutti/lock'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { loadRelease } from '../../../src/sim/release.js'
-import { LEASE_MS } from '../../../src/wire/timing.js'
-import { buildRelease, hasRelease, V0_3 } from '../../compat/release.js'
-import { FULL } from '../../tier.js'
-import { namesIn, SeatedWorld } from './seated-world.js'
-import type { Application } from './world.js'
+import { loadRelease } from '../../src/sim/release.js'
+import { LEASE_MS } from '../../src/wire/timing.js'
+import { buildRelease, hasRelease, V0_3 } from '../compat/release.js'
+import type { Application } from '../setup/logged-world.js'
+import { namesIn, SeatedWorld } from '../setup/logged-world.js'
+import { FULL } from '../tier.js'
 
 const TIMEOUT_MS = 5_000
 
@@ -70,7 +70,7 @@ describe('a lock in a bare majority of the seats', () => {
   test.each(['ab', 'ba'])('outlasts a stall during which the third server returns: %s', async ([holder, stalled]) => {
     const { members, held } = await start({ holder })
     world.pause(stalled, 3_000)
-    await world.start('c')
+    await world.spawn('c')
     await world.run(2_000)
     expect([namesIn(members[0]), held.untilMs]).toEqual([['a', 'b', 'c'], undefined])
   })
@@ -79,7 +79,7 @@ describe('a lock in a bare majority of the seats', () => {
     const { held } = await start()
     world.partition(['a'])
     world.cutPower('b')
-    const [, c] = await Promise.all(['b', 'c'].map(name => world.start(name, { failureTimeoutMs: 600 })))
+    const [, c] = await Promise.all(['b', 'c'].map(name => world.spawn(name, { failureTimeoutMs: 600 })))
     await expectHandover(held, c)
   })
 
@@ -128,7 +128,7 @@ test.runIf(FULL && hasRelease(V0_3))('a server of 0.3 gets no restart before the
   world.partition(['a'])
   world.cutPower('b')
   const options = { name: 'c', servers: 3, packetBytes: 512, log: { dir: 'log' }, waiting() {} }
-  await Promise.all([world.start('b'), world.until(world.launch('c', 'orders', options, openGroup))])
+  await Promise.all([world.spawn('b'), world.until(world.launch('c', 'orders', options, openGroup))])
   await world.run(LEASE_MS)
   expect(held.untilMs).toBeDefined()
 })
@@ -139,7 +139,7 @@ describe('a restart', () => {
     world.cutPower('a', 'b')
     const restarted = restartMs('b', 'c')
     await world.run(0.8 * TIMEOUT_MS)
-    expect(world.waits.get('b')).toMatchObject({ members: ['a'], remedy: expect.stringContaining('locks') })
+    expect(world.waits.b).toMatchObject({ members: ['a'], remedy: expect.stringContaining('locks') })
     expect(await restarted).toBeLessThan(TIMEOUT_MS)
   })
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import { FEATURES } from '../../../src/wire/features.js'
-import type { Packet } from '../../engine/harness.js'
-import { Story } from './story.js'
+import { FEATURES } from '../../src/wire/features.js'
+import type { Packet } from '../engine/harness.js'
+import { Story } from '../protocol/scenarios/story.js'
 
 const MESSAGE = 'e: e#0:'
 

@@ -2,8 +2,8 @@ import type { Group } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 import type { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { newWorld } from '../group/world.js'
-import { FULL } from '../tier.js'
+import { newWorld } from '../../setup/world.js'
+import { FULL } from '../../tier.js'
 
 let sim: Simulation
 beforeEach(() => {

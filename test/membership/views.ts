@@ -1,8 +1,8 @@
-import { PersistentState } from '../../../src/log/persistent-state.js'
-import { encodeRecord } from '../../../src/log/record.js'
-import type { LogEntry } from '../../../src/ports.js'
-import { fromHex } from '../../../src/wire/bytes.js'
-import { type AgreedView, encodeView, type Peer } from '../../../src/wire/view-codec.js'
+import { PersistentState } from '../../src/log/persistent-state.js'
+import { encodeRecord } from '../../src/log/record.js'
+import type { LogEntry } from '../../src/ports.js'
+import { fromHex } from '../../src/wire/bytes.js'
+import { type AgreedView, encodeView, type Peer } from '../../src/wire/view-codec.js'
 
 /** The incarnation of a life such as `a1`, the first one of member a. */
 export const incarnationOf = (life: string): string => life.repeat(8)
