@@ -68,6 +68,7 @@ export class Driver {
   /** How far the time of day was from the clock at the last turn. */
   #offsetMs = Number.POSITIVE_INFINITY
   #alarms: { readonly atMs: number; readonly fire: () => void }[] = []
+  readonly #scheduled = new Set<() => void>()
   readonly #probes = new Set<{ readonly endpoint: Endpoint; readonly refused: () => void }>()
   readonly #turn = () => {
     this.#isAwake = false
@@ -213,6 +214,16 @@ export class Driver {
   after(ms: number, fire: () => void): void {
     this.#alarms.push({ atMs: this.#ports.clock.now() + ms, fire })
     this.#wake()
+  }
+
+  /** Like `after`, but does nothing if `fire` is scheduled already. */
+  schedule(ms: number, fire: () => void): void {
+    if (this.#scheduled.has(fire)) return
+    this.#scheduled.add(fire)
+    this.after(ms, () => {
+      this.#scheduled.delete(fire)
+      fire()
+    })
   }
 
   /** Something other than an input has changed what the engine can do. */

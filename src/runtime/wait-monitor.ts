@@ -41,7 +41,6 @@ export class WaitMonitor {
   readonly #report: (waiting: Waiting) => void
   #last: Pending | null = null
   #waitedMs = 0
-  #isRunning = false
   #reported = ''
 
   /** @param pending  returns the call that waits now; null if none does */
@@ -53,13 +52,10 @@ export class WaitMonitor {
 
   /** A call may have to wait. */
   begin(): void {
-    if (this.#isRunning) return
-    this.#isRunning = true
-    this.#driver.after(POLL_MS, () => this.#poll())
+    this.#driver.schedule(POLL_MS, this.#poll)
   }
 
-  #poll(): void {
-    this.#isRunning = false
+  readonly #poll = (): void => {
     const last = this.#last
     const pending = this.#pending() ?? (last?.lasts?.() ? last : null)
     this.#last = pending

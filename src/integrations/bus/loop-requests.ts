@@ -34,7 +34,6 @@ export class LoopRequests {
   readonly #readers: BusReaders
   readonly #stalls = new Map<TopicSubscription, Stall>()
   #publishedAt = 0
-  #isWatching = false
 
   constructor(channel: Channel, readers: BusReaders) {
     this.#channel = channel
@@ -47,12 +46,10 @@ export class LoopRequests {
 
   /** A subscription has become full. */
   watch(): void {
-    if (this.#isWatching) return
-    this.#isWatching = true
-    this.#channel.group.after(POLL_MS, () => this.#poll())
+    this.#channel.messaging.context.driver.schedule(POLL_MS, this.#poll)
   }
 
-  #poll(): void {
+  readonly #poll = (): void => {
     const { full } = this.#readers
     for (const [loop, { tookAt, reported }] of this.#stalls) {
       if (loop.tookAt === tookAt && !loop.isEnded) continue
@@ -64,7 +61,6 @@ export class LoopRequests {
       if (stall !== undefined) this.#stalled(loop, stall)
       else if (loop.isLoopBusy) this.#stalls.set(loop, { tookAt: loop.tookAt, ms: 0, boundMs: 0 })
     }
-    this.#isWatching = false
     if (full.size + this.#stalls.size > 0) this.watch()
   }
 

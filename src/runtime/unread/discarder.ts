@@ -24,7 +24,6 @@ export class Discarder {
   readonly #context: MemberContext
   #grace: 'opened' | 'iterated' | null = null
   #deadlineMs = 0
-  #isTimerArmed = false
   #copiedBytes = 0
 
   constructor(events: Discarded, context: MemberContext) {
@@ -52,13 +51,12 @@ export class Discarder {
   #beginGrace(grace: 'opened' | 'iterated'): void {
     this.#grace = grace
     this.#deadlineMs = this.#context.clock.now() + GRACE_MS
-    if (!this.#isTimerArmed) this.#awaitDeadline()
+    this.#awaitDeadline()
   }
 
-  #awaitDeadline(): void {
+  readonly #awaitDeadline = (): void => {
     const leftMs = this.#deadlineMs - this.#context.clock.now()
-    this.#isTimerArmed = leftMs > 0
-    if (this.#isTimerArmed) return this.#context.driver.after(leftMs, () => this.#awaitDeadline())
+    if (leftMs > 0) return this.#context.driver.schedule(leftMs, this.#awaitDeadline)
     this.#endGrace()
     this.#events.flush()
   }

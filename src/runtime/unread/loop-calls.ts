@@ -10,8 +10,7 @@ export interface AwaitedCall {
   awaits?(incarnation: string): boolean
   /** Whether it waits for a report or vote of any member. That matters only without `MemberContext.hasParking`. */
   awaitsProtocol?(): boolean
-  /** Absent if the call has a timeout of its own. */
-  reject?(error: TuttiError): void
+  reject(error: TuttiError): void
 }
 
 /** A loop that was processing an event when a call was made, and the number of events that it had taken. */

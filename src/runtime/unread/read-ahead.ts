@@ -42,7 +42,6 @@ export class ReadAhead {
   readonly #calls: LoopCalls
   /** By stalled call: for how long the bound has kept it waiting. */
   #fullMs = new Map<AwaitedCall, number>()
-  #isWatchingCalls = false
   /** The current size of each allowance. */
   #allowedBytes = 0
   /** Something is unread that would count if more bytes were allowed. */
@@ -84,7 +83,7 @@ export class ReadAhead {
   /** Reads ahead if a loop waits for that call. Returns a function for its end. */
   during(call: AwaitedCall): () => void {
     if (!this.#calls.add(call)) return NOTHING
-    if (!this.#isWatchingCalls) this.#watchCalls()
+    this.#context.driver.schedule(STALL_MS, this.#pollCalls)
     return () => this.#calls.delete(call)
   }
 
@@ -130,19 +129,13 @@ export class ReadAhead {
     return ALLOWANCES * this.#allowedBytesMax
   }
 
-  #watchCalls(): void {
-    this.#isWatchingCalls = true
-    this.#context.driver.after(STALL_MS, () => this.#pollCalls())
-  }
-
-  #pollCalls(): void {
+  readonly #pollCalls = (): void => {
     this.#calls.poll()
     const blocked = this.#context.engine.isStranded ? [] : this.#blockedCalls()
     this.#fullMs = new Map(blocked.map(call => [call, (this.#fullMs.get(call) ?? 0) + STALL_MS]))
     for (const [call, fullMs] of this.#fullMs)
-      if (fullMs >= READER_STUCK_MS && this.#calls.isAwaited(call)) call.reject?.(stuckCall(this.#ledger.countedBytes))
-    this.#isWatchingCalls = false
-    if (!this.#calls.isEmpty) this.#watchCalls()
+      if (fullMs >= READER_STUCK_MS && this.#calls.isAwaited(call)) call.reject(stuckCall(this.#ledger.countedBytes))
+    if (!this.#calls.isEmpty) this.#context.driver.schedule(STALL_MS, this.#pollCalls)
   }
 
   /**

@@ -18,7 +18,6 @@ export class FormerMembers {
   readonly #expired: () => void
   /** Their incarnations. */
   #awaited: readonly string[] = []
-  #isTiming = false
 
   constructor(context: MemberContext, expired: () => void) {
     this.#context = context
@@ -36,13 +35,12 @@ export class FormerMembers {
     const heard = logged ? [] : [...this.#awaited, ...((isFirst && engine.formerMembers) || [])]
     this.#awaited = heard.filter(former => !members.some(({ incarnation }) => incarnation === former))
     // A provisional lineage admits no member without a vote, so the time begins when it is established.
-    if (!this.areAwaited || expect > 0 || this.#isTiming) return
-    this.#isTiming = true
-    driver.after(WAIT_MS, () => {
-      this.#isTiming = false
-      if (!this.areAwaited) return
-      this.#awaited = []
-      this.#expired()
-    })
+    if (this.areAwaited && expect === 0) driver.schedule(WAIT_MS, this.#giveUp)
+  }
+
+  readonly #giveUp = (): void => {
+    if (!this.areAwaited) return
+    this.#awaited = []
+    this.#expired()
   }
 }

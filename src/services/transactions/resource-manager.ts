@@ -66,7 +66,6 @@ export class ResourceManager {
   readonly #order: HandlerOrder
   readonly #context: MemberContext
   readonly #listener: ResourceListener
-  #isTimerArmed = false
   #isClosed = false
 
   constructor(
@@ -89,7 +88,7 @@ export class ResourceManager {
   prepare(id: string, parts: Uint8Array, rank: number): void {
     const branch = this.#add(id)
     branch.deadlineMs = this.#context.clock.now() + this.#prepareMsMax
-    this.#arm(this.#prepareMsMax)
+    this.#context.driver.schedule(this.#prepareMsMax, this.#expire)
     if (this.#order.first === undefined) void this.#prepare(branch, parts, rank)
     else branch.place = this.#order.add(id, () => this.#prepare(branch, parts, rank))
   }
@@ -189,19 +188,13 @@ export class ResourceManager {
   }
 
   /** T11. Deadlines are in the order of the branches, so one timer serves all. */
-  #arm(ms: number): void {
-    if (this.#isTimerArmed) return
-    this.#isTimerArmed = true
-    this.#context.driver.after(ms, () => this.#expire())
-  }
-
-  #expire(): void {
-    this.#isTimerArmed = false
+  readonly #expire = (): void => {
     const nowMs = this.#context.clock.now()
     const limit = `more than ${this.#prepareMsMax} ms (prepareMsMax)`
     for (const branch of this.branches.values()) {
       if (branch.deadlineMs === undefined) continue
-      if (branch.deadlineMs > nowMs) return this.#arm(Math.ceil(branch.deadlineMs - nowMs))
+      if (branch.deadlineMs > nowMs)
+        return this.#context.driver.schedule(Math.ceil(branch.deadlineMs - nowMs), this.#expire)
       const awaited = this.#order.first?.id
       const why = this.#leaveOrder(branch)
         ? `prepare waited ${limit} for the commit of transaction ${awaited}`

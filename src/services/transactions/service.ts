@@ -42,7 +42,6 @@ export class CommitService implements Service, CommitHost {
   /** The stalls as of the last poll. */
   #stalls: Stall[] = []
   #blockers: readonly string[] = []
-  #isWatching = false
   #lastId = 0
 
   /** @param blocked  receives the absent members that transactions wait for, whenever that list changes */
@@ -93,9 +92,7 @@ export class CommitService implements Service, CommitHost {
   }
 
   watch(): void {
-    if (this.#isWatching) return
-    this.#isWatching = true
-    this.context.driver.after(WATCH_MS, () => this.#poll())
+    this.context.driver.schedule(WATCH_MS, this.#poll)
   }
 
   closed(name: string): void {
@@ -158,8 +155,7 @@ export class CommitService implements Service, CommitHost {
   }
 
   /** Reports what has waited since the last poll. */
-  #poll(): void {
-    this.#isWatching = false
+  readonly #poll = (): void => {
     const stalls = [...this.#managers.values()].flatMap(({ stall }) => stall ?? [])
     stalls.push(...this.#openings.keys())
     const lasting = stalls.filter(({ subject }) => this.#stalls.some(former => former.subject === subject))
