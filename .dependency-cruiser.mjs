@@ -52,12 +52,25 @@ const LAYERS = {
     layers: [...BELOW_RUNTIME, 'seal', 'multicast', 'membership/leases/pledges', 'engine', 'byzantine'],
     node: true,
   },
+  compat: { layers: [...BASICS, 'runtime', 'services/msgpack', 'services/replica'] },
   services: {
-    layers: [...BELOW_RUNTIME, 'copies', 'runtime', 'paxos', 'membership/quorum/voters', 'commit', 'byzantine'],
+    layers: [
+      ...BELOW_RUNTIME,
+      'compat',
+      'copies',
+      'runtime',
+      'paxos',
+      'membership/quorum/voters',
+      'commit',
+      'byzantine',
+    ],
     node: true,
     packages: ['@msgpack/msgpack'],
   },
-  group: { layers: [...BELOW_RUNTIME, 'mismatches', 'seal', 'engine', 'byzantine', 'runtime', 'services'], node: true },
+  group: {
+    layers: [...BELOW_RUNTIME, 'mismatches', 'seal', 'engine', 'byzantine', 'runtime', 'services', 'compat'],
+    node: true,
+  },
 
   node: {
     layers: ['types', 'errors', 'async', 'unknown-options', 'slab', 'ports', 'wire', 'seal', 'log', 'byzantine'],

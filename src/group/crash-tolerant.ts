@@ -49,14 +49,17 @@ export class CrashTolerantMode implements Mode {
     return new Engine(config, randomId(config.random), nowMs, past?.carriedOver)
   }
 
-  start({ context, registry, events, diagnostics, transferListener, request, stream }: ModeHost): ModeServices {
+  start(host: ModeHost): ModeServices {
+    const { context, registry, releases, events, diagnostics, transferListener, request, stream } = host
     const durability = registry.register(DURABILITY_CHANNEL, channel => new Durability(channel, context))
     const replicas = registry.register(REPLICAS_CHANNEL, channel => new ReplicaManager(channel, context, durability))
     this.#replicas = replicas
     const requests = registry.register(REQUESTS_CHANNEL, channel => new Requests(channel, context, request))
     const hasState = (): boolean => transfer.provider === undefined && replicas.isCurrent
     const calls = registry.register(CALLS_CHANNEL, channel => new Calls(channel, context, requests, hasState))
-    const streams = registry.register(STREAMS_CHANNEL, channel => new Streams(channel, context, requests, stream))
+    const streams = registry.register(STREAMS_CHANNEL, channel => new Streams(channel, context, releases, stream))
+    // Release 0.3 sends an empty request to find out whether a member has streams.
+    requests.acknowledged.add(channelTag(STREAMS_CHANNEL))
     const commits = registry.register(
       COMMIT_CHANNEL,
       channel => new CommitService(channel, context, replicas, names => diagnostics.commitBlocked(names)),

@@ -1,4 +1,6 @@
 import type { Deferred } from '../async.js'
+import { MetaSupport } from '../compat/meta-support.js'
+import { ReleaseSurvey } from '../compat/release-survey.js'
 import type { EngineConfig } from '../contract/config.js'
 import type { EngineEvent } from '../contract/events.js'
 import type { DeliveredEvent, StateEvent } from '../delivery.js'
@@ -51,7 +53,6 @@ import { Diagnostics } from './diagnostics.js'
 import { Drains } from './drains.js'
 import type { GroupEvents } from './listeners.js'
 import { type Messaging, Messenger } from './messenger.js'
-import { MetaSupport } from './meta-support.js'
 import { type Mode, type ModeServices, trusted } from './mode.js'
 import { blamingSecrets, expectedBy, pendingCall } from './pending-call.js'
 import { watchStrangers } from './strangers.js'
@@ -169,11 +170,13 @@ export class Group extends Messenger<GroupEvents> {
     this.#lifecycle = context.lifecycle
     this.#sends = sends
     this.#parking = parking
-    this.#meta = new MetaSupport(context, error => this.#leaveBecause(error))
+    const releases = new ReleaseSurvey(context)
+    this.#meta = new MetaSupport(context, releases, error => this.#leaveBecause(error))
     this.#registry = registry
     this.#services = mode.start({
       context,
       registry,
+      releases,
       events: this.events,
       diagnostics: this.#diagnostics,
       disk: this.#disk,
@@ -191,6 +194,7 @@ export class Group extends Messenger<GroupEvents> {
       drains,
       dispatcher: this.#dispatcher,
       parking,
+      releases,
       trusting: this.#services.trusting,
     }
     this.connect(this.#messaging)
@@ -579,7 +583,7 @@ export class Group extends Messenger<GroupEvents> {
     const { rank } = this.#context
     this.#isEnrolled = rank >= 0 && isEnrolled(agreed, rank) && !awaitsSeat(agreed, rank)
     this.#diagnostics.view(view, change)
-    this.#meta.installed(agreed)
+    this.#meta.onView(agreed)
     const { trusting } = this.#services
     if (trusting !== undefined) {
       this.#diagnostics.compareOptions(agreed)
@@ -595,7 +599,7 @@ export class Group extends Messenger<GroupEvents> {
     this.#diagnostics.handle(event)
     if (event.type === 'blocked') this.#context.waits.begin()
     else if (event.type === 'mismatch') this.#mismatches.report(event.cause, event.at, event.name)
-    else if (event.type === 'report') this.#meta.reported(event.report)
+    else if (event.type === 'report') this.#messaging.releases.onReport(event.report)
     else if (event.type === 'lapsed') this.#lapsed()
     else if (event.type === 'abandoned') this.#endIncarnation()
     else if (event.type === 'excluded') this.#rejoin(event.reason)

@@ -1,4 +1,5 @@
 import { EventEmitter } from 'node:events'
+import type { ReleaseSurvey } from '../compat/release-survey.js'
 import type { Delivery, GroupEvent } from '../delivery.js'
 import { TuttiError } from '../errors.js'
 import type { MemberContext } from '../runtime/context.js'
@@ -29,6 +30,7 @@ export interface Messaging {
   readonly drains: Drains
   readonly dispatcher: Dispatcher
   readonly parking: Parking
+  readonly releases: ReleaseSurvey
   /** Undefined in a Byzantine group. */
   readonly trusting: TrustingServices | undefined
 }

@@ -1,3 +1,4 @@
+import type { ReleaseSurvey } from '../compat/release-survey.js'
 import type { EngineConfig } from '../contract/config.js'
 import type { MemberEngine } from '../engine/member-engine.js'
 import type { TuttiError } from '../errors.js'
@@ -41,6 +42,7 @@ export interface Mode {
 export interface ModeHost {
   readonly context: MemberContext
   readonly registry: ServiceRegistry
+  readonly releases: ReleaseSurvey
   readonly events: EventQueue
   readonly diagnostics: Diagnostics
   readonly disk: DiskWatch

@@ -1,6 +1,7 @@
 // A replicated state whose changes are also messages of a channel. The channel's reader gets each change at its place
 // in the total order, whether this member has a copy of the state or not, and an unread change counts against its
 // sender's window like any message. The copy itself does not wait for the reader, so it may be ahead.
+import { needsUpgrade } from '../compat/releases.js'
 import { Delivery, type Message } from '../delivery.js'
 import { TuttiError } from '../errors.js'
 import { MESSAGE } from '../runtime/traffic.js'
@@ -12,7 +13,6 @@ import { channelTag } from '../wire/channel-tags.js'
 import { hasFeature, TOPICS } from '../wire/features.js'
 import type { Channel } from './channel.js'
 import type { Messaging } from './messenger.js'
-import { OutdatedMembers } from './outdated-members.js'
 
 export interface RelayListener<State> {
   /** Called for each change in total order. Returns whether the channel's reader should get the message. */
@@ -30,7 +30,6 @@ export class StateRelay<State, Change> {
   readonly #messaging: Messaging
   readonly #replicas: ReplicaManager
   readonly #listener: RelayListener<State>
-  readonly #outdated: OutdatedMembers
   readonly #closing = new AbortController()
   #replica: Replica<State, Change> | undefined
   #isOpening = false
@@ -63,7 +62,6 @@ export class StateRelay<State, Change> {
     this.#messaging = channel.messaging
     this.#replicas = trusting!.replicas
     this.#listener = listener
-    this.#outdated = new OutdatedMembers(channel.group, () => this.#review())
     const tap: StateTap = {
       changed: (bytes, message) => {
         if (this.#hasWaited) this.#review()
@@ -71,7 +69,7 @@ export class StateRelay<State, Change> {
         dispatcher.relay(new RelayedChange(message, tag))
         parking.expedite(channel.events)
       },
-      review: () => this.#review(),
+      review: this.#review,
     }
     dispatcher.beginRelay(channel.events, () => this.#closing.signal.aborted || this.#replicas.taps.set(name, tap))
   }
@@ -102,7 +100,10 @@ export class StateRelay<State, Change> {
   maySend(what: string): boolean {
     this.#messaging.context.lifecycle.check(undefined)
     if (hasFeature(this.#replicas.position.view, TOPICS)) return this.#open()
-    this.#outdated.check(what)
+    const { outdated, silent, isOverdue } = this.#messaging.releases.ask(TOPICS, this.#review)
+    const names = outdated.map(({ name, version }) => `${name} (${version})`)
+    if (names.length > 0) throw needsUpgrade(what, TOPICS, `upgrade ${names.join(', ')}`)
+    if (isOverdue) throw needsUpgrade(what, TOPICS, `check the release of ${silent.join(', ') || 'each one'}`)
     return false
   }
 
@@ -168,7 +169,7 @@ export class StateRelay<State, Change> {
   }
 
   /** Calls `review` later, because the listener calls the application, which must not run inside the service. */
-  #review(): void {
+  readonly #review = (): void => {
     if (this.#isReviewDue) return
     this.#isReviewDue = true
     queueMicrotask(() => {

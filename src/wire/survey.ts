@@ -20,12 +20,6 @@ import { CONTROL_BYTES_MAX, MEMBERS_MAX, NAME_BYTES_MAX } from './limits.js'
 import { decodeMeta, encodeMeta, metaBytes } from './meta.js'
 import { decodeSeatId, encodeSeatId } from './seats.js'
 
-/** The interval at which to repeat a survey. A member answers at most one survey in a second. */
-export const SURVEY_MS = 1_100
-
-/** Whether the `version` in a member's report is that of release 0.1 or 0.2. */
-export const isBeforeRelease03 = (version: string): boolean => /^0\.[12]\./.test(version)
-
 /** By number on the wire. */
 const STARTS: readonly ViewCause['start'][] = [null, 'founded', 'continued']
 const CHANGES: readonly MemberChange[] = ['unknown', 'graceful', 'excluded', 'joined', 'promoted', 'removed']

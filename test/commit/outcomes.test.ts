@@ -139,7 +139,10 @@ test.runIf(FULL && hasRelease(V0_2))('beside 0.2, ids are refused and a heuristi
   const old = await sim.until(sim.start('bank', { name: 'old' }, openGroup))
   const release = await importRelease<typeof import('tutti/transactions')>('tutti/transactions', V0_2)
   const caller = await sim.until(release.transactions(old, 'transfers'))
-  expect((await settled(a.transfers.transaction({ b: 0 }, { id: 'x' }))).code).toBe('ERR_TUTTI_UNSUPPORTED')
+  expect(await settled(a.transfers.transaction({ b: 0 }, { id: 'x' }))).toMatchObject({
+    code: 'ERR_TUTTI_UNSUPPORTED',
+    message: `the option id needs tutti 0.3 at all members: upgrade ${old.self.name}`,
+  })
   b.participant.commit = lose
   const { id } = await sim.until(caller.transaction({ b: 0 }))
   await sim.run(200)

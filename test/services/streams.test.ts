@@ -378,17 +378,13 @@ test.runIf(FULL && hasRelease(V0_2))('a member of 0.2 is named, and ignores a ru
   const joining = sim.start('orders', { name: 'old', expect: 4, packetBytes: 512, waiting() {} }, openGroup)
   await sim.runUntil(() => a.view.members.length === 3)
   const [outcome, content] = [outcomeOf(a.createWriteStream().end()), buffer(atB[0])]
-  const waits: Waiting[] = []
-  a.on('waiting', waiting => waits.push(waiting))
   await sim.run(3_000)
   expect([running.writableFinished, (await content).equals(CONTENT)]).toEqual([true, true])
-  expect(waits).toMatchObject([{ reason: 'unanswered', members: ['old'] }])
-
-  await sim.join('orders', { name: 'c', packetBytes: 512 })
   const refusal = { code: 'ERR_TUTTI_UNSUPPORTED', message: 'streams need tutti 0.3: upgrade old' }
   expect(await sim.until(outcome)).toMatchObject(refusal)
 
-  await sim.until((await joining).leave())
+  await sim.join('orders', { name: 'c', packetBytes: 512 })
+  await sim.until((await sim.until(joining)).leave())
   await sim.runUntil(() => a.view.members.length === 3)
   const later = contentAt(b)
   await sim.until(finished(a.createWriteStream().end('now')))

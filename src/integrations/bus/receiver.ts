@@ -186,8 +186,7 @@ export class Receiver {
   /** Leaves the channel unread while a subscription is full, which closes the publishers' windows. */
   #regulate(): void {
     const { hasParking } = this.channel.messaging.context
-    // A member of release 0.2 queues its replies about the state behind its messages. Pausing those messages until the
-    // state arrives would deadlock.
+    // Before 0.3: a subscription's retained values wait behind the messages, so pausing for it would deadlock.
     const isFull = hasParking ? this.#full.size > 0 : [...this.#full].some(each => !this.#starting.has(each))
     const isPaused = isFull || this.#isMissedDue
     const resume = this.#resume

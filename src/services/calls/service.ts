@@ -275,7 +275,7 @@ export class Calls implements Service, ResponderHost {
     return unknown.length === 0
   }
 
-  /** A member of release 0.1 ignores the census, so it is entered without handlers. */
+  /** Before 0.2: a member ignores the census, so it is entered without handlers. */
   async #probe(enrollment: Enrollment, member: Member): Promise<void> {
     if (!(await this.#requests.lacksService(this.#channel.tag, member)) || enrollment !== this.#enrollment) return
     this.#roster.set(member.incarnation, [])

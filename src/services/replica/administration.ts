@@ -1,4 +1,5 @@
 import { aborted, onAbort } from '../../async.js'
+import { needsUpgrade } from '../../compat/releases.js'
 import { messageOf, TuttiError } from '../../errors.js'
 import { WRITE } from '../../runtime/traffic.js'
 import type { Member } from '../../types.js'
@@ -86,8 +87,7 @@ export class StateAdministration {
         const older = this.#locator.lacking(MACHINES)
         digests.clear()
         if (older === undefined) this.#notices.send(['verify', id, call])
-        else
-          reject(new TuttiError('ERR_TUTTI_UNSUPPORTED', `--verify needs tutti 0.4 at every member: upgrade ${older}`))
+        else reject(needsUpgrade('--verify', MACHINES, `upgrade ${older}`))
       },
       hear: (notice, _directory, from) => {
         if (notice[2] !== call) return

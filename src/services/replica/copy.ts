@@ -146,7 +146,7 @@ export class Copy {
   snapshot(isReaderUpgraded = false): CopySnapshot {
     const { index, results } = this.#data
     const keepsGraph = isReaderUpgraded || this.#isUpgraded || results !== undefined
-    // Members of 0.1 cannot decode `undefined` in a list, which `pack` turns into null as they do.
+    // Before 0.2: members cannot decode `undefined` in a list, which `pack` turns into null as they do.
     const encode = hasFeature(this.#position.view, SHARED_STATE) ? packState : pack
     const tree = keepsGraph && encode === packState ? undefined : { readers: 'members before tutti 0.4', encode }
     return { name: this.name, index, ...snapshotOf(this.machine, this.#data, tree) }

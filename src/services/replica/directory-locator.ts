@@ -98,7 +98,7 @@ export class DirectoryLocator implements Locator {
     this.round = undefined
   }
 
-  /** The last view had members of 0.1, and so no directory. The copies that were current in it are the states. */
+  /** Before 0.2: the last view had no directory, so the copies that were current in it define the states. */
   inherit(): void {
     const { view, index } = this.#states.position
     const version = versionAt(view.lineage, index)
@@ -223,9 +223,9 @@ export class DirectoryLocator implements Locator {
   }
 
   lacking(feature: number): string | undefined {
-    if (hasFeature(this.#states.position.view, feature)) return undefined
-    const { view, directory } = this.round!
-    const older = view.members.filter(({ incarnation }) => !directory!.hasFeature(incarnation, feature))
+    if (hasFeature(this.#states.position.view, feature) || this.round?.directory === undefined) return undefined
+    const { view, directory } = this.round
+    const older = view.members.filter(({ incarnation }) => !directory.hasFeature(incarnation, feature))
     return older.map(({ name }) => name).join(', ') || undefined
   }
 
@@ -453,10 +453,10 @@ export class DirectoryLocator implements Locator {
     const holders = directory.holdersOf(name).filter(({ incarnation }) => incarnation !== self)
     const having = (features: number): Member[] =>
       holders.filter(each => directory.hasFeature(each.incarnation, features))
-    // An older member that has read the state from its log has skipped the changes that it does not know.
+    // Before 0.4: a member that has read the state from its log has skipped the changes that it does not know.
     const needed = log && position.view.logged ? log.features | MAP_ENTRIES : 0
     if (!(machine instanceof CustomMachine)) return machine.extension ? having(needed) : holders
-    // Each snapshot of an older member may be lossy in its own way. This way, all copies descend from one of them.
+    // Before 0.4: each snapshot may be lossy in its own way. Upgraded providers all descend from the same one.
     const upgraded = having(MACHINES)
     return upgraded.length > 0 ? upgraded : having(needed & MACHINES)
   }

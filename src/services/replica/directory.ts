@@ -87,7 +87,7 @@ export class Directory {
     return this.#reports.get(incarnation)!.isWitness
   }
 
-  /** None for a member of 0.2, which does not report them. */
+  /** Before 0.3: a member does not report its features, and so has none here. */
   featuresOf(incarnation: string): number {
     const { features } = this.#reports.get(incarnation)!
     return typeof features === 'number' ? features : 0

@@ -26,10 +26,7 @@ export interface Locator {
   /** Whether the group accepts changes from this member's current copy. */
   isWritable(name: string): boolean
   stateBlocker(name: string): StateBlocker | undefined
-  /**
-   * Describes the members that lack a feature, or returns undefined if all have it. Call this only while a state is
-   * writable.
-   */
+  /** Names the members that lack a feature. Undefined if all have it, or the view has no directory yet. */
   lacking(feature: number): string | undefined
   /** Whether it falls to this member to do what one of a state's holders must do. */
   isSeniorHolder(name: string): boolean

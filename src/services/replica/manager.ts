@@ -1,4 +1,5 @@
 import { type Deferred, deferred } from '../../async.js'
+import { SearchLocator } from '../../compat/search-locator.js'
 import type { Message } from '../../delivery.js'
 import { TuttiError } from '../../errors.js'
 import type { ReplicaSnapshot } from '../../log/checkpoint-state.js'
@@ -32,7 +33,6 @@ import type { ChangeOptions, Machine, StateMachine } from './options.js'
 import type { Replica } from './replica.js'
 import { ReplicaLog } from './replica-log.js'
 import { isRequest } from './request.js'
-import { SearchLocator } from './search-locator.js'
 import { SnapshotSender } from './snapshot-exchange.js'
 import type { WriteQueue } from './write-queue.js'
 
@@ -182,12 +182,13 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     )
   }
 
-  /** A witness fetches whole checkpoints instead. Beside an older member, a snapshot could be lossy or lock it out. */
+  /** A witness fetches whole checkpoints instead. */
   async #borrow(name: string): Promise<ReplicaSnapshot | undefined> {
     const { options, lifecycle } = this.context
     const holders = this.#directory.round?.directory?.holdersOf(name) ?? []
     const holder = holders.find(({ incarnation }) => incarnation !== this.#incarnation)
     if (holder === undefined || options.witness || lifecycle.isClosed || this.#open.has(name)) return undefined
+    // Before 0.4: the snapshot could be lossy, or in a format that locks that member out.
     return hasFeature(this.position.view, MACHINES) ? this.#borrowed.fetch(name, holder) : undefined
   }
 

@@ -1,4 +1,5 @@
 import { aborted, checkSignal, type Deferred, deferred, onAbort } from '../../async.js'
+import { needsUpgrade, releaseOf } from '../../compat/releases.js'
 import { isGone, messageOf, TuttiError } from '../../errors.js'
 import { checkFlag } from '../../runtime/options.js'
 import { tooLarge } from '../../runtime/send-options.js'
@@ -140,9 +141,7 @@ export class OpenState implements CopyListener, WriteTarget {
 
   admit({ feature, use }: Need): TuttiError | undefined {
     const older = this.#registry.locator!.lacking(feature)
-    const release = (feature & MACHINES) === 0 ? '0.3' : '0.4'
-    if (older !== undefined)
-      return new TuttiError('ERR_TUTTI_UNSUPPORTED', `${use} needs tutti ${release} at every member: upgrade ${older}`)
+    if (older !== undefined) return needsUpgrade(use, feature, `upgrade ${older}`)
     // When the change is applied, its record may be written already, and be the last one.
     this.#registry.log?.require(feature)
     return undefined
@@ -227,14 +226,15 @@ export class OpenState implements CopyListener, WriteTarget {
     if (this.writes.hasUnsent) this.#registry.context.driver.after(0, () => this.#registry.flush(this))
   }
 
-  /** The same `apply` would throw at an older member, and leave its copy behind. */
+  /** Before 0.4: `reply` does not exist, so the same `apply` throws at that member, and its copy falls behind. */
   #reportOlderHolders(): void {
     const { name, machine } = this.copy
     const { locator } = this.#registry
     if (!(machine instanceof CustomMachine && machine.hasReplied && locator?.isWritable(name))) return
     const older = locator.lacking(MACHINES)
-    if (older !== undefined)
-      machine.warnOnce('TUTTI_OUTDATED', `\`reply\` needs tutti 0.4 at every member that calls it: upgrade ${older}`)
+    if (older === undefined) return
+    const need = `\`reply\` needs tutti ${releaseOf(MACHINES)} at every member that calls it`
+    machine.warnOnce('TUTTI_OUTDATED', `${need}: upgrade ${older}`)
   }
 
   #send(change: unknown, options: ChangeOptions): Promise<unknown> {

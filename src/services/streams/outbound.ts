@@ -1,4 +1,6 @@
 import { aborted } from '../../async.js'
+import type { ReleaseSurvey } from '../../compat/release-survey.js'
+import { releaseOf } from '../../compat/releases.js'
 import type { SendProgress } from '../../contract/events.js'
 import { TuttiError } from '../../errors.js'
 import type { MemberContext } from '../../runtime/context.js'
@@ -9,10 +11,11 @@ import type { Pending } from '../../runtime/wait-monitor.js'
 import type { Member, ViewEvent } from '../../types.js'
 import { hasFeature, STREAMS } from '../../wire/features.js'
 import { distance } from '../../wire/seqno.js'
-import type { Requests } from '../requests.js'
 import { ENVELOPE_BYTES_MAX, encode, type StreamPart, type StreamReport } from './messages.js'
 import { packMeta, type StreamMeta } from './meta.js'
 import { GroupWriteStream, type StreamOptions, type WriterLink } from './write-stream.js'
+
+const NEED = `streams need tutti ${releaseOf(STREAMS)}`
 
 interface Outbound {
   readonly stream: GroupWriteStream
@@ -24,8 +27,6 @@ interface Outbound {
    * delivery here.
    */
   phase: 'due' | 'sent' | 'started'
-  /** While it is due: the members that have not shown yet whether they have streams. */
-  unanswered?: ReadonlySet<Member>
   /** The position of this member's messages when the writer began to wait. */
   waitsSince?: SendProgress | undefined
 }
@@ -34,17 +35,18 @@ interface Outbound {
 export class OutboundStreams {
   readonly #channel: ServiceChannel
   readonly #context: MemberContext
-  readonly #requests: Requests
+  readonly #releases: ReleaseSurvey
   /** By id. */
   readonly #open = new Map<number, Outbound>()
+  /** While streams are due: names of the members whose release is not known. */
+  #silent: readonly string[] = []
   #lastId = 0
   #view: ViewEvent | null = null
 
-  constructor(channel: ServiceChannel, context: MemberContext, requests: Requests) {
+  constructor(channel: ServiceChannel, context: MemberContext, releases: ReleaseSurvey) {
     this.#channel = channel
     this.#context = context
-    this.#requests = requests
-    requests.acknowledged.add(channel.tag)
+    this.#releases = releases
   }
 
   /**
@@ -70,7 +72,7 @@ export class OutboundStreams {
   installed(view: ViewEvent, stayed: ReadonlySet<string>): void {
     this.#view = view
     for (const { stream } of this.#open.values()) stream.keep(stayed)
-    this.#begin([...this.#open.values()].filter(({ phase }) => phase === 'due'))
+    this.#beginDue()
   }
 
   /** This member has delivered the beginning of its own stream, in the same view as all others. */
@@ -96,10 +98,10 @@ export class OutboundStreams {
   }
 
   get pending(): Pending | null {
-    for (const { stream, phase, unanswered, waitsSince } of this.#open.values()) {
-      if (phase === 'due' && unanswered?.size) {
-        const members = [...unanswered].map(({ name }) => name)
-        const remedy = `streams need tutti 0.3 at all members, and no answer of ${members.join(', ')} has arrived: check the release and the join there`
+    for (const { stream, phase, waitsSince } of this.#open.values()) {
+      if (phase === 'due' && this.#silent.length > 0) {
+        const members = this.#silent
+        const remedy = `${NEED} at all members, and no answer of ${members.join(', ')} has arrived: check the release and the network there`
         return { call: 'send', reason: 'unanswered', members, remedy }
       }
       const members = stream.awaited.map(({ member }) => member.name)
@@ -131,9 +133,11 @@ export class OutboundStreams {
     return this.#view!.view.members.filter(member => member.incarnation !== incarnation)
   }
 
+  readonly #beginDue = (): void => this.#begin([...this.#open.values()].filter(({ phase }) => phase === 'due'))
+
   #begin(due: readonly Outbound[]): void {
     if (this.#view === null || due.length === 0) return
-    if (!hasFeature(this.#view.agreed, STREAMS)) return void this.#refuse(due)
+    if (!hasFeature(this.#view.agreed, STREAMS)) return this.#refuse(due)
     for (const outbound of due) {
       outbound.phase = 'sent'
       this.#send(outbound.open, outbound.closed.signal).catch(error => outbound.stream.destroy(error))
@@ -144,16 +148,14 @@ export class OutboundStreams {
    * Fails the streams if an older member is in the view. If none is, the last one has just left, and a view with the
    * feature follows.
    */
-  async #refuse(due: readonly Outbound[]): Promise<void> {
-    const isOlder = (member: Member): Promise<boolean> => this.#requests.lacksService(this.#channel.tag, member)
-    const others = this.#others
-    const unanswered = new Set(others)
-    for (const outbound of due) outbound.unanswered = unanswered
-    const verdicts = await Promise.all(others.map(member => isOlder(member).finally(() => unanswered.delete(member))))
-    const names = others.filter((_, i) => verdicts[i]).map(({ name }) => name)
-    if (names.length === 0) return
-    const error = new TuttiError('ERR_TUTTI_UNSUPPORTED', `streams need tutti 0.3: upgrade ${names.join(', ')}`)
-    for (const { stream, phase } of due) if (phase === 'due') stream.destroy(error)
+  #refuse(due: readonly Outbound[]): void {
+    const { outdated, silent } = this.#releases.ask(STREAMS, this.#beginDue)
+    this.#silent = silent
+    if (outdated.length === 0 || silent.length > 0) return
+    const names = outdated.map(({ name }) => name)
+    const error = new TuttiError('ERR_TUTTI_UNSUPPORTED', `${NEED}: upgrade ${names.join(', ')}`)
+    // The caller's first writes get this error too, and not that of a destroyed stream.
+    for (const { stream } of due) queueMicrotask(() => stream.destroy(error))
   }
 
   #linkOf(id: number, tag: number): WriterLink {

@@ -1,3 +1,4 @@
+import type { ReleaseSurvey } from '../../compat/release-survey.js'
 import type { Message } from '../../delivery.js'
 import { TuttiError } from '../../errors.js'
 import type { MemberContext } from '../../runtime/context.js'
@@ -6,7 +7,6 @@ import type { ServiceChannel } from '../../runtime/service-channel.js'
 import type { Pending } from '../../runtime/wait-monitor.js'
 import type { ViewEvent } from '../../types.js'
 import { hasFeature, STREAMS } from '../../wire/features.js'
-import type { Requests } from '../requests.js'
 import { type EmitStream, InboundStreams } from './inbound.js'
 import { PARTS, REPORTS } from './messages.js'
 import { OutboundStreams } from './outbound.js'
@@ -23,8 +23,8 @@ export class Streams implements Service {
   readonly #context: MemberContext
   #isSupported = false
 
-  constructor(channel: ServiceChannel, context: MemberContext, requests: Requests, emit: EmitStream) {
-    this.outbound = new OutboundStreams(channel, context, requests)
+  constructor(channel: ServiceChannel, context: MemberContext, releases: ReleaseSurvey, emit: EmitStream) {
+    this.outbound = new OutboundStreams(channel, context, releases)
     this.#inbound = new InboundStreams(channel, context, emit)
     this.#channel = channel
     this.#context = context

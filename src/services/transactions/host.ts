@@ -13,7 +13,7 @@ export interface CommitHost {
   readonly replicas: ReplicaManager
   /** The view at this place of the total order. */
   readonly members: readonly Member[]
-  /** Whether all members know chosen ids, heuristic outcomes and lost transactions. */
+  /** Before 0.3: false, because members know neither chosen ids, heuristic outcomes nor lost transactions. */
   readonly isExtended: boolean
   /** The order of handlers that the participants with this resource share. */
   orderOf(resource: string | undefined): HandlerOrder

@@ -4,9 +4,11 @@ import { awaitedSites, isBusy, namesOf, siteOf, type TransactionEntry } from '..
 import { merge } from '../../commit/merge.js'
 import { OUTCOMES_KEPT, RecentOutcomes } from '../../commit/recent-outcomes.js'
 import type { OperationOf, TableOperation, TransactionTable } from '../../commit/table.js'
+import { needsUpgrade } from '../../compat/releases.js'
 import { isGone, messageOf, TuttiError } from '../../errors.js'
 import { tooLarge } from '../../runtime/send-options.js'
 import { CONTROL } from '../../runtime/traffic.js'
+import { OUTCOMES } from '../../wire/features.js'
 import { packState } from '../msgpack/index.js'
 import type { Replica } from '../replica/replica.js'
 import { TransactionCaller } from './caller.js'
@@ -333,8 +335,8 @@ export class TransactionManager implements SessionOwner {
   }
 
   #requireExtension(subject: string): void {
-    if (!this.#host.isExtended)
-      throw new TuttiError('ERR_TUTTI_UNSUPPORTED', `${subject} needs tutti 0.3 at all members: upgrade them first`)
+    if (this.#host.isExtended) return
+    throw needsUpgrade(subject, OUTCOMES, `upgrade ${this.#host.replicas.locator?.lacking(OUTCOMES) ?? 'them first'}`)
   }
 
   async #deregister(): Promise<void> {

@@ -14,7 +14,7 @@ export interface LogReceiverHost {
   readonly checkpoints: Checkpointer
   /** The joiner's first view has seats. */
   readonly hasSeats: boolean
-  /** The provider understands 'since'. */
+  /** Before 0.3: false, because the provider does not understand 'since'. */
   readonly knowsTags: boolean
   request(request: LogRequest): Promise<unknown>
   consume(delivery: Delivery): void

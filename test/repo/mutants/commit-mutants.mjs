@@ -88,7 +88,7 @@ export const commitMutants = [
   {
     name: 'commit: has no time limit for prepare (T11)',
     file: `${SERVICE}/resource-manager.ts`,
-    find: 'this.#arm(this.#prepareMsMax)',
+    find: 'this.#context.driver.schedule(this.#prepareMsMax, this.#expire)',
     replace: '',
     tests: API,
   },

@@ -45,8 +45,8 @@ export const outageMutants = [
   mutant(
     'waits for a former member for ever',
     'src/services/replica/former-members.ts',
-    ' || this.#isTiming',
-    ' || true',
+    'driver.schedule(WAIT_MS, this.#giveUp)',
+    'return',
   ),
   mutant('confirms writes in a provisional lineage', 'src/services/replica/manager.ts', ' && agreed.expect === 0', ''),
   mutant('admits a client to a provisional lineage', ADMISSION, 'if (isProvisional(watch) &&', 'if (false &&'),

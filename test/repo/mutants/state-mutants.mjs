@@ -10,7 +10,7 @@ export const stateMutants = [
   {
     name: 'states: stops waiting for former members while it cannot admit them',
     file: 'src/services/replica/former-members.ts',
-    find: ' || expect > 0',
+    find: ' && expect === 0',
     replace: '',
     tests: ['test/services/replica/state-directory.test.ts'],
   },

@@ -1,12 +1,12 @@
-import { isGone } from '../../errors.js'
-import { CONTROL } from '../../runtime/traffic.js'
-import type { Member } from '../../types.js'
-import { FEATURES } from '../../wire/features.js'
-import { pack } from '../msgpack/index.js'
-import type { Copy } from './copy.js'
-import { type LocalStates, type Locator, needsLog, type StateBlocker } from './locator.js'
-import type { ToAll } from './messages.js'
-import { type Version, versionAt } from './version.js'
+import { isGone } from '../errors.js'
+import { CONTROL } from '../runtime/traffic.js'
+import { pack } from '../services/msgpack/index.js'
+import type { Copy } from '../services/replica/copy.js'
+import { type LocalStates, type Locator, needsLog, type StateBlocker } from '../services/replica/locator.js'
+import type { ToAll } from '../services/replica/messages.js'
+import { type Version, versionAt } from '../services/replica/version.js'
+import type { Member } from '../types.js'
+import { FEATURES } from '../wire/features.js'
 
 interface Search {
   readonly copy: Copy

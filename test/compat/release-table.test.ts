@@ -1,0 +1,28 @@
+import { expect, test } from 'vitest'
+import manifest from '../../package.json' with { type: 'json' }
+import { releaseOf, supports } from '../../src/compat/releases.js'
+import { FEATURES, MACHINES, MAP_ENTRIES, SHARED_STATE } from '../../src/wire/features.js'
+import { FULL } from '../tier.js'
+import { hasRelease, importModule, V0_2, V0_3 } from './release.js'
+
+test('a set of features needs the release that added the last of them', () => {
+  expect([SHARED_STATE, SHARED_STATE | MAP_ENTRIES, MAP_ENTRIES | MACHINES].map(releaseOf)).toEqual([
+    '0.2',
+    '0.3',
+    '0.4',
+  ])
+  expect(manifest.version.startsWith(`${releaseOf(FEATURES)}.`)).toBe(true)
+})
+
+test('a later release has all features', () => {
+  expect(['0.1.0', '0.10.0', '1.0.0'].map(version => supports(version, FEATURES))).toEqual([false, true, true])
+})
+
+test.runIf(FULL && hasRelease(V0_2)).each([
+  ['0.2.0', V0_2],
+  ['0.3.0', V0_3],
+] as const)('the table has exactly the features that %s announces', async (version, commit) => {
+  const release = await importModule<{ FEATURES: number }>('src/wire/features.js', commit)
+  const bits = Array.from({ length: 31 }, (_, bit) => 1 << bit)
+  expect(bits.filter(bit => supports(version, bit))).toEqual(bits.filter(bit => release.FEATURES & bit))
+})
