@@ -13,6 +13,7 @@ import {
   hostOf,
   type InterfaceAddress,
   interfaceAddresses,
+  interfaceTo,
   isSameAddress,
   scoped,
 } from './interfaces.js'
@@ -46,9 +47,7 @@ export async function openUdpNetwork(options: UdpNetworkOptions): Promise<UdpNet
   checkUdpOptions(options)
   const { peers } = options
   const group = peers ? undefined : options.address
-  const own = peers && ownPeer(peers, options.port)
-  const family = familyOf(group ?? own?.address ?? peers?.[0]?.address ?? options.interface ?? '')
-  const at = await chooseInterface(options.interface ?? (own && canonical(own.address)), family, !peers)
+  const at = await (peers ? interfaceAmong(peers, options) : chooseInterface(options.interface, familyOf(group ?? '')))
   const opened: UdpSocket[] = []
   try {
     const libc = await loadNative()
@@ -68,7 +67,7 @@ export async function openUdpNetwork(options: UdpNetworkOptions): Promise<UdpNet
       .setMulticastLoopback(true)
     if (options.isObserver) return new UdpNetwork(options, at, local, sending, undefined)
     // Windows cannot bind a multicast address.
-    const address = process.platform === 'win32' ? (family === 6 ? '::' : '0.0.0.0') : to
+    const address = process.platform === 'win32' ? (at.family === 6 ? '::' : '0.0.0.0') : to
     const receiving = await openSocket({ ...plan, address, port: options.port, shared: true })
     opened.push(receiving)
     if (trains) receiving.native?.joinReceived()
@@ -371,11 +370,27 @@ export class UdpNetwork implements NetworkPort {
   }
 }
 
-/** Finds this member among the peers: the peer with an address of this host and this member's port. */
-function ownPeer(peers: readonly Endpoint[], port: number): Endpoint | undefined {
-  const here = new Set(interfaceAddresses().map(each => each.address))
-  const isHere = (address: string) => here.has(hostOf(canonical(address))) || address.startsWith('127.')
-  return peers.find(each => each.port === port && isHere(each.address))
+/** Chooses the interface of a port with `peers`. They may be on a private network, away from any default route. */
+async function interfaceAmong(peers: readonly Endpoint[], options: UdpNetworkOptions): Promise<InterfaceAddress> {
+  const own = ownPeer(peers, options)
+  const wanted = options.interface ?? (own && canonical(own.address))
+  const at = await chooseInterface(wanted, familyOf((own ?? peers[0])?.address ?? wanted ?? ''), false)
+  if (wanted !== undefined || !at.loopback) return at
+  return peers.map(({ address }) => interfaceTo(address)).find(each => each?.loopback === false) ?? at
+}
+
+/**
+ * Finds this process among the peers: the one with an address of this host and this member's port. An observer has no
+ * listed port, and takes any such address that other hosts can reach.
+ */
+function ownPeer(peers: readonly Endpoint[], { port, isObserver }: UdpNetworkOptions): Endpoint | undefined {
+  const addresses = interfaceAddresses()
+  return peers.find(peer => {
+    const address = hostOf(canonical(peer.address))
+    const here = addresses.find(each => each.address === address)
+    if (isObserver) return here?.loopback === false
+    return peer.port === port && (here !== undefined || address.startsWith('127.'))
+  })
 }
 
 function smallBuffer(bytes: number): string {

@@ -1,5 +1,6 @@
 import { join } from 'node:path'
-import { type Member, WITHOUT_KOFFI } from './member.js'
+import type { MemberOverview } from 'tutti/observe'
+import { MAIN, type Member, WITHOUT_KOFFI } from './member.js'
 import type { Scenario } from './scenario.js'
 
 /** Networks without multicast: the members list each other in `--peers`. */
@@ -29,6 +30,38 @@ export const peers: Scenario[] = [
       await lab.inOneView([old, successor])
       await old.leave()
       await lab.inOneView([successor, lab.member(b, 'added', ['--peers', '10.77.0.1, 10.77.0.2'])])
+    },
+  },
+  {
+    name: 'tutti top reaches all peers on a private network beside that of the default route',
+    seconds: 6,
+    inFull: true,
+    async play(lab) {
+      const { hosts } = lab.lan(2, { hasGateway: false })
+      hosts[0].sh(
+        'ip link add wan up type veth peer uplink',
+        'ip link set uplink up',
+        'ip address add 10.88.0.1/24 dev wan',
+        'ip route add default dev wan',
+      )
+      const args = ['--peers', '10.77.0.1,10.77.0.2']
+      await lab.inOneView(hosts.map((host, i) => lab.member(host, 'xy'[i], args, { group: 'orders' })))
+      for (const host of hosts) {
+        const top = lab.command(host, `top at ${host.name}`, process.execPath, MAIN, 'top', 'orders', '--json', ...args)
+        await top.ends()
+        const members: MemberOverview[] = top.events[0].views[0].members
+        const silent = members.find(({ report }) => report === undefined)
+        if (silent !== undefined) throw new Error(`${top.name} has no answer from ${silent.name}`)
+      }
+    },
+  },
+  {
+    name: 'a host without a default route joins peers that do not list it',
+    seconds: 3,
+    inFull: true,
+    async play(lab) {
+      const { hosts } = lab.lan(2, { hasGateway: false })
+      await lab.inOneView(lab.members(hosts, ['--peers', '10.77.0.1']))
     },
   },
   {
