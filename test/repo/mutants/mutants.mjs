@@ -10,6 +10,7 @@ import { followerMutants } from './follower-mutants.mjs'
 import { groupMutants } from './group-mutants.mjs'
 import { logMutants } from './log-mutants.mjs'
 import { machineMutants } from './machine-mutants.mjs'
+import { majorityMutants } from './majority-mutants.mjs'
 import { mapMutants } from './map-mutants.mjs'
 import { operatorMutants } from './operator-mutants.mjs'
 import { orderMutants } from './order-mutants.mjs'
@@ -51,6 +52,7 @@ export const mutants = [
   ...topicMutants,
   ...stateMutants,
   ...machineMutants,
+  ...majorityMutants,
   ...mapMutants,
   ...shardMutants,
   ...callMutants,

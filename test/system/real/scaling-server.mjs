@@ -1,5 +1,5 @@
 /**
- * A server for scaling.test.ts, with the group's name and the options of `join` as arguments. It writes new keys to a
+ * A server for deployment.ts, with the group's name and the options of `join` as arguments. It writes new keys to a
  * map without end, and reports each confirmed one to its parent.
  */
 import { setTimeout as delay } from 'node:timers/promises'
@@ -12,7 +12,8 @@ const map = await ReplicatedMap.open(group, 'writes')
 let isLeaving = false
 
 const commands = {
-  keys: () => [...map.keys()],
+  keys: () => map.sync().then(() => [...map.keys()]),
+  ranks: () => group.view.members.map(({ name }) => name),
   members: () => group.view.members.map(({ name }) => name).sort(),
   lock: () =>
     new Promise((taken, failed) => {
