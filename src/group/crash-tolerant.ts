@@ -19,6 +19,7 @@ import { LogTransfer } from '../services/transfer/log-transfer.js'
 import { SNAPSHOT_CHANNEL, SnapshotTransfer } from '../services/transfer/snapshot-transfer.js'
 import { randomId } from '../wire/bytes.js'
 import { channelTag } from '../wire/channel-tags.js'
+import { ConfirmWarnings } from './confirm-warnings.js'
 import { LeaseWaiter } from './lease-waiter.js'
 import type { Mode, ModeHost, ModeServices } from './mode.js'
 import { SizeWarnings } from './size-warnings.js'
@@ -83,11 +84,14 @@ export class CrashTolerantMode implements Mode {
     const transfer =
       logTransfer ?? new SnapshotTransfer(registry.channel(SNAPSHOT_CHANNEL), context, events, transferListener)
     const leases = new LeaseWaiter(context)
-    const sizeWarnings = new SizeWarnings(context)
+    const warnings = {
+      sizeWarnings: new SizeWarnings(context),
+      confirmWarnings: new ConfirmWarnings(context, releases),
+    }
     return {
       transfer,
       replicas,
-      trusting: { durability, replicas, requests, calls, streams, commits, backups, leases, sizeWarnings, logTransfer },
+      trusting: { durability, replicas, requests, calls, streams, commits, backups, leases, logTransfer, ...warnings },
       close: () => logTransfer?.close(),
     }
   }

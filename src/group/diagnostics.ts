@@ -24,7 +24,7 @@ const lostChannel = channel('tutti:lost')
 const excludedChannel = channel('tutti:excluded')
 
 const TOO_SLOW =
-  'this member was excluded because it reads too slowly (`slowMember`), and misses messages until it has rejoined: read faster, or in another process'
+  'this member was excluded because it reads too slowly (see `slowMember`), and misses messages until it has rejoined: read faster, or in another process'
 
 const relisted = (names: readonly string[]): string =>
   `the names or keys in byzantine.members are not those that the group has (${names.join(', ')}), which apply: update the option, or change the members with reconfigure`

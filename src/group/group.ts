@@ -587,6 +587,7 @@ export class Group extends Messenger<GroupEvents> {
     const { trusting } = this.#services
     if (trusting !== undefined) {
       this.#diagnostics.compareOptions(agreed)
+      trusting.confirmWarnings.onView(agreed)
       trusting.sizeWarnings.installed(agreed)
       trusting.leases.poll()
     }

@@ -20,6 +20,7 @@ import type { EmitStream } from '../services/streams/inbound.js'
 import type { Streams } from '../services/streams/service.js'
 import type { CommitService } from '../services/transactions/service.js'
 import type { LogTransfer } from '../services/transfer/log-transfer.js'
+import type { ConfirmWarnings } from './confirm-warnings.js'
 import type { Diagnostics } from './diagnostics.js'
 import type { LeaseWaiter } from './lease-waiter.js'
 import type { SizeWarnings } from './size-warnings.js'
@@ -76,6 +77,7 @@ export interface TrustingServices {
   readonly backups: Backups
   readonly leases: LeaseWaiter
   readonly sizeWarnings: SizeWarnings
+  readonly confirmWarnings: ConfirmWarnings
   /** Undefined if this member keeps no log. */
   readonly logTransfer: LogTransfer | undefined
 }

@@ -68,9 +68,11 @@ describe('a member that keeps the window closed (M4)', () => {
     const sent = flood(b)
     await world.run(550)
     expect(a.texts.length).toBeLessThan(70)
-    await world.until(sent, 1_000)
+    await world.run(300)
+    expect(a.texts.length).toBeGreaterThan(70)
     expect(exclusionsOf([a, b, c])).toEqual([0, 0, 1])
     readOn()
+    await world.until(sent)
     await world.runUntil(() => c.texts.length >= 300 && votersIn(a).length === 3)
     expect(c.texts).toEqual(a.texts)
   })
@@ -94,11 +96,15 @@ describe('a member that keeps the window closed (M4)', () => {
   })
 
   test('gets the time of `slowMember` to read', async () => {
-    const [, b, c] = await world.found(undefined, { limits, slowMember: { afterMs: 8_000, then: 'exclude' } })
+    const [, b, c] = await world.found(undefined, {
+      limits,
+      slowMember: JSON.parse('{"afterMs":8000,"then":"exclude"}'),
+    })
     stopReading(c)
     const sent = flood(b)
     expect(await world.isPending(sent)).toBe(true)
-    await world.until(sent, 5_000)
+    expect(exclusionsOf([c])).toEqual([0])
+    await world.until(sent)
   })
 })
 

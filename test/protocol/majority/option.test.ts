@@ -1,4 +1,5 @@
 import { beforeEach, expect, test } from 'vitest'
+import { checkOptions } from '../../../src/runtime/options.js'
 import { loadRelease } from '../../../src/sim/release.js'
 import { buildRelease, hasRelease, V0_3 } from '../../compat/release.js'
 import { FULL } from '../../tier.js'
@@ -17,6 +18,13 @@ test.each([
 ])('%o is refused', async (options, text) => {
   const refusal = { code: 'ERR_TUTTI_OPTION', message: expect.stringContaining(text) }
   await expect(world.spawn('a', options)).rejects.toMatchObject(refusal)
+})
+
+test('a Byzantine member refuses it', () => {
+  const byzantine = { key: '', members: { a: '', b: '', c: '', d: '' } }
+  expect(() => checkOptions('api', { name: 'a', byzantine, confirm: 'majority' })).toThrow(
+    "not support confirm: 'majority'",
+  )
 })
 
 test('a rolling restart turns it on with the last server, and off with the first (M6)', async () => {
