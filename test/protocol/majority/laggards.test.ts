@@ -73,7 +73,7 @@ describe('a member that keeps the window closed (M4)', () => {
     expect(exclusionsOf([a, b, c])).toEqual([0, 0, 1])
     readOn()
     await world.until(sent)
-    await world.runUntil(() => c.texts.length >= 300 && votersIn(a).length === 3)
+    await world.runUntil(() => [a, c].every(({ texts }) => texts.length >= 300) && votersIn(a).length === 3)
     expect(c.texts).toEqual(a.texts)
   })
 
