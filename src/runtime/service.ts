@@ -8,6 +8,10 @@ export interface Service {
   onView(event: ViewEvent): void
   /** A multicast. Without this method, it counts as malformed. */
   onMessage?(message: Message<'message'>): void
+  /**
+   * A direct message. It travels in a stream of its own, so it can overtake a view or a multicast that its sender has
+   * already delivered. The service must then keep it until this member has caught up: see `EarlyMessages`.
+   */
   onTold(message: Message<'told'>): void
   /** `join` has resolved, and the application has had a turn to add its listeners. */
   onJoined?(): void

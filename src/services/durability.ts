@@ -10,6 +10,7 @@ import { CONTROL } from '../runtime/traffic.js'
 import type { Pending } from '../runtime/wait-monitor.js'
 import type { Member, View, ViewEvent } from '../types.js'
 import { hasFeature, SYNC_ON_DELIVERY } from '../wire/features.js'
+import { EarlyMessages } from './early-messages.js'
 import { MessageFormat, number, text } from './formats.js'
 import { pack } from './msgpack/index.js'
 
@@ -59,8 +60,7 @@ export class Durability implements Service {
    */
   readonly #latest = new Map<string, number>()
   #latestView: View | null = null
-  /** By incarnation: the sender's latest request, if it was for another view than this member's. */
-  readonly #early = new Map<string, SyncRequest>()
+  readonly #early = new EarlyMessages<SyncRequest>()
 
   constructor(channel: ServiceChannel, context: MemberContext) {
     this.#channel = channel
@@ -100,8 +100,7 @@ export class Durability implements Service {
     this.#maySubscribe = hasFeature(agreed, SYNC_ON_DELIVERY)
     this.#isSubscribed = false
     this.#subscribers.clear()
-    for (const [from, request] of [...this.#early]) {
-      this.#early.delete(from)
+    for (const [from, request] of this.#early.takeAll()) {
       if (view.members.some(({ incarnation }) => incarnation === from)) this.#requested(from, request)
     }
     if (this.#waiting.length > 0) this.#request(0)
@@ -194,7 +193,7 @@ export class Durability implements Service {
   #requested(from: string, request: SyncRequest): void {
     const [kind, view, index] = request
     // A request can overtake the decision of its view, and the sender does not repeat it.
-    if (view !== this.#name) return void this.#early.set(from, request)
+    if (view !== this.#name) return this.#early.replace(from, request)
     if (kind === 'subscribe') this.#subscribers.add(from)
     else this.#subscribers.delete(from)
     // Messages that rely on a subscription can overtake it.

@@ -1,16 +1,17 @@
 import { expect, test } from 'vitest'
 import { PersistentState } from '../../src/log/persistent-state.js'
-import { LogLink } from '../../src/services/transfer/log-link.js'
+import { LOG_TRANSFER, LogLink } from '../../src/services/transfer/log-link.js'
 import { FORMAT } from '../../src/services/transfer/log-messages.js'
 import { LogReceiver } from '../../src/services/transfer/log-receiver.js'
+import { TransferSender } from '../../src/services/transfer/sender.js'
 
 test('a record that an older joiner cannot receive fails the transfer at both ends', async () => {
   const seen: unknown[] = []
+  const tell = async (_to: string, data: Uint8Array) => seen.push(FORMAT.read(data))
   const link = new LogLink({
-    payloadBytesMax: 100,
+    sender: new TransferSender({ payloadBytesMax: 100, tell }, 'joiner', LOG_TRANSFER),
     canFragment: () => false,
     nextTurn: async () => {},
-    send: async data => seen.push(FORMAT.read(data)),
     failed: error => seen.push(error),
   })
   await link.sendRecord(1, new Uint8Array(100))

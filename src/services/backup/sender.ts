@@ -1,13 +1,19 @@
-import { messageOf } from '../../errors.js'
 import { copyLog } from '../../log/backup/copy.js'
 import type { MemberContext } from '../../runtime/context.js'
-import { chunkBytesFor, chunksOf, type PeerLink, sendToPeer } from '../chunks.js'
+import type { ServiceChannel } from '../../runtime/service-channel.js'
+import { chunksOf } from '../chunks.js'
 import { pack } from '../msgpack/index.js'
+import { type TransferFormat, TransferSender } from '../transfer/sender.js'
 import type { BackupAnswer } from './messages.js'
 
 const BATCH_BYTES = 1 << 20
-/** Room for the envelope of 'failed'. */
-const ENVELOPE_BYTES = 12
+
+export const BACKUP_TRANSFER: TransferFormat = {
+  // The chunks are Buffers, whose envelope is longer than that of the empty array that measures it.
+  part: part => pack(['part', part.length === 0 ? Buffer.alloc(0) : part] satisfies BackupAnswer),
+  end: () => pack(['end'] satisfies BackupAnswer),
+  failure: why => pack(['failed', why] satisfies BackupAnswer),
+}
 
 export interface BackupHost {
   timeOfDayMs(): number
@@ -17,15 +23,13 @@ export interface BackupHost {
 
 /** Sends a backup of this member's log to one other member. */
 export class BackupSender {
-  readonly #link: PeerLink
+  readonly #sender: TransferSender
   readonly #chunks: AsyncGenerator<Uint8Array>
   #isOver = false
 
-  constructor(link: PeerLink, context: MemberContext, host: BackupHost) {
-    this.#link = { ...link, isWanted: () => !this.#isOver }
-    // The chunks are Buffers, whose envelope is longer than that of a Uint8Array.
-    const chunkBytes = chunkBytesFor({ ...link, encode: part => pack(['part', Buffer.from(part)]) })
-    this.#chunks = chunksOf(bytesOf(context, host), context, chunkBytes)
+  constructor(channel: ServiceChannel, to: string, context: MemberContext, host: BackupHost) {
+    this.#sender = new TransferSender(channel, to, BACKUP_TRANSFER, () => !this.#isOver)
+    this.#chunks = chunksOf(bytesOf(context, host), context, this.#sender.partBytes())
   }
 
   /** Sends the next batch. Never rejects. */
@@ -33,14 +37,14 @@ export class BackupSender {
     try {
       for (let bytes = 0; bytes < BATCH_BYTES; ) {
         const { done, value } = await this.#chunks.next()
-        if (!(await this.#send(done ? ['end'] : ['part', value])) || done) return this.end()
+        const message = done ? BACKUP_TRANSFER.end() : BACKUP_TRANSFER.part(value)
+        if (!(await this.#sender.send(message)) || done) return this.end()
         bytes += value.length
       }
-      await this.#send(['pause'])
+      await this.#sender.send(pack(['pause'] satisfies BackupAnswer))
     } catch (error) {
-      const why = messageOf(error).slice(0, this.#link.payloadBytesMax - ENVELOPE_BYTES)
       // The receiver has a timeout.
-      await this.#send(['failed', why]).catch(() => {})
+      await this.#sender.fail(error).catch(() => {})
       this.end()
     }
   }
@@ -49,10 +53,6 @@ export class BackupSender {
   end(): void {
     this.#isOver = true
     this.#chunks.return(undefined).catch(() => {})
-  }
-
-  #send(answer: BackupAnswer): Promise<boolean> {
-    return sendToPeer(pack(answer), this.#link)
   }
 }
 

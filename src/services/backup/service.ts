@@ -1,21 +1,14 @@
-import { type Deferred, deferred } from '../../async.js'
 import type { Message } from '../../delivery.js'
 import { TuttiError } from '../../errors.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { Service } from '../../runtime/service.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
-import { CONTROL } from '../../runtime/traffic.js'
-import type { Member } from '../../types.js'
-import { type PeerLink, sendToPeer } from '../chunks.js'
+import { EarlyMessages } from '../early-messages.js'
 import { pack } from '../msgpack/index.js'
+import { Inbox } from '../transfer/inbox.js'
+import { TransferSender } from '../transfer/sender.js'
 import { type BackupAnswer, type BackupRequest, FORMAT } from './messages.js'
-import { type BackupHost, BackupSender } from './sender.js'
-
-/** A batch that this member has asked for. It resolves with whether another one follows. */
-interface Batch extends Deferred<boolean> {
-  readonly from: Member
-  readonly parts: Uint8Array[]
-}
+import { BACKUP_TRANSFER, type BackupHost, BackupSender } from './sender.js'
 
 /**
  * Backups of a running group. A member without a log or a vote joins, and asks one that has a log for a copy. That
@@ -28,9 +21,9 @@ export class Backups implements Service {
   readonly #host: BackupHost
   /** By incarnation of the receiver. */
   readonly #senders = new Map<string, BackupSender>()
-  /** Incarnations of the members whose request has overtaken their first view. */
-  readonly #early = new Set<string>()
-  #batch: Batch | undefined
+  readonly #early = new EarlyMessages<BackupRequest>()
+  /** The backup that this member is fetching. */
+  #download: { readonly from: string; readonly inbox: Inbox<BackupAnswer> } | undefined
 
   constructor(channel: ServiceChannel, context: MemberContext, host: BackupHost) {
     this.#channel = channel
@@ -40,18 +33,22 @@ export class Backups implements Service {
 
   /** The bytes of a backup of that member's log, one backup at a time. @throws TuttiError  ERR_TUTTI_STATE */
   async *fetch(name: string): AsyncGenerator<Uint8Array> {
-    const from = this.#context.view?.members.find(member => member.name === name)
+    const from = this.#context.view?.members.find(member => member.name === name)?.incarnation
     if (from === undefined) throw failure(name, 'it has left')
-    for (let request: BackupRequest = ['begin']; ; request = ['more']) {
-      const batch: Batch = { ...deferred<boolean>(), from, parts: [] }
-      this.#batch = batch
-      sendToPeer(pack(request), this.#linkTo(from.incarnation)).then(
-        isSent => isSent || this.#fail(batch, 'it has left'),
-        batch.reject,
+    const inbox = new Inbox<BackupAnswer>()
+    const request = (message: BackupRequest): void => {
+      new TransferSender(this.#channel, from, BACKUP_TRANSFER).send(pack(message)).then(
+        isSent => isSent || inbox.abort(failure(name, 'it has left')),
+        error => inbox.abort(error),
       )
-      const hasMore = await batch.promise
-      yield* batch.parts
-      if (!hasMore) return
+    }
+    this.#download = { from, inbox }
+    request(['begin'])
+    for await (const answer of inbox) {
+      if (answer[0] === 'failed') throw failure(name, answer[1])
+      if (answer[0] === 'end') return
+      if (answer[0] === 'pause') request(['more'])
+      else yield answer[1]
     }
   }
 
@@ -62,9 +59,8 @@ export class Backups implements Service {
       sender.end()
       this.#senders.delete(to)
     }
-    for (const to of this.#early) if (!isGone(to)) this.#begin(to)
-    this.#early.clear()
-    if (this.#batch !== undefined && isGone(this.#batch.from.incarnation)) this.#fail(this.#batch, 'it has left')
+    for (const [to] of this.#early.takeAll()) if (!isGone(to)) this.#begin(to)
+    if (this.#download !== undefined && isGone(this.#download.from)) this.#fail('it has left')
   }
 
   onTold({ from: { incarnation }, data }: Message<'told'>): void {
@@ -72,37 +68,28 @@ export class Backups implements Service {
     if (message === null) this.#channel.countMalformed()
     else if (message[0] === 'begin') this.#begin(incarnation)
     else if (message[0] === 'more') this.#senders.get(incarnation)?.more()
-    else if (this.#batch?.from.incarnation === incarnation) this.#answered(this.#batch, message)
+    else if (this.#download?.from === incarnation) this.#download.inbox.add([message])
   }
 
   /** The log of this member may be cut next, so its copies end. */
   abandon(): void {
     for (const sender of this.#senders.values()) sender.end()
     this.#senders.clear()
-    if (this.#batch !== undefined) this.#fail(this.#batch, 'the connection to the group was lost')
+    this.#fail('the connection to the group was lost')
   }
 
   #begin(to: string): void {
-    if (this.#context.member(to) === undefined) return void this.#early.add(to)
+    if (this.#context.member(to) === undefined) return this.#early.replace(to, ['begin'])
     this.#senders.get(to)?.end()
-    const sender = new BackupSender(this.#linkTo(to), this.#context, this.#host)
+    const sender = new BackupSender(this.#channel, to, this.#context, this.#host)
     this.#senders.set(to, sender)
     sender.more()
   }
 
-  #answered(batch: Batch, answer: BackupAnswer): void {
-    // The message's memory will be reused.
-    if (answer[0] === 'part') batch.parts.push(new Uint8Array(answer[1]))
-    else if (answer[0] === 'failed') this.#fail(batch, answer[1])
-    else batch.resolve(answer[0] === 'pause')
-  }
-
-  #fail({ from, reject }: Batch, why: string): void {
-    reject(failure(from.name, why))
-  }
-
-  #linkTo(to: string): PeerLink {
-    return { payloadBytesMax: this.#channel.payloadBytesMax, send: data => this.#channel.tell(to, data, CONTROL) }
+  /** The failure comes behind the answers that have arrived, which may complete the backup. */
+  #fail(why: string): void {
+    this.#download?.inbox.add([['failed', why]])
+    this.#download = undefined
   }
 }
 

@@ -5,8 +5,8 @@ import { CONTROL } from '../../runtime/traffic.js'
 import { hasFeature, LOG_UPKEEP } from '../../wire/features.js'
 import { tutti } from '../../wire/generated/control.js'
 import type { AgreedView } from '../../wire/view-codec.js'
-import { Inbox } from '../inbox.js'
 import { pack } from '../msgpack/index.js'
+import { Inbox } from '../transfer/inbox.js'
 import type { Checkpointer, CheckpointOutcome, ForeignCheckpoint } from './checkpointer.js'
 import type { CheckpointAnswer, CheckpointFetch } from './exchange-messages.js'
 
@@ -76,15 +76,16 @@ export class CheckpointFetcher {
 
   async #ask(from: string, after: number, upTo: number): Promise<ForeignCheckpoint> {
     if (!this.#providers.includes(from)) throw new Unserved()
-    const download = { id: ++this.#lastId, from, inbox: new Inbox<CheckpointAnswer>() }
-    this.#download = download
-    await this.#channel.tell(from, pack(['fetch', download.id, after, upTo] satisfies CheckpointFetch), CONTROL)
+    const id = ++this.#lastId
+    const inbox = new Inbox<CheckpointAnswer>()
+    this.#download = { id, from, inbox }
+    await this.#channel.tell(from, pack(['fetch', id, after, upTo] satisfies CheckpointFetch), CONTROL)
     const header: Uint8Array[] = []
-    for await (const part of partsIn(download.inbox)) {
+    for await (const part of inbox.parts(partOf)) {
       if (part.length === 0) break
       header.push(Buffer.from(part))
     }
-    return { states: statesIn(tutti.CheckpointHeader.decode(Buffer.concat(header))), chunks: partsIn(download.inbox) }
+    return { states: statesIn(tutti.CheckpointHeader.decode(Buffer.concat(header))), chunks: inbox.parts(partOf) }
   }
 
   #stop(): void {
@@ -93,10 +94,7 @@ export class CheckpointFetcher {
   }
 }
 
-async function* partsIn(inbox: Inbox<CheckpointAnswer>): AsyncGenerator<Uint8Array> {
-  for await (const answer of inbox) {
-    if (answer[0] === 'none') throw new Unserved()
-    if (answer[0] === 'end') return
-    yield answer[2]
-  }
+function partOf(answer: CheckpointAnswer): Uint8Array | null {
+  if (answer[0] === 'none') throw new Unserved()
+  return answer[0] === 'end' ? null : answer[2]
 }

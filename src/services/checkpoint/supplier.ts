@@ -3,10 +3,10 @@ import { type LoadedState, lastState } from '../../log/checkpoint-state.js'
 import { lastIndexIn } from '../../log/persistent-state.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
-import { CONTROL } from '../../runtime/traffic.js'
 import { tutti } from '../../wire/generated/control.js'
-import { chunkBytesFor, type PeerLink, sendToPeer } from '../chunks.js'
+import { splitChunks } from '../chunks.js'
 import { pack } from '../msgpack/index.js'
+import { type TransferFormat, TransferSender } from '../transfer/sender.js'
 import type { Checkpointer } from './checkpointer.js'
 import type { CheckpointAnswer, CheckpointFetch } from './exchange-messages.js'
 
@@ -25,18 +25,14 @@ export class CheckpointSupplier {
   }
 
   async requested(by: string, request: CheckpointFetch): Promise<void> {
-    const link: PeerLink = {
-      payloadBytesMax: this.#channel.payloadBytesMax,
-      send: data => this.#channel.tell(by, data, CONTROL),
-      isWanted: () => this.#requests.get(by) === request,
-    }
+    const isWanted = (): boolean => this.#requests.get(by) === request
+    const sender = new TransferSender(this.#channel, by, formatOf(request[1]), isWanted)
     this.#requests.set(by, request)
     const release = this.#context.journal!.retain()
-    const isComplete = await this.#send(link, request).catch(cause => this.#failed(cause))
+    const isComplete = await this.#send(sender, request).catch(cause => this.#failed(cause))
     release()
-    const last: CheckpointAnswer = [isComplete ? 'end' : 'none', request[1]]
-    await sendToPeer(pack(last), link).catch(cause => this.#failed(cause))
-    if (link.isWanted!()) this.#requests.delete(by)
+    if (!isComplete) await sender.fail('').catch(cause => this.#failed(cause))
+    if (isWanted()) this.#requests.delete(by)
   }
 
   /** This member has lost its view, and its checkpoint may have messages that the group lacks. */
@@ -44,21 +40,14 @@ export class CheckpointSupplier {
     this.#requests.clear()
   }
 
-  async #send(link: PeerLink, [, id, after, upTo]: CheckpointFetch): Promise<boolean> {
+  async #send(sender: TransferSender, [, , after, upTo]: CheckpointFetch): Promise<boolean> {
     const journal = this.#context.journal!
     // A checkpoint that is under way may replace the file of the last one.
     await this.#checkpoints.idle
     const state = journal.isIncomplete ? undefined : await lastState(journal.port, journal.persisted)
     if (state === undefined || state.states.lag > 0) return false
     if (state.states.index <= after || lastIndexIn(state.states) > upTo) return false
-    // A Buffer would have a longer envelope than the empty array that measures it.
-    const encode = (part: Uint8Array): Uint8Array => pack(['part', id, new Uint8Array(part)] satisfies CheckpointAnswer)
-    const step = chunkBytesFor({ ...link, encode })
-    for await (const chunk of chunksOf(state)) {
-      for (let at = 0; at === 0 || at < chunk.length; at += step)
-        if (!(await sendToPeer(encode(chunk.subarray(at, at + step)), link))) return false
-    }
-    return true
+    return sender.sendAll(splitChunks(chunksOf(state), sender.partBytes()))
   }
 
   #failed(cause: unknown): false {
@@ -67,6 +56,13 @@ export class CheckpointSupplier {
     return false
   }
 }
+
+const formatOf = (id: number): TransferFormat => ({
+  // A Buffer would have a longer envelope than the empty array that measures it.
+  part: part => pack(['part', id, new Uint8Array(part)] satisfies CheckpointAnswer),
+  end: () => pack(['end', id] satisfies CheckpointAnswer),
+  failure: () => pack(['none', id] satisfies CheckpointAnswer),
+})
 
 /** The view and the votes in the header are this member's own, and stay here. */
 async function* chunksOf({ states, chunks }: LoadedState): AsyncGenerator<Uint8Array> {

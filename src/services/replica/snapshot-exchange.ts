@@ -1,17 +1,22 @@
 import { deferred } from '../../async.js'
-import { isGone, messageOf } from '../../errors.js'
+import { isGone, type TuttiError } from '../../errors.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
 import { CONTROL } from '../../runtime/traffic.js'
 import type { Member } from '../../types.js'
 import { hasFeature, MACHINES } from '../../wire/features.js'
-import { sendChunks } from '../chunks.js'
+import { chunksOf } from '../chunks.js'
 import { pack } from '../msgpack/index.js'
+import { Inbox } from '../transfer/inbox.js'
+import { type TransferFormat, TransferSender } from '../transfer/sender.js'
 import type { ToOne } from './messages.js'
 import type { Machine } from './options.js'
 import type { StateSnapshot } from './snapshot.js'
 
-/** A snapshot on its way to this member. */
+/**
+ * A snapshot on its way to this member. Its parts do not keep the sender's window closed: they can overtake the request
+ * in the total order, and nothing reads them until that is delivered.
+ */
 export class IncomingSnapshot implements AsyncIterable<Uint8Array> {
   readonly provider: Member
   readonly transfer: number
@@ -19,8 +24,7 @@ export class IncomingSnapshot implements AsyncIterable<Uint8Array> {
   index: number | undefined
   bytes = 0
   isCancelled = false
-  readonly #parts: Uint8Array[] = []
-  #more = deferred<void>()
+  readonly #inbox = new Inbox<Uint8Array | null>()
   readonly #cancelled = deferred<void>()
 
   constructor(provider: Member, transfer: number) {
@@ -35,27 +39,18 @@ export class IncomingSnapshot implements AsyncIterable<Uint8Array> {
   /** @param part  null when the snapshot is complete */
   add(part: Uint8Array | null, index: number): void {
     if (part === null) this.index = index
-    else this.#parts.push(part)
     this.bytes += part?.length ?? 0
-    this.#more.resolve()
+    this.#inbox.add([part])
   }
 
   cancel(): void {
     this.isCancelled = true
     this.#cancelled.resolve()
-    this.#more.resolve()
+    this.#inbox.abort(new Error(`the transfer from ${this.provider.name} was cancelled`))
   }
 
-  async *[Symbol.asyncIterator](): AsyncGenerator<Uint8Array> {
-    while (!this.isCancelled) {
-      if (this.#parts.length > 0) yield this.#parts.shift()!
-      else if (this.index !== undefined) return
-      else {
-        this.#more = deferred()
-        await this.#more.promise
-      }
-    }
-    throw new Error(`the transfer from ${this.provider.name} was cancelled`)
+  [Symbol.asyncIterator](): AsyncGenerator<Uint8Array> {
+    return this.#inbox.parts(part => part)
   }
 }
 
@@ -89,33 +84,26 @@ export class SnapshotSender {
   async send(to: string, copy: SnapshotProvider, transfer: number, features: number): Promise<void> {
     const { name, machine, state } = copy
     const key = `${to} ${name}`
-    const { payloadBytesMax } = this.#channel
     const isWanted = (): boolean => this.#transfers.get(key) === transfer
+    let index = 0
+    const format: TransferFormat = {
+      part: part => this.#step(pack(['part', name, transfer, part, index] satisfies ToOne)),
+      end: () => this.#step(pack(['part', name, transfer, null, index] satisfies ToOne)),
+      failure: why => pack(['failed', name, transfer, why] satisfies ToOne),
+    }
+    const sender = new TransferSender(this.#channel, to, format, isWanted)
+    const fail = (cause: unknown): void => void sender.fail(cause).catch(this.#warn)
     this.#transfers.set(key, transfer)
     try {
-      const { index, chunks, isExtended } = copy.snapshot(hasFeature({ features }, MACHINES))
-      if (!hasFeature({ features }, isExtended ? MACHINES : (machine.extension?.neededByState(state) ?? 0)))
-        return this.tell(to, [
-          'failed',
-          name,
-          transfer,
-          'the state needs a later release of tutti: upgrade this member',
-        ])
-      const encode = (part: Uint8Array | null): Uint8Array =>
-        pack(['part', name, transfer, part, index] satisfies ToOne)
-      await sendChunks(chunks, {
-        payloadBytesMax,
-        encode,
-        end: encode(null),
-        isWanted,
-        send: message => this.#step(this.#channel.tell(to, message, CONTROL)),
-        nextTurn: () => this.#step(this.#context.nextTurn()),
-      })
+      const snapshot = copy.snapshot(hasFeature({ features }, MACHINES))
+      if (!hasFeature({ features }, snapshot.isExtended ? MACHINES : (machine.extension?.neededByState(state) ?? 0)))
+        return fail('the state needs a later release of tutti: upgrade this member')
+      index = snapshot.index
+      const pacing = { nextTurn: () => this.#step(this.#context.nextTurn()) }
+      await sender.sendAll(chunksOf(snapshot.chunks, pacing, sender.partBytes()))
     } catch (error) {
       this.#context.reporter.listenerFailed(error)
-      const room = payloadBytesMax - pack(['failed', name, transfer, '']).length
-      // A character takes up to three bytes, and a longer text a longer length.
-      this.tell(to, ['failed', name, transfer, messageOf(error).slice(0, Math.max(0, room >> 2))])
+      fail(error)
     } finally {
       if (isWanted()) this.#transfers.delete(key)
     }
@@ -130,12 +118,14 @@ export class SnapshotSender {
   }
 
   tell(to: string, message: ToOne): void {
-    this.#channel
-      .tell(to, pack(message), CONTROL)
-      .catch(error => isGone(error) || this.#context.reporter.warn(error.code, error.message))
+    this.#channel.tell(to, pack(message), CONTROL).catch(this.#warn)
   }
 
-  #step<T>(step: Promise<T>): Promise<T> {
+  readonly #warn = (error: TuttiError): void => {
+    if (!isGone(error)) this.#context.reporter.warn(error.code, error.message)
+  }
+
+  #step<T>(step: T): T {
     this.progress++
     return step
   }

@@ -1,14 +1,25 @@
-import { messageOf, TuttiError } from '../../errors.js'
-import { CHUNK_BYTES_MAX, chunkBytesFor, type Pacing, type PeerLink, sendChunks, sendToPeer } from '../chunks.js'
+import { TuttiError } from '../../errors.js'
+import { CHUNK_BYTES_MAX, chunksOf, type Pacing, splitChunks } from '../chunks.js'
 import { pack } from '../msgpack/index.js'
 import type { LogTransferMessage } from './log-messages.js'
+import type { TransferFormat, TransferSender } from './sender.js'
 
-/** Upper bounds for the envelope of a 'records' or 'failed' message, and for that of each record. */
+/** Upper bounds for the envelope of a 'records' message, and for that of each record. */
 const ENVELOPE_BYTES = 12
 const RECORD_ENVELOPE_BYTES = 8
 
-export interface JoinerLink extends PeerLink, Pacing {
-  /** Whether all members of the view understand 'fragment'. */
+export const LOG_TRANSFER: TransferFormat = {
+  part: part => pack(['part', part]),
+  end: () => pack(['end']),
+  failure: why => pack(['failed', why]),
+}
+
+const fragment = (piece: Uint8Array): Uint8Array => pack(['fragment', piece])
+const FRAGMENTS: TransferFormat = { ...LOG_TRANSFER, part: fragment, end: () => fragment(new Uint8Array(0)) }
+
+export interface JoinerLink extends Pacing {
+  readonly sender: TransferSender
+  /** Before 0.2: false, because members do not understand 'fragment'. */
   canFragment(): boolean
   failed(error: unknown): void
 }
@@ -36,7 +47,7 @@ export class LogLink {
   /** Records are sent together: when they fill a message, or before the next message of another kind. */
   async sendRecord(type: number, body: Uint8Array): Promise<void> {
     const bytes = RECORD_ENVELOPE_BYTES + body.length
-    const room = Math.min(CHUNK_BYTES_MAX, this.#link.payloadBytesMax - ENVELOPE_BYTES)
+    const room = Math.min(CHUNK_BYTES_MAX, this.#link.sender.payloadBytesMax - ENVELOPE_BYTES)
     if (this.#recordBytes + bytes > room) await this.#flush()
     this.#records.push([type, body])
     this.#recordBytes += bytes
@@ -44,11 +55,9 @@ export class LogLink {
 
   /** Sends the chunks of a checkpoint, including the empty ones that separate its states. */
   async sendParts(chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    const step = chunkBytesFor({ ...this.#link, encode: part => pack(['part', part]) })
-    for await (const chunk of chunks) {
+    for await (const part of splitChunks(chunks, this.#link.sender.partBytes())) {
       if (!this.isOpen) return
-      for (let at = 0; at === 0 || at < chunk.length; at += step)
-        await this.send(['part', chunk.subarray(at, at + step)])
+      await this.send(['part', part])
     }
   }
 
@@ -59,15 +68,14 @@ export class LogLink {
 
   async #transmit(message: LogTransferMessage): Promise<void> {
     if (!this.isOpen) return
-    const link = this.#link
+    const { sender, failed } = this.#link
     try {
       const data = pack(message)
-      this.isOpen = await (data.length <= link.payloadBytesMax ? sendToPeer(data, link) : this.#fragment(data))
+      this.isOpen = await (data.length <= sender.payloadBytesMax ? sender.send(data) : this.#fragment(data))
     } catch (error) {
       this.isOpen = false
-      link.failed(error)
-      const why = messageOf(error).slice(0, link.payloadBytesMax - ENVELOPE_BYTES)
-      await sendToPeer(pack(['failed', why]), link).catch(link.failed)
+      failed(error)
+      await sender.fail(error).catch(failed)
     }
   }
 
@@ -77,7 +85,7 @@ export class LogLink {
       const remedy = 'update tutti at all members, so that it can be sent in parts'
       throw new TuttiError('ERR_TUTTI_MESSAGE_SIZE', `${problem}: ${remedy}`)
     }
-    const encode = (piece: Uint8Array) => pack(['fragment', piece])
-    return sendChunks(data, { ...this.#link, encode, end: encode(new Uint8Array(0)) })
+    const { sender } = this.#link
+    return sender.sendAll(chunksOf(data, this.#link, sender.partBytes(FRAGMENTS)), FRAGMENTS)
   }
 }

@@ -5,8 +5,8 @@ import type { LogEntry } from '../../ports.js'
 import type { Journal } from '../../runtime/journal.js'
 import type { Member } from '../../types.js'
 import type { Checkpointer } from '../checkpoint/checkpointer.js'
-import { Inbox } from '../inbox.js'
 import { divergence, marksOf } from './divergence.js'
+import { Inbox } from './inbox.js'
 import { FORMAT, type LogRequest, type LogTransferMessage } from './log-messages.js'
 
 export interface LogReceiverHost {

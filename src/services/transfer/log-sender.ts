@@ -6,6 +6,7 @@ import type { LogRecord } from '../../ports.js'
 import type { Journal } from '../../runtime/journal.js'
 import { encodeView } from '../../wire/view-codec.js'
 import type { Checkpointer } from '../checkpoint/checkpointer.js'
+import { EarlyMessages } from '../early-messages.js'
 import { marksOf } from './divergence.js'
 import type { LogLink } from './log-link.js'
 import type { LogRequest } from './log-messages.js'
@@ -36,7 +37,7 @@ export class LogSender {
   /** By incarnation. */
   readonly #joiners = new Map<string, Joiner>()
   /** Requests of joiners whose first view has not been installed here. */
-  readonly #early = new Map<string, LogRequest>()
+  readonly #early = new EarlyMessages<LogRequest>()
   /** Number of requests that are not answered completely. */
   #giving = 0
 
@@ -64,16 +65,14 @@ export class LogSender {
     for (const joiner of joiners) {
       if (this.#joiners.has(joiner)) continue
       this.#joiners.set(joiner, { boundary, release: this.#journal.retain('records') })
-      const early = this.#early.get(joiner)
-      this.#early.delete(joiner)
-      if (early !== undefined) this.requested(joiner, early)
+      for (const request of this.#early.take(joiner)) this.requested(joiner, request)
     }
   }
 
   requested(by: string, request: LogRequest): void {
     const joiner = this.#joiners.get(by)
     if (joiner === undefined) {
-      if (request[0] !== 'more') this.#early.set(by, request)
+      if (request[0] !== 'more') this.#early.replace(by, request)
       return
     }
     const link = this.#host.link(by, () => this.#joiners.get(by) === joiner)

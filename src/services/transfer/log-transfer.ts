@@ -4,7 +4,6 @@ import type { MemberContext } from '../../runtime/context.js'
 import type { EventQueue } from '../../runtime/event-queue.js'
 import type { Journal } from '../../runtime/journal.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
-import { CONTROL } from '../../runtime/traffic.js'
 import type { Transfer, TransferListener } from '../../runtime/transfer.js'
 import type { Member, ViewEvent } from '../../types.js'
 import { viewEvent } from '../../view/published.js'
@@ -14,15 +13,15 @@ import { CheckpointExchange } from '../checkpoint/exchange.js'
 import { CheckpointPolicy } from '../checkpoint/policy.js'
 import type { SnapshotSource } from '../checkpoint/snapshot-source.js'
 import { LogWarnings } from '../checkpoint/warnings.js'
-import { type PeerLink, sendToPeer } from '../chunks.js'
 import type { Durability } from '../durability.js'
 import { pack } from '../msgpack/index.js'
-import { LogLink } from './log-link.js'
+import { LOG_TRANSFER, LogLink } from './log-link.js'
 import { FORMAT } from './log-messages.js'
 import { type Arrival, LogReceiver } from './log-receiver.js'
 import { LogSender } from './log-sender.js'
 import { keepRemoved } from './removal.js'
 import { Replay } from './replay.js'
+import { TransferSender } from './sender.js'
 
 /**
  * The transfer in a group that keeps logs. A joiner receives the messages that its own log lacks, writes them to it,
@@ -126,7 +125,7 @@ export class LogTransfer implements Transfer {
       checkpoints: this.checkpoints,
       hasSeats: view.seats !== undefined,
       knowsTags: hasFeature(view, LOG_UPKEEP),
-      request: request => sendToPeer(pack(request), this.#linkTo(provider)),
+      request: request => new TransferSender(this.#channel, provider, LOG_TRANSFER).send(pack(request)),
       consume: delivery => this.#channel.consume(delivery),
       keep: async index => {
         this.#replay.removed = await keepRemoved(this.#context, this.checkpoints, index)
@@ -214,14 +213,9 @@ export class LogTransfer implements Transfer {
     this.#events.close()
   }
 
-  #linkTo(to: string): PeerLink {
-    return { payloadBytesMax: this.#channel.payloadBytesMax, send: data => this.#channel.tell(to, data, CONTROL) }
-  }
-
   #linkToJoiner(to: string, isWanted: () => boolean): LogLink {
     return new LogLink({
-      ...this.#linkTo(to),
-      isWanted,
+      sender: new TransferSender(this.#channel, to, LOG_TRANSFER, isWanted),
       nextTurn: this.#context.nextTurn,
       canFragment: () => (this.#features & SHARED_STATE) !== 0,
       failed: cause => {

@@ -3,11 +3,12 @@ import { messageOf, TuttiError } from '../../errors.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { EventQueue } from '../../runtime/event-queue.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
-import { CONTROL } from '../../runtime/traffic.js'
 import type { Transfer, TransferListener } from '../../runtime/transfer.js'
 import type { GroupState, Member } from '../../types.js'
-import { limitTooSmall, SNAPSHOT_PARTS_PER_TURN, sendChunks, sendToPeer } from '../chunks.js'
-import { Inbox } from '../inbox.js'
+import { chunksOf, SNAPSHOT_PARTS_PER_TURN } from '../chunks.js'
+import { EarlyMessages } from '../early-messages.js'
+import { Inbox } from './inbox.js'
+import { limitTooSmall, type TransferFormat, TransferSender } from './sender.js'
 
 /** Messages of the transfer have this channel, and begin with a byte that tells what follows. */
 export const SNAPSHOT_CHANNEL = 'tutti:state'
@@ -16,6 +17,12 @@ const END = 1
 const FAILED = 2
 /** The kind, and one byte of the state. */
 const PAYLOAD_BYTES_MIN = 2
+
+const FORMAT: TransferFormat = {
+  part: part => Buffer.concat([Uint8Array.of(PART), part]),
+  end: () => Uint8Array.of(END),
+  failure: why => Buffer.concat([Uint8Array.of(FAILED), Buffer.from(why)]),
+}
 
 /** A state that is being sent. Another one may follow for the same receiver, after a change of the lineage. */
 interface Outgoing {
@@ -41,7 +48,7 @@ interface Incoming {
  * Gives the application's state to joiners, and receives it as a joiner. The state is that before the first event of a
  * view, because all members that come from the view before have received the same messages then. If the sender fails,
  * there is another view, and the next sender begins with the state before that one. See
- * docs/guides/replicated-state.md.
+ * docs/reference/state.md.
  */
 export class SnapshotTransfer implements Transfer {
   readonly #state: GroupState | undefined
@@ -53,7 +60,7 @@ export class SnapshotTransfer implements Transfer {
   readonly #receivers = new Map<string, Outgoing>()
   #incoming: Incoming | null = null
   /** Parts from a member that sends the state according to a view that this one has not installed yet. */
-  #early: Delivery[] = []
+  readonly #early = new EarlyMessages<Delivery>()
   /** Events that follow the state, and the places at which this member gives its own state to others. */
   #held: (DeliveredEvent | (() => void))[] = []
   #heldBytes = 0
@@ -145,7 +152,7 @@ export class SnapshotTransfer implements Transfer {
     const incoming = this.#incoming
     if (delivery.type !== 'told' || incoming === null || incoming.isWhole) this.#channel.consume(delivery)
     else if (delivery.from.incarnation === incoming.from.incarnation) this.#take(delivery, incoming)
-    else this.#early.push(delivery)
+    else this.#early.add(delivery.from.incarnation, delivery)
     return true
   }
 
@@ -174,7 +181,7 @@ export class SnapshotTransfer implements Transfer {
 
   /** This member's part in the group has ended, or the sender's. */
   abandon(): void {
-    for (const part of this.#early.splice(0)) this.#channel.consume(part)
+    for (const [, part] of this.#early.takeAll()) this.#channel.consume(part)
     this.#drop()
   }
 
@@ -197,30 +204,19 @@ export class SnapshotTransfer implements Transfer {
 
   /** @param isAwaited  whether the receiver still needs this transfer */
   async #send(to: string, isAwaited: () => boolean): Promise<void> {
-    const payloadBytesMax = this.#channel.payloadBytesMax
     // The receiver knows the limit too, and reports it.
-    if (payloadBytesMax < PAYLOAD_BYTES_MIN) return
-    const link = {
-      payloadBytesMax,
-      isWanted: isAwaited,
-      send: (data: Uint8Array) => this.#channel.tell(to, data, CONTROL),
-    }
+    if (this.#channel.payloadBytesMax < PAYLOAD_BYTES_MIN) return
+    const sender = new TransferSender(this.#channel, to, FORMAT, isAwaited)
+    const pacing = { nextTurn: this.#context.nextTurn, partsPerTurn: SNAPSHOT_PARTS_PER_TURN }
     const report = (problem: string, cause: unknown) =>
       this.#context.reporter.alert(new TuttiError('ERR_TUTTI_STATE', `${problem}: ${messageOf(cause)}`, { cause }))
     try {
-      await sendChunks(await this.#state!.snapshot(), {
-        ...link,
-        encode: chunk => withKind(PART, chunk),
-        end: Uint8Array.of(END),
-        nextTurn: this.#context.nextTurn,
-        partsPerTurn: SNAPSHOT_PARTS_PER_TURN,
-      })
+      await sender.sendAll(chunksOf(await this.#state!.snapshot(), pacing, sender.partBytes()))
     } catch (error) {
       // A member that is leaving may decline, and then another one sends the state.
       if (!isAwaited() || (error instanceof TuttiError && error.code === 'ERR_TUTTI_LEFT')) return
       report('state.snapshot failed', error)
-      const notice = withKind(FAILED, Buffer.from(messageOf(error))).subarray(0, payloadBytesMax)
-      await sendToPeer(notice, link).catch(cause => report('the joiner could not be told of the failure', cause))
+      await sender.fail(error).catch(cause => report('the joiner could not be told of the failure', cause))
     }
   }
 
@@ -236,12 +232,7 @@ export class SnapshotTransfer implements Transfer {
     }
     this.#incoming = incoming
     this.receivedBytes = 0
-    const early = this.#early
-    this.#early = []
-    for (const part of early) {
-      if (part.from.incarnation === from.incarnation) this.#take(part, incoming)
-      else this.#early.push(part)
-    }
+    for (const part of this.#early.take(from.incarnation)) this.#take(part, incoming)
     this.#events.supersede(() => {
       this.#restoring = this.#restoring.then(() => this.#restore(incoming))
     })
@@ -266,16 +257,16 @@ export class SnapshotTransfer implements Transfer {
     }
   }
 
-  async *#partsFrom(incoming: Incoming): AsyncGenerator<Buffer> {
-    for await (const data of incoming.inbox) {
-      if (data[0] === END) return
+  #partsFrom(incoming: Incoming): AsyncGenerator<Buffer> {
+    return incoming.inbox.parts(data => {
+      if (data[0] === END) return null
       const part = data.subarray(1)
       if (data[0] === FAILED)
         throw new TuttiError('ERR_TUTTI_STATE', `${incoming.from.name} could not give the state: ${part}`)
       this.receivedBytes += part.length
       incoming.isBegun = true
-      yield part
-    }
+      return part
+    })
   }
 
   /** No member has the state any more, so the others begin with this member's. */
@@ -315,5 +306,3 @@ export class SnapshotTransfer implements Transfer {
 }
 
 const isTold = (event: unknown): boolean => event instanceof Delivery && event.type === 'told'
-
-const withKind = (kind: number, data: Uint8Array): Buffer => Buffer.concat([Uint8Array.of(kind), data])
