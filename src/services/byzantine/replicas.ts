@@ -12,7 +12,7 @@ import type { ServiceChannel } from '../../runtime/service-channel.js'
 import { CONTROL, IN_ORDER, WRITE } from '../../runtime/traffic.js'
 import type { Member } from '../../types.js'
 import { pack } from '../msgpack/index.js'
-import { TABLES } from '../replica/built-in.js'
+import { traitsOf } from '../replica/built-in.js'
 import { machineOf } from '../replica/custom-machine.js'
 import type { ResultSlot } from '../replica/machine.js'
 import { checkReplicaOptions } from '../replica/option-checks.js'
@@ -98,7 +98,7 @@ export class ByzantineReplicas {
     const { lifecycle, reporter } = this.#context
     checkReplicaOptions(name, options as Machine)
     lifecycle.check(options.signal)
-    if (TABLES.includes(name)) throw untrusted('a lock, a leader or runOnce')
+    if (traitsOf(name).isArbiter) throw untrusted('a lock, a leader or runOnce')
     if (this.inputs.drained !== undefined) await abortable(this.inputs.drained, options.signal)
     if (this.#open.has(name)) throw new TuttiError('ERR_TUTTI_OPTION', `this member replicates ${name} already`)
     const copy: LocalCopy = new LocalCopy(name, machineOf(name, options as Machine, reporter), {

@@ -21,3 +21,7 @@ function apply(winners: RunWinners, { key, id }: RunClaim): undefined {
   winners.set(key, id)
   if (winners.size > KEYS_MAX) winners.delete(winners.keys().next().value!)
 }
+
+/** A job that ran in either of two lineages must not run again after their merge. */
+export const missingClaims = (discarded: RunWinners, current: RunWinners): RunClaim[] =>
+  [...discarded].filter(([key]) => !current.has(key)).map(([key, id]) => ({ key, id }))

@@ -5,7 +5,7 @@ import { WRITE } from '../../runtime/traffic.js'
 import type { Member } from '../../types.js'
 import { MACHINES } from '../../wire/features.js'
 import { pack } from '../msgpack/index.js'
-import { TABLES } from './built-in.js'
+import { traitsOf } from './built-in.js'
 import { digestOf, isComparable } from './digest.js'
 import type { Directory } from './directory.js'
 import type { DirectoryLocator, DirectoryRound } from './directory-locator.js'
@@ -107,7 +107,7 @@ export class StateAdministration {
   }
 
   async drop(name: string, options: StateCallOptions): Promise<void> {
-    if (TABLES.includes(name))
+    if (traitsOf(name).isArbiter)
       throw new TuttiError('ERR_TUTTI_OPTION', `${name} cannot be dropped: every member keeps it`)
     await this.#find(name, options)
     const users = await this.#call<Member[]>(options.signal, resolve => ({

@@ -1,33 +1,75 @@
-import { hasFeature, OUTCOMES, PRESENCE } from '../../wire/features.js'
+import { hasFeature, OUTCOMES, PRESENCE, TOPICS } from '../../wire/features.js'
 import { LOCK_MACHINE, LOCK_STATE } from '../machines/lock.js'
 import { MAP_MACHINE, MAP_PREFIX, mapMachine } from '../machines/map.js'
 import type { MapClock } from '../machines/map-entries.js'
-import { RUN_ONCE_MACHINE, RUN_ONCE_STATE } from '../machines/run-once.js'
+import { missingClaims, RUN_ONCE_MACHINE, RUN_ONCE_STATE } from '../machines/run-once.js'
 import { SHARDS_MACHINE, SHARDS_STATE } from '../machines/shards.js'
 import { TOPICS_MACHINE, TOPICS_PREFIX } from '../machines/topics.js'
 import { TRANSACTIONS_MACHINE, TRANSACTIONS_PREFIX } from '../machines/transactions.js'
 import type { Machine } from './options.js'
 
-/** The small states that every voter keeps, so that locks and cron jobs never wait for a dead host. */
-export const TABLES: readonly string[] = [LOCK_STATE, RUN_ONCE_STATE]
-
-/** The machine of a state that needs no code of the application. @param clock  only for running the machine */
-export function builtInMachine(name: string, clock?: MapClock): Machine | undefined {
-  if (name === LOCK_STATE) return LOCK_MACHINE as Machine
-  if (name === RUN_ONCE_STATE) return RUN_ONCE_MACHINE as Machine
-  if (name === SHARDS_STATE) return SHARDS_MACHINE as Machine
-  if (name.startsWith(TRANSACTIONS_PREFIX)) return TRANSACTIONS_MACHINE as Machine
-  if (name.startsWith(TOPICS_PREFIX)) return TOPICS_MACHINE as Machine
-  if (!name.startsWith(MAP_PREFIX)) return undefined
-  return (clock === undefined ? MAP_MACHINE : mapMachine(clock)) as Machine
+/** How the group treats a state that needs no code of the application. A custom state has none of these. */
+export interface StateTraits {
+  readonly machine?: Machine
+  /** In views with these features it is a *table*: every voter keeps it, and a joiner loads it before it votes. */
+  readonly tableWith?: number
+  /** It can be large, so only the core keeps it. Members rely on that in views with these features. */
+  readonly keptByCoreWith?: number
+  /** It grants rights. So it cannot be dropped, a Byzantine group refuses it, and applications never read it. */
+  readonly isArbiter?: true
+  /** Its entries end when their member leaves the view, so an outdated copy or one of another lineage is worthless. */
+  readonly isLeased?: true
+  /** Its changes stay behind this member's writes to other states, as the release of a lock must. */
+  readonly trailsOtherWrites?: true
+  /** Holders announce whether their application has it open, so that it can be dropped although voters keep it. */
+  readonly announcesUse?: true
+  /** Instead of reporting a discarded copy, the member sends the changes that restore `what` it held. */
+  readonly salvage?: { readonly what: string; changes(discarded: unknown, current: unknown): unknown[] }
 }
 
-/** The tables that a joiner loads before it votes. Voters of 0.2 keep neither transactions nor shards. */
-export const isTable = (name: string, view: { readonly features: number }): boolean =>
-  TABLES.includes(name) ||
-  (name === SHARDS_STATE && hasFeature(view, PRESENCE)) ||
-  (name.startsWith(TRANSACTIONS_PREFIX) && hasFeature(view, OUTCOMES))
+const BY_NAME = new Map<string, StateTraits>([
+  [
+    LOCK_STATE,
+    { machine: LOCK_MACHINE as Machine, tableWith: 0, isArbiter: true, isLeased: true, trailsOtherWrites: true },
+  ],
+  [
+    RUN_ONCE_STATE,
+    {
+      machine: RUN_ONCE_MACHINE as Machine,
+      tableWith: 0,
+      isArbiter: true,
+      salvage: { what: 'run-once keys', changes: missingClaims },
+    },
+  ],
+  [SHARDS_STATE, { machine: SHARDS_MACHINE as Machine, tableWith: PRESENCE }],
+])
+
+const BY_PREFIX: readonly (StateTraits & { readonly prefix: string })[] = [
+  { prefix: MAP_PREFIX, machine: MAP_MACHINE as Machine },
+  { prefix: TOPICS_PREFIX, machine: TOPICS_MACHINE as Machine, keptByCoreWith: TOPICS },
+  { prefix: TRANSACTIONS_PREFIX, machine: TRANSACTIONS_MACHINE as Machine, tableWith: OUTCOMES, announcesUse: true },
+]
+
+const CUSTOM: StateTraits = {}
+
+export const traitsOf = (name: string): StateTraits =>
+  BY_NAME.get(name) ?? BY_PREFIX.find(({ prefix }) => name.startsWith(prefix)) ?? CUSTOM
+
+export const TRAILING_STATES: readonly string[] = [...BY_NAME.keys()].filter(name => traitsOf(name).trailsOtherWrites)
+
+/** @param clock  only for running the machine */
+export function builtInMachine(name: string, clock?: MapClock): Machine | undefined {
+  const { machine } = traitsOf(name)
+  return machine === MAP_MACHINE && clock !== undefined ? (mapMachine(clock) as Machine) : machine
+}
+
+export function isTable(name: string, view: { readonly features: number }): boolean {
+  const { tableWith } = traitsOf(name)
+  return tableWith !== undefined && hasFeature(view, tableWith)
+}
 
 /** Whether a voter keeps that state even if its application does not open it. */
-export const isKept = (name: string, isWitness: boolean, view: { readonly features: number }): boolean =>
-  isTable(name, view) || name.startsWith(TOPICS_PREFIX) || (isWitness && builtInMachine(name) !== undefined)
+export function isKept(name: string, isWitness: boolean, view: { readonly features: number }): boolean {
+  const { machine, keptByCoreWith } = traitsOf(name)
+  return isTable(name, view) || keptByCoreWith !== undefined || (isWitness && machine !== undefined)
+}

@@ -4,6 +4,7 @@ import type { Member } from '../../types.js'
 import { hasFeature, MACHINES, OUTCOMES, SHARED_STATE } from '../../wire/features.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import { pack, packState } from '../msgpack/index.js'
+import { type StateTraits, traitsOf } from './built-in.js'
 import { CustomMachine } from './custom-machine.js'
 import {
   applyChange,
@@ -70,6 +71,7 @@ export class Copy {
   readonly name: string
   readonly id: number
   readonly machine: Machine
+  readonly traits: StateTraits
   isCurrent = false
   /** Null while there is no data. */
   version: Version | null = null
@@ -108,6 +110,7 @@ export class Copy {
     this.name = name
     this.id = id
     this.machine = machine
+    this.traits = traitsOf(name)
     this.#position = position
     this.#log = log
     this.#context = context

@@ -1,11 +1,9 @@
 import type { Member, View } from '../../types.js'
-import { FEATURES, hasFeature, MACHINES, MAP_ENTRIES, TOPICS } from '../../wire/features.js'
+import { FEATURES, hasFeature, MACHINES, MAP_ENTRIES } from '../../wire/features.js'
 import { Topology } from '../../wire/topology.js'
 import type { AgreedView } from '../../wire/view-codec.js'
-import { TOPICS_PREFIX } from '../machines/topics.js'
-import { TRANSACTIONS_PREFIX } from '../machines/transactions.js'
 import { ABSENCE_MS, Absences } from './absences.js'
-import { builtInMachine, isKept, isTable } from './built-in.js'
+import { builtInMachine, isKept, isTable, traitsOf } from './built-in.js'
 import type { Copy } from './copy.js'
 import { CustomMachine } from './custom-machine.js'
 import { Directory, type DirectoryEntry } from './directory.js'
@@ -367,9 +365,9 @@ export class DirectoryLocator implements Locator {
     copy.receive()
   }
 
-  #statusOf({ name, id, version, isCurrent, isLoading }: Copy): ReplicaStatus {
+  #statusOf({ name, id, version, isCurrent, isLoading, traits }: Copy): ReplicaStatus {
     const role = isCurrent ? 'holding' : isLoading ? 'receiving' : 'seeking'
-    const isUnused = name.startsWith(TRANSACTIONS_PREFIX) && !this.#states.isUsed(name)
+    const isUnused = traits.announcesUse && !this.#states.isUsed(name)
     return { name, copy: id, version, role, ...(isUnused && { isUnused }) }
   }
 
@@ -432,7 +430,7 @@ export class DirectoryLocator implements Locator {
     const holders = this.#providersOf(copy, directory, self)
     const isWaitUseless = copy.machine.expendable
       ? directory.awaited(name).length > 0
-      : directory.awaitsStaleLocks(name)
+      : directory.awaitsStaleLeases(name)
     if (holders.length > 0) {
       // Joiners that come together choose different providers.
       const provider = holders[view.members.findIndex(({ incarnation }) => incarnation === self) % holders.length]
@@ -487,7 +485,7 @@ function lossOf({ lostCount, isRevived }: DirectoryEntry): string | undefined {
 
 /** Whether that member opens the state by itself. */
 function keeps(directory: Directory, member: Member, name: string, view: AgreedView): boolean {
-  if (name.startsWith(TOPICS_PREFIX) && !hasFeature(view, TOPICS)) return false
+  if (!hasFeature(view, traitsOf(name).keptByCoreWith ?? 0)) return false
   const isWitness = directory.isWitness(member)
   return (member.voter || isWitness) && isKept(name, isWitness, view)
 }

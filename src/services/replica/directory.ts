@@ -1,6 +1,6 @@
 import type { Member, View } from '../../types.js'
 import { hasFeature } from '../../wire/features.js'
-import { LOCK_STATE } from '../machines/lock.js'
+import { traitsOf } from './built-in.js'
 import type { DirectoryReport, Holder, KnownState, ReplicaStatus, Tombstone } from './messages.js'
 import { branch, commonCount, contains, isSameVersion, UNCHANGED, type Version, versionAt } from './version.js'
 
@@ -117,12 +117,9 @@ export class Directory {
     return entry.absent.filter(({ count }) => count > best)
   }
 
-  /**
-   * Whether the state waits only for copies that are of no use. The locks of a member end when it leaves the view, so a
-   * table that lacks later changes has none that are still held.
-   */
-  awaitsStaleLocks(name: string): boolean {
-    const awaited = name === LOCK_STATE ? this.awaited(name) : []
+  /** Whether a leased state waits only for outdated copies, whose leases have all ended. */
+  awaitsStaleLeases(name: string): boolean {
+    const awaited = traitsOf(name).isLeased ? this.awaited(name) : []
     return awaited.length > 0 && awaited.every(({ count }) => count < this.#entries.get(name)!.version.count)
   }
 
@@ -207,8 +204,8 @@ export class Directory {
   /** The history that was merged first stays, unless a later one only adds to it. */
   #merge({ name, version, isBranching, isClosed, holders }: KnownState, hasStayed: boolean): void {
     const entry = this.#entryOf(name)
-    // Another lineage may have freed a lock whose holder is still at work here.
-    const mayAdvance = name !== LOCK_STATE || entry.version.count === 0
+    // Another lineage may have ended a lease whose holder is still at work here.
+    const mayAdvance = !traitsOf(name).isLeased || entry.version.count === 0
     if (mayAdvance && version.count > entry.version.count && contains(version, entry.version)) {
       entry.version = version
       entry.isClosed = false

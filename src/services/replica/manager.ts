@@ -13,12 +13,10 @@ import { Topology } from '../../wire/topology.js'
 import { type AgreedView, lacksVoters } from '../../wire/view-codec.js'
 import type { CollectedStates, SnapshotSource } from '../checkpoint/snapshot-source.js'
 import type { Durability } from '../durability.js'
-import { LOCK_STATE } from '../machines/lock.js'
-import { TOPICS_PREFIX } from '../machines/topics.js'
 import { pack } from '../msgpack/index.js'
 import { StateAdministration } from './administration.js'
 import { BorrowedSnapshots } from './borrowed-snapshots.js'
-import { builtInMachine, isKept, TABLES } from './built-in.js'
+import { builtInMachine, isKept, TRAILING_STATES, traitsOf } from './built-in.js'
 import type { ChangeEnvelope } from './change-envelope.js'
 import type { Copy } from './copy.js'
 import { CustomMachine, machineOf } from './custom-machine.js'
@@ -153,8 +151,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
 
   get #hasStaleState(): boolean {
     for (const { isUsed, isOpening, copy } of this.#open.values())
-      if (isUsed && !isOpening && !copy.isCurrent && !copy.machine.expendable && !TABLES.includes(copy.name))
-        return true
+      if (isUsed && !isOpening && !copy.isCurrent && !copy.machine.expendable && !copy.traits.isArbiter) return true
     return false
   }
 
@@ -246,10 +243,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     }
     for (const state of this.#open.values()) {
       // Even with logs: the view may have a member that cannot apply these writes.
-      state.writes.takeBack(
-        messages => this.channel.withdraw(messages),
-        need => need !== undefined && !hasFeature(agreed, need.feature),
-      )
+      state.writes.takeBack(need => need !== undefined && !hasFeature(agreed, need.feature))
       state.copy.followView()
       this.flush(state)
     }
@@ -333,18 +327,18 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
   }
 
   takeBackWrites(): void {
-    for (const { writes } of this.#open.values()) writes.takeBack(messages => this.channel.withdraw(messages))
+    for (const { writes } of this.#open.values()) writes.takeBack()
   }
 
   get hasUnsentWrites(): boolean {
     for (const { copy, writes } of this.#open.values())
-      if (writes.hasUnsent && copy.isCurrent && copy.name !== LOCK_STATE) return true
+      if (writes.hasUnsent && copy.isCurrent && !copy.traits.trailsOtherWrites) return true
     return false
   }
 
   flush({ writes }: OpenState): void {
     writes.flush()
-    this.#open.get(LOCK_STATE)?.writes.flush()
+    for (const name of TRAILING_STATES) this.#open.get(name)?.writes.flush()
   }
 
   keeps({ name, machine }: Copy): boolean {
@@ -375,10 +369,11 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     )
   }
 
-  /** Retained values can be large, so a follower has them only while its application does. */
+  /** Whether this member is a follower, and so has that state only while its application does. */
   #leavesToCore(name: string): boolean {
     const { options, rank } = this.context
-    return name.startsWith(TOPICS_PREFIX) && !options.witness && new Topology(this.position.view).isFollower(rank)
+    if (traitsOf(name).keptByCoreWith === undefined || options.witness) return false
+    return new Topology(this.position.view).isFollower(rank)
   }
 
   /** Whether this member kept the state before it became a follower, and all voters have it now. */
@@ -448,8 +443,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     for (const { copy, writes } of this.#open.values()) {
       // In the next view, a custom change would come before the copy is current, and so have no result. A retained
       // value may be obsolete there.
-      if (copy.machine instanceof CustomMachine || this.taps.has(copy.name))
-        writes.takeBack(messages => this.channel.withdraw(messages))
+      if (copy.machine instanceof CustomMachine || this.taps.has(copy.name)) writes.takeBack()
       copy.suspend()
       writes.abandon()
     }

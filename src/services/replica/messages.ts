@@ -52,7 +52,7 @@ export interface ReplicaStatus {
   readonly role: (typeof ROLES)[number]
   /** The version of the member's own copy when it sent this, or null if it had none. */
   readonly version: Version | null
-  /** Only for transactions: the member keeps the table, and its application does not have it open. */
+  /** Only with `announcesUse`: the member keeps the state, and its application does not have it open. */
   readonly isUnused?: true | undefined
 }
 

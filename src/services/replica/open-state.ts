@@ -5,8 +5,6 @@ import { checkFlag } from '../../runtime/options.js'
 import { tooLarge } from '../../runtime/send-options.js'
 import type { MulticastOptions } from '../../runtime/service-channel.js'
 import { hasFeature, MACHINES, SHARED_STATE } from '../../wire/features.js'
-import { LOCK_STATE } from '../machines/lock.js'
-import { RUN_ONCE_STATE } from '../machines/run-once.js'
 import { pack } from '../msgpack/index.js'
 import { ChangeEnvelope } from './change-envelope.js'
 import { Copy, type CopyListener } from './copy.js'
@@ -29,7 +27,7 @@ export interface StateRegistry extends LocalStates {
   /** Whether this member holds the copy even if the application does not use it. */
   keeps(copy: Copy): boolean
   remove(state: OpenState, isBroken: boolean): void
-  /** Whether a current copy, other than the table of locks, has writes that wait until it is writable. */
+  /** Whether a current copy has unsent writes, which the states with `trailsOtherWrites` must not overtake. */
   readonly hasUnsentWrites: boolean
   /** A copy has become current, or the application has stopped using one. */
   reviewStaleness(): void
@@ -104,7 +102,7 @@ export class OpenState implements CopyListener, WriteTarget {
   /** Calls that wait, and later ones, reject with the error. */
   close(error: TuttiError, isBroken = false): void {
     this.#detach(error)
-    this.#unblockLocks()
+    this.#unblockTrailing()
     this.writes.close(error)
     this.copy.suspend()
     this.#registry.remove(this, isBroken)
@@ -128,8 +126,7 @@ export class OpenState implements CopyListener, WriteTarget {
 
   isWritable(): boolean {
     const { locator, hasEnoughVoters, context, position } = this.#registry
-    // The release of a lock stays behind the writes of its holder.
-    if (this.copy.name === LOCK_STATE && this.#registry.hasUnsentWrites) return false
+    if (this.copy.traits.trailsOtherWrites && this.#registry.hasUnsentWrites) return false
     // The engine may be in a view that this member's copy knows nothing of.
     const isInView = context.viewTag === position.view.tag
     return this.copy.isCurrent && hasEnoughVoters && isInView && locator?.isWritable(this.copy.name) === true
@@ -151,6 +148,10 @@ export class OpenState implements CopyListener, WriteTarget {
     const { channel, position, durability } = this.#registry
     const sent = channel.multicast(message, options)
     return options.safe && position.view.logged ? sent.then(() => durability.confirmOwn()) : sent
+  }
+
+  withdraw(messages: ReadonlySet<Uint8Array>): ReadonlySet<Uint8Array> {
+    return this.#registry.channel.withdraw(messages)
   }
 
   watchWaits(): void {
@@ -181,10 +182,9 @@ export class OpenState implements CopyListener, WriteTarget {
   }
 
   discarded(state: unknown): void {
-    const { name } = this.copy
-    // The leases of the other lineage have ended, and waiting calls claim their locks again.
-    if (name === LOCK_STATE) return
-    if (name === RUN_ONCE_STATE) return this.#restoreKeys(state as ReadonlyMap<unknown, string>)
+    const { name, traits } = this.copy
+    if (traits.isLeased) return
+    if (traits.salvage) return this.#salvage(traits.salvage.what, traits.salvage.changes(state, this.copy.state))
     if (this.#handle?.replica.listenerCount('discarded')) return this.#emit(replica => replica.emit('discarded', state))
     if (this.copy.machine.expendable) return
     const problem = `this member's copy of the replicated state ${name} had changes that the group lacks, and was replaced`
@@ -207,7 +207,7 @@ export class OpenState implements CopyListener, WriteTarget {
 
   suspended(): void {
     this.writes.suspend()
-    this.#unblockLocks()
+    this.#unblockTrailing()
     this.watchWaits()
   }
 
@@ -219,10 +219,10 @@ export class OpenState implements CopyListener, WriteTarget {
   }
 
   /**
-   * The table of locks no longer needs to wait for the writes to this state. Other copies may still be suspended in
-   * this turn.
+   * The states that trail this one's writes need not wait for them any longer. They are flushed in the next turn,
+   * because other copies may still be suspended in this one.
    */
-  #unblockLocks(): void {
+  #unblockTrailing(): void {
     if (this.writes.hasUnsent) this.#registry.context.driver.after(0, () => this.#registry.flush(this))
   }
 
@@ -262,18 +262,10 @@ export class OpenState implements CopyListener, WriteTarget {
     return this.writes.add(message, options)
   }
 
-  /** A job that ran in either of two lineages must not run again after their merge. */
-  #restoreKeys(winners: ReadonlyMap<unknown, string>): void {
-    const current = this.copy.state as ReadonlyMap<unknown, string>
-    const claims = [...winners]
-      .filter(([key]) => !current.has(key))
-      .map(async ([key, id]) => this.#send({ key, id }, {}))
-    Promise.all(claims).catch(error => {
+  #salvage(what: string, changes: readonly unknown[]): void {
+    Promise.all(changes.map(async change => this.#send(change, {}))).catch(error => {
       const why = isGone(error) ? 'this member left the group again' : messageOf(error)
-      this.#registry.context.reporter.warn(
-        'TUTTI_STATE_DISCARDED',
-        `run-once keys may have been lost in a merge: ${why}`,
-      )
+      this.#registry.context.reporter.warn('TUTTI_STATE_DISCARDED', `${what} may have been lost in a merge: ${why}`)
     })
   }
 

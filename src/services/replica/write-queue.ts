@@ -29,6 +29,8 @@ export interface WriteTarget {
   admit(need: Need): TuttiError | undefined
   /** Resolves when the message is safe, and durable in a group with logs; if not `safe`, when it is on its way. */
   multicast(message: Uint8Array, options: MulticastOptions): Promise<unknown>
+  /** Takes back those of the messages that have not been sent, and returns them. */
+  withdraw(messages: ReadonlySet<Uint8Array>): ReadonlySet<Uint8Array>
   watchWaits(): void
 }
 
@@ -167,16 +169,12 @@ export class WriteQueue {
   /**
    * The members rebuild their directory, and this member's report overtakes the messages that wait for the window.
    * Those would count, while earlier ones are void. So they wait here again.
-   * @param withdraw  takes back the messages that have not been sent, and returns them
    * @param isAffected  selects writes by their need. Default: all
    */
-  takeBack(
-    withdraw: (messages: ReadonlySet<Uint8Array>) => ReadonlySet<Uint8Array>,
-    isAffected: (need: Need | undefined) => boolean = () => true,
-  ): void {
+  takeBack(isAffected: (need: Need | undefined) => boolean = () => true): void {
     const affected = this.#undelivered.filter(({ write }) => isAffected(write.needs))
     if (affected.length === 0) return
-    const withdrawn = withdraw(new Set(affected.map(({ write }) => write.message)))
+    const withdrawn = this.#target.withdraw(new Set(affected.map(({ write }) => write.message)))
     if (withdrawn.size === 0) return
     const attempts = this.#undelivered.filter(({ write }) => withdrawn.has(write.message))
     this.#undelivered = this.#undelivered.filter(({ write }) => !withdrawn.has(write.message))

@@ -47,7 +47,7 @@ export const backlogMutants = [
   {
     name: 'backlog: repeats the release of a lock before the writes of its holder',
     file: 'src/services/replica/open-state.ts',
-    find: 'this.copy.name === LOCK_STATE && this.#registry.hasUnsentWrites',
+    find: 'this.copy.traits.trailsOtherWrites && this.#registry.hasUnsentWrites',
     replace: 'false',
     tests,
   },
