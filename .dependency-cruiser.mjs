@@ -44,7 +44,18 @@ const LAYERS = {
   view: { layers: [...BASICS, 'contract', 'multicast', 'congestion', 'ordering', 'membership'] },
   engine: { layers: [...BASICS, 'contract', 'multicast', 'congestion', 'membership', 'view'] },
   byzantine: {
-    layers: [...BASICS, 'message', 'ports', 'log', 'contract', 'multicast/lane', 'congestion', 'view', 'engine'],
+    layers: [
+      ...BASICS,
+      'message',
+      'ports',
+      'log',
+      'contract',
+      'multicast/lane',
+      'membership/resend-timer',
+      'congestion',
+      'view',
+      'engine',
+    ],
     node: ['crypto'],
   },
 

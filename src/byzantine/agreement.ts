@@ -1,6 +1,6 @@
 import type { SignaturePort } from '../ports.js'
 import type { Approvals } from './approvals.js'
-import { Backoff } from './backoff.js'
+import { newBackoff } from './backoff.js'
 import { CatchUp, certifiedCheckpoints, certifiedOpenings, type Offered } from './catch-up.js'
 import { ClaimPool } from './claim-pool.js'
 import { Consensus, type ConsensusHost } from './consensus.js'
@@ -75,8 +75,8 @@ export class Agreement {
   readonly #catchUp = new CatchUp()
   readonly #pacemaker: Pacemaker
   readonly #spacing: Spacing
-  readonly #resend = new Backoff()
-  readonly #relay = new Backoff()
+  readonly #resend = newBackoff()
+  readonly #relay = newBackoff()
   readonly #consensusHost: ConsensusHost
   #consensus: Consensus
   readonly #tallies = new Map<number, VoteTally>()
@@ -118,9 +118,9 @@ export class Agreement {
     return Math.min(
       this.#pacemaker.deadlineMs,
       this.#spacing.deadlineMs,
-      this.#resend.deadlineMs,
-      this.#relay.deadlineMs,
-      this.#catchUp.timer.deadlineMs,
+      this.#resend.atMs,
+      this.#relay.atMs,
+      this.#catchUp.timer.atMs,
     )
   }
 

@@ -1,4 +1,4 @@
-import { Backoff } from './backoff.js'
+import { newBackoff } from './backoff.js'
 import type { ByzantineStatus, Certified, CheckpointId } from './messages.js'
 import { type ByzantinePeer, nextAfter } from './peers.js'
 import type { Notary } from './statements.js'
@@ -18,7 +18,7 @@ export interface Offered<T> {
 
 /** The decisions whose blocks a member still awaits, and its requests for those that it has missed. */
 export class CatchUp {
-  readonly timer = new Backoff()
+  readonly timer = newBackoff()
   /** By height. */
   readonly decisions = new Map<number, Offered<Certified>>()
   #asked = -1

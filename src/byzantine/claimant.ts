@@ -1,4 +1,4 @@
-import { Backoff } from './backoff.js'
+import { newBackoff } from './backoff.js'
 import { BlockWriter } from './block.js'
 import { BlockSizer } from './block-sizer.js'
 import type { CheckpointPosition, Claim } from './messages.js'
@@ -22,7 +22,7 @@ interface OpenBlock {
  */
 export class Claimant {
   readonly writer = new BlockWriter()
-  readonly timer = new Backoff()
+  readonly timer = newBackoff()
   open: OpenBlock | null = null
   /** Number of this session's blocks that are decided. */
   decided = 0
@@ -85,7 +85,7 @@ export class Claimant {
     const bytes = this.open?.bytes ?? this.writer.take()
     const claim = { sender: notary.rank, session: this.#session, number, digest: digestOf(bytes), length: bytes.length }
     this.open = { claim: { ...claim, signature: notary.sign(notary.claimText(claim)) }, bytes, sinceMs: nowMs }
-    this.timer.restart(nowMs)
+    this.timer.onSent(nowMs)
     return this.open
   }
 }

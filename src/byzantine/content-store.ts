@@ -30,7 +30,7 @@ export class ContentStore {
   }
 
   get deadlineMs(): number {
-    return this.#downloads.reduce((atMs, { timer }) => Math.min(atMs, timer.deadlineMs), Number.POSITIVE_INFINITY)
+    return this.#downloads.reduce((atMs, { timer }) => Math.min(atMs, timer.atMs), Number.POSITIVE_INFINITY)
   }
 
   /** The other members that are multicasting a block. */

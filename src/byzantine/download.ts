@@ -1,5 +1,5 @@
 import { createHash, type Hash } from 'node:crypto'
-import { Backoff } from './backoff.js'
+import { newBackoff } from './backoff.js'
 import { allocate } from './block.js'
 import { FETCH_RANGES_MAX } from './messages.js'
 import { tagOf, UNIT_BYTES } from './packets.js'
@@ -31,7 +31,7 @@ export class Download {
   readonly id: ContentId
   readonly high: number
   readonly low: number
-  readonly timer = new Backoff()
+  readonly timer = newBackoff()
   provider: number
   /** Until this is true, the download only collects what is pushed. */
   isWanted = false
@@ -137,7 +137,7 @@ export class Download {
       this.#receivedAtTimeout = this.#received
       this.#isHearing = false
       if (isStreaming || (isInterrupted && nowMs < this.#turnEndMs)) {
-        this.timer.restart(nowMs)
+        this.timer.onSent(nowMs)
         return null
       }
     }
@@ -145,7 +145,7 @@ export class Download {
     if (isInterrupted) this.#turnMs = Math.min(2 * this.#turnMs, this.#turnMsMax)
     if (this.#isServed && (this.#isSole || !isInterrupted)) {
       this.#misses = 0
-      this.timer.restart(nowMs)
+      this.timer.onSent(nowMs)
     } else if (!this.#isSole || ++this.#misses >= SOLE_MISSES_MAX) {
       if (this.#isSole && isInterrupted) this.#turnMsMax *= 2
       if (this.#isSole) this.#discard()

@@ -197,7 +197,7 @@ export class ByzantineEngine implements MemberEngine {
       this.#agreement.deadlineMs,
       this.#content.deadlineMs,
       this.#pauseEndMs,
-      this.#claimant.timer.deadlineMs,
+      this.#claimant.timer.atMs,
       this.#transmitter.deadlineMs,
       this.#blocks.deadlineMs,
     )

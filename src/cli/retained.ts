@@ -1,5 +1,5 @@
 import { type Group, type StateInfo, TuttiError, unpack } from 'tutti'
-import { checkPattern, PatternTree } from '../integrations/bus/patterns.js'
+import { checkPattern, matcherOf } from '../integrations/bus/patterns.js'
 import { type RetainedValue, TOPICS_MACHINE, TOPICS_PREFIX } from '../services/machines/topics.js'
 import { toJson, valueText } from './values.js'
 
@@ -30,11 +30,10 @@ export async function retainedLines(
     throw new TuttiError('ERR_TUTTI_OPTION', `the group has no bus '${bus}' with retained values: ${advice}`)
   }
   const { state } = await group.replicate(TOPICS_PREFIX + bus, { ...TOPICS_MACHINE, signal })
-  const patterns = new PatternTree<true>()
-  patterns.add(typeof topics === 'string' ? topics : '>', true)
+  const matcher = matcherOf(typeof topics === 'string' ? topics : '>')
   const lineOf = ({ topic, value, from }: RetainedValue): string =>
     json
       ? toJson({ topic, data: unpack(value), from: from.name })
       : `${valueText(topic)} => ${valueText(unpack(value))}`
-  return [...state.values()].filter(({ topic }) => patterns.match(topic).length > 0).map(lineOf)
+  return [...state.values()].filter(({ topic }) => matcher.test(topic)).map(lineOf)
 }

@@ -21,6 +21,19 @@ export class ResendTimer {
     this.intervalMs = this.#minMs
   }
 
+  /** A new frame has just been sent. */
+  onSent(nowMs: number): void {
+    this.restart(nowMs)
+    this.due(nowMs)
+  }
+
+  /** For a frame that was first sent elsewhere: runs the timer while `isNeeded`, and returns whether to resend now. */
+  poll(isNeeded: boolean, nowMs: number): boolean {
+    if (!isNeeded) this.stop()
+    else if (this.atMs === Number.POSITIVE_INFINITY) this.onSent(nowMs)
+    return this.due(nowMs)
+  }
+
   stop(): void {
     this.atMs = Number.POSITIVE_INFINITY
   }

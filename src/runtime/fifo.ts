@@ -3,8 +3,12 @@ const TAKEN_MIN = 1_024
 
 /** A queue that takes constant time at any length, which `Array.prototype.shift` does not. */
 export class Fifo<Entry> {
-  #entries: (Entry | undefined)[] = []
+  #entries: (Entry | undefined)[]
   #head = 0
+
+  constructor(entries: Entry[] = []) {
+    this.#entries = entries
+  }
 
   get size(): number {
     return this.#entries.length - this.#head
@@ -29,8 +33,26 @@ export class Fifo<Entry> {
     return entry
   }
 
+  /** Removes an entry that is in the queue, in linear time. Returns the one before it. */
+  remove(entry: Entry): Entry | undefined {
+    const at = this.#entries.indexOf(entry, this.#head)
+    this.#entries.splice(at, 1)
+    return this.#entries[at - 1]
+  }
+
+  findLast(matches: (entry: Entry) => boolean): Entry | undefined {
+    for (let at = this.#entries.length - 1; at >= this.#head; at--)
+      if (matches(this.#entries[at]!)) return this.#entries[at]
+    return undefined
+  }
+
+  /** Returns the first `count` entries, and leaves them in the queue. */
+  peek(count = this.size): Entry[] {
+    return this.#entries.slice(this.#head, this.#head + count) as Entry[]
+  }
+
   takeAll(): Entry[] {
-    const all = this.#entries.slice(this.#head) as Entry[]
+    const all = this.peek()
     this.#entries = []
     this.#head = 0
     return all

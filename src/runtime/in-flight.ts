@@ -4,6 +4,7 @@ import { TuttiError } from '../errors.js'
 import type { Order, View } from '../types.js'
 import { isSafeClass } from '../wire/order.js'
 import { distance, later } from '../wire/seqno.js'
+import { Fifo } from './fifo.js'
 import { orderNameOf } from './send-options.js'
 import type { PendingSend, Sent } from './send-queue.js'
 
@@ -30,12 +31,6 @@ interface PlainEntry extends SendEntry {
 interface SafeEntry extends SendEntry {
   /** The send, which is settled once the message is delivered as safe. */
   readonly waiting: PendingSend
-}
-
-/** Safe sends of one order. Their packet numbers rise, so those that a delivery settles stand at the front. */
-interface SafeQueue {
-  entries: SafeEntry[]
-  head: number
 }
 
 /** A send that has resolved, but whose message was not delivered, or may not have been. */
@@ -65,7 +60,8 @@ export class InFlight {
   /** No delivery settles a plain send, so these are examined only when a view ends or their number has doubled. */
   #plain: PlainEntry[] = []
   #pruneAt = PRUNE_MIN
-  readonly #safe = new Map<Order, SafeQueue>()
+  /** Packet numbers rise within an order, so the sends that a delivery settles stand at the front. */
+  readonly #safe = new Map<Order, Fifo<SafeEntry>>()
   /** The last view that was given to the application, and whether this member came to it from the view before. */
   #view: View | null = null
   #hasStayed = false
@@ -164,7 +160,7 @@ export class InFlight {
   /** The first safe send of the order in which sends have waited for the longest time. */
   get firstWaiting(): Sent | undefined {
     const [queue] = this.#safe.values()
-    return queue?.entries[queue.head].sent
+    return queue?.first?.sent
   }
 
   get #remembers(): boolean {
@@ -183,8 +179,8 @@ export class InFlight {
     // The end of a message of several packets may be reported after its delivery.
     if (this.#isDelivered(entry)) return entry.waiting.resolve(entry.sent)
     const queue = this.#safe.get(entry.order)
-    if (queue === undefined) this.#safe.set(entry.order, { entries: [entry], head: 0 })
-    else queue.entries.push(entry)
+    if (queue === undefined) this.#safe.set(entry.order, new Fifo([entry]))
+    else queue.push(entry)
   }
 
   /** This member has delivered its own safe messages of that order up to packet `last` of the view. */
@@ -193,16 +189,11 @@ export class InFlight {
     this.#delivered.set(order, later(last, this.#delivered.get(order) ?? last))
     const queue = this.#safe.get(order)
     if (queue === undefined) return
-    const { entries } = queue
-    while (queue.head < entries.length && this.#isDelivered(entries[queue.head])) {
-      const { waiting, sent } = entries[queue.head++]
+    while (queue.size > 0 && this.#isDelivered(queue.first!)) {
+      const { waiting, sent } = queue.shift()!
       waiting.resolve(sent)
     }
-    if (queue.head === entries.length) this.#safe.delete(order)
-    else if (queue.head > entries.length / 2) {
-      queue.entries = entries.slice(queue.head)
-      queue.head = 0
-    }
+    if (queue.size === 0) this.#safe.delete(order)
   }
 
   #settleAll(): void {
@@ -230,8 +221,8 @@ export class InFlight {
 
   #keepSafe(isKept: (entry: SafeEntry) => boolean): void {
     for (const [order, queue] of this.#safe) {
-      const entries = queue.entries.slice(queue.head).filter(isKept)
-      if (entries.length > 0) this.#safe.set(order, { entries, head: 0 })
+      const entries = queue.peek().filter(isKept)
+      if (entries.length > 0) this.#safe.set(order, new Fifo(entries))
       else this.#safe.delete(order)
     }
   }

@@ -57,12 +57,12 @@ export class SendQueue {
 
   /** Number of sends that wait, without those of which a part is sent. */
   get length(): number {
-    return this.#control.length + this.#inOrder.length
+    return this.#control.size + this.#inOrder.size
   }
 
   /** Number of waiting sends that are not messages of protocols. */
   get applicationLength(): number {
-    return this.#inOrder.length
+    return this.#inOrder.size
   }
 
   /** A send waits for the window, perhaps with the rest of its message. */
@@ -128,7 +128,7 @@ export class SendQueue {
   pump(): void {
     // The promise of a message that is sent in parts settles before those of later messages.
     while (this.length > 0 && !this.#partial.some(owner => owner !== null)) {
-      const line = this.#control.length > 0 ? this.#control : this.#inOrder
+      const line = this.#control.size > 0 ? this.#control : this.#inOrder
       const waiting = line.first!
       const result = this.#submit(waiting.data, waiting.class, waiting.traffic.lane)
       if (result === 'refused') break

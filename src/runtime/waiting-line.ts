@@ -1,59 +1,41 @@
-/**
- * A FIFO queue whose entries can also leave from the middle, and which calls back when the entries up to a place have
- * left.
- */
-export class WaitingLine<Entry> {
-  #entries: (Entry | undefined)[] = []
-  #head = 0
+import { Fifo } from './fifo.js'
+
+/** A queue that calls back when the entries up to a given one have left it. */
+export class WaitingLine<Entry> extends Fifo<Entry> {
   /** By the last entry for which they wait. */
   readonly #callbacks = new Map<Entry, (() => void)[]>()
   #due: (() => void)[] = []
 
-  get length(): number {
-    return this.#entries.length - this.#head
+  override shift(): Entry | undefined {
+    this.#passCallbacks(this.first!, undefined)
+    return super.shift()
   }
 
-  get first(): Entry | undefined {
-    return this.length > 0 ? this.#entries[this.#head] : undefined
-  }
-
-  push(entry: Entry): void {
-    this.#entries.push(entry)
-  }
-
-  /** Removes the first entry. */
-  shift(): void {
-    this.#passCallbacks(this.#entries[this.#head]!, undefined)
-    this.#entries[this.#head++] = undefined
-    // If some entry always waits, the line is never empty. So the front has to be removed in between.
-    if (this.#head <= this.#entries.length / 2) return
-    this.#entries = this.#entries.slice(this.#head)
-    this.#head = 0
-  }
-
-  remove(entry: Entry): void {
-    const at = this.#entries.indexOf(entry, this.#head)
-    this.#passCallbacks(entry, this.#entries[at - 1])
-    this.#entries.splice(at, 1)
+  override remove(entry: Entry): Entry | undefined {
+    const before = super.remove(entry)
+    this.#passCallbacks(entry, before)
+    return before
   }
 
   /** Returns the entries that were removed. */
   removeAll(matches: (entry: Entry) => boolean): Entry[] {
-    const [kept, removed]: Entry[][] = [[], []]
-    for (const entry of this.#entries.slice(this.#head) as Entry[]) {
+    const removed: Entry[] = []
+    let lastKept: Entry | undefined
+    for (const entry of this.takeAll()) {
       if (matches(entry)) {
         removed.push(entry)
-        this.#passCallbacks(entry, kept.at(-1))
-      } else kept.push(entry)
+        this.#passCallbacks(entry, lastKept)
+      } else {
+        this.push(entry)
+        lastKept = entry
+      }
     }
-    this.#entries = kept
-    this.#head = 0
     return removed
   }
 
   /** Has `callDue` call `act` once the last matching entry and those before it have left. Without one, calls it now. */
   after(act: () => void, matches: (entry: Entry) => boolean = () => true): void {
-    const last = this.#entries.findLast(entry => entry !== undefined && matches(entry))
+    const last = this.findLast(matches)
     if (last !== undefined) return void this.#callbacksOf(last).push(act)
     this.#due.push(act)
     this.callDue()

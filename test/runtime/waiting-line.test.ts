@@ -25,7 +25,7 @@ test('calls back when the entries that waited have left, whatever has come since
   expect(called).toEqual(['a'])
   line.shift()
   line.callDue()
-  expect([called, line.first, line.length]).toEqual([['a', 'all'], 'c', 1])
+  expect([called, line.first, line.size]).toEqual([['a', 'all'], 'c', 1])
 })
 
 test.each([

@@ -1,7 +1,17 @@
 // Topics and patterns follow NATS: they are tokens separated by dots. In a pattern, the token `*` matches any one
 // token, and a final token `>` matches one or more. Within a longer token, both are ordinary characters.
+
 import { inspect } from 'node:util'
 import { TuttiError } from 'tutti'
+import type { PatternSyntax } from '../pattern-tree.js'
+
+export const TOPIC_PATTERNS: PatternSyntax = {
+  separator: '.',
+  anyOne: '*',
+  anyRest: '>',
+  mayRestBeEmpty: false,
+  isHidden: tokens => tokens.includes(''),
+}
 
 const isWildcard = (token: string): boolean => token === '*' || token === '>'
 
@@ -32,49 +42,3 @@ function tokensOf(what: string, text: string): string[] {
 }
 
 const wrong = (message: string): TuttiError => new TuttiError('ERR_TUTTI_OPTION', message)
-
-/** Stores values by pattern in a trie of tokens, so that patterns that cannot match do not slow a search down. */
-export class PatternTree<Value> {
-  readonly #values = new Set<Value>()
-  readonly #children = new Map<string, PatternTree<Value>>()
-
-  get isEmpty(): boolean {
-    return this.#values.size + this.#children.size === 0
-  }
-
-  add(pattern: string, value: Value): void {
-    let node: PatternTree<Value> = this
-    for (const token of pattern.split('.')) {
-      if (!node.#children.has(token)) node.#children.set(token, new PatternTree())
-      node = node.#children.get(token)!
-    }
-    node.#values.add(value)
-  }
-
-  delete(pattern: string, value: Value): void {
-    const tokens = pattern.split('.')
-    const path: PatternTree<Value>[] = [this]
-    for (const token of tokens) path.push(path.at(-1)!.#children.get(token)!)
-    path.at(-1)!.#values.delete(value)
-    for (let i = tokens.length; i > 0 && path[i].isEmpty; i--) path[i - 1].#children.delete(tokens[i - 1])
-  }
-
-  /** The values of the patterns that match the topic. */
-  match(topic: string): Value[] {
-    const tokens = topic.split('.')
-    if (tokens.includes('')) return []
-    const found: PatternTree<Value>[] = []
-    let nodes: PatternTree<Value>[] = [this]
-    for (const token of tokens) {
-      const next: PatternTree<Value>[] = []
-      for (const node of nodes) {
-        const [rest, any, literal] = ['>', '*', token].map(key => node.#children.get(key))
-        if (rest !== undefined) found.push(rest)
-        if (any !== undefined) next.push(any)
-        if (literal !== undefined && !isWildcard(token)) next.push(literal)
-      }
-      nodes = next
-    }
-    return [...found, ...nodes].flatMap(node => [...node.#values])
-  }
-}

@@ -1,6 +1,7 @@
 import type { Message } from 'tutti'
 import { unpackFirst } from '../../services/msgpack/index.js'
-import { PatternTree } from './patterns.js'
+import { PatternTree } from '../pattern-tree.js'
+import { TOPIC_PATTERNS } from './patterns.js'
 import type { TopicSubscription } from './subscription.js'
 import type { Subscriber } from './types.js'
 
@@ -37,7 +38,7 @@ export interface PackedRoute extends Route {
  */
 export class Routes {
   readonly #subscribers = new Map<unknown, Set<Subscriber>>()
-  readonly #patterns = new PatternTree<TopicSubscription>()
+  readonly #patterns = new PatternTree<TopicSubscription>(TOPIC_PATTERNS)
   readonly #byTopic = new Map<unknown, Route>()
   readonly #byHash = new Map<number, PackedRoute>()
   #lastList: readonly TopicSubscription[] = NONE

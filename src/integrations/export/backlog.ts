@@ -1,4 +1,5 @@
 import { decodeMulti, encode } from '@msgpack/msgpack'
+import { Fifo } from '../../runtime/fifo.js'
 
 /** A message on its way to the stream. */
 export interface Exported {
@@ -27,8 +28,7 @@ export class ExportBacklog {
   newest = 0n
   /** Token of the last message that was removed because there was no room. */
   dropped = 0n
-  #messages: Exported[] = []
-  #head = 0
+  #messages = new Fifo<Exported>()
   #bytes = 0
   readonly #bytesMax: number
 
@@ -58,15 +58,15 @@ export class ExportBacklog {
 
   /** Returns the oldest messages: at most `count`, stopping once they reach `bytes` bytes. */
   first(count: number, bytes: number): Exported[] {
-    let end = this.#head
-    for (let left = bytes; end < this.#messages.length && end < this.#head + count && left > 0; end++)
-      left -= sizeOf(this.#messages[end])
-    return this.#messages.slice(this.#head, end)
+    const messages = this.#messages.peek(count)
+    let end = 0
+    for (let left = bytes; end < messages.length && left > 0; end++) left -= sizeOf(messages[end])
+    return messages.slice(0, end)
   }
 
   /** Encodes the backlog for a member that has missed messages. Later changes do not affect the result. */
   snapshot(): Iterable<Uint8Array> {
-    return parts(this.stored, this.newest, this.#messages.slice(this.#head))
+    return parts(this.stored, this.newest, this.#messages.peek())
   }
 
   /** Adopts another member's backlog, and keeps the local messages that are newer than it. */
@@ -75,22 +75,16 @@ export class ExportBacklog {
       [stored: bigint, newest: bigint],
       ...[token: bigint, from: string, data: Uint8Array][][],
     ]
-    const later = this.#messages.slice(this.#head).filter(({ token }) => token > newest)
-    this.#messages = [...others.flat().map(([token, from, data]) => ({ token, from, data })), ...later]
-    this.#head = 0
-    this.#bytes = this.#messages.reduce((sum, message) => sum + sizeOf(message), 0)
+    const later = this.#messages.peek().filter(({ token }) => token > newest)
+    this.#messages = new Fifo([...others.flat().map(([token, from, data]) => ({ token, from, data })), ...later])
+    this.#bytes = this.#messages.peek().reduce((sum, message) => sum + sizeOf(message), 0)
     if (newest > this.newest) this.newest = newest
     this.store(stored)
   }
 
   /** Removes messages from the front. */
   #removeWhile(isRemoved: (message: Exported) => boolean): void {
-    while (this.#head < this.#messages.length && isRemoved(this.#messages[this.#head]))
-      this.#bytes -= sizeOf(this.#messages[this.#head++])
-    // Compact the array only once half of it is unused, because copying takes time.
-    if (this.#head <= this.#messages.length / 2) return
-    this.#messages = this.#messages.slice(this.#head)
-    this.#head = 0
+    while (this.#messages.size > 0 && isRemoved(this.#messages.first!)) this.#bytes -= sizeOf(this.#messages.shift()!)
   }
 }
 

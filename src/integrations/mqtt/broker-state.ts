@@ -1,5 +1,14 @@
 import { pack, unpack } from 'tutti'
-import { FilterTree } from './filter-tree.js'
+import { type PatternSyntax, PatternTree } from '../pattern-tree.js'
+
+export const TOPIC_FILTERS: PatternSyntax = {
+  separator: '/',
+  anyOne: '+',
+  anyRest: '#',
+  mayRestBeEmpty: true,
+  // [MQTT-4.7.2-1]: a filter that starts with a wildcard does not match a topic that starts with `$`.
+  isHidden: (levels, depth) => depth === 0 && levels[0].startsWith('$'),
+}
 
 /** The broker and its counter identify a message. The message ID identifies its delivery to one client. */
 export interface PacketId {
@@ -67,7 +76,7 @@ export class BrokerState {
   readonly retained: Map<string, MqttPacket>
   readonly wills: Map<string, Will>
   /** An index of the subscriptions of all sessions. */
-  readonly subscribers = new FilterTree<MqttSubscriber>()
+  readonly subscribers = new PatternTree<MqttSubscriber>(TOPIC_FILTERS)
 
   constructor([sessions, retained, wills]: Tables = [new Map(), new Map(), new Map()]) {
     this.sessions = sessions

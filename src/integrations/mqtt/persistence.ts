@@ -1,6 +1,7 @@
 import { Readable } from 'node:stream'
 import type { Group, Replica } from 'tutti'
 import { APPROXIMATE } from '../../services/replica/options.js'
+import { PatternTree } from '../pattern-tree.js'
 import { hasCode, type ReportFailure } from '../reporter.js'
 import {
   type BrokerChange,
@@ -10,8 +11,8 @@ import {
   type MqttSubscriber,
   type MqttSubscription,
   type PacketId,
+  TOPIC_FILTERS,
 } from './broker-state.js'
-import { FilterTree } from './filter-tree.js'
 
 interface Client {
   readonly id: string
@@ -91,7 +92,7 @@ export class Persistence {
     const { retained } = this.#state
     const packets = filters.flatMap(filter => {
       if (!/[+#]/.test(filter)) return retained.get(filter) ?? []
-      const tree = new FilterTree<true>()
+      const tree = new PatternTree<true>(TOPIC_FILTERS)
       tree.add(filter, true)
       return [...retained.values()].filter(({ topic }) => tree.match(topic).length > 0)
     })

@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { TuttiError } from 'tutti'
+import { Fifo } from '../../runtime/fifo.js'
 
 /**
  * An encoded command. Servers keep it if its id is a string. `isRepeated` means that they may have received it before.
@@ -31,9 +32,7 @@ export class CommandQueue {
   readonly #report: (error: unknown) => void
   readonly #idPrefix = randomBytes(6).toString('base64')
   readonly #inFlight = new Map<unknown, Outgoing>()
-  /** The backlog is a queue of two stacks: the next command is the last one of `#front`. */
-  #front: Outgoing[] = []
-  #back: Outgoing[] = []
+  #backlog = new Fifo<Outgoing>()
   #orphans: Outgoing[] = []
   #backlogBytes = 0
   #lastNumber = 0
@@ -57,7 +56,7 @@ export class CommandQueue {
       return done?.()
     }
     const number = ++this.#lastNumber
-    this.#back.push({ id: isKept ? `${this.#idPrefix}${number}` : number, bytes, done, isRepeated: false })
+    this.#backlog.push({ id: isKept ? `${this.#idPrefix}${number}` : number, bytes, done, isRepeated: false })
     this.#backlogBytes += bytes.length + OVERHEAD_BYTES
     this.#pump()
   }
@@ -90,9 +89,10 @@ export class CommandQueue {
    */
   resume(): void {
     for (const id of this.#inFlight.keys()) if (typeof id !== 'string') this.settle(id)
-    for (const outgoing of [...this.#orphans.splice(0), ...this.#inFlight.values()].reverse()) {
+    const repeated = [...this.#orphans.splice(0), ...this.#inFlight.values()]
+    this.#backlog = new Fifo([...repeated, ...this.#backlog.peek()])
+    for (const outgoing of repeated) {
       outgoing.isRepeated = true
-      this.#front.push(outgoing)
       this.#backlogBytes += outgoing.bytes.length + OVERHEAD_BYTES
     }
     this.#inFlight.clear()
@@ -102,8 +102,7 @@ export class CommandQueue {
 
   #pump(): void {
     while (!this.#isPaused && this.#inFlight.size < WINDOW && this.#backlogBytes > 0) {
-      if (this.#front.length === 0) [this.#front, this.#back] = [this.#back.reverse(), this.#front]
-      const outgoing = this.#front.pop()!
+      const outgoing = this.#backlog.shift()!
       const { id, isRepeated, bytes } = outgoing
       this.#backlogBytes -= bytes.length + OVERHEAD_BYTES
       this.#inFlight.set(id, outgoing)

@@ -47,7 +47,7 @@ export const topicMutants = [
   {
     name: 'topics: only members with a bus keep the retained values',
     file: 'src/services/replica/built-in.ts',
-    find: ' || name.startsWith(TOPICS_PREFIX) ||',
+    find: ' || keptByCoreWith !== undefined ||',
     replace: ' ||',
     tests,
   },
