@@ -16,6 +16,8 @@ interface Mark {
   readonly type: 'mark'
   /** The application has processed the events before it. */
   reached(): void
+  /** Whether a joiner waits for the snapshot that is taken here. */
+  readonly isAwaited?: (() => boolean) | undefined
 }
 
 /** Events that are read when the application has received those before them. */
@@ -119,10 +121,17 @@ export class EventQueue {
   }
 
   /** Calls `reached` once the application has processed the messages that have come so far. */
-  mark(reached: () => void): void {
+  mark(reached: () => void, isAwaited?: () => boolean): void {
     const isBusy = this.#isFlushing || this.isLoopBusy
     if (!isBusy && this.#held.every(event => event === undefined || event.type === 'view')) return reached()
-    this.#held.push({ type: 'mark', reached })
+    this.#held.push({ type: 'mark', reached, isAwaited })
+  }
+
+  /** The messages to the group that a joiner has to keep, because its snapshot waits for the loop that reads here. */
+  get keptByJoiner(): Delivery[] {
+    if (!this.isLoopBusy) return []
+    const at = this.#held.findIndex(event => event?.type === 'mark' && event.isAwaited?.())
+    return at < 0 ? [] : (this.#held.slice(at).filter(({ type }) => type === 'messages') as Delivery[])
   }
 
   /** Like `mark`, but the application replaces its state then. Before `join` has resolved it needs no earlier event. */

@@ -2,6 +2,7 @@ import { type DeliveredEvent, Delivery } from '../../delivery.js'
 import { TuttiError } from '../../errors.js'
 import { windowOf } from '../../multicast/flow-control.js'
 import { DIRECT_WINDOW_BYTES } from '../../view/direct-stream.js'
+import { hasFeature, MACHINES } from '../../wire/features.js'
 import type { MemberContext } from '../context.js'
 import type { EventQueue } from '../event-queue.js'
 import type { SendManager } from '../send-manager.js'
@@ -49,6 +50,8 @@ export class ReadAhead {
   #isWatching = false
   #progress = 0
   #stalledMs = 0
+  /** The bytes that counted as read at the last poll of the calls. */
+  #polledBytes = 0
 
   /** @param queues  of the group and its open channels */
   constructor(
@@ -106,7 +109,8 @@ export class ReadAhead {
     const doSendsWait = sends.isWaiting || isDrainAwaited
     if (this.#context.engine.isStranded || !(doSendsWait || this.#calls.stalled.length > 0)) return
     const progress = this.#progressNow
-    if (progress !== this.#progress || !this.#isFull || !doSendsWait) this.#stalledMs = 0
+    const isStuck = this.#isFull || this.#stoppedByJoiner.includes(this.#context.engine.self.incarnation)
+    if (progress !== this.#progress || !isStuck || !doSendsWait) this.#stalledMs = 0
     else {
       this.#stalledMs += STALL_MS
       if (this.#stalledMs >= READER_STUCK_MS) return sends.reject(stuck(this.#ledger.countedBytes))
@@ -140,21 +144,40 @@ export class ReadAhead {
 
   /**
    * Reads further ahead for the stalled calls. Returns those that still wait for a member whose window this one keeps
-   * closed.
+   * closed, itself or through a joiner.
    */
   #blockedCalls(): AwaitedCall[] {
     const { stalled } = this.#calls
     if (stalled.length === 0) return []
     if (this.#isFull && this.#isWatching) this.#allowMore()
     this.begin()
-    if (!this.#isFull) return []
+    const hasNews = this.#polledBytes !== this.#ledger.countedBytes
+    this.#polledBytes = this.#ledger.countedBytes
+    const stopped = hasNews ? [] : this.#stoppedByJoiner
     const { view } = this.#context.engine
     const { windowBytes } = windowOf(view, this.#context.options.windowBytesMax)
     const isHeld = (type: Delivery['type'], sender: string): boolean =>
-      this.#heldBytes(type, sender) >= (type === 'told' ? DIRECT_WINDOW_BYTES : windowBytes) / 2
+      (type === 'messages' && stopped.includes(sender)) ||
+      (this.#isFull && this.#heldBytes(type, sender) >= (type === 'told' ? DIRECT_WINDOW_BYTES : windowBytes) / 2)
     return stalled.filter(call =>
       view.members.some(({ incarnation }) => isHeld(call.behind, incarnation) && this.#awaits(call, incarnation)),
     )
+  }
+
+  /**
+   * The senders whose windows a joiner may keep closed while its snapshot waits for a loop of this member. Reading
+   * ahead here opens none of them. Its limits are unknown, but since 0.4 it keeps the `bytesMax` of some window.
+   */
+  get #stoppedByJoiner(): string[] {
+    const kept = [...this.#queues.values()].flatMap(queue => queue.keptByJoiner)
+    if (kept.length === 0) return []
+    const { view } = this.#context.engine
+    const { windowBytes } = windowOf(view, this.#context.options.windowBytesMax)
+    const keptBytesMin = hasFeature(view, MACHINES) ? ALLOWANCES * 2 * windowOf(view, 0).totalBytes : 0
+    if (bytesOf(kept) < keptBytesMin) return []
+    return view.members
+      .map(({ incarnation }) => incarnation)
+      .filter(sender => bytesOf(kept.filter(({ from }) => from.incarnation === sender)) >= windowBytes / 2)
   }
 
   #awaits(call: AwaitedCall, sender: string): boolean {
@@ -166,10 +189,8 @@ export class ReadAhead {
     const { engine, hasParking } = this.#context
     if (engine.parked === undefined) return 0
     if (hasParking) return engine.parked.of(type, sender)
-    return [...this.#queues.values()]
-      .flatMap(queue => queue.unread(this.#ledger.countsAsRead))
-      .filter(delivery => delivery.type === type && delivery.from.incarnation === sender)
-      .reduce((sum, { bytes }) => sum + bytes + DELIVERY_BYTES, 0)
+    const unread = [...this.#queues.values()].flatMap(queue => queue.unread(this.#ledger.countsAsRead))
+    return bytesOf(unread.filter(delivery => delivery.type === type && delivery.from.incarnation === sender))
   }
 
   /** Changes whenever the application reads an event, or a waiting message makes progress. */
@@ -233,6 +254,9 @@ export class ReadAhead {
     for (const delivery of queue.unread(countsAsRead, countsAsRead)) this.#ledger.countAsRead(delivery)
   }
 }
+
+const bytesOf = (deliveries: readonly Delivery[]): number =>
+  deliveries.reduce((sum, { bytes }) => sum + bytes + DELIVERY_BYTES, 0)
 
 const stuck = (bytes: number) =>
   new TuttiError(

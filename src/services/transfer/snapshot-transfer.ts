@@ -123,8 +123,9 @@ export class SnapshotTransfer implements Transfer {
         if (isAwaited()) await this.#send(to, isAwaited)
         transfer.isSent = true
       }
-      if (this.#incoming === null) this.#events.mark(() => void send())
-      else this.#held.push(() => void send())
+      const mark = (): void => this.#events.mark(() => void send(), isAwaited)
+      if (this.#incoming === null) mark()
+      else this.#held.push(mark)
     }
   }
 
@@ -297,7 +298,7 @@ export class SnapshotTransfer implements Transfer {
       }
       this.#release(events)
       events = []
-      this.#events.mark(item)
+      item()
     }
     this.#release(events)
     this.#listener.restored()
