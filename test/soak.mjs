@@ -15,9 +15,13 @@ const VARIANTS = {
   'followers-congested': ['--voters-max', '3', '--congested'],
   servers: ['--servers', '3', '--no-logs'],
   seats: ['--servers', '3', '--logs'],
+  majority: ['--servers', '3', '--logs', '--confirm', 'majority'],
+  'majority-congested': ['--servers', '3', '--logs', '--confirm', 'majority', '--congested'],
+  'majority-followers': ['--servers', '3', '--logs', '--confirm', 'majority', '--voters-max', '3'],
   everything: ['--servers', '3', '--logs', '--voters-max', '3', '--sealed', '--congested'],
   mixed: ['--release', 'newest'],
   'mixed-seats': ['--servers', '3', '--logs', '--release', 'newest'],
+  'mixed-majority': ['--servers', '3', '--logs', '--confirm', 'majority', '--release', 'newest'],
   'mixed-0.2': ['--release', '0.2'],
   'mixed-seats-0.2': ['--servers', '3', '--logs', '--release', '0.2'],
 }

@@ -82,6 +82,7 @@ interface SimFlags {
   readonly logs?: boolean
   readonly votersMax?: number
   readonly servers?: number
+  readonly confirm?: 'all' | 'majority'
   readonly seed?: number
   readonly seeds: number
   readonly trace?: string
@@ -115,6 +116,12 @@ export function simCommand(): Command {
     .option('--no-logs', 'no logs in any seed')
     .option('--sealed', 'encrypt the group, and rotate its secret every three seconds')
     .option('--servers <n>', 'the servers option of all members, and the number of hosts; at least 2', atLeast(2))
+    .addOption(
+      new Option('--confirm <whom>', 'the confirm option of the servers; majority needs --logs and --servers').choices([
+        'all',
+        'majority',
+      ]),
+    )
     .option(
       '--voters-max <n>',
       'the votersMax option of all members, at least 3; the groups then have followers',
@@ -219,8 +226,8 @@ async function judge(file: string, flags: SimFlags): Promise<boolean> {
 }
 
 function optionsOf(flags: SimFlags): ScheduleOptions {
-  const { members, seconds, messages, faults, orders, logs, sealed, congested, votersMax, servers } = flags
-  return { members, seconds, messages, faults, orders, logs, sealed, congested, votersMax, servers }
+  const { members, seconds, messages, faults, orders, logs, sealed, congested, votersMax, servers, confirm } = flags
+  return { members, seconds, messages, faults, orders, logs, sealed, congested, votersMax, servers, confirm }
 }
 
 /** Turns an error that the simulator throws for its options into a usage error. */

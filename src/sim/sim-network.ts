@@ -174,6 +174,10 @@ export class SimNetwork {
     return port
   }
 
+  shareAddress(name: string, owner: string): void {
+    this.#hosts.set(name, this.#hosts.get(owner)!)
+  }
+
   close(port: SimNetworkPort): void {
     port.group.delete(port)
     if (this.#ports.get(port.endpoint.port) === port) this.#ports.delete(port.endpoint.port)

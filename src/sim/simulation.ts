@@ -351,6 +351,11 @@ export class Simulation {
     for (const { process } of this.#livesOf(name)) process.onArrival = count
   }
 
+  /** @internal Gives a new host the address of another, so that members take the two for one. */
+  shareAddress(name: string, owner: string): void {
+    this.#network.shareAddress(name, owner)
+  }
+
   /** @internal Shows all later packets to `wiretap`. */
   tap(wiretap: Wiretap): void {
     this.#network.wiretap = wiretap

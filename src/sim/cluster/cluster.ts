@@ -1,3 +1,4 @@
+import { lacks } from '../abilities.js'
 import type { Violation } from '../checkers/index.js'
 import { Congester } from '../congestion.js'
 import { SeededRandom, shuffled } from '../random.js'
@@ -6,9 +7,10 @@ import { type CrashOptions, Simulation, type SimulationOptions } from '../simula
 import type { Verdict } from '../workload.js'
 import { type Judgement, judge } from './checker.js'
 import { describe, type Observation, type Recorded } from './history.js'
-import type { ClusterOptions } from './options.js'
+import { LOCK_CHECKERS, LockWatch } from './lock-watch.js'
+import type { ClusterOptions, DeployedOptions } from './options.js'
 import { type Application, type ClusterSite, HostProcess } from './process.js'
-import { PROGRESS_CHECKERS, ProgressWatch } from './progress.js'
+import { LAGGARD_CHECKERS, PROGRESS_CHECKERS, ProgressWatch, type TimedWrite } from './progress.js'
 import { Timeline } from './timeline.js'
 
 /** What a workload decides about its cluster. */
@@ -63,6 +65,10 @@ export class SimCluster<App extends Application = Application> {
   readonly sim: Simulation
   readonly timeline: Timeline
   readonly progress = new ProgressWatch(this)
+  readonly locks: LockWatch
+  readonly timedWrites: TimedWrite[] = []
+  /** Whether the run began with `confirm: 'majority'`. */
+  readonly usesMajority: boolean
   /** Whether faults of the switch are in effect now. */
   hasCongestion = false
   readonly #plan: ClusterPlan<App>
@@ -79,6 +85,8 @@ export class SimCluster<App extends Application = Application> {
     const { group, hosts, network } = plan
     this.sim = new Simulation({ ...network, seed })
     this.timeline = new Timeline(this.sim)
+    this.locks = new LockWatch(this.sim)
+    this.usesMajority = options.confirm === 'majority'
     this.#plan = plan
     this.#site = { sim: this.sim, group, options }
     this.#congester = new Congester(this.sim, hosts, options)
@@ -112,6 +120,12 @@ export class SimCluster<App extends Application = Application> {
     return [...this.#hosts.values()].some(({ release }) => release !== THIS_RELEASE)
   }
 
+  /** Older releases have faults that the drills find. So they get none, except 0.3 alone, as a negative control. */
+  get isHeldToDrills(): boolean {
+    const { release, upgrade } = this.options
+    return !this.runsOlderRelease || (upgrade === false && !lacks(release, 'recovery'))
+  }
+
   get isCongested(): boolean {
     return this.#congester.isCongested
   }
@@ -127,9 +141,14 @@ export class SimCluster<App extends Application = Application> {
     return processes.length === hosts.length && processes.every(each => this.#faultOf(each, processes) === undefined)
   }
 
-  /** Applies the checkers of messages, views and progress. */
+  /** Applies the checkers of messages, views and drills. */
   check(): Violation[] {
-    return [...this.sim.check(), ...judge(PROGRESS_CHECKERS, this.progress.periods).violations]
+    return [
+      ...this.sim.check(),
+      ...judge(PROGRESS_CHECKERS, this.progress.periods).violations,
+      ...judge(LOCK_CHECKERS, this.locks.tenures).violations,
+      ...judge(LAGGARD_CHECKERS, this.timedWrites).violations,
+    ]
   }
 
   /** Awaits the steps of a run, and ends it. `judgeOwn` applies the workload's own checkers. */
@@ -150,10 +169,15 @@ export class SimCluster<App extends Application = Application> {
     return { ...observation, atMs: this.sim.nowMs, process }
   }
 
-  /** Changes the option `servers` of the processes that start from now on. */
-  resize(servers: number): void {
-    this.note(`new processes have servers: ${servers}`)
-    this.#site.options = { ...this.options, servers }
+  /** Changes options of the processes that start from now on. */
+  configure(change: Pick<DeployedOptions, 'servers' | 'confirm' | 'failureTimeoutMs'>): void {
+    this.note(`new processes have ${JSON.stringify(change)}`)
+    this.#site.options = { ...this.options, ...change }
+  }
+
+  /** In a run with `confirm: 'majority'`, switches that off or on again for the processes that start from now on. */
+  switchConfirm(): void {
+    if (this.usesMajority) this.configure({ confirm: this.options.confirm === 'majority' ? 'all' : 'majority' })
   }
 
   /** Returns the process that runs on a host, if any. */
@@ -227,6 +251,30 @@ export class SimCluster<App extends Application = Application> {
   /** Kills the processes of these hosts. */
   crash(hosts: readonly string[], options: CrashOptions = {}): void {
     for (const host of hosts) this.process(host)?.kill(options)
+  }
+
+  /** Pauses the process of a host, unless it is joining, leaving or paused. */
+  pause(host: string, ms: number): void {
+    const process = this.process(host)
+    if (!process?.isActive) return
+    this.note(`${host} pauses for ${ms} ms`)
+    this.application(host)!.paused?.(ms)
+    process.pause(ms)
+  }
+
+  /** Delays each call to the disks of these hosts. Returns a function that ends this. */
+  slowDisks(hosts: readonly string[], delayMs: number): () => void {
+    for (const host of hosts) {
+      const dir = this.logOf(host)
+      if (dir !== undefined) this.sim.disk(host, dir).delayMs = delayMs
+    }
+    return () => void this.slowDisks(hosts, 0)
+  }
+
+  /** The host can send but not receive, until the cluster heals. */
+  deafen(host: string): void {
+    this.note(`${host} receives nothing`)
+    for (const other of this.hosts) if (other !== host) this.sim.cut(other, host)
   }
 
   /**

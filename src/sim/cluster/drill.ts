@@ -1,5 +1,5 @@
-import { lacks } from '../abilities.js'
 import { type ClusterFault, DISK_FAULTS } from './fault-kinds.js'
+import { TROUBLES, timeWritesBeside } from './laggard.js'
 import { MOVES, type Move, type MoveSite, Moves } from './moves.js'
 
 /** These leave a majority of the hosts healthy, so the group must keep working however long they last. */
@@ -8,6 +8,7 @@ const LASTING_FAULTS = [
   'restart with a late network',
   'graceful restart',
   'rolling restart',
+  'confirm off and on',
   'pause',
   'repeated pauses',
   'packet loss',
@@ -20,6 +21,8 @@ const LASTING_FAULTS = [
 
 /** The share of the runs that end with a drill. */
 const DRILLS = 0.5
+/** The last changes of seats, and the backlogs of the applications, end in this time. */
+const CALM_MS = 1_000
 const LASTING_MS = 8_000
 /** A restarted member rejoins in this time, and a full disk is tried again. */
 const AFTERMATH_MS = 1_500
@@ -34,8 +37,6 @@ const RETURN_MS = 45_000
 
 /** What a drill needs of a run. */
 export interface DrillSite extends Omit<MoveSite, 'watch'> {
-  /** Drops the faults and moves that the run must not get now. */
-  allowed<Fault extends ClusterFault | Move>(faults: readonly Fault[]): Fault[]
   inflict(fault: ClusterFault, durationMs: number): Promise<void>
 }
 
@@ -53,15 +54,13 @@ export class Drill {
   /** Acts only in some seeds, and then leaves the network healed. */
   async run(): Promise<void> {
     const { cluster, random } = this.#site
-    const { release, upgrade } = cluster.options
-    // Older releases stall under a broken link, and lose their quorum in these moves. Alone, 0.3 is a negative control.
-    const isControl = upgrade === false && !lacks(release, 'recovery')
-    if ((cluster.runsOlderRelease && !isControl) || !random.chance(DRILLS)) return
+    if (!cluster.isHeldToDrills || !random.chance(DRILLS)) return
     await this.#recover()
     const lasting =
       cluster.processes[0].group!.view.members.filter(({ voter }) => voter).length > 2 ? LASTING_FAULTS : []
     const [faults, moves] = [this.#site.allowed(lasting), this.#site.allowed(MOVES)]
-    if (moves.length > 0 && random.chance(0.4)) await this.#move(random.pick(moves))
+    if (cluster.usesMajority && !cluster.runsOlderRelease && lasting.length > 0 && random.chance(0.4)) await this.#lag()
+    else if (moves.length > 0 && random.chance(moves.length > 2 ? 0.6 : 0.4)) await this.#move(random.pick(moves))
     else if (faults.length > 0) await this.#endure(random.pick(faults))
     await this.#recover()
   }
@@ -81,16 +80,28 @@ export class Drill {
   #endure(fault: ClusterFault): Promise<void> {
     const site = this.#site
     const diskMs = DISK_FAULTS.some(each => each === fault) ? DISK_TIMEOUT_MS : 0
-    site.cluster.timeline.count('sim', 'drills with a lasting fault')
+    site.cluster.timeline.count('sim', 'drill: lasting fault')
     return site.cluster.progress.during(fault, STALL_MS + diskMs, async () => {
       await site.inflict(fault, LASTING_MS + diskMs)
       await site.work(AFTERMATH_MS)
     })
   }
 
+  async #lag(): Promise<void> {
+    const { cluster, random } = this.#site
+    await cluster.mustSettle({ calmMs: CALM_MS })
+    const [, ...juniors] = cluster.processes[0].group!.view.members
+    const [{ name }, trouble] = [random.pick(juniors), random.pick(TROUBLES)]
+    cluster.timeline.count('sim', 'drill: laggard', `${name} has ${trouble}`)
+    await timeWritesBeside(cluster, name, trouble, random)
+  }
+
   #move(move: Move): Promise<void> {
     const { cluster } = this.#site
-    cluster.timeline.count('sim', "drills with an operator's move", move)
-    return new Moves({ ...this.#site, watch: act => cluster.progress.during(move, STALL_MS, act) })[move]()
+    cluster.timeline.count('sim', `drill: ${move}`)
+    return new Moves({
+      ...this.#site,
+      watch: (act, stallMs = STALL_MS) => cluster.progress.during(move, stallMs, act),
+    })[move]()
   }
 }

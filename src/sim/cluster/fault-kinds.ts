@@ -8,6 +8,7 @@ export const WEIGHTS = {
   'graceful restart': 3,
   'several leavers': 1,
   'rolling restart': 1,
+  'confirm off and on': 3,
   pause: 3,
   'repeated pauses': 1,
   partition: 4,

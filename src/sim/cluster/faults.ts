@@ -141,6 +141,7 @@ export class FaultInjector<Own extends string = never> {
     const { hosts, options } = this.#cluster
     const hasLogs = hosts.some(host => this.#cluster.logOf(host) !== undefined)
     const exemptions: Exemption<ClusterFault | Move | Own>[] = [
+      { faults: ['confirm off and on'], when: !this.#cluster.usesMajority, because: 'the option is off' },
       { faults: DISK_FAULTS, when: !hasLogs, because: 'there are no disks' },
       {
         faults: [...MAJORITY_FAULTS, 'repeated pauses', 'broken link', 'deaf host', 'flapping', 'long delay'],
@@ -148,14 +149,14 @@ export class FaultInjector<Own extends string = never> {
         because: 'without logs, a release before 0.3 needs an operator after it has lost its quorum',
       },
       {
-        faults: ['scaling in and out'],
+        faults: ['scaling in and out', 'maintenance', 'shared hosts'],
         when: options.servers !== serversOf(this.#cluster).length,
-        because: 'its steps change the option `servers`, which must state the number of servers',
+        because: 'the option `servers` must state the number of servers',
       },
       {
-        faults: ['re-form'],
+        faults: ['re-form', 'power cut', 'maintenance', 'shared hosts'],
         when: !hasLogs || (options.servers ?? 0) < 3,
-        because: 'only old servers with a majority of the seats can restart their group',
+        because: 'these test the rules of seats, of which one must be able to fail',
       },
       ...(this.#plan.exemptions?.() ?? []),
     ]
@@ -185,6 +186,12 @@ export class FaultInjector<Own extends string = never> {
         for (let ms = 0; ms < ROLL_MS && !this.#cluster.isReady(host); ms += 200) await this.#plan.work(200)
       }
     },
+    'confirm off and on': async host => {
+      for (let i = 0; i < 2; i++) {
+        this.#cluster.switchConfirm()
+        await this.#common['rolling restart'](host)
+      }
+    },
     pause: host => this.#pause(host, this.#durationMs),
     'repeated pauses': async host => {
       for (let i = 0; i < REPEATS; i++) {
@@ -206,7 +213,7 @@ export class FaultInjector<Own extends string = never> {
       return this.#last()
     },
     'deaf host': host => {
-      deafen(this.#cluster, host)
+      this.#cluster.deafen(host)
       return this.#last()
     },
     flapping: async host => {
@@ -296,12 +303,7 @@ export class FaultInjector<Own extends string = never> {
   }
 
   #pause(host: string, ms: number): Promise<void> {
-    const process = this.#cluster.process(host)
-    if (process?.isActive) {
-      this.#cluster.note(`${host} pauses for ${ms} ms`)
-      this.#cluster.application(host)!.paused?.(ms)
-      process.pause(ms)
-    }
+    this.#cluster.pause(host, ms)
     return this.#plan.work(ms)
   }
 
@@ -325,12 +327,6 @@ export function breakLink(cluster: SimCluster, from: string, to: string, isMutua
   cluster.note(`broken link: ${from} ${isMutual ? '<->' : '->'} ${to}`)
   cluster.sim.cut(from, to)
   if (isMutual) cluster.sim.cut(to, from)
-}
-
-/** The host can send but not receive, until the cluster heals. */
-export function deafen(cluster: SimCluster, host: string): void {
-  cluster.note(`${host} receives nothing`)
-  for (const other of cluster.hosts) if (other !== host) cluster.sim.cut(other, host)
 }
 
 export function setDiskState(disk: SimDisk, state: DiskState, random: SeededRandom): void {

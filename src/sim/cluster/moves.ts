@@ -1,13 +1,22 @@
 import type { SeededRandom } from '../random.js'
 import { THIS_RELEASE } from '../release.js'
 import type { SimCluster } from './cluster.js'
+import type { ClusterFault } from './fault-kinds.js'
+import { probeChannelOf } from './progress.js'
 
 /** The procedures of docs/operations, each followed by its way back, so that the same hosts run in the end. */
-export const MOVES = ['scaling in and out', 'surge deployment', 're-form'] as const
+export const MOVES = [
+  'scaling in and out',
+  'surge deployment',
+  're-form',
+  'maintenance',
+  'power cut',
+  'shared hosts',
+] as const
 export type Move = (typeof MOVES)[number]
 
 /** These start processes on hosts that the workload has not planned. */
-export const MOVES_WITH_NEW_HOSTS = ['surge deployment', 're-form'] as const
+export const MOVES_WITH_NEW_HOSTS = ['surge deployment', 're-form', 'shared hosts'] as const
 
 /** What the operator's moves need of a run. */
 export interface MoveSite {
@@ -18,12 +27,23 @@ export interface MoveSite {
   /** Stops processes as a service manager does. */
   stop(hosts: readonly string[]): Promise<void>
   /** Demands progress while `act` runs. */
-  watch(act: () => Promise<void>): Promise<void>
+  watch(act: () => Promise<void>, stallMsMax?: number): Promise<void>
+  /** Drops the faults and moves that the run must not get now. */
+  allowed<Fault extends ClusterFault | Move>(faults: readonly Fault[]): Fault[]
 }
 
 /** How long the operator waits for a `join`. */
 const JOIN_MS = 10_000
 const LOOK_MS = 200
+/** How long a restart from the logs may take, and one in which each call to a disk takes `SLOW_DISK_MS`. */
+const RESTART_MS = 10_000
+const SLOW_RESTART_MS = 30_000
+const SLOW_DISK_MS = 500
+/** A `failureTimeoutMs`, and a stall that a lock outlasts with it. */
+const RAISED_TIMEOUT_MS = 3_000
+const PARTNER_STALL_MS = 1_800
+/** How long the seats may take to spread over the hosts. */
+const SPREAD_MS = 5_000
 
 /** The hosts whose members can vote. */
 export function serversOf({ processes }: SimCluster): string[] {
@@ -48,16 +68,23 @@ export class Moves implements Record<Move, () => Promise<void>> {
     this.#servers = cluster.shuffled(random, serversOf(cluster)).sort((a, b) => isWitness(a) - isWitness(b))
   }
 
-  'scaling in and out'(): Promise<void> {
-    const servers = this.#cluster.options.servers!
+  async 'scaling in and out'(): Promise<void> {
+    const cluster = this.#cluster
+    const servers = cluster.options.servers!
     const fewer = 1 + this.#site.random.below(servers - 1)
     const [staying, going] = [this.#servers.slice(0, fewer), this.#servers.slice(fewer)]
-    return this.#site.watch(async () => {
-      await this.#roll(staying, fewer)
-      await this.#retire(going)
-      this.#cluster.resize(servers)
+    const cutsPower = this.#site.allowed(['power cut']).length > 0 && this.#site.random.chance(0.5)
+    await this.#site.watch(async () => {
+      cluster.configure({ servers: fewer })
+      // An orchestrator gives the new value to all servers.
+      await this.#roll(this.#site.random.chance(0.5) ? this.#servers : staying)
+      for (const hosts of this.#site.random.chance(0.5) ? [going] : going.map(host => [host])) await this.#retire(hosts)
+    })
+    if (cutsPower) await this.#cutPower('none')
+    await this.#site.watch(async () => {
+      cluster.configure({ servers })
       await this.#add(going)
-      await this.#roll(staying, servers)
+      await this.#roll(staying)
     })
   }
 
@@ -98,8 +125,70 @@ export class Moves implements Record<Move, () => Promise<void>> {
     })
   }
 
-  async #roll(hosts: readonly string[], servers: number): Promise<void> {
-    this.#cluster.resize(servers)
+  /** One server holds a lock while the others restart, perhaps with a higher timeout. Then its only partner stalls. */
+  maintenance(): Promise<void> {
+    const cluster = this.#cluster
+    const [holder, partner, ...others] = this.#servers
+    const raisesTimeout = this.#site.random.chance(0.5)
+    const maintain = async (): Promise<void> => {
+      if (raisesTimeout) cluster.configure({ failureTimeoutMs: RAISED_TIMEOUT_MS })
+      await this.#roll([partner, ...others])
+      if (!raisesTimeout) return
+      const away = others.slice(0, (this.#servers.length - 1) >> 1)
+      await this.#retire(away)
+      await this.#site.work(1_000)
+      cluster.pause(partner, PARTNER_STALL_MS)
+      await this.#site.work(PARTNER_STALL_MS + 1_000)
+      await this.#add(away)
+    }
+    return this.#site.watch(() => cluster.locks.holding(cluster.process(holder)!, maintain))
+  }
+
+  'power cut'(): Promise<void> {
+    return this.#cutPower(this.#site.random.pick(['a deaf server', 'a deaf server', 'slow disks'] as const))
+  }
+
+  /** Each server's host runs a second one. Two hosts lose power, one after the other. */
+  'shared hosts'(): Promise<void> {
+    const cluster = this.#cluster
+    for (const host of this.#servers) cluster.sim.shareAddress(successorOf(host), host)
+    return this.#site.watch(async () => {
+      await this.#add(this.#servers.map(successorOf))
+      for (const host of this.#servers.slice(0, 2)) {
+        await this.#site.work(SPREAD_MS)
+        cluster.crash([host, successorOf(host)], { losesPower: true })
+        await this.#site.work(4_000)
+        await this.#add([host, successorOf(host)])
+      }
+      await this.#retire(this.#servers.map(successorOf))
+    })
+  }
+
+  /** All hosts lose power just as a lock is granted. They restart despite the obstacle, and grant it again. */
+  async #cutPower(obstacle: 'none' | 'a deaf server' | 'slow disks'): Promise<void> {
+    const cluster = this.#cluster
+    const [holder, deaf] = this.#servers
+    const process = cluster.process(holder)!
+    // The token counts these messages, which the disks may lose.
+    for (let i = 0; i < 100; i++) probeChannelOf(process).offer('')
+    await cluster.locks.holding(process, () => cluster.crash(cluster.hosts, { losesPower: true }))
+    cluster.note(`all hosts restart; obstacle: ${obstacle}`)
+    if (obstacle === 'a deaf server') cluster.deafen(deaf)
+    cluster.start()
+    // The simulation opens a log before it starts the member, which could not report a disk that is slow by then.
+    await cluster.sim.run(100)
+    const repair = cluster.slowDisks(obstacle === 'slow disks' ? cluster.hosts : [], SLOW_DISK_MS)
+    const msMax = obstacle === 'slow disks' ? SLOW_RESTART_MS : RESTART_MS
+    await this.#site.watch(async () => {
+      for (let ms = 0; ms <= msMax && !cluster.isReady(holder); ms += LOOK_MS) await cluster.sim.run(LOOK_MS)
+    }, msMax)
+    repair()
+    cluster.heal()
+    await this.#until(`${holder} has not joined`, () => cluster.isReady(holder))
+    await cluster.locks.holding(cluster.process(holder)!)
+  }
+
+  async #roll(hosts: readonly string[]): Promise<void> {
     for (const host of hosts) {
       await this.#site.stop([host])
       await this.#add([host])

@@ -18,13 +18,23 @@ export interface ClusterOptions extends CongestionOptions {
   readonly votersMax?: number | undefined
   /** The `servers` option of the members, at least 2. Without `votersMax`, it is also the number of hosts. */
   readonly servers?: number | undefined
+  /**
+   * The `confirm` option of the servers. 'majority' needs `servers` and `logs: true`, and rolling restarts then switch
+   * it off and on. Default: 'all'.
+   */
+  readonly confirm?: 'all' | 'majority' | undefined
   /** An older build, from `loadRelease`. Hosts begin with it, and are upgraded when they restart. */
   readonly release?: Release | undefined
   /** If false, all hosts keep the older build. Default: true. */
   readonly upgrade?: boolean | undefined
 }
 
-const CLUSTER_OPTIONS = ['logs', 'sealed', 'votersMax', 'servers', 'release', 'upgrade', 'congested']
+/** The options for the processes that start now. An operator may have changed them. */
+export interface DeployedOptions extends ClusterOptions {
+  readonly failureTimeoutMs?: number
+}
+
+const CLUSTER_OPTIONS = ['logs', 'sealed', 'votersMax', 'servers', 'confirm', 'release', 'upgrade', 'congested']
 
 /** @param own  the options that the workload has besides those of the cluster */
 export const warnOfWorkloadOptions = (workload: string, options: ClusterOptions, own: readonly string[] = []): void =>
@@ -37,7 +47,7 @@ export const majorityOf = (count: number): number => (count >> 1) + 1
  * @throws RangeError if the options make no sense together
  */
 export function checkClusterOptions(options: ClusterOptions, needs: readonly string[] = []): void {
-  const { logs, sealed, congested, votersMax, servers, release, upgrade } = options
+  const { logs, sealed, congested, votersMax, servers, confirm = 'all', release, upgrade } = options
   for (const [name, value] of Object.entries({ logs, sealed, congested, upgrade }))
     if (value !== undefined && typeof value !== 'boolean')
       throw new TypeError(`${name} must be true or false, not ${value}`)
@@ -45,6 +55,9 @@ export function checkClusterOptions(options: ClusterOptions, needs: readonly str
   checkCount('servers', servers, 2, SERVERS_MAX)
   if (servers !== undefined && votersMax !== undefined && servers > votersMax)
     throw new RangeError(`all servers vote, so there cannot be ${servers} of them with at most ${votersMax} voters`)
+  if (confirm !== 'all' && confirm !== 'majority')
+    throw new RangeError(`confirm must be 'all' or 'majority', not ${confirm}`)
+  if (confirm === 'majority' && !(logs && servers)) throw new RangeError("confirm: 'majority' needs logs and servers")
   const used = [...needs, sealed && 'secret', votersMax && 'votersMax', servers && 'quorumMin']
   const missing = used.find(name => name && release?.lacks?.has(name))
   if (missing === 'quorumMin')
@@ -67,10 +80,11 @@ export function sizeOf({ votersMax, servers }: ClusterOptions, random: SeededRan
 }
 
 /** Combines the options of the cluster with an application's own, and translates them for the release that it runs. */
-export function joinOptionsOf(cluster: ClusterOptions, own: JoinOptions, release: Release): JoinOptions {
+export function joinOptionsOf(cluster: DeployedOptions, own: JoinOptions, release: Release): JoinOptions {
   const { lacks } = release
-  const { logs, votersMax, servers } = cluster
-  const options = { ...(logs && { log: { dir: 'log' } }), votersMax, servers, ...own }
+  const { logs, votersMax, servers, confirm, failureTimeoutMs = own.failureTimeoutMs } = cluster
+  const options = { ...(logs && { log: { dir: 'log' } }), votersMax, servers, ...own, failureTimeoutMs }
+  if (options.log && options.servers && !lacks?.has('confirm')) Object.assign(options, { confirm })
   if (options.servers !== undefined) {
     // An older member needs the options that `servers` implies.
     options.expect = options.quorumMin = lacks?.has('servers') ? majorityOf(options.servers) : undefined

@@ -7,7 +7,7 @@ import { type Ability, lacks } from '../abilities.js'
 import { type Release, THIS_RELEASE } from '../release.js'
 import { rotating, rotatingNetwork } from '../rotation.js'
 import type { CrashOptions, Simulation } from '../simulation.js'
-import { type ClusterOptions, joinOptionsOf } from './options.js'
+import { type DeployedOptions, joinOptionsOf } from './options.js'
 
 /** The code of a workload in one process. */
 export interface Application {
@@ -30,7 +30,7 @@ export interface ClusterSite {
   readonly sim: Simulation
   readonly group: string
   /** For the processes that start from now on. */
-  options: ClusterOptions
+  options: DeployedOptions
 }
 
 /** Faults cause warnings, such as those about late packets with another secret. */

@@ -1,4 +1,6 @@
+import type { Channel } from '../../group/channel.js'
 import type { WorkloadCheckers } from './checker.js'
+import { at } from './checker.js'
 import type { HostProcess } from './process.js'
 
 /** A period in which a group must keep confirming messages. */
@@ -26,6 +28,30 @@ export const PROGRESS_CHECKERS: WorkloadCheckers<readonly WatchedPeriod[]> = {
   },
 }
 
+/** A durable message of a healthy member, sent while another member lags. */
+export interface TimedWrite {
+  readonly process: string
+  readonly atMs: number
+  /** What the laggard suffers. */
+  readonly trouble: string
+  /** How long it has waited while no view was changing. */
+  stallMs: number
+}
+
+/** Four hops of at most 10 ms, and a sync. Every trouble delays the laggard by at least twice as much. */
+const STALL_MS_MAX = 150
+
+export const LAGGARD_CHECKERS: WorkloadCheckers<readonly TimedWrite[]> = {
+  /** With `confirm: 'majority'`, no write waits for one member that is not the sequencer. */
+  *'no-wait-for-laggard'(writes) {
+    for (const write of writes) {
+      const { process, stallMs, trouble } = write
+      if (stallMs > STALL_MS_MAX)
+        yield { process, what: `waited ${stallMs} ms for its write ${at(write)}, beside a member with ${trouble}` }
+    }
+  },
+}
+
 /** What a `ProgressWatch` needs of a cluster. */
 interface Watched {
   readonly sim: { readonly nowMs: number; at(atMs: number, act: () => void): unknown }
@@ -34,7 +60,7 @@ interface Watched {
 
 const PROBE_MS = 200
 /** The applications never open this channel, so their messages and states stay as they are. */
-const CHANNEL = 'progress'
+export const probeChannelOf = ({ group }: HostProcess): Channel => group!.channel('progress', { receive: false })
 
 /** Lets the members send safe messages, which wait for the same acknowledgements and disks as writes do. */
 export class ProgressWatch {
@@ -54,7 +80,7 @@ export class ProgressWatch {
     const probe = async (process: HostProcess): Promise<void> => {
       const group = process.group!
       waiting.add(process)
-      const sending = group.channel(CHANNEL, { receive: false }).send('', { safe: true })
+      const sending = probeChannelOf(process).send('', { safe: true })
       // An exclusion or a leave rejects it. That counts as no progress.
       const isSafe = await sending.then(
         () => true,

@@ -1,7 +1,8 @@
 import { checkers } from '../checkers/index.js'
 import type { Verdict, Workload } from '../workload.js'
+import { LOCK_CHECKERS } from './lock-watch.js'
 import { type ClusterOptions, checkClusterOptions, warnOfWorkloadOptions } from './options.js'
-import { PROGRESS_CHECKERS } from './progress.js'
+import { LAGGARD_CHECKERS, PROGRESS_CHECKERS } from './progress.js'
 
 interface WorkloadPlan<Options> {
   readonly name: string
@@ -24,8 +25,9 @@ export function clusterWorkload<Options extends ClusterOptions>(
   const { name, guarantees, hasDrills = true, needs, ownOptions, Run } = plan
   warnOfWorkloadOptions(name, options, ownOptions)
   checkClusterOptions(options, needs)
+  const ofDrills = { ...PROGRESS_CHECKERS, ...LOCK_CHECKERS, ...(options.confirm === 'majority' && LAGGARD_CHECKERS) }
   return {
-    guarantees: [...guarantees, ...Object.keys(hasDrills ? PROGRESS_CHECKERS : {}), ...checkers.map(each => each.name)],
+    guarantees: [...guarantees, ...Object.keys(hasDrills ? ofDrills : {}), ...checkers.map(each => each.name)],
     run: seed => new Run(seed, options).play(),
   }
 }

@@ -4,7 +4,7 @@ import { lacks } from '../../abilities.js'
 import type { Violation } from '../../checkers/index.js'
 import { SimCluster } from '../../cluster/cluster.js'
 import { DISK_FAULTS } from '../../cluster/fault-kinds.js'
-import { breakLink, deafen, FaultInjector } from '../../cluster/faults.js'
+import { breakLink, FaultInjector } from '../../cluster/faults.js'
 import { type ClusterOptions, checkClusterOptions, warnOfWorkloadOptions } from '../../cluster/options.js'
 import { SeededRandom } from '../../random.js'
 import { type Release, THIS_RELEASE } from '../../release.js'
@@ -17,7 +17,7 @@ import { BYZANTINE_GUARANTEES, checkProgress, checkSnapshots } from './checkers.
 import { type ByzantineStage, ChainHost } from './host.js'
 import { LIES } from './liar.js'
 
-/** Options of `byzantineWorkload`. It does not accept `votersMax` or `servers`. */
+/** Options of `byzantineWorkload`. It does not accept `votersMax`, `servers` or `confirm: 'majority'`. */
 export interface ByzantineWorkloadOptions extends ClusterOptions {
   /** The number of members: 4, 7, 10 … Default: 4 or 7, drawn from the seed, and it may change during the run. */
   readonly members?: number | undefined
@@ -46,6 +46,8 @@ export function byzantineWorkload(options: ByzantineWorkloadOptions = {}): Workl
   for (const option of ['votersMax', 'servers'] as const)
     if (options[option] !== undefined)
       throw new RangeError(`a Byzantine group has no ${option}: its members are listed, and all of them vote`)
+  if (options.confirm === 'majority')
+    throw new RangeError("a Byzantine group has no confirm: 'majority': it waits for over two thirds of its members")
   warnOfWorkloadOptions('byzantine', options, ['members', 'twins'])
   checkClusterOptions(options, ['byzantine'])
   if (members < 4 || members > MEMBERS_MAX || members % 3 !== 1)
@@ -340,7 +342,7 @@ class ByzantineRun implements ByzantineStage {
     const [from, to] = this.#cluster.shuffled(random)
     random.pick([
       () => breakLink(this.#cluster, from, to, random.chance(0.5)),
-      () => deafen(this.#cluster, to),
+      () => this.#cluster.deafen(to),
       () => sim.impair({ delayMs: [300, 360] }, { to }),
     ])()
   }

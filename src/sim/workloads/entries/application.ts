@@ -1,5 +1,6 @@
 import type { TuttiError } from '../../../errors.js'
 import type { Group } from '../../../group/group.js'
+import type { Lease } from '../../../recipes/lock.js'
 import type { ReplicatedMap } from '../../../recipes/map.js'
 import type { JoinOptions } from '../../../runtime/join-options.js'
 import type { Member } from '../../../types.js'
@@ -12,6 +13,8 @@ import {
   type EntriesObservation,
   type MapContents,
   PRIVATE,
+  REGISTER,
+  type RegisterOp,
   sumOfBalances,
 } from './history.js'
 
@@ -20,6 +23,8 @@ export interface EntriesStage extends RecordingStage<EntriesObservation> {
   readonly options: JoinOptions
   nextCall(): number
 }
+
+const REGISTER_CALLS_MAX = 2
 
 export const lacksTransfers = ({ release }: HostProcess): boolean => release.lacks?.has('map.updateMany') === true
 
@@ -32,13 +37,14 @@ export class EntryUser extends RecordingApplication<EntriesObservation, EntriesS
   #currentIn: AbortSignal | undefined
   /** This member's incarnation at the last 'view' event. */
   #heardAs: string | undefined
+  #registerCalls = 0
 
   /** @param isVisitor  the group may refuse it for its release */
   constructor(process: HostProcess, stage: EntriesStage, isVisitor: boolean) {
     super(process, stage)
     const lacks = { lacksEntries: process.lacks('entries'), lacksTransfers: lacksTransfers(process) }
     this.note({ type: 'start', host: process.host, ...lacks })
-    this.#call({ op: 'other' }, async () => {
+    void this.#call({ op: 'other' }, async () => {
       const group = await process.join(stage.options).catch((error: TuttiError) => {
         if (!isVisitor || error.code !== 'ERR_TUTTI_VERSION') throw error
         this.note({ type: 'refused', ...lacks, hasLog: stage.options.log !== undefined })
@@ -54,7 +60,7 @@ export class EntryUser extends RecordingApplication<EntriesObservation, EntriesS
   }
 
   set(key: string, lifetime: Pick<EntriesCall, 'ttl' | 'ephemeral'> = {}): void {
-    this.#call({ op: 'set', key, ...lifetime }, call => this.#map!.set(key, call, lifetime))
+    void this.#call({ op: 'set', key, ...lifetime }, call => this.#map!.set(key, call, lifetime))
   }
 
   /** Writes a key that no other process writes. */
@@ -66,16 +72,16 @@ export class EntryUser extends RecordingApplication<EntriesObservation, EntriesS
   renew(ttl: number, afterMs: number): void {
     const key = `${PRIVATE}${this.stage.nextCall()}`
     this.set(key, { ttl })
-    this.#call({ op: 'other' }, () => this.process.sleep(afterMs).then(() => void (this.isReady && this.set(key))))
+    void this.#call({ op: 'other' }, () => this.process.sleep(afterMs).then(() => void (this.isReady && this.set(key))))
   }
 
   increment(): void {
-    this.#call({ op: 'increment' }, () => this.#map!.increment(COUNTER))
+    void this.#call({ op: 'increment' }, () => this.#map!.increment(COUNTER))
   }
 
   /** Moves an amount between two accounts, and deletes one that becomes empty. */
   transfer(from: number, to: number, amount: number): void {
-    this.#call({ op: 'transfer' }, () =>
+    void this.#call({ op: 'transfer' }, () =>
       this.#map!.updateMany([ACCOUNT + from, ACCOUNT + to], ([debited = 0, credited = 0]) => [
         debited - amount || undefined,
         credited + amount || undefined,
@@ -91,11 +97,44 @@ export class EntryUser extends RecordingApplication<EntriesObservation, EntriesS
   deleteIf(key: string): void {
     const expected = this.#map!.get(key)
     if (expected === undefined) return
-    this.#call({ op: 'delete-if', key, expected }, () => this.#map!.delete(key, { if: value => value === expected }))
+    void this.#call({ op: 'delete-if', key, expected }, () =>
+      this.#map!.delete(key, { if: value => value === expected }),
+    )
   }
 
   sync(): void {
-    this.#call({ op: 'sync' }, () => this.#map!.sync())
+    void this.#call({ op: 'sync' }, () => this.#map!.sync())
+  }
+
+  /** Makes a call on the register, unless so many are open that the search for their order could take long. */
+  useRegister(op: RegisterOp): void {
+    if (this.#registerCalls >= REGISTER_CALLS_MAX) return
+    const map = this.#map!
+    const acts: Record<RegisterOp, (call: number) => Promise<unknown>> = {
+      set: call => map.set(REGISTER, call),
+      add: call => map.add(REGISTER, call),
+      delete: () => map.delete(REGISTER),
+      read: () => map.sync().then(() => map.get(REGISTER)),
+      'locked read': call => this.#swapUnderLock(call),
+    }
+    this.#registerCalls++
+    void this.#call({ op, key: REGISTER }, call => acts[op](call).finally(() => this.#registerCalls--))
+  }
+
+  /** Resolves with the value that the holder of the lock finds. It then writes another, and releases the lock. */
+  #swapUnderLock(read: number): Promise<number | undefined> {
+    const { release, group } = this.process
+    return new Promise((found, reject) => {
+      const swap = async ({ token, signal }: Lease): Promise<void> => {
+        this.note({ type: 'held', call: read, token })
+        found(this.#map!.get(REGISTER))
+        await this.#call({ op: 'set', key: REGISTER }, async call => {
+          await this.#map!.set(REGISTER, call)
+          if (!signal.aborted) this.note({ type: 'held', call, token })
+        })
+      }
+      void this.track(release.lock(group!, REGISTER, swap).catch(reject))
+    })
   }
 
   /** Records this member's copy while the group is calm. */
@@ -139,15 +178,15 @@ export class EntryUser extends RecordingApplication<EntriesObservation, EntriesS
       this.note({ type: 'event', key, value, previous, cause })
       if (!key.startsWith(ACCOUNT)) continue
       this.#watched.set(key, value ?? 0)
-      this.#call({ op: 'other' }, () => this.process.sleep(0).then(() => this.audit('watcher')))
+      void this.#call({ op: 'other' }, () => this.process.sleep(0).then(() => this.audit('watcher')))
     }
   }
 
-  #call(subject: EntriesCall, act: (call: number) => Promise<unknown>): void {
+  #call(subject: EntriesCall, act: (call: number) => Promise<unknown>): Promise<void> {
     const call = this.stage.nextCall()
     const isRead = subject.op === 'sync' || subject.op === 'delete-if'
     this.note({ type: 'call', call, ...subject })
-    void this.track(
+    return this.track(
       act(call).then(
         result => this.note({ type: 'return', call, result, copy: isRead ? this.copy : undefined }),
         ({ code, name, message }: TuttiError) => this.note({ type: 'reject', call, code: code ?? name, message }),

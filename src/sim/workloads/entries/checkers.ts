@@ -8,11 +8,15 @@ import {
   type EntriesRecord,
   type Lacks,
   PRIVATE,
+  REGISTER,
   sumOfBalances,
 } from './history.js'
+import { firstNonLinearizable, type RegisterCall } from './linearizability.js'
 
 /** A member that is paused while it receives the map starts its timers late. */
 const LATE_MS_MAX = 1_500
+/** Less than any two turns of members are apart. */
+const INSTANT_MS = 1e-6
 const EXPECTED_CODES = ['ERR_TUTTI_EXCLUDED', 'ERR_TUTTI_FATE_UNKNOWN', 'ERR_TUTTI_LEFT', 'ERR_TUTTI_UNSUPPORTED']
 
 type Operation = EntriesRecord<'call'> & { returned?: EntriesRecord<'return'>; rejected?: EntriesRecord<'reject'> }
@@ -36,6 +40,9 @@ const writeOf = ({ calls }: Run, key: string, value: number | undefined): Operat
 
 const isBefore = (earlier: EntriesRecord | undefined, later: EntriesRecord): boolean =>
   earlier !== undefined && earlier.atMs < later.atMs
+
+const isRefused = ({ rejected }: Operation): boolean =>
+  rejected?.code === 'ERR_TUTTI_EXCLUDED' || rejected?.code === 'ERR_TUTTI_UNSUPPORTED'
 
 /** The writes of private keys that were confirmed before `entry`. */
 const confirmedBefore = (run: Run, entry: EntriesRecord): Operation[] =>
@@ -117,8 +124,6 @@ function* increment(run: Run): Generator<Finding> {
     )
     if (rival !== undefined) yield found(call.returned!, `got ${sumOf(call)}, and ${rival.process} ${sumOf(rival)}`)
   }
-  const isRefused = ({ rejected }: Operation) =>
-    rejected?.code === 'ERR_TUTTI_EXCLUDED' || rejected?.code === 'ERR_TUTTI_UNSUPPORTED'
   for (const calm of run.history.all('calm')) {
     const min = confirmed.filter(({ returned }) => isBefore(returned, calm)).length
     const max = calls.filter(call => isBefore(call, calm) && !isRefused(call)).length
@@ -142,6 +147,7 @@ function* conditionalDelete(run: Run): Generator<Finding> {
       event.value === undefined &&
       event.cause === 'write' &&
       !event.key.startsWith(ACCOUNT) &&
+      event.key !== REGISTER &&
       !calls.some(({ expected }) => expected === event.previous)
     )
       yield found(event, `saw ${event.key} deleted, although no condition allowed it`)
@@ -161,6 +167,34 @@ function* sync(run: Run): Generator<Finding> {
       if (ttl === undefined && !ephemeral && !(returned!.copy![key!] >= write))
         yield found(returned!, `does not see the confirmed write ${write} of ${key}`)
   }
+}
+
+/** Writes, reads after `sync`, and reads under a lock each take effect at one moment between call and result. */
+function* linearizable(run: Run): Generator<Finding> {
+  const calls = [...run.calls.values()].filter(call => call.key === REGISTER && !isRefused(call))
+  const wrong = firstNonLinearizable(calls.flatMap(call => registerCallsOf(run, call).map(each => ({ ...each, call }))))
+  if (wrong === undefined) return
+  const { op, call, returned } = wrong.call
+  yield found(returned!, `got ${returned!.result} from ${op} ${call}, which no order of the calls explains`)
+}
+
+function registerCallsOf(run: Run, { op, call, atMs, returned }: Operation): RegisterCall[] {
+  const period = { fromMs: atMs, untilMs: returned?.atMs ?? Infinity }
+  if (op === 'set' || op === 'delete')
+    return [{ ...period, accepts: () => true, writes: { value: op === 'set' ? call : undefined } }]
+  if (op === 'add')
+    return returned?.result === false
+      ? [{ ...period, accepts: value => value !== undefined }]
+      : [{ ...period, accepts: value => value === undefined, writes: { value: call } }]
+  if (returned === undefined) return []
+  // A holder also sees what earlier holders wrote while it was waiting for the lock.
+  const held = run.history.all('held')
+  const token = held.find(each => each.call === call)?.token ?? -1n
+  const earlierMs = held.flatMap(each =>
+    each.token < token && run.calls.get(each.call)!.op === 'set' ? each.atMs : [],
+  )
+  const fromMs = Math.min(period.untilMs, Math.max(atMs, ...earlierMs.map(ms => ms + INSTANT_MS)))
+  return [{ ...period, fromMs, accepts: value => value === returned.result }]
 }
 
 function* watch({ history }: Run): Generator<Finding> {
@@ -217,6 +251,7 @@ export const ENTRY_CHECKERS: WorkloadCheckers<Run> = {
   transfers,
   'conditional-delete': conditionalDelete,
   sync,
+  linearizable,
   watch,
   refusal,
   'no-errors': noErrors,

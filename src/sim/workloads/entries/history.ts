@@ -3,6 +3,8 @@ import type { ProcessObservation, Recorded, WorkloadHistory } from '../../cluste
 
 /** The key that all members increment. Other values, except balances, are the number of the call that wrote it. */
 export const COUNTER = 'counter'
+/** The key on which all calls must be linearizable. */
+export const REGISTER = 'register'
 /** Only one process writes a key with this prefix, and nobody deletes it. */
 export const PRIVATE = 'private/'
 /** The prefix of the balances, whose sum is 0. An account without an entry is empty. */
@@ -10,8 +12,12 @@ export const ACCOUNT = 'account/'
 
 export type MapContents = Readonly<Record<string, number>>
 
+export const REGISTER_OPS = ['set', 'add', 'delete', 'read', 'locked read'] as const
+export type RegisterOp = (typeof REGISTER_OPS)[number]
+
 export interface EntriesCall {
-  readonly op: 'set' | 'increment' | 'transfer' | 'delete-if' | 'sync' | 'other'
+  /** `read` is `sync` and then `get`, and `locked read` is `get` under the lock. */
+  readonly op: RegisterOp | 'increment' | 'transfer' | 'delete-if' | 'sync' | 'other'
   readonly key?: string
   readonly ttl?: number
   readonly ephemeral?: boolean
@@ -28,6 +34,8 @@ export interface Lacks {
 export type EntriesObservation =
   | ProcessObservation
   | ({ readonly type: 'start'; readonly host: string } & Lacks)
+  /** The holder of the lock has made that read, or has had that write confirmed while its lease was valid. */
+  | { readonly type: 'held'; readonly call: number; readonly token: bigint }
   /** The sum of the balances in the map, or in the copy that a watcher keeps. */
   | { readonly type: 'audit'; readonly of: 'map' | 'watcher'; readonly sum: number }
   /** `join` has rejected with ERR_TUTTI_VERSION. */

@@ -11,6 +11,7 @@ import type { Verdict, Workload } from '../../workload.js'
 import { type EntriesStage, EntryUser, lacksTransfers } from './application.js'
 import { checkEntries, ENTRY_CHECKERS } from './checkers.js'
 import type { EntriesObservation, EntriesRecord } from './history.js'
+import { REGISTER, REGISTER_OPS } from './history.js'
 
 /** The host that joins for a while. */
 const VISITOR = 'z'
@@ -82,6 +83,7 @@ class EntriesRun {
       const causes = history.all('event').map(({ cause }) => cause)
       const figures = {
         'calls refused beside an older release': refusals.length,
+        'calls on the register': history.all('call').filter(({ key }) => key === REGISTER).length,
         'sums of balances read': history.all('audit').length,
         ...tally('event', ['write', 'expired', 'left', 'sync'], causes),
       }
@@ -141,6 +143,7 @@ class EntriesRun {
       const from = random.below(ACCOUNTS)
       user.transfer(from, (from + 1 + random.below(ACCOUNTS - 1)) % ACCOUNTS, 1 + random.below(3))
     }
+    if (random.chance(0.6)) this.#useRegister(user)
     random.pick([
       () => user.set(key, { ttl }),
       () => user.set(key),
@@ -153,6 +156,12 @@ class EntriesRun {
       () => user.deleteIf(key),
       () => user.sync(),
     ])()
+  }
+
+  #useRegister(user: EntryUser): void {
+    const op = this.#random.pick(REGISTER_OPS)
+    // The `add` of 0.3 answers false from a stale copy, which only the negative control should show.
+    if (op !== 'add' || !user.process.isOld || this.#cluster.isHeldToDrills) user.useRegister(op)
   }
 
   /** Waits until the hosts are in one view and have no calls, and records their copies. */

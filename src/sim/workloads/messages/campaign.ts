@@ -47,9 +47,18 @@ export function messageWorkload(options: ScheduleOptions = {}): Workload<Run & V
 
 /** Returns the command that replays one run. For a run with `release`, add `--release` and its directory. */
 export function replayOf(seed: number, options: ScheduleOptions = {}): string {
-  const { members, seconds, messages, orders, votersMax, servers, logs, congested } = options
+  const { members, seconds, messages, orders, votersMax, servers, confirm, logs, congested } = options
   const faults = typeof options.faults === 'object' ? options.faults.join(',') : options.faults
-  const flags = { members, seconds, messages, faults, orders: orders?.join(','), 'voters-max': votersMax, servers }
+  const flags = {
+    members,
+    seconds,
+    messages,
+    faults,
+    orders: orders?.join(','),
+    'voters-max': votersMax,
+    servers,
+    confirm,
+  }
   const given = Object.entries(flags).filter(([, value]) => value !== undefined)
   return [
     `tutti sim --seed ${seed}`,

@@ -46,6 +46,8 @@ export async function runSchedule(schedule: Schedule): Promise<Run> {
   const onKill = (): void => {
     sequencerKills++
   }
+  for (const { kind, atMs } of schedule.faults)
+    if (kind === 'rolling-restart') sim.at(atMs, () => cluster.switchConfirm())
   for (const fault of schedule.faults) strike(sim, fault, actors, onKill)
   for (const { name, joinsAtMs } of schedule.members) sim.at(joinsAtMs, () => cluster.start([name]))
   const isDone = () => actors.every(({ doing, failure }) => doing === null || failure !== null)

@@ -132,6 +132,7 @@ export function scheduleOf(seed: number, options: ScheduleOptions = {}): Schedul
     sealed,
     votersMax,
     servers,
+    confirm: options.confirm,
     release,
     upgrade,
     state: stateOf(states),

@@ -17,6 +17,7 @@ const FAULTS = [
   'reboot of the switch',
   'leave',
   'rolling restart',
+  'confirm off and on',
   'replacement',
   'scaling up',
   'scaling down',
@@ -70,6 +71,8 @@ export class OutageSchedule {
     const random = this.#random
     const site = this.#site
     const hosts = shuffled(this.#random, site.hosts).slice(random.chance(0.15) ? 1 : 0)
+    if (site.plan.hasLogs && site.plan.size === 'servers' && site.cluster.isHeldToDrills && random.chance(0.2))
+      await this.#abandonStart()
     const isLate = random.chance(0.3)
     if (isLate) this.#partition(this.#some())
     for (const host of hosts) {
@@ -78,6 +81,19 @@ export class OutageSchedule {
     }
     if (isLate) await site.sim.run(this.#durationMs)
     site.heal()
+  }
+
+  /** All servers but one start, and are killed while they wait for it. One of them then gets an empty disk. */
+  async #abandonStart(): Promise<void> {
+    const site = this.#site
+    const hosts = shuffled(this.#random, site.hosts).slice(1)
+    site.cluster.timeline.count('sim', 'abandoned first starts')
+    for (const host of hosts) {
+      site.start(host)
+      await site.sim.run(this.#random.pick([100, 2_000]))
+    }
+    for (const host of hosts) site.kill(host)
+    site.loseDisk(this.#random.pick(hosts))
   }
 
   /**
@@ -120,6 +136,7 @@ export class OutageSchedule {
       replacement: takesBlankDisk,
       'scaling up': mayGrow,
       'scaling down': this.#servers.length > 1 && voters.length >= plan.servers,
+      'confirm off and on': cluster.usesMajority,
       'hung disk': plan.hasLogs,
       'full disk': plan.hasLogs,
       'slow disk': plan.hasLogs,
@@ -167,6 +184,11 @@ export class OutageSchedule {
       case 'leave':
         return site.stop(random.chance(0.6) ? [voter] : shuffled(this.#random, site.hosts).slice(random.below(2)))
       case 'rolling restart':
+        return this.#roll()
+      case 'confirm off and on':
+        site.cluster.switchConfirm()
+        await this.#roll()
+        site.cluster.switchConfirm()
         return this.#roll()
       case 'rolling upgrade':
         return this.#roll(THIS_RELEASE)

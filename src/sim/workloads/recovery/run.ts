@@ -27,7 +27,7 @@ export interface RecoveryOptions extends ClusterOptions {}
 export function recoveryWorkload(options: RecoveryOptions = {}): Workload {
   if (options.logs === false) throw new RangeError('the workload recovery is about logs, and cannot run without them')
   const guarantees = [...Object.keys(RECOVERY_CHECKERS), 'no-errors']
-  return clusterWorkload(options, { name: 'recovery', guarantees, Run: RecoveryRun })
+  return clusterWorkload({ ...options, logs: options.logs ?? true }, { name: 'recovery', guarantees, Run: RecoveryRun })
 }
 
 class RecoveryRun {

@@ -71,7 +71,7 @@ class TopicsRun {
           because: 'the checkers expect retained values to survive, but they end with the last of their copies',
         },
         {
-          faults: [...MAJORITY_FAULTS.filter(fault => fault !== 'crash of all'), 're-form'],
+          faults: [...MAJORITY_FAULTS.filter(fault => fault !== 'crash of all'), 're-form', 'power cut'],
           because: 'the checkers must know when a restart from the logs gives the places of messages again',
         },
       ],

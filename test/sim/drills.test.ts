@@ -1,0 +1,118 @@
+import { loadRelease, SeededRandom } from 'tutti/sim'
+import { describe, expect, test } from 'vitest'
+import { judge } from '../../src/sim/cluster/checker.js'
+import { SimCluster } from '../../src/sim/cluster/cluster.js'
+import { FaultInjector } from '../../src/sim/cluster/faults.js'
+import { TROUBLES, timeWritesBeside } from '../../src/sim/cluster/laggard.js'
+import { LOCK_CHECKERS } from '../../src/sim/cluster/lock-watch.js'
+import { type Move, Moves } from '../../src/sim/cluster/moves.js'
+import type { ClusterOptions } from '../../src/sim/cluster/options.js'
+import { LAGGARD_CHECKERS } from '../../src/sim/cluster/progress.js'
+import { buildRelease, hasRelease, V0_3 } from '../compat/release.js'
+import { casesByTier, FULL } from '../tier.js'
+
+async function serversOf(seed: number, options: ClusterOptions) {
+  const cluster = new SimCluster(
+    seed,
+    { servers: 3, logs: true, congested: false, ...options },
+    {
+      group: 'app',
+      hosts: ['a', 'b', 'c'],
+      run: process => {
+        process.join().then(
+          group => group.on('message', () => {}).on('reset', () => {}),
+          error => cluster.timeline.failed(process.id, error),
+        )
+        return {}
+      },
+    },
+  )
+  await cluster.mustSettle({ calmMs: 2_000 })
+  const random = new SeededRandom(seed)
+  const work = (ms: number) => cluster.sim.run(ms)
+  const faults = new FaultInjector(cluster, random, { durationsMs: [100], work })
+  const violationsOf = async (steps: Promise<void>): Promise<string[]> => {
+    const settled = steps.then(() => cluster.mustSettle({ calmMs: 300 }))
+    const { violations } = await cluster.verdict(settled, () => ({ violations: [] }))
+    return violations.map(({ checker, what }) => `${checker}: ${what}`)
+  }
+  return { cluster, random, work, faults, violationsOf }
+}
+
+describe('a laggard', () => {
+  test.each([
+    [150, 0],
+    [160, 1],
+  ])('may hold up a write for 150 ms: %i ms', (stallMs, violations) => {
+    const writes = [{ process: 'a#1', atMs: 0, trouble: 'pauses', stallMs }]
+    expect(judge(LAGGARD_CHECKERS, writes).violations).toHaveLength(violations)
+  })
+
+  test.each(casesByTier(TROUBLES, [2]))("with %s holds up no write with confirm: 'majority'", async trouble => {
+    const { cluster, random, violationsOf } = await serversOf(1, { confirm: 'majority' })
+    const { name } = cluster.processes[0].group!.view.members[2]
+    expect(await violationsOf(timeWritesBeside(cluster, name, trouble, random))).toEqual([])
+    expect(cluster.timedWrites.length).toBeGreaterThan(50)
+  })
+
+  test.runIf(FULL).each([
+    ['pauses', 'all', 2],
+    ['a long delay', 'all', 2],
+    ['a dead host', 'all', 2],
+    ['pauses', 'majority', 0],
+  ] as const)("with %s is caught with confirm: '%s' and the rank %i", async (trouble, confirm, rank) => {
+    const { cluster, random, violationsOf } = await serversOf(1, { confirm })
+    const { name } = cluster.processes[0].group!.view.members[rank]
+    const violations = await violationsOf(timeWritesBeside(cluster, name, trouble, random))
+    expect(violations).toContainEqual(expect.stringMatching(/^no-wait-for-laggard/))
+  })
+})
+
+test.runIf(FULL)('rolling restarts switch confirm off and on', async () => {
+  const { cluster, faults } = await serversOf(1, { confirm: 'majority' })
+  for (const expected of ['all', 'majority']) {
+    cluster.switchConfirm()
+    await faults.inflict('rolling restart')
+    await cluster.mustSettle()
+    expect(cluster.processes[0].group!.view.confirm ?? 'all').toBe(expected)
+  }
+})
+
+test.each([
+  [6n, false, []],
+  [5n, false, ['got the token 5 at 9 ms, after 5']],
+  [6n, true, ['lost the lock that it took at 9 ms']],
+])('after the token 5, a lock with the token %s that is revoked: %s', (token, isRevoked, expected) => {
+  const first = { process: 'a#1', atMs: 0, token: 5n, isRevoked: false }
+  const { violations } = judge(LOCK_CHECKERS, [first, { process: 'a#2', atMs: 9, token, isRevoked }])
+  expect(violations.map(({ what }) => what)).toEqual(expected)
+})
+
+describe.runIf(FULL && hasRelease(V0_3))('a move finds a fault of 0.3, and none now', () => {
+  async function play(move: Move, seed: number, options: ClusterOptions): Promise<string[]> {
+    const { cluster, random, work, faults, violationsOf } = await serversOf(seed, options)
+    const moves = new Moves({
+      cluster,
+      random,
+      work,
+      stop: hosts => faults.stop(hosts),
+      allowed: all => [...all],
+      watch: (act, stallMs = 3_500) => cluster.progress.during(move, stallMs, act),
+    })
+    return violationsOf(moves[move]())
+  }
+
+  test.each<[Move, string]>([
+    ['surge deployment', 'progress'],
+    ['scaling in and out', 'progress'],
+    ['scaling in and out', 'lasting-lock: got the token'],
+    ['maintenance', 'lasting-lock: lost the lock'],
+    ['power cut', 'progress'],
+    ['shared hosts', 'progress'],
+  ])('%s: %s', { timeout: 300_000 }, async (move, expected) => {
+    const old = { release: await loadRelease(buildRelease(V0_3)), upgrade: false }
+    let seed = 1
+    while (!(await play(move, seed, old)).some(each => each.startsWith(expected))) expect(++seed).toBeLessThan(20)
+    expect(await play(move, seed, {})).toEqual([])
+  })
+})
