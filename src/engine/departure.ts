@@ -36,7 +36,7 @@ export class LeaveProcedure {
   }
 
   /** The next step. @param isHeld  whether accepted messages are not sent yet */
-  due(isUnderWay: boolean, isHeld: () => boolean, nowMs: number): 'wait' | 'leave' | 'give up' {
+  due(isUnderWay: boolean, isHeld: (isGiving: boolean) => boolean, nowMs: number): 'wait' | 'leave' | 'give up' {
     if (this.#atMs === Number.POSITIVE_INFINITY) return 'wait'
     const overdueMs = nowMs - this.#atMs - LEAVE_MS_MAX
     // After a pause the answers of the other members may still be unread. If this member gave up now, they would wait
@@ -44,7 +44,7 @@ export class LeaveProcedure {
     if (overdueMs >= LEAVE_PAUSE_MS) this.#atMs = nowMs
     else if (overdueMs >= 0) return 'give up'
     if (isUnderWay) return 'wait'
-    this.isCurtailed = isHeld()
+    this.isCurtailed = isHeld(this.#isGiving())
     return !(this.isCurtailed || this.#isGiving()) || nowMs >= this.#atMs + DRAIN_MS_MAX ? 'leave' : 'wait'
   }
 }

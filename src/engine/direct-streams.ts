@@ -62,6 +62,23 @@ export class DirectStreams {
     return this.#isSelfAwaited
   }
 
+  /**
+   * Like `isHeld`, for a leaver. Its services answer others to the end, so some packet may always be in flight. It
+   * therefore waits only for what a stream had accepted when it first had no backlog.
+   * @param isGiving  further parts of a joiner's state will follow
+   */
+  holdUpLeave(isGiving: boolean): boolean {
+    let isAwaited = this.#isSelfAwaited
+    for (const stream of this.#streams.values()) {
+      const { out } = stream
+      if (isGiving) stream.lastBeforeLeave = undefined
+      const last = stream.lastBeforeLeave ?? (out.isHeld ? Infinity : out.window.last + Number(out.isPacking))
+      if (!isGiving && !out.isHeld) stream.lastBeforeLeave = last
+      isAwaited ||= out.received.min < last
+    }
+    return isAwaited
+  }
+
   /** What holds direct messages back now, or null. */
   get sendLimit(): SendLimit | null {
     if (this.#streams.size === 0 && !this.#isSelfAwaited) return null

@@ -561,7 +561,7 @@ export class Engine {
 
   #tryLeave(nowMs: number): void {
     const membership = this.#membership
-    const step = this.#departure.due(membership.isLeaving, () => this.#isHeld, nowMs)
+    const step = this.#departure.due(membership.isLeaving, isGiving => this.#isHeld(isGiving), nowMs)
     if (step === 'leave') membership.leave(nowMs)
     else if (step === 'give up') {
       const reason = `the other members did not agree to a view without this one in ${LEAVE_MS_MAX} ms; it has left anyway`
@@ -570,11 +570,11 @@ export class Engine {
   }
 
   /** Some accepted messages are not sent, or events about them have not been emitted. */
-  get #isHeld(): boolean {
+  #isHeld(isGiving: boolean): boolean {
     const out = this.#current?.out
     // Refused messages count only while the group keeps some of them, to submit them again.
     const isHeld = out?.isHeld && (out.pending !== null || this.#departure.doSendsWait())
-    return isHeld || this.outbox.events.length > 0 || this.#direct.isHeld
+    return isHeld || this.outbox.events.length > 0 || this.#direct.holdUpLeave(isGiving)
   }
 
   readonly #waitingFor = (reason: SendBlockReason): readonly string[] => this.status.waitingFor(reason, this.#nowMs)

@@ -74,6 +74,8 @@ const windowBytesTo = ({ receiveBufferBytes }: Peer) =>
  * are in the group, independent of the views.
  */
 export class DirectStream {
+  /** The last packet that the peer must have before this member leaves. */
+  lastBeforeLeave: number | undefined
   readonly peer: Peer
   readonly outTag: number
   readonly inTag: number
@@ -207,7 +209,9 @@ export class DirectStream {
     out.emit()
     if (out.window.last !== this.#probed || (this.#tailProbe.isStopped && out.isFlowHeld)) {
       this.#probed = out.window.last
+      const dueMs = this.#tailProbe.deadlineMs
       this.#tailProbe.sent(nowMs, out.isHeld || isLeaving, out.reportsMs)
+      if (isLeaving) this.#tailProbe.deadlineMs = Math.min(dueMs, this.#tailProbe.deadlineMs)
     }
     this.#recovery.due(nowMs)
     out.throttle.endTurn(nowMs)

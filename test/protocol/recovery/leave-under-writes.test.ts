@@ -10,3 +10,13 @@ test.each([8, 20])('a server leaves gracefully while it confirms a write every %
   await world.run(1_500)
   await expect(world.until(c.group.leave(), 500)).resolves.toBeUndefined()
 })
+
+test('a server leaves gracefully although some of its confirmations are always in flight', async () => {
+  const world = new SeatedWorld()
+  const [a, , c] = await world.found()
+  world.impair({ delayMs: [10, 10] })
+  for (let ms = 0; ms < 1_000; ms += 0.9)
+    world.at(world.nowMs + ms, () => void a.group.send('write', { durable: true }))
+  await world.run(200)
+  await expect(world.until(c.group.leave(), 500)).resolves.toBeUndefined()
+})
