@@ -33,6 +33,8 @@ export class SimDisk {
   bytesMax = Number.POSITIVE_INFINITY
   /** Each call takes this much longer, as on an overloaded disk. */
   delayMs = 0
+  /** @internal Each sync takes this much longer. */
+  syncDelayMs = 0
   /** Makes writes or syncs fail with EIO. */
   failing: 'write' | 'sync' | undefined
   /** Makes new writes or syncs hang forever. It is cleared when the process ends. */
@@ -252,11 +254,12 @@ class Mount implements Disk {
   #sync(subject: Pick<SimFile, 'changes' | 'sync'>): Promise<void> {
     if (this.#disk.stalling === 'sync') return never()
     const { changes } = subject
+    const { syncDelayMs } = this.#disk
     const { syncMs = [0.5, 10] } = this.#options
     return this.#call(() => {
       if (this.#disk.failing === 'sync') throw failure('EIO')
       subject.sync(changes)
-    }, syncMs)
+    }, [syncMs[0] + syncDelayMs, syncMs[1] + syncDelayMs])
   }
 
   #file(name: string): SimFile {

@@ -3,6 +3,7 @@ import {
   byzantineWorkload,
   type ClusterOptions,
   callsWorkload,
+  entriesWorkload,
   loadRelease,
   messageWorkload,
   outagesWorkload,
@@ -42,6 +43,22 @@ test.each(casesByTier(WORKLOADS, [0]))(
   },
 )
 
+test.runIf(FULL).each([...WORKLOADS, ['entries', entriesWorkload]])(
+  "%s: confirm: 'majority'",
+  { timeout },
+  async (_, workloadOf) => {
+    const workload = workloadOf({ logs: true, servers: 3, confirm: 'majority' })
+    expect((await runWorkload(workload, 1, SEEDS)).failed).toEqual([])
+  },
+)
+
+test("confirm: 'majority' is refused where it could not take effect", () => {
+  expect(() => stateWorkload({ confirm: 'majority', servers: 3 })).toThrow('needs logs and servers')
+  expect(() => stateWorkload({ confirm: 'majority', logs: true })).toThrow('needs logs and servers')
+  expect(() => stateWorkload({ confirm: 'most' as 'all' })).toThrow("must be 'all' or 'majority', not most")
+  expect(() => byzantineWorkload({ confirm: 'majority' })).toThrow('a Byzantine group has no confirm')
+})
+
 test('the workloads also run the checkers of messages', () => {
   for (const workloadOf of [
     callsWorkload,
@@ -56,6 +73,7 @@ test('the workloads also run the checkers of messages', () => {
 
 test('the command that repeats a run has the flags', () => {
   expect(replayOf(7, { servers: 3, logs: true })).toBe('tutti sim --seed 7 --servers 3 --logs')
+  expect(replayOf(7, { confirm: 'majority' })).toBe('tutti sim --seed 7 --confirm majority')
   expect(replayOf(7, { logs: false })).toBe('tutti sim --seed 7 --no-logs')
 })
 

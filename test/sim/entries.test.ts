@@ -10,6 +10,8 @@ import {
   type EntriesRecord,
   type MapContents,
   PRIVATE,
+  REGISTER,
+  type RegisterOp,
 } from '../../src/sim/workloads/entries/history.js'
 import { buildRelease, hasRelease, V0_2 } from '../compat/release.js'
 import { byTier, FULL } from '../tier.js'
@@ -39,6 +41,10 @@ const calm = (copy: MapContents, process = 'a'): Line => [process, { type: 'calm
 const count = (call: number, sum: number): Line[] => done(call, { op: 'increment' }, sum)
 const deleteIf = (call: number, result: boolean, copy = {}): Line[] =>
   done(call, { op: 'delete-if', key: 'k', expected: 1 }, result, copy)
+const use = (call: number, op: RegisterOp, result?: unknown): Line[] => done(call, { op, key: REGISTER }, result)
+/** These lines happen between the call and its result. */
+const around = ([call, result]: Line[], ...lines: Line[]): Line[] => [call, ...lines, result]
+const held = (call: number, token: bigint): Line => ['a', { type: 'held', call, token }]
 const WAIT: Line[] = Array(20).fill(['sim', { type: 'note', text: '' }])
 const rejected = (code: string, message: string): Line[] => [
   ['a', { type: 'call', call: 1, op: 'increment' }],
@@ -71,6 +77,18 @@ test('a correct history passes', () => {
   expect(violationsOf(lines)).toEqual([])
 })
 
+test.each<[string, Line[]]>([
+  ['a read misses a concurrent write', around(use(2, 'read'), ...use(1, 'set'))],
+  ['the write that ends last comes first', [...around(use(1, 'set'), ...use(2, 'set')), ...use(3, 'read', 2)]],
+  ['a write without a result takes effect late', [use(1, 'set')[0], ...use(2, 'read'), ...use(3, 'read', 1)]],
+  [
+    'a paused holder misses the write of a later one',
+    around(use(2, 'locked read'), ...use(1, 'set'), held(1, 9n), held(2, 8n)),
+  ],
+])('it is linearizable that %s', (_, lines) => {
+  expect(violationsOf(lines)).toEqual([])
+})
+
 const BROKEN: [string, string, Line[]][] = [
   ['never-early', 'of 500 ms', [...set(1, 'k', { ttl: 500 }), event('k', 1, undefined, 'expired')]],
   ['never-early', 'of Infinity ms', [...set(1, 'k'), event('k', 1, undefined, 'expired')]],
@@ -90,6 +108,12 @@ const BROKEN: [string, string, Line[]][] = [
   ['conditional-delete', 'second time', [...deleteIf(2, true), ...deleteIf(3, true)]],
   ['conditional-delete', 'still has k', deleteIf(2, false, { k: 1 })],
   ['sync', 'does not see', [...set(1, OWN), ...done(2, { op: 'sync' }, undefined, {})]],
+  ['linearizable', 'got 1 from read 3', [...use(1, 'set'), ...use(2, 'set'), ...use(3, 'read', 1)]],
+  ['linearizable', 'got undefined from read 3', around(use(1, 'set'), ...use(2, 'read', 1), ...use(3, 'read'))],
+  ['linearizable', 'got 2 from read 1', [...use(1, 'read', 2), ...use(2, 'set')]],
+  ['linearizable', 'got false from add', [...use(1, 'set'), ...use(2, 'delete'), ...use(3, 'add', false)]],
+  ['linearizable', 'got true from add', around(use(1, 'add', true), ...use(2, 'add', true))],
+  ['linearizable', 'from locked read', around(use(2, 'locked read'), ...use(1, 'set'), held(1, 7n), held(2, 8n))],
   ['watch', 'missed a change', [event('k', 1, 2)]],
   ['watch', 'copy differs', [calm({ k: 1 })]],
   ['refusal', 'names no older', rejected('ERR_TUTTI_UNSUPPORTED', 'upgrade b')],

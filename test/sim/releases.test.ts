@@ -37,7 +37,8 @@ type WorkloadOf = (options: ClusterOptions) => Workload
 async function figuresOf(workloadOf: WorkloadOf, options: ClusterOptions = {}): Promise<Record<string, number>> {
   const release = await loadRelease(buildRelease(V0_3))
   const { failed, figures } = await runWorkload(workloadOf({ ...options, release, congested: false }), 1, SEEDS)
-  expect(failed).toEqual([])
+  // Alone, 0.3 is the negative control.
+  if (options.upgrade !== false) expect(failed).toEqual([])
   return figures
 }
 

@@ -2,6 +2,7 @@ import { runWorkload, topicsWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { checkTopics } from '../../src/sim/workloads/topics/checkers.js'
 import type { ProcessRecord, SubscriptionRecord, TopicCall, Yield } from '../../src/sim/workloads/topics/history.js'
+import { outcomeOf } from '../../src/sim/workloads/topics/history.js'
 import { byTier, FULL } from '../tier.js'
 
 /** a retains 0 and 1 on x and 2 on y, clears y, and publishes 4. Then b subscribes, and a publishes 5 and 6. */
@@ -50,6 +51,19 @@ test("with 'wait', only the retained message of a cleared topic may be dropped, 
   ]).not.toContain(false)
 })
 
+test.each([
+  ['has kept its quorum', true, 1, true],
+  ['had lost its quorum when the call resolved, but was never excluded', false, 0, true],
+  ['had lost its quorum when the call resolved, and was excluded', false, 1, false],
+])('a message arrives twice, and its publisher %s', (_, hasQuorum, life, isViolation) => {
+  const repeated = history()
+  const atCall = { hasQuorum: true, quorumLosses: 0, life: 0 }
+  repeated.calls[6].outcome = outcomeOf(atCall, { ...atCall, hasQuorum })
+  repeated.processes[0].life = life
+  repeated.receipts.push({ ...repeated.receipts[5], token: 7n })
+  expect(checkTopics(repeated).some(({ checker }) => checker === 'topic-order')).toBe(isViolation)
+})
+
 test.each<[string, string, (broken: ReturnType<typeof history>) => unknown]>([
   ['topic-integrity', 'which nobody published', ({ receipts }) => assign(receipts[0], { topic: 'y' })],
   ['topic-integrity', 'for the pattern x.>', ({ subscription }) => assign(subscription, { pattern: 'x.>' })],
@@ -90,6 +104,11 @@ test.each<[string, string, (broken: ReturnType<typeof history>) => unknown]>([
     'topic-confirmation',
     'never received 6',
     ({ calls, receipts }) => receipts.pop() && assign(calls[6], { awaitsQuorum: true }),
+  ],
+  [
+    'topic-confirmation',
+    'whose call has resolved',
+    ({ calls, receipts }) => receipts.pop() && assign(calls[6], { awaitsQuorum: true, outcome: 'resolved' }),
   ],
   [
     'retained-conflict',

@@ -262,11 +262,11 @@ export class SimCluster<App extends Application = Application> {
     process.pause(ms)
   }
 
-  /** Delays each call to the disks of these hosts. Returns a function that ends this. */
+  /** Delays each sync of the disks of these hosts. Returns a function that ends this. */
   slowDisks(hosts: readonly string[], delayMs: number): () => void {
     for (const host of hosts) {
       const dir = this.logOf(host)
-      if (dir !== undefined) this.sim.disk(host, dir).delayMs = delayMs
+      if (dir !== undefined) this.sim.disk(host, dir).syncDelayMs = delayMs
     }
     return () => void this.slowDisks(hosts, 0)
   }

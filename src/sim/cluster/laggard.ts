@@ -10,8 +10,9 @@ export type Trouble = (typeof TROUBLES)[number]
 const LAG_MS = 300
 const TROUBLE_MS = 3_000
 const LOOK_MS = 10
+const PACKET_BYTES = 1_400
 
-/** Lets the laggard suffer while the other members write. The applications rest, so that the windows have room. */
+/** Lets the laggard suffer while the other members write. The applications rest, and no writer fills half its window. */
 export async function timeWritesBeside(
   cluster: SimCluster,
   laggard: string,
@@ -22,10 +23,14 @@ export async function timeWritesBeside(
   const writers = cluster.processes.filter(({ host }) => host !== laggard)
   const waiting = new Map<HostProcess, TimedWrite>()
   const changes = new ViewChanges(cluster, writers)
+  const hasRoom = ({ id, options }: HostProcess): boolean => {
+    const packets = cluster.timedWrites.filter(({ process }) => process === id).length
+    return packets * PACKET_BYTES < (options.limits?.windowBytesMax ?? Infinity) / 2
+  }
   const end = afflict(cluster, laggard, trouble)
   for (let ms = 0; ms < TROUBLE_MS; ms += LOOK_MS) {
     const writer = random.pick(writers)
-    if (!waiting.has(writer) && random.chance(0.3)) {
+    if (!waiting.has(writer) && hasRoom(writer) && random.chance(0.3)) {
       const write = { process: writer.id, atMs: sim.nowMs, trouble, stallMs: 0 }
       cluster.timedWrites.push(write)
       waiting.set(writer, write)

@@ -41,13 +41,17 @@ export class LockWatch {
       granted.resolve(lease)
       return done.promise
     })
-    call.catch(granted.reject)
+    let isReleased = false
+    call.then(() => {
+      isReleased = true
+    }, granted.reject)
     const { token, signal } = await sim.until(granted.promise)
     const atMs = sim.nowMs
     await act()
     this.tenures.push({ process: process.id, token, atMs, isRevoked: process.isRunning && signal.aborted })
     if (!process.isRunning) return
     done.resolve()
-    await sim.until(call)
+    // The process may be killed before it learns of the release.
+    await sim.runUntil(() => isReleased || !process.isRunning)
   }
 }

@@ -35,10 +35,10 @@ export interface MoveSite {
 /** How long the operator waits for a `join`. */
 const JOIN_MS = 10_000
 const LOOK_MS = 200
-/** How long a restart from the logs may take, and one in which each call to a disk takes `SLOW_DISK_MS`. */
+/** How long a restart from the logs may take, and one in which each sync takes `SLOW_DISK_MS`. */
 const RESTART_MS = 10_000
 const SLOW_RESTART_MS = 30_000
-const SLOW_DISK_MS = 500
+const SLOW_DISK_MS = 1_000
 /** A `failureTimeoutMs`, and a stall that a lock outlasts with it. */
 const RAISED_TIMEOUT_MS = 3_000
 const PARTNER_STALL_MS = 1_800
@@ -169,14 +169,17 @@ export class Moves implements Record<Move, () => Promise<void>> {
     const cluster = this.#cluster
     const [holder, deaf] = this.#servers
     const process = cluster.process(holder)!
-    // The token counts these messages, which the disks may lose.
-    for (let i = 0; i < 100; i++) probeChannelOf(process).offer('')
-    await cluster.locks.holding(process, () => cluster.crash(cluster.hosts, { losesPower: true }))
+    let cut: Promise<void> | undefined
+    // The second token counts these messages, which the disks may lose.
+    await cluster.locks.holding(process, async () => {
+      cut = cluster.locks.holding(process, () => cluster.crash(cluster.hosts, { losesPower: true }))
+      await cluster.sim.run(100)
+      for (let i = 0; i < 100; i++) probeChannelOf(process).offer('')
+    })
+    await cut
     cluster.note(`all hosts restart; obstacle: ${obstacle}`)
     if (obstacle === 'a deaf server') cluster.deafen(deaf)
     cluster.start()
-    // The simulation opens a log before it starts the member, which could not report a disk that is slow by then.
-    await cluster.sim.run(100)
     const repair = cluster.slowDisks(obstacle === 'slow disks' ? cluster.hosts : [], SLOW_DISK_MS)
     const msMax = obstacle === 'slow disks' ? SLOW_RESTART_MS : RESTART_MS
     await this.#site.watch(async () => {

@@ -1,6 +1,13 @@
 /** Edits that break the transfer of states to joiners, replicated states, or tokens; see mutants.mjs. */
 export const stateMutants = [
   {
+    name: 'states: a loop waits for ever for a window that its joiner keeps closed',
+    file: 'src/services/transfer/snapshot-transfer.ts',
+    find: '() => void send(), isAwaited)',
+    replace: '() => void send())',
+    tests: ['test/runtime/waiting-provider.test.ts'],
+  },
+  {
     name: 'states: forgets a state with its last holder',
     file: 'src/services/replica/directory.ts',
     find: 'if (!entry.isClosed) this.#bury(name, entry.version)',

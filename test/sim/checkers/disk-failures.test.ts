@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { TuttiError } from '../../../src/errors.js'
 import { isDiskFailure, isRefusalOfLeaver } from '../../../src/sim/cluster/faults.js'
 import type { HostProcess } from '../../../src/sim/cluster/process.js'
+import { isExcused } from '../../../src/sim/workloads/byzantine/host.js'
 
 const FAILED = new TuttiError('ERR_TUTTI_LOG', 'EIO: simulated')
 const FULL = new TuttiError('ERR_TUTTI_LOG', 'ENOSPC: simulated')
@@ -30,4 +31,14 @@ test('an older release may omit the cause, but only while its disk fails', () =>
   expect(isRefusalOfLeaver(left(), processOf(true, true))).toBe(true)
   expect(isRefusalOfLeaver(left(), processOf(true, false))).toBe(false)
   expect(isRefusalOfLeaver(left(FULL), processOf(true, true))).toBe(false)
+})
+
+test.for([
+  ['an older', 'ERR_TUTTI_STATE', 'ENOSPC', true],
+  ['a current', 'ERR_TUTTI_STATE', 'ENOSPC', false],
+  ['an older', 'ERR_TUTTI_STATE', 'EACCES', false],
+  ['an older', 'ERR_TUTTI_LEFT', 'ENOSPC', false],
+] as const)('%s Byzantine member may report %s because of %s: %s', ([age, code, cause, expected]) => {
+  const error = new TuttiError(code, 'A checkpoint failed.', { cause: Object.assign(new Error(), { code: cause }) })
+  expect(isExcused(error, { isOld: age === 'an older', isRemoved: false })).toBe(expected)
 })

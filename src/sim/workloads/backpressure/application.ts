@@ -19,6 +19,7 @@ import {
 } from './history.js'
 import { isInDoubt, type Operations } from './operations.js'
 import {
+  awaitableBy,
   type BackpressurePlan,
   type Flood,
   type ProtocolCall,
@@ -94,7 +95,8 @@ export class Shop implements Application {
     }
     // A snapshot follows the messages that its provider has yet to read.
     const waitsForReader = plan.hasState && (restoresSlowly || plan.readers.some(({ stream }) => stream === 'group'))
-    const joined = await operations.run(name, 'join', { waitsForReader }, async () => {
+    const isOlderJoin = plan.hasState && this.#process.lacks('machines')
+    const joined = await operations.run(name, 'join', { waitsForReader, isOlderJoin }, async () => {
       this.#group = await this.#process.join({ ...join, state: plan.hasState ? state : undefined })
       this.#listen()
     })
@@ -224,8 +226,7 @@ export class Shop implements Application {
       if (reader.style === 'stuck') await relief
       else if (reader.style === 'slow') await Promise.race([relief, sim.sleep(SLOW_READ_MS)])
       else if (reader.style === 'loop' && callsLeft-- > 0) {
-        // A release without parking reads ahead only for sends, so any other call can deadlock its loop.
-        const kind = this.#process.lacks('parking') ? 'send' : random.pick(reader.awaits)
+        const kind = random.pick(awaitableBy(this.#process.release, reader.awaits))
         const reply = { stream: reader.stream, messageBytes: 3_000 }
         const { failure } = await (kind === 'send' ? this.send(reply, true) : this.call(kind, true))
         // Each further call could take five seconds to fail.

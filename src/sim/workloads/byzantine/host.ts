@@ -211,10 +211,15 @@ export class ChainHost implements Application {
   }
 
   #note(error: TuttiError): void {
-    const { code, message, cause } = error
-    const isRemoval = !this.isIn(this.#stage.list) && (code === 'ERR_TUTTI_REMOVED' || code === 'ERR_TUTTI_LEFT')
-    // Releases before 0.4 emit `error` instead of a warning when a checkpoint does not fit on the disk.
-    if (this.#isOld && isFullError(cause)) return
-    if (!isRemoval && cause !== OUTAGE && !isDiskFailure(error)) this.errors.push(message)
+    if (!isExcused(error, { isOld: this.#isOld, isRemoved: !this.isIn(this.#stage.list) }))
+      this.errors.push(error.message)
   }
+}
+
+/** Whether a fault of the run explains an error of an honest member. */
+export function isExcused(error: TuttiError, { isOld, isRemoved }: { isOld: boolean; isRemoved: boolean }): boolean {
+  const { code, cause } = error
+  const hasEnded = code === 'ERR_TUTTI_REMOVED' || code === 'ERR_TUTTI_LEFT'
+  // Releases before 0.4 emit `error` instead of a warning when a checkpoint does not fit on the disk.
+  return (hasEnded ? isRemoved : isOld && isFullError(cause)) || cause === OUTAGE || isDiskFailure(error)
 }

@@ -9,7 +9,9 @@ import type { SeededRandom } from '../../random.js'
 import {
   matches,
   namesOneOf,
+  outcomeOf,
   type ProcessRecord,
+  type Standing,
   type SubscriptionRecord,
   type Token,
   type TopicCall,
@@ -258,7 +260,12 @@ export class TopicsApplication implements Application {
       isCalm: this.#isCalm,
       oldMembers,
     }
-    const losses = bus.hasQuorum && !this.#isSeparated ? this.#quorumLosses : -1
+    const standing = (): Standing => ({
+      hasQuorum: bus.hasQuorum,
+      quorumLosses: this.#quorumLosses,
+      life: this.record.life,
+    })
+    const atCall = { ...standing(), hasQuorum: bus.hasQuorum && !this.#isSeparated }
     const end = (outcome: string): void => {
       const now = this.#oldMembers
       this.#pending.delete(call)
@@ -275,7 +282,7 @@ export class TopicsApplication implements Application {
       : { retain: kind === 'retain', order, safe, ...(awaitsQuorum && { queue: false }) }
     const result = kind === 'clear' ? bus.clear(topic) : bus.publish(topic, id, options)
     result.then(
-      () => end(losses === this.#quorumLosses && bus.hasQuorum && life === this.record.life ? 'confirmed' : 'resolved'),
+      () => end(outcomeOf(atCall, standing())),
       (error: TuttiError) => {
         const hasEnded = this.process.isLeaving || isRefusalOfLeaver(error, this.process)
         end(hasEnded ? 'ended' : `${error.code}: ${error.message}`)

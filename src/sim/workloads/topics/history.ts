@@ -35,6 +35,19 @@ export interface TopicCall {
   oldMembers: { readonly some: readonly string[]; readonly throughout: readonly string[] }
 }
 
+/** A publisher's connection to the group at one moment. */
+export interface Standing {
+  readonly hasQuorum: boolean
+  readonly quorumLosses: number
+  readonly life: number
+}
+
+/** A call also resolves when its member loses the quorum, which can precede the event that says so. */
+export const outcomeOf = (atCall: Standing, atEnd: Standing): 'confirmed' | 'resolved' =>
+  atCall.hasQuorum && atEnd.hasQuorum && atCall.quorumLosses === atEnd.quorumLosses && atCall.life === atEnd.life
+    ? 'confirmed'
+    : 'resolved'
+
 /** A call of a subscriber that every process has for each topic. */
 export interface TopicReceipt {
   readonly id: number
