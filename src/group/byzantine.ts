@@ -75,7 +75,7 @@ function startServices(membership: ByzantineSetup, host: ModeHost): ModeServices
   const transfer = new CheckpointTransfer(replicas, context, events, transferListener)
   const warnings = new LogWarnings(context.options)
   journal?.start({
-    progressed: () => context.driver.poke(),
+    progressed: () => context.driver.wake(),
     full: isFull => disk.full(isFull),
     stalled: ms => disk.stalled(ms),
     checkpointFailed: error => warnings.checkpointFailed(error),

@@ -39,13 +39,13 @@ export class CrashTolerantMode implements Mode {
   newEngine(common: EngineConfig, nowMs: number, past?: MemberEngine): MemberEngine {
     const config: EngineConfig = {
       ...common,
-      mayVote: incarnation => this.#replicas.mayVote(incarnation),
+      mayVote: incarnation => this.#replicas.directory.mayVote(incarnation),
       patienceMs: (incarnation, fromMs) => this.#replicas.loads.patienceMs(incarnation, fromMs),
-      hasChanges: () => this.#replicas.hasChanges,
+      hasChanges: () => this.#replicas.directory.changeCount > 0,
       logNeedsAny: features => (this.#replicas.log === undefined ? false : this.#replicas.log.needsAny(features)),
       // The channel of the replicated states also carries the reports with which each view begins.
       writeIndex: () =>
-        Math.max(this.persisted?.indexOutside(channelTag(REPLICAS_CHANNEL)) ?? 0, this.#replicas.changeIndex),
+        Math.max(this.persisted?.indexOutside(channelTag(REPLICAS_CHANNEL)) ?? 0, this.#replicas.directory.changeCount),
     }
     return new Engine(config, randomId(config.random), nowMs, past?.carriedOver)
   }
@@ -65,12 +65,7 @@ export class CrashTolerantMode implements Mode {
       COMMIT_CHANNEL,
       channel => new CommitService(channel, context, replicas, names => diagnostics.commitBlocked(names)),
     )
-    const backupHost = {
-      timeOfDayMs: () => context.clock.timeOfDay(),
-      checkpointsIdle: async () => logTransfer?.checkpoints.idle,
-    }
-    const backups = registry.register(BACKUP_CHANNEL, channel => new Backups(channel, context, backupHost))
-    const logTransfer: LogTransfer | undefined =
+    const logTransfer =
       context.journal &&
       new LogTransfer(
         registry.channel(LOG_CHANNEL),
@@ -81,6 +76,10 @@ export class CrashTolerantMode implements Mode {
         durability,
         registry.channel(CHECKPOINTS_CHANNEL),
       )
+    const backups = registry.register(
+      BACKUP_CHANNEL,
+      channel => new Backups(channel, context, logTransfer?.checkpoints),
+    )
     const transfer =
       logTransfer ?? new SnapshotTransfer(registry.channel(SNAPSHOT_CHANNEL), context, events, transferListener)
     const leases = new LeaseWaiter(context)

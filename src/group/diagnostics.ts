@@ -6,6 +6,7 @@ import { healthText } from '../health.js'
 import type { ClockPort } from '../ports.js'
 import type { Reporter } from '../runtime/context.js'
 import type { Lost } from '../runtime/in-flight.js'
+import { warn } from '../runtime/logger.js'
 import type { CheckedOptions } from '../runtime/options.js'
 import type { Waiting } from '../runtime/wait-monitor.js'
 import type { DiskFault, Endpoint, ExclusionReason, FaultyEvent, Health, Member, View, ViewChange } from '../types.js'
@@ -34,12 +35,6 @@ const STARTED_BEFORE =
 const DISK_PROBLEMS: Record<DiskFault, string> = {
   hung: 'does not answer: repair it, or raise log.timeoutMs if it is only slow. The member continues by itself afterwards',
   full: 'is full: free space there. The member continues by itself afterwards',
-}
-
-/** Passes a warning for the operator to the logger. Without a logger, the process prints it. */
-export function warn({ group, logger }: CheckedOptions, code: string, text: string): void {
-  if (logger !== undefined) logger.warn({ code }, text)
-  else process.emitWarning(`group ${group}: ${text}`.replace(/\p{Cc}/gu, ''), { type: 'TuttiWarning', code })
 }
 
 /**
@@ -107,7 +102,7 @@ export class Diagnostics implements Reporter {
   handle(event: EngineEvent): void {
     const group = this.#group
     if (event.type === 'quorum') this.#quorum(event.hasQuorum)
-    else if (event.type === 'leader') this.#listeners.safely(() => group.emit('leader', event.leader))
+    else if (event.type === 'leader') this.#emit('leader', event.leader)
     else if (event.type === 'conflict') this.#conflict(event.at)
     else if (event.type === 'faulty') this.#faulty(event.fault)
     else if (event.type === 'health') this.#health(event.health)
@@ -117,12 +112,12 @@ export class Diagnostics implements Reporter {
     else if (event.type === 'relisted') this.warn('TUTTI_BYZANTINE_MEMBERS', relisted(event.names))
     else if (event.type === 'outdated') this.#outdated(event.at)
     else if (event.type === 'presumed') this.#presumed(event.dead)
-    else if (event.type === 'report') this.#listeners.safely(() => group.emit('report', event.report))
-    else if (event.type === 'unblocked') this.#listeners.safely(() => group.emit('unblocked', event.reason))
+    else if (event.type === 'report') this.#emit('report', event.report)
+    else if (event.type === 'unblocked') this.#emit('unblocked', event.reason)
     else if (event.type === 'blocked') {
       const { reason, waiting } = event
       blockedChannel.publish({ group, reason, waiting })
-      this.#listeners.safely(() => group.emit('blocked', reason, waiting))
+      this.#emit('blocked', reason, waiting)
     }
   }
 
@@ -135,13 +130,13 @@ export class Diagnostics implements Reporter {
 
   #faulty(fault: FaultyEvent): void {
     if (this.#earlyFaults !== null) this.#earlyFaults.push(fault)
-    else if (this.#group.listenerCount('faulty') > 0) this.#listeners.safely(() => this.#group.emit('faulty', fault))
+    else if (this.#group.listenerCount('faulty') > 0) this.#emit('faulty', fault)
     else this.warn('TUTTI_FAULTY', `${fault.member.name} is faulty; proof: ${JSON.stringify(fault.proof)}`)
   }
 
   #health(health: Health): void {
     this.#options.logger?.info({ faultsLeft: health.faultsLeft }, healthText(health))
-    this.#listeners.safely(() => this.#group.emit('health', health))
+    this.#emit('health', health)
   }
 
   #degraded(health: Health): void {
@@ -163,7 +158,7 @@ export class Diagnostics implements Reporter {
     if (fault === null) logger?.info('the disk of the log works again')
     else if (logger !== undefined || group.listenerCount('disk') === 0)
       this.warn('TUTTI_DISK', `the disk of the log${log ? ` in ${log.dir}` : ''} ${DISK_PROBLEMS[fault]}`)
-    this.#listeners.safely(() => group.emit('disk', fault))
+    this.#emit('disk', fault)
     this.handle({ type: fault === null ? 'unblocked' : 'blocked', reason: 'log', waiting: [group.self.name] })
   }
 
@@ -176,7 +171,7 @@ export class Diagnostics implements Reporter {
     for (const { sent, error } of sends) {
       lostChannel.publish({ group: this.#group, sent, error })
       // Emit a turn later, so that code that awaits this very `send` continues before the loss is reported.
-      clock.defer(() => this.#listeners.safely(() => this.#group.emit('lost', sent, error)))
+      clock.defer(() => this.#emit('lost', sent, error))
     }
   }
 
@@ -191,14 +186,14 @@ export class Diagnostics implements Reporter {
   }
 
   rejoining(incarnation: string, reason: ExclusionReason): void {
-    this.#listeners.safely(() => this.#group.emit('rejoining', incarnation, reason))
+    this.#emit('rejoining', incarnation, reason)
   }
 
   /** Reports a change of the quorum. An excluded member may not have reported its loss before. */
   #quorum(hasQuorum: boolean): void {
     if (hasQuorum === this.#hasQuorum) return
     this.#hasQuorum = hasQuorum
-    this.#listeners.safely(() => this.#group.emit('quorum', hasQuorum))
+    this.#emit('quorum', hasQuorum)
   }
 
   #outdated(at: Endpoint): void {
@@ -226,23 +221,27 @@ export class Diagnostics implements Reporter {
     const text = `${call} waits: ${remedy}`
     logger?.warn({ call, reason, members }, text)
     if (listener !== undefined) this.#listeners.safely(() => listener(waiting))
-    if (group.listenerCount('waiting') > 0) this.#listeners.safely(() => group.emit('waiting', waiting))
+    this.#emit('waiting', waiting)
     waitingChannel.publish({ group, waiting })
     const isHeard =
       call === 'send' && reason !== 'callback' && reason !== 'conflict' && group.listenerCount('blocked') > 0
     if (isHeard || logger || listener || group.listenerCount('waiting') > 0 || waitingChannel.hasSubscribers) return
-    // The names in the text are from the network, and must not control the terminal.
-    const warning = `group ${group.name}: ${text}`.replace(/\p{Cc}/gu, '')
-    process.emitWarning(warning, { type: 'TuttiWarning', code: 'TUTTI_WAITING' })
+    this.warn('TUTTI_WAITING', text)
   }
 
   /** Returns whether a listener has emptied the application's state. */
   reset(): boolean {
-    let isReset = false
-    this.#listeners.safely(() => {
-      isReset = this.#group.emit('reset')
-    })
-    return isReset
+    return this.#emit('reset')
+  }
+
+  /** Returns false if there is no listener, or one has thrown. */
+  #emit<Name extends keyof GroupEvents>(name: Name, ...args: GroupEvents[Name]): boolean {
+    try {
+      return (this.#group as EventEmitter).emit(name, ...args)
+    } catch (error) {
+      this.#listeners.failed(error)
+      return false
+    }
   }
 
   listenerFailed(error: unknown): void {
@@ -272,6 +271,6 @@ export class Diagnostics implements Reporter {
     this.#options.logger?.warn(error)
     const wrapped =
       error instanceof TuttiError ? error : new TuttiError('ERR_TUTTI_NETWORK', error.message, { cause: error })
-    if (this.#group.listenerCount('error') > 0) this.#listeners.safely(() => this.#group.emit('error', wrapped))
+    if (this.#group.listenerCount('error') > 0) this.#emit('error', wrapped)
   }
 }

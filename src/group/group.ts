@@ -132,7 +132,7 @@ export class Group extends Messenger<GroupEvents> {
       now: () => ports.clock.now(),
       after: (ms, fire) => this.#driver.after(ms, fire),
       reported: fault => this.#lifecycle.isClosed || this.#diagnostics.disk(fault),
-      changed: () => this.#driver.poke(),
+      changed: () => this.#driver.wake(),
     })
     const { persisted } = mode
     this.#config = {
@@ -556,7 +556,8 @@ export class Group extends Messenger<GroupEvents> {
     const hasRights = this.#isEnrolled || (this.#context.view !== null && neverVotes)
     // Before 0.3: the reports that this member needs for its vote wait behind messages that the application cannot read
     // until `join` resolves.
-    const isHeldUp = !hasRights && this.#services.trusting?.replicas.awaitsReports && !this.#context.hasParking
+    const isHeldUp =
+      !hasRights && this.#services.trusting?.replicas.directory.awaitsReports && !this.#context.hasParking
     if (isHeldUp) this.#messaging.readAhead.countUnbounded(this.events)
     const isMissing = this.#transfer.provider !== undefined || !hasRights
     if (isMissing || this.#lacksMembers) return

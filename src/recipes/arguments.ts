@@ -9,3 +9,12 @@ export function checkKey(key: unknown, what: string): void {
 export function checkFunction(value: unknown, call: string): void {
   if (typeof value !== 'function') throw new TuttiError('ERR_TUTTI_OPTION', `${call} needs a function`)
 }
+
+export function wrongOption(name: string, expected: string, value: unknown): TuttiError {
+  const given = typeof value === 'number' || value === null ? `not ${value}` : `but its type is ${typeof value}`
+  return new TuttiError('ERR_TUTTI_OPTION', `${name} must be ${expected}, ${given}`)
+}
+
+export function checkFlag(name: string, value: unknown): void {
+  if (value !== undefined && typeof value !== 'boolean') throw wrongOption(name, 'true or false', value)
+}

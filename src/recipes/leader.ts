@@ -1,10 +1,10 @@
 import type { Group } from 'tutti'
 import { abortable, checkSignal, deferred } from '../async.js'
 import { warnOfUnknownOptions } from '../unknown-options.js'
-import { checkFunction, checkKey } from './arguments.js'
+import { checkFlag, checkFunction, checkKey } from './arguments.js'
 import { campaign } from './candidacy.js'
 import type { Lease, LockOptions } from './lock.js'
-import { checkPrimaryOnly, warnOfBothSides } from './primary-side.js'
+import { warnOfBothSides } from './primary-side.js'
 
 export type { Lease }
 
@@ -33,7 +33,7 @@ export async function leader(
   checkKey(name, 'the name of a leader')
   checkFunction(work, 'leader')
   checkSignal(signal)
-  checkPrimaryOnly(primaryOnly)
+  checkFlag('primaryOnly', primaryOnly)
   const group = await abortable(joining, signal).catch(error => {
     if (!signal?.aborted) throw error
   })

@@ -1,9 +1,9 @@
-import { type Group, TuttiError } from 'tutti'
+import type { Group } from 'tutti'
 import { abortable, checkSignal } from '../async.js'
 import { warnOfUnknownOptions } from '../unknown-options.js'
-import { checkFunction, checkKey } from './arguments.js'
+import { checkFlag, checkFunction, checkKey } from './arguments.js'
 import { type Lease, locksOf } from './locks.js'
-import { checkPrimaryOnly, type PartitionOptions, warnOfBothSides } from './primary-side.js'
+import { type PartitionOptions, warnOfBothSides } from './primary-side.js'
 
 export type { Lease }
 
@@ -54,9 +54,8 @@ export async function lock<T>(
   checkKey(name, 'the name of a lock')
   checkFunction(work, 'lock')
   checkSignal(signal)
-  checkPrimaryOnly(primaryOnly)
-  if (typeof ifAvailable !== 'boolean')
-    throw new TuttiError('ERR_TUTTI_OPTION', `ifAvailable must be true or false, but its type is ${typeof ifAvailable}`)
+  checkFlag('primaryOnly', primaryOnly)
+  checkFlag('ifAvailable', ifAvailable)
   const locks = await abortable(locksOf(group), signal)
   warnOfBothSides(await group, 'lock', primaryOnly)
   if (ifAvailable) return locks.callIfAvailable(name, work as (lease: Lease | null) => T, signal, primaryOnly)

@@ -1,6 +1,5 @@
 import { TuttiError } from 'tutti'
-import { checkKey } from './arguments.js'
-import { wrongOption } from './map-options.js'
+import { checkKey, wrongOption } from './arguments.js'
 
 const LISTED_MAX = 3
 

@@ -1,5 +1,6 @@
 import { type Group, TuttiError } from 'tutti'
 import type { Lifetime } from '../services/machines/map.js'
+import { checkFlag, wrongOption } from './arguments.js'
 
 export interface MapOptions {
   /** Ends the wait with ERR_TUTTI_ABORTED. A change that is already on its way may still be applied. */
@@ -34,15 +35,6 @@ export const MAP_OPTIONS = new Set(['signal'])
 export const WRITE_OPTIONS = new Set(['ttl', 'ephemeral', 'signal'])
 export const DELETE_OPTIONS = new Set(['if', 'signal'])
 export const WATCH_OPTIONS = new Set(['prefix', 'initial', 'signal'])
-
-export function wrongOption(name: string, expected: string, value: unknown): TuttiError {
-  const given = typeof value === 'number' || value === null ? `not ${value}` : `but its type is ${typeof value}`
-  return new TuttiError('ERR_TUTTI_OPTION', `${name} must be ${expected}, ${given}`)
-}
-
-export function checkFlag(name: string, value: unknown): void {
-  if (value !== undefined && typeof value !== 'boolean') throw wrongOption(name, 'true or false', value)
-}
 
 /**
  * The fields that these options add to a write, or undefined if they add none.

@@ -17,7 +17,7 @@ import {
 import { copyValue } from '../services/msgpack/index.js'
 import { rejectUnknownOptions, warnOfUnknownOptions } from '../unknown-options.js'
 import { MACHINES, MAP_ENTRIES } from '../wire/features.js'
-import { checkFunction, checkKey } from './arguments.js'
+import { checkFunction, checkKey, wrongOption } from './arguments.js'
 import { Ephemerals } from './map-ephemerals.js'
 import { MapExpiry } from './map-expiry.js'
 import { checkKeys, checkValues, listOf, type ValuesOf } from './map-keys.js'
@@ -31,7 +31,6 @@ import {
   type WatchOptions,
   WRITE_OPTIONS,
   type WriteOptions,
-  wrongOption,
 } from './map-options.js'
 import { expose } from './map-values.js'
 import type { MapWatcher } from './map-watcher.js'

@@ -1,4 +1,4 @@
-import { type Group, TuttiError } from 'tutti'
+import type { Group } from 'tutti'
 import { onAbort } from '../async.js'
 
 export interface PartitionOptions {
@@ -13,11 +13,6 @@ export interface PartitionOptions {
 const WARNED = new WeakMap<Group, Set<string>>()
 /** By group: the calls that wait for the primary side. */
 const WAITING = new WeakMap<Group, Set<() => void>>()
-
-export function checkPrimaryOnly(value: unknown): void {
-  if (value !== undefined && typeof value !== 'boolean')
-    throw new TuttiError('ERR_TUTTI_OPTION', `primaryOnly must be true or false, but its type is ${typeof value}`)
-}
 
 /** Warns if the call can succeed on both sides of a partition, and its caller has not chosen that. */
 export function warnOfBothSides(group: Group, call: string, primaryOnly: boolean | undefined): void {

@@ -2,8 +2,8 @@ import { type Group, TuttiError } from 'tutti'
 import { abortable, checkSignal, type Deferred, deferred, throwIfAborted } from '../async.js'
 import { RUN_ONCE_MACHINE, RUN_ONCE_STATE } from '../services/machines/run-once.js'
 import { warnOfUnknownOptions } from '../unknown-options.js'
-import { checkKey } from './arguments.js'
-import { checkPrimaryOnly, type PartitionOptions, untilPrimary, warnOfBothSides } from './primary-side.js'
+import { checkFlag, checkKey } from './arguments.js'
+import { type PartitionOptions, untilPrimary, warnOfBothSides } from './primary-side.js'
 import { isConfirmed, oncePerGroup } from './shared-state.js'
 
 const OPTIONS = new Set(['signal', 'primaryOnly'])
@@ -71,7 +71,7 @@ export async function runOnce(
   const { signal, primaryOnly } = options
   checkKey(key, 'the key of runOnce')
   checkSignal(signal)
-  checkPrimaryOnly(primaryOnly)
+  checkFlag('primaryOnly', primaryOnly)
   const claim = await abortable(claimsOf(group), signal)
   warnOfBothSides(await group, 'runOnce', primaryOnly)
   return abortable(claim(key, signal, primaryOnly), signal)
@@ -85,7 +85,7 @@ export async function runOnce(
 export function runCoordinator(group: Group | Promise<Group>, options: PartitionOptions = {}): RunCoordinator {
   warnOfUnknownOptions('runCoordinator', options, COORDINATOR_OPTIONS)
   const { primaryOnly } = options
-  checkPrimaryOnly(primaryOnly)
+  checkFlag('primaryOnly', primaryOnly)
   // From now on this member remembers the keys of the others. If this fails, so does `shouldRun`.
   claimsOf(group).then(
     async () => warnOfBothSides(await group, 'runCoordinator', primaryOnly),

@@ -2,9 +2,9 @@ import { type Group, TuttiError } from 'tutti'
 import { abortable, checkSignal } from '../async.js'
 import type { ShardList } from '../services/machines/shards.js'
 import { rejectUnknownOptions } from '../unknown-options.js'
-import { checkFunction } from './arguments.js'
+import { checkFlag, checkFunction } from './arguments.js'
 import type { Lease } from './locks.js'
-import { checkPrimaryOnly, type PartitionOptions, warnOfBothSides } from './primary-side.js'
+import { type PartitionOptions, warnOfBothSides } from './primary-side.js'
 import { shardTableOf } from './shard-table.js'
 import { ShardWorker } from './shard-worker.js'
 
@@ -64,7 +64,7 @@ export async function shards(
   const checked = checkList(list)
   checkFunction(work, 'shards')
   checkSignal(signal)
-  checkPrimaryOnly(primaryOnly)
+  checkFlag('primaryOnly', primaryOnly)
   let group: Group | undefined
   const isOver = () => signal?.aborted || group?.signal.aborted
   const table = await abortable(joining, signal)

@@ -1,5 +1,5 @@
 import type { MemberEngine } from '../engine/member-engine.js'
-import type { TuttiError } from '../errors.js'
+import { isGone, type TuttiError } from '../errors.js'
 import type { ClockPort } from '../ports.js'
 import type { Member, View } from '../types.js'
 import { hasFeature, PARKING } from '../wire/features.js'
@@ -7,10 +7,9 @@ import type { Driver } from './driver.js'
 import type { Journal } from './journal.js'
 import { Lifecycle } from './lifecycle.js'
 import type { CheckedOptions } from './options.js'
-import { TaskMonitor } from './task-monitor.js'
 import { TurnBudget } from './turn-budget.js'
 import { UnreadLedger } from './unread/ledger.js'
-import { type Pending, type Waiting, WaitMonitor } from './wait-monitor.js'
+import { type Pending, TaskMonitor, type Waiting, WaitMonitor } from './wait-monitor.js'
 
 /** Tells the application about problems that do not end the membership. */
 export interface Reporter {
@@ -104,6 +103,11 @@ export class MemberContext {
       this.view?.members.find(isWanted) ??
       (this.viewTag === undefined ? undefined : this.engine.view.members.find(isWanted))
     )
+  }
+
+  /** Handles the failure of a send that no caller awaits. A departure of either member is no error. */
+  readonly onSendError = (error: TuttiError): void => {
+    if (!isGone(error)) this.reporter.alert(error)
   }
 
   install(view: View): void {

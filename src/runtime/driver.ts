@@ -82,7 +82,7 @@ export class Driver {
     this.#sink = sink
     if (ports.log === undefined || persisted === undefined) return
     this.#journal = new Journal(ports.log, persisted, heldBytesMax, {
-      progressed: () => this.#wake(),
+      progressed: () => this.wake(),
       full: isFull => sink.disk?.full(isFull),
       stalled: ms => sink.disk?.stalled(ms),
       failed: error => sink.logFailed(error),
@@ -126,14 +126,14 @@ export class Driver {
       moved: endpoint => this.#moved(endpoint),
       resized: () => this.#sink.resized?.(),
     })
-    this.#wake()
+    this.wake()
   }
 
   /** Continues with the engine of the next incarnation. */
   restart(engine: MemberEngine): void {
     this.#engine = engine
     this.#ports.network.reach([])
-    this.#wake()
+    this.wake()
   }
 
   /** Submits a message for the group or for one member; see Engine. */
@@ -164,18 +164,18 @@ export class Driver {
   /** Sets the size of the largest packet that this member can send and receive. */
   resize(packetBytes: number): void {
     this.#engine.resize(packetBytes, this.#ports.clock.now())
-    this.#wake()
+    this.wake()
   }
 
   stateReceived(): void {
     this.#engine.stateReceived?.(this.#ports.clock.now())
-    this.#wake()
+    this.wake()
   }
 
   /** The answers of `EngineConfig.mayVote` may have changed. */
   reviewVotes(): void {
     this.#engine.reviewVotes?.(this.#ports.clock.now())
-    this.#wake()
+    this.wake()
   }
 
   /**
@@ -201,19 +201,19 @@ export class Driver {
       throw new TuttiError('ERR_TUTTI_QUORUM', 'a quorum of the view is alive, so the group continues by itself')
     }
     this.#engine.reform?.(this.#ports.clock.now())
-    this.#wake()
+    this.wake()
   }
 
   /** Begins to leave the group; see `Engine.leave`. */
   leave(doSendsWait?: () => boolean, isGiving?: () => boolean): void {
     this.#engine.leave(this.#ports.clock.now(), doSendsWait, isGiving)
-    this.#wake()
+    this.wake()
   }
 
   /** Calls `fire` in `ms`, at the beginning of a turn; never after the ports are closed. */
   after(ms: number, fire: () => void): void {
     this.#alarms.push({ atMs: this.#ports.clock.now() + ms, fire })
-    this.#wake()
+    this.wake()
   }
 
   /** Like `after`, but does nothing if `fire` is scheduled already. */
@@ -224,11 +224,6 @@ export class Driver {
       this.#scheduled.delete(fire)
       fire()
     })
-  }
-
-  /** Something other than an input has changed what the engine can do. */
-  poke(): void {
-    this.#wake()
   }
 
   /** Counts a packet that the port has dropped. */
@@ -262,7 +257,7 @@ export class Driver {
   survey(): MemberReport {
     const { surveys } = this.#engine
     surveys.begin()
-    this.#wake()
+    this.wake()
     return surveys.report(this.#ports.clock.now())
   }
 
@@ -308,20 +303,21 @@ export class Driver {
       this.#probes.delete(probe)
       probe.refused()
     }
-    this.#wake()
+    this.wake()
   }
 
   #moved(endpoint: Endpoint): void {
     if (this.#isClosed) return
     this.#engine.moved(endpoint, this.#ports.clock.now())
-    this.#wake()
+    this.wake()
   }
 
   get #hasShortPath(): boolean {
     return this.#engine.endShortTurn !== undefined
   }
 
-  #wake(): void {
+  /** Schedules a full turn, because something has changed that the short path does not handle. */
+  wake(): void {
     this.#isLong = true
     this.#defer()
   }
@@ -372,11 +368,11 @@ export class Driver {
 
   /** Ends a turn with no input but a probe, its answer or the timer. Most turns of an idle member are of this kind. */
   #endQuietTurn(): void {
-    if (this.#isAwake || this.#isClosed) return this.#wake()
+    if (this.#isAwake || this.#isClosed) return this.wake()
     const nowMs = this.#ports.clock.now()
     this.#noteSuspension(nowMs)
     const atMs = this.#engine.endQuietTurn?.(nowMs) ? this.#deadlineMs : nowMs
-    if (atMs <= nowMs) return this.#wake()
+    if (atMs <= nowMs) return this.wake()
     this.#sendDatagrams()
     this.#arm(atMs)
   }
@@ -462,7 +458,7 @@ export class Driver {
   readonly #fired = (): void => {
     const isLate = this.#ports.clock.now() > this.#armedAtMs + LATE_MS
     this.#armedAtMs = Number.POSITIVE_INFINITY
-    if (isLate) this.#wake()
+    if (isLate) this.wake()
     else this.#endQuietTurn()
   }
 }

@@ -18,3 +18,13 @@ export function withoutControls(logger: Logger): Logger {
       )
   return { info: method('info'), warn: method('warn') }
 }
+
+/** Passes a warning for the operator to the logger. Without a logger, the process prints it. */
+export function warn(
+  { group, logger }: { group: string; logger?: Logger | undefined },
+  code: string,
+  text: string,
+): void {
+  if (logger !== undefined) logger.warn({ code }, text)
+  else process.emitWarning(`group ${group}: ${text}`.replace(/\p{Cc}/gu, ''), { type: 'TuttiWarning', code })
+}

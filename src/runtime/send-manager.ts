@@ -1,4 +1,4 @@
-import type { EngineEvent, SendProgress } from '../contract/events.js'
+import type { EngineEvent } from '../contract/events.js'
 import type { DeliveredEvent, StateEvent } from '../delivery.js'
 import { PENDING, REFUSED } from '../engine/engine.js'
 import { TuttiError } from '../errors.js'
@@ -75,13 +75,15 @@ export class SendManager {
   handle(event: EngineEvent): readonly Lost[] {
     switch (event.type) {
       case 'drain':
-        this.#opened()
+        this.#isDrainDue = this.isOfferRefused
+        this.pump()
         return []
       case 'room':
         this.pump()
         return []
       case 'packed':
-        this.#packed(event.to, event.progress)
+        this.#queues.get(event.to ?? TO_GROUP)?.packed(event.progress)
+        this.pump()
         return []
       case 'unfit': {
         const error = tooLarge(event.bytes, this.#context.engine.messageBytesMax)
@@ -97,12 +99,6 @@ export class SendManager {
       default:
         return []
     }
-  }
-
-  /** The window to the group is open again. */
-  #opened(): void {
-    this.#isDrainDue = this.isOfferRefused
-    this.pump()
   }
 
   /**
@@ -135,12 +131,6 @@ export class SendManager {
       if (queue.isSplitting) sum += engine.progress(to === TO_GROUP ? null : to)?.takenUpTo ?? 0
     }
     return sum
-  }
-
-  /** A message that was sent in parts is complete. @param to  null: it went to the group */
-  #packed(to: string | null, progress: SendProgress): void {
-    this.#queues.get(to ?? TO_GROUP)?.packed(progress)
-    this.pump()
   }
 
   /**

@@ -1,6 +1,6 @@
 import { type Deferred, deferred } from '../async.js'
 import type { DeliveredEvent, Message, StateEvent } from '../delivery.js'
-import { isGone, TuttiError } from '../errors.js'
+import { TuttiError } from '../errors.js'
 import { electorateOf } from '../membership/quorum/voters.js'
 import { type Electorate, electorateOfVoters } from '../paxos/quorum.js'
 import type { MemberContext } from '../runtime/context.js'
@@ -209,7 +209,7 @@ export class Durability implements Service {
   #tell(to: string, message: SyncMessage): void {
     if (to === this.#self) return this.#receive(to, message)
     // A member that has left needs no answer, and the next view asks again.
-    this.#channel.tell(to, pack(message), CONTROL).catch(error => isGone(error) || this.#context.reporter.alert(error))
+    this.#channel.tell(to, pack(message), CONTROL).catch(this.#context.onSendError)
   }
 
   #settle(): void {

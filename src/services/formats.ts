@@ -4,6 +4,7 @@ type Check = (value: unknown) => boolean
 
 export const text: Check = value => typeof value === 'string'
 export const number: Check = value => typeof value === 'number'
+export const count: Check = value => Number.isSafeInteger(value) && (value as number) >= 0
 export const flag: Check = value => typeof value === 'boolean'
 export const bytes: Check = value => value instanceof Uint8Array
 export const orNull =

@@ -1,5 +1,5 @@
 import type { ReportFailure } from '../reporter.js'
-import type { AdaptedBus } from './adapted-bus.js'
+import type { AdaptedBus } from './types.js'
 
 /** The interface `Transport` of `@boringnode/bus`, through which `bentocache` sends and receives invalidations. */
 export interface Transport {

@@ -1,5 +1,5 @@
 import { hasCode, type ReportFailure } from '../reporter.js'
-import type { AdaptedBus } from './adapted-bus.js'
+import type { AdaptedBus } from './types.js'
 
 /** A change to a cache: a key was set or deleted. */
 interface Change {

@@ -1,7 +1,7 @@
 import { EventEmitter, on } from 'node:events'
 import { types } from 'node:util'
 import type { ReportFailure } from '../reporter.js'
-import type { AdaptedBus } from './adapted-bus.js'
+import type { AdaptedBus } from './types.js'
 
 /** The methods of a `PubSubEngine` of `graphql-subscriptions`. */
 export interface PubSub {

@@ -4,7 +4,6 @@ import { type Group, pack, TuttiError } from 'tutti'
 import { packPair } from '../../services/msgpack/index.js'
 import { warnOfUnknownOptions } from '../../unknown-options.js'
 import { type ReportFailure, reporter } from '../reporter.js'
-import type { AdaptedBus } from './adapted-bus.js'
 import { type BentocacheBus, bentocacheBus } from './bentocache.js'
 import { type CacheableSync, cacheableSync } from './cacheable.js'
 import { type PubSub, pubSub } from './graphql.js'
@@ -21,6 +20,7 @@ import { type Audience, Receiver } from './receiver.js'
 import { Routes } from './routes.js'
 import { type Feed, TopicSubscription } from './subscription.js'
 import type {
+  AdaptedBus,
   BusOptions,
   ClearOptions,
   MessageOf,

@@ -94,3 +94,10 @@ type CanMatch<Topic extends string, Pattern extends string> = string extends Top
         : TokenMatches<Topic, Pattern>
 
 type TokenMatches<Token, Wanted> = Wanted extends '*' | Token ? true : Token extends Wanted ? true : false
+
+/** The part of `TopicBus` on which the adapters build. */
+export interface AdaptedBus {
+  readonly hasQuorum: boolean
+  publish(topic: string, data: unknown, lost?: () => Promise<void>): Promise<void>
+  subscribe<T = unknown>(topic: string, subscriber: (data: T) => unknown): () => void
+}

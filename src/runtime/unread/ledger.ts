@@ -76,7 +76,7 @@ export class UnreadLedger {
     if (from === undefined) driver.consume(delivery)
     else if (from.state === 'parked') {
       driver.engine.unpark!(delivery, from.bytes)
-      driver.poke()
+      driver.wake()
     } else {
       this.#charged[from.allowance] -= from.bytes
       this.onRefund()

@@ -1,6 +1,7 @@
 import { copyLog } from '../../log/backup/copy.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
+import type { Checkpointer } from '../checkpoint/checkpointer.js'
 import { chunksOf } from '../chunks.js'
 import { pack } from '../msgpack/index.js'
 import { type TransferFormat, TransferSender } from '../transfer/sender.js'
@@ -15,21 +16,15 @@ export const BACKUP_TRANSFER: TransferFormat = {
   failure: why => pack(['failed', why] satisfies BackupAnswer),
 }
 
-export interface BackupHost {
-  timeOfDayMs(): number
-  /** Resolves when no checkpoint is under way, which could replace the file of the last one. */
-  checkpointsIdle(): Promise<unknown>
-}
-
 /** Sends a backup of this member's log to one other member. */
 export class BackupSender {
   readonly #sender: TransferSender
   readonly #chunks: AsyncGenerator<Uint8Array>
   #isOver = false
 
-  constructor(channel: ServiceChannel, to: string, context: MemberContext, host: BackupHost) {
+  constructor(channel: ServiceChannel, to: string, context: MemberContext, checkpoints?: Checkpointer) {
     this.#sender = new TransferSender(channel, to, BACKUP_TRANSFER, () => !this.#isOver)
-    this.#chunks = chunksOf(bytesOf(context, host), context, this.#sender.partBytes())
+    this.#chunks = chunksOf(bytesOf(context, checkpoints), context, this.#sender.partBytes())
   }
 
   /** Sends the next batch. Never rejects. */
@@ -56,17 +51,21 @@ export class BackupSender {
   }
 }
 
-async function* bytesOf({ journal, options }: MemberContext, host: BackupHost): AsyncGenerator<Uint8Array> {
+async function* bytesOf(
+  { journal, options, clock }: MemberContext,
+  checkpoints?: Checkpointer,
+): AsyncGenerator<Uint8Array> {
   if (journal === undefined) throw new Error('it keeps no log')
   if (journal.isIncomplete) throw new Error('it has not received all of the log yet')
   const release = journal.retain()
   try {
-    await host.checkpointsIdle()
+    // A checkpoint that is under way may replace the file of the last one.
+    await checkpoints!.idle
     yield* copyLog({
       group: options.group,
       log: journal.port,
       persisted: journal.persisted,
-      timeOfDayMs: host.timeOfDayMs(),
+      timeOfDayMs: clock.timeOfDay(),
       whenReadable: () => journal.whenWritten(journal.last),
     })
   } finally {

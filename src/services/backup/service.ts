@@ -3,12 +3,13 @@ import { TuttiError } from '../../errors.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { Service } from '../../runtime/service.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
+import type { Checkpointer } from '../checkpoint/checkpointer.js'
 import { EarlyMessages } from '../early-messages.js'
 import { pack } from '../msgpack/index.js'
 import { Inbox } from '../transfer/inbox.js'
 import { TransferSender } from '../transfer/sender.js'
 import { type BackupAnswer, type BackupRequest, FORMAT } from './messages.js'
-import { BACKUP_TRANSFER, type BackupHost, BackupSender } from './sender.js'
+import { BACKUP_TRANSFER, BackupSender } from './sender.js'
 
 /**
  * Backups of a running group. A member without a log or a vote joins, and asks one that has a log for a copy. That
@@ -18,17 +19,17 @@ import { BACKUP_TRANSFER, type BackupHost, BackupSender } from './sender.js'
 export class Backups implements Service {
   readonly #channel: ServiceChannel
   readonly #context: MemberContext
-  readonly #host: BackupHost
+  readonly #checkpoints: Checkpointer | undefined
   /** By incarnation of the receiver. */
   readonly #senders = new Map<string, BackupSender>()
   readonly #early = new EarlyMessages<BackupRequest>()
   /** The backup that this member is fetching. */
   #download: { readonly from: string; readonly inbox: Inbox<BackupAnswer> } | undefined
 
-  constructor(channel: ServiceChannel, context: MemberContext, host: BackupHost) {
+  constructor(channel: ServiceChannel, context: MemberContext, checkpoints: Checkpointer | undefined) {
     this.#channel = channel
     this.#context = context
-    this.#host = host
+    this.#checkpoints = checkpoints
   }
 
   /** The bytes of a backup of that member's log, one backup at a time. @throws TuttiError  ERR_TUTTI_STATE */
@@ -81,7 +82,7 @@ export class Backups implements Service {
   #begin(to: string): void {
     if (this.#context.member(to) === undefined) return this.#early.replace(to, ['begin'])
     this.#senders.get(to)?.end()
-    const sender = new BackupSender(this.#channel, to, this.#context, this.#host)
+    const sender = new BackupSender(this.#channel, to, this.#context, this.#checkpoints)
     this.#senders.set(to, sender)
     sender.more()
   }

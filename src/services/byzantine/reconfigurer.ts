@@ -57,7 +57,7 @@ export class Reconfigurer implements Service {
       call.reject(aborted(signal!))
     })
     waits.begin()
-    driver.poke()
+    driver.wake()
     await call.promise.finally(detach)
   }
 

@@ -4,7 +4,7 @@ import type { Roster } from '../../byzantine/roster.js'
 import type { StoredSnapshot } from '../../byzantine/snapshot-store.js'
 import type { Upgrade } from '../../byzantine/upgrade.js'
 import type { Delivery } from '../../delivery.js'
-import { isGone, TuttiError } from '../../errors.js'
+import { TuttiError } from '../../errors.js'
 import { untrusted } from '../../runtime/byzantine-options.js'
 import type { MemberContext } from '../../runtime/context.js'
 import { checkFlag } from '../../runtime/options.js'
@@ -312,9 +312,7 @@ export class ByzantineReplicas {
 
   #send(message: StateMessage, traffic = IN_ORDER): void {
     if (this.#context.lifecycle.isLeaving) return
-    this.channel.multicast(pack(message), { safe: true, traffic }).catch(error => {
-      if (!isGone(error)) this.#context.reporter.alert(error)
-    })
+    this.channel.multicast(pack(message), { safe: true, traffic }).catch(this.#context.onSendError)
   }
 }
 

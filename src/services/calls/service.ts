@@ -207,7 +207,7 @@ export class Calls implements Service, ResponderHost {
   respond(to: Member, id: number, status: AnswerStatus, data?: Uint8Array): Promise<unknown> {
     return this.#channel
       .tell(to.incarnation, encode({ answer: { id, status, data: data ?? null } }), IN_ORDER)
-      .catch(error => isGone(error) || this.context.reporter.alert(error))
+      .catch(this.context.onSendError)
   }
 
   readerStuck(tag: number): void {

@@ -1,5 +1,6 @@
 import { type Deferred, deferred } from '../../async.js'
 import { TuttiError } from '../../errors.js'
+import type { ReplicaSnapshot } from '../../log/checkpoint-state.js'
 import {
   applicationChunks,
   type LoadedState,
@@ -19,7 +20,6 @@ import type { tutti } from '../../wire/generated/control.js'
 import { encodeSeatId } from '../../wire/seats.js'
 import { encodeView } from '../../wire/view-codec.js'
 import { chunksOf, SNAPSHOT_PARTS_PER_TURN } from '../chunks.js'
-import type { CollectedStates, SnapshotSource } from './snapshot-source.js'
 import type { LogWarnings } from './warnings.js'
 
 /** A state of the application that differs from the one after the last message that it has received. */
@@ -341,3 +341,18 @@ function checkIndex(index: number, last: number): void {
 
 const needsState = () =>
   new TuttiError('ERR_TUTTI_OPTION', 'checkpoint needs the option `state` of join, or the state as an argument')
+
+/** The replicated states as a checkpoint stores them. */
+export interface CollectedStates {
+  readonly snapshots: readonly ReplicaSnapshot[]
+  /** Names of the states with logged changes that no snapshot contains. The log must keep those changes. */
+  readonly pinning: readonly string[]
+}
+
+export interface SnapshotSource {
+  /**
+   * Snapshots of all states in the log. Those that are not `pinning` contain every change that this member had
+   * delivered at the call.
+   */
+  collect(): Promise<CollectedStates>
+}

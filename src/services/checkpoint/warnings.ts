@@ -1,4 +1,5 @@
 import { messageOf } from '../../errors.js'
+import { warn } from '../../runtime/logger.js'
 import type { CheckedOptions } from '../../runtime/options.js'
 
 const REMEDIES = {
@@ -58,9 +59,6 @@ export class LogWarnings {
   #warn(code: string, text: string, subject = ''): void {
     if (this.#reported.has(code + subject)) return
     this.#reported.add(code + subject)
-    const { logger, group } = this.#options
-    if (logger !== undefined) logger.warn({ code }, text)
-    // Names of states come from the network, and must not control the terminal.
-    else process.emitWarning(`group ${group}: ${text}`.replace(/\p{Cc}/gu, ''), { type: 'TuttiWarning', code })
+    warn(this.#options, code, text)
   }
 }

@@ -12,7 +12,6 @@ import type { DirectoryLocator, DirectoryRound } from './directory-locator.js'
 import type { LocalStates } from './locator.js'
 import type { CopyDigest, Notice, StoredState, ToAll } from './messages.js'
 import type { NoticeStream } from './notice-stream.js'
-import type { ReplicaLog } from './replica-log.js'
 
 /** A replicated state of the group. */
 export interface StateInfo {
@@ -54,15 +53,13 @@ export class StateAdministration {
   readonly #states: LocalStates
   readonly #locator: DirectoryLocator
   readonly #notices: NoticeStream
-  readonly #log: ReplicaLog | undefined
   readonly #calls = new Set<Call>()
   #refusal: TuttiError | undefined
 
-  constructor(states: LocalStates, locator: DirectoryLocator, notices: NoticeStream, log: ReplicaLog | undefined) {
+  constructor(states: LocalStates, locator: DirectoryLocator, notices: NoticeStream) {
     this.#states = states
     this.#locator = locator
     this.#notices = notices
-    this.#log = log
   }
 
   get isWaiting(): boolean {
@@ -206,19 +203,16 @@ export class StateAdministration {
   async #find(name: string, options: StateCallOptions): Promise<void> {
     const names = (await this.list(options)).map(state => state.name)
     if (names.includes(name)) return
-    const others =
-      names.length === 0
-        ? 'it has none'
-        : `it has ${names
-            .slice(0, 20)
-            .map(name => `'${name}'`)
-            .join(', ')}`
-    throw new TuttiError('ERR_TUTTI_OPTION', `the group has no replicated state '${name}': ${others}`)
+    const quoted = names.slice(0, 20).map(name => `'${name}'`)
+    throw new TuttiError(
+      'ERR_TUTTI_OPTION',
+      `the group has no replicated state '${name}': it has ${quoted.join(', ') || 'none'}`,
+    )
   }
 
   async #sendStored({ id }: DirectoryRound): Promise<void> {
-    if (this.#log === undefined) return
-    const stored = await this.#log.list().catch(error => {
+    if (this.#states.log === undefined) return
+    const stored = await this.#states.log.list().catch(error => {
       this.#states.context.reporter.warn('ERR_TUTTI_LOG', `the states in the log cannot be listed: ${messageOf(error)}`)
       return []
     })

@@ -267,7 +267,7 @@ export class DirectoryLocator implements Locator {
     }
   }
 
-  /** The highest count among the versions of the states. */
+  /** The highest count among the versions of the states. With logs, that is the index of the last change. */
   get changeCount(): number {
     const states = [...(this.round?.directory?.entries.values() ?? this.#last.known)]
     return states.reduce((count, { version }) => Math.max(count, version.count), 0)

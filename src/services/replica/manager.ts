@@ -11,7 +11,7 @@ import type { ViewEvent } from '../../types.js'
 import { hasFeature, MACHINES, SHARED_STATE } from '../../wire/features.js'
 import { Topology } from '../../wire/topology.js'
 import { type AgreedView, lacksVoters } from '../../wire/view-codec.js'
-import type { CollectedStates, SnapshotSource } from '../checkpoint/snapshot-source.js'
+import type { CollectedStates, SnapshotSource } from '../checkpoint/checkpointer.js'
 import type { Durability } from '../durability.js'
 import { pack } from '../msgpack/index.js'
 import { StateAdministration } from './administration.js'
@@ -54,6 +54,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
   readonly sender: SnapshotSender
   readonly loads: Loads
   readonly log: ReplicaLog | undefined
+  readonly directory: DirectoryLocator
   readonly administration: StateAdministration
   /** No state is open before the first view. */
   readonly position = { view: undefined as unknown as AgreedView, index: 0 }
@@ -65,7 +66,6 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
   /** Names of the states that this member has failed to keep. */
   readonly #broken = new Set<string>()
   readonly #notices: NoticeStream
-  readonly #directory: DirectoryLocator
   readonly #search = new SearchLocator(this)
   readonly #borrowed = new BorrowedSnapshots(this)
   #incarnation = ''
@@ -82,8 +82,8 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     this.loads = new Loads(context.clock)
     this.log = context.journal && new ReplicaLog(context.journal, context)
     this.#notices = new NoticeStream(channel, error => this.#failAll(error))
-    this.#directory = new DirectoryLocator(this, this.#notices)
-    this.administration = new StateAdministration(this, this.#directory, this.#notices, this.log)
+    this.directory = new DirectoryLocator(this, this.#notices)
+    this.administration = new StateAdministration(this, this.directory, this.#notices)
   }
 
   /** See `Group.replicate`. */
@@ -117,19 +117,11 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
       progress = this.sender.progress
       const isWriting =
         this.hasEnoughVoters && [...this.#open.values()].some(({ copy, writes }) => copy.isCurrent && !writes.isDrained)
-      const isBusy = isWriting || this.sender.isSending || this.#directory.isNeeded
+      const isBusy = isWriting || this.sender.isSending || this.directory.isNeeded
       if (isBusy && stalledMs < HANDOVER_STALL_MS) this.context.driver.after(HANDOVER_POLL_MS, poll)
       else done()
     }
     poll()
-  }
-
-  mayVote(incarnation: string): boolean {
-    return this.#directory.mayVote(incarnation)
-  }
-
-  get awaitsReports(): boolean {
-    return this.#directory.awaitsReports
   }
 
   /** Whether every state that the application holds is up to date. */
@@ -162,16 +154,6 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     this.#refreshed = undefined
   }
 
-  /** Whether the group has changed any state. */
-  get hasChanges(): boolean {
-    return this.#directory.changeCount > 0
-  }
-
-  /** With logs: index of the last change of any state. */
-  get changeIndex(): number {
-    return this.#directory.changeCount
-  }
-
   collect(): Promise<CollectedStates> {
     return this.log!.collect(
       () => this.copies().flatMap(copy => (copy.isCurrent ? copy.snapshot() : [])),
@@ -182,7 +164,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
   /** A witness fetches whole checkpoints instead. */
   async #borrow(name: string): Promise<ReplicaSnapshot | undefined> {
     const { options, lifecycle } = this.context
-    const holders = this.#directory.round?.directory?.holdersOf(name) ?? []
+    const holders = this.directory.round?.directory?.holdersOf(name) ?? []
     const holder = holders.find(({ incarnation }) => incarnation !== this.#incarnation)
     if (holder === undefined || options.witness || lifecycle.isClosed || this.#open.has(name)) return undefined
     // Before 0.4: the snapshot could be lossy, or in a format that locks that member out.
@@ -197,7 +179,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
       return { call, reason: 'state', ...this.#stateBlocker(copy), subject: write ?? copy }
     }
     if (!this.administration.isWaiting) return null
-    const stateBlocker = this.#directory.missingReports ?? {
+    const stateBlocker = this.directory.missingReports ?? {
       members: [],
       remedy: 'the group is listing its replicated states',
     }
@@ -208,7 +190,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     const { view, change, agreed, gone } = event
     const hasStayed = change.stayed.length > 0 && this.locator !== undefined
     if (!hasStayed) this.#loseHistory()
-    const locator = hasFeature(agreed, SHARED_STATE) ? this.#directory : this.#search
+    const locator = hasFeature(agreed, SHARED_STATE) ? this.directory : this.#search
     this.#incarnation = this.context.self.incarnation
     for (const copy of this.copies()) {
       const { incoming } = copy
@@ -219,8 +201,8 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
       if (hasStayed) copy.stayed()
       else if (agreed.lineage === this.position.view.lineage) copy.returned(this.#incarnation)
     }
-    if (this.locator === this.#search) this.#directory.inherit()
-    this.#directory.end(hasStayed)
+    if (this.locator === this.#search) this.directory.inherit()
+    this.directory.end(hasStayed)
     this.#notices.reset()
     this.#borrowed.cancelAll()
     this.position.view = agreed
@@ -228,9 +210,9 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     if (!hasStayed) this.position.index = 0
     this.hasEnoughVoters = !lacksVoters(agreed) && agreed.expect === 0
     this.locator = locator
-    if (locator === this.#directory) {
+    if (locator === this.directory) {
       this.#search.reset()
-      this.#directory.begin(view, gone)
+      this.directory.begin(view, gone)
       this.administration.resume()
     } else {
       this.#search.begin(change.left)
@@ -265,8 +247,8 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
       if (this.locator === this.#search) this.#search.searched(from, content[1], content[2])
     } else {
       const notice = this.#notices.receive(from.incarnation, content[1], content[2], content[3])
-      if (notice === null || notice[1] !== this.#directory.round?.id) return
-      this.#directory.receive(from, notice)
+      if (notice === null || notice[1] !== this.directory.round?.id) return
+      this.directory.receive(from, notice)
       this.administration.receive(from, notice)
     }
   }
@@ -379,7 +361,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
   /** Whether this member kept the state before it became a follower, and all voters have it now. */
   #isSpare({ isUsed, copy }: OpenState): boolean {
     if (isUsed || !copy.isCurrent || !this.#leavesToCore(copy.name)) return false
-    const { view, directory } = this.#directory.round!
+    const { view, directory } = this.directory.round!
     return view.members.every(({ voter, incarnation }) => !voter || directory!.holds(copy.name, incarnation))
   }
 
@@ -411,31 +393,31 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
   #passed(name: string, { from, data }: Message<'message'>): void {
     const state = from.incarnation === this.#incarnation ? this.#open.get(name) : undefined
     if (state === undefined) return
-    const { round } = this.#directory
+    const { round } = this.directory
     const isVoid = round !== undefined && !this.position.view.logged && !round.directory?.holds(name, from.incarnation)
     state.writes.delivered(data, isVoid ? 'void' : state.copy.isCurrent ? 'applied' : 'counted')
   }
 
   #dropped(name: string, index: number): void {
     this.log?.delivered(name, index, 'drop')
-    const view = this.#directory.round?.view
+    const view = this.directory.round?.view
     if (view === undefined) return
-    this.#directory.end(true)
+    this.directory.end(true)
     this.#broken.delete(name)
     const state = this.#open.get(name)
     // An application that has opened it since the operator's check begins with the initial state.
     if (state?.isUsed) state.copy.disown()
     else state?.close(new TuttiError('ERR_TUTTI_STATE', `the replicated state ${name} was dropped`))
-    this.#directory.dropped(name, view)
+    this.directory.dropped(name, view)
     this.administration.resume()
   }
 
   /** The member has no history in common with its next view. It keeps its copies, and offers them there. */
   #loseHistory(): void {
     if (this.locator === undefined) return
-    if (this.locator === this.#search) this.#directory.inherit()
+    if (this.locator === this.#search) this.directory.inherit()
     this.locator = undefined
-    this.#directory.end(false)
+    this.directory.end(false)
     this.#search.reset()
     this.sender.cancelAll()
     this.#borrowed.cancelAll()

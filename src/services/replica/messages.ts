@@ -1,6 +1,6 @@
 /** The payloads of `tutti:replicas`. proto/payloads.md specifies them. */
 import type { Endpoint } from '../../types.js'
-import { bytes, flag, listOf, MessageFormat, number, objectOf, orNull, text, tupleOf } from '../formats.js'
+import { bytes, count, flag, listOf, MessageFormat, number, objectOf, orNull, text, tupleOf } from '../formats.js'
 import type { Version } from './version.js'
 
 export const REPLICAS_CHANNEL = 'tutti:replicas'
@@ -115,7 +115,6 @@ export type Notice =
   | ['verify', round: string, call: string]
   | ['digests', round: string, call: string, digests: readonly CopyDigest[]]
 
-const count = (value: unknown): boolean => Number.isSafeInteger(value) && (value as number) >= 0
 const port = (value: unknown): boolean => count(value) && (value as number) > 0 && (value as number) <= 0xffff
 const role = (value: unknown): boolean => ROLES.some(role => role === value)
 const version = objectOf({ epochs: listOf(tupleOf(text, count)), count })

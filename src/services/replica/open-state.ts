@@ -108,10 +108,6 @@ export class OpenState implements CopyListener, WriteTarget {
     this.#registry.remove(this, isBroken)
   }
 
-  isCurrent(): boolean {
-    return this.copy.isCurrent
-  }
-
   mayReply(): boolean {
     return this.copy.machine instanceof CustomMachine && this.copy.machine.mayReply
   }

@@ -7,18 +7,17 @@ import type { ChangeOptions, Need } from './options.js'
 import { repetitionOf } from './request.js'
 
 /** See `Copy`. */
-interface ResultCounts {
+interface TargetCopy {
+  readonly isCurrent: boolean
   readonly recorded: number
   readonly losses: number
 }
 
 /** The state to which the writes go. */
 export interface WriteTarget {
-  readonly copy: ResultCounts
+  readonly copy: TargetCopy
   /** Whether a change may have a result. */
   mayReply(): boolean
-  /** The copy has every change of the group. */
-  isCurrent(): boolean
   /** False from the end of this member's incarnation until its next view. */
   hasView(): boolean
   /** A change that is sent now is expected to count. */
@@ -153,7 +152,7 @@ export class WriteQueue {
 
   /** Sends and settles what has waited, as far as the state allows. */
   flush(): void {
-    if (!this.#target.isCurrent()) return
+    if (!this.#target.copy.isCurrent) return
     for (const [write, error] of this.#withheld) {
       if (error === undefined && !this.#target.hasEnoughVoters()) continue
       this.#withheld.delete(write)
@@ -243,7 +242,7 @@ export class WriteQueue {
     if (!write.safe || (outcome === 'applied' && this.#target.hasEnoughVoters())) write.settle()
     // The others delivered it after they had excluded this member, but none of them may have held the state.
     else if (outcome === 'unknown') this.#lost(attempt, this.#closed ?? unknownFate())
-    else this.#finish(write, outcome === 'applied' && !this.#target.isCurrent() ? unknownFate() : undefined)
+    else this.#finish(write, outcome === 'applied' && !this.#target.copy.isCurrent ? unknownFate() : undefined)
   }
 
   #lost(attempt: Attempt, error: TuttiError): void {
@@ -255,7 +254,7 @@ export class WriteQueue {
 
   #finish(write: Write, error: TuttiError | undefined): void {
     if (this.#closed !== undefined) return write.settle(error ?? this.#closed)
-    if (this.#target.isCurrent() && (error !== undefined || this.#target.hasEnoughVoters())) {
+    if (this.#target.copy.isCurrent && (error !== undefined || this.#target.hasEnoughVoters())) {
       if (!this.#conclude(write, error)) this.flush()
       return
     }

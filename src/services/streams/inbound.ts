@@ -1,4 +1,4 @@
-import { isGone, TuttiError } from '../../errors.js'
+import { TuttiError } from '../../errors.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
 import { CONTROL } from '../../runtime/traffic.js'
@@ -93,9 +93,9 @@ export class InboundStreams {
   #report({ incarnation }: Member, report: StreamReport): void {
     // The next view tells the sender more exactly what has happened.
     if (report[0] === 'failed' && this.#context.lifecycle.isLeaving) return
-    this.#channel.tell(incarnation, encode(report, this.#channel.payloadBytesMax), CONTROL).catch(error => {
-      if (!isGone(error)) this.#context.reporter.alert(error)
-    })
+    this.#channel
+      .tell(incarnation, encode(report, this.#channel.payloadBytesMax), CONTROL)
+      .catch(this.#context.onSendError)
   }
 }
 

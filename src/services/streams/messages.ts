@@ -1,4 +1,4 @@
-import { bytes, MessageFormat, text } from '../formats.js'
+import { bytes, count, MessageFormat, text } from '../formats.js'
 import { pack } from '../msgpack/index.js'
 
 export const STREAMS_CHANNEL = 'tutti:streams'
@@ -16,8 +16,6 @@ export type StreamReport =
   | ['done', id: number]
   | ['discarded', id: number]
   | ['failed', id: number, why: string]
-
-const count = (value: unknown): boolean => Number.isSafeInteger(value) && (value as number) >= 0
 
 export const PARTS = new MessageFormat<StreamPart>({
   open: [count, count, count, bytes],

@@ -2,8 +2,8 @@ import { abortable, aborted, deferred, onAbort } from '../../async.js'
 import type { Abort, Decision } from '../../commit/decision.js'
 import type { OperationOf } from '../../commit/table.js'
 import { TuttiError } from '../../errors.js'
-import type { AwaitedCall } from '../../runtime/unread/loop-calls.js'
 import type { ChangeOrigin } from '../replica/options.js'
+import type { CommitHost } from './host.js'
 import { type Committed, TransactionError } from './types.js'
 
 /**
@@ -22,10 +22,6 @@ export interface CallerOutput {
   /** Returns false if there is no open session. */
   begin(operation: OperationOf<'begin'>): boolean
   cancel(id: string): void
-  after(ms: number, act: () => void): void
-  /** See ServiceChannel. */
-  afterQueued(act: () => void): void
-  readAheadDuring(call: AwaitedCall): () => void
 }
 
 interface Call {
@@ -42,7 +38,7 @@ interface Call {
 
 /** The transactions that this member has called, until their outcomes. */
 export class TransactionCaller {
-  readonly #self: string
+  readonly #host: CommitHost
   readonly #output: CallerOutput
   readonly #calls = new Map<string, Call>()
   /** The calls that are not sent yet, and that no earlier send of this member holds up. */
@@ -51,8 +47,8 @@ export class TransactionCaller {
   readonly #onTheirWay = new Map<string, number>()
   #bytesOnTheirWay = 0
 
-  constructor(self: string, output: CallerOutput) {
-    this.#self = self
+  constructor(host: CommitHost, output: CallerOutput) {
+    this.#host = host
     this.#output = output
   }
 
@@ -73,7 +69,7 @@ export class TransactionCaller {
     const forget = onAbort(signal, () => this.#cancel(id))
     // A participant may await a send of its own.
     const ends = VOTE_PATHS.map(behind =>
-      this.#output.readAheadDuring({
+      this.#host.channel.readAheadDuring({
         behind,
         awaitsProtocol: () => true,
         reject: error => this.#giveUp(id, error),
@@ -87,7 +83,7 @@ export class TransactionCaller {
     this.#calls.set(id, call)
     if (signal?.aborted) this.#cancel(id)
     else
-      this.#output.afterQueued(() => {
+      this.#host.channel.afterQueued(() => {
         if (this.#calls.get(id) === call) this.#ready.add(call)
         this.resume()
       })
@@ -165,12 +161,12 @@ export class TransactionCaller {
     if (call.unsent === undefined) this.#requestAbort(id, call)
     // An earlier call with this id may have committed.
     else if (call.isChosen) this.#take(id)!.reject(aborted(call.signal!))
-    else this.#abort(id, ['cancelled', this.#self, ''])
+    else this.#abort(id, ['cancelled', this.#host.context.self.name, ''])
   }
 
   #requestAbort(id: string, call: Call): void {
     this.#output.cancel(id)
-    this.#output.after(CANCEL_MS_MAX, () => {
+    this.#host.context.driver.after(CANCEL_MS_MAX, () => {
       if (this.#calls.get(id) !== call) return
       const problem = `had no outcome ${CANCEL_MS_MAX} ms after its AbortSignal: call outcome(error.id)`
       this.fail(new TransactionError('ERR_TUTTI_FATE_UNKNOWN', id, problem, undefined, call.signal!.reason))

@@ -1,10 +1,11 @@
+import { Fifo } from '../../runtime/fifo.js'
+
 /** The place of a waiting `prepare`, or of an unfinished commit. */
 export interface HandlerPlace {
   readonly id: string
   /** Starts the `prepare`. Undefined for a commit. */
   readonly start: (() => void) | undefined
   isOver: boolean
-  next: HandlerPlace | undefined
 }
 
 /**
@@ -12,15 +13,16 @@ export interface HandlerPlace {
  * succeeded. Commits start at once, and no `prepare` waits for another one to end.
  */
 export class HandlerOrder {
+  readonly #places = new Fifo<HandlerPlace>()
+
   /** The commit that holds up the others. Undefined if a `prepare` can start. */
-  first: HandlerPlace | undefined
-  #last: HandlerPlace | undefined
+  get first(): HandlerPlace | undefined {
+    return this.#places.first
+  }
 
   add(id: string, start?: () => void): HandlerPlace {
-    const place: HandlerPlace = { id, start, isOver: false, next: undefined }
-    if (this.first === undefined) this.first = place
-    else this.#last!.next = place
-    this.#last = place
+    const place: HandlerPlace = { id, start, isOver: false }
+    this.#places.push(place)
     return place
   }
 
@@ -28,9 +30,7 @@ export class HandlerOrder {
   remove(place: HandlerPlace): void {
     place.isOver = true
     while (this.first !== undefined && (this.first.isOver || this.first.start !== undefined)) {
-      const first = this.first
-      this.first = first.next
-      first.next = undefined
+      const first = this.#places.shift()!
       if (first.isOver) continue
       first.isOver = true
       first.start!()

@@ -93,7 +93,7 @@ export class TransactionManager implements SessionOwner {
     this.#self = host.context.self.name
     this.#lineage = host.context.view!.lineage
     this.#envelopeBytes = Buffer.byteLength(replica.name) + CHANGE_ENVELOPE_BYTES
-    this.caller = new TransactionCaller(this.#self, {
+    this.caller = new TransactionCaller(host, {
       begin: operation => {
         if (this.session.phase === 'open') this.session.batcher.add(operation)
         return this.session.phase === 'open'
@@ -102,9 +102,6 @@ export class TransactionManager implements SessionOwner {
         protocol === 'group'
           ? this.session.batcher.add(['decide', id, ['cancelled', this.#self, '']])
           : this.session.coordination.machines.get(id)?.cancel(),
-      after: (ms, act) => host.context.driver.after(ms, act),
-      afterQueued: act => host.channel.afterQueued(act),
-      readAheadDuring: call => host.channel.readAheadDuring(call),
     })
     this.heuristics = new Heuristics(host, this)
     this.resource =
@@ -346,7 +343,7 @@ export class TransactionManager implements SessionOwner {
       ['open', id, false],
       ['left', this.#self, id],
     ]
-    await this.write(packState(operations)).catch(error => isGone(error) || this.#host.context.reporter.alert(error))
+    await this.write(packState(operations)).catch(this.#host.context.onSendError)
     this.#replica.close()
     this.#host.closed(this.name)
   }

@@ -23,7 +23,7 @@ export const shortPathMutants = [
   {
     name: 'short path: overlooks a timer that fires while a turn is deferred',
     file: 'src/runtime/driver.ts',
-    find: 'this.#isClosed) return this.#wake()',
+    find: 'this.#isClosed) return this.wake()',
     replace: 'this.#isClosed) return',
     tests: ['test/engine/loss.test.ts'],
   },
