@@ -52,11 +52,11 @@ export class SearchLocator implements Locator {
     const fetches = this.#fetches.get(name) ?? []
     this.#searches.delete(name)
     this.#fetches.delete(name)
-    for (const { by, id } of fetches) this.fetched(by, name, id)
+    for (const { by, id } of fetches) this.onFetch(by, name, id)
   }
 
   count(name: string, _from: Member, index: number): Version {
-    if (this.#states.copy(name) === undefined) this.#states.noticed(name)
+    if (this.#states.copy(name) === undefined) this.#states.onStateSeen(name)
     return versionAt(this.#states.position.view.lineage, index)
   }
 
@@ -103,7 +103,7 @@ export class SearchLocator implements Locator {
   }
 
   /** A search has its place in the total order. */
-  searched({ incarnation }: Member, name: string, id: number): void {
+  onSearch({ incarnation }: Member, name: string, id: number): void {
     const { context, position, sender } = this.#states
     const search = this.#searches.get(name)
     if (incarnation === context.self.incarnation) {
@@ -118,7 +118,7 @@ export class SearchLocator implements Locator {
     const copy = this.#states.copy(name)
     const place = copy?.isCurrent || (copy?.isLoading && search === undefined) ? 0 : (search?.place ?? null)
     sender.tell(incarnation, ['answer', name, id, this.#lacksLog ? null : place])
-    if (search?.place == null) return this.#states.noticed(name)
+    if (search?.place == null) return this.#states.onStateSeen(name)
     // The other member has no state. If this one waited for it, each would wait for the other.
     search.later.add(incarnation)
     search.answers.set(incarnation, null)
@@ -129,14 +129,14 @@ export class SearchLocator implements Locator {
     else this.#choose(search)
   }
 
-  answered(by: string, name: string, id: number, place: number | null): void {
+  onAnswer(by: string, name: string, id: number, place: number | null): void {
     const search = this.#searches.get(name)
     if (search?.id !== id) return
     search.answers.set(by, search.later.has(by) ? null : place)
     this.#choose(search)
   }
 
-  fetched(by: string, name: string, id: number): void {
+  onFetch(by: string, name: string, id: number): void {
     const { sender } = this.#states
     const copy = this.#states.copy(name)
     if (copy === undefined) sender.tell(by, ['closed', name, id])
@@ -180,11 +180,11 @@ export class SearchLocator implements Locator {
     search.phase = 'loading'
     if (provider !== undefined) {
       copy.expect(provider, id)
-      copy.receive()
+      copy.loadSnapshot()
       this.#states.sender.tell(provider.incarnation, ['fetch', copy.name, id])
     } else if (search.isOutdated) this.#search(copy)
     else if (this.#lacksLog) search.phase = 'needs log'
-    else if (this.#states.position.view.logged) copy.recall(place)
+    else if (this.#states.position.view.logged) copy.loadFromLog(place)
     else copy.resume()
   }
 }

@@ -76,8 +76,8 @@ function startServices(membership: ByzantineSetup, host: ModeHost): ModeServices
   const warnings = new LogWarnings(context.options)
   journal?.start({
     progressed: () => context.driver.wake(),
-    full: isFull => disk.full(isFull),
-    stalled: ms => disk.stalled(ms),
+    full: isFull => disk.onFull(isFull),
+    stalled: ms => disk.onStall(ms),
     checkpointFailed: error => warnings.checkpointFailed(error),
     checkpointSucceeded: () => warnings.checkpointSucceeded(),
     failed: logFailed,

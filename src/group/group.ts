@@ -126,13 +126,13 @@ export class Group extends Messenger<GroupEvents> {
         cipher: ports.cipher,
         clock: ports.clock,
         mismatches: this.#mismatches,
-        dropped: (cause, from) => this.#driver.dropped(cause, from),
+        dropped: (cause, from) => this.#driver.countDrop(cause, from),
       })
     this.#disk = new DiskWatch(options.log?.timeoutMs ?? LOG_TIMEOUT_MS, {
       now: () => ports.clock.now(),
       after: (ms, fire) => this.#driver.after(ms, fire),
-      reported: fault => this.#lifecycle.isClosed || this.#diagnostics.disk(fault),
-      changed: () => this.#driver.wake(),
+      onFault: fault => this.#lifecycle.isClosed || this.#diagnostics.disk(fault),
+      onChange: () => this.#driver.wake(),
     })
     const { persisted } = mode
     this.#config = {
@@ -157,11 +157,11 @@ export class Group extends Messenger<GroupEvents> {
     const context = new MemberContext(options, this.#driver, ports.clock, this.#diagnostics, pending)
     const drains = new Drains(this.outlet)
     const sends = new SendManager(context, {
-      held: isForReaders => {
+      onHeld: isForReaders => {
         if (isForReaders) readAhead.begin()
         context.waits.begin()
       },
-      drained: () => drains.emit(),
+      onDrain: () => drains.emit(),
     })
     const parking = new Parking(context, this.#queues, () => this.#transfer.held)
     const readAhead: ReadAhead = new ReadAhead(context, sends, this.#queues, () => drains.isAwaited)
@@ -498,23 +498,23 @@ export class Group extends Messenger<GroupEvents> {
   #driverSink(options: CheckedOptions): DriverSink {
     return {
       deliver: (batch, hasView) => outsideHandlers(() => this.#deliver(batch, hasView)),
-      event: event => outsideHandlers(() => this.#handle(event)),
-      failed: error => this.#diagnostics.networkFailed(error),
-      resized: () => this.#driver.resize(packetBytesOf(options, this.#ports.network)),
+      onEvent: event => outsideHandlers(() => this.#handle(event)),
+      onNetworkError: error => this.#diagnostics.networkFailed(error),
+      onResize: () => this.#driver.resize(packetBytesOf(options, this.#ports.network)),
       disk: this.#disk,
-      dropped: watchStrangers(options, this.#ports, this.#mismatches),
-      logFailed: error => this.#close(error),
+      onDrop: watchStrangers(options, this.#ports, this.#mismatches),
+      onLogError: error => this.#close(error),
     }
   }
 
   #transferListener(): TransferListener {
     return {
-      restored: () => {
-        this.#driver.stateReceived()
+      onRestored: () => {
+        this.#driver.onStateReceived()
         this.#begin()
       },
-      failed: error => this.#leaveBecause(error),
-      reset: () => this.#diagnostics.reset(),
+      onError: error => this.#leaveBecause(error),
+      onReset: () => this.#diagnostics.reset(),
     }
   }
 
@@ -562,14 +562,14 @@ export class Group extends Messenger<GroupEvents> {
     const isMissing = this.#transfer.provider !== undefined || !hasRights
     if (isMissing || this.#lacksMembers) return
     if (this.#meta.isMissing) return
-    this.#lifecycle.joined()
+    this.#lifecycle.onJoined()
     this.events.begin()
     this.#ready.resolve(this)
     // One turn later, the application has added its listeners. The simulator would run the callback in this turn,
     // before any promise.
     queueMicrotask(() =>
       this.#ports.clock.defer(() => {
-        this.#registry.joined()
+        this.#registry.onJoined()
         this.#diagnostics.joined()
       }),
     )
@@ -580,7 +580,7 @@ export class Group extends Messenger<GroupEvents> {
     this.#continuesApart = agreed.continues
     if (lacksVoters(agreed) || agreed.expect > 0) this.#context.waits.begin()
     this.#context.install(view)
-    this.#reachability.viewInstalled(this.#ports.clock.now())
+    this.#reachability.onView(this.#ports.clock.now())
     const { rank } = this.#context
     this.#isEnrolled = rank >= 0 && isEnrolled(agreed, rank) && !awaitsSeat(agreed, rank)
     this.#diagnostics.view(view, change)
@@ -596,7 +596,7 @@ export class Group extends Messenger<GroupEvents> {
   }
 
   #handle(event: EngineEvent): void {
-    if (event.type === 'quorum') this.#reachability.leaseChanged(event.hasQuorum, this.#ports.clock.now())
+    if (event.type === 'quorum') this.#reachability.onLease(event.hasQuorum, this.#ports.clock.now())
     this.#diagnostics.lost(this.#sends.handle(event), this.#ports.clock)
     this.#diagnostics.handle(event)
     if (event.type === 'blocked') this.#context.waits.begin()

@@ -133,7 +133,7 @@ export class Listeners implements EventQueueOutlet {
     this.#raise = raise
   }
 
-  dropped(): void {
+  onDrop(): void {
     const remedy = "add one for 'message' or 'batch' at once, which may do nothing, or iterate over the group"
     process.emitWarning(`messages of the group ${this.#group} are dropped, because they have no listener: ${remedy}`, {
       type: 'TuttiWarning',

@@ -171,7 +171,7 @@ export abstract class Messenger<
   }
 
   #listenerAdded(name: string | symbol): void {
-    this.events.listenerAdded(name)
+    this.events.onListenerAdded(name)
     if (name === 'drain' && this.#messaging.sends.isOfferRefused) this.#messaging.readAhead.begin()
   }
 

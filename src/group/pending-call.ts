@@ -154,7 +154,7 @@ function heldTell(context: MemberContext, sends: SendManager): Pending | null {
 
 /** The call only needs answers of other members. */
 function unanswered(call: Waiting['call'], { driver, options }: MemberContext, sends: SendManager): Pending | null {
-  const subject = call === 'send' ? sends.unsafe : undefined
+  const subject = call === 'send' ? sends.firstUnconfirmed : undefined
   if (call === 'send' && subject === undefined) return null
   if (call === 'leave' && driver.stats().limitedBy === 'cap') {
     return { call, reason: 'cap', members: [], remedy: remedyFor('cap', [], options.port, options.expect) }

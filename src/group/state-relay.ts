@@ -63,7 +63,7 @@ export class StateRelay<State, Change> {
     this.#replicas = trusting!.replicas
     this.#listener = listener
     const tap: StateTap = {
-      changed: (bytes, message) => {
+      onChange: (bytes, message) => {
         if (this.#hasWaited) this.#review()
         if (!listener.changed(bytes, message)) return
         dispatcher.relay(new RelayedChange(message, tag))

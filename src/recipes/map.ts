@@ -151,8 +151,9 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
   }
 
   /**
-   * Stores the value as it is at this call. Resolves when every member holds the change, and this one has applied it.
-   * Without `ttl` and `ephemeral`, the entry is permanent, whatever it was before.
+   * Stores the value as it is at this call. Resolves when every member (with `confirm: 'majority'`, a majority of the
+   * servers) holds the change, and this one has applied it. Without `ttl` and `ephemeral`, the entry is permanent,
+   * whatever it was before.
    * @throws ERR_TUTTI_OPTION if a part of the value cannot be stored
    */
   async set(key: string, value: V, options: WriteOptions = {}): Promise<void> {

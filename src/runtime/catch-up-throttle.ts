@@ -1,4 +1,4 @@
-/** The others may send half as much as this member gains on them. Otherwise it would never catch up. */
+/** New messages may take this share of the rate at which old ones are processed, so the backlog shrinks. */
 const LIVE_SHARE = 0.5
 
 /**
@@ -14,7 +14,7 @@ export class CatchUpThrottle {
     this.#allowedBytes = allowedBytes
   }
 
-  /** New messages have come. Calls `consume` when the others may send as much again. */
+  /** Queues new messages of that size, and calls `consume` once enough old ones have been processed. */
   consume(bytes: number, consume: () => void): void {
     this.#unread.push({ bytes, consume })
     this.advance(0)

@@ -14,7 +14,7 @@ type Held = DeliveredEvent | { readonly type: 'mark' | 'source' }
 export function condense<T extends Held>(held: readonly T[]): (T | ViewEvent)[] {
   const condensed: (T | ViewEvent)[] = []
   let old = held.filter(isView).length - VIEWS_KEPT
-  /** Begins with a view. */
+  /** Consecutive old events without a message. The first one is a view. */
   let run: T[] = []
   const endRun = (): void => {
     for (const event of summaryOf(run)) condensed.push(event)

@@ -19,7 +19,7 @@ export interface Reporter {
   alert(error: TuttiError): void
   /** Writes a warning to the logger, or emits a process warning if there is no logger. */
   warn(code: string, text: string): void
-  /** Code of the application threw. */
+  /** Reports an exception from a listener or another callback of the application. */
   listenerFailed(error: unknown): void
   waiting(waiting: Waiting): void
 }
@@ -74,7 +74,7 @@ export class MemberContext {
     return this.driver.journal
   }
 
-  /** This member as `view` has it. */
+  /** This member's entry in the installed view. */
   get self(): Member {
     const { name, endpoint } = this.engine.self
     const { voter = false, meta } = this.view?.members[this.rank] ?? {}

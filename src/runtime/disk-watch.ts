@@ -5,7 +5,7 @@ import type { DiskFault } from '../types.js'
 /** A disk that takes this long for a call may be about to fail. */
 const LATE_MS = 500
 /** Each hang that ends doubles the time limit, up to this factor. */
-const PATIENCE_MAX = 8
+const TIMEOUT_FACTOR_MAX = 8
 /** The original limit applies again once no call has exceeded it for this long. */
 const STEADY_MS = 600_000
 
@@ -13,22 +13,21 @@ export interface DiskWatchHost {
   now(): number
   after(ms: number, fire: () => void): void
   /** `fault` has changed. */
-  reported(fault: DiskFault | null): void
-  /** Anything may have changed. */
-  changed(): void
+  onFault(fault: DiskFault | null): void
+  /** Called after each input, because any getter may have changed. */
+  onChange(): void
 }
 
 /**
- * Judges the disk of this member's log. A disk that is only slow looks hung until its call ends, so the limit grows
- * with each such mistake. Otherwise a member would step out whenever the load is on it, and return as soon as it is
- * off.
+ * The failure detector for the disk of this member's log. A slow disk looks hung until its call returns, so each false
+ * alarm doubles the timeout. Otherwise the member would leave the group under load, and rejoin as soon as that is gone.
  */
 export class DiskWatch implements DiskHealth {
   fault: DiskFault | null = null
   isHung = false
   readonly #timeoutMs: number
   readonly #host: DiskWatchHost
-  #patience = 1
+  #timeoutFactor = 1
   #stalledMs = 0
   #overdueAtMs = Number.NEGATIVE_INFINITY
   /** Null while the disk has free space. */
@@ -55,19 +54,20 @@ export class DiskWatch implements DiskHealth {
   }
 
   /** The current call to the disk has taken this long; see `LogHandler`. */
-  stalled(ms: number): void {
+  onStall(ms: number): void {
     const nowMs = this.#host.now()
     const wasHung = this.isHung
-    if (nowMs - this.#overdueAtMs > STEADY_MS) this.#patience = 1
+    if (nowMs - this.#overdueAtMs > STEADY_MS) this.#timeoutFactor = 1
     if (ms >= this.#timeoutMs) this.#overdueAtMs = nowMs
     this.#stalledMs = ms
-    this.isHung = ms >= this.#timeoutMs * this.#patience
-    if (wasHung && !this.isHung && this.#full === null) this.#patience = Math.min(2 * this.#patience, PATIENCE_MAX)
+    this.isHung = ms >= this.#timeoutMs * this.#timeoutFactor
+    if (wasHung && !this.isHung && this.#full === null)
+      this.#timeoutFactor = Math.min(2 * this.#timeoutFactor, TIMEOUT_FACTOR_MAX)
     this.#review()
   }
 
   /** The disk is full, or has free space again; see `LogHandler`. */
-  full(isFull: boolean): void {
+  onFull(isFull: boolean): void {
     const full = isFull ? { isLong: false } : null
     this.#full = full
     if (full !== null) {
@@ -81,11 +81,11 @@ export class DiskWatch implements DiskHealth {
 
   #review(): void {
     const fault = this.#full !== null ? 'full' : this.isHung ? 'hung' : null
-    this.#host.changed()
+    this.#host.onChange()
     if (fault === this.fault) return
     if (this.fault === 'hung') this.#hang = deferred()
     else if (fault === 'hung') this.#hang.resolve()
     this.fault = fault
-    this.#host.reported(fault)
+    this.#host.onFault(fault)
   }
 }

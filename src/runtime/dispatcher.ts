@@ -48,7 +48,7 @@ export class Dispatcher {
       if (event.type === 'state') {
         this.#toGroup(own)
         own = []
-        this.#transfer.exchange(event)
+        this.#transfer.onStateEvent(event)
       } else if (event instanceof Delivery) {
         if (event.channel === 0) own.push(event)
         else this.#toChannel(event)
@@ -61,7 +61,7 @@ export class Dispatcher {
     this.#toGroup(own)
   }
 
-  /** Lets a service add messages to a channel with `relay`. Calls `begin` at the place from which it may. */
+  /** Lets a service add messages to a channel with `relay`. Calls `begin` once earlier events have been dispatched. */
   beginRelay(queue: EventQueue, begin: () => void): void {
     this.#relayed.add(queue)
     this.#services.push(begin)
@@ -104,7 +104,7 @@ export class Dispatcher {
   }
 
   #toChannel(delivery: Delivery): void {
-    if (this.#transfer.received(delivery)) return
+    if (this.#transfer.onDelivery(delivery)) return
     if (this.#services.has(delivery.channel)) return this.#services.push(delivery)
     const queue = this.#queues.get(delivery.channel)
     if (queue !== undefined && this.#relayed.has(queue)) this.#services.push(() => this.relay(delivery))

@@ -18,9 +18,9 @@ import { Journal } from './journal.js'
 
 /** A shorter suspension of the host does not matter: every timeout is longer. */
 const SUSPENDED_MS = 50
-/** How long a refusal counts as the answer to a probe. */
+/** For how long after a probe an ICMP "port unreachable" counts as its answer. */
 const PROBE_MS = 2_000
-/** If a timer is later than this, packets may be waiting, and must be read before a member is judged to be silent. */
+/** If a timer fires this late, the sockets are read first, so that no member is wrongly suspected. */
 const LATE_MS = 10
 
 const earlierOf = (one: number | undefined, other: number | undefined): number | undefined =>
@@ -30,17 +30,17 @@ const earlierOf = (one: number | undefined, other: number | undefined): number |
 export interface DriverSink {
   /** Views and messages in sequence. The sink can keep the array. */
   deliver(batch: (DeliveredEvent | StateEvent)[], hasView: boolean): void
-  event(event: EngineEvent): void
+  onEvent(event: EngineEvent): void
   /** A port reports a failure. */
-  failed(error: Error): void
+  onNetworkError(error: Error): void
   /** The engine has dropped this datagram, or a part of it. */
-  dropped?(bytes: Uint8Array, from: Endpoint): void
+  onDrop?(bytes: Uint8Array, from: Endpoint): void
   /** The packet size of the network port may have changed. */
-  resized?(): void
-  /** Is told when the disk of the log is full or stalls. */
+  onResize?(): void
+  /** Receives the log's reports of a full or stalled disk. */
   readonly disk?: DiskWatch
   /** The log cannot be written any more. A member that forgets its votes can harm the group, so it ends now. */
-  logFailed(error: TuttiError): void
+  onLogError(error: TuttiError): void
 }
 
 /**
@@ -54,24 +54,24 @@ export class Driver {
   readonly #ports: Ports
   readonly #journal: Journal | undefined
   readonly #sink: DriverSink
-  #isAwake = false
-  /** An input that the short path does not handle has come since the last long one. */
-  #isLong = true
+  #isTurnScheduled = false
+  /** The next turn must take the full path. */
+  #needsFullTurn = true
   /** Listeners are running, and the short path after them handles their calls, so these need no further turn. */
   #isDelivering = false
-  /** A message that awaits an answer has not left yet. */
-  #isAsking = false
+  /** A latency-sensitive message, such as a request, is in the outbox. */
+  #isUrgent = false
   #isClosed = false
   /** Messages have waited for so long that the engine has reported it. */
   #isBlocked = false
   #armedAtMs = Number.POSITIVE_INFINITY
-  /** How far the time of day was from the clock at the last turn. */
+  /** The time of day minus the monotonic clock, at the last turn. */
   #offsetMs = Number.POSITIVE_INFINITY
   #alarms: { readonly atMs: number; readonly fire: () => void }[] = []
   readonly #scheduled = new Set<() => void>()
   readonly #probes = new Set<{ readonly endpoint: Endpoint; readonly refused: () => void }>()
   readonly #turn = () => {
-    this.#isAwake = false
+    this.#isTurnScheduled = false
     this.#endTurn()
   }
 
@@ -83,9 +83,9 @@ export class Driver {
     if (ports.log === undefined || persisted === undefined) return
     this.#journal = new Journal(ports.log, persisted, heldBytesMax, {
       progressed: () => this.wake(),
-      full: isFull => sink.disk?.full(isFull),
-      stalled: ms => sink.disk?.stalled(ms),
-      failed: error => sink.logFailed(error),
+      full: isFull => sink.disk?.onFull(isFull),
+      stalled: ms => sink.disk?.onStall(ms),
+      failed: error => sink.onLogError(error),
     })
   }
 
@@ -97,7 +97,7 @@ export class Driver {
     return this.#journal
   }
 
-  /** Why nothing is sent or received, or null. The window of a fast sender is often closed, but not for long. */
+  /** Why sends are blocked, or null. A closed window counts only once it has been closed for long. */
   get blocker(): Blocker | null {
     const { status, self } = this.#engine
     const blocker = status.blocker(this.#ports.clock.now())
@@ -120,11 +120,11 @@ export class Driver {
     }
     this.#ports.network.start({
       datagram: (bytes, from, _multicast, slab, isLast) => this.#receive(bytes, from, slab, isLast === true),
-      failed: error => this.#sink.failed(error),
+      failed: error => this.#sink.onNetworkError(error),
       overflowed: datagrams => this.#engine.overflowed(datagrams),
-      refused: endpoint => this.#refused(endpoint),
-      moved: endpoint => this.#moved(endpoint),
-      resized: () => this.#sink.resized?.(),
+      refused: endpoint => this.#onRefused(endpoint),
+      moved: endpoint => this.#onMoved(endpoint),
+      resized: () => this.#sink.onResize?.(),
     })
     this.wake()
   }
@@ -139,7 +139,7 @@ export class Driver {
   /** Submits a message for the group or for one member; see Engine. */
   submit(data: Uint8Array, to: string | null, messageClass: number, lane: Lane): number {
     const fate = this.#engine.submit(data, to, messageClass, lane)
-    if (lane === SERVICE || isSafeClass(messageClass) || (lane === PROTOCOL && to === null)) this.#isAsking = true
+    if (lane === SERVICE || isSafeClass(messageClass) || (lane === PROTOCOL && to === null)) this.#isUrgent = true
     // Full trains leave before the end of the turn, so that receivers can begin to read them.
     if (this.#engine.outbox.mayLeaveEarly) this.#sendDatagrams()
     this.#defer()
@@ -167,7 +167,7 @@ export class Driver {
     this.wake()
   }
 
-  stateReceived(): void {
+  onStateReceived(): void {
     this.#engine.stateReceived?.(this.#ports.clock.now())
     this.wake()
   }
@@ -227,7 +227,7 @@ export class Driver {
   }
 
   /** Counts a packet that the port has dropped. */
-  dropped(cause: string, from: Endpoint): void {
+  countDrop(cause: string, from: Endpoint): void {
     countDrop(this.#engine.counters, cause)
     noteSource(this.#engine.counters, from, 1)
   }
@@ -280,7 +280,7 @@ export class Driver {
     const { droppedPackets } = counters
     const nowMs = this.#ports.clock.now()
     this.#engine.receive(bytes, from, nowMs, slab)
-    if (counters.droppedPackets > droppedPackets) this.#sink.dropped?.(bytes, from)
+    if (counters.droppedPackets > droppedPackets) this.#sink.onDrop?.(bytes, from)
     if (this.#engine.isTurnDue) this.#endTurn()
     else if (this.#engine.wasProbe) this.#endQuietTurn()
     else if (isLast && this.#mayEndAtOnce(nowMs)) this.#endTurn(nowMs)
@@ -288,14 +288,14 @@ export class Driver {
   }
 
   /**
-   * Without a short path, a turn costs so much that the datagrams of both sockets should share it. Once a deadline has
-   * passed, the other socket is read first too: it may hold a sign of life.
+   * Whether to end the turn without reading the other socket. Not if the engine has only the costly full path, nor
+   * after a deadline: that socket may hold a heartbeat.
    */
   #mayEndAtOnce(nowMs: number): boolean {
-    return this.#hasShortPath && !this.#isAwake && nowMs < this.#armedAtMs
+    return this.#hasShortPath && !this.#isTurnScheduled && nowMs < this.#armedAtMs
   }
 
-  #refused(endpoint: Endpoint): void {
+  #onRefused(endpoint: Endpoint): void {
     if (this.#isClosed) return
     this.#engine.refused?.(endpoint, this.#ports.clock.now())
     for (const probe of [...this.#probes]) {
@@ -306,7 +306,7 @@ export class Driver {
     this.wake()
   }
 
-  #moved(endpoint: Endpoint): void {
+  #onMoved(endpoint: Endpoint): void {
     if (this.#isClosed) return
     this.#engine.moved(endpoint, this.#ports.clock.now())
     this.wake()
@@ -318,13 +318,13 @@ export class Driver {
 
   /** Schedules a full turn, because something has changed that the short path does not handle. */
   wake(): void {
-    this.#isLong = true
+    this.#needsFullTurn = true
     this.#defer()
   }
 
   #defer(): void {
-    if (this.#isAwake || this.#isDelivering || this.#isClosed) return
-    this.#isAwake = true
+    if (this.#isTurnScheduled || this.#isDelivering || this.#isClosed) return
+    this.#isTurnScheduled = true
     this.#ports.clock.defer(this.#turn)
   }
 
@@ -332,7 +332,7 @@ export class Driver {
     if (this.#isClosed) return
     const { outbox } = this.#engine
     this.#noteSuspension(nowMs)
-    if (this.#alarms.length > 0) this.#ring(nowMs)
+    if (this.#alarms.length > 0) this.#fireAlarms(nowMs)
     let atMs = this.#run(nowMs)
     if (outbox.deliveries.length > 0 || outbox.events.length > 0) {
       this.#deliver(outbox)
@@ -347,8 +347,8 @@ export class Driver {
   /** Runs the engine, and sends its datagrams. Returns `shortDeadlineMs` if it took the short path. */
   #run(nowMs: number): number | undefined {
     const engine = this.#engine
-    const isShort = !this.#isLong && nowMs < this.#armedAtMs && engine.endShortTurn?.(nowMs) === true
-    this.#isLong = false
+    const isShort = !this.#needsFullTurn && nowMs < this.#armedAtMs && engine.endShortTurn?.(nowMs) === true
+    this.#needsFullTurn = false
     if (!isShort) engine.endTurn(nowMs)
     if (this.#journal !== undefined) this.#log(this.#journal)
     this.#sendDatagrams()
@@ -368,7 +368,7 @@ export class Driver {
 
   /** Ends a turn with no input but a probe, its answer or the timer. Most turns of an idle member are of this kind. */
   #endQuietTurn(): void {
-    if (this.#isAwake || this.#isClosed) return this.wake()
+    if (this.#isTurnScheduled || this.#isClosed) return this.wake()
     const nowMs = this.#ports.clock.now()
     this.#noteSuspension(nowMs)
     const atMs = this.#engine.endQuietTurn?.(nowMs) ? this.#deadlineMs : nowMs
@@ -385,23 +385,20 @@ export class Driver {
     outbox.logged = deliveries.length
   }
 
-  /**
-   * The clock stands still while the host is suspended; the time of day does not. Someone may also have set the time of
-   * day.
-   */
+  /** Detects a suspension of the host, during which only the time of day advances. A clock step looks the same. */
   #noteSuspension(nowMs: number): void {
     const offsetMs = this.#ports.clock.timeOfDay() - nowMs
     if (offsetMs - this.#offsetMs > SUSPENDED_MS) {
       this.#engine.resumed?.(nowMs)
-      this.#isLong = true
+      this.#needsFullTurn = true
     }
     this.#offsetMs = offsetMs
   }
 
-  #ring(nowMs: number): void {
+  #fireAlarms(nowMs: number): void {
     const due = this.#alarms.filter(({ atMs }) => atMs <= nowMs)
     if (due.length === 0) return
-    this.#isLong = true
+    this.#needsFullTurn = true
     this.#alarms = this.#alarms.filter(({ atMs }) => atMs > nowMs)
     for (const { fire } of due) fire()
   }
@@ -409,15 +406,15 @@ export class Driver {
   #handle(event: EngineEvent): void {
     if (event.type === 'reach') return this.#ports.network.reach(event.endpoints, event.packetBytes)
     if (event.type === 'blocked' || event.type === 'unblocked') this.#isBlocked = event.type === 'blocked'
-    this.#sink.event(event)
+    this.#sink.onEvent(event)
   }
 
   #sendDatagrams(): void {
     const { bytes, offsets, lengths, to, probes } = this.#engine.outbox
     if (bytes.length + probes.length === 0) return
     const { network } = this.#ports
-    if (this.#isAsking) network.hurry?.()
-    this.#isAsking = false
+    if (this.#isUrgent) network.hurry?.()
+    this.#isUrgent = false
     let packets = 0
     for (let i = 0; i < bytes.length; i++) {
       const endpoint = to[i]
@@ -452,10 +449,10 @@ export class Driver {
   #arm(atMs: number): void {
     if (atMs >= this.#armedAtMs) return
     this.#armedAtMs = atMs
-    this.#ports.clock.arm(atMs, this.#fired)
+    this.#ports.clock.arm(atMs, this.#onTimer)
   }
 
-  readonly #fired = (): void => {
+  readonly #onTimer = (): void => {
     const isLate = this.#ports.clock.now() > this.#armedAtMs + LATE_MS
     this.#armedAtMs = Number.POSITIVE_INFINITY
     if (isLate) this.wake()

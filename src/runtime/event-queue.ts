@@ -11,7 +11,7 @@ const SEQUENCE = new Set<string | symbol>(['view', 'message', 'batch', 'told', '
 /** How long messages wait for a 'message' or 'batch' listener after the first listener for any of these events. */
 const LISTENER_WAIT_MS = 1_000
 
-/** A place in the sequence. The application does not see it. */
+/** A callback at a position in the queue. The application does not see it. */
 interface Mark {
   readonly type: 'mark'
   /** The application has processed the events before it. */
@@ -20,7 +20,7 @@ interface Mark {
   readonly isAwaited?: (() => boolean) | undefined
 }
 
-/** Events that are read when the application has received those before them. */
+/** A lazy sequence of events, such as a replay of the log. It is read when it reaches the front of the queue. */
 interface Source {
   readonly type: 'source'
   /** Resolves with the next events; null after the last. Never rejects. */
@@ -37,7 +37,7 @@ export interface EventQueueOutlet {
   emitBatch(batch: Batch): void
   emitMessage(message: Message<'message'> | Message<'told'>): void
   /** Messages are dropped, because there is no listener for them. */
-  dropped(): void
+  onDrop(): void
   after(ms: number, fire: () => void): void
   /** Whether there are 'batch' listeners, and 'message' listeners. */
   readonly takesBatches: boolean
@@ -53,13 +53,16 @@ export class EventQueue {
   #held: (DeliveredEvent | Mark | Source)[] = []
   #head = 0
   /** Reads the first delivery, if the application has read only a part of it. */
-  #apart: Pick<MessageReader, 'left' | 'next'> | null = null
+  #partReader: Pick<MessageReader, 'left' | 'next'> | null = null
   #hasBegun = false
   #hasEnded = false
   #hasListener = false
   /** This member founded the group before `join` resolved. */
   #isFounder = false
-  /** Whether messages wait for their first listener, have had one, or are dropped without any further report. */
+  /**
+   * Without a listener, messages 'wait' for the first one, and then 'drop' with a warning. After that warning
+   * ('dropped'), or once there has been a listener ('wanted'), they are dropped silently.
+   */
   #messages: 'wait' | 'wanted' | 'drop' | 'dropped' = 'wait'
   #isIterated = false
   #isFlushing = false
@@ -102,7 +105,7 @@ export class EventQueue {
     }
   }
 
-  /** Adds events that are read one after the other when the application gets there. */
+  /** Appends a `Source`. */
   source(read: () => Promise<DeliveredEvent[] | null>): void {
     this.#held.push({ type: 'source', read })
   }
@@ -122,14 +125,14 @@ export class EventQueue {
 
   /** Calls `reached` once the application has processed the messages that have come so far. */
   mark(reached: () => void, isAwaited?: () => boolean): void {
-    const isBusy = this.#isFlushing || this.isLoopBusy
+    const isBusy = this.#isFlushing || this.isInLoopBody
     if (!isBusy && this.#held.every(event => event === undefined || event.type === 'view')) return reached()
     this.#held.push({ type: 'mark', reached, isAwaited })
   }
 
   /** The messages to the group that a joiner has to keep, because its snapshot waits for the loop that reads here. */
   get keptByJoiner(): Delivery[] {
-    if (!this.isLoopBusy) return []
+    if (!this.isInLoopBody) return []
     const at = this.#held.findIndex(event => event?.type === 'mark' && event.isAwaited?.())
     return at < 0 ? [] : (this.#held.slice(at).filter(({ type }) => type === 'messages') as Delivery[])
   }
@@ -148,7 +151,7 @@ export class EventQueue {
     for (const event of this.#held) if (event instanceof Delivery) this.#outlet.consume(event)
     this.#held = []
     this.#head = 0
-    this.#apart = null
+    this.#partReader = null
   }
 
   /** `join` resolves, and the sequence begins with the current view. */
@@ -172,7 +175,7 @@ export class EventQueue {
     this.flush()
   }
 
-  listenerAdded(name: string | symbol): void {
+  onListenerAdded(name: string | symbol): void {
     const isForMessages = name === 'message' || name === 'batch'
     if (!SEQUENCE.has(name) || (this.#hasListener && !(isForMessages && this.#messages === 'wait'))) return
     const isFirst = !this.#hasListener
@@ -180,18 +183,18 @@ export class EventQueue {
     if (isForMessages) this.#messages = 'wanted'
     // Flush only after the code that adds this listener has run, because it may add more listeners.
     queueMicrotask(() => {
-      if (isFirst && this.#messages === 'wait') this.#outlet.after(LISTENER_WAIT_MS, () => this.#waitNoMore())
+      if (isFirst && this.#messages === 'wait') this.#outlet.after(LISTENER_WAIT_MS, () => this.#stopWaiting())
       this.flush()
     })
   }
 
-  #waitNoMore(): void {
+  #stopWaiting(): void {
     if (this.#messages !== 'wait') return
     this.#messages = this.discarder === null ? 'drop' : 'dropped'
     this.flush()
   }
 
-  /** Messages would wait for a first listener, or for one that takes them. */
+  /** Whether there is neither an iterator nor a listener that would take or drop messages. */
   get awaitsReader(): boolean {
     return !this.#isIterated && (!this.#hasListener || this.#messages === 'wait')
   }
@@ -206,7 +209,7 @@ export class EventQueue {
     const held = this.#held.slice(this.#head)
     this.#held = held.filter(event => !(event instanceof Delivery))
     this.#head = 0
-    this.#apart = null
+    this.#partReader = null
     for (const event of held) if (event instanceof Delivery) this.#outlet.consume(event)
   }
 
@@ -243,13 +246,13 @@ export class EventQueue {
     return this.#isIterated || this.#hasListener
   }
 
-  /** Events wait until an iterator takes them, or until there is a first listener. */
+  /** Whether events stay queued after `flush`: for an iterator, or for lack of any listener. */
   get isHolding(): boolean {
     return this.#hasBegun && (this.#isIterated || !this.#hasListener)
   }
 
   /** An iterator has yielded an event, and has not been asked for the next one. */
-  get isLoopBusy(): boolean {
+  get isInLoopBody(): boolean {
     return this.#isIterated && this.#wake === null
   }
 
@@ -263,7 +266,7 @@ export class EventQueue {
    */
   unread(isLeftOut: (delivery: Delivery) => boolean, isKnown?: (delivery: Delivery) => boolean): Delivery[] {
     const unread = unreadAmong(this.#held, this.#head, isLeftOut, isKnown)
-    const isApart = this.#apart !== null && unread[0] === this.#held[this.#head]
+    const isApart = this.#partReader !== null && unread[0] === this.#held[this.#head]
     return isApart && !this.#putBack(unread[0]) ? unread.slice(1) : unread
   }
 
@@ -295,10 +298,7 @@ export class EventQueue {
     })
   }
 
-  /**
-   * Keeps the events from the listeners, as a loop does that is busy with the last one. Returns a function that ends
-   * this.
-   */
+  /** Stops calling the listeners. Returns a function that resumes. */
   pause(): () => void {
     this.#isIterated = true
     return () => {
@@ -344,13 +344,13 @@ export class EventQueue {
 
   /** The next message of the first delivery; null at its end. */
   #takeMessage(delivery: Delivery): Message<'message'> | Message<'told'> | null {
-    this.#apart ??= delivery.reader()
-    const message = this.#apart.next()
+    this.#partReader ??= delivery.reader()
+    const message = this.#partReader.next()
     if (message !== null) {
       if (message.index !== undefined) this.position = message.index
       return message
     }
-    this.#apart = null
+    this.#partReader = null
     this.#advance(this.#head + 1)
     this.#outlet.consume(delivery)
     return null
@@ -389,7 +389,7 @@ export class EventQueue {
     const outlet = this.#outlet
     if (this.#messages === 'drop' && !outlet.takesBatches && !outlet.takesMessages) {
       this.#messages = 'dropped'
-      outlet.dropped()
+      outlet.onDrop()
     }
     if (outlet.takesBatches) outlet.emitBatch(new Batch(deliveries))
     if (outlet.takesMessages) {
@@ -400,10 +400,10 @@ export class EventQueue {
 
   /** If a part of the first delivery was read, keeps the rest as a delivery. Returns false if nothing is left. */
   #putBack(first: Delivery): boolean {
-    if (this.#apart === null) return true
-    const { left } = this.#apart
+    if (this.#partReader === null) return true
+    const { left } = this.#partReader
     if (left > 0) {
-      this.#apart = null
+      this.#partReader = null
       first.keepLast(left)
     } else this.#takeMessage(first)
     return left > 0

@@ -27,7 +27,7 @@ export class HeldRecords {
     this.throttle = new CatchUpThrottle(bytesMax)
   }
 
-  /** Returns whether all messages were dropped. */
+  /** Returns true if the limit was exceeded, and so all held messages were dropped. */
   add(records: readonly HeldRecord[]): boolean {
     for (const record of records) {
       this.#records.push(record)

@@ -43,7 +43,7 @@ export interface Lost {
 export interface ViewOutcome {
   /** Null if the outcome applies to every lineage. */
   readonly lineage: string | null
-  /** The last packet that counts. */
+  /** The last packet that the receivers are known to have. */
   readonly upTo: number
   /** Later packets have certainly not been delivered. */
   readonly isKnown: boolean
@@ -88,7 +88,7 @@ export class InFlight {
     return sent
   }
 
-  /** `batch` goes to the application next; `incarnation` is this member's. */
+  /** Resolves the safe sends that `batch` delivers. @param incarnation  this member's */
   settle(batch: readonly (DeliveredEvent | StateEvent)[], incarnation: string): void {
     for (const event of batch) {
       if (event.type === 'view') {
@@ -109,8 +109,8 @@ export class InFlight {
   }
 
   /**
-   * This member's part in its view has ended. Returns the plain sends that are lost, or of which nobody knows whether
-   * they were delivered. Sends in a later lineage are not judged.
+   * This member has lost its view. Settles the safe sends, and returns the plain ones that are or may be lost. Sends in
+   * a later lineage are unaffected.
    */
   lost({ lineage, upTo, isKnown, isCausalKnown }: ViewOutcome): Lost[] {
     const lost: Lost[] = []
@@ -167,7 +167,7 @@ export class InFlight {
     return this.#plain.length > 0 || this.#safe.size > 0 || this.#delivered.size > 0
   }
 
-  /** The stream has reached packet `seq`: forgets what lies far behind. */
+  /** Drops the entries so far behind packet `seq` that their numbers could soon wrap around. */
   #forget(seq: number): void {
     if (this.#delivered.size > 0)
       for (const [order, last] of this.#delivered) if (distance(seq, last) >= PACKETS_MAX) this.#delivered.delete(order)

@@ -13,7 +13,7 @@ export class Lifecycle {
   hasJoined = false
   readonly #group: string
   readonly #left = deferred<void>()
-  #life = newController()
+  #incarnation = newController()
   /** Why the member has ended, unless it left on request. */
   #cause: TuttiError | undefined
 
@@ -34,7 +34,7 @@ export class Lifecycle {
 
   /** Aborts when the group excludes the member, its lineage ends, or it begins to leave. */
   get signal(): AbortSignal {
-    return this.#life.signal
+    return this.#incarnation.signal
   }
 
   /** Settles when the member has left. */
@@ -42,7 +42,7 @@ export class Lifecycle {
     return this.#left.promise
   }
 
-  /** The error of calls that come too late. */
+  /** The error for calls after `leave`. */
   get error(): TuttiError {
     return new TuttiError('ERR_TUTTI_LEFT', `this member has left ${this.#group}, or is leaving`, {
       cause: this.#cause,
@@ -59,34 +59,34 @@ export class Lifecycle {
     if (this.isClosed) throw this.error
   }
 
-  joined(): void {
+  onJoined(): void {
     this.hasJoined = true
     if (this.phase === 'joining') this.phase = 'joined'
   }
 
   /** Ends this incarnation. Unless the member is leaving, the next one has a new signal. */
   renew(exclusion?: ExclusionReason): void {
-    this.#life.abort(exclusion && abortedBy(excluded(exclusion)))
-    if (!this.isLeaving) this.#life = newController()
+    this.#incarnation.abort(exclusion && abortedBy(excluded(exclusion)))
+    if (!this.isLeaving) this.#incarnation = newController()
   }
 
   stop(): void {
     this.phase = 'stopping'
-    this.#life.abort()
+    this.#incarnation.abort()
   }
 
   leave(): void {
     this.phase = 'leaving'
-    this.#life.abort()
+    this.#incarnation.abort()
   }
 
   close(cause: TuttiError | undefined): void {
     this.phase = 'closed'
     this.#cause = cause
-    this.#life.abort(cause && abortedBy(cause))
+    this.#incarnation.abort(cause && abortedBy(cause))
   }
 
-  /** The ports are closed, and all events have been emitted. */
+  /** Settles `left`, once the ports are closed and all events have been emitted. */
   settle(): void {
     if (this.#cause === undefined) this.#left.resolve()
     else this.#left.reject(this.#cause)

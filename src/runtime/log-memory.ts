@@ -6,8 +6,8 @@ const SLAB_BYTES = 262_144
 const SLABS_MAX = 16
 
 /**
- * Holds messages until the operating system has them. The memory is used again, because new memory for each message
- * costs a member a sixth of its rate.
+ * Buffers messages until the log has written them. The slabs are pooled, because allocating for each message costs a
+ * sixth of the throughput.
  */
 export class LogMemory {
   readonly #pool = new SlabPool(SLAB_BYTES, SLABS_MAX, bytes => new Uint8Array(bytes))

@@ -5,16 +5,16 @@ import { headcount, lacksVoters } from '../wire/view-codec.js'
 /** Longer than the probation of new voters. A member that still has no lease then is not being heard. */
 const LEASE_WAIT_MS = 3 * LEASE_MS
 
-/** Tells an outage from a lease that has yet to begin, as after a start or a stall of the process. */
+/** Distinguishes an outage from a lease that has yet to begin, as after a start or a pause of the process. */
 export class Reachability {
   /** Infinite while the member has a lease. */
   #leaseDueMs = 0
 
-  leaseChanged(hasLease: boolean, nowMs: number): void {
+  onLease(hasLease: boolean, nowMs: number): void {
     this.#leaseDueMs = hasLease ? Number.POSITIVE_INFINITY : nowMs + LEASE_WAIT_MS
   }
 
-  viewInstalled(nowMs: number): void {
+  onView(nowMs: number): void {
     this.#leaseDueMs = Math.max(this.#leaseDueMs, nowMs + LEASE_WAIT_MS)
   }
 

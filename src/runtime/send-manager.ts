@@ -18,9 +18,9 @@ export interface SendListener {
    * A send has to wait: for its window, or until its message is safe.
    * @param isForReaders  unread messages may hold it up
    */
-  held(isForReaders: boolean): void
+  onHeld(isForReaders: boolean): void
   /** The window is open again after a refused offer. */
-  drained(): void
+  onDrain(): void
 }
 
 /** The sends of one member by destination: the whole group, or one other member. */
@@ -66,12 +66,12 @@ export class SendManager {
     }
     if (this.#context.lifecycle.isClosed) return false
     const result = this.#context.driver.submit(data, null, messageClass, APPLICATION)
-    if (result === PENDING) this.toGroup.offered()
+    if (result === PENDING) this.toGroup.onPartialOffer()
     if (result === REFUSED) this.isOfferRefused = true
     return result !== REFUSED
   }
 
-  /** An event of the engine. Returns the sends that are lost. */
+  /** Handles an event of the engine. Returns the sends that it shows to be lost. */
   handle(event: EngineEvent): readonly Lost[] {
     switch (event.type) {
       case 'drain':
@@ -82,12 +82,12 @@ export class SendManager {
         this.pump()
         return []
       case 'packed':
-        this.#queues.get(event.to ?? TO_GROUP)?.packed(event.progress)
+        this.#queues.get(event.to ?? TO_GROUP)?.onPacked(event.progress)
         this.pump()
         return []
       case 'unfit': {
         const error = tooLarge(event.bytes, this.#context.engine.messageBytesMax)
-        if (!this.toGroup.unfit(error)) this.#context.reporter.failed(error)
+        if (!this.toGroup.onTooLarge(error)) this.#context.reporter.failed(error)
         return []
       }
       case 'abandoned':
@@ -95,22 +95,20 @@ export class SendManager {
       case 'excluded':
         return this.#lost({ ...event, isKnown: true })
       case 'parted':
-        return this.#parted(event.incarnation, event.stable)
+        return this.#onParted(event.incarnation, event.stable)
       default:
         return []
     }
   }
 
-  /**
-   * Some send waits that unread messages may hold up: for its window or, without parking, until its message is safe.
-   */
+  /** Whether a send is waiting for something that unread messages can hold up: see `MemberContext.hasParking`. */
   get isWaiting(): boolean {
     for (const queue of this.#queues.values()) if (queue.isWaiting) return true
     return !this.#context.hasParking && (this.#inFlight.get(TO_GROUP)?.isWaiting ?? false)
   }
 
-  /** A send that waits until its message is safe. It stays the same one until then. */
-  get unsafe(): Sent | undefined {
+  /** The oldest send that waits until its message is safe. */
+  get firstUnconfirmed(): Sent | undefined {
     return this.#inFlight.get(TO_GROUP)?.firstWaiting
   }
 
@@ -145,10 +143,10 @@ export class SendManager {
 
   #drain(): void {
     this.isOfferRefused = this.#isDrainDue = false
-    this.#listener.drained()
+    this.#listener.onDrain()
   }
 
-  /** The events go to the application next; `incarnation` is this member's. */
+  /** See `InFlight.settle`. */
   settle(batch: readonly (DeliveredEvent | StateEvent)[], incarnation: string): void {
     this.#inFlightOf(TO_GROUP).settle(batch, incarnation)
   }
@@ -159,8 +157,8 @@ export class SendManager {
   }
 
   /** The link to that member has ended. */
-  #parted(incarnation: string, stable: number): Lost[] {
-    this.#queues.get(incarnation)?.parted()
+  #onParted(incarnation: string, stable: number): Lost[] {
+    this.#queues.get(incarnation)?.onStreamEnd()
     const lost = this.#lost({ lineage: null, upTo: stable, isKnown: false, isCausalKnown: true }, incarnation)
     this.#inFlight.delete(incarnation)
     return lost
@@ -181,20 +179,20 @@ export class SendManager {
     if (!this.#context.hasParking) this.#inFlight.get(TO_GROUP)?.abandon(error)
   }
 
-  /** This member leaves once its messages are sent. @param isGiving  see Engine */
+  /** Leaves the group once the queued messages are sent. @param isGiving  see `Engine.leave` */
   leave(isGiving: () => boolean): void {
     // Nothing is ever sent in a view without a majority of the seats, and nobody there needs the messages of protocols.
     const isIdle = () => this.#context.viewTag !== undefined && lacksSeats(this.#context.engine.view)
     this.#context.driver.leave(() => (isIdle() ? this.toGroup.applicationLength : this.toGroup.length) > 0, isGiving)
   }
 
-  /** This member closes. */
+  /** Rejects all pending sends. */
   close(error: TuttiError): void {
     for (const queue of this.#queues.values()) queue.fail(error)
     this.#inFlight.get(TO_GROUP)?.abandon()
   }
 
-  /** This member has closed. The application may still wait for 'drain'. */
+  /** Emits a last 'drain' after the member has closed, so that no loop waits for it for ever. */
   end(): void {
     if (this.isOfferRefused) this.#drain()
   }
@@ -210,12 +208,13 @@ export class SendManager {
       const result =
         lane === SERVICE && to === null && this.#isViewUnseen ? REFUSED : driver.submit(data, to, messageClass, lane)
       if (result !== REFUSED && lane === PROTOCOL) this.#controlSent++
-      if (result === REFUSED || result === PENDING) this.#listener.held(lane !== PROTOCOL || !this.#context.hasParking)
+      if (result === REFUSED || result === PENDING)
+        this.#listener.onHeld(lane !== PROTOCOL || !this.#context.hasParking)
       return result === REFUSED ? 'refused' : result === PENDING ? 'pending' : 'taken'
     }
     // The engine may be a view ahead of the events that the application has seen.
     const sent = (waiting: PendingSend, progress = this.#context.engine.progress(to)): Sent => {
-      if (isSafeClass(waiting.class)) this.#listener.held(!this.#context.hasParking)
+      if (isSafeClass(waiting.class)) this.#listener.onHeld(!this.#context.hasParking)
       if (progress !== undefined && !this.#isUnreported(waiting.class))
         return this.#inFlightOf(incarnation).add(waiting, progress)
       const { lineage, id: view } = this.#context.engine.view
@@ -227,8 +226,8 @@ export class SendManager {
   }
 
   /**
-   * A service may have to withdraw sends that do not suit the engine's new view, such as a change that an older joiner
-   * cannot apply. Until it has had that chance, another send must not take them along.
+   * Whether the engine has a view that the services have not seen. Their queued sends wait until they have, because
+   * they may have to withdraw some, such as a change that an older joiner cannot apply.
    */
   get #isViewUnseen(): boolean {
     const { viewTag } = this.#context

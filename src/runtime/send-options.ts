@@ -13,8 +13,9 @@ export interface SendOptions extends TellOptions {
   /** Default: the order of the group. Messages of different orders can overtake each other. */
   order?: Order | undefined
   /**
-   * Delivers the message only when every member of the view holds it and all messages that it depends on. If one member
-   * delivers it, every member that continues does. Default: the setting of the group.
+   * Delivers the message only when every member of the view (with `confirm: 'majority'`, a majority of the servers)
+   * holds it and all messages that it depends on. If one member delivers it, every member that continues does. Default:
+   * the setting of the group.
    */
   safe?: boolean | undefined
   /**

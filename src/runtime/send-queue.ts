@@ -37,21 +37,19 @@ type Submit = (data: Uint8Array, messageClass: number, lane: Lane) => 'refused' 
 export class SendQueue {
   readonly #control = new WaitingLine<Queued>()
   readonly #inOrder = new WaitingLine<Queued>()
-  /** Messages of which a part is sent, in order. Null stands for an offer, which has no promise. */
+  /** The fragmented messages whose rest waits for the window. Null stands for an offer, which has no promise. */
   #partial: (Queued | null)[] = []
   /** Number of bounded sends that wait. */
   #bounded = 0
   readonly #waitingMax: number
   readonly #submit: Submit
-  /**
-   * Settles the promise of a message that is completely accepted. `progress` is its position, if it waited for that.
-   */
-  readonly #sent: (waiting: PendingSend, progress?: SendProgress) => Sent
+  /** Called when the engine has packed all of a message; with `progress` if its last fragment had to wait. */
+  readonly #onSent: (waiting: PendingSend, progress?: SendProgress) => Sent
 
   /** @param waitingMax  number of bounded sends that can wait */
   constructor(submit: Submit, sent: (waiting: PendingSend, progress?: SendProgress) => Sent, waitingMax: number) {
     this.#submit = submit
-    this.#sent = sent
+    this.#onSent = sent
     this.#waitingMax = waitingMax
   }
 
@@ -70,7 +68,7 @@ export class SendQueue {
     return this.first !== undefined
   }
 
-  /** A part of a message is sent, and the rest follows. */
+  /** Whether a fragmented message is partly sent. */
   get isSplitting(): boolean {
     return this.#partial.length > 0
   }
@@ -93,7 +91,7 @@ export class SendQueue {
       const result = this.#submit(data, messageClass, traffic.lane)
       if (result instanceof TuttiError) throw result
       if (result === 'taken')
-        return this.#sent({ data, class: messageClass, traffic, resolve: NOTHING, reject: NOTHING })
+        return this.#onSent({ data, class: messageClass, traffic, resolve: NOTHING, reject: NOTHING })
       if (result === 'pending') {
         return new Promise((resolve, reject) => {
           this.#partial.push({ data, class: messageClass, traffic, resolve, reject, detach: NOTHING })
@@ -105,7 +103,7 @@ export class SendQueue {
       if (traffic.isBounded && this.#bounded >= this.#waitingMax) throw overflow(this.#waitingMax)
       const detach = onAbort(signal, () => {
         line.remove(waiting)
-        this.#dequeued(waiting)
+        this.#onDequeued(waiting)
         reject(aborted(signal!))
         // The next send may be in a lane that has room.
         queueMicrotask(() => this.pump())
@@ -132,9 +130,9 @@ export class SendQueue {
       const waiting = line.first!
       const result = this.#submit(waiting.data, waiting.class, waiting.traffic.lane)
       if (result === 'refused') break
-      this.#dequeued(waiting)
+      this.#onDequeued(waiting)
       line.shift()
-      if (result === 'taken') this.#sent(waiting)
+      if (result === 'taken') this.#onSent(waiting)
       else if (result === 'pending') this.#partial.push(waiting)
       else waiting.reject(result)
     }
@@ -147,19 +145,19 @@ export class SendQueue {
   }
 
   /** Part of an offered message is sent. */
-  offered(): void {
+  onPartialOffer(): void {
     this.#partial.push(null)
   }
 
   /** The first of the messages that are sent in parts is complete. */
-  packed(progress: SendProgress): void {
+  onPacked(progress: SendProgress): void {
     const owner = this.#partial.shift()
-    if (owner) this.#sent(owner, progress)
+    if (owner) this.#onSent(owner, progress)
     this.pump()
   }
 
   /** The first message that is sent in parts can never be completed. Returns whether a promise was rejected. */
-  unfit(error: TuttiError): boolean {
+  onTooLarge(error: TuttiError): boolean {
     const owner = this.#partial.shift()
     owner?.reject(error)
     this.pump()
@@ -170,7 +168,7 @@ export class SendQueue {
    * The stream has ended, so messages that are sent in parts are never completed. Other sends can wait for the next
    * stream.
    */
-  parted(cause?: TuttiError): void {
+  onStreamEnd(cause?: TuttiError): void {
     const partial = this.#partial
     this.#partial = []
     for (const owner of partial) owner?.reject(inPart(cause))
@@ -178,7 +176,7 @@ export class SendQueue {
 
   /** Rejects all sends, because nothing more is sent. */
   fail(error: TuttiError): void {
-    this.parted(error)
+    this.onStreamEnd(error)
     for (const line of [this.#control, this.#inOrder])
       this.#rejectAll(
         line.removeAll(() => true),
@@ -199,13 +197,13 @@ export class SendQueue {
 
   #rejectAll(sends: Queued[], error: TuttiError): Queued[] {
     for (const each of sends) {
-      this.#dequeued(each)
+      this.#onDequeued(each)
       each.reject(error)
     }
     return sends
   }
 
-  #dequeued({ traffic, detach }: Queued): void {
+  #onDequeued({ traffic, detach }: Queued): void {
     detach()
     if (traffic.isBounded) this.#bounded--
   }

@@ -40,7 +40,7 @@ export class ServiceChannel {
     return this.#context.engine.messageBytesMax - TAG_BYTES
   }
 
-  /** How many bytes this member may be ahead of the others in that view. */
+  /** The size of this member's send window in that view. */
   windowBytesIn(view: AgreedView): number {
     return windowOf(view, this.#context.options.windowBytesMax).windowBytes
   }
@@ -77,8 +77,8 @@ export class ServiceChannel {
   }
 
   /**
-   * Calls `act` when the multicasts that wait in order now have left the queue, so that a message of a protocol cannot
-   * overtake them.
+   * Calls `act` when the multicasts that are queued now have left the queue. A `CONTROL` message that `act` sends
+   * therefore does not overtake them.
    */
   afterQueued(act: () => void): void {
     this.#sends.toGroup.after(act)
@@ -89,7 +89,7 @@ export class ServiceChannel {
     this.#sends.toGroup.after(act, send => tagOfClass(send.class) === this.tag)
   }
 
-  /** Withdraws those of `messages` that wait in order: they reject with ERR_TUTTI_ABORTED. Returns them. */
+  /** Rejects those of `messages` that are still queued with ERR_TUTTI_ABORTED, and returns them. */
   withdraw(messages: ReadonlySet<Uint8Array>): Set<Uint8Array> {
     const error = new TuttiError('ERR_TUTTI_ABORTED', 'the message was withdrawn')
     return new Set(this.#sends.toGroup.withdraw(({ data }) => messages.has(data), error).map(({ data }) => data))

@@ -47,7 +47,7 @@ export class ServiceRegistry {
     return null
   }
 
-  /** A function is called at its place among the events. */
+  /** Queues an event for `flush`. A function is called in order with the other events. */
   push(event: ViewEvent | Delivery | (() => void)): void {
     this.#events.push(event)
   }
@@ -61,7 +61,7 @@ export class ServiceRegistry {
     }
   }
 
-  joined(): void {
+  onJoined(): void {
     for (const { service } of this.#services.values()) service.onJoined?.()
   }
 

@@ -50,7 +50,7 @@ export class WaitMonitor {
     this.#report = report
   }
 
-  /** A call may have to wait. */
+  /** Starts polling, which continues for as long as some call is pending. */
   begin(): void {
     this.#driver.schedule(POLL_MS, this.#poll)
   }
@@ -78,8 +78,8 @@ export class WaitMonitor {
 }
 
 /**
- * Reports, once each, the writes that wait a long time for a callback of the application, or repeat one, even while
- * other calls wait too.
+ * Reports each slow task once: a write that waits for a callback of the application, or keeps retrying. It has a
+ * monitor of its own, so other pending calls do not hide it.
  */
 export class TaskMonitor {
   /** The oldest one first. */

@@ -86,9 +86,9 @@ export class Member {
     this.engine = new Engine(config, randomId(config.random), nowMs)
     const sink = {
       deliver: (batch: (DeliveredEvent | StateEvent)[]) => this.#deliver(batch),
-      event: (event: EngineEvent) => this.#handle(event),
-      failed: raise,
-      logFailed: raise,
+      onEvent: (event: EngineEvent) => this.#handle(event),
+      onNetworkError: raise,
+      onLogError: raise,
     }
     this.#driver = new Driver(this.engine, this.#ports(), sink, 0)
     this.#driver.start()

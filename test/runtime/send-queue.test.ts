@@ -13,7 +13,7 @@ test('a send in parts resolves with its own end, though a later offer is in part
     10,
   )
   const sent = queue.send(new Uint8Array(1), FIFO, undefined)
-  queue.offered()
-  for (const view of [1, 2]) queue.packed({ lineage: 'x', view, takenUpTo: 0, stable: 0 })
+  queue.onPartialOffer()
+  for (const view of [1, 2]) queue.onPacked({ lineage: 'x', view, takenUpTo: 0, stable: 0 })
   expect(await sent).toEqual({ lineage: 'x', view: 1 })
 })

@@ -107,9 +107,9 @@ export class TopicBus<Topics extends object = Record<string, unknown>> extends E
   }
 
   /**
-   * Publishes a message, and resolves when every member has it. Without a quorum it resolves at once, and the message
-   * is sent when the quorum returns; pass `queue: false` to wait instead. With `safe: false` it resolves as soon as the
-   * message has been sent, which requires a quorum.
+   * Publishes a message, and resolves when every member (with `confirm: 'majority'`, a majority of the servers) has it.
+   * Without a quorum it resolves at once, and the message is sent when the quorum returns; pass `queue: false` to wait
+   * instead. With `safe: false` it resolves as soon as the message has been sent, which requires a quorum.
    * @param options  a function is shorthand for the option `lost`
    */
   publish<Topic extends keyof Topics & string>(

@@ -20,7 +20,8 @@ export interface PublishOptions {
   readonly safe?: boolean | undefined
   /**
    * What a safe message does without a quorum. If true, the call resolves at once, and the message waits in memory. If
-   * false, the call waits until every member has the message. Default: the option of the bus.
+   * false, the call waits until every member (with `confirm: 'majority'`, a majority of the servers) has the message.
+   * Default: the option of the bus.
    */
   readonly queue?: boolean | undefined
   /**

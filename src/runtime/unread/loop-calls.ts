@@ -17,8 +17,8 @@ export interface AwaitedCall {
 type Loop = readonly [queue: EventQueue, taken: number]
 
 /**
- * The calls that were made while a loop was processing an event. Such a loop may be waiting for them, and reads nothing
- * meanwhile.
+ * The calls that were made while a `for await` loop was processing an event. The loop may be awaiting them, and then
+ * reads nothing.
  */
 export class LoopCalls {
   readonly #queues: ReadonlyMap<number, EventQueue>
@@ -40,7 +40,7 @@ export class LoopCalls {
   add(call: AwaitedCall): boolean {
     let loops: Loop[] | undefined
     for (const queue of this.#queues.values()) {
-      if (!queue.isLoopBusy) continue
+      if (!queue.isInLoopBody) continue
       loops = [...(loops ?? []), [queue, queue.taken]]
       if (!this.#taken.has(queue)) this.#taken.set(queue, queue.taken)
     }
@@ -54,13 +54,13 @@ export class LoopCalls {
 
   poll(): void {
     const before = this.#taken
-    const isStalled = ([queue]: Loop): boolean => queue.isLoopBusy && queue.taken === before.get(queue)
+    const isStalled = ([queue]: Loop): boolean => queue.isInLoopBody && queue.taken === before.get(queue)
     this.stalled = [...this.#calls].filter(([, loops]) => loops.some(isStalled)).map(([call]) => call)
     this.#taken = new Map([...this.#calls.values()].flat().map(([queue]) => [queue, queue.taken]))
   }
 
   /** Whether a loop is still processing the event during which the call was made. */
   isAwaited(call: AwaitedCall): boolean {
-    return this.#calls.get(call)?.some(([queue, taken]) => queue.isLoopBusy && queue.taken === taken) ?? false
+    return this.#calls.get(call)?.some(([queue, taken]) => queue.isInLoopBody && queue.taken === taken) ?? false
   }
 }

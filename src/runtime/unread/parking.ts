@@ -65,7 +65,7 @@ export class Parking {
     return this.#transferred().length > 0
   }
 
-  /** The deliveries that could be parked, for each place where they wait. */
+  /** The deliveries that could be parked: one list for each queue, and one for the transfer. */
   #unread(queues: Iterable<EventQueue> = this.#queues.values(), transferred = this.#transferred()): Delivery[][] {
     if (!this.#context.hasParking) return []
     const { isParked, countsAsRead } = this.#context.unread

@@ -68,7 +68,7 @@ export class CheckpointTransfer implements Transfer {
     this.#listener = listener
   }
 
-  exchange({ checkpoint, index }: StateEvent): void {
+  onStateEvent({ checkpoint, index }: StateEvent): void {
     const task = checkpoint!
     const replicas = this.#replicas
     if ('save' in task) this.#save(task)
@@ -83,7 +83,7 @@ export class CheckpointTransfer implements Transfer {
   }
 
   /** The table is part of the checkpoints, so it takes its messages in sequence with them. */
-  received(delivery: Delivery): boolean {
+  onDelivery(delivery: Delivery): boolean {
     if (delivery.channel !== this.#replicas.channel.tag) return false
     this.#replicas.inputs.add(() => this.#replicas.receive(delivery), delivery.count * MESSAGE_COST)
     return true
@@ -237,7 +237,7 @@ export class CheckpointTransfer implements Transfer {
     restoring.then(() => {
       if (this.#hasFailed || this.#restoring !== restoring) return
       this.provider = undefined
-      this.#listener.restored()
+      this.#listener.onRestored()
     })
   }
 
@@ -252,7 +252,7 @@ export class CheckpointTransfer implements Transfer {
       // Later messages would be applied to the wrong state.
       this.#hasFailed = true
       this.#events.close()
-      this.#listener.failed(new TuttiError('ERR_TUTTI_STATE', `state.restore failed: ${messageOf(cause)}`, { cause }))
+      this.#listener.onError(new TuttiError('ERR_TUTTI_STATE', `state.restore failed: ${messageOf(cause)}`, { cause }))
     }
     return null
   }

@@ -8,7 +8,7 @@ export const ABSENCE_MS = 60_000
 /** Tracks how long each holder has been outside the group, as far as this member knows. */
 export class Absences {
   readonly #context: MemberContext
-  readonly #due: () => void
+  readonly #onDue: () => void
   /** By process. */
   #sinceMs = new Map<string, number>()
   #alarmMs = Number.POSITIVE_INFINITY
@@ -16,17 +16,17 @@ export class Absences {
   /** @param due  called when `areLong` may have another answer */
   constructor(context: MemberContext, due: () => void) {
     this.#context = context
-    this.#due = due
+    this.#onDue = due
   }
 
-  /** A view has its directory. */
-  note({ entries }: Directory): void {
+  /** Starts the clock for each holder that a new directory lists as absent. */
+  onDirectory({ entries }: Directory): void {
     const nowMs = this.#context.clock.now()
     const holders = [...entries.values()].flatMap(({ absent }) => absent)
     this.#sinceMs = new Map(holders.map(({ process }) => [process, this.#sinceMs.get(process) ?? nowMs]))
   }
 
-  /** This member has missed views, in which the holders may have been. */
+  /** Restarts all clocks, because the holders may have been in the views that this member has missed. */
   clear(): void {
     this.#sinceMs.clear()
   }
@@ -40,7 +40,7 @@ export class Absences {
       this.#alarmMs = atMs
       driver.after(waitMs, () => {
         this.#alarmMs = Number.POSITIVE_INFINITY
-        this.#due()
+        this.#onDue()
       })
     }
     return waitMs <= 0

@@ -44,7 +44,7 @@ interface Call {
   /** The round in which it last began. */
   round: DirectoryRound | undefined
   begin(round: DirectoryRound, directory: Directory): void
-  hear(notice: Notice, directory: Directory, from: Member): void
+  onNotice(notice: Notice, directory: Directory, from: Member): void
   fail(error: unknown): void
 }
 
@@ -70,7 +70,7 @@ export class StateAdministration {
     return this.#call(signal, resolve => ({
       begin: ({ id }, directory) =>
         this.#states.position.view.logged ? this.#notices.send(['list', id]) : resolve(this.#describe(directory, [])),
-      hear: (notice, directory) => notice[0] === 'stored' && resolve(this.#describe(directory, notice[2])),
+      onNotice: (notice, directory) => notice[0] === 'stored' && resolve(this.#describe(directory, notice[2])),
     }))
   }
 
@@ -86,7 +86,7 @@ export class StateAdministration {
         if (older === undefined) this.#notices.send(['verify', id, call])
         else reject(needsUpgrade('--verify', MACHINES, `upgrade ${older}`))
       },
-      hear: (notice, _directory, from) => {
+      onNotice: (notice, _directory, from) => {
         if (notice[2] !== call) return
         if (notice[0] === 'verify') index = position.index
         if (notice[0] === 'digests') digests.set(from.name, notice[3])
@@ -99,7 +99,7 @@ export class StateAdministration {
     await this.#find(name, options)
     await this.#call<void>(options.signal, resolve => ({
       begin: ({ id }) => this.#notices.send(['accept', id, name]),
-      hear: notice => notice[0] === 'accept' && notice[2] === name && resolve(),
+      onNotice: notice => notice[0] === 'accept' && notice[2] === name && resolve(),
     }))
   }
 
@@ -110,7 +110,7 @@ export class StateAdministration {
     const users = await this.#call<Member[]>(options.signal, resolve => ({
       // The notice follows the 'close' of a copy that this member has just closed.
       begin: ({ id }) => this.#notices.send(['list', id]),
-      hear: (_notice, directory) => {
+      onNotice: (_notice, directory) => {
         const { view, announcing } = this.#locator.round!
         const isUser = (member: Member): boolean => {
           const status = directory.statusOf(name, member.incarnation)
@@ -136,17 +136,17 @@ export class StateAdministration {
   }
 
   /** A notice of the current round, which the directory has processed. */
-  receive(from: Member, notice: Notice): void {
+  onNotice(from: Member, notice: Notice): void {
     const round = this.#locator.round!
     const { directory, view, self } = round
     if (directory === undefined) return
     if (notice[0] === 'list' && view.members[0].incarnation === self) void this.#sendStored(round)
     if (notice[0] === 'verify') void this.#sendDigests(round, notice[2])
-    for (const call of this.#calls) if (call.round === round) call.hear(notice, directory, from)
+    for (const call of this.#calls) if (call.round === round) call.onNotice(notice, directory, from)
     this.resume()
   }
 
-  /** There is a new round, or its directory is complete. */
+  /** Begins the waiting calls in the current round, once its directory is complete. */
   resume(): void {
     const { round } = this.#locator
     if (round === undefined) return
@@ -167,7 +167,7 @@ export class StateAdministration {
 
   #call<T>(
     signal: AbortSignal | undefined,
-    steps: (resolve: (result: T) => void, reject: (error: unknown) => void) => Pick<Call, 'begin' | 'hear'>,
+    steps: (resolve: (result: T) => void, reject: (error: unknown) => void) => Pick<Call, 'begin' | 'onNotice'>,
   ): Promise<T> {
     return new Promise((resolve, reject) => {
       if (this.#refusal !== undefined) throw this.#refusal

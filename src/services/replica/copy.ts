@@ -27,19 +27,19 @@ const BACKLOG_MAX = 1_000
 
 /** The owner of a copy. */
 export interface CopyListener {
-  changed(change: unknown, origin: ChangeOrigin): void
+  onChange(change: unknown, origin: ChangeOrigin): void
   /** A view has changed the state. */
-  changedByView(): void
-  applyFailed(error: unknown): void
-  replaced(): void
-  discarded(state: unknown): void
+  onChangeByView(): void
+  onApplyError(error: unknown): void
+  onReplaced(): void
+  onDiscarded(state: unknown): void
   /** The copy has become current. */
-  ready(): void
-  suspended(): void
-  /** The log has no such state. Resolves to the index of a record of this initial state, if one can be made. */
+  onCurrent(): void
+  onSuspended(): void
+  /** Logs the initial value of a state that the log does not know. Resolves to the index of that record, if any. */
   recordInitial(state: unknown): Promise<number | undefined>
   /** The copy cannot become current. */
-  failed(error: TuttiError): void
+  onError(error: TuttiError): void
 }
 
 /** A member's position in the total order of its group. */
@@ -88,7 +88,7 @@ export class Copy {
   #backlog: Backlog | undefined
   /** Where the copy was last current. */
   #suspendedAt: SequencePosition | undefined
-  /** The version number up to which every member that continues has the changes too. */
+  /** The number of changes that all surviving members are known to have too. */
   #stableCount = 0
   /** Later changes were not safe, and may lie beyond the cut that excluded this member. */
   #hasUnstableTail = false
@@ -123,8 +123,8 @@ export class Copy {
           `replicated state ${name}: change ${index} from ${from.name} ${what}: ${messageOf(error)}`,
         )
     const undecodable = warn('cannot be decoded, and is skipped')
-    this.#liveFaults = { undecodable, threw: error => listener.applyFailed(error) }
-    this.#replayFaults = { undecodable, threw: warn('made apply throw in the replay of the log') }
+    this.#liveFaults = { onUndecodable: undecodable, onThrow: error => listener.onApplyError(error) }
+    this.#replayFaults = { onUndecodable: undecodable, onThrow: warn('made apply throw in the replay of the log') }
   }
 
   get state(): unknown {
@@ -155,10 +155,7 @@ export class Copy {
     return { name: this.name, index, ...snapshotOf(this.machine, this.#data, tree) }
   }
 
-  /**
-   * Takes a change that counts.
-   * @param version  the version after the change
-   */
+  /** Applies a change that is not void, or adds it to the backlog. @param version  the version after the change */
   change(change: EncodedChange, version: Version, isSafe: boolean): void {
     if (!this.isCurrent && this.#backlog === undefined) return
     invariant(change.origin.index > this.#takenIndex, 'a copy takes changes in the order of their indexes')
@@ -175,15 +172,12 @@ export class Copy {
     else if (this.#backlog !== undefined) this.#backlog.version = version
   }
 
-  /** The member has come to the next view together with the others, so they have all of its changes. */
-  stayed(): void {
+  /** This member has survived a view change, so all other survivors have its changes. */
+  onStayed(): void {
     if (this.isCurrent) this.#stableCount = this.version!.count
   }
 
-  /**
-   * Lets the state enter the member's view. A state from a checkpoint can be ahead of that, and has then entered it
-   * already.
-   */
+  /** Passes the current view to `Machine.enterView`, unless the state is from a checkpoint that is ahead of it. */
   followView(): void {
     const { view } = this.#position
     if (this.isCurrent && hasFeature(view, MACHINES)) this.#isUpgraded = true
@@ -191,10 +185,9 @@ export class Copy {
   }
 
   /**
-   * The member is back in the lineage that excluded it. Its last changes may differ from the group's of the same
-   * number.
+   * Branches the version after an exclusion: the last unsafe changes may differ from the group's of the same number.
    */
-  returned(incarnation: string): void {
+  onRejoined(incarnation: string): void {
     if (this.version === null || this.version.count <= this.#stableCount) return
     this.version = branch(this.version, incarnation, this.#stableCount)
     this.#hasUnstableTail = true
@@ -208,13 +201,13 @@ export class Copy {
     if (!this.isCurrent) return
     this.isCurrent = false
     this.#suspendedAt = { view: this.#position.view, index: this.#position.index }
-    this.#listener.suspended()
+    this.#listener.onSuspended()
   }
 
   /** The state was dropped, so the data must not be offered to the group again. */
   disown(): void {
     this.suspend()
-    if ((this.version?.count ?? 0) > 0) this.#listener.discarded(this.state)
+    if ((this.version?.count ?? 0) > 0) this.#listener.onDiscarded(this.state)
     this.version = null
     this.losses++
   }
@@ -232,8 +225,8 @@ export class Copy {
     this.incoming = new IncomingSnapshot(provider, transfer)
   }
 
-  /** Continues with the snapshot that is expected. */
-  receive(): void {
+  /** Loads the snapshot that `expect` has announced. */
+  loadSnapshot(): void {
     const incoming = this.incoming!
     void this.#load('restore failed', async () => {
       const content = await restore(this.machine, incoming, this.#context.budget)
@@ -241,7 +234,7 @@ export class Copy {
     })
   }
 
-  /** Continues with this member's own data, or else with the initial state. */
+  /** Becomes current with the copy's own data, or else with the initial state. */
   resume(): void {
     // In another lineage the indexes begin again.
     this.#data.index = 0
@@ -260,8 +253,8 @@ export class Copy {
     if (this.version !== null && hasFeature(this.#position.view, OUTCOMES)) this.machine.noteLoss?.(this.state)
   }
 
-  /** Continues with the state in this member's log. @param upTo  index at which the backlog begins */
-  recall(upTo: number): void {
+  /** Loads the state from this member's log. @param upTo  index at which the backlog begins */
+  loadFromLog(upTo: number): void {
     const log = this.#log!
     const backlog = this.#backlog
     // An exclusion may have come between a custom state's `initial` and its record.
@@ -292,7 +285,7 @@ export class Copy {
 
   fail(what: string, cause: unknown): void {
     const problem = `replicated state ${this.name}: ${what}: ${messageOf(cause)}`
-    this.#listener.failed(new TuttiError('ERR_TUTTI_STATE', problem, { cause }))
+    this.#listener.onError(new TuttiError('ERR_TUTTI_STATE', problem, { cause }))
   }
 
   async #load(failure: string, read: () => Promise<IndexedState>): Promise<void> {
@@ -333,12 +326,12 @@ export class Copy {
     this.#hasUnstableTail = false
     this.incoming = this.#backlog = undefined
     this.isCurrent = true
-    if (isReplaced) this.#listener.replaced()
+    if (isReplaced) this.#listener.onReplaced()
     // A listener may close the copy.
     for (const change of changes) if (this.isCurrent) this.#apply(change, this.#liveFaults)
     this.followView()
     reportLoss?.()
-    if (this.isCurrent) this.#listener.ready()
+    if (this.isCurrent) this.#listener.onCurrent()
   }
 
   /** If the state of version `next` may lack changes of the former one, returns a function that reports that. */
@@ -349,7 +342,7 @@ export class Copy {
     const report = (): void => {
       // Within a lineage, logs lose only changes that were never confirmed.
       if (!view.logged || last.lineage !== view.lineage) this.losses++
-      this.#listener.discarded(state)
+      this.#listener.onDiscarded(state)
     }
     if (own.count === 0) return undefined
     if (!view.logged || !last.logged)
@@ -365,10 +358,10 @@ export class Copy {
     const change = applyChange(machine, this.#data, encoded, faults)
     if (change === SKIPPED) return
     this.#log?.fitFormat(this.machine, change)
-    this.#listener.changed(change, encoded.origin)
+    this.#listener.onChange(change, encoded.origin)
   }
 
   #enterView(members: readonly Member[]): void {
-    if (enterView(this.machine, this.#data, members)) this.#listener.changedByView()
+    if (enterView(this.machine, this.#data, members)) this.#listener.onChangeByView()
   }
 }

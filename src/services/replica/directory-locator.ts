@@ -54,10 +54,10 @@ export class DirectoryLocator implements Locator {
     hasStayed: false,
     known: [],
   }
-  /** Incarnations of the members that have had a directory and its tables. */
-  #briefed = new Set<string>()
+  /** Incarnations of the members that have loaded all tables, and so may vote. */
+  #haveLoadedTables = new Set<string>()
   /** Incarnations of the members that have had this member's last directory, and have been in each view since. */
-  #informed: ReadonlySet<string> = new Set()
+  #haveLastDirectory: ReadonlySet<string> = new Set()
   /** By name: the copies that this member held in its last directory. */
   #held: ReadonlyMap<string, number> = new Map()
   #isProbing = false
@@ -75,23 +75,23 @@ export class DirectoryLocator implements Locator {
     })
   }
 
-  /** Ends the round, and keeps what it knew. */
+  /** Ends the round, and saves its directory for the next report. */
   end(hasStayed: boolean): void {
     const { round } = this
     if (round?.directory !== undefined) {
       const { known, tombstones } = round.directory
       const buried = tombstones.length > 0 && { tombstones }
       this.#last = { lineage: round.view.lineage, hasStayed: true, known, ...buried }
-      this.#informed = new Set(round.reports.keys())
+      this.#haveLastDirectory = new Set(round.reports.keys())
       const own = [...round.directory.entries.values()].flatMap(({ statuses }) => statuses.get(round.self) ?? [])
       this.#held = new Map(own.filter(({ role }) => role === 'holding').map(({ name, copy }) => [name, copy]))
     }
     if (!hasStayed) {
       this.#last = { ...this.#last, hasStayed }
       this.#hasView = false
-      this.#briefed.clear()
+      this.#haveLoadedTables.clear()
       this.#absences.clear()
-      this.#informed = new Set()
+      this.#haveLastDirectory = new Set()
     }
     this.round = undefined
   }
@@ -108,11 +108,11 @@ export class DirectoryLocator implements Locator {
 
   /** There is a new view. @param gone  incarnations of the members that have left gracefully or are dead */
   begin(view: View, gone: readonly string[]): void {
-    this.#formerMembers.installed(this.#states.position.view, !this.#hasView)
+    this.#formerMembers.onView(this.#states.position.view, !this.#hasView)
     this.#hasView = true
     const present = view.members.map(({ incarnation }) => incarnation)
-    this.#briefed = new Set(present.filter(each => this.#briefed.has(each)))
-    this.#informed = new Set(present.filter(each => this.#informed.has(each)))
+    this.#haveLoadedTables = new Set(present.filter(each => this.#haveLoadedTables.has(each)))
+    this.#haveLastDirectory = new Set(present.filter(each => this.#haveLastDirectory.has(each)))
     const known = this.#last.known.map(state => ({
       ...state,
       isBranching: state.isBranching || view.lineage !== this.#last.lineage,
@@ -122,7 +122,7 @@ export class DirectoryLocator implements Locator {
   }
 
   /** The state is gone, and every member has disowned its copy. */
-  dropped(name: string, view: View): void {
+  onDropped(name: string, view: View): void {
     const known = this.#last.known.filter(state => state.name !== name)
     const { tombstones } = this.#last
     if (tombstones) this.#last = { ...this.#last, tombstones: tombstones.filter(([each]) => each !== name) }
@@ -153,31 +153,31 @@ export class DirectoryLocator implements Locator {
     return this.#held.has(name) && this.#held.get(name) !== this.#states.copy(name)?.id
   }
 
-  /** Whether this is a follower, and a member of the core reports the same holders. Each list can name every member. */
+  /** Whether this follower can omit the lists of holders, which may be long, because a core member reports them. */
   #isRepresented({ view, self }: DirectoryRound): boolean {
     const core = view.members
       .slice(0, new Topology(this.#states.position.view).coreSize)
       .map(({ incarnation }) => incarnation)
-    return !core.includes(self) && core.some(each => this.#informed.has(each))
+    return !core.includes(self) && core.some(each => this.#haveLastDirectory.has(each))
   }
 
   /** A notice of the current round. */
-  receive(from: Member, notice: Notice): void {
+  onNotice(from: Member, notice: Notice): void {
     const round = this.round!
     const { directory } = round
     const { incarnation } = from
     if (directory === undefined)
-      return notice[0] === 'report' ? this.#reported(round, incarnation, notice[2]) : undefined
+      return notice[0] === 'report' ? this.#onReport(round, incarnation, notice[2]) : undefined
     switch (notice[0]) {
       case 'status':
         directory.update(incarnation, notice[2])
-        return this.#announced(round, incarnation, notice[2].name)
+        return this.#onAnnounced(round, incarnation, notice[2].name)
       case 'fetch':
-        this.#fetched(round, directory, incarnation, notice)
-        return this.#announced(round, incarnation, notice[2].name)
+        this.#onFetch(round, directory, incarnation, notice)
+        return this.#onAnnounced(round, incarnation, notice[2].name)
       case 'close':
         directory.close(incarnation, notice[2])
-        return this.#announced(round, incarnation, notice[2])
+        return this.#onAnnounced(round, incarnation, notice[2])
       case 'dead':
         directory.forget(notice[2])
         return this.#review([...directory.entries.keys()])
@@ -276,7 +276,7 @@ export class DirectoryLocator implements Locator {
   /** A joiner votes once it knows the states and has the tables, so that every quorum does. */
   mayVote(incarnation: string): boolean {
     const { round } = this
-    if (round === undefined || this.#states.position.view.logged || this.#briefed.has(incarnation)) return true
+    if (round === undefined || this.#states.position.view.logged || this.#haveLoadedTables.has(incarnation)) return true
     const { tombstones = [] } = round.directory ?? this.#last
     return (round.directory?.entries.size ?? this.#last.known.length) + tombstones.length === 0
   }
@@ -322,15 +322,15 @@ export class DirectoryLocator implements Locator {
     if (known.length + copies.length > 0 || this.#last.tombstones?.length) this.report()
   }
 
-  #reported(round: DirectoryRound, from: string, report: DirectoryReport): void {
+  #onReport(round: DirectoryRound, from: string, report: DirectoryReport): void {
     this.report()
     round.reports.set(from, report)
     if (round.reports.size < round.view.members.length) return
     const { logged } = this.#states.position.view
     const directory = new Directory(round.view, logged, round.reports)
     round.directory = directory
-    this.#absences.note(directory)
-    this.#states.loads.review(directory)
+    this.#absences.onDirectory(directory)
+    this.#states.loads.onDirectory(directory)
     const versions = new Map(this.#last.known.map(({ name, version }) => [name, version]))
     const copies = this.#states.copies()
     for (const copy of logged ? [] : copies) {
@@ -344,7 +344,7 @@ export class DirectoryLocator implements Locator {
   }
 
   /** The snapshot is the state at this place of the total order, and the receiver keeps the changes that follow. */
-  #fetched(
+  #onFetch(
     { self }: DirectoryRound,
     directory: Directory,
     from: string,
@@ -362,7 +362,7 @@ export class DirectoryLocator implements Locator {
     if (from !== self || copy?.incoming?.transfer !== transfer) return
     if (!isServed) return copy.suspend()
     copy.beginBacklog(directory.entries.get(name)!.version)
-    copy.receive()
+    copy.loadSnapshot()
   }
 
   #statusOf({ name, id, version, isCurrent, isLoading, traits }: Copy): ReplicaStatus {
@@ -378,7 +378,7 @@ export class DirectoryLocator implements Locator {
     else this.#notices.send(notice)
   }
 
-  #announced(round: DirectoryRound, by: string, name: string): void {
+  #onAnnounced(round: DirectoryRound, by: string, name: string): void {
     if (by === round.self) round.announcing.delete(name)
     this.#states.loads.update(round.directory!, by, name)
     if (round.directory!.statusOf(name, by)?.role !== 'receiving') this.#states.sender.cancel(by, name)
@@ -390,14 +390,15 @@ export class DirectoryLocator implements Locator {
     for (const name of names) {
       this.reconcile(name)
       this.#giveUp(name)
-      if (directory!.entries.has(name)) this.#states.noticed(name)
+      if (directory!.entries.has(name)) this.#states.onStateSeen(name)
     }
     const tables = [...directory!.entries.keys()].filter(
       name => isTable(name, this.#states.position.view) && directory!.holdersOf(name).length > 0,
     )
     for (const { incarnation, voter } of view.members) {
-      if (this.#briefed.has(incarnation) || !tables.every(name => directory!.holds(name, incarnation))) continue
-      this.#briefed.add(incarnation)
+      if (this.#haveLoadedTables.has(incarnation) || !tables.every(name => directory!.holds(name, incarnation)))
+        continue
+      this.#haveLoadedTables.add(incarnation)
       if (!voter) this.#states.context.driver.reviewVotes()
     }
   }
@@ -442,7 +443,7 @@ export class DirectoryLocator implements Locator {
     else if (!position.view.logged) this.#probe()
     else if (context.journal !== undefined) {
       copy.beginBacklog(UNCHANGED)
-      copy.recall(position.index)
+      copy.loadFromLog(position.index)
     }
   }
 
@@ -459,7 +460,7 @@ export class DirectoryLocator implements Locator {
     return upgraded.length > 0 ? upgraded : having(needed & MACHINES)
   }
 
-  /** A holder whose host refuses its port has ended, and its copy with it. */
+  /** Probes the awaited holders. "Port unreachable" shows that a process has ended, and its copy with it. */
   #probe(): void {
     const { round } = this
     const { context } = this.#states
@@ -483,7 +484,7 @@ function lossOf({ lostCount, isRevived }: DirectoryEntry): string | undefined {
   return isRevived ? 'from a copy that the group had given up, which may lack later changes' : undefined
 }
 
-/** Whether that member opens the state by itself. */
+/** Whether that member keeps the state even if its application does not open it. */
 function keeps(directory: Directory, member: Member, name: string, view: AgreedView): boolean {
   if (!hasFeature(view, traitsOf(name).keptByCoreWith ?? 0)) return false
   const isWitness = directory.isWitness(member)

@@ -50,7 +50,7 @@ export class Directory {
     const hasNews = ({ hasStayed, lineage }: DirectoryReport): boolean =>
       !isLogged && !hasStayed && (lineage !== view.lineage || stayed.length === 0)
     for (const { known, tombstones = [], hasStayed } of [...stayed, ...bySeniority.filter(hasNews)]) {
-      for (const [name, version] of tombstones) this.#bury(name, version)
+      for (const [name, version] of tombstones) this.#addTombstone(name, version)
       for (const state of known) this.#merge(state, hasStayed)
     }
     for (const { statuses, lineage } of isLogged ? [] : bySeniority)
@@ -66,7 +66,7 @@ export class Directory {
     return this.#entries
   }
 
-  /** What a member carries into the next view. */
+  /** The states as this member will report them in the next view. */
   get known(): KnownState[] {
     return [...this.#entries.values()].map(({ name, version, isBranching, isClosed, statuses, absent }) => {
       const present = this.#view.members.flatMap(({ name, incarnation, endpoint }) => {
@@ -159,7 +159,7 @@ export class Directory {
     this.#elect(entry)
   }
 
-  /** An absent process has ended. */
+  /** Removes an absent holder whose process is known to have ended. */
   forget(process: string): void {
     for (const entry of this.#entries.values()) {
       entry.absent = entry.absent.filter(holder => holder.process !== process)
@@ -201,7 +201,7 @@ export class Directory {
       entry.version = version
   }
 
-  /** The history that was merged first stays, unless a later one only adds to it. */
+  /** Merges one member's knowledge of a state. The first version wins, unless a later one extends its history. */
   #merge({ name, version, isBranching, isClosed, holders }: KnownState, hasStayed: boolean): void {
     const entry = this.#entryOf(name)
     // Another lineage may have ended a lease whose holder is still at work here.
@@ -217,8 +217,8 @@ export class Directory {
   }
 
   /**
-   * A state without any change yields to a copy with changes.
-   * @param isReturning  the members that stayed have known that copy
+   * Adopts the version of a member's copy if the group's state has no changes.
+   * @param isReturning  the member is back after an exclusion, so the group had given that copy up
    */
   #offer({ name, role, version }: ReplicaStatus, isReturning: boolean): void {
     const entry = this.#entryOf(name)
@@ -227,7 +227,7 @@ export class Directory {
     entry.isRevived = isReturning && version.count > 0
   }
 
-  /** A member goes on holding or receiving a state only if the merge has left its version as it was. */
+  /** Enters a member's statuses. It is demoted to 'seeking' where the merge has changed the state's version. */
   #enrol(incarnation: string, { known, statuses }: DirectoryReport): void {
     const versions = new Map(known.map(({ name, version }) => [name, version]))
     for (const status of statuses) {
@@ -237,7 +237,7 @@ export class Directory {
     }
   }
 
-  /** A member with a holder's name or endpoint is that holder, or has replaced its process. */
+  /** The holders that are not in the view. A member with a holder's name or endpoint has replaced its process. */
   #stillAbsent(holders: readonly Holder[]): Holder[] {
     const seen = new Set([...this.#reports.values()].map(({ process }) => process))
     const isSucceeded = ({ name, endpoint: { address, port } }: Holder): boolean =>
@@ -252,7 +252,7 @@ export class Directory {
   }
 
   /** Remembers a state that is gone, so that the member that opens it next can report the loss. */
-  #bury(name: string, version: Version): void {
+  #addTombstone(name: string, version: Version): void {
     if (this.#isLogged || version.count === 0) return
     this.#tombstones.set(name, version)
     if (this.#tombstones.size > TOMBSTONES_MAX) this.#tombstones.delete(this.#tombstones.keys().next().value!)
@@ -263,7 +263,7 @@ export class Directory {
     const { name } = entry
     if (entry.statuses.size === 0 && entry.absent.length === 0) {
       this.#entries.delete(name)
-      if (!entry.isClosed) this.#bury(name, entry.version)
+      if (!entry.isClosed) this.#addTombstone(name, entry.version)
     }
     if (isHeld(entry)) this.#tombstones.delete(name)
     if (this.#isLogged || isHeld(entry) || this.awaited(name).length > 0) return

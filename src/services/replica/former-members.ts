@@ -15,13 +15,13 @@ const WAIT_MS = 1_000
  */
 export class FormerMembers {
   readonly #context: MemberContext
-  readonly #expired: () => void
+  readonly #onTimeout: () => void
   /** Their incarnations. */
   #awaited: readonly string[] = []
 
   constructor(context: MemberContext, expired: () => void) {
     this.#context = context
-    this.#expired = expired
+    this.#onTimeout = expired
   }
 
   get areAwaited(): boolean {
@@ -29,7 +29,7 @@ export class FormerMembers {
   }
 
   /** @param isFirst  the view is the first one of this member's incarnation */
-  installed({ members, logged, expect }: AgreedView, isFirst: boolean): void {
+  onView({ members, logged, expect }: AgreedView, isFirst: boolean): void {
     const { engine, driver } = this.#context
     // With logs, the log decides what a state is.
     const heard = logged ? [] : [...this.#awaited, ...((isFirst && engine.formerMembers) || [])]
@@ -41,6 +41,6 @@ export class FormerMembers {
   readonly #giveUp = (): void => {
     if (!this.areAwaited) return
     this.#awaited = []
-    this.#expired()
+    this.#onTimeout()
   }
 }

@@ -18,9 +18,9 @@ interface Load {
 }
 
 /**
- * The members that are loading a state. V8 rehashes a growing Map and compacts a growing heap in single steps, which no
- * slicing of the work shortens. Such a stall grows with the state and with the load of the host, as the time of loading
- * does. An exclusion would begin the transfer again, and end it at the same place.
+ * Extends the failure timeout of members that are loading a state. V8 pauses to rehash a growing Map or to compact the
+ * heap, and slicing the work does not shorten that. The pauses grow with the state and the host's load, as the loading
+ * time does. After an exclusion, the next transfer would fail at the same point.
  */
 export class Loads {
   readonly #clock: ClockPort
@@ -44,22 +44,22 @@ export class Loads {
     return fromMs <= load.endMs + ms ? Math.max(0, ms) : 0
   }
 
-  install({ members, logged }: AgreedView): void {
+  onView({ members, logged }: AgreedView): void {
     this.#loggers = new Set(members.filter(({ hasLog }) => logged && hasLog).map(({ incarnation }) => incarnation))
     const present = new Set(members.map(({ incarnation }) => incarnation))
     for (const incarnation of this.#loads.keys()) if (!present.has(incarnation)) this.#loads.delete(incarnation)
     for (const { incarnation, state } of members) this.#set(incarnation, GROUP_STATE, state === 'awaited')
   }
 
-  /** The view has its directory. */
-  review(directory: Directory): void {
+  /** Updates all members from a new directory. */
+  onDirectory(directory: Directory): void {
     for (const [incarnation, { states }] of this.#loads)
       for (const name of states) if (typeof name === 'string') this.update(directory, incarnation, name)
     for (const { name, statuses } of directory.entries.values())
       for (const incarnation of statuses.keys()) this.update(directory, incarnation, name)
   }
 
-  /** That member's part in a state may have changed. */
+  /** Updates one member, whose status for that state may have changed. */
   update(directory: Directory, incarnation: string, name: string): void {
     const role = directory.statusOf(name, incarnation)?.role
     // A member that finds no holder reads its log without another notice.

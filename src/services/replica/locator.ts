@@ -28,7 +28,7 @@ export interface Locator {
   stateBlocker(name: string): StateBlocker | undefined
   /** Names the members that lack a feature. Undefined if all have it, or the view has no directory yet. */
   lacking(feature: number): string | undefined
-  /** Whether it falls to this member to do what one of a state's holders must do. */
+  /** Whether this member is the holder that does a state's housekeeping, such as removing expired entries. */
   isSeniorHolder(name: string): boolean
 }
 
@@ -48,7 +48,7 @@ export interface LocalStates {
   /** A number that this member has not used for a search or a transfer. */
   nextId(): number
   /** The group has this state, or its holders have changed. */
-  noticed(name: string): void
+  onStateSeen(name: string): void
   /** See `WriteQueue.takeBack`. */
   takeBackWrites(): void
 }

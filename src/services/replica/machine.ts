@@ -36,9 +36,9 @@ export interface IndexedState extends StateContent {
 
 export interface ChangeFaults {
   /** The change is skipped. Every member fails on the same bytes, so the copies stay equal. */
-  undecodable(error: unknown, origin: ChangeOrigin): void
+  onUndecodable(error: unknown, origin: ChangeOrigin): void
   /** `apply` threw, and the state keeps what it had done until then. */
-  threw(error: unknown, origin: ChangeOrigin): void
+  onThrow(error: unknown, origin: ChangeOrigin): void
 }
 
 export const SKIPPED = Symbol('skipped')
@@ -63,7 +63,7 @@ export function applyChange(
     if (custom !== undefined && isRequest(bytes)) request = unpackRequest(bytes)
     change = request === undefined ? unpackState(bytes) : request.change
   } catch (error) {
-    faults.undecodable(error, origin)
+    faults.onUndecodable(error, origin)
     return SKIPPED
   }
   if (request !== undefined && answerRepetition(target, request, caller)) return SKIPPED
@@ -72,14 +72,14 @@ export function applyChange(
     const next = machine.apply(target.state, change, origin)
     if (next !== undefined) target.state = next
   } catch (error) {
-    faults.threw(error, origin)
+    faults.onThrow(error, origin)
   }
   if (request !== undefined) target.results!.add(request.id, custom!.result, request.resultsMax)
   if (caller !== undefined) caller.result = custom && decodeResult(custom.result)
   return change
 }
 
-/** Returns false if the request is to be applied. */
+/** Gives a duplicate request the result of the first one. Returns false if the request is new. */
 function answerRepetition(
   target: StateContent,
   { id, since }: ChangeRequest<Uint8Array>,

@@ -40,8 +40,8 @@ const HANDOVER_STALL_MS = 2_500
 
 /** Follows one state, whether this member has a copy of it or not. */
 export interface StateTap {
-  /** A change that counts, before the copy applies it. */
-  changed(bytes: Uint8Array, message: Message<'message'>): void
+  /** Called for each change that is not void, before the copy applies it. */
+  onChange(bytes: Uint8Array, message: Message<'message'>): void
   /** There is a new view, or a copy has become current. */
   review(): void
 }
@@ -63,7 +63,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
   /** By name of the state. */
   readonly taps = new Map<string, StateTap>()
   readonly #open = new Map<string, OpenState>()
-  /** Names of the states that this member has failed to keep. */
+  /** Names of the kept states whose copy has failed here. They are not reopened automatically. */
   readonly #broken = new Set<string>()
   readonly #notices: NoticeStream
   readonly #search = new SearchLocator(this)
@@ -117,8 +117,8 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
       progress = this.sender.progress
       const isWriting =
         this.hasEnoughVoters && [...this.#open.values()].some(({ copy, writes }) => copy.isCurrent && !writes.isDrained)
-      const isBusy = isWriting || this.sender.isSending || this.directory.isNeeded
-      if (isBusy && stalledMs < HANDOVER_STALL_MS) this.context.driver.after(HANDOVER_POLL_MS, poll)
+      const isHandingOver = isWriting || this.sender.isSending || this.directory.isNeeded
+      if (isHandingOver && stalledMs < HANDOVER_STALL_MS) this.context.driver.after(HANDOVER_POLL_MS, poll)
       else done()
     }
     poll()
@@ -189,7 +189,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
   onView(event: ViewEvent): void {
     const { view, change, agreed, gone } = event
     const hasStayed = change.stayed.length > 0 && this.locator !== undefined
-    if (!hasStayed) this.#loseHistory()
+    if (!hasStayed) this.#suspendAll()
     const locator = hasFeature(agreed, SHARED_STATE) ? this.directory : this.#search
     this.#incarnation = this.context.self.incarnation
     for (const copy of this.copies()) {
@@ -198,15 +198,15 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
         locator !== this.locator ||
         change.left.some(({ incarnation }) => incarnation === incoming?.provider.incarnation)
       if (incoming !== undefined && incoming.index === undefined && isCutOff) copy.suspend()
-      if (hasStayed) copy.stayed()
-      else if (agreed.lineage === this.position.view.lineage) copy.returned(this.#incarnation)
+      if (hasStayed) copy.onStayed()
+      else if (agreed.lineage === this.position.view.lineage) copy.onRejoined(this.#incarnation)
     }
     if (this.locator === this.#search) this.directory.inherit()
     this.directory.end(hasStayed)
     this.#notices.reset()
     this.#borrowed.cancelAll()
     this.position.view = agreed
-    this.loads.install(agreed)
+    this.loads.onView(agreed)
     if (!hasStayed) this.position.index = 0
     this.hasEnoughVoters = !lacksVoters(agreed) && agreed.expect === 0
     this.locator = locator
@@ -239,17 +239,17 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     const content: ToAll | null = change ? ['change', this.#envelope!.name, change] : TO_ALL.read(message.data)
     if (content === null) return this.channel.countMalformed()
     this.position.index = index
-    if (content[0] === 'change') this.#changed(content[1], content[2], message)
-    else if (content[0] === 'barrier') this.#passed(content[1], message)
-    else if (content[0] === 'initial') this.log?.delivered(content[1], index, 'initial')
-    else if (content[0] === 'drop') this.#dropped(content[1], index)
+    if (content[0] === 'change') this.#onChange(content[1], content[2], message)
+    else if (content[0] === 'barrier') this.#onBarrier(content[1], message)
+    else if (content[0] === 'initial') this.log?.onDelivered(content[1], index, 'initial')
+    else if (content[0] === 'drop') this.#onDrop(content[1], index)
     else if (content[0] === 'search') {
-      if (this.locator === this.#search) this.#search.searched(from, content[1], content[2])
+      if (this.locator === this.#search) this.#search.onSearch(from, content[1], content[2])
     } else {
       const notice = this.#notices.receive(from.incarnation, content[1], content[2], content[3])
       if (notice === null || notice[1] !== this.directory.round?.id) return
-      this.directory.receive(from, notice)
-      this.administration.receive(from, notice)
+      this.directory.onNotice(from, notice)
+      this.administration.onNotice(from, notice)
     }
   }
 
@@ -257,8 +257,8 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     const message = TO_ONE.read(data)
     if (message === null) return this.channel.countMalformed()
     const [kind, name, id] = message
-    if (kind === 'answer') return this.#search.answered(from.incarnation, name, id, message[3])
-    if (kind === 'fetch') return this.#search.fetched(from.incarnation, name, id)
+    if (kind === 'answer') return this.#search.onAnswer(from.incarnation, name, id, message[3])
+    if (kind === 'fetch') return this.#search.onFetch(from.incarnation, name, id)
     const borrowed = this.#borrowed.incoming.get(id)
     if (borrowed?.provider.incarnation === from.incarnation)
       return kind === 'part' ? borrowed.add(message[3], message[4]) : borrowed.cancel()
@@ -271,7 +271,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
   }
 
   abandon(): void {
-    if (this.locator !== undefined && this.context.viewTag !== this.position.view.tag) this.#loseHistory()
+    if (this.locator !== undefined && this.context.viewTag !== this.position.view.tag) this.#suspendAll()
   }
 
   close(error: TuttiError): void {
@@ -298,7 +298,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     return ++this.#lastId
   }
 
-  noticed(name: string): void {
+  onStateSeen(name: string): void {
     const state = this.#open.get(name)
     if (state !== undefined && this.#isSpare(state))
       return state.close(new TuttiError('ERR_TUTTI_STATE', `a follower does not keep the replicated state ${name}`))
@@ -371,35 +371,35 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     return state
   }
 
-  #changed(name: string, bytes: Uint8Array, message: Message<'message'>): void {
+  #onChange(name: string, bytes: Uint8Array, message: Message<'message'>): void {
     const { from } = message
     const index = message.index!
-    this.log?.delivered(name, index, 'change')
+    this.log?.onDelivered(name, index, 'change')
     if (isRequest(bytes)) this.log?.require(MACHINES)
     const version = this.locator?.count(name, from, index) ?? null
-    if (version !== null) this.taps.get(name)?.changed(bytes, message)
+    if (version !== null) this.taps.get(name)?.onChange(bytes, message)
     const state = this.#open.get(name)
     if (state === undefined) return
     const { copy, writes } = state
     this.#envelope = state.envelope
     const outcome = version === null ? 'void' : copy.isCurrent ? 'applied' : 'counted'
-    const caller = from.incarnation === this.#incarnation ? writes.delivered(message.data, outcome) : undefined
+    const caller = from.incarnation === this.#incarnation ? writes.onDelivered(message.data, outcome) : undefined
     if (version === null) return
     const origin = { from, index, token: message.token!, version: version.count }
     copy.change({ bytes, origin, members: this.position.view.members, caller }, version, message.safe !== false)
   }
 
   /** Like a change, a barrier is void while a joiner may still bring a better copy. */
-  #passed(name: string, { from, data }: Message<'message'>): void {
+  #onBarrier(name: string, { from, data }: Message<'message'>): void {
     const state = from.incarnation === this.#incarnation ? this.#open.get(name) : undefined
     if (state === undefined) return
     const { round } = this.directory
     const isVoid = round !== undefined && !this.position.view.logged && !round.directory?.holds(name, from.incarnation)
-    state.writes.delivered(data, isVoid ? 'void' : state.copy.isCurrent ? 'applied' : 'counted')
+    state.writes.onDelivered(data, isVoid ? 'void' : state.copy.isCurrent ? 'applied' : 'counted')
   }
 
-  #dropped(name: string, index: number): void {
-    this.log?.delivered(name, index, 'drop')
+  #onDrop(name: string, index: number): void {
+    this.log?.onDelivered(name, index, 'drop')
     const view = this.directory.round?.view
     if (view === undefined) return
     this.directory.end(true)
@@ -408,12 +408,14 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     // An application that has opened it since the operator's check begins with the initial state.
     if (state?.isUsed) state.copy.disown()
     else state?.close(new TuttiError('ERR_TUTTI_STATE', `the replicated state ${name} was dropped`))
-    this.directory.dropped(name, view)
+    this.directory.onDropped(name, view)
     this.administration.resume()
   }
 
-  /** The member has no history in common with its next view. It keeps its copies, and offers them there. */
-  #loseHistory(): void {
+  /**
+   * Suspends all copies after an exclusion or the end of a lineage. The next view's report offers them to the group.
+   */
+  #suspendAll(): void {
     if (this.locator === undefined) return
     if (this.locator === this.#search) this.directory.inherit()
     this.locator = undefined

@@ -10,7 +10,7 @@ export type ToAll =
   | ['change', name: string, change: Uint8Array]
   | ['search', name: string, search: number]
   | ['drop', name: string]
-  /** Takes a place among the changes of a state, and is none itself. */
+  /** Is ordered with the changes of a state, but does not change it or its version. */
   | ['barrier', name: string]
   /** For the logs: the snapshot with which a state begins, unless it has begun already. */
   | ['initial', name: string, parts: readonly Uint8Array[]]

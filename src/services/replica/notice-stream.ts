@@ -53,7 +53,7 @@ export class NoticeStream {
     return notice
   }
 
-  /** There is a new view. */
+  /** Drops the incomplete notices when a view ends. */
   reset(): void {
     this.#partial.clear()
   }

@@ -154,17 +154,17 @@ export class OpenState implements CopyListener, WriteTarget {
     this.#registry.context.waits.begin()
   }
 
-  changed(change: unknown, origin: ChangeOrigin): void {
+  onChange(change: unknown, origin: ChangeOrigin): void {
     if (!hasFeature(this.#registry.position.view, MACHINES)) this.#reportOlderHolders()
     this.#emit(replica => replica.emit('change', change, origin))
   }
 
-  changedByView(): void {
+  onChangeByView(): void {
     this.writes.rejectConditional()
     this.#emit(replica => replica.emit('changedByView'))
   }
 
-  applyFailed(error: unknown): void {
+  onApplyError(error: unknown): void {
     if (!this.isUsed) return this.copy.fail('a change does not fit it', error)
     const problem = `\`apply\` of the replicated state ${this.copy.name} failed: ${messageOf(error)}`
     const remedy = this.copy.machine instanceof CustomMachine ? '. To refuse a change, use `return reply(…)`' : ''
@@ -172,12 +172,12 @@ export class OpenState implements CopyListener, WriteTarget {
     reporter.listenerFailed(new TuttiError('ERR_TUTTI_LISTENER', problem + remedy, { cause: error }))
   }
 
-  replaced(): void {
+  onReplaced(): void {
     this.writes.rejectConditional()
     this.#emit(replica => replica.emit('replaced', this.copy.state))
   }
 
-  discarded(state: unknown): void {
+  onDiscarded(state: unknown): void {
     const { name, traits } = this.copy
     if (traits.isLeased) return
     if (traits.salvage) return this.#salvage(traits.salvage.what, traits.salvage.changes(state, this.copy.state))
@@ -190,7 +190,7 @@ export class OpenState implements CopyListener, WriteTarget {
     )
   }
 
-  ready(): void {
+  onCurrent(): void {
     const handle = this.#handle
     if (handle !== undefined) {
       handle.opening?.resolve(handle.replica)
@@ -201,13 +201,13 @@ export class OpenState implements CopyListener, WriteTarget {
     this.#registry.reviewStaleness()
   }
 
-  suspended(): void {
+  onSuspended(): void {
     this.writes.suspend()
     this.#unblockTrailing()
     this.watchWaits()
   }
 
-  failed(error: TuttiError): void {
+  onError(error: TuttiError): void {
     const { context } = this.#registry
     if (!this.isUsed) context.reporter.warn(error.code, `${error.message}; this member does not keep it`)
     else if (!this.isOpening) context.reporter.listenerFailed(error)

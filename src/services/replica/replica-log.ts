@@ -26,7 +26,7 @@ import { isRequest } from './request.js'
 import { isExtended, restore, snapshotOf } from './snapshot.js'
 
 const TAG = channelTag(REPLICAS_CHANNEL)
-/** How long a search for new changes counts. A joiner repeats its request several times in this period. */
+/** How long the result of `#search` stays valid. A joiner repeats its request several times in this period. */
 const SEARCH_VALID_MS = 2_000
 
 /** What a message does to a state. */
@@ -53,7 +53,7 @@ export class ReplicaLog {
   /** By name. Complete only if `#isScanned`; deliveries keep it up to date. */
   #lastEvents = new Map<string, LastEvent>()
   #isScanned = false
-  /** The last search for new changes: the last record that it covers, and when it ended. */
+  /** The last `#search`: the last record that it covers, and when it ended. */
   #searched = { record: 0, atMs: Number.NEGATIVE_INFINITY }
   #isSearching = false
 
@@ -73,12 +73,12 @@ export class ReplicaLog {
     return undefined
   }
 
-  delivered(name: string, index: number, kind: LastEvent['kind']): void {
+  onDelivered(name: string, index: number, kind: LastEvent['kind']): void {
     noteEvent(this.#lastEvents, name, { kind, index })
     if (kind === 'initial') this.raiseFormat(MACHINES)
   }
 
-  /** The log has that change. If earlier releases would skip it in a replay, they must refuse the log. */
+  /** Raises the log's format if earlier releases would skip this change in a replay. */
   fitFormat(machine: Machine, change: unknown): void {
     if (typeof change === 'object' && change !== null) this.require(machine.extension?.neededByChange(change) ?? 0)
   }
@@ -215,7 +215,7 @@ export class ReplicaLog {
     return { snapshots: snapshots.map(each => ({ ...each, chunks: this.#fitting(each.chunks) })), pinning }
   }
 
-  /** Passes on the parts of a snapshot that goes into the log. */
+  /** Yields the parts of a snapshot for a checkpoint, and raises the log's format if it is extended. */
   async *#fitting(parts: ReplicaSnapshot['chunks']): AsyncGenerator<Uint8Array> {
     for await (const part of parts) {
       if (ArrayBuffer.isView(part) && isExtended(part)) this.require(MACHINES)
@@ -223,7 +223,10 @@ export class ReplicaLog {
     }
   }
 
-  /** Includes the records that a checkpoint covers, because a joiner that is not far behind gets those. */
+  /**
+   * Scans the log for changes that older releases cannot apply. That includes the records that a checkpoint covers,
+   * because a joiner that is not far behind gets those.
+   */
   async #search(): Promise<void> {
     const journal = this.#journal
     const { last } = journal
@@ -255,8 +258,8 @@ export class ReplicaLog {
     if (machine === undefined) return undefined
     const faults: ChangeFaults = {
       // The members that had the state open have reported it.
-      undecodable: () => {},
-      threw: error => {
+      onUndecodable: () => {},
+      onThrow: error => {
         throw error
       },
     }
@@ -295,7 +298,7 @@ export class ReplicaLog {
     const { port, persisted, last } = this.#journal
     const { budget } = this.#context
     let logged: readonly Member[] | undefined
-    /** As `apply` has seen them live. The log knows more of a member, and the state may keep what it is given. */
+    /** The members as `apply` saw them live. Logged members have more fields, which must not get into the state. */
     let published: readonly Member[] = []
     for await (const each of channelMessages(port, persisted, TAG, { from, upTo: last })) {
       const { data, members, index, token } = each

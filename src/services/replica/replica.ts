@@ -64,7 +64,8 @@ export class Replica<State, Change, Result = AnyResult> extends EventEmitter<Rep
 
   /**
    * Changes the state at every member. Resolves with the value that `apply` has passed to `reply`, when this member has
-   * applied the change and every member has received it. With `safe: false` there is no result.
+   * applied the change and every member (with `confirm: 'majority'`, a majority of the servers) has received it. With
+   * `safe: false` there is no result.
    */
   send(change: Change, options: ChangeOptions & { readonly safe: false }): Promise<void>
   send(change: Change, options?: ChangeOptions): Promise<Result>

@@ -5,7 +5,7 @@ import { STATE, unpackState } from '../msgpack/index.js'
 import { RESERVED } from '../msgpack/types.js'
 import type { Writer } from '../msgpack/writer.js'
 
-/** How a call ends whose change is confirmed. */
+/** The outcome of a confirmed change, for its caller. */
 export interface ChangeResult {
   readonly value?: unknown
   readonly error?: TuttiError
@@ -37,7 +37,7 @@ export function decodeResult(bytes: Uint8Array): ChangeResult {
   return { error: new TuttiError('ERR_TUTTI_STATE', problem) }
 }
 
-/** Of a repetition that was not applied, because its first result may have been forgotten. */
+/** The result of a retry that was skipped, because the first attempt may have been applied and then forgotten. */
 export const forgottenResult = (): ChangeResult => ({
   error: new TuttiError(
     'ERR_TUTTI_FATE_UNKNOWN',

@@ -20,7 +20,7 @@ export interface WriteTarget {
   mayReply(): boolean
   /** False from the end of this member's incarnation until its next view. */
   hasView(): boolean
-  /** A change that is sent now is expected to count. */
+  /** Whether a change that is sent now is expected to be applied, and not to be void. */
   isWritable(): boolean
   /** The view has as many voters as `quorumMin` demands, and its lineage is not provisional. */
   hasEnoughVoters(): boolean
@@ -34,13 +34,13 @@ export interface WriteTarget {
 }
 
 interface Write extends ResultSlot {
-  /** Of the latest attempt. */
+  /** The message of the latest attempt. */
   message: Uint8Array
   /** The first message of a change with an id. */
   readonly request: Uint8Array | undefined
   /** An earlier attempt may have been applied. */
   isInDoubt: boolean
-  /** The counts of the copy before that attempt. */
+  /** `Copy.recorded` and `Copy.losses` before that attempt. */
   recorded: number
   losses: number
   readonly safe: boolean
@@ -81,7 +81,7 @@ export class WriteQueue {
     this.#target = target
   }
 
-  /** A write that waits for something other than its message. */
+  /** The first write that waits for the state or for voters, rather than for its delivery. */
   get firstWaiting(): object | undefined {
     const [[repeat], [unsent], [withheld]] = [this.#repeats, this.#unsent, this.#withheld.keys()]
     return repeat ?? unsent ?? withheld
@@ -92,7 +92,7 @@ export class WriteQueue {
     return this.#repeats.size + this.#unsent.size > 0
   }
 
-  /** Whether every write has counted or failed. */
+  /** Whether every write has been applied or has failed. */
   get isDrained(): boolean {
     return !this.hasUnsent && this.#undelivered.length === 0
   }
@@ -137,7 +137,7 @@ export class WriteQueue {
   }
 
   /** A message of this member has its place in the total order. Returns the call, unless the message is void. */
-  delivered(message: Buffer, outcome: Attempt['outcome']): ResultSlot | undefined {
+  onDelivered(message: Buffer, outcome: Attempt['outcome']): ResultSlot | undefined {
     const at = this.#undelivered.findIndex(({ write }) => message.equals(write.message))
     if (at < 0) return undefined
     const attempt = at === 0 ? this.#undelivered.shift()! : this.#undelivered.splice(at, 1)[0]
@@ -166,8 +166,8 @@ export class WriteQueue {
   }
 
   /**
-   * The members rebuild their directory, and this member's report overtakes the messages that wait for the window.
-   * Those would count, while earlier ones are void. So they wait here again.
+   * Requeues the writes that wait for the window. In a new view this member's report would overtake them, so they would
+   * be applied ahead of earlier writes, which are void and must be resent.
    * @param isAffected  selects writes by their need. Default: all
    */
   takeBack(isAffected: (need: Need | undefined) => boolean = () => true): void {
@@ -182,18 +182,18 @@ export class WriteQueue {
     this.#target.watchWaits()
   }
 
-  /** The copy may no longer be that of the group. */
+  /** Withdraws the conditional writes, and puts withheld results in doubt, because the copy may be outdated. */
   suspend(): void {
     this.#withdrawConditional()
     for (const [write, error] of this.#withheld) this.#withheld.set(write, error ?? unknownFate())
   }
 
-  /** The member has lost its view. No error follows for a change that was not safe and is lost with it. */
+  /** Forgets the unsafe writes when the member loses its view. Their calls have resolved, so no error follows. */
   abandon(): void {
     this.#undelivered = this.#undelivered.filter(({ isDetached }) => !isDetached)
   }
 
-  /** The copy has been replaced, or a view has changed it. */
+  /** Rejects the unsent writes that were computed from the copy, which has been replaced or changed by a view. */
   rejectConditional(): void {
     this.#withdrawConditional()
     for (const write of [...this.#repeats, ...this.#unsent]) if (write.conditional) this.#fail(write, outdated())
@@ -218,8 +218,8 @@ export class WriteQueue {
     this.#undelivered.push(attempt)
     const { message, safe, traffic, withdrawal } = write
     this.#target.multicast(message, { safe, traffic, signal: withdrawal?.signal }).then(
-      () => this.#sent(attempt),
-      (error: TuttiError) => this.#lost(attempt, error.code === 'ERR_TUTTI_ABORTED' ? outdated() : error),
+      () => this.#onSent(attempt),
+      (error: TuttiError) => this.#onLost(attempt, error.code === 'ERR_TUTTI_ABORTED' ? outdated() : error),
     )
   }
 
@@ -233,7 +233,7 @@ export class WriteQueue {
     else write.message = repetitionOf(request, losses === write.losses ? write.recorded : -1)
   }
 
-  #sent(attempt: Attempt): void {
+  #onSent(attempt: Attempt): void {
     const { write, outcome } = attempt
     if (outcome === 'void') return
     attempt.isDetached = !write.safe
@@ -241,11 +241,11 @@ export class WriteQueue {
     if (attempt.isDetached && !this.#target.hasView()) this.abandon()
     if (!write.safe || (outcome === 'applied' && this.#target.hasEnoughVoters())) write.settle()
     // The others delivered it after they had excluded this member, but none of them may have held the state.
-    else if (outcome === 'unknown') this.#lost(attempt, this.#closed ?? unknownFate())
+    else if (outcome === 'unknown') this.#onLost(attempt, this.#closed ?? unknownFate())
     else this.#finish(write, outcome === 'applied' && !this.#target.copy.isCurrent ? unknownFate() : undefined)
   }
 
-  #lost(attempt: Attempt, error: TuttiError): void {
+  #onLost(attempt: Attempt, error: TuttiError): void {
     if (attempt.outcome === 'void') return
     const at = this.#undelivered.indexOf(attempt)
     if (at >= 0) this.#undelivered.splice(at, 1)

@@ -68,7 +68,7 @@ export class LogTransfer implements Transfer {
     this.#events = events
     this.#listener = listener
     const failed = (error: unknown) => this.#fail(error)
-    this.#replay = new Replay(channel, context, events, { reset: listener.reset, failed })
+    this.#replay = new Replay(channel, context, events, { onReset: listener.onReset, onError: failed })
     const warnings = new LogWarnings(options)
     this.checkpoints = new Checkpointer(context, replicas, warnings, {
       position: () => this.#position(),
@@ -110,7 +110,7 @@ export class LogTransfer implements Transfer {
     })
   }
 
-  exchange({ view, provider, receivers, index, isFirst }: StateEvent): void {
+  onStateEvent({ view, provider, receivers, index, isFirst }: StateEvent): void {
     this.#features = view.features
     const boundary = this.#journal.persisted.views.findLast(logged => logged.view.tag === view.tag)?.number ?? 0
     this.#sender.installed(receivers, boundary)
@@ -156,7 +156,7 @@ export class LogTransfer implements Transfer {
     return batch.length === 0
   }
 
-  received(delivery: Delivery): boolean {
+  onDelivery(delivery: Delivery): boolean {
     if (delivery.channel !== this.#channel.tag) return this.#exchange.received(delivery)
     const { incarnation } = delivery.from
     const arrivals: Arrival[] = []
@@ -209,7 +209,7 @@ export class LogTransfer implements Transfer {
   #fail(error: unknown): void {
     this.#isLive = false
     this.#receiver?.stop()
-    this.#listener.failed(error as TuttiError)
+    this.#listener.onError(error as TuttiError)
     this.#events.close()
   }
 
@@ -235,7 +235,7 @@ export class LogTransfer implements Transfer {
     const transfers = this.#transfers
     // Also at each later view: without it, a member would wait after a crash for others that have left since then.
     journal.sync(() => {
-      if (transfers === this.#transfers) this.#listener.restored()
+      if (transfers === this.#transfers) this.#listener.onRestored()
     })
     if (this.#isLive) return
     this.#replay.begin(() => {

@@ -44,7 +44,7 @@ export class Replay {
   readonly #channel: ServiceChannel
   readonly #context: MemberContext
   readonly #events: EventQueue
-  readonly #listener: Omit<TransferListener, 'restored'>
+  readonly #listener: Omit<TransferListener, 'onRestored'>
   /** Index of the last message that the application has received, or will receive from the queue. */
   #position = 0
   /** Index of the last message that the application reads from the log, or has read there. */
@@ -66,7 +66,7 @@ export class Replay {
     channel: ServiceChannel,
     context: MemberContext,
     events: EventQueue,
-    listener: Omit<TransferListener, 'restored'>,
+    listener: Omit<TransferListener, 'onRestored'>,
   ) {
     this.#journal = context.journal!
     this.#state = context.options.state
@@ -122,7 +122,7 @@ export class Replay {
         return (await batches.next()).value ?? null
       } catch (error) {
         this.#hasFailed = true
-        this.#listener.failed(error as TuttiError)
+        this.#listener.onError(error as TuttiError)
         return null
       }
     })
@@ -252,7 +252,7 @@ export class Replay {
 
   #reset(orphans: number): void {
     this.#position = 0
-    if (this.#listener.reset()) return
+    if (this.#listener.onReset()) return
     const problem = `the application has received up to ${orphans} messages that the group has lost`
     const remedy = "start the process again, or add a listener for 'reset' that empties its state"
     const error = new TuttiError('ERR_TUTTI_STATE', `${problem}: ${remedy}`)

@@ -94,7 +94,7 @@ export class SnapshotTransfer implements Transfer {
   }
 
   /** A view follows, for which members exchange the state. */
-  exchange(event: StateEvent): void {
+  onStateEvent(event: StateEvent): void {
     const { provider, receivers, view, isFirst } = event
     const incoming = this.#incoming
     if (provider === null) {
@@ -148,7 +148,7 @@ export class SnapshotTransfer implements Transfer {
   }
 
   /** Takes a message of the transfer. Returns false for other messages. */
-  received(delivery: Delivery): boolean {
+  onDelivery(delivery: Delivery): boolean {
     if (delivery.channel !== this.#channel.tag) return false
     const incoming = this.#incoming
     if (delivery.type !== 'told' || incoming === null || incoming.isWhole) this.#channel.consume(delivery)
@@ -253,7 +253,7 @@ export class SnapshotTransfer implements Transfer {
       const cause = { cause: error }
       const isOurs = !(error instanceof TuttiError)
       const problem = isOurs ? `state.restore failed: ${why}` : why
-      this.#listener.failed(new TuttiError('ERR_TUTTI_STATE', problem, cause))
+      this.#listener.onError(new TuttiError('ERR_TUTTI_STATE', problem, cause))
       this.#ended()
     }
   }
@@ -281,7 +281,7 @@ export class SnapshotTransfer implements Transfer {
     }
     const why = `${incoming.from.name} has left before it had sent the whole state, and no other member has it`
     this.abandon()
-    this.#listener.failed(new TuttiError('ERR_TUTTI_STATE', why))
+    this.#listener.onError(new TuttiError('ERR_TUTTI_STATE', why))
   }
 
   /** The application has the state. The events since then follow. */
@@ -301,7 +301,7 @@ export class SnapshotTransfer implements Transfer {
       item()
     }
     this.#release(events)
-    this.#listener.restored()
+    this.#listener.onRestored()
     this.#ended()
   }
 }

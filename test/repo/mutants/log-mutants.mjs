@@ -67,7 +67,7 @@ export const logMutants = [
   mutant(
     'gives a slow disk no more time after it has returned',
     'runtime/disk-watch.ts',
-    'Math.min(2 * this.#patience, PATIENCE_MAX)',
+    'Math.min(2 * this.#timeoutFactor, TIMEOUT_FACTOR_MAX)',
     '1',
     'protocol/recovery/failed-disks',
   ),
@@ -144,8 +144,8 @@ export const logMutants = [
   mutant(
     'remains a member when its log has failed',
     'runtime/driver.ts',
-    'failed: error => sink.logFailed(error)',
-    'failed: error => sink.failed(error)',
+    'failed: error => sink.onLogError(error)',
+    'failed: error => sink.onNetworkError(error)',
     'services/log',
   ),
   mutant(

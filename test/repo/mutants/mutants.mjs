@@ -311,8 +311,8 @@ export const mutants = [
   {
     name: 'resolves a send at the end of a message that was offered later',
     file: 'src/runtime/send-queue.ts',
-    find: 'const owner = this.#partial.shift()\n    if (owner) this.#sent(owner, progress)',
-    replace: 'const owner = this.#partial.pop()\n    if (owner) this.#sent(owner, progress)',
+    find: 'const owner = this.#partial.shift()\n    if (owner) this.#onSent(owner, progress)',
+    replace: 'const owner = this.#partial.pop()\n    if (owner) this.#onSent(owner, progress)',
     tests: ['test/runtime/send-queue.test.ts'],
   },
   {

@@ -10,7 +10,7 @@ export const stateMutants = [
   {
     name: 'states: forgets a state with its last holder',
     file: 'src/services/replica/directory.ts',
-    find: 'if (!entry.isClosed) this.#bury(name, entry.version)',
+    find: 'if (!entry.isClosed) this.#addTombstone(name, entry.version)',
     replace: '',
     tests: ['test/services/replica/state-directory.test.ts'],
   },
