@@ -1,6 +1,6 @@
-/** A stream that has requested no report for so long has ended its transfer. */
+/** A stream counts as active for this long after it has requested a report. */
 const ACTIVE_MS = 300
-/** A member that reads so many packets in one turn, which is more than one train, is behind. */
+/** A member that reads this many packets in one turn, more than one train, has a backlog in its socket. */
 const BEHIND_PACKETS = 64
 
 /**
@@ -11,25 +11,25 @@ const BEHIND_PACKETS = 64
 export class BulkStreams {
   /** Bytes that have arrived, here or at this member's receivers. */
   arrivedBytes = 0
-  /** The last turn with packets found many of them waiting. A link that is the limit brings them few at a time. */
+  /** Whether the last turn that read packets found a backlog in the socket. A saturated link causes no such backlog. */
   isBehind = false
   #turnPackets = 0
   readonly #activeAtMs = new Map<number, number>()
   #sweptAtMs = Number.NEGATIVE_INFINITY
 
-  /** Packets of another member have arrived. */
+  /** Counts packets that have arrived from another member. */
   received(packets: number, bytes: number): void {
     this.#turnPackets += packets
     this.arrivedBytes += bytes
   }
 
-  /** All packets of a turn have been read. */
+  /** Called when all packets of a turn have been read. */
   endTurn(): void {
     if (this.#turnPackets > 0) this.isBehind = this.#turnPackets >= BEHIND_PACKETS
     this.#turnPackets = 0
   }
 
-  /** A packet of that stream has requested a report. */
+  /** Marks a stream as active, because one of its packets requests a report. */
   note(stream: number, nowMs: number): void {
     this.#activeAtMs.set(stream, nowMs)
   }
@@ -44,5 +44,5 @@ export class BulkStreams {
   }
 }
 
-/** The number of a member's stream to the group. No tag is negative. */
+/** The id of a member's multicast stream. It is negative, so it cannot collide with the tag of a direct stream. */
 export const streamOfRank = (rank: number): number => -1 - rank

@@ -8,37 +8,37 @@ import type { Path } from './path.js'
 const PACING_GAIN = 1.25
 /** Timers tick once a millisecond, and may be a tick late. */
 const BURST_MS = 2
-/** A sender that nothing has held back for a round trip and this time may send its whole window at once. */
+/** A sender that has not been blocked for a round trip plus this time is application-limited, and is not paced. */
 const RESTED_MS = 10
-/** An answer is overdue after so many times the network's delay, plus the time of a late timer. */
+/** A report is overdue after OVERDUE_DELAYS times the network delay, plus OVERDUE_MS for a late timer. */
 const OVERDUE_DELAYS = 2
 const OVERDUE_MS = 2
-/** That time beside other streams, unless processes are known to stall. */
+/** Replaces OVERDUE_MS while other streams share the path, unless host stalls have been measured. */
 const SHARED_OVERDUE_MS = 8
-/** The whole wait before the first round has ended. A slow port takes long for the packets between two requests. */
+/** The report timeout until a delay has been measured. On a slow port, two requests can be this far apart. */
 const FIRST_OVERDUE_MS = 50
 /** Bounds on the round trip from which the pace and the timeouts are derived. */
 const ROUND_TRIP_MS_MIN = 0.05
 const ROUND_TRIP_MS_MAX = 250
-/** A round trip counts as at most this many times the network's delay, plus a stall. */
+/** For timeouts, the round trip is capped at this many times the network delay, plus the usual host stall. */
 const ROUND_TRIP_DELAYS_MAX = 2
-/** So many packets may always be in flight, or reports would outnumber them. Pacing holds a smaller window's rate. */
+/** At least this many packets may be in flight, or reports would outnumber them. Pacing enforces smaller windows. */
 const FLIGHT_PACKETS_MIN = 4
-/** A small window has two requests, and a large one four, but only if they are this many packets apart. */
+/** A window carries two report requests, or up to four if they would still be this many packets apart. */
 const REQUEST_PACKETS = 8
-/** Where NACKs are suppressed, a gap lasts up to so many round trips. */
+/** With NACK suppression, repairing a gap takes up to this many round trips. */
 const REPAIR_ROUND_TRIPS = 8
 /** The first packet of a burst measures the round trip without a queue, at most this often. */
 const BASE_PROBE_MS = 1_000
 
 export interface CongestionControlOptions {
   readonly path: Path
-  /** False: the receivers may lie. The stream then waits for silent ones, and no claim of loss limits its rate. */
+  /** False in a Byzantine group, where receivers may lie: the stream waits for silent ones, and ignores policers. */
   readonly isTrusting: boolean
   readonly packets: SentPackets
   readonly receivers: number
   readonly packetBytes: number
-  /** What the smallest receive buffer holds, for all streams. */
+  /** The size of the smallest receive buffer, which all streams share. */
   readonly bufferBytes: number
   /** The flow-control window. */
   readonly bytesMax: number
@@ -63,9 +63,9 @@ export class CongestionControl {
   #streams = 1
   /** How many bytes may be in flight. */
   #flightBytesMax = 0
-  /** The window has room as long as the stream has no more bytes than this. */
+  /** The window has room while the stream's `packedBytes` do not exceed this value. */
   #packedBytesMax = 0
-  /** The length of the stream at its last request, and the bytes between two requests. */
+  /** The stream's `packedBytes` at its last report request, and the distance between two requests. */
   #requestedBytes: number
   #spacingBytes = 0
   #isBaseProbeDue = true
@@ -75,9 +75,9 @@ export class CongestionControl {
   #roundArrivedBytes = 0
   /** How many bytes of this stream have been added to `streams.arrivedBytes`. */
   #arrivedBytes: number
-  /** The sender has filled its window long before an answer could be overdue, so it is no modest feed. */
+  /** Whether the sender has ever filled its window well before a report was overdue, as a bulk sender does. */
   #hasBurst = false
-  /** Of this round. */
+  /** For the current round; see `Round`. */
   #wasLimited = false
   #hasRested = false
   #turnAtMs = 0
@@ -106,8 +106,8 @@ export class CongestionControl {
   }
 
   /**
-   * How many bytes may leave before a packet must wait or request a report. Below this number, the caller may skip
-   * `admitsPacket` and call `spend` in place of `closing`.
+   * How many bytes may be sent before a packet must wait or request a report. Up to this number, the caller may skip
+   * `admitsPacket`, and call `spend` in place of `onPacketClosed`.
    */
   get freeBytes(): number {
     const { packedBytes } = this.#packets
@@ -125,7 +125,7 @@ export class CongestionControl {
     return this.#repairPacer.hasCredit
   }
 
-  /** The window has too little room to wake a writer, until reports arrive or are overdue. */
+  /** Whether the window is too full to wake a blocked writer. It opens when reports arrive or become overdue. */
   get awaitsReports(): boolean {
     const roomBytes = this.#packedBytesMax + this.#packetBytes - this.#packets.packedBytes
     return roomBytes < this.#wakeBytes
@@ -139,12 +139,12 @@ export class CongestionControl {
     return !this.awaitsReports && this.#pacer.hasCredit
   }
 
-  /** The window is as large as the receivers allow, so it is not the network that fills it. */
+  /** Whether the receivers' buffers or flow control limit the window, rather than the network. */
   get isAtMax(): boolean {
     return this.path.controller.windowBytes >= this.#bytesMax && !this.path.isLinkLimited
   }
 
-  /** When time alone may admit a packet again; infinite: one is admitted now, or only reports can do that. */
+  /** When to try a blocked packet again, or Infinity if none is blocked or only a report can unblock it. */
   get packetAtMs(): number {
     if (!this.#pacer.hasCredit) return this.#pacer.readyAtMs
     if (!this.awaitsReports) return Number.POSITIVE_INFINITY
@@ -156,12 +156,12 @@ export class CongestionControl {
     return this.#repairPacer.readyAtMs
   }
 
-  /** How long a repair takes at least, until a request shows that it was lost. */
+  /** How long a repair is in transit. An earlier NACK for the same packet does not show that the repair was lost. */
   get repairMs(): number {
     return Math.min(this.path.estimate.delayMs, ROUND_TRIP_MS_MAX)
   }
 
-  /** How long the reports on the last packet may take. */
+  /** How long to wait for the reports on the last packet before sending a tail probe. */
   get reportsMs(): number {
     const { roundTripMs, delayMs, stallMs } = this.path.estimate
     // Under loss most round trips include the wait for a tail probe, so each wait would lengthen the next one.
@@ -169,7 +169,7 @@ export class CongestionControl {
     return Math.min(1.25 * Math.min(roundTripMs, boundMs), ROUND_TRIP_MS_MAX)
   }
 
-  /** A packet of so many bytes follows the last one. Returns whether it requests a report. */
+  /** Accounts for a new packet. Returns whether it should request a report. */
   closing(bytes: number): boolean {
     const { packedBytes } = this.#packets
     const { seenBytes } = this.flight
@@ -182,19 +182,19 @@ export class CongestionControl {
     return true
   }
 
-  /** A packet was resent. It takes its time from the new packets, which therefore cannot hold repairs back. */
+  /** Accounts for a retransmission. It is also charged to the pacer of new packets, which gives repairs priority. */
   repaired(bytes: number): void {
     this.#repairPacer.spend(bytes)
     this.#pacer.spend(bytes)
     this.flight.repaired(bytes)
   }
 
-  /** The packets so far have left. */
+  /** Called when the closed packets have been handed to the network. */
   sent(nowMs: number): void {
     if (this.flight.sent(nowMs)) this.#options.streams.note(this.#options.stream, nowMs)
   }
 
-  /** Takes the reports and the time since the last turn into account. @param isHeld  messages may be waiting */
+  /** Updates the window and the pacers from new reports and elapsed time. @param isHeld  the sender is blocked */
   beginTurn(nowMs: number, isHeld: boolean): void {
     const { path, flight } = this
     this.#turnAtMs = nowMs
@@ -233,7 +233,7 @@ export class CongestionControl {
 
   get #bytesMax(): number {
     const bytesMax = this.#flowBytesMax
-    // In a queue that other traffic keeps long, the packets wait at the switch and not in a receive buffer.
+    // Behind the standing queue of cross traffic, packets wait at the switch and not in a receive buffer.
     return this.path.controller.hasForeignDelay
       ? bytesMax
       : Math.min(bytesMax, this.#options.bufferBytes / this.#streams)
@@ -263,16 +263,16 @@ export class CongestionControl {
     this.#spacingBytes = packetBytes * Math.floor(Math.max(packets / 4, Math.min(packets / 2, REQUEST_PACKETS)))
   }
 
-  /** After how long an answer is overdue. */
+  /** The time after which an unanswered report request is overdue. */
   get #overdueMs(): number {
     const { delayMs, stallMs } = this.path.estimate
     if (!this.#options.isTrusting || this.hasBusyReader) return Number.POSITIVE_INFINITY
-    // Several streams overflow a port, which then drops their requests. Going on would add to that.
+    // Several streams can overflow a port, which then drops their requests. Sending more would make that worse.
     if (delayMs === 0) return this.#streams === 1 ? FIRST_OVERDUE_MS : Number.POSITIVE_INFINITY
     return OVERDUE_DELAYS * delayMs + (this.#streams > 1 && stallMs < OVERDUE_MS ? SHARED_OVERDUE_MS : OVERDUE_MS)
   }
 
-  /** The rate that the stream keeps while a receiver is silent. */
+  /** The rate at which the stream continues while a receiver is silent. */
   get #silentBytesPerMs(): number {
     const { isProven, provenBytesPerMs, controller, estimate } = this.path
     // The first window can fill a slow port, where it also holds up the ARP reply that a receiver needs to answer.
@@ -293,10 +293,10 @@ export class CongestionControl {
     const { windowBytes } = this.path.controller
     const bytesPerMsMax = this.#options.isTrusting ? this.path.controller.bytesPerMsMax : Number.POSITIVE_INFINITY
     const { delayMs, roundTripMs, isBusy } = this.path.estimate
-    // Busy processes handle large bursts best, and their delay says nothing about the rate of the path.
+    // CPU-bound processes handle large bursts best, and their delay says nothing about the bandwidth of the path.
     const pathMs = Math.max(ROUND_TRIP_MS_MIN, isBusy ? 0 : delayMs)
     const bytesPerMs = Math.min((PACING_GAIN * windowBytes) / pathMs, bytesPerMsMax)
-    // Otherwise the round trip to the farthest member would spread each frame of a feed out for the near ones too.
+    // Pacing by the round trip to the farthest member would delay each burst of a light feed for the near ones too.
     const restedBytes = this.#isRested ? Math.min(windowBytes, bytesPerMs * pathMs) : 0
     this.#pacer.refill(bytesPerMs, Math.max(2 * this.#packetBytes, BURST_MS * bytesPerMs, restedBytes), nowMs)
     const windowMs = Math.max(ROUND_TRIP_MS_MIN, Math.min(roundTripMs, ROUND_TRIP_MS_MAX))

@@ -1,17 +1,17 @@
 import type { Measurement } from './flight.js'
 
-/** What a sender has learnt in one round trip. */
+/** The input of a `Controller`: what the sender has measured during one round trip. */
 export interface Round extends Measurement {
-  /** The number of streams that share the path, and the rate at which their packets have arrived together. */
+  /** The number of streams that share the path, and their combined delivery rate. */
   readonly streams: number
   readonly bytesPerMs: number
-  /** False: the rate leaves out the streams of others to the same receiver. */
+  /** False if `bytesPerMs` omits the streams of other senders to the same receiver. */
   readonly knowsAllStreams: boolean
   /** Infinite for the first round of a stream. */
   readonly durationMs: number
   /** The sender had more to send than the window or its pace allowed. */
   readonly wasLimited: boolean
-  /** Nothing has held the sender back for a while, so it has no lasting backlog. */
+  /** The sender was application-limited: for some time, neither congestion control nor flow control blocked it. */
   readonly hasRested: boolean
 }
 
@@ -21,17 +21,17 @@ export interface Round extends Measurement {
  * `PathEstimate`.
  */
 export interface Controller {
-  /** How many bytes may be in the network. They also set the pace. */
+  /** The congestion window. The pacing rate is derived from it. */
   readonly windowBytes: number
-  /** A bound on the pace of packets and repairs together; infinite: there is none. */
+  /** A cap on the combined rate of packets and repairs, or Infinity. */
   readonly bytesPerMsMax: number
-  /** The share of the packets that the path loses whatever the sender does. */
+  /** The fraction of packets that the path loses regardless of the sending rate. */
   readonly randomLossRate: number
-  /** A part of the delay is not this member's queue, so packets wait in the network and not in a receive buffer. */
+  /** Whether cross traffic or a longer route adds delay. More packets can then be in flight than a buffer holds. */
   readonly hasForeignDelay: boolean
   /**
-   * Called once the estimate includes the round. Returns whether congestion has lost packets in it.
-   * @param bytesMax  a larger window could not be used
+   * Called after the `PathEstimate` has been updated. Returns whether the round had congestion loss.
+   * @param bytesMax  the largest window that the stream could use
    */
   endRound(round: Round, bytesMax: number): boolean
 }

@@ -4,34 +4,39 @@ import { type PathEstimate, STALL_MS_MAX } from './path-estimate.js'
 import { PolicerLimit } from './policer-limit.js'
 import { RandomLoss } from './random-loss.js'
 
-/** The smallest window of all streams together, and the smallest one of a single stream among many. */
+/** The minimum window in packets: for all streams together, and for each one of many. */
 const PACKETS_MIN = 8
 const SHARED_PACKETS_MIN = 0.25
-/** The delay to which a sender lets queues grow on a LAN. */
+/** The target queueing delay on a LAN. */
 const QUEUE_MS = 4
 /** Bounds on the factor by which a stream's share of the link scales its target queue. */
 const TOLERANCE_MIN = 0.8
 const TOLERANCE_MAX = 1.5
-/** A shorter queue cannot be told from the noise of processes. */
+/** Queueing delay below this value cannot be distinguished from scheduling noise. */
 const NOISE_MS = 1
-/** A sender adds this part to a foreign delay. Flows share a link as they share its queue, so it gets about 40 %. */
+/**
+ * The target queue as a fraction of the external delay. Flows share a link as they share its queue, so this wins about
+ * 40 % of the link.
+ */
 const CLAIM = 0.3
-/** A sender adds no such part beyond this delay, whoever has caused it: heartbeats wait in the same queue. */
+/** The sender stops competing for the queue at this total delay, because heartbeats wait in the same queue. */
 const FOREIGN_MS_MAX = 150
-/** Packets stay in order, so one that jitter delays holds up the next ones. So many times the jitter is no queue. */
+/** Delay up to this multiple of the jitter is not queueing: a delayed packet also holds up the ones behind it. */
 const JITTERS = 6
 /** The jitter that the bursts of several streams cause on any link. */
 const SHARED_JITTER_MS = 0.3
-/** The part of the window that is left after a loss from congestion (RFC 9438), and the least after any round. */
+/** Multiplicative decrease: the factor after congestion loss (RFC 9438), and the smallest factor in any round. */
 const AFTER_LOSS = 0.7
 const DECREASE_MAX = 0.5
-/** Below this share of their last peak, window and rate are no cause of loss. */
+/** While window and goodput are below this fraction of their values at the last loss, the link is not full. */
 const BACKED_OFF = 0.9
-/** The burst after such a stall can overflow a port, although the rate of the round is low. */
+/** The burst after a host stall of this length can overflow a port, even if the round's mean rate is low. */
 const BURST_STALL_MS = 8
-/** At a higher rate of random loss, TCP leaves a link empty. */
+/** Above this rate of random loss, TCP cannot fill a link, so there is no need to yield to it. */
 const LOSSY = 0.02
-/** Near its last peak, the window grows by itself in this time, and at least by this part in each round. */
+/**
+ * Near its size at the last loss, the window grows by its own size per CREEP_MS, and by at least CREEP_MIN per round.
+ */
 const CREEP_MS = 300
 const CREEP_MIN = 1 / 32
 
@@ -48,16 +53,16 @@ export class DelayController implements Controller {
   readonly #foreign = new ForeignDelay()
   readonly #randomLoss = new RandomLoss()
   readonly #policer = new PolicerLimit()
-  /** The window and the goodput at which congestion last lost packets; 0: it never did. */
+  /** The window and the goodput in the last round with congestion loss, or 0 if there was none. */
   #peakBytes = 0
   #peakBytesPerMs = 0
-  /** The packets of that round. */
+  /** The packets sent and lost in that round. */
   #peakSent = 0
   #peakLost = 0
   #isStarting = true
-  /** The next round still shows the window before the last decrease. */
+  /** The window has just decreased, and the next round's measurements will still reflect the old one. */
   #isRecovering = false
-  /** In the last round. */
+  /** Whether the previous round had a queue, and whether that exceeded the target. */
   #hadQueue = false
   #wasLong = false
 
@@ -89,9 +94,9 @@ export class DelayController implements Controller {
     let bytes = this.windowBytes
     if (isOverflow) bytes = this.#afterLoss(round)
     else if (round.wasLimited) bytes = this.#afterDelay(round, isRecovering)
-    // Flow control may hold a backlog back just before the window does.
+    // A sender that flow control blocks can cause a queue without filling the window, which must still shrink.
     else if (!round.hasRested) bytes = Math.min(bytes, this.#afterDelay(round, isRecovering))
-    // Under the limit for a policer, nothing else stops the window. It would flood the path once the policer has gone.
+    // Under a policer's cap, nothing else stops the window's growth. It would flood the path once the cap is lifted.
     const usableBytes = Math.min(bytesMax, 2 * this.bytesPerMsMax * Math.max(NOISE_MS, this.#estimate.delayMs))
     this.windowBytes = Math.max(bytesMin, Math.min(bytes, usableBytes))
     return isOverflow
@@ -101,14 +106,14 @@ export class DelayController implements Controller {
     return this.#packetBytes * Math.max(SHARED_PACKETS_MIN, PACKETS_MIN / streams)
   }
 
-  /** The delay that the streams of this member have caused. */
+  /** The queueing delay that this member's streams have caused. */
   get #queueMs(): number {
     return this.#estimate.delayMs - this.#estimate.leastMs - this.#foreign.ms
   }
 
   /**
-   * The queue that the stalls of processes may feign. Long stalls would excuse all that a port can hold, and the sender
-   * would starve TCP.
+   * Queueing delay up to this value is attributed to host stalls, not to congestion. It is capped, because long stalls
+   * would otherwise hide a full port, and the sender would starve TCP.
    */
   get #excusedMs(): number {
     const { stallMs } = this.#estimate
@@ -117,18 +122,18 @@ export class DelayController implements Controller {
 
   #judgeDelay(round: Round): void {
     this.#foreign.endRound(round, this.#estimate)
-    // The only sender has caused no queue while nothing held it back.
+    // A sole sender that is application-limited causes no queue, so any added delay is external.
     const wasLight = round.streams === 1 && round.hasRested
     const addedMs = round.leastDelayMs - this.#estimate.leastMs - this.#foreign.ms
     if (wasLight && addedMs > QUEUE_MS) this.#foreign.accept(round.leastDelayMs, this.#estimate, round.wasLimited)
   }
 
-  /** Whether congestion has lost packets. Without a queue, a single packet is no sign of it. */
+  /** Updates the estimate of random loss. Returns whether the round lost more than that explains. */
   #judgeLoss(round: Round, isRecovering: boolean): boolean {
     const { sent, lost } = round
     const hasQueue = this.#queueMs > Math.max(NOISE_MS, this.#excusedMs)
     const isAlone = round.streams === 1
-    // The sender has not caused the loss of a calm round. Only another stream could fill a queue within that round.
+    // Loss in an uncongested round is random. Only another stream could have filled a queue within that round.
     const isCalm = !isRecovering && !this.#hadQueue && (isAlone || !hasQueue) && this.#hasBackedOff(round)
     const isExcessive = lost > this.#randomLoss.lostMax(sent, isAlone) + (hasQueue ? 0 : 1)
     this.#randomLoss.add(sent, lost, isCalm)
@@ -136,7 +141,7 @@ export class DelayController implements Controller {
     return isExcessive && !isRecovering && !(isCalm && isAlone && round.stallMs < BURST_STALL_MS)
   }
 
-  /** A short queue overflows without a measurable delay. But the link is not full if the rate has fallen. */
+  /** Whether the link has spare capacity, judged by the rate: a shallow queue overflows without measurable delay. */
   #hasBackedOff(round: Round): boolean {
     if (this.windowBytes >= BACKED_OFF * this.#peakBytes) return false
     return goodputOf(round) < BACKED_OFF * this.#peakBytesPerMs || this.windowBytes <= 2 * this.#bytesMin(round)
@@ -151,20 +156,20 @@ export class DelayController implements Controller {
     return this.#decrease(mayBeBurst ? AFTER_LOSS : Math.min(AFTER_LOSS, 1 - round.lost / round.sent))
   }
 
-  /** The window after a round that had a backlog, and lost no more than usual. */
+  /** The window after a round in which the sender had a backlog and no congestion loss. */
   #afterDelay(round: Round, isRecovering: boolean): number {
     const bytes = this.windowBytes
     const { delayMs, stallMs } = this.#estimate
     const queueMs = this.#queueMs - this.#slackMs(round)
     const targetMs = this.#targetMs(round)
-    // The queue must last as long as processes stall, or the link runs dry. But if the port cannot hold that much, a
-    // sender that insists locks TCP out.
+    // The queue must outlast host stalls, or the link goes idle. But if the port cannot hold that much, insisting on
+    // such a queue starves TCP.
     const mayBeFull = round.streams === 1 && round.lost > 0 && this.#randomLoss.rate <= LOSSY
     const excessMs = mayBeFull
       ? this.#queueMs - 2 * targetMs
       : queueMs - Math.max(targetMs, stallMs) * this.#toleranceOf(round)
     const foreign = this.#foreign
-    // A small window has few requests in each round, so a single stall can make the whole round seem long.
+    // A small window has few requests per round, so one host stall can inflate the delay. Wait for a second round.
     const isDoubtful = !this.#wasLong && round.streams > 1 && round.jitterMs > NOISE_MS
     this.#wasLong = excessMs > 0
     if (excessMs <= 0) {
@@ -176,25 +181,25 @@ export class DelayController implements Controller {
     if (!isInVain && bytes > this.#bytesMin(round)) return this.#decrease(Math.min(0.9, 1 - excessMs / delayMs))
     const { yieldedBytes } = foreign
     foreign.accept(delayMs, this.#estimate)
-    // The smallest window may itself fill a slow link. Otherwise the sender takes back what it has given up.
+    // Restore the window if backing off was futile. Otherwise it is at its minimum, which may itself fill a slow link.
     return isInVain && foreign.ms < FOREIGN_MS_MAX ? yieldedBytes : bytes
   }
 
-  /** A stream with less than its share tolerates a longer queue than the others, so these yield first. */
+  /** The factor on the target queue. It is higher for a stream below its fair share, so the others back off first. */
   #toleranceOf({ streams, bytesPerMs }: Round): number {
     if (streams === 1) return 1
     const fairBytes = (bytesPerMs * this.#estimate.delayMs) / streams
     return Math.max(TOLERANCE_MIN, Math.min(Math.sqrt(fairBytes / this.windowBytes), TOLERANCE_MAX))
   }
 
-  /** The delay that jitter explains. Packets and the bursts of other streams make a queue zigzag too. */
+  /** The delay that jitter explains, without the jitter from packet serialization and from other streams' bursts. */
   #slackMs({ streams, jitterMs, bytesPerMs }: Round): number {
     const netMs =
       jitterMs - (Math.max(1, streams / 2) * this.#packetBytes) / bytesPerMs - (streams > 1 ? SHARED_JITTER_MS : 0)
     return Math.max(0, JITTERS * netMs - this.#foreign.ms)
   }
 
-  /** The queue that this member's streams aim at if no process stalls. */
+  /** The target queueing delay of this member's streams, before any allowance for host stalls. */
   #targetMs({ streams }: Round): number {
     const { isBusy, leastMs } = this.#estimate
     const foreignMs = this.#foreign.ms
@@ -202,7 +207,7 @@ export class DelayController implements Controller {
     return Math.max(isBusy ? STALL_MS_MAX : QUEUE_MS - foreignMs, 2 * NOISE_MS, leastMs / 4, claimMs)
   }
 
-  /** All streams together add a packet, like one TCP flow. A short queue allows more, except near a loss. */
+  /** Additive increase: one packet for all streams together, like one TCP flow, and more while the queue is short. */
   #increase({ streams, sentBytes, hasRested }: Round, queueMs: number, targetMs: number): number {
     const bytes = this.windowBytes
     let fastBytes = 0
@@ -216,7 +221,7 @@ export class DelayController implements Controller {
     return Math.max(this.#packetBytes / streams, fastBytes)
   }
 
-  /** The last loss may have been a long random burst, or have come before the sender knew the path's loss rate. */
+  /** Whether the last decrease still looks like congestion, given what is now known about random loss. */
   #isPeakReal(isAlone: boolean): boolean {
     return !this.#mayBeBurst(isAlone) && this.#peakLost > this.#randomLoss.lostMax(this.#peakSent, isAlone)
   }

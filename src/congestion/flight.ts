@@ -4,11 +4,11 @@ import { UNTIMED } from './host-delay.js'
 import { Jitter } from './jitter.js'
 import { type Patience, SilentReceivers } from './silent-receivers.js'
 
-/** Chance seldom makes a receiver lose more in a round than twice the median of all receivers, plus so many packets. */
+/** Random loss at one receiver rarely exceeds twice the median of all receivers plus this many packets per round. */
 const CHANCE_PACKETS = 2
-/** A longer wait in the hosts counts as a queue, because heartbeats wait in the same sockets. */
+/** Host delay beyond this counts as queueing, because heartbeats wait in the same sockets. */
 const HOST_MS_MAX = 50
-/** A younger request may have just missed the beacon at which a dozing receiver has woken up. */
+/** A more recent request may have just missed the Wi-Fi beacon that woke a receiver from power saving. */
 const FRESH_MS = 5
 
 /** The packets of a stream, as far as a `Flight` needs them. */
@@ -21,12 +21,12 @@ export interface SentPackets {
 /** A packet that requests a report on its arrival. */
 interface Request {
   readonly seq: number
-  /** Bytes of all repairs before it. */
+  /** Total bytes retransmitted before this packet. */
   readonly repairedBytes: number
   sentMs: number
 }
 
-/** The end of a silence. The receiver has taken `drainMs` from `atMs` to answer the requests up to packet `upTo`. */
+/** A silent receiver answered again at `atMs`, and took `drainMs` to answer the requests up to packet `upTo`. */
 interface Return {
   readonly atMs: number
   readonly upTo: number
@@ -40,28 +40,28 @@ export interface ReportDetails {
   readonly held?: number | null | undefined
 }
 
-/** What the reports of one round trip say about the receiver that fared worst. */
+/** The measurements of one round trip, each taken at the worst receiver. */
 export interface Measurement {
-  /** The round trip that the network has caused, and for how long a process was seen to stall. */
+  /** The round-trip time in the network, and the longest time for which a host's event loop stalled. */
   readonly delayMs: number
   readonly stallMs: number
-  /** The delay if receivers that were silent count like the others. */
+  /** Like `delayMs`, but without substituting the catch-up time for receivers that were silent. */
   readonly leastDelayMs: number
   /** As in `Jitter`. */
   readonly jitterMs: number
-  /** The delay is that of a process that has too much to read. */
+  /** The delay was measured while a process had stalled or had a backlog in its socket. */
   readonly isBusy: boolean
   /** In packets. */
   readonly sent: number
   readonly lost: number
-  /** The bytes of these packets and of repairs, and for how long some receiver has owed an answer on them. */
+  /** The bytes of these packets and of repairs, and for how long a report on them was outstanding. */
   readonly sentBytes: number
   readonly awaitedMs: number
 }
 
 /**
- * The packets of a stream that are on their way. A packet has left the network once every receiver has seen it or a
- * later one, so a gap keeps nothing in flight. The reports also measure delay and loss, round by round.
+ * Tracks a stream's packets in flight. A packet has left the network once every receiver has seen it or a later one, so
+ * a gap keeps nothing in flight. The receivers' reports also yield the delay and loss of each round.
  */
 export class Flight {
   /** By receiver: the highest packet that it has seen. */
@@ -75,22 +75,22 @@ export class Flight {
   #seenRepairedBytes = 0
   /** By receiver that has reported progress in this turn: what it had seen before. */
   #seenBefore = new Map<number, number>()
-  /** By receiver: its least delay in this round, with all waits; infinite: it has answered no request. */
+  /** By receiver: its shortest round trip in this round, or Infinity if it has answered no request. */
   readonly #delaysMs: Float64Array
-  /** The same without the waits for lost reports and for processes. */
+  /** Like `#delaysMs`, without host delay and the waits caused by lost reports. */
   readonly #netDelaysMs: Float64Array
-  /** By receiver that has ended a silence in this round. */
+  /** The receivers that have answered again in this round after being silent. */
   readonly #returns = new Map<number, Return>()
   readonly #jitter: Jitter
-  /** By receiver: the least time that a request and its answer of this turn have spent in the network, or infinite. */
+  /** By receiver: the shortest network round trip sampled in this turn, or Infinity. */
   readonly #samplesMs: Float64Array
-  /** By receiver: the least of all such samples. */
+  /** By receiver: the shortest network round trip ever sampled. */
   readonly #leastSamplesMs: Float64Array
-  /** By receiver: `held` of its last report. */
+  /** By receiver: for how long a section head has held back its last report. */
   readonly #heldMs: Float64Array
-  /** By receiver: 1 if it was behind at its last report. */
+  /** By receiver: 1 if its last report said that it has a backlog in its socket. */
   readonly #isBehind: Uint8Array
-  /** By receiver: 1 if it or this member was behind or had stalled when its least delay was measured. */
+  /** By receiver: 1 if either end had a backlog or had stalled when `#delaysMs` was sampled. */
   readonly #isBusy: Uint8Array
   /** By receiver: when it last answered a request. */
   readonly #answeredAtMs: Float64Array
@@ -102,7 +102,7 @@ export class Flight {
   /** By receiver: how many packets it has missed, now and when the round began. */
   readonly #missed: Int32Array
   readonly #missedBefore: Int32Array
-  /** All had seen `#roundFrom` when the round began. It ends when they answer a request after `#roundUpTo`. */
+  /** The round covers the packets after `#roundFrom`, and ends when all have answered a request after `#roundUpTo`. */
   #roundFrom: number
   #roundFromBytes: number
   #roundUpTo: number
@@ -126,47 +126,47 @@ export class Flight {
     this.#missedBefore = new Int32Array(receivers)
   }
 
-  /** Every receiver has seen so many bytes of the stream. */
+  /** How many bytes of the stream every receiver has seen. */
   get seenBytes(): number {
     return this.#seenBytes
   }
 
-  /** The same with the repairs. */
+  /** `seenBytes` plus the repairs that have arrived. */
   get arrivedBytes(): number {
     return this.#seenBytes + this.#seenRepairedBytes
   }
 
-  /** Bytes of the repairs that are on their way. */
+  /** Bytes of the repairs in flight. */
   get repairBytes(): number {
     return this.#repairedBytes - this.#seenRepairedBytes
   }
 
-  /** The round trip to the farthest receiver without queues or waits in the hosts; infinite: one is not measured. */
+  /** The minimum network round trip to the farthest receiver, or Infinity until all have been sampled. */
   get baseMs(): number {
     return this.#leastSamplesMs.reduce((longestMs, ms) => Math.max(longestMs, ms), 0)
   }
 
   /**
-   * The receivers that have not answered the oldest request. Without one, or if a silent receiver keeps old ones open:
-   * those that have not reported the last packet.
+   * The receivers that have not answered the oldest open request. If there is none, or a silent receiver keeps old
+   * requests open, the receivers that have not reported the last packet.
    */
   get late(): number[] {
     const seq = (this.#silent.isEmpty ? this.#requests[0]?.seq : undefined) ?? this.#packets.last
     return [...this.#missed.keys()].filter(receiver => distance(seq, this.seen.of(receiver)) > 0)
   }
 
-  /** When the oldest open request was sent; infinite: there is none. */
+  /** When the oldest unanswered request was sent, or Infinity. */
   get owedSinceMs(): number {
     const sentMs = this.#requests[0]?.sentMs
     return sentMs === undefined || Number.isNaN(sentMs) ? Number.POSITIVE_INFINITY : sentMs
   }
 
-  /** Some receiver is silent, or has not caught up since. */
+  /** Whether a receiver is silent, or is still catching up after a silence. */
   get hasAbsent(): boolean {
     return !this.#silent.isEmpty
   }
 
-  /** So many bytes of the stream count as having left the network, although silent receivers have not reported them. */
+  /** How many bytes of the stream are no longer in flight, including an estimate for silent receivers. */
   leftBytes(patience: Patience, nowMs: number): number {
     const { packedBytes } = this.#packets
     let leftBytes = packedBytes
@@ -180,7 +180,7 @@ export class Flight {
     return leftBytes
   }
 
-  /** The packet after the last one requests a report. */
+  /** Records that the next packet requests a report. */
   request(): void {
     this.#requests.push({ seq: plus(this.#packets.last, 1), repairedBytes: this.#repairedBytes, sentMs: Number.NaN })
   }
@@ -189,7 +189,7 @@ export class Flight {
     this.#repairedBytes += bytes
   }
 
-  /** The packets so far have left. Returns whether a request is among the new ones. */
+  /** Stamps new requests with their send time. Returns whether there were any. */
   sent(nowMs: number): boolean {
     const requests = this.#requests
     let i = requests.length
@@ -197,7 +197,7 @@ export class Flight {
     return i < requests.length
   }
 
-  /** @param promptAtMs  as in `HostDelay` */
+  /** Records a receiver's report. @param promptAtMs  see `HostDelay.promptAtMs` */
   reported(receiver: number, seen: number, details: ReportDetails | undefined, promptAtMs: number): void {
     const packets = this.#packets
     if (distance(seen, packets.last) > 0) seen = packets.last
@@ -223,7 +223,7 @@ export class Flight {
     if (request === undefined || distance(request.seq, before) <= 0) return
     const ms = answeredAtMs - request.sentMs
     if (ms < this.#samplesMs[receiver]) this.#samplesMs[receiver] = ms
-    // A step of the time of day can make a wait seem longer than the round trip.
+    // A step of the wall clock can make the host delay seem longer than the round trip.
     if (ms > 0 && ms < this.#leastSamplesMs[receiver]) this.#leastSamplesMs[receiver] = ms
   }
 
@@ -248,9 +248,10 @@ export class Flight {
   }
 
   /**
-   * A receiver has advanced from packet `before` in one turn. Not every host knows how long a datagram has waited in
-   * its socket. But a full link spaces requests out, so they are answered one by one. If several are answered together
-   * although none was lost, a process has stalled, and only the age of the next request is known to be the network's.
+   * Samples the delay to a receiver that has advanced from packet `before` in this turn. Not every host knows how long
+   * a datagram has waited in its socket, so stalls are also inferred: a full link spaces requests out, and they are
+   * answered one by one. If several are answered together although none was lost, a process has stalled, and only the
+   * age of the next request counts as network delay.
    */
   #measure(receiver: number, before: number, nowMs: number, isBehind: boolean): void {
     const requests = this.#requests
@@ -267,7 +268,7 @@ export class Flight {
       const heldMs = this.#heldMs[receiver]
       const hostMs = nowMs - requests[to - 1].sentMs - heldMs - sampleMs
       if (hasStalled) this.#stallMs = Math.max(this.#stallMs, silentMs - heldMs)
-      // The link stays busy during a wait that is shorter than its queue.
+      // A host delay shorter than the queue does not leave the link idle, so it is not counted as a stall.
       else if (hostMs >= sampleMs) this.#stallMs = Math.max(this.#stallMs, Math.min(silentMs, hostMs))
       const netMs = Math.min(delayMs - heldMs, sampleMs + Math.max(0, hostMs - HOST_MS_MAX))
       this.#netDelaysMs[receiver] = Math.min(this.#netDelaysMs[receiver], netMs)
@@ -280,8 +281,8 @@ export class Flight {
   }
 
   /**
-   * The answers after a silence are old, whatever has caused it. But a receiver that has paused or dozed catches up at
-   * once, and one behind a queue does not. So the round waits for that, and its duration counts as the delay.
+   * Times how long a formerly silent receiver takes to catch up, and extends the round until it has. That time replaces
+   * its stale round trips: a receiver that was paused catches up at once, and one behind a queue does not.
    */
   #noteReturn(receiver: number, before: number, nowMs: number): void {
     const seen = this.seen.of(receiver)
@@ -309,11 +310,11 @@ export class Flight {
   }
 
   /**
-   * Returns the round that is over, and begins the next one.
+   * Returns the measurements of a completed round and begins the next one, or returns null.
    *
-   * The wait for a report that replaces a lost one is no delay (Karn's rule). Under heavy loss or in a large group,
-   * nearly every round has such a wait, which would pass for a queue that no smaller window drains. It does count for a
-   * receiver that loses far more than the others: a queue that overflows drops the requests that would measure it.
+   * The wait for a report that replaces a lost one is not counted as delay (Karn's rule). Under heavy loss or in a
+   * large group, nearly every round has such a wait, which would look like a queue that never drains. It does count for
+   * a receiver that loses far more than the others, whose overflowing queue may be dropping the requests.
    */
   takeRound(): Measurement | null {
     if (!this.#isRoundOver) return null
@@ -347,7 +348,7 @@ export class Flight {
     this.#roundUpTo = this.#packets.last
   }
 
-  /** The most packets that a receiver has missed in this round if it fares like the others. */
+  /** The most losses at one receiver in this round that are consistent with the other receivers' losses. */
   #lostByChanceMax(): number {
     const losses = this.#missed.map((missed, receiver) => distance(missed, this.#missedBefore[receiver])).sort()
     return 2 * losses[losses.length >> 1] + CHANCE_PACKETS

@@ -1,4 +1,4 @@
-/** The time of a report that answers no request. */
+/** The `promptAtMs` of a report that answers no request, and so yields no round-trip sample. */
 export const UNTIMED = Number.NEGATIVE_INFINITY
 
 /**
@@ -6,7 +6,7 @@ export const UNTIMED = Number.NEGATIVE_INFINITY
  * remains is the delay of the network, however long the processes wait for a processor.
  */
 export class HostDelay {
-  /** The index in its datagram of the packet that is being read. Those of a train may have arrived one by one. */
+  /** The position of the current packet in its datagram. The packets of a train may have arrived at different times. */
   packet = 0
   readonly #waitedMs: (packet: number) => number
 

@@ -1,10 +1,10 @@
-/** One sample moves the estimate by at most as much as this many times the estimate, plus OUTLIER_MS, would. */
+/** Samples are clamped to OUTLIER times the estimate, plus OUTLIER_MS. */
 const OUTLIER = 3
 const OUTLIER_MS = 2
 
 /**
- * Measures by how much the round trips to each receiver zigzag: how far one lies outside of the range between its two
- * neighbours, on average. A queue that grows or drains adds nothing to that, and a single stall little.
+ * Measures the jitter to each receiver, as the mean distance of a round-trip sample from the range spanned by the
+ * previous and the next one. A queue that grows or drains adds nothing to that, and a single stall adds little.
  */
 export class Jitter {
   /** By receiver. */
@@ -18,7 +18,7 @@ export class Jitter {
     this.#beforeLastMs = this.#lastMs.slice()
   }
 
-  /** Of the worst receiver. Round trips that vary evenly within a range have a sixth of its width. */
+  /** The jitter of the worst receiver. For uniformly distributed round trips, it is a sixth of their range. */
   get ms(): number {
     return this.#meansMs.reduce((mostMs, ms) => Math.max(mostMs, ms), 0)
   }

@@ -28,7 +28,7 @@ export class Pacer {
 
   /** Adds the credit since the last call. @param bytesPerMs  above 0 */
   refill(bytesPerMs: number, burstBytes: number, nowMs: number): void {
-    // A larger bucket is as full as the smaller one was, or a growing window would wait for time that it has not used.
+    // Added capacity comes filled, so that a window that has grown can be used at once.
     const grownBytes = Math.max(0, burstBytes - this.#burstBytes)
     this.#creditBytes = Math.min(burstBytes, this.#creditBytes + grownBytes + (nowMs - this.#atMs) * bytesPerMs)
     this.#bytesPerMs = bytesPerMs

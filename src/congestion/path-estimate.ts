@@ -1,32 +1,31 @@
 import type { Measurement } from './flight.js'
 
-/** A longer stall is a silence, which no queue should bridge. */
+/** Host stalls are capped at this length. The queue should not grow to cover longer ones. */
 export const STALL_MS_MAX = 50
 
-/** The times of a path. */
+/** The round-trip statistics of a path. */
 export class PathEstimate {
-  /** The shortest round trip so far, which has no queue in it. */
+  /** The minimum round trip, which is taken to include no queueing. */
   leastMs = Number.POSITIVE_INFINITY
-  /** The delay of the last round, and the smoothed round trip with all stalls; 0: none was measured. */
+  /** The network delay of the last round, and the smoothed round trip including host delay; 0 until measured. */
   delayMs = 0
   roundTripMs = 0
-  /** For how long the processes of the path tend to stall. */
+  /** The smoothed length of event-loop stalls at the sender and its receivers. */
   stallMs = 0
-  /** The delays are those of processes that have too much to read. */
+  /** Whether the delay comes from processes that cannot read fast enough, rather than from the network. */
   isBusy = false
 
-  /** The round trip has once been as short as that. */
   bound(ms: number): void {
     this.leastMs = Math.min(this.leastMs, ms)
   }
 
-  /** All receivers have answered a request after `ms`. */
+  /** Records the time that all receivers together took to answer a request. */
   measured(ms: number): void {
     this.bound(ms)
     this.roundTripMs = this.roundTripMs === 0 ? ms : this.roundTripMs + (ms - this.roundTripMs) / 8
   }
 
-  /** Called after `measured`. */
+  /** Called after `addSample`. */
   endRound({ delayMs, stallMs }: Measurement): void {
     this.delayMs = Math.max(delayMs, this.leastMs)
     const riseMs = Math.min(stallMs, STALL_MS_MAX) - this.stallMs

@@ -7,30 +7,28 @@ const INITIAL_PACKETS_MAX = 46
 const INITIAL_PACKETS_MIN = 8
 /** Above gigabit Ethernet, processors limit a stream before a link does. */
 const LINK_BYTES_PER_MS_MAX = 160_000
-/**
- * At a lower rate, padding saves a processor next to nothing, and large bursts overflow the likely link of 100 Mbit/s.
- */
+/** A slower stream is link-limited even if CPU-bound: padding saves little, and bursts overflow a 100 Mbit/s link. */
 const BUSY_BYTES_PER_MS_MIN = 20_000
-/** The proven rate counts this much time in addition, so that a few quick packets prove little. */
+/** Added to the time over which the delivery rate is measured, so that a few quick packets cannot inflate it. */
 const PRIOR_MS = 1
-/** Until its first window has arrived, a path counts as having 12 Mbit/s. */
+/** The delivery rate that is assumed until the initial window has arrived: 12 Mbit/s. */
 const UNPROVEN_BYTES_PER_MS = 1_500
-/** The weight that earlier rounds keep in the proven rate after each new one. */
+/** The weight that earlier rounds keep in the delivery rate after each new one. */
 const PROOF_KEPT = 0.75
 
-/** What a sender knows of the way to its receivers. It outlives the views. */
+/** The congestion state of the path from a sender to its receivers. It carries over from view to view. */
 export class Path {
   readonly estimate = new PathEstimate()
   readonly controller: Controller
-  /** The network limits the stream rather than a processor, so bytes on the wire are worth more than time. */
+  /** Whether the network limits the stream rather than a CPU, so that saving bytes is worth CPU time. */
   isLinkLimited = false
-  /** The rate is within that of a gigabit link, whatever limits it. */
+  /** Whether the rate is at most about a gigabit, whatever limits it. */
   isSlow = false
-  /** The shares of the recent rounds in which that was so, the network was the limit, and a busy process was. */
+  /** The fractions of recent rounds that were that slow, link-limited, and CPU-bound. */
   #slowShare = 0
   #linkShare = 0
   #busyShare = 0
-  /** What is missing of the first window. */
+  /** How much of the initial window has yet to arrive. */
   #unprovenBytes: number
   #provenBytes = 0
   #provenMs = 0
@@ -42,12 +40,12 @@ export class Path {
     this.controller = new DelayController(packets * packetBytes, packetBytes, this.estimate)
   }
 
-  /** The first window has arrived. */
+  /** Whether the initial window has arrived. */
   get isProven(): boolean {
     return this.#unprovenBytes <= 0
   }
 
-  /** The rate at which all receivers have lately taken packets while they had some to report. */
+  /** The recent delivery rate to all receivers, measured only while reports were outstanding. */
   get provenBytesPerMs(): number {
     return this.isProven ? this.#provenBytes / (this.#provenMs + PRIOR_MS) : UNPROVEN_BYTES_PER_MS
   }
@@ -62,7 +60,7 @@ export class Path {
     if (round.wasLimited) this.#judgeLimit(round.bytesPerMs, round.isBusy && !isOverflow)
   }
 
-  /** Processors are the limit if the rate is beyond common links, or if processes fall behind and nothing overflows. */
+  /** A CPU is the bottleneck if the rate exceeds common links, or if processes lag and no queue overflows. */
   #judgeLimit(bytesPerMs: number, isBusy: boolean): void {
     const isLink = bytesPerMs < (isBusy ? BUSY_BYTES_PER_MS_MIN : LINK_BYTES_PER_MS_MAX)
     this.#linkShare += ((isLink ? 1 : 0) - this.#linkShare) / 8

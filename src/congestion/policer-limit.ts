@@ -1,21 +1,21 @@
 import type { Round } from './controller.js'
 
-/** Loss is judged over so many packets. */
+/** The loss rate is measured over intervals of this many packets. */
 const INTERVAL_PACKETS = 96
-/** Intervals in a row that lose more than HEAVY show a policer once their loss rates add up to 1. */
+/** Consecutive intervals above this loss rate indicate a policer, once their loss rates add up to 1. */
 const HEAVY = 0.2
-/** No path loses so much at random. */
+/** A loss rate that is too high to be random. */
 const EXCESSIVE = 0.5
-/** Under a limit, this much loss shows that the policer's rate has been reached. */
+/** While the rate is capped, loss above this shows that the cap has reached the policer's rate. */
 const LIGHT = 0.05
-/** Loss below this part of the rate that has arrived before is not a policer's. */
+/** If loss persists below this fraction of the policer's supposed rate, there is no policer. */
 const DISPROVED = 0.6
-/** Loss behind a longer queue is that queue's overflow. A policer drops packets without delaying any. */
+/** With more queueing delay than this, loss is an overflow. A policer drops packets without delaying any. */
 const QUEUE_MS_MAX = 20
 /** Bounds on the step by which a limit rises. Each one is twice as large as the last. */
 const STEP_MIN = 1 / 64
 const STEP_MAX = 1 / 2
-/** A limit ends once it is so many times the rate of the sender. */
+/** The cap is lifted once it is this many times the sending rate. */
 const UNUSED = 4
 /** 100 kbit/s. */
 const BYTES_PER_MS_MIN = 12.5
@@ -28,11 +28,11 @@ const NONE = Number.POSITIVE_INFINITY
  * that has arrived. It raises the limit in growing steps until packets are lost again, or the policer is gone.
  */
 export class PolicerLimit {
-  /** The limit; infinite: there is no sign of a policer. */
+  /** The cap on the sending rate, or Infinity if no policer has been detected. */
   bytesPerMs = NONE
   #interval = { sent: 0, lost: 0, bytes: 0, ms: 0, hasRested: false }
   #evidence = 0
-  /** The rate that arrived when the policer was found. */
+  /** The delivery rate when the policer was detected. */
   #foundBytesPerMs = 0
   #step = STEP_MIN
   #hasRisen = false
@@ -53,7 +53,7 @@ export class PolicerLimit {
     this.#interval = { sent: 0, lost: 0, bytes: 0, ms: 0, hasRested: false }
     const [lossRate, bytesPerMs] = [interval.lost / interval.sent, interval.bytes / Math.max(1, interval.ms)]
     if (this.bytesPerMs !== NONE) return this.#follow(lossRate, bytesPerMs)
-    // A feed that keeps up wastes little, and a limit would only delay it for all receivers.
+    // An application-limited sender wastes little, and a cap would only delay its messages for all receivers.
     const isHeavy = !interval.hasRested && lossRate > (isWindowSmall ? HEAVY : EXCESSIVE)
     this.#evidence = isHeavy ? this.#evidence + lossRate : 0
     if (this.#evidence < 1) return
@@ -75,10 +75,10 @@ export class PolicerLimit {
     }
   }
 
-  /** Heavy loss also loses reports, and the waits for them make the rate seem too low. So the limit rises faster. */
+  /** Lowers the cap. Under heavy loss, lost reports make the rate seem too low, so the next step up is larger. */
   #lower(lossRate: number, bytesPerMs: number): void {
     this.bytesPerMs = Math.max(BYTES_PER_MS_MIN, bytesPerMs * (1 - lossRate))
-    // Until the limit has risen, a loss may still be that of the packets before it.
+    // Keep the step until the cap has risen once: the loss may concern packets that were sent before the cap.
     this.#step = Math.max(this.#hasRisen ? STEP_MIN : this.#step, lossRate ** 2 / 2)
     this.#hasRisen = false
   }

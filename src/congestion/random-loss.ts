@@ -2,15 +2,15 @@
 const RANDOM_MAX = 0.3
 /** The most that is added to the estimated rate for its error. */
 const MARGIN_MAX = 0.03
-/** The estimates rest on about so many packets. */
+/** The loss rates are averaged over about this many packets. */
 const MEMORY_PACKETS = 1_000
-/** A path counts as lossless at first, with the weight of so many packets. */
+/** Prior: a new path counts as having delivered this many packets without loss. */
 const PRIOR_PACKETS = 50
-/** A round that is not calm counts with this weight, as if it had lost nothing. */
+/** Decay: a round that may be congested counts as loss-free, with this weight. */
 const FADING = 0.035
-/** The length of bursts rests on about so many lost packets. */
+/** The burst length is averaged over about this many lost packets. */
 const BURST_MEMORY_PACKETS = 30
-/** Independent losses do not look like longer bursts. */
+/** A mean burst length above this cannot come from independent losses. */
 const BURSTY_PACKETS = 5
 
 class LossRate {
@@ -31,19 +31,19 @@ class LossRate {
 /** Estimates how many packets a path loses whatever the sender does, to tell congestion from random loss (C23). */
 export class RandomLoss {
   readonly #calm = new LossRate()
-  /** The rate of all rounds. It lowers the estimate once a path has recovered, when calm rounds no longer occur. */
+  /** The loss rate of all rounds. It lowers the estimate once the path has recovered and no back-off samples it. */
   readonly #overall = new LossRate()
-  /** How many packets are lost together. Chance decides on such bursts, and not on each packet. */
+  /** The mean number of packets that are lost together. Longer bursts raise the variance of a round's loss. */
   #burstPackets = 1
 
-  /** @param isCalm  the sender has backed off until the link was not full, so it has not caused these losses */
+  /** @param isUncongested  the link had spare capacity, so the sender has not caused these losses */
   add(sent: number, lost: number, isCalm: boolean): void {
     this.#overall.add(sent, lost)
     if (isCalm && lost > 0) {
       const together = Math.max(1, lost - sent * this.rate)
       this.#burstPackets += ((together - this.#burstPackets) * lost) / (lost + BURST_MEMORY_PACKETS)
     }
-    // The estimate fades unless calm rounds renew it, or losses of other flows' making could count as random for ever.
+    // Without the decay, losses that other flows once caused would count as random for ever.
     if (isCalm) this.#calm.add(sent, lost)
     else this.#calm.add(FADING * sent, 0)
   }
@@ -58,8 +58,8 @@ export class RandomLoss {
   }
 
   /**
-   * How many of so many packets chance may lose, with a margin for the estimate and three standard deviations.
-   * @param isAlone  no other stream is active. Several streams overflow a short queue in bursts too
+   * The most of `sent` packets that random loss explains: the mean, a margin, and three standard deviations.
+   * @param isAlone  no other stream is active. Otherwise bursts of loss may be overflows, and get no allowance
    */
   lostMax(sent: number, isAlone: boolean): number {
     const { rate } = this

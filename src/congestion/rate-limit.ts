@@ -1,17 +1,17 @@
-/** While streams compete, each takes this much of the rate at a time, and at least one packet. */
+/** Competing streams take turns, each sending for this long, or one packet if that takes longer. */
 const QUANTUM_MS = 2
-/** Time that was not used stays available for so long, because timers fire late. */
+/** Unused sending time carries over up to this amount, because timers fire late. */
 const CARRY_MS = 10
 
 /**
- * The option `bytesPerSecondMax`: one rate for all streams of a member. Every byte is paid with time. The account is
- * kept here and not in the streams, so a new stream brings no credit, and one that ends takes no debt with it.
+ * Enforces `bytesPerSecondMax` across all streams of a member, with a virtual clock that each byte advances. The clock
+ * is shared, so a new stream gains no credit, and a stream that ends cancels no debt.
  */
 export class RateLimit {
   readonly bytesPerMs: number
   /** What encryption adds to each packet. */
   readonly overheadBytes: number
-  /** When all bytes are paid that have been sent or reserved. */
+  /** The virtual clock: when all bytes sent or reserved so far would have left at the configured rate. */
   #paidAtMs = 0
   /** `#paidAtMs` at the end of the last turn; infinite during a turn. */
   #paidInTurnAtMs = Number.POSITIVE_INFINITY
@@ -26,14 +26,14 @@ export class RateLimit {
     return this.#paidAtMs
   }
 
-  /** Everything is paid, so any stream may send. */
+  /** Whether real time has caught up with the virtual clock, so that any stream may send. */
   get isFree(): boolean {
     return this.#paidAtMs <= this.#nowMs
   }
 
   advance(nowMs: number): void {
     this.#nowMs = nowMs
-    // Messages that were submitted since the last turn have used the unused time already, however long ago that was.
+    // Messages submitted since the last turn have already consumed the carry-over, however long ago that turn was.
     const usedMs = Math.max(0, this.#paidAtMs - this.#paidInTurnAtMs)
     this.#paidAtMs = Math.max(this.#paidAtMs, nowMs - CARRY_MS + usedMs)
     this.#paidInTurnAtMs = Number.POSITIVE_INFINITY
@@ -50,16 +50,16 @@ export class RateLimit {
 }
 
 /**
- * The part that one stream has of a `RateLimit`. A stream that has to wait reserves one quantum behind those of the
- * others, so none starves.
+ * One stream's share of a `RateLimit`. A blocked stream reserves a quantum behind the reservations of the others, so no
+ * stream starves.
  */
 export class Allowance {
   readonly #limit: RateLimit
   readonly #copies: number
   readonly #quantumBytes: number
-  /** What is left of its quanta. Negative: it has sent that much ahead of the next one. */
+  /** The unused bytes of the granted quanta. Negative if the stream has borrowed from the next one. */
   #bytes = 0
-  /** When the reserved quantum is granted; infinite: there is none. */
+  /** When the reserved quantum is granted, or Infinity if none is reserved. */
   #grantAtMs = Number.POSITIVE_INFINITY
 
   /** @param copies  how often each packet leaves the host */
@@ -78,25 +78,25 @@ export class Allowance {
     return this.#bytes > -this.#quantumBytes || this.#limit.isFree
   }
 
-  /** When a stream that was not admitted should try again; infinite: it does not wait. */
+  /** When a blocked stream should try again, or Infinity if it is not blocked. */
   get deadlineMs(): number {
     return this.admitsPacket ? this.#grantAtMs : Math.min(this.#grantAtMs, this.#limit.paidAtMs)
   }
 
-  /** The stream is not admitted, and waits for its turn. */
+  /** Reserves the next quantum for a blocked stream. */
   reserve(): void {
     if (this.#grantAtMs !== Number.POSITIVE_INFINITY) return
     this.#grantAtMs = this.#limit.paidAtMs
     this.#limit.charge(this.#quantumBytes)
   }
 
-  /** Admits the first packet of a new stream, whatever the member owes. */
+  /** Admits the first packet of a new stream, even if the member is over its rate. */
   admitFirst(): void {
     this.#bytes++
     this.#limit.charge(1)
   }
 
-  /** The stream ends, and returns what it has reserved but not used. */
+  /** Refunds what the stream has reserved but not used. Called when it ends. */
   release(): void {
     const reservedBytes = this.#grantAtMs === Number.POSITIVE_INFINITY ? 0 : this.#quantumBytes
     this.#limit.charge(-Math.max(0, this.#bytes) - reservedBytes)
@@ -104,23 +104,23 @@ export class Allowance {
     this.#grantAtMs = Number.POSITIVE_INFINITY
   }
 
-  /** A packet of so many bytes leaves. @param isToAll  false: it goes to one receiver of the stream */
+  /** Charges a packet. @param isToAll  false if it goes to only one of the stream's receivers */
   spend(bytes: number, isToAll = true): void {
     const costBytes = this.#costOf(bytes) / (isToAll ? 1 : this.#copies)
     const limit = this.#limit
     const leftBytes = this.#bytes - costBytes
     const unreservedBytes = Math.min(costBytes, Math.max(0, -leftBytes))
-    // Time that no stream has reserved takes nothing from the next quantum.
+    // Capacity that no stream has reserved is not deducted from the next quantum.
     this.#bytes = limit.isFree ? Math.max(0, leftBytes) : leftBytes
     limit.charge(unreservedBytes)
   }
 
-  /** Takes the time since the last call into account. */
+  /** Grants the reserved quantum if it is due. */
   refill(nowMs: number): void {
     const limit = this.#limit
     if (nowMs >= this.#grantAtMs) {
       this.#grantAtMs = Number.POSITIVE_INFINITY
-      // What was sent ahead has been charged twice: when it left, and as a part of this quantum.
+      // Borrowed bytes have been charged twice: when they were sent, and as part of this quantum.
       if (this.#bytes < 0) limit.charge(Math.max(this.#bytes, -this.#quantumBytes))
       this.#bytes += this.#quantumBytes
     }

@@ -1,16 +1,16 @@
 /** While a receiver catches up, the sender adds one byte for every two that it reports (compare RFC 6937). */
 const CATCH_UP = 0.5
 /**
- * A shorter silence is common on a busy host. Running further ahead than a receive buffer holds would turn each one
- * into a loss.
+ * Shorter silences are common on a loaded host. During them, the sender stays within the receiver's buffer, or each one
+ * would cause loss.
  */
 const BRIEF_MS = 100
 
 /** How a sender treats a receiver that does not answer. */
 export interface Patience {
-  /** After how long an answer is overdue. */
+  /** The time after which a report is overdue. */
   readonly overdueMs: number
-  /** The rate at which packets then count as leaving the network. */
+  /** The rate at which packets to a silent receiver are assumed to leave the network. */
   readonly bytesPerMs: number
   /** How many bytes may be in flight, and how many the receiver's buffer holds. */
   readonly windowBytes: number
@@ -20,16 +20,16 @@ export interface Patience {
 interface Absence {
   readonly sinceMs: number
   isSilent: boolean
-  /** So many bytes of the stream count as having left the network, as of `leftAtMs`. */
+  /** How many bytes of the stream are assumed to have left the network by `drainedAtMs`. */
   leftBytes: number
   leftAtMs: number
   seenBytes: number
 }
 
 /**
- * The receivers that the congestion window does not wait for. A receiver whose answer is overdue has probably paused,
- * dozes or is dead, and its packets still leave the network at the rate from before. But its port may be congested
- * instead. So once it answers again, it has to work off what was sent meanwhile, and is not excused again until it has.
+ * The receivers that the congestion window does not wait for. One whose report is overdue is probably paused, asleep or
+ * dead, so its packets are assumed to leave the network at the earlier rate. But its port may be congested instead. So
+ * once it answers again, it must catch up before it can count as silent a second time.
  *
  *   answering ── overdue ──▶ silent ── answers ──▶ catching up ── has caught up ──▶ answering
  */
@@ -40,7 +40,7 @@ export class SilentReceivers {
     return this.#absences.size === 0
   }
 
-  /** That receiver has answered a request. Returns whether it was silent until now. */
+  /** Records that a receiver has answered a request. Returns whether it was silent until now. */
   answered(receiver: number, seenBytes: number): boolean {
     const absence = this.#absences.get(receiver)
     if (absence === undefined) return false
@@ -52,8 +52,8 @@ export class SilentReceivers {
   }
 
   /**
-   * How many of the stream's `packedBytes` count as having left the network on their way to that receiver.
-   * @param owedSinceMs  since when it owes an answer
+   * How many of the stream's `packedBytes` are no longer in flight to a receiver.
+   * @param unansweredSinceMs  since when a report from it has been outstanding
    */
   leftBytesOf(
     receiver: number,

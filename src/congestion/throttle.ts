@@ -5,7 +5,7 @@ import type { Allowance } from './rate-limit.js'
 const BULK_MS = 1_000
 const GRANT_BYTES_MAX = 2 ** 24
 
-/** Everything besides flow control that holds the packets of a stream back. */
+/** Combines the limits on a stream other than flow control: congestion control and `bytesPerSecondMax`. */
 export class Throttle {
   /** Null: some receiver runs a release that sends no reports for congestion control. */
   congestion: CongestionControl | null = null
@@ -15,11 +15,11 @@ export class Throttle {
   isClosing = false
   /** As in `Path`. */
   isLinkLimited = false
-  /** Every byte on the wire takes the place of one of a message. */
+  /** Whether bandwidth is the bottleneck, so that padding and duplicate repairs would displace messages. */
   areBytesScarce: boolean
   /**
-   * How many bytes may leave without a call to `congestion`, and how many of them are left. So most packets cost one
-   * comparison of small integers, and V8 need not compile the send path again whenever a number there changes its type.
+   * The grant: how many bytes may be sent without calling `congestion`, and how many of them remain. Most packets thus
+   * cost one comparison of small integers, and V8 does not deoptimize the send path when a number changes its type.
    */
   #grantedBytes = 0
   #freeBytes = 0
@@ -38,7 +38,7 @@ export class Throttle {
     this.areBytesScarce = allowance !== null
   }
 
-  /** The round trip of the stream's packets; 0: it sends too little to measure one. */
+  /** The stream's smoothed round trip, or 0 if it sends too little to measure one. */
   bulkRoundTripMs(nowMs: number): number {
     return nowMs - this.#requestedBeforeMs < BULK_MS ? this.congestion!.path.estimate.roundTripMs : 0
   }
@@ -48,7 +48,7 @@ export class Throttle {
     return this.#freeBytes > 0 || this.#askForPacket()
   }
 
-  /** Whether a packet may leave without `beginTurn`: the grant covers it, and less than that has been used of it. */
+  /** Whether a packet may be sent without `beginTurn`: the grant covers it, and is used by less than one packet. */
   hasGranted(packetBytes: number): boolean {
     return this.#freeBytes > packetBytes && this.#grantedBytes - this.#freeBytes < packetBytes
   }
@@ -58,16 +58,16 @@ export class Throttle {
     return this.#askAllowance() && this.congestion?.admitsPacket() !== false
   }
 
-  /** Whether to wake a writer that waits. */
+  /** Whether to wake a blocked writer. */
   get isOpen(): boolean {
     return this.#askAllowance() && this.congestion?.isOpen !== false
   }
 
-  /** When time alone lets a writer that waits continue; infinite: it does not wait for time. */
+  /** When pacing or the rate limit next admits a packet, or Infinity if the sender is not waiting for either. */
   get packetAtMs(): number {
     const { allowance, congestion } = this
     if (allowance?.admitsPacket === false) return allowance.deadlineMs
-    // The refund of another stream may have admitted this one after its part of the turn.
+    // Another stream's refund may have unblocked this one after it was served in this turn.
     const grantAtMs = allowance?.deadlineMs ?? Number.POSITIVE_INFINITY
     return Math.min(grantAtMs, congestion?.packetAtMs ?? Number.POSITIVE_INFINITY)
   }
@@ -82,7 +82,7 @@ export class Throttle {
     return congestion?.admitsRepair === false ? congestion.repairAtMs : nowMs
   }
 
-  /** A packet of so many bytes follows the last one. Returns whether it requests a report on its arrival. */
+  /** Accounts for a new packet. Returns whether it should request a report. */
   closing(bytes: number): boolean {
     if (bytes >= this.#freeBytes) return this.#charge(bytes)
     this.#freeBytes -= bytes
@@ -97,7 +97,7 @@ export class Throttle {
     return isRequest
   }
 
-  /** Pays for what was used of the grant, and ends it. */
+  /** Charges the used part of the grant to the pacer, and ends the grant. */
   #settle(): void {
     this.congestion?.spend(this.#grantedBytes - this.#freeBytes)
     this.#grantedBytes = this.#freeBytes = 0
@@ -109,7 +109,7 @@ export class Throttle {
     this.#grantedBytes = this.#freeBytes = Math.min(this.congestion?.freeBytes ?? GRANT_BYTES_MAX, GRANT_BYTES_MAX) | 0
   }
 
-  /** A packet of any stream was resent, to all members or to one. */
+  /** Accounts for a retransmission of any member's packet, to all members or to one. */
   repaired(bytes: number, isToAll: boolean): void {
     if (!this.isClosing) this.allowance?.spend(bytes, isToAll)
     this.congestion?.repaired(bytes)
@@ -122,11 +122,11 @@ export class Throttle {
     allowance?.refill(nowMs)
     congestion?.beginTurn(nowMs, isHeld)
     this.isLinkLimited = congestion?.path.isLinkLimited === true
-    // Between hosts, a busy process pays for each packet more than padding would save it.
+    // Packets from another host arrive one by one, so even a CPU-bound receiver gains nothing from padding.
     this.areBytesScarce = allowance !== null || (this.#isLocal ? this.isLinkLimited : congestion?.path.isSlow === true)
   }
 
-  /** The packets of the turn have left. */
+  /** Called when the turn's packets have been sent. */
   endTurn(nowMs: number): void {
     this.allowance?.endTurn()
     this.congestion?.sent(nowMs)
@@ -136,7 +136,7 @@ export class Throttle {
     this.#requestedAtMs = nowMs
   }
 
-  /** Whether `bytesPerSecondMax` admits a packet. If not, the stream waits for its turn. */
+  /** Whether `bytesPerSecondMax` admits a packet. If not, reserves the next quantum. */
   #askAllowance(): boolean {
     const { allowance } = this
     if (allowance === null || allowance.admitsPacket) return true

@@ -1,5 +1,5 @@
 import type { DiskHealth } from '../membership/failure/disk-reports.js'
-import type { LoggedKnowledge } from '../membership/quorum/group-restart.js'
+import type { LoggedKnowledge } from '../membership/restart/group-restart.js'
 import type { DiskFault, Endpoint, Sealing } from '../types.js'
 import type { Profile } from '../wire/profile.js'
 import type { GroupRules } from '../wire/view-codec.js'

@@ -10,7 +10,7 @@ import { controlBytesOf } from '../wire/limits.js'
 
 /** A probe is short, and so is every answer to one. */
 const PROBE_BYTES_MAX = 64
-/** The source of beacons receives at most this many times their bytes, because its address may be forged. */
+/** Amplification limit: a beacon's source address may be forged, so it gets at most this many times its bytes. */
 const BEACON_RETURN_MAX = 10
 const BEACON_SOURCES_MAX = 64
 
@@ -60,9 +60,7 @@ export class ControlSender {
     for (const packet of packets) this.#outbox.sendFrame(to, packet)
   }
 
-  /**
-   * A request to join may answer this beacon, or a status in its place. A long request has to wait for several of them.
-   */
+  /** Notes the size of a beacon or status that a request to join may answer. A long request needs several of them. */
   beaconReceived(bytes: number): void {
     this.#beaconBytes = bytes
   }

@@ -13,14 +13,14 @@ const LEAVE_PAUSE_MS = 500
  */
 export class LeaveProcedure {
   #atMs = Number.POSITIVE_INFINITY
-  /** The member leaves before all of its messages are sent. */
+  /** Whether the member leaves before all of its messages are sent. */
   isCurtailed = false
   /** Whether refused messages wait to be sent. */
   doSendsWait = (): boolean => true
   /** Whether other members receive the application's state from this one. */
   #isGiving = (): boolean => false
 
-  /** @param isUnderWay  the other members have been requested to agree */
+  /** @param isUnderWay  the view change has been requested */
   deadlineMs(isUnderWay: boolean): number {
     return this.#atMs + (isUnderWay ? LEAVE_MS_MAX : DRAIN_MS_MAX)
   }

@@ -8,12 +8,13 @@ import { type ErrorCode, TuttiError } from '../errors.js'
 import { DecisionLog } from '../membership/agreement/decision-log.js'
 import type { Departures } from '../membership/agreement/departures.js'
 import { Exclusions } from '../membership/discovery/exclusions.js'
-import type { MembershipEffects } from '../membership/effects.js'
+import type { MembershipEffects, MembershipHistory } from '../membership/effects.js'
 import { SOUND_DISK } from '../membership/failure/disk-reports.js'
+import type { Pause } from '../membership/failure/pauses.js'
 import { RestartDelay } from '../membership/leases/restart-delay.js'
 import { Tokens } from '../membership/leases/tokens.js'
 import { Membership } from '../membership/membership.js'
-import { highestBallot } from '../membership/quorum/restart-rules.js'
+import { highestBallot } from '../membership/restart/restart-rules.js'
 import { APPLICATION, type Lane } from '../multicast/lane.js'
 import { Slab } from '../slab.js'
 import type { DiskFault, Endpoint, ExclusionReason, MemberReport, Sealing, Sending, Standing } from '../types.js'
@@ -39,21 +40,15 @@ import { SendWatch } from './send-watch.js'
 import { Surveys } from './surveys.js'
 import { type CarriedOver, Views } from './views.js'
 
-/** How long after a pause of this process an exclusion counts as its consequence. */
+/** An exclusion within this time after a pause of this process is attributed to the pause. */
 const BLAME_PAUSE_MS = 5_000
 /**
  * A slow reader can catch up while the others agree to exclude it. For this long afterwards, it still counts as slow.
  */
 const CAUGHT_UP_MS = 250
 
-interface Pause {
-  readonly ms: number
-  /** When it ended. */
-  readonly atMs: number
-}
-
 export type { DiskHealth } from '../membership/failure/disk-reports.js'
-export type { LoggedKnowledge } from '../membership/quorum/group-restart.js'
+export type { LoggedKnowledge } from '../membership/restart/group-restart.js'
 export { PENDING, REFUSED, TAKEN } from '../view/send-stream.js'
 export { SAFE_CLASS } from '../wire/order.js'
 export type { Blocker } from './member-status.js'
@@ -70,10 +65,7 @@ export class Engine {
   readonly status: MemberStatus
   readonly surveys: Surveys
   readonly #config: EngineConfig
-  readonly #decisions: DecisionLog
-  readonly #exclusions: Exclusions
-  readonly #tokens: Tokens
-  readonly #restartDelay: RestartDelay
+  readonly #history: MembershipHistory
   readonly #parked: ParkedBytes
   readonly #membership: Membership
   readonly #views: Views
@@ -87,7 +79,7 @@ export class Engine {
   readonly #departure = new LeaveProcedure()
   /** The largest packet size that this member has had. */
   #packetBytesMax: number
-  /** The streams of a settled view while nothing but they has anything to do; otherwise null. */
+  /** The current streams while the rest of the engine is idle, so that the short path applies; otherwise null. */
   #calm: ViewStreams | null = null
   /** After `endShortTurn`: the earliest deadline that it may have brought forward. */
   shortDeadlineMs = Number.POSITIVE_INFINITY
@@ -121,10 +113,12 @@ export class Engine {
       role: config.profile?.role,
     }
     this.counters = before?.counters ?? newCounters()
-    this.#decisions = before?.decisions ?? new DecisionLog()
-    this.#exclusions = before?.exclusions ?? new Exclusions()
-    this.#tokens = before?.tokens ?? new Tokens(config.timeOfDayMs)
-    this.#restartDelay = before?.restartDelay ?? new RestartDelay(nowMs)
+    this.#history = before?.history ?? {
+      decisions: new DecisionLog(),
+      exclusions: new Exclusions(),
+      tokens: new Tokens(config.timeOfDayMs),
+      restartDelay: new RestartDelay(nowMs),
+    }
     const { counters, outbox, self } = this
     const parked = before?.parked ?? new ParkedBytes(config.heldBytesMax ?? Number.POSITIVE_INFINITY)
     this.#parked = parked
@@ -167,10 +161,7 @@ export class Engine {
         logNeedsAny: config.logNeedsAny ?? (() => false),
         writeIndex: config.writeIndex ?? (() => 0),
         lineage: before?.lineage ?? null,
-        decisions: this.#decisions,
-        exclusions: this.#exclusions,
-        tokens: this.#tokens,
-        restartDelay: this.#restartDelay,
+        ...this.#history,
         memory,
         disk: config.disk ?? SOUND_DISK,
         hasPeers: config.hasPeers ?? false,
@@ -330,7 +321,7 @@ export class Engine {
     this.#membership.moved(nowMs)
   }
 
-  /** The MTU has changed. The next view takes the new size, and this one goes on with its own. */
+  /** Applies a new MTU. The current view keeps its packet size, and the next one takes the new size. */
   resize(packetBytes: number, nowMs: number): void {
     if (this.#isClosed || packetBytes === this.self.packetBytes) return
     this.self.packetBytes = packetBytes
@@ -527,7 +518,7 @@ export class Engine {
   #install(view: AgreedView, index: number | null, departures: Departures): ViewStreams {
     const streams = this.#views.install(view, index, departures, this.#nowMs)
     if (view.members[streams.rank].state === 'held') this.self.state = 'held'
-    this.#tokens.entered(view.tokenBase, streams)
+    this.#history.tokens.entered(view.tokenBase, streams)
     return streams
   }
 
@@ -553,10 +544,7 @@ export class Engine {
 
   /** The state for the next incarnation, after the group has excluded this one. */
   get carriedOver(): CarriedOver {
-    const { counters } = this
-    const [decisions, exclusions, tokens] = [this.#decisions, this.#exclusions, this.#tokens]
-    const [restartDelay, parked] = [this.#restartDelay, this.#parked]
-    return { ...this.#views.carriedOver, decisions, exclusions, tokens, restartDelay, counters, parked }
+    return { ...this.#views.carriedOver, history: this.#history, counters: this.counters, parked: this.#parked }
   }
 
   #tryLeave(nowMs: number): void {

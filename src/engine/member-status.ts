@@ -2,7 +2,7 @@ import type { EngineEvent, SendBlockReason } from '../contract/events.js'
 import type { JoinBlockerReason } from '../membership/discovery/join-blockers.js'
 import { stallCreditMs } from '../membership/leases/stall-credit.js'
 import type { Membership } from '../membership/membership.js'
-import { outageRemedy } from '../membership/quorum/outage.js'
+import { outageRemedy } from '../membership/quorum/quorum-loss.js'
 import type { Member } from '../types.js'
 import { blockReasonOf, slowReadersOf, type WaitReason, waitReasonOf } from '../view/send-limit.js'
 import type { AgreedView } from '../wire/view-codec.js'
@@ -17,7 +17,7 @@ export interface Blocker {
   readonly remedy?: string
 }
 
-/** How often the leader is determined again. */
+/** Interval at which leader and quorum are re-evaluated. */
 const LOOK_MS = 50
 /** A working member sends several status messages in this time. */
 const QUIET_MS = 1_000
@@ -35,9 +35,9 @@ export class MemberStatus {
   #hadQuorum = false
   #hadLocks = false
   #pledgedUntilMs = Number.NEGATIVE_INFINITY
-  /** When this member looks again, because its lease may have ended or it waits for a leader. */
+  /** When to re-evaluate, because the lease may have ended or a leader may have emerged. */
   deadlineMs = Number.POSITIVE_INFINITY
-  /** The view at the last look. */
+  /** The view at the last evaluation. */
   #view: AgreedView | undefined
 
   constructor(membership: Membership, views: Views) {
@@ -90,7 +90,7 @@ export class MemberStatus {
     const { current } = this.#views
     if (current === null) return []
     const { view, rank, topology, contacts, out } = current
-    // The others wait for a quiet member too, so they are not the cause.
+    // If a member is silent, name only it: the others are waiting for it too.
     const core = view.members.slice(0, topology.coreSize)
     const quiet = core.filter((_, each) => each !== rank && nowMs - contacts.receivedAtMs[each] >= QUIET_MS)
     if (quiet.length > 0) return quiet.map(({ name }) => name)
@@ -124,20 +124,17 @@ export class MemberStatus {
     return this.#membership.watch?.leadership.former.allMs ?? Number.POSITIVE_INFINITY
   }
 
-  /** The last look has found a quorum and a leader in the current view. */
+  /** Whether the last evaluation found a quorum and a leader in the current view. */
   get isSettled(): boolean {
     return this.#hadQuorum && this.#leader !== undefined && this.#view === this.#views.current?.view
   }
 
-  /** The engine runs, without a look. */
+  /** Records that the engine ran, without re-evaluating leader and quorum. */
   ran(nowMs: number): void {
     this.#nowMs = nowMs
   }
 
-  /**
-   * The engine runs. Returns events if the leader has changed, if this member has lost or found the quorum, or if its
-   * locks end.
-   */
+  /** Re-evaluates leader, quorum and locks if that is due. Returns an event for each change. */
   look(nowMs: number): EngineEvent[] {
     this.#nowMs = nowMs
     const view = this.#views.current?.view

@@ -24,7 +24,7 @@ export interface ArrivalsOptions {
   /** Size of the packets of a train. */
   packetBytes(): number
   readonly counters: Counters
-  /** Is told which packet is timed: the last request of a train, or a packet of another kind. */
+  /** Receives the position of the packet to timestamp: a train's last report request, or a packet of another kind. */
   readonly hostDelay: Pick<HostDelay, 'packet'>
   /** Whether this incarnation continues. One packet of a datagram may end it. */
   isOpen(): boolean

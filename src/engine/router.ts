@@ -39,7 +39,7 @@ export interface RouterOptions {
 export class Router {
   /** Whether the last datagram was nothing but a probe or the answer to one. */
   wasProbe = false
-  /** A packet has come that was not for the streams of the current view alone. The engine resets this. */
+  /** Whether a packet has arrived that concerns more than the current view's streams. The engine resets this. */
   hasOtherNews = false
   readonly #options: RouterOptions
   readonly #to: Destinations
@@ -129,7 +129,7 @@ export class Router {
       const isRank = rank < current.view.members.length && rank !== current.rank
       if (!isRank && !body.alive) return countDrop(counters, 'rank')
       const { contacts } = current
-      // The number in a probe is usually the rank, which saves the search.
+      // A probe's nonce is usually the rank, which saves the search.
       const isMember = contacts.isFrom(body.alive?.nonce ?? rank, from) || (body.alive && contacts.isMember(from))
       if (!isMember && !membership.watch?.believes(body.decide)) return countDrop(counters, 'source')
     }

@@ -12,7 +12,7 @@ const LIMITS: readonly SendLimit[] = ['network', 'reader', 'cap']
 /** A sender counts as limited once it has waited for half of the time, and until it waits for less than a quarter. */
 const LIMITED_MS = SPAN_MS / 2
 const FREE_MS = SPAN_MS / 4
-/** A limit replaces the known one if it has held the sender back this many times as long. */
+/** Another limit replaces the reported one once it has blocked the sender this many times as long. */
 const TAKEOVER = 1.5
 
 /** What has happened in one step of time. */

@@ -1,10 +1,7 @@
 import type { Counters } from '../contract/counters.js'
 import { invariant } from '../errors.js'
-import type { DecisionLog } from '../membership/agreement/decision-log.js'
 import type { Departures } from '../membership/agreement/departures.js'
-import type { Exclusions } from '../membership/discovery/exclusions.js'
-import type { RestartDelay } from '../membership/leases/restart-delay.js'
-import type { Tokens } from '../membership/leases/tokens.js'
+import type { MembershipHistory } from '../membership/effects.js'
 import { PROTOCOL } from '../multicast/lane.js'
 import type { Endpoint, ExclusionReason } from '../types.js'
 import type { Environment } from '../view/environment.js'
@@ -23,10 +20,7 @@ import { RecentChanges } from './recent-changes.js'
 /** The state that an excluded member takes into its next incarnation. */
 export interface CarriedOver {
   readonly lineage: string
-  readonly decisions: DecisionLog
-  readonly exclusions: Exclusions
-  readonly tokens: Tokens
-  readonly restartDelay: RestartDelay
+  readonly history: MembershipHistory
   readonly counters: Counters
   readonly parked: ParkedBytes
   readonly pending: PendingMessage | null

@@ -12,9 +12,9 @@ import type { DiskHealth } from './failure/disk-reports.js'
 import type { SignsOfLife } from './failure/failure-detector.js'
 import type { RestartDelay } from './leases/restart-delay.js'
 import type { Tokens } from './leases/tokens.js'
-import type { LoggedKnowledge } from './quorum/group-restart.js'
+import type { LoggedKnowledge } from './restart/group-restart.js'
 
-/** The streams of a view, as far as the change to the next view needs them. */
+/** What a view change needs of the closing view's streams. */
 export interface ClosableStreams {
   readonly topology: Topology
   readonly contacts: SignsOfLife & { readonly endpoints: readonly Endpoint[]; isMember(from: Endpoint): boolean }
@@ -26,9 +26,9 @@ export interface ClosableStreams {
   readonly isBroken: boolean
   /** Ranks of the members that keep this one's window closed for longer than the group allows. */
   readonly tooSlow: readonly number[]
-  /** Ranks of the members that keep this one's stream waiting, and answer none of its requests. */
+  /** Ranks of the members that block this member's stream and answer none of its requests. */
   unreachable(nowMs: number): readonly number[]
-  /** Every member holds the stream of `rank` up to this packet, as far as this member knows. */
+  /** The last packet from member `rank` that all members are known to hold. */
   stableOf(rank: number): number
   /**
    * Stops sending and delivering. Returns the last packet that this member holds in sequence, by rank of the sender.
@@ -63,21 +63,21 @@ export interface MembershipEffects {
   install(view: AgreedView, index: number | null, departures: Departures): ClosableStreams
   /**
    * Stores a vote on the next view, and calls `act` when it is on disk; without a log, at once.
-   * @param promised  the ballot of a restart that this member promises (quorum/group-restart.ts); 0: none
+   * @param promised  the ballot of a restart that this member promises (restart/group-restart.ts); 0: none
    */
   persistVote(promised: Ballot, vote: Vote<AgreedView | null> | null, act: () => void): void
-  /** The lineage has merged with another one. `isOurs`: this member's lineage continues. */
+  /** Reports a merge with another lineage. @param isOurs  this member's lineage is the one that continues */
   merged(lineage: string, isOurs: boolean): void
   /**
-   * A group of the same name has another history, and neither can give way.
+   * Reports a group of the same name whose log has diverged, so that the two cannot merge.
    * @param at  the endpoint of one of its members
    */
   conflict(at: Endpoint): void
-  /** A group of the same name cannot merge with this one, because it has members of an older release. */
+  /** Reports a group of the same name that cannot merge with this one because it runs an older release. */
   outdated(at: Endpoint): void
-  /** This member continues the group, although the dead voters with these names may have gone on without it. */
+  /** Reports that this member continues the group, although these dead voters may have advanced without it. */
   presumed(dead: readonly string[]): void
-  /** This member has left its view, and looks for another one. */
+  /** Drops the current view without a decision. The member then looks for another one. */
   abandon(): void
   /** The group has excluded this member. `cut`: the last packet of each member that counts, by rank; null: unknown. */
   excluded(cut: readonly number[] | null): void
@@ -87,19 +87,25 @@ export interface MembershipEffects {
 
 export type MembershipCounters = Pick<Stats, 'fills' | 'ballotsOutbid' | 'valuesReproposed'>
 
-export interface MembershipOptions {
+/** The state of membership that outlives an incarnation. */
+export interface MembershipHistory {
+  readonly decisions: DecisionLog
+  readonly exclusions: Exclusions
+  readonly tokens: Tokens
+  readonly restartDelay: RestartDelay
+}
+
+export interface MembershipOptions extends MembershipHistory {
   readonly self: Peer
   readonly profile: Profile
   /** The number of members for which `join` waits. */
   readonly expect: number
   /**
-   * Asked at the coordinator, for views with SHARED_STATE. While it is false, that member gets no vote, unless no voter
-   * would be left.
+   * Whether the coordinator may give a member a vote, in views with SHARED_STATE. It is overruled if no voter would be
+   * left.
    */
   readonly mayVote: (incarnation: string) => boolean
-  /**
-   * By how much a silence of that member that began at `fromMs` may exceed the timeout, because it is loading a state.
-   */
+  /** The extra time allowed for a member's silence that began at `fromMs`, while the member loads a state. */
   readonly patienceMs: (incarnation: string, fromMs: number) => number
   /** Whether a replicated state of the group has been changed. */
   readonly hasChanges: () => boolean
@@ -111,17 +117,9 @@ export interface MembershipOptions {
   readonly messageBytesMax: number
   /** The rules of a group that this member founds. */
   readonly rules: GroupRules
-  /**
-   * The lineage of the incarnation before this one, or null. A member that has had a vote in it founds no other one
-   * (C7).
-   */
+  /** The previous incarnation's lineage, or null. A member that has voted in it never founds another one (C7). */
   readonly lineage: string | null
-  /** These outlive an incarnation. */
-  readonly decisions: DecisionLog
-  readonly exclusions: Exclusions
-  readonly tokens: Tokens
-  readonly restartDelay: RestartDelay
-  /** A multicast reaches only the peers and the view. Members may be behind an address translator. */
+  /** Whether the option `peers` replaces IP multicast. Members may then be behind NAT. */
   readonly hasPeers: boolean
   /** What this member knows from its log; undefined if it has no log. */
   readonly memory: LoggedKnowledge | undefined

@@ -5,12 +5,12 @@ import type { ViewWatch } from './view-watch.js'
 
 /** The state of one incarnation. docs/internals/membership.md has the diagram. */
 export type Phase =
-  /** Looks for a group. An invited joiner that wants to leave waits for a view with itself until `giveUpAtMs`. */
+  /** Looks for a group. An invited joiner that wants to leave waits until `giveUpAtMs` to be admitted first. */
   | { readonly is: 'discovering'; readonly discovery: Discovery; giveUpAtMs: number }
   | { readonly is: 'in view'; readonly watch: ViewWatch }
   /** Knows the decision about its view, and fetches the packets up to the cut. */
   | { readonly is: 'closing'; readonly watch: ViewWatch; readonly closing: Closing }
-  /** Has left its view, and waits until the others can do without it. */
+  /** Has left its view, but stays until the others have learnt the decision. */
   | { readonly is: 'lingering' }
   /** Has left, or was excluded from the view of `watch`. */
   | { readonly is: 'gone'; readonly watch: ViewWatch | null }

@@ -69,7 +69,7 @@ interface PendingRepair {
 export class Repair {
   /** When the caller must call `due`. */
   deadlineMs = Number.POSITIVE_INFINITY
-  /** For how long a repair waits in queues, if the sender knows that. No receiver can have missed it sooner. */
+  /** The estimated transit time of a repair, or 0. A NACK within this time does not show that the repair was lost. */
   queuedMs = 0
   readonly #self: number
   readonly #timing: RepairTiming
@@ -78,7 +78,7 @@ export class Repair {
   readonly #pending = new Map<number, PendingRepair>()
   /** By origin and requester. */
   readonly #budgets = new Map<number, Budget>()
-  // The cache's own time to live would read a clock. This class compares `atMs` with the time that it is given.
+  // Recent repairs. They expire by `atMs`, because the cache's own time to live would read the real clock.
   #lingering: LRUCache<number, PendingRepair> | null = null
 
   constructor(self: number, timing: RepairTiming) {
@@ -89,7 +89,7 @@ export class Repair {
   /** From now on, this member resends the packets of these origins as their sender would. */
   standIn(ranks: readonly number[]): void {
     this.#standsInFor = ranks
-    // A request may have overtaken this news.
+    // A NACK may have arrived before the appointment.
     for (const pending of this.#pending.values()) {
       if (ranks.includes(pending.rank)) this.deadlineMs = pending.atMs = Number.NEGATIVE_INFINITY
     }
@@ -188,8 +188,8 @@ export class Repair {
   }
 
   /**
-   * The caller calls this at the end of every turn, and when `deadlineMs` has passed.
-   * @param admitsAtMs  when the next repair may leave. The others wait behind it
+   * Emits the repairs that are due. Called at the end of every turn, and at `deadlineMs`.
+   * @param admitsAtMs  when the throttle admits the next repair
    */
   due(nowMs: number, emit: RepairEmit, admitsAtMs = (): number => nowMs): void {
     if (nowMs < this.deadlineMs) return

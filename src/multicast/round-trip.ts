@@ -9,7 +9,7 @@ const GROUP_MS_INITIAL = 10
 const GROUP_MS_MIN = 1
 const TICK_MS = 1
 const TIMEOUT_MS_MIN = 2
-/** The first timeout is at most this many round trips, but never below this many milliseconds for that reason. */
+/** The first timeout is capped at TRIPS_MAX round trips or BASE_MS_MIN, whichever is longer. */
 const TRIPS_MAX = 3
 const BASE_MS_MIN = 20
 /** Weight with which a slower repair raises the time of the fastest one. */
@@ -22,8 +22,8 @@ const ROUNDS_AT_ONE_TIMEOUT = 3
 const TIMEOUTS_A_DOUBLING = 8
 
 /**
- * Longest random wait before a NACK, in round trips. It is as short as keeps the NACKs for a shared loss at about five
- * on average, however many of the receivers share it.
+ * The longest NACK back-off, in round trips: just enough to keep the NACKs for a shared loss at about five on average,
+ * however many receivers share it.
  */
 export function nackRoundTrips(receivers: number): number {
   if (receivers <= 12) return 1

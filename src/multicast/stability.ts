@@ -1,8 +1,8 @@
 import { distance } from '../wire/seqno.js'
 
 /**
- * One number for each member that only grows, and the lowest of them. For the numbers of received packets, the lowest
- * is the last stable packet, which all members hold. For consumed packets, it is where the flow-control window begins.
+ * A low-water mark: the minimum of one rising number per member. For received packets, it is the last stable packet.
+ * For consumed packets, it is the start of the flow-control window.
  */
 export class LowWater {
   min: number
@@ -73,7 +73,7 @@ export class Stability {
     if (distance(upTo, this.#told[origin]) > 0) this.#told[origin] = upTo
   }
 
-  /** The highest number that `told` has given for that stream. */
+  /** The highest stable number that has been announced for that stream. */
   of(origin: number): number {
     return this.#told[origin]
   }

@@ -2,9 +2,9 @@ import { STATUS_MS } from '../wire/timing.js'
 
 /** Delay of the first probe on a path that loses nothing. Each probe wakes every receiver. */
 export const LOSSLESS_PROBE_MS = 10
-/** In a steady feed the next packet reveals a loss. The probe waits for it, but for no longer than this. */
+/** Under steady traffic the next packet reveals a loss, so the probe waits for it, up to this time. */
 const FEED_PROBE_MS_MAX = 50
-/** It allows for so many of the feed's intervals. */
+/** That wait, as a multiple of the recent interval between packets. */
 const FEED_INTERVALS = 1.5
 /** How long a path counts as lossy after a NACK. */
 export const LOSSY_MS = 10_000
@@ -21,7 +21,7 @@ export class TailProbe {
   deadlineMs = Number.POSITIVE_INFINITY
   #stepMs = 1
   #lossyUntilMs: number | undefined
-  /** When packets were last sent, and how long before that. */
+  /** When packets were last sent, and the interval between the last two sends. */
   #sentAtMs = Number.NEGATIVE_INFINITY
   #intervalMs = Number.POSITIVE_INFINITY
 

@@ -1,22 +1,22 @@
-/** How long answers to bulk packets are collected. */
+/** How long acknowledgements of bulk packets are delayed. */
 const BULK_DELAY_MS = 2
 
 /**
- * Decides when a member sends its order runs and its reports on safe packets. It usually does so at the end of the
- * turn. But a full link delivers packets one by one, and an answer to each would take a good part of that link.
+ * Delays order runs and reports on safe packets, like TCP's delayed ACK. They usually leave at the end of the turn. But
+ * a full link delivers packets one by one, and acknowledging each would take much of its bandwidth.
  */
 export class AnswerDelay {
   deadlineMs = Number.POSITIVE_INFINITY
   #isOwed = false
   #isUrgent = false
 
-  /** A packet needs an answer. @param isBulk  it has the flag BULK */
+  /** Schedules the acknowledgement of a packet. @param isBulk  it has the flag BULK */
   owe(isBulk: boolean): void {
     this.#isOwed = true
     if (!isBulk) this.#isUrgent = true
   }
 
-  /** Whether answers wait for more packets. If they do not, the caller sends all that it owes. */
+  /** Whether acknowledgements are still delayed. If not, the caller must send all pending ones. */
   holds(nowMs: number): boolean {
     if (!this.#isOwed) return false
     if (!this.#isUrgent && nowMs < this.deadlineMs) {

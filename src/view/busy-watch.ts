@@ -1,12 +1,12 @@
-/** A shorter time between two turns is no sign of a slow application. */
+/** A shorter gap between two turns does not count as blocking. */
 const SPELL_MS_MIN = 50
-/** All other time is subtracted with this weight, so long turns add up only if they fill three quarters of the time. */
+/** The leak rate of the bucket. Blocked time accumulates only if it exceeds three quarters of all time. */
 const LEAK = 3
 const BUSY_MS_MAX = 500
 
 /**
- * Notices that this member's application reads slowly and blocks the event loop meanwhile. Packets then wait in the
- * socket, where they are neither reported nor parked, and a sender could not tell the member from a slow link.
+ * Detects that this member's application blocks the event loop while it reads. Packets then wait in the socket, where
+ * they are neither reported nor parked, and a sender could not tell the member from a slow link.
  */
 export class BusyWatch {
   #busyMs = 0

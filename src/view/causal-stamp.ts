@@ -1,5 +1,5 @@
 import type { CausalOrder } from '../ordering/causal.js'
-import { endVector, entriesFor, entriesIn, vectorBytes, writeEntry } from '../wire/causal-vector.js'
+import { endVector, entriesFor, writeEntry } from '../wire/causal-vector.js'
 
 /** By rank and in total: number of causal packets that this member has delivered. */
 type Deliveries = Pick<CausalOrder, 'delivered' | 'deliveredCount'>
@@ -11,7 +11,7 @@ type Deliveries = Pick<CausalOrder, 'delivered' | 'deliveredCount'>
 export class CausalStamp {
   readonly #causal: Deliveries
   readonly #self: number
-  /** By rank: the number in the vectors so far; and the sum of them. */
+  /** By rank and in total: the deliveries that earlier vectors have covered. */
   readonly #written: Float64Array
   #writtenTotal = 0
 
@@ -32,14 +32,6 @@ export class CausalStamp {
     let entries = 0
     for (let rank = 0; rank < this.#written.length; rank++) entries += entriesFor(this.#rise(rank))
     return entries
-  }
-
-  entriesIn(bytes: number): number {
-    return entriesIn(bytes)
-  }
-
-  bytes(entries: number): number {
-    return vectorBytes(entries)
   }
 
   /** Writes the first `entries` of the next vector. */

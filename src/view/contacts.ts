@@ -1,7 +1,6 @@
 import { NEVER, type SignsOfLife } from '../membership/failure/failure-detector.js'
 import type { Endpoint } from '../types.js'
 import { isSame } from '../wire/endpoints.js'
-import type { tutti } from '../wire/generated/control.js'
 import type { AgreedView } from '../wire/view-codec.js'
 import { StuckWatch } from './stuck-watch.js'
 
@@ -12,7 +11,7 @@ export class Contacts implements SignsOfLife {
   readonly multicastAtMs: Float64Array
   readonly echoedAtMs: Float64Array
   readonly stuck: StuckWatch
-  /** Smoothed; negative: none was measured. */
+  /** Smoothed round trips, or -1 until measured. */
   readonly #roundTripsMs: Float64Array
 
   /** @param has  whether this member holds packet `seq` of `origin` */
@@ -48,9 +47,9 @@ export class Contacts implements SignsOfLife {
     return endpoint !== undefined && isSame(endpoint, from)
   }
 
-  /** The member has multicast something. This does not count as long as full-size packets fail to reach it. */
+  /** Records a multicast from the member, unless full-size packets currently fail to reach it. */
   multicast(rank: number, nowMs: number): void {
-    if (!this.isStuck(rank, nowMs)) this.multicastAtMs[rank] = nowMs
+    if (!this.stuck.isStuck(rank, nowMs)) this.multicastAtMs[rank] = nowMs
   }
 
   /** The member has received the status message that this one sent at `sentAtMs`. */
@@ -68,14 +67,5 @@ export class Contacts implements SignsOfLife {
   get roundTripMs(): number | null {
     const longestMs = Math.max(...this.#roundTripsMs)
     return longestMs < 0 ? null : longestMs
-  }
-
-  nacked(rank: number, nack: tutti.Nack.$Properties, nowMs: number): void {
-    this.stuck.nacked(rank, nack, nowMs)
-  }
-
-  /** Whether the member requests packets again and again, though this one resends them. */
-  isStuck(rank: number, nowMs: number): boolean {
-    return this.stuck.isStuck(rank, nowMs)
   }
 }

@@ -27,22 +27,21 @@ import { FIFO } from '../wire/order.js'
 import { distance, FIRST_SEQ, plus, serial } from '../wire/seqno.js'
 import { STATUS_MS } from '../wire/timing.js'
 import type { AgreedView, Peer } from '../wire/view-codec.js'
-import type { Environment } from './environment.js'
+import { type Environment, throttleOf } from './environment.js'
 import { LossRecovery } from './loss-recovery.js'
 import { UNREAD_BYTES_MAX } from './read-marks.js'
 import { StreamReader } from './reader.js'
 import { ReceiveStream } from './receive-stream.js'
 import { SendStream } from './send-stream.js'
-import { throttleOf } from './throttles.js'
 
 /** Smallest window of a direct stream. */
 export const DIRECT_WINDOW_BYTES = 262_144
 /** Largest one. It is small, because a group can have many direct streams. */
 const WINDOW_BYTES_MAX = 1_048_576
 const WINDOW_PACKETS = 1_024
-/** The part of a receiver's buffer that one stream may fill. */
+/** One stream may fill the receiver's buffer divided by this number. */
 const BUFFER_SHARE = 8
-/** As long as a member of a view may request one packet before it is excluded. */
+/** Matches the time for which a member of a view may NACK one packet before it is excluded. */
 const STARVED_MS = 3_500
 
 /** A direct stream has two members: this one and its peer. In frames the sender's packets always have rank 0. */
@@ -136,9 +135,7 @@ export class DirectStream {
     this.adopt(environment.view())
   }
 
-  /**
-   * Writes switches while the view has them, and begins congestion control once a view shows that the peer supports it.
-   */
+  /** Switches on the features that the view shows the peer to support. */
   adopt(view: AgreedView): void {
     this.out.writesSwitches = hasFeature(view, CHANNEL_SWITCHES)
     this.out.expectsParking = hasFeature(view, PARKING)
@@ -155,7 +152,7 @@ export class DirectStream {
     return this.out.progressIn(this.#environment.view())
   }
 
-  /** The peer runs, but the same packet of it has been missing for STARVED_MS. */
+  /** Whether the peer is alive, but one of its packets has been missing for STARVED_MS. */
   get isStarved(): boolean {
     const gap = this.#gap
     return gap !== undefined && gap.probedMs >= STARVED_MS && gap.after === this.incoming.window.received
@@ -180,7 +177,7 @@ export class DirectStream {
     this.#read()
   }
 
-  /** A control frame of one of the two streams. */
+  /** Handles a control frame of either direction. */
   control(tag: number, { announce, report, nack }: tutti.Control, nowMs: number): void {
     if (tag === this.inTag) {
       if (announce == null) return
@@ -200,7 +197,9 @@ export class DirectStream {
     }
   }
 
-  /** @param isLeaving  this member waits for the peer's report, which a steady feed would put off for ever */
+  /**
+   * @param isLeaving  this member needs the peer's report now; steady traffic would postpone the tail probe for ever
+   */
   endTurn(nowMs: number, isLeaving = false): void {
     const { out, incoming } = this
     const { control, bulkStreams, reading } = this.#environment

@@ -10,31 +10,31 @@ import type { Topology } from '../wire/topology.js'
 import type { BusyWatch } from './busy-watch.js'
 import type { Contacts } from './contacts.js'
 import type { OrderedDelivery } from './ordered-delivery.js'
-import type { ReceiveStreams } from './receive-streams.js'
+import type { ReceiveStreams } from './receive-stream.js'
 import type { ArrivalReport, SendStream } from './send-stream.js'
 
 /**
  * How the members of a view tell each other which packets they hold and have read. Stability, flow control and safe
- * delivery rest on it. Members report directly (`Reports`), or in a view with followers through sections
+ * delivery depend on it. Members report directly (`Reports`), or in a view with followers through sections
  * (`SectionReports`).
  */
 export interface Feedback {
   readonly deadlineMs: number
   /** Packets of `origin` have arrived, or are known to exist. */
   heard(origin: number): void
-  /** Packet `seq` of `origin` requests a report. */
+  /** Schedules a report to `origin` for when packet `seq` has been consumed. */
   requested(origin: number, seq: number): void
-  /** `origin` needs a report at once: a packet has arrived that requests one, or its parked messages were read. */
+  /** Schedules an immediate report to `origin`: a packet has requested one, or its parked messages were read. */
   arrived(origin: number): void
-  /** A control frame of member `rank`. Returns false if it is of another kind. */
+  /** Handles a control frame from member `rank`. Returns false if it is of another kind. */
   receive(rank: number, body: Control, nowMs: number): boolean
-  /** The report that leaves with a train of so many packets, if one is due now or soon. */
+  /** The report to append to a train of this many packets, if one is due now or soon. */
   piggybackFor(packets: number): ((nowMs: number) => ControlBody) | null
-  /** Some member is not known to have this one's last packet, or the window is closed. */
+  /** Sends a tail probe, because the last packet is unacknowledged or the window is closed. */
   probeTail(nowMs: number): void
   /** Sends what is due at the end of a turn. */
   endTurn(nowMs: number): void
-  /** Whether the numbers of a member in this one's stream are its own, and not the lowest of its section. */
+  /** Whether a member's position in this member's stream is its own, rather than the minimum of its section. */
   isExact(rank: number): boolean
   /** Ranks of the members that keep this one waiting, and do not answer. */
   unreachable(nowMs: number): readonly number[]
@@ -60,7 +60,7 @@ export interface FeedbackOptions {
   readonly random: () => number
   /** The last packet of `origin` that this member holds in sequence. */
   received(origin: number): number
-  /** What counts as parked against the window of each of these members; undefined: nothing does. */
+  /** The parked bytes that count against each of these senders' windows, or undefined if there are none. */
   parked(origins: readonly number[]): number[] | undefined
   /** Member `origin` has sent packets up to `last`, according to member `source`. */
   exists(origin: number, last: number, source: number): void

@@ -15,7 +15,7 @@ const SHARE_MAX = 0.93
 const IN_PHASE_MEMBERS_MAX = 8
 /** The interval in such a view. A neighbour probes after each 100 ms of silence, so 200 ms would cost two probes. */
 const IN_PHASE_MS = 195
-/** A member that has sent at most this long before the senior is in phase. Its next interval grows by its lead. */
+/** A member whose heartbeat leads the senior's by at most this time is in phase, and only lengthens its interval. */
 const LEAD_MS_MAX = STATUS_MS * SHARE_MAX - IN_PHASE_MS
 
 /**
@@ -25,7 +25,7 @@ const LEAD_MS_MAX = STATUS_MS * SHARE_MAX - IN_PHASE_MS
  * In a small view, all members send when the senior does, so that an idle one wakes once for all heartbeats.
  */
 export class Heartbeats {
-  /** When the next one is due. */
+  /** When the next heartbeat is due. */
   atMs: number
   #sentAtMs = Number.NEGATIVE_INFINITY
   readonly #options: FeedbackOptions
@@ -42,7 +42,7 @@ export class Heartbeats {
     this.#stampedAtMs = new Float64Array(options.topology.coreSize)
   }
 
-  /** Whether one is due. The next one is due within STATUS_MS. */
+  /** Whether a heartbeat is due. If so, schedules the next one. */
   isDue(nowMs: number): boolean {
     if (nowMs < this.atMs) return false
     this.#sentAtMs = nowMs
@@ -63,12 +63,12 @@ export class Heartbeats {
     else control(null, { beat: { stamp: nowMs, ...digest(), echoes: this.#takeEchoes(nowMs) } })
   }
 
-  /** A status of another member of the core. */
+  /** Handles a heartbeat from another member of the core. */
   received(rank: number, { stamp, echoes }: tutti.Beat.$Properties, nowMs: number): void {
     const { contacts } = this.#options
     // An echo promises not to exclude the member for a while (membership/quorum/survivor.ts). A member that may be
     // excluded gets none.
-    if (stamp && !contacts.isStuck(rank, nowMs)) {
+    if (stamp && !contacts.stuck.isStuck(rank, nowMs)) {
       this.#stamps[rank] = stamp
       this.#stampedAtMs[rank] = nowMs
     }

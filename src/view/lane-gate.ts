@@ -6,8 +6,8 @@ import { distance } from '../wire/seqno.js'
 import type { ReadMarks } from './read-marks.js'
 
 /**
- * One packet of the ring in this many is reserved: half of them for protocols, and all for order runs, which flow
- * control must never hold back (C16).
+ * One in this many slots of the ring is reserved. Protocols may use half of the reserve. Order runs may use all of it,
+ * because flow control must never block them (C16).
  */
 const RESERVED_SHARE = 8
 /** How many full packets protocols may send beyond the window. */
@@ -24,8 +24,8 @@ interface Stream {
 }
 
 /**
- * Decides which lanes of a stream flow control and the ring admit, and when to wake the writers that wait. Sets of
- * lanes are bit masks.
+ * Decides which lanes of a stream have room in the window and the ring, and when to wake blocked writers. Sets of lanes
+ * are bit masks.
  */
 export class LaneGate {
   readonly #stream: Stream
@@ -70,14 +70,14 @@ export class LaneGate {
     return this.mayShare(lane)
   }
 
-  /** Whether it may go into the packet that was opened last. */
+  /** Whether a message of that lane may join the open packet. */
   mayShare(lane: Lane): boolean {
     if (lane >= this.#packetLane) return true
     this.#closed |= 1 << lane
     return false
   }
 
-  /** A message of that lane was refused. */
+  /** Records that a message of that lane was refused. */
   await(lane: Lane): void {
     if (lane === APPLICATION) this.#stream.flow.isAwaited = true
     else this.#awaited |= 1 << lane
@@ -91,7 +91,7 @@ export class LaneGate {
     return lane
   }
 
-  /** The lane has not been without room, or has enough of it again. */
+  /** Whether the lane has never closed, or has enough room to reopen. */
   isOpen(lane: Lane): boolean {
     if ((this.#closed & (1 << lane)) === 0) return true
     return lane === PROTOCOL ? this.#firstWithRoom() !== NO_LANE : this.#hasRoomForTrains(lane)

@@ -18,7 +18,7 @@ export interface LossRecoveryOptions {
   readonly endpoints: readonly Endpoint[]
   /** Number of members that send heartbeats. Default: all. */
   readonly beating?: number
-  /** Where a packet goes that several members miss: null is the whole group. */
+  /** The destination of a repair that several members need. Null is the whole group. */
   readonly everyone: Endpoint | null
   readonly packetBytes: number
   /** This member's rank. */
@@ -28,7 +28,7 @@ export interface LossRecoveryOptions {
   /** Slabs of one train each, for resent packets. */
   readonly pool: SlabPool
   readonly random: () => number
-  /** Of this member's stream, with which all its repairs share the path. */
+  /** The throttle of this member's own stream, which also limits the repairs that it sends for others. */
   readonly throttle: Throttle
   /** The packets that this member holds of the stream of `rank`. */
   readonly windowOf: (rank: number) => ReceiveWindow | SendWindow
@@ -71,8 +71,8 @@ export class LossRecovery {
   }
 
   /**
-   * The flush excludes these origins, and names a holder of each one's packets. The rounds that only the sender answers
-   * are skipped. So if the stand-in fails too, or does not know its part, the other holders answer the same request.
+   * Appoints stand-ins for the senders that a view change excludes. NACKs skip the rounds that only the sender answers,
+   * so the other holders respond to the same request if the stand-in fails or has missed its appointment.
    */
   replaceSenders(standIns: ReadonlyMap<number, number>, windowOf: (rank: number) => GapSource): void {
     const { rank } = this.#options
@@ -110,7 +110,7 @@ export class LossRecovery {
     }
   }
 
-  /** The caller calls this at the end of every turn, and when `deadlineMs` has passed. */
+  /** Sends the NACKs and repairs that are due. Called at the end of every turn, and at `deadlineMs`. */
   due(nowMs: number): void {
     if (nowMs >= this.#nacks.deadlineMs) this.#request(nowMs)
     if (nowMs >= this.#repair.deadlineMs) this.#resendDue(nowMs)
@@ -132,9 +132,9 @@ export class LossRecovery {
   }
 
   /**
-   * Whether the sender, or its stand-in, leaves a packet to others. If it was requested so often, the requester may be
-   * cut off from this member alone. But other members wait before they resend, and do nothing if somebody was faster,
-   * as the sender always is. So the sender stands back in every second round.
+   * Whether the sender, or its stand-in, leaves a repair to other members. After this many rounds, the requester may be
+   * cut off from the sender alone. But the others suppress their repairs when somebody is faster, as the sender always
+   * is. So the sender skips every second round.
    */
   #leavesToOthers(origin: number, round: number): boolean {
     const hasOthers = this.#options.endpoints.length > 2
@@ -191,7 +191,7 @@ class RepairTrains {
   readonly #outbox: Outbox
   readonly #pool: SlabPool
   readonly #trains = new Map<Endpoint | null, RepairTrain>()
-  /** Slabs that leave with this turn, and those of the turn before, which nothing reads any more. */
+  /** The slabs sent in this turn, and those of the previous turn, which can be released. */
   #leaving: Slab[] = []
   #left: Slab[] = []
 
@@ -220,7 +220,7 @@ class RepairTrains {
     if (length < this.#packetBytes) train.isEnded = true
   }
 
-  /** The caller calls this at the end of every turn. */
+  /** Sends the collected trains. Called at the end of every turn. */
   flush(): void {
     if (this.#trains.size + this.#left.length + this.#leaving.length === 0) return
     for (const slab of this.#left) slab.release()

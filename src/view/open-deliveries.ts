@@ -20,10 +20,7 @@ export class OpenDeliveries {
   #last: Delivery | null = null
   /** Position in the outbox at which the stretch begins. */
   #from = 0
-  /**
-   * By slot: position of its last delivery. One from before the stretch is out of range, or that of another slot's
-   * delivery.
-   */
+  /** By slot: the position of its last delivery. Stale entries are out of range, or point to another channel. */
   readonly #positions = new Int32Array(SLOTS)
 
   constructor(outbox: Outbox) {
@@ -53,7 +50,7 @@ export class OpenDeliveries {
     this.#last = delivery
   }
 
-  /** Null: the delivery that was pushed last has left the outbox, is in the log, or another event follows it. */
+  /** The last delivery, or null if it has left the outbox, has been logged, or is followed by another event. */
   #openLast(): Delivery | null {
     const { deliveries, logged } = this.#outbox
     return deliveries.length > logged && deliveries[deliveries.length - 1] === this.#last ? this.#last : null

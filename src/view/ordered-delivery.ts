@@ -66,10 +66,10 @@ export class OrderedDelivery implements DeliverySink {
   index: number
   /** A safe packet of another member has arrived, and the others wait for a report of it. */
   hasSafeNews = false
-  /** Some packet waits in its order, or has come for it since `endTurn`. */
+  /** Whether a packet is queued for ordering, or has been since the last `endTurn`. */
   hasWaiting = false
   readonly answers = new AnswerDelay()
-  /** The same news, while `answers` holds them back. */
+  /** Becomes `hasSafeNews` once the delayed acknowledgement is due. */
   #hasSafeArrived = false
   readonly #options: OrderedDeliveryOptions
   readonly #numbers: ViewNumbers
@@ -79,13 +79,13 @@ export class OrderedDelivery implements DeliverySink {
   readonly #orders: readonly OrderClass[]
   readonly #isSequencer: boolean
   #isClosing = false
-  /** Number of packets that wait in their order, and of the safe ones among them. */
+  /** The number of packets queued for ordering, and of the safe ones among them. */
   #waiting = 0
   #safeWaiting = 0
   /** Order and safety of the packet that is being read. */
   #order = FIFO
   #safe: Safe = false
-  /** Number of packets that follow in the same call, with the one that is being read; undefined for single packets. */
+  /** The packets left in the current call of `packets`, including the current one; undefined outside such a call. */
   #left: number | undefined
   readonly #open: OpenDeliveries
 
@@ -131,7 +131,7 @@ export class OrderedDelivery implements DeliverySink {
     return this.#readers[rank]
   }
 
-  /** Whether a packet has been delivered, or waits in its order, that lies beyond the cut. */
+  /** Whether a packet beyond the cut has been delivered or queued for ordering. */
   isBeyond(cut: readonly number[]): boolean {
     return this.#readers.some((reader, rank) => reader !== undefined && distance(reader.upTo, cut[rank]) > 0)
   }
@@ -141,7 +141,7 @@ export class OrderedDelivery implements DeliverySink {
     return this.#readers.some(reader => reader !== undefined && distance(reader.upTo, reader.consumed) > 0)
   }
 
-  /** The orders are drained, and what they owe is sent or has a deadline. */
+  /** Called once the ordering queues are drained, and their acknowledgements are sent or scheduled. */
   endTurn(): void {
     this.hasWaiting = this.#waiting > 0 || this.sequencer.hasNews
   }
@@ -156,7 +156,7 @@ export class OrderedDelivery implements DeliverySink {
     return this.#safeWaiting > 0 && this.#options.view.confirm === undefined
   }
 
-  /** The next packets of `rank` in sequence, up to packet `last`. */
+  /** Delivers or queues the next packets of `rank`, up to packet `last`. */
   packets(rank: number, last: number, source: PacketSource): void {
     const reader = this.reader(rank)
     for (let left = distance(last, reader.upTo); left > 0; left--) {
@@ -201,7 +201,7 @@ export class OrderedDelivery implements DeliverySink {
     return packets
   }
 
-  /** The next packet of `rank` in sequence. */
+  /** Delivers or queues the next packet of `rank`. */
   packet(rank: number, seq: number, slab: Slab, at: number): void {
     const { bytes } = slab
     const order = orderOf(bytes, at)
@@ -232,7 +232,7 @@ export class OrderedDelivery implements DeliverySink {
     if (order === TOTAL && this.#isSequencer) this.sequencer.note(rank, seq, isSafe)
   }
 
-  /** Whether this turn sends the order runs and the reports on safe packets that are owed. */
+  /** Whether this turn sends the pending order runs and reports on safe packets. */
   isAnswering(nowMs: number): boolean {
     if (this.answers.holds(nowMs)) return false
     this.hasSafeNews ||= this.#hasSafeArrived
@@ -266,7 +266,7 @@ export class OrderedDelivery implements DeliverySink {
     return upTo
   }
 
-  /** Delivers every packet that its order allows. @param isTotalHeld  none of total order */
+  /** Delivers every packet that its order allows. @param isTotalHeld  skip those in total order */
   drain(isTotalHeld: boolean): void {
     for (const order of this.#orders) if (!(isTotalHeld && order === this.#total)) order.drain()
   }

@@ -32,12 +32,12 @@ export class ParkedBytes {
     return this.#total === 0
   }
 
-  /** A sender that knows nothing of this member must not assume that its window is open. */
+  /** Whether so much is parked that new senders must wait for a report before they send. */
   get isBacklogged(): boolean {
     return this.#total > this.#limit
   }
 
-  /** What counts against all windows. */
+  /** The parked bytes of former members above the limit, which count against all windows. */
   get excess(): number {
     return Math.max(0, this.#ofFormerMembers - this.#limit)
   }

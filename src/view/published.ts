@@ -35,7 +35,7 @@ function byIncarnation(members: readonly Member[]): Map<string, Member> {
  * The changes in `view` for a member whose last view was `last`.
  * @param isFirst  this process had no view before
  * @param reasons  by incarnation: why members have left, as far as this member knows
- * @param isCompany  it enters the view with others, by the decision about the last one
+ * @param entersWithOthers  the decision on the last view takes this member and others into the new one
  */
 export function changeOf(
   last: { readonly published: View; readonly isOver: boolean } | null,

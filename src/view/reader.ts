@@ -22,7 +22,7 @@ export interface ReaderOptions {
  * can overtake those of another order that still wait.
  */
 export class StreamReader implements SwitchSink {
-  /** Last packet in sequence that was read or given to its order. */
+  /** The last packet in sequence that was read or queued for ordering. */
   upTo: number
   /** Tag of the channel to which the messages belong that are being read; 0: none. */
   channel = 0
@@ -33,8 +33,8 @@ export class StreamReader implements SwitchSink {
   /** By the code of the order. */
   readonly #fragments: (Fragments | undefined)[] = ORDERS.map(() => undefined)
   /**
-   * By packet: number of reasons why it is not consumed, which are deliveries that are not read and a wait in its
-   * order. With a switch before each message, the largest packet has over 7,000 deliveries.
+   * By packet: a reference count of its unread deliveries, plus one while it is queued for ordering. With a channel
+   * switch before each message, the largest packet has over 7,000 deliveries.
    */
   readonly #outstanding: Uint16Array
   readonly #mask: number
@@ -51,7 +51,7 @@ export class StreamReader implements SwitchSink {
     this.#outstanding = new Uint16Array(options.capacity)
   }
 
-  /** Packet `seq` waits in its order. */
+  /** Packet `seq` has been queued for ordering. */
   waits(seq: number): void {
     this.#mark(seq, 1)
   }
@@ -92,7 +92,7 @@ export class StreamReader implements SwitchSink {
     this.#mark(seq, 1)
   }
 
-  /** The application has read them, or the packet waits no longer. */
+  /** Drops a reference to packet `seq`: a delivery has been read, or the packet has left its ordering queue. */
   consume(seq: number): void {
     this.#mark(seq, -1)
   }

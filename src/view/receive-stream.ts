@@ -37,12 +37,12 @@ export class ReceiveStream {
   isReportWanted = false
   /** The sender has released packets that are missing here. No member can resend them. */
   isBroken = false
-  /** Number of packets that did not arrive in their turn. */
+  /** The number of packets that were lost or overtaken. */
   missed = 0
   readonly #options: ReceiveStreamOptions
   /** The highest packet that has arrived, or that a later packet of its sender shows to be lost. */
   #seen: number
-  /** When the last request for a report reached this host; UNTIMED: a report has left since. */
+  /** When the last report request reached this host, or UNTIMED if it has been answered. */
   #requestedAtMs = UNTIMED
   /** Last packet of the last report. */
   #reported: number
@@ -76,7 +76,7 @@ export class ReceiveStream {
     if (distance(seq, this.#seen) > 0) this.#requestedAtMs = this.#options.hostDelay.arrivedAtMs(nowMs)
   }
 
-  /** How long the last request has waited for its report; infinite: none waits. */
+  /** How long the last request has waited for its report, or Infinity if none is pending. */
   waitedMs(nowMs: number): number {
     return nowMs - this.#requestedAtMs
   }
@@ -106,7 +106,7 @@ export class ReceiveStream {
     recovery.filled(rank, seq, nowMs)
   }
 
-  /** The packets up to `seq` are no longer on their way. */
+  /** Counts the unseen packets up to `seq` as missed. */
   #passed(seq: number): void {
     const skipped = distance(seq, this.#seen)
     if (skipped <= 0) return
@@ -114,14 +114,14 @@ export class ReceiveStream {
     this.#seen = seq
   }
 
-  /** By how many packets the highest one that was seen follows those that were received in sequence. */
+  /** The distance from the last packet received in sequence to the highest one seen. */
   get ahead(): number {
     return distance(this.#seen, this.window.received)
   }
 
   /**
-   * The sender has sent packets up to `last`: those that are missing are requested.
-   * @param isFromSender  the news has come the same way as those packets, and cannot have overtaken them
+   * Learns that packets up to `last` exist, and requests the missing ones.
+   * @param isFromSender  the sender itself says so, and its frame cannot have overtaken those packets
    */
   exists(last: number, isFromSender: boolean): void {
     const { counters, capacity } = this.#options
@@ -186,10 +186,58 @@ export class ReceiveStream {
     delivery.packets(this.#options.rank, earlier(this.window.received, limit), this.window)
   }
 
-  /** Every member holds the stream up to `seq`, so packets that the application has read can go. */
+  /** Releases the packets up to the stable number `seq`, as far as the application has read them. */
   stable(seq: number): void {
     // Members report what they have received, so only a forged report leads to this.
     if (distance(seq, this.window.received) > 0) this.isBroken = true
     this.window.release(earlier(seq, this.reader.consumed))
+  }
+}
+
+/**
+ * The streams of the other members of a view. Each is created on first use, because in a large view most members send
+ * nothing.
+ */
+export class ReceiveStreams {
+  /** Those that exist, in the order of their ranks. */
+  readonly all: ReceiveStream[] = []
+  readonly #byRank: (ReceiveStream | undefined)[]
+  readonly #create: (rank: number) => ReceiveStream
+
+  constructor(members: number, create: (rank: number) => ReceiveStream) {
+    this.#byRank = new Array(members).fill(undefined)
+    this.#create = create
+  }
+
+  /** Undefined: no packet of that member is known, or it is this member. */
+  of(rank: number): ReceiveStream | undefined {
+    return this.#byRank[rank]
+  }
+
+  /** @param rank  of another member */
+  open(rank: number): ReceiveStream {
+    return this.#byRank[rank] ?? this.#add(rank)
+  }
+
+  /** What the senders of these streams need for congestion control, as parallel lists; none if nothing was lost. */
+  arrivals(origins: readonly number[]): { ahead?: number[]; missed?: number[] } {
+    if (!origins.some(origin => (this.of(origin)?.missed ?? 0) !== 0)) return {}
+    return {
+      ahead: origins.map(origin => this.of(origin)?.ahead ?? 0),
+      missed: origins.map(origin => this.of(origin)?.missed ?? 0),
+    }
+  }
+
+  /** How long the requests of these streams have waited for a report; undefined if none waits. */
+  waits(origins: readonly number[], nowMs: number): number[] | undefined {
+    const waits = origins.map(origin => this.of(origin)?.waitedMs(nowMs) ?? Number.POSITIVE_INFINITY)
+    return waits.some(Number.isFinite) ? waits : undefined
+  }
+
+  #add(rank: number): ReceiveStream {
+    const stream = this.#create(rank)
+    this.#byRank[rank] = stream
+    this.all.splice(this.all.findLastIndex(each => each.rank < rank) + 1, 0, stream)
+    return stream
   }
 }

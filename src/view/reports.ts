@@ -85,7 +85,7 @@ export class Reports implements Feedback {
     return true
   }
 
-  /** A status or an urgent report of member `rank`. */
+  /** Handles a heartbeat or an urgent report from member `rank`. */
   #status(rank: number, status: tutti.Beat.$Properties, nowMs: number): void {
     const { received, consumed, ahead, missed, behind, parked, waited } = status
     const { topology, counters, exists, stability, acknowledge, hostDelay, rank: self } = this.#options

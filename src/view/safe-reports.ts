@@ -16,9 +16,9 @@ export class SafeReports {
   deadlineMs = Number.POSITIVE_INFINITY
   /** Another member requests a report of this one. */
   isRequested = false
-  /** The next report requests those of the others. */
+  /** Whether the next report asks the other members for theirs. */
   asks = false
-  /** Another member requests the number up to which all members hold this one's stream. */
+  /** Whether another member has asked for the stable number of this member's stream. */
   isStableWanted = false
   readonly #firstMs: number
   #intervalMs = 0

@@ -10,6 +10,7 @@ import { SendWindow } from '../multicast/send-window.js'
 import { LowWater } from '../multicast/stability.js'
 import type { Slab, SlabPool } from '../slab.js'
 import type { Endpoint, View } from '../types.js'
+import { entriesIn, vectorBytes } from '../wire/causal-vector.js'
 import { areAlikeButForChannel, SWITCH_BYTES, TAG_BYTES, writeTag } from '../wire/channel-tags.js'
 import { ARRIVAL_REQUEST, BULK, HEADER_BYTES, REPORT_REQUEST } from '../wire/header.js'
 import { CAUSAL, CHANNEL_CLASS, FIFO, ORDER_RUNS, orderOfClass, SAFE_CLASS, TOTAL } from '../wire/order.js'
@@ -54,7 +55,7 @@ export interface ArrivalReport extends ReportDetails {
 /** How the sender receives its own packets. */
 export interface SendStreamEffects {
   closed(seq: number, slab: Slab, at: number): void
-  /** The last of them whose messages this member's own application has read. Later packets must stay. */
+  /** The last packet that this member's own application has read. Later packets must be kept. */
   consumed(): number
 }
 
@@ -65,7 +66,7 @@ export interface PendingMessage {
 }
 
 interface Pending extends PendingMessage {
-  /** In which the rest is packed. Unread messages must not hold it back, because no other message can pass it. */
+  /** The lane for the remaining fragments. Parked messages must not block them, because nothing can overtake them. */
   readonly lane: Lane
   /** Number of bytes that are packed. */
   at: number
@@ -98,7 +99,7 @@ export class SendStream {
   readonly #lanes: LaneGate
   /** Class of the last message in the open packet. */
   #class = 0
-  /** Ranks of the members whose last own report said that they are busy: see BusyWatch. */
+  /** Ranks of the members that have reported a blocked event loop: see `EventLoopWatch`. */
   readonly #busy = new Set<number>()
   readonly #packer: Packer
   readonly #packetBytes: number
@@ -140,7 +141,7 @@ export class SendStream {
     return this.#packer.isOpen
   }
 
-  /** No message waits, and the open packet, if there is one, needs neither an order nor the throttle's attention. */
+  /** Whether the short path applies: nothing is blocked, and any open packet is plain FIFO within the grant. */
   get isLight(): boolean {
     if (this.isHeld) return false
     if (!this.#packer.isOpen) return true
@@ -159,7 +160,7 @@ export class SendStream {
     return lanes.isHolding || (this.#pending !== null && !lanes.isOpen(this.#pending.lane))
   }
 
-  /** Ranks of the members for whose reports messages wait while their applications block their event loops. */
+  /** Ranks of the members that hold up this stream because their applications block their event loops. */
   get busyReaders(): readonly number[] {
     return this.hasBusy ? this.waitingFor.filter(rank => this.#busy.has(rank)) : NOBODY
   }
@@ -187,12 +188,12 @@ export class SendStream {
     return this.isHeld && congestion?.awaitsReports ? congestion.flight.late : []
   }
 
-  /** How long the sender can do without a tail probe, because it will send more once reports have arrived. */
+  /** How long to delay the tail probe while congestion control is waiting for reports anyway. */
   get reportsMs(): number {
     return this.isHeld && !this.isFlowHeld ? (this.throttle.congestion?.reportsMs ?? 0) : 0
   }
 
-  /** When messages that wait for their pace may leave. */
+  /** When the throttle next admits blocked messages, or Infinity. */
   get deadlineMs(): number {
     return this.isHeld ? this.throttle.packetAtMs : Number.POSITIVE_INFINITY
   }
@@ -209,10 +210,7 @@ export class SendStream {
     this.#outbox.events.push({ type: this.#lanes.wake() === APPLICATION ? 'drain' : 'room' })
   }
 
-  /**
-   * Takes the reports and the time since the last turn into account. Returns true if the pending message is completely
-   * packed now.
-   */
+  /** Updates the throttle, and packs more of the pending message. Returns true if that completes it. */
   beginTurn(nowMs: number): boolean {
     this.throttle.beginTurn(nowMs, this.isHeld)
     return this.#pending !== null && !this.isWedged && this.#pump()
@@ -238,7 +236,7 @@ export class SendStream {
     if (packer.isOpen && this.#isUnfit(messageClass)) this.#fill()
     let switchBytes = packer.isOpen && messageClass !== this.#class ? SWITCH_BYTES : 0
     if (switchBytes > 0 && packer.room < SWITCH_BYTES + PREFIX_BYTES) {
-      // Even if bytes are scarce: a packet that is a few bytes short would end its train.
+      // Pad even if bandwidth is the bottleneck: a packet that is a few bytes short would end its train.
       packer.pad()
       this.#close()
       switchBytes = 0
@@ -381,8 +379,8 @@ export class SendStream {
   }
 
   /**
-   * The open packet cannot take a message of that class: it has another class that no switch can change, or an outdated
-   * causal vector.
+   * Whether a message needs a new packet: its class differs by more than a channel switch, or the open packet's causal
+   * vector is stale.
    */
   #isUnfit(messageClass: number): boolean {
     if (messageClass !== this.#class && !(this.writesSwitches && areAlikeButForChannel(messageClass, this.#class)))
@@ -395,11 +393,11 @@ export class SendStream {
     const packer = this.#packer
     if (packer.isOpen) return this.#lanes.mayShare(lane)
     if (orderOfClass(messageClass) !== CAUSAL) return this.#open(messageClass, lane) && this.#mark(messageClass)
-    const entriesMax = this.#stamp!.entriesIn((this.#packetBytes - HEADER_BYTES) / 2)
+    const entriesMax = entriesIn((this.#packetBytes - HEADER_BYTES) / 2)
     // In a large group the causal vector may not fit into one packet. Packets with parts of the vector alone go first.
     while (this.#open(messageClass, lane)) {
       const { entries } = this.#stamp!
-      const at = packer.reserve(this.#stamp!.bytes(Math.min(entries, entriesMax)))
+      const at = packer.reserve(vectorBytes(Math.min(entries, entriesMax)))
       this.#stamp!.write(packer.slab.bytes, at, Math.min(entries, entriesMax))
       this.#mark(messageClass)
       if (entries <= entriesMax) return true
@@ -447,8 +445,8 @@ export class SendStream {
   }
 
   /**
-   * Closes the open packet so that another one can follow: at its full size or, if bytes are scarce, as the end of a
-   * train.
+   * Closes the open packet before another one: padded to full size or, if bandwidth is the bottleneck, unpadded as the
+   * end of its train.
    */
   #fill(): void {
     const { areBytesScarce } = this.throttle

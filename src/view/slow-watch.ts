@@ -3,14 +3,14 @@ import { BLOCKED_MS, HeldTime } from './held-time.js'
 import { causeOf, laggingReadersOf, slowReadersOf } from './send-limit.js'
 import type { SendStream } from './send-stream.js'
 
-/** After so long without progress, a member counts as slow even if it has parked nothing: its log may be stuck. */
+/** After this time without progress, a member counts as slow even if it has parked nothing: its log may be stuck. */
 const STALL_MS = 250
 
 const NOBODY: readonly never[] = []
 
 /**
- * The counts after which a reader is named, and after which it is excluded. They carry over from view to view, and hold
- * no reference to a view.
+ * For how long each reader has blocked the window: one count for reporting it, and one for excluding it. They carry
+ * over from view to view, and hold no reference to a view.
  */
 export interface SlowCounts {
   readonly naming: HeldTime
@@ -65,7 +65,9 @@ export class SlowWatch {
     return Math.min(this.counts.naming.deadlineMs, this.counts.exclusion.deadlineMs)
   }
 
-  /** Names of the members for which this one has lately waited for most of the time. It may be among them. */
+  /**
+   * Names of the members that have recently blocked this stream most of the time, possibly including itself.
+   */
   get names(): readonly string[] {
     return this.isCounting ? this.counts.naming.slow : NOBODY
   }

@@ -17,7 +17,7 @@ import type { Train } from '../wire/train.js'
 import type { AgreedView } from '../wire/view-codec.js'
 import { CausalStamp } from './causal-stamp.js'
 import { Contacts } from './contacts.js'
-import type { Environment } from './environment.js'
+import { congestionControlOf, type Environment, throttleOf } from './environment.js'
 import type { Feedback, FeedbackOptions } from './feedback.js'
 import { LossRecovery } from './loss-recovery.js'
 import { Commits } from './majority/commits.js'
@@ -26,14 +26,12 @@ import { LaggardWatch } from './majority/laggard-watch.js'
 import { SeatMajority } from './majority/seat-majority.js'
 import { OrderedDelivery } from './ordered-delivery.js'
 import { publish } from './published.js'
-import { ReceiveStream } from './receive-stream.js'
-import { ReceiveStreams } from './receive-streams.js'
+import { ReceiveStream, ReceiveStreams } from './receive-stream.js'
 import { Reports, reportsToAll } from './reports.js'
 import { SectionReports } from './sections/section-reports.js'
 import { SharedWindow } from './sections/shared-window.js'
 import { type ArrivalReport, SendStream } from './send-stream.js'
 import { type SlowCounts, SlowWatch } from './slow-watch.js'
-import { congestionControlOf, throttleOf } from './throttles.js'
 
 /** The position of a stream without packets. */
 const BEFORE = plus(FIRST_SEQ, -1)
@@ -74,7 +72,7 @@ export class ViewStreams {
   isBroken = false
   /** Delivered up to the cut. The packets stay for members that still need them. */
   isOver = false
-  /** Nothing has arrived since the last `endTurn` but packets in sequence that were delivered at once. */
+  /** Whether only in-sequence packets that needed no ordering or report have arrived since the last `endTurn`. */
   #isExpected = false
   readonly #tailProbe = new TailProbe()
   /** The last packet that the tail probe knows of. */
@@ -244,7 +242,7 @@ export class ViewStreams {
     if (incoming.isTurnDue) this.isTurnDue = true
   }
 
-  /** A control frame of the reliable multicast. Returns false if it is of another kind. */
+  /** Handles a control frame of the reliable multicast. Returns false if it is of another kind. */
   control(rank: number, body: Control, nowMs: number): boolean {
     const { nack, announce, beat, suspect, ack, lag } = body
     this.#isExpected = false
@@ -254,11 +252,11 @@ export class ViewStreams {
       return true
     }
     if (announce || beat || suspect) this.contacts.multicast(rank, nowMs)
-    // Heartbeats know the round trip from before the load, which a sender that begins later could not measure.
+    // Heartbeats have measured the unloaded round trip, which a sender that starts under load cannot.
     if (beat) this.out.throttle.congestion?.path.estimate.bound(this.#reportTrips * this.recovery.roundTrip.measuredMs)
     if (!nack) return this.#feedback.receive(rank, body, nowMs)
     this.#tailProbe.nacked(nowMs)
-    this.contacts.nacked(rank, nack, nowMs)
+    this.contacts.stuck.nacked(rank, nack, nowMs)
     this.recovery.nacked(rank, nack, nowMs)
     return true
   }
@@ -273,7 +271,7 @@ export class ViewStreams {
     if (incoming.window.last !== before) this.#feedback.heard(rank)
   }
 
-  /** Whether the rest of the engine has to look at these streams in each turn. */
+  /** Whether these streams rule out the engine's short path. */
   get isTroubled(): boolean {
     return this.isBroken || this.isWedged || this.slow.isCounting
   }
@@ -313,7 +311,7 @@ export class ViewStreams {
     const { out, delivery } = this
     this.isTurnDue = false
     while (this.#receiving.length > 0) this.#receiving.pop()!.turnEnded()
-    // After deliveries the turn ends once more. One report then covers both the arrival and the reading of the packets.
+    // After deliveries, `endTurn` runs again. Waiting for that lets one report cover both arrival and reading.
     const isReportEarly = this.#environment.outbox.deliveries.length > 0
     if (!isReportEarly) this.#answerRequests(nowMs)
     if (out.beginTurn(nowMs)) this.#packed()

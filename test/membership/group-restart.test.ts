@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { RestartDelay } from '../../src/membership/leases/restart-delay.js'
-import { GroupRestart } from '../../src/membership/quorum/group-restart.js'
+import { GroupRestart } from '../../src/membership/restart/group-restart.js'
 import { ballotOf } from '../../src/paxos/ballot.js'
 import type { LogEntry } from '../../src/ports.js'
 import { fromHex } from '../../src/wire/bytes.js'

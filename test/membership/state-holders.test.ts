@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { assignState } from '../../src/membership/state-holders.js'
+import { assignState } from '../../src/membership/agreement/state-holders.js'
 import type { Peer } from '../../src/wire/view-codec.js'
 
 const peer = (incarnation: string, state: Peer['state'], provider: string | null = null) =>

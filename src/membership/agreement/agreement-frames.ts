@@ -11,9 +11,9 @@ import type { ViewAgreement } from './view-agreement.js'
 /** The highest round that a frame can have. The rounds above it remain for this member's own ballots. */
 const ROUND_MAX = 2 ** 36
 /**
- * The highest round of a frame begins at ROUNDS_AT_ONCE, and rises by one in each ROUND_MS of the view: working members
- * are slower. It must not depend on earlier frames. A hostile member could then use up all rounds, or take one member
- * so far ahead that the others drop its ballots.
+ * The highest acceptable round is ROUNDS_AT_ONCE, plus one for each ROUND_MS of the view, which correct members never
+ * reach. It must not depend on earlier frames. A hostile member could then use up all rounds, or take one member so far
+ * ahead that the others drop its ballots.
  */
 const ROUNDS_AT_ONCE = 2 ** 20
 const ROUND_MS = 10
@@ -47,7 +47,7 @@ export class AgreementFrames {
     this.#areShared = areShared
   }
 
-  /** A frame of member `rank`. Returns false if it is malformed. */
+  /** Handles a frame from member `rank`. Returns false if it is malformed. */
   receive(rank: number, body: tutti.Control, nowMs: number): boolean {
     const { prepare, promise, fill, filled, accept, accepted, outbid } = body
     const agreement = this.#agreement

@@ -8,7 +8,7 @@ import { type AgreedView, encodeDecision, type Peer, type ViewDecision } from '.
  * is excluded.
  */
 const DECISIONS_MAX = 32
-/** How often one member gets the same decision, which may be large. */
+/** The shortest interval at which a member is sent the same decision, which may be large. */
 export const REPEAT_MS = 40
 
 /** A closed view, and the rank that this member had in it. */
@@ -21,7 +21,7 @@ interface LoggedDecision {
   /** Null if this member joined by that decision: it knows only the tag of the view before. */
   readonly closed: AgreedView | null
   readonly decision: ViewDecision
-  /** This member's rank in it; for a joiner the rank of the member that sent the decision. */
+  /** This member's rank in the closed view; for a joiner, the rank of the member that sent the decision. */
   readonly rank: number
   /** By rank in the closed view; a joiner has one entry for all. */
   readonly answeredAtMs: Float64Array
@@ -59,14 +59,14 @@ export class DecisionLog {
     return this.lastView?.members ?? []
   }
 
-  /** The view `closed`, in which this member had `rank`, ends with `decision`. */
+  /** Records the decision that ends the view `closed`, in which this member had `rank`. */
   add(closed: AgreedView, rank: number, decision: ViewDecision): void {
     const answeredAtMs = new Float64Array(closed.members.length).fill(Number.NEGATIVE_INFINITY)
     this.#entries.set(closed.tag, { closed, rank, decision, answeredAtMs, index: null })
     if (this.#entries.size > DECISIONS_MAX) this.#entries.delete(this.#entries.keys().next().value!)
   }
 
-  /** This member joined by that decision, which it received from `rank` of the closed view. */
+  /** Records the decision that admitted this member, which it received from `rank` of the closed view. */
   joined(tag: number, rank: number, decision: ViewDecision, index: number): void {
     const answeredAtMs = new Float64Array([Number.NEGATIVE_INFINITY])
     this.#entries.set(tag, { closed: null, rank, decision, answeredAtMs, index })

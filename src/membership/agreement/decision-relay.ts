@@ -1,7 +1,6 @@
-import type { Endpoint } from '../../types.js'
-import type { ControlBody } from '../../wire/control-codec.js'
 import type { Topology } from '../../wire/topology.js'
 import type { ViewDecision } from '../../wire/view-codec.js'
+import type { MembershipEffects } from '../effects.js'
 import { ResendTimer } from '../resend-timer.js'
 import type { ViewWatch } from '../view-watch.js'
 import { type DecisionLog, decideFrame, type PastRank, REPEAT_MS } from './decision-log.js'
@@ -11,20 +10,18 @@ const DECISION_MS_MAX = 240
 /** How long a proposer resends its decision at most. */
 const DECISION_MS_TOTAL = 1_000
 /**
- * For how long followers get a missed decision from the proposer alone, by multicast. It is large, so many miss a part
- * of it.
+ * For this long, followers get a missed decision only from the proposer, by multicast. A decision spans several
+ * packets, so many followers miss one.
  */
 const MULTICAST_ONLY_MS = 500
 /** Frames that arrive this soon were on their way before the decision. */
 const IN_FLIGHT_MS = 10
-/** How often a member that remains alone resends the decision, so that the others can leave. */
+/** How many times a member that remains alone resends the decision, so that the others can leave. */
 const FAREWELLS = 4
 
 /** How long a leaver waits until the others can do without it. */
 export const LINGER_MS = 2_000
 const REQUEST_MS = 40
-
-type Send = (to: Endpoint | null, viewTag: number, rank: number, body: ControlBody) => void
 
 /**
  * The duties of a member after a view has closed, so that its decision never disappears (C4): the proposer resends the
@@ -33,13 +30,13 @@ type Send = (to: Endpoint | null, viewTag: number, rank: number, body: ControlBo
  */
 export class DecisionRelay {
   readonly #decisions: DecisionLog
-  readonly #send: Send
+  readonly #send: MembershipEffects['send']
   #resend: DecisionResend | null = null
   #lingering: Lingering | null = null
   /** The view that this member has closed last. */
   #closed: { readonly tag: number; readonly topology: Topology; readonly atMs: number } | null = null
 
-  constructor(decisions: DecisionLog, send: Send) {
+  constructor(decisions: DecisionLog, send: MembershipEffects['send']) {
     this.#decisions = decisions
     this.#send = send
   }
@@ -49,7 +46,6 @@ export class DecisionRelay {
     return Math.min(resendAtMs, this.#lingering?.requestAtMs ?? Number.POSITIVE_INFINITY)
   }
 
-  /** This member resends a decision. */
   get isResending(): boolean {
     return this.#resend !== null
   }
@@ -72,10 +68,7 @@ export class DecisionRelay {
     this.#closed = { tag: view.tag, topology: streams.topology, atMs: nowMs }
   }
 
-  /**
-   * Sends `decision` about the view `closed` until the core of the next view has been received in it, and while
-   * followers miss it.
-   */
+  /** Resends a decision until the core of the next view has installed it, and while followers still miss it. */
   resend(closed: PastRank, decision: ViewDecision, nowMs: number): void {
     const timer = new ResendTimer(nowMs, DECISION_MS_MIN, DECISION_MS_MAX)
     this.#resend = { ...closed, decision, timer, untilMs: nowMs + DECISION_MS_TOTAL, times: 0, isMissed: true }
@@ -85,7 +78,7 @@ export class DecisionRelay {
     this.#resend = null
   }
 
-  /** @param watch  over the current view, or null  @returns whether this member, which lingered, may go */
+  /** Returns whether a lingering member may now exit. @param watch  of the current view, or null */
   due(watch: ViewWatch | null, nowMs: number): boolean {
     if (this.#resend?.timer.due(nowMs)) this.#resendDue(this.#resend, watch, nowMs)
     const lingering = this.#lingering
@@ -141,7 +134,7 @@ interface DecisionResend extends PastRank {
   readonly timer: ResendTimer
   readonly untilMs: number
   times: number
-  /** A follower may lack it. */
+  /** Whether a follower may still lack the decision. */
   isMissed: boolean
 }
 
@@ -152,7 +145,7 @@ interface Lingering extends PastRank {
   readonly untilMs: number
 }
 
-/** Whether members that are not in the decided view need not answer for the closed one any longer. */
+/** Whether the next view is established, so that departed members need no longer relay the decision. */
 function isSettled({ next }: ViewDecision, watch: ViewWatch | null): boolean {
   return watch !== null && (next?.tag !== watch.view.tag || watch.isSettled)
 }

@@ -21,7 +21,7 @@ export function departuresFrom(closed: AgreedView, next: AgreedView, decision: V
   for (const [rank, { incarnation }] of closed.members.entries()) {
     if (staying.has(incarnation)) continue
     if (goneRanks.has(rank)) gone.push(incarnation)
-    // An older release does not tell a leaver from a process that is known to be dead.
+    // An older release does not distinguish a leaver from a process that is known to be dead.
     if (goneRanks.has(rank) && !hasFeature(next, PRESENCE)) reasons.set(incarnation, 'unknown')
     else reasons.set(incarnation, gracefulRanks.has(rank) ? 'graceful' : 'excluded')
   }

@@ -1,3 +1,4 @@
+import type { Endpoint } from '../../types.js'
 import {
   FOLLOWERS,
   hasFeature,
@@ -14,7 +15,20 @@ import type { Profile } from '../../wire/profile.js'
 import { absentSeats, holdsSeat } from '../../wire/seats.js'
 import { Topology } from '../../wire/topology.js'
 import { type AgreedView, headcount, type Peer } from '../../wire/view-codec.js'
-import type { Joiner } from '../discovery/invitations.js'
+
+export interface Joiner {
+  readonly peer: Peer
+  readonly profile: Profile
+  /** The number of members for which its application still waits. */
+  readonly expect: number
+  readonly checkBodies: boolean
+  /** The lineage that the joiner was in before, or null. */
+  readonly lineage: string | null
+  /** The highest fencing token that the joiner has seen. */
+  readonly token: number
+  /** The coordinator's endpoint as the joiner sees it; undefined: it has not said. */
+  readonly invitedFrom?: Endpoint | undefined
+}
 
 /** By incarnation: what the members of a view have announced in it. */
 export type Profiles = ReadonlyMap<string, Profile>

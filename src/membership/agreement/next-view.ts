@@ -7,15 +7,14 @@ import type { Profile } from '../../wire/profile.js'
 import { type Reforms, reformsOf } from '../../wire/reforms.js'
 import { allSeats, holdsSeat } from '../../wire/seats.js'
 import { type AgreedView, lacksSeats, type Peer, type ViewDecision } from '../../wire/view-codec.js'
-import type { Joiner } from '../discovery/invitations.js'
-import { weightOf } from '../discovery/precedence.js'
 import type { ClosableStreams, MembershipOptions } from '../effects.js'
+import { weightOf } from '../quorum/precedence.js'
 import { canTakeOver, nextEra, nextSeating, seatedQuorumMin, votesBySeats } from '../quorum/seating.js'
 import { isAbleToVote, spreadVotes } from '../quorum/voters.js'
-import { assignState } from '../state-holders.js'
 import {
   announced,
   isNextBacklogged,
+  type Joiner,
   missingFeature,
   nextFeatures,
   nextServers,
@@ -25,10 +24,11 @@ import {
   soleTerms,
   withConfirm,
 } from './negotiation.js'
+import { assignState } from './state-holders.js'
 
 /**
- * A view admits at most as many joiners as members stay, or this number. Forged joiners can therefore only slow a group
- * down.
+ * A view admits as many joiners as it keeps members, or this many if that is more. Forged joiners can therefore only
+ * slow a group down.
  */
 const JOINERS_MAX_MIN = 64
 
@@ -190,7 +190,7 @@ function assignVotes(
   const ready = able.filter(({ voter, incarnation }) => voter || mayVote(incarnation))
   const eligible = new Set(spreadVotes(ready.length > 0 ? ready : able, votersMax))
   const votes = Math.min(2 * able.filter(({ voter }) => voter).length || members.length, votersMax ?? members.length)
-  // Followers request no vote, so a member that will be ready for one must not stand behind those that never are.
+  // Followers never request a vote, so members that could vote later must rank before those that never can.
   const ranked = [
     ...new Set([...eligible, ...(members.length > (votersMax ?? members.length) ? able : []), ...members]),
   ]
@@ -198,9 +198,9 @@ function assignVotes(
 }
 
 /**
- * Whether `others` are to keep the log of the group and none of them has it yet, so that a member that wants to leave
- * must give it to them first. (1. a and c are the view; b, which lacks the last messages, joins. 2. a leaves, and c
- * fails. 3. b alone would continue without those messages.)
+ * Whether a leaver must first hand over the log, because some of `others` keep logs and none has received it yet. (1. a
+ * and c are the view; b, which lacks the last messages, joins. 2. a leaves, and c fails. 3. b alone would continue
+ * without those messages.)
  */
 export function isLogLeaving({ logged }: AgreedView, others: readonly Peer[], received: ReadonlySet<string>): boolean {
   const keepers = others.filter(({ hasLog }) => hasLog)
@@ -215,7 +215,7 @@ function admissible(view: AgreedView, staying: readonly Peer[], joiners: readonl
   // after. 3. Its second request must not bring this same incarnation back: it would believe that it had stayed, though
   // its messages do not count. It must learn that it is excluded.
   const present = new Set(view.members.map(({ incarnation }) => incarnation))
-  // Two members never speak for one log.
+  // Two members must not share a seat.
   const seats = new Set(staying.map(({ seat }) => seat))
   const isNew = ({ incarnation }: Peer) => !present.has(incarnation)
   let metaRoom = VIEW_META_BYTES_MAX - totalMetaBytes(staying)

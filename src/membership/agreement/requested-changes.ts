@@ -4,11 +4,10 @@ import { holdsSeat, isSeatMajority } from '../../wire/seats.js'
 import { FIRST_SEQ, plus } from '../../wire/seqno.js'
 import { Topology } from '../../wire/topology.js'
 import { type AgreedView, lacksVoters, type Peer, type ViewDecision } from '../../wire/view-codec.js'
-import type { Joiner } from '../discovery/invitations.js'
 import type { MembershipOptions } from '../effects.js'
 import { canTakeOver, isChangeOpen, wouldReseat } from '../quorum/seating.js'
 import { isAbleToVote, spreadVotes } from '../quorum/voters.js'
-import { isResized, nextFeatures, nextTerms } from './negotiation.js'
+import { isResized, type Joiner, nextFeatures, nextTerms } from './negotiation.js'
 import { isLogLeaving, nextView } from './next-view.js'
 
 /**
@@ -44,7 +43,7 @@ export type RequestedChangesOptions = Pick<
 /** The plan to end a lineage in favour of another one. */
 export interface Merge {
   readonly into: string
-  /** Asked again when the members have stopped sending. @param isEmpty  no message was sent in this lineage */
+  /** Re-checks the merge once the members have stopped sending. @param isEmpty  no message was sent in this lineage */
   isDue(isEmpty: boolean): boolean
 }
 
@@ -95,8 +94,8 @@ export class RequestedChanges {
   leave(rank: number, nowMs: number): void {
     this.#leaving.add(rank)
     const staying = this.#view.members.filter((_, rank) => !this.#leaving.has(rank))
-    // Otherwise the next view would have the leaver, too. A member that has received the log requests its vote, and so
-    // a view without the leaver.
+    // A view change now would have to keep the leaver. The member that receives the log triggers one later, by
+    // requesting its vote.
     const isNeeded = isLogLeaving(this.#view, staying, this.#received) || this.#awaitsSeats(rank, staying)
     if (!isNeeded) this.#request(nowMs + COLLECT_MS)
   }
@@ -120,7 +119,7 @@ export class RequestedChanges {
     this.#givenUp.add(id)
   }
 
-  /** The answers of `mayVote` may have changed. */
+  /** Schedules a view change if votes or seats should move. */
   reviewVotes(nowMs: number): void {
     if (wouldReseat(this.#view, this.#givenUp)) this.#request(nowMs)
     else if (this.#view.members.some(member => this.#isPromotable(member))) this.#request(nowMs + COLLECT_MS)
@@ -158,7 +157,7 @@ export class RequestedChanges {
     if (nextFeatures(view, this.#profiles, []) !== view.features) this.#request(nowMs + COLLECT_MS)
   }
 
-  /** Another lineage is to replace this one. */
+  /** Schedules the end of this lineage in favour of another one. */
   giveWay(merge: Merge, nowMs: number): void {
     this.#merge = merge
     this.#intoUntilMs = nowMs + INTO_MS

@@ -4,8 +4,8 @@ import type { tutti } from '../../wire/generated/control.js'
 export type StandIns = ReadonlyMap<number, number>
 
 /**
- * Names a holder for each excluded sender whose packets some staying member lacks. The proposer comes first, because it
- * certainly knows its part. The others follow by seniority.
+ * Chooses a stand-in for each excluded sender whose packets some staying member lacks. The proposer is preferred,
+ * because it cannot miss its appointment. The others follow by seniority.
  * @param digests  by rank: the packets that a member holds, as it has promised
  */
 export function chooseStandIns(

@@ -34,7 +34,7 @@ export interface AgreementEffects {
   profile(): tutti.Profile.$Properties
   /** Sends to one member, or to all (null). */
   send(to: number | null, body: ControlBody): void
-  /** A member is slow to answer, and may have failed together with those that watch it. */
+  /** Reports a member that is slow to answer. It may have failed together with the members that watch it. */
   overdue(rank: number, nowMs: number): void
   /** The decision to propose if the members in `staying` continue, and packets up to `cut` count. */
   plan(staying: readonly number[], cut: readonly number[], nowMs: number): ViewDecision
@@ -182,14 +182,14 @@ export class ViewAgreement {
     this.#progress(true, nowMs)
   }
 
-  /** This process has paused. Frames of the proposer may still wait to be read. */
+  /** Restarts the takeover timer after a pause of this process, because the proposer's frames may be unread. */
   slept(nowMs: number): void {
     if (this.isClosing) this.#progress(true, nowMs)
   }
 
   /**
    * @param excluded  members that the next view will not have
-   * @param isCalm  false shortly after a lost quorum has returned, when more members may return; the cut waits for that
+   * @param mayCut  false during the grace period after a lost quorum has returned, when more members may return
    */
   due(nowMs: number, excluded: ReadonlySet<number>, isCalm: boolean): void {
     if (this.chosen !== null) return
@@ -267,7 +267,7 @@ export class ViewAgreement {
     this.#progress(true, nowMs)
   }
 
-  /** Whether `ballot` is not below the promised one. If it is, its proposer learns that. */
+  /** Whether `ballot` is at least the promised one. Otherwise, tells its proposer that it is outbid. */
   #isFresh(ballot: Ballot): boolean {
     this.round = Math.max(this.round, roundOf(ballot))
     if (this.chosen !== null || proposerOf(ballot) === this.#self) return false
@@ -332,9 +332,7 @@ export class ViewAgreement {
     return [...this.#view.members.keys()].filter(rank => !digests.has(rank))
   }
 
-  /**
-   * The proposer of the promised ballot has made progress. `isHeard`: it has received the last answer of this member.
-   */
+  /** Postpones this member's takeover of the ballot. @param isHeard  the proposer has received its last answer */
   #progress(isHeard: boolean, nowMs: number): void {
     if (!isHeard && this.patientUntilMs !== Number.POSITIVE_INFINITY) return
     const patienceMs = Math.min(PATIENCE_MS * 2 ** this.#failures, PATIENCE_MS_MAX)

@@ -11,15 +11,15 @@ import { metaBytes, totalMetaBytes } from '../../wire/meta.js'
 import { decodeProfile, encodeProfile, type Profile } from '../../wire/profile.js'
 import { Shares } from '../../wire/shares.js'
 import { type AgreedView, identityOf, lacksVoters, type Peer, peerOf } from '../../wire/view-codec.js'
-import { type DecisionLog, decideFrame, REPEAT_MS } from '../agreement/decision-log.js'
+import { decideFrame, REPEAT_MS } from '../agreement/decision-log.js'
 import { missingFeature } from '../agreement/negotiation.js'
-import type { MembershipOptions } from '../effects.js'
-import { originIn } from '../quorum/group-restart.js'
-import type { Outage } from '../quorum/outage.js'
+import type { MembershipEffects, MembershipOptions } from '../effects.js'
+import type { Outage } from '../quorum/quorum-loss.js'
+import { originIn } from '../restart/group-restart.js'
 import type { ViewWatch } from '../view-watch.js'
 import { isProvisional } from './beacons.js'
 import { UNREACHED_MAX } from './exclusions.js'
-import { Invitations, type Joiner } from './invitations.js'
+import { Invitations } from './invitations.js'
 import { INVITED, REACHED, UNREACHED } from './join-blockers.js'
 
 /** How long after an invitation a member of another lineage may end that lineage for this one. */
@@ -34,7 +34,7 @@ const INVITE_BYTES = HEADER_BYTES + 22
  * be forged, and its owner would receive the invitation.
  */
 const AMPLIFICATION_MAX = 8
-/** The bytes of all names in one answer, for the same reason. */
+/** Limits the bytes of all names in one answer, also against amplification. */
 const NAMES_BYTES_MAX = 512
 
 const SKIPS_CHANGES = "the group's log has changes that this release of tutti would skip: upgrade this member"
@@ -80,41 +80,32 @@ function unreachedIn({ unreached }: tutti.Join.$Properties, { members }: AgreedV
   return members.filter(({ incarnation }) => incarnations.includes(incarnation))
 }
 
-/** Sends a frame as member `rank` of the view with that tag, or outside any view (0, 0). */
-type Send = (to: Endpoint, viewTag: number, rank: number, body: ControlBody) => void
-
 /**
  * Admits processes that request to join. It refuses a name that a live member has, and invites all others.
  */
 export class Admission {
-  readonly #invitations = new Invitations()
+  readonly invitations = new Invitations()
   readonly #namesakes: Namesakes
-  readonly #send: Send
-  readonly #decisions: DecisionLog
-  readonly #random: () => number
-  readonly #hasPeers: boolean
-  readonly #logNeedsAny: (features: number) => boolean | undefined
+  readonly #send: MembershipEffects['send']
+  readonly #options: MembershipOptions
   /** By other lineage: when a member of it was last invited. */
   readonly #invitedAtMs = new LRUCache<string, number>({ max: INVITED_LINEAGES_MAX })
 
   /** Incarnations that have requested to join from the endpoint that they claim. */
   readonly #direct = new Set<string>()
-  /** By incarnation: when a member received the decision that admitted it again. */
+  /** By incarnation: when the decision that admitted a member was last resent to it. */
   readonly #decidedAtMs = new Map<string, number>()
 
-  constructor(send: Send, { decisions, random, hasPeers, logNeedsAny }: MembershipOptions) {
-    this.#logNeedsAny = logNeedsAny
-    this.#hasPeers = hasPeers
+  constructor(send: MembershipEffects['send'], options: MembershipOptions) {
     this.#send = send
-    this.#decisions = decisions
-    this.#random = random
-    this.#namesakes = new Namesakes(random)
+    this.#options = options
+    this.#namesakes = new Namesakes(options.random)
   }
 
   join(join: tutti.Join.$Properties, from: Endpoint, watch: ViewWatch, nowMs: number): void {
     const unreached = unreachedIn(join, watch.view)
     const isAsked = unreached.includes(watch.view.members[watch.rank])
-    // Unasked, a follower answers only to keep the joiner from founding a second group.
+    // Unless the joiner is testing its link to it, a follower answers only to prevent a second group.
     const isSilent = watch.isFollower && watch.hasQuorum
     if (isSilent && !isAsked) return
     const claimed = peerOf(join.member)
@@ -139,11 +130,11 @@ export class Admission {
     if (namesake >= 0) watch.detector.doubt(namesake, nowMs)
     const packetBytes = Math.min(view.packetBytes, claimed.packetBytes)
     if ((join.padding?.length ?? 0) * AMPLIFICATION_MAX < packetBytes) return
-    // The coordinator may run a release that does not search its log, so every member that knows says so.
+    // The coordinator may run a release that does not search its log, so any member that finds such changes refuses.
     const lacked = (MAP_ENTRIES | MACHINES) & ~profile.features
-    const wouldSkip = claimed.hasLog && lacked !== 0 && this.#logNeedsAny(lacked)
+    const wouldSkip = claimed.hasLog && lacked !== 0 && this.#options.logNeedsAny(lacked)
     if (wouldSkip) return this.#refuse(incarnation, from, 'ERR_TUTTI_VERSION', SKIPS_CHANGES)
-    // A member that cannot decide on a view invites nobody: another group might.
+    // A member without a quorum invites nobody, so that the joiner stays free for a group that has one.
     if (!watch.hasQuorum)
       return this.#wait(incarnation, from, 'no-quorum', watch.waiting(nowMs), watch.quorumLoss.outage(nowMs))
     if (!isCoordinator) return
@@ -155,7 +146,7 @@ export class Admission {
     const misfit = misfitOf(claimed, view) ?? excessOfMeta(claimed, profile, view)
     if (misfit !== null) return this.#refuse(incarnation, from, 'ERR_TUTTI_OPTION', misfit)
     if (wouldSkip === undefined) return this.#wait(incarnation, from, 'view-change', [])
-    // A group that lacks voters does better with a member that stalls it at times.
+    // A group that lacks voters admits the joiner despite its broken link: occasional stalls are the lesser evil.
     if (unreached.length > 0 && !lacksVoters(view))
       return this.#wait(
         incarnation,
@@ -178,9 +169,9 @@ export class Admission {
     // Behind an address translator the joiner does not know its own address. It can be reached where its request came
     // from.
     const peer = { ...claimed, endpoint: { address: from.address, port: from.port }, voter: false, provider: null }
-    const nonce = this.#random()
+    const nonce = this.#options.random()
     const token = Number.isSafeInteger(join.token) ? join.token! : 0
-    this.#invitations.invite(
+    this.invitations.invite(
       nonce,
       { peer, profile, expect: join.expect ?? 0, checkBodies: join.checkBodies ?? false, lineage, token },
       nowMs,
@@ -192,12 +183,9 @@ export class Admission {
     this.#wait(incarnation, from, awaited.length > 0 ? 'view-change' : INVITED, awaited)
   }
 
-  /**
-   * Whether an outsider has sent the request of a joiner again. It would receive the packets for the joiner, and could
-   * change them.
-   */
+  /** Whether a third party has replayed a joiner's request, in order to receive and alter the joiner's packets. */
   #isRepeated({ incarnation, endpoint }: Peer, from: Endpoint): boolean {
-    if (!isSame(endpoint, from)) return !this.#hasPeers || this.#direct.has(incarnation)
+    if (!isSame(endpoint, from)) return !this.#options.hasPeers || this.#direct.has(incarnation)
     if (this.#direct.size >= MEMBERS_MAX) this.#direct.delete(this.#direct.keys().next().value!)
     this.#direct.add(incarnation)
     return false
@@ -210,17 +198,8 @@ export class Admission {
 
   /** A joiner answered an invitation. Returns whether it may enter the next view. */
   willing({ nonce, address, port }: tutti.Willing.$Properties, nowMs: number): boolean {
-    const invitedFrom = this.#hasPeers && address && port && port <= 0xffff ? { address, port } : undefined
-    return this.#invitations.accept(nonce ?? 0, nowMs, invitedFrom)
-  }
-
-  /** Other joiners are about to answer. */
-  isAwaited(nowMs: number): boolean {
-    return this.#invitations.isAwaited(nowMs)
-  }
-
-  take(nowMs: number): readonly Joiner[] {
-    return this.#invitations.take(nowMs)
+    const invitedFrom = this.#options.hasPeers && address && port && port <= 0xffff ? { address, port } : undefined
+    return this.invitations.accept(nonce ?? 0, nowMs, invitedFrom)
   }
 
   /** A process answered a probe of a member's endpoint. */
@@ -236,9 +215,9 @@ export class Admission {
     if (namesake !== undefined) this.#refuseName(namesake.name, member, namesake.incarnation, namesake.from)
   }
 
-  /** The joiner is a member already, but has not received the decision. */
+  /** Resends the decision to a joiner that is in the view already, but has not learnt that. */
   #decideAgain({ incarnation, endpoint }: Peer, { tag, members }: AgreedView, nowMs: number): void {
-    const origin = this.#decisions.origin(tag)
+    const origin = this.#options.decisions.origin(tag)
     if (origin === undefined || nowMs - (this.#decidedAtMs.get(incarnation) ?? Number.NEGATIVE_INFINITY) < REPEAT_MS)
       return
     if (this.#decidedAtMs.size > members.length) this.#decidedAtMs.clear()
@@ -246,7 +225,7 @@ export class Admission {
     this.#send(endpoint, origin.tag, origin.rank, decideFrame(origin, false))
   }
 
-  /** The joiner has to wait. @param members  those for which the group waits */
+  /** Tells a joiner why it has to wait. @param members  those for which the group waits */
   #wait(incarnation: string, to: Endpoint, reason: string, members: readonly string[], outage?: Outage): void {
     const named = fitting(members)
     const silent = outage?.silent.map(name => named.indexOf(name)).filter(at => at >= 0)
@@ -276,9 +255,9 @@ function fitting(names: readonly string[]): string[] {
 }
 
 /**
- * Whether a joiner could not help a provisional lineage to a quorum. It stays outside, because its messages would give
+ * Whether a joiner cannot contribute to a provisional lineage's quorum. It is kept out, because its messages would give
  * the lineage a history: 1. A server with a new disk waits for the others. 2. A client on its host joins it, and opens
- * a map. 3. The server's log differs from theirs for good.
+ * a map. 3. The server's log has diverged from theirs for good.
  */
 const isClient = ({ hasLog }: Peer, { role }: Profile, view: AgreedView): boolean =>
   role === 'non-voter' || (view.logged && !hasLog && (lacksVoters(view) || view.servers !== undefined))
@@ -302,7 +281,7 @@ function excessOfMeta({ name }: Peer, { meta }: Profile, { members }: AgreedView
 
 const PROBES_MAX = 64
 const ENDPOINT_PROBES_MAX = 8
-/** Lower numbers are ranks, which the probes of silent members contain. */
+/** Lower nonces are reserved for the failure detector's probes, which use the rank. */
 const NONCE_MIN = 65_536
 
 interface Namesake {
@@ -327,7 +306,7 @@ class Namesakes {
     this.#random = random
   }
 
-  /** Returns the number for the probe. */
+  /** Returns the nonce for the probe. */
   probe(rank: number, name: string, incarnation: string, from: Endpoint): number {
     const nonce = NONCE_MIN + (this.#random() % (2 ** 32 - NONCE_MIN))
     this.#shares.claim(from, nonce)

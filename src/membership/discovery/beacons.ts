@@ -12,8 +12,8 @@ import { isEnrolled } from '../../wire/topology.js'
 import { lacksVoters, originOf } from '../../wire/view-codec.js'
 import type { Merge } from '../agreement/requested-changes.js'
 import type { MembershipEffects, MembershipOptions } from '../effects.js'
+import { compareWeight, type LineageClaim, PROVISIONAL_FORKS, precedes, weightOf } from '../quorum/precedence.js'
 import type { ViewWatch } from '../view-watch.js'
-import { compareWeight, type LineageClaim, PROVISIONAL_FORKS, precedes, weightOf } from './precedence.js'
 
 /** How long a request to join another lineage counts. The lineage may be gone after that. */
 const WANTED_MS = 1_000
@@ -24,18 +24,16 @@ const WANTED_MS = 1_000
 const PASSED_MS = 2_500
 /** Interval of the reports about a group with another history. */
 const CONFLICT_MS = 10_000
-/**
- * A lineage that has not given way after this many of its beacons may receive no multicast. It gets beacons by unicast.
- */
+/** A lineage that has not merged after this many of its beacons may receive no multicast, so it gets unicasts. */
 const IGNORED_MAX = 5
 /** A beacon with the marks of this many members fits into the smallest packet. */
 const MARKED_MEMBERS_MAX = 48
 
 /** What a member without a quorum knows of those that could continue the group. */
 export interface Survivors {
-  /** Present if this member is one of them. */
+  /** Present if this member is a candidate to continue the group. */
   readonly survivor: tutti.Survivor.$Properties | undefined
-  /** The endpoint of the one that continues in its place. */
+  /** The endpoint of a better candidate, if one is known. */
   readonly newer: Endpoint | undefined
 }
 
@@ -57,13 +55,13 @@ interface Wanted {
  */
 export class Beacons {
   deadlineMs = Number.POSITIVE_INFINITY
-  /** From then on any turn sends the next beacon, so an idle member needs no timer for it. */
+  /** From this time, any turn sends the next beacon, which usually saves an idle member a timer wake-up. */
   earliestMs = Number.POSITIVE_INFINITY
   #lastMs = 0
   readonly #options: MembershipOptions
   readonly #send: MembershipEffects['send']
-  readonly #hasPeers: boolean
-  readonly #unknownPeers = new UnknownPeers()
+  /** The endpoints outside the view that have sent frames since the last beacon. */
+  readonly #unknownPeers = new Map<string, Endpoint>()
   /** Number of beacons that this member has ignored as the coordinator of its view. */
   #ignored = 0
   /** The lineage that this member has requested to join, and until when that counts. */
@@ -76,7 +74,6 @@ export class Beacons {
 
   constructor(send: MembershipEffects['send'], options: MembershipOptions) {
     this.#send = send
-    this.#hasPeers = options.hasPeers
     this.#options = options
   }
 
@@ -97,7 +94,8 @@ export class Beacons {
     this.earliestMs = nowMs + BEACON_MS_MIN
     this.deadlineMs = nowMs + this.#intervalMs
     const { contacts } = watch.streams
-    const unknownPeers = this.#unknownPeers.take().filter(from => !contacts.isMember(from))
+    const unknownPeers = [...this.#unknownPeers.values()].filter(from => !contacts.isMember(from))
+    this.#unknownPeers.clear()
     const coordinator = watch.coordinator(nowMs)
     const isSurvivor = survivor !== undefined
     if (coordinator === watch.rank || (isSurvivor && newer === undefined)) {
@@ -115,18 +113,19 @@ export class Beacons {
 
   /** A member of another view has sent its status. */
   statusReceived(from: Endpoint): void {
-    if (this.#hasPeers) this.#unknownPeers.add(from)
+    if (this.#options.hasPeers) this.#addUnknownPeer(from)
   }
 
-  /** This member has received a beacon, and does not request to join its lineage. */
+  /** Called for a beacon whose lineage this member does not ask to join. */
   ignored(from: Endpoint, watch: ViewWatch, nowMs: number): void {
-    if (this.#hasPeers || (watch.isCoordinator(nowMs) && ++this.#ignored > IGNORED_MAX)) this.#unknownPeers.add(from)
+    if (this.#options.hasPeers || (watch.isCoordinator(nowMs) && ++this.#ignored > IGNORED_MAX))
+      this.#addUnknownPeer(from)
   }
 
   /** A request to join has reached a member other than the coordinator. */
   joinerReceived(from: Endpoint, nowMs: number): void {
-    if (!this.#hasPeers) return
-    this.#unknownPeers.add(from)
+    if (!this.#options.hasPeers) return
+    this.#addUnknownPeer(from)
     this.hasten(nowMs)
   }
 
@@ -138,9 +137,7 @@ export class Beacons {
     return true
   }
 
-  /**
-   * A joiner that gets no answer, as one of another protocol version, must notice this group before it founds its own.
-   */
+  /** Sends the next beacon early, so that a joiner that gets no answer notices this group before founding its own. */
   hasten(nowMs: number): void {
     this.deadlineMs = Math.min(this.deadlineMs, Math.max(nowMs, this.#lastMs + HASTENED_BEACON_MS))
   }
@@ -151,10 +148,12 @@ export class Beacons {
   }
 
   /**
-   * A beacon arrived. Returns 'join' to request to join that lineage, 'excluded' if this member's own lineage has
-   * excluded it, and 'conflict' if each side has logged messages that the other one lacks, so that neither may end.
-   * 'outdated': the other one lacks a feature on which this one relies. 'give up': this member abandons its
-   * provisional lineage, and waits for the other one like a new process.
+   * Decides how to react to a beacon:
+   * - 'join': request to join its lineage.
+   * - 'excluded': this member's own lineage has moved on without it.
+   * - 'conflict': each side has logged messages that the other one lacks, so neither may end.
+   * - 'outdated': the other lineage lacks a feature on which this one relies.
+   * - 'give up': abandon this provisional lineage, and wait for the other one like a new process.
    */
   received(
     beacon: tutti.Hail.$Properties,
@@ -189,10 +188,10 @@ export class Beacons {
   }
 
   /**
-   * Another lineage invites this member. Returns the plan to end this lineage for it by a decision, 'go' to leave alone
-   * because there is no quorum to decide, or 'stay'. The current state counts, not that at the time of the request.
+   * Decides how to react to another lineage's invitation, by the current state. Returns the merge to propose, 'go' to
+   * move alone because there is no quorum to decide, or 'stay'.
    *
-   * Substance changes while beacons travel, so each side may think that it loses. The side that is invited first
+   * Precedence can change while beacons travel, so each side may think that it loses. The side that is invited first
    * decides for both: a lineage does not end for one that it has invited, and invites nobody once it is about to end
    * (admission.ts).
    */
@@ -222,6 +221,12 @@ export class Beacons {
   #mayMove(beacon: tutti.Hail.$Properties, watch: ViewWatch, areMissingDead: boolean): boolean {
     if (losesQuorumMin(beacon, watch) || compareWeight(claimIn(beacon), this.#claimOf(watch)) < 0) return false
     return beacon.forks !== PROVISIONAL_FORKS || isProvisional(watch) || areMissingDead
+  }
+
+  #addUnknownPeer({ address, port }: Endpoint): void {
+    const endpoint = { address, port }
+    this.#unknownPeers.set(keyOf(endpoint), endpoint)
+    if (this.#unknownPeers.size > MEMBERS_MAX) this.#unknownPeers.delete(this.#unknownPeers.keys().next().value!)
   }
 
   /** Limits the reports about a lineage that cannot merge with this one. */
@@ -275,9 +280,7 @@ export class Beacons {
     }
   }
 
-  /**
-   * A beacon of a later view of this member's lineage arrived. Returns whether this member must be excluded from it.
-   */
+  /** Called for a beacon of a later view of this lineage. Returns whether this member must consider itself excluded. */
   #isPassed(hasQuorum: boolean, nowMs: number): boolean {
     if (hasQuorum || nowMs - this.#passedAtMs > PASSED_MS) this.#passedFromMs = nowMs
     this.#passedAtMs = nowMs
@@ -312,25 +315,5 @@ export const isProvisional = (watch: ViewWatch): boolean => watch.view.expect > 
 const losesQuorumMin = ({ substance }: tutti.Hail.$Properties, watch: ViewWatch): boolean =>
   !substance && watch.view.quorumMin > 1 && !isProvisional(watch)
 
-/** The members' logs have messages. */
+/** Whether the members' logs contain messages. */
 const historyOf = ({ view, streams }: ViewWatch): boolean => view.logged && streams.index > 0
-
-/**
- * The endpoints outside the view from which frames have come since the last beacon. The oldest one gives way to a new
- * one.
- */
-class UnknownPeers {
-  readonly #endpoints = new Map<string, Endpoint>()
-
-  add({ address, port }: Endpoint): void {
-    const endpoint = { address, port }
-    this.#endpoints.set(keyOf(endpoint), endpoint)
-    if (this.#endpoints.size > MEMBERS_MAX) this.#endpoints.delete(this.#endpoints.keys().next().value!)
-  }
-
-  take(): Endpoint[] {
-    const endpoints = [...this.#endpoints.values()]
-    this.#endpoints.clear()
-    return endpoints
-  }
-}

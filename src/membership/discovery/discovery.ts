@@ -8,24 +8,23 @@ import { VERSION } from '../../wire/header.js'
 import { JOIN_MS_MAX, JOIN_MS_MIN, SEARCH_MS } from '../../wire/timing.js'
 import type { AgreedView, Peer } from '../../wire/view-codec.js'
 import type { MembershipEffects, MembershipOptions } from '../effects.js'
-import { GroupRestart, originIn } from '../quorum/group-restart.js'
-import { isBlank, missing } from '../quorum/restart-rules.js'
-import { ReturnedLogs, returnedOf } from '../quorum/returned-logs.js'
+import { GroupRestart, originIn } from '../restart/group-restart.js'
+import { isBlank, missing } from '../restart/restart-rules.js'
+import { ReturnedLogs, returnedOf } from '../restart/returned-logs.js'
 import { joinRequest } from './admission.js'
 import { type JoinBlocker, obstacleOf, REACHED, type Signs } from './join-blockers.js'
 
 /** How long a sign of an established group, or of a joiner with precedence, delays founding. */
 const DEFER_MS = 1_000
 /**
- * After this time without a sign of the lineage that it wants to join, a member that has given up its own one founds
- * another. So may an excluded joiner.
+ * A member that has given up its lineage, or an excluded joiner, founds a group after this time without a sign of one.
  */
 const GIVEN_UP_MS = 10_000
 /** A timer that is this late shows that the process has paused. */
 const LISTEN_PAUSE_MS = 100
 /**
- * How long a member that was excluded without multicast waits for some before it rejoins. Peers may send it to members
- * only.
+ * How long a member that was excluded for receiving no multicast waits for some before it rejoins anyway. With `peers`,
+ * multicasts may go to members only.
  */
 const DEAF_MS_MAX = 60_000
 /** How long a sign of a group shows that it still runs. */
@@ -34,7 +33,7 @@ const GROUP_MS = 2_000
 const REMINDER_MS = SEARCH_MS / 3
 /** How long a joiner that has accepted an invitation refuses those of other lineages. */
 const INVITATION_MS = 1_000
-/** A joiner that has heard from so many joiners with precedence since its last request does not multicast the next. */
+/** A joiner skips its next multicast request after hearing this many joiners with precedence. */
 const CROWD = 32
 const LINEAGE_BYTES = 8
 /** What an endpoint adds to a frame besides the text of its address: two tags, a length and the port. */
@@ -57,15 +56,15 @@ export interface Invitation {
 export type Past = 'new' | 'given up' | 'excluded'
 
 /**
- * Looks for a group, or founds one. It requests to join at growing intervals with a random part until a view has this
- * member. A sign of an established group or of other joiners delays founding.
+ * Looks for a group, or founds one. It repeats its request to join, with randomized exponential back-off, until a view
+ * includes this member. A sign of an established group or of other joiners delays founding.
  *
  * Invariant: of joiners that can reach each other, only the one with the lowest incarnation founds a group.
  */
 export class Discovery {
   /** The view that continues the group of this member's log, once it is chosen. */
   revived: AgreedView | null = null
-  /** The lineage whose next view may have this member. */
+  /** The lineage whose invitation this member has accepted. */
   invitation: Invitation | null = null
   /** Why this member must not found a group, or null. */
   conflict: string | null = null
@@ -82,7 +81,7 @@ export class Discovery {
   #foundAtMs: number
   /** When the last sign of a group arrived. */
   #groupAtMs = Number.NEGATIVE_INFINITY
-  /** When a request last answered the status of a member. */
+  /** When this member last sent a request in response to a member's status. */
   #answeredAtMs = Number.NEGATIVE_INFINITY
   /** Incarnations of the joiners with precedence that this member has heard since its last request. */
   readonly #crowd = new Set<string>()
@@ -99,7 +98,7 @@ export class Discovery {
   }
   /** Before this time the member accepts an invitation only if it has received multicast of a group. */
   readonly #deafUntilMs: number
-  /** As in `Exclusions`, without those that have answered. */
+  /** `Exclusions.unreached`, without the members that have answered since. */
   #unreached: readonly Peer[]
 
   /** @param lineage  the one that this member knows, or null */
@@ -122,7 +121,7 @@ export class Discovery {
     this.#fromMs = fromMs
     this.#deadlineMs = fromMs
     const { self, memory, random, decisions, profile } = options
-    // A joiner whose `join` has not resolved has nothing of its group, which may have ended since.
+    // A joiner whose `join` has not resolved holds no state of its group, which may have ended since.
     const mayStartOver = !decisions.wasEnrolled && !decisions.lastMembers.some(({ hasLog }) => hasLog) && !isDeaf
     const hasHistory = memory?.last !== undefined && !this.hasBlankLog
     // Any other excluded member founds no group (C7): its lineage continues. A lineage that was given up is over.
@@ -155,7 +154,7 @@ export class Discovery {
     return Math.min(this.#deadlineMs, this.#groupRestart?.deadlineMs ?? Number.POSITIVE_INFINITY)
   }
 
-  /** A member of a logged group has restarted, and finds no quorum. */
+  /** Handles a frame from a server that is trying to restart the group from its log. */
   returned(revive: tutti.Revive.$Properties, from: Endpoint, nowMs: number): void {
     const returned = returnedOf(revive, from)
     if (returned === undefined || !isBlank(returned)) {
@@ -186,7 +185,7 @@ export class Discovery {
     this.#send(from, { willing })
   }
 
-  /** The group cannot admit this member yet. */
+  /** Handles the answer that the group cannot admit this member yet. */
   waits(wait: tutti.Wait.$Properties, from: Endpoint, nowMs: number): void {
     if (!this.#isFor(wait)) return
     if (wait.reason === REACHED) return this.#reached(from)
@@ -205,8 +204,8 @@ export class Discovery {
   }
 
   /**
-   * A group refuses a joiner. Returns whether this member ends. Any process can send a refusal, so a member that has
-   * been in a view ends only if a member of that view has sent it.
+   * Handles a refusal, and returns whether it is final. Any process can send one, so a former member accepts it only
+   * from a member of its last view.
    */
   refused(refuse: tutti.Refuse.$Properties, from: Endpoint, nowMs: number): boolean {
     if (!this.#isFor(refuse)) return false
@@ -287,9 +286,7 @@ export class Discovery {
     return [...this.#formerAtMs].filter(([, atMs]) => nowMs - atMs < DEFER_MS).map(([incarnation]) => incarnation)
   }
 
-  /**
-   * Whether a decided view has this member. Without an invitation it may only be listed in a lineage that it has left.
-   */
+  /** Whether this member may install a decided view. A lineage that has not invited it may be one that it has left. */
   isAdmittedTo(next: AgreedView | null): next is AgreedView {
     if (next === null || this.#groupRestart?.forbids(next)) return false
     if (next.lineage !== this.invitation?.lineage && !this.#groupRestart?.hasPromised(next)) return false
@@ -314,7 +311,7 @@ export class Discovery {
     return false
   }
 
-  /** Why no view has this member yet. */
+  /** Why this member's join has not completed. */
   joinBlocker(nowMs: number): JoinBlocker {
     const { disk, self } = this.#options
     if (disk.hasFailed) return { reason: 'log', members: [self.name] }
@@ -336,7 +333,7 @@ export class Discovery {
     return originIn(this.#options.memory)
   }
 
-  /** A restart would wait for a member that has the best log, but cannot store its vote. */
+  /** Sends nothing while the disk hangs: a restart would wait for this log, which cannot store a vote. */
   #send(to: Endpoint | null, body: ControlBody): void {
     if (!this.#options.disk.isHung) this.#effects.send(to, 0, 0, body)
   }

@@ -13,7 +13,7 @@ export const UNREACHED_MAX = 4
 export class Exclusions {
   /** The last exclusion happened while this member received no multicast, so it must receive some before it rejoins. */
   isDeaf = false
-  /** The members to which its link was broken then. Each must answer, or have gone, before it rejoins. */
+  /** The members to which its link was broken at that exclusion. Each must answer or leave before it rejoins. */
   unreached: readonly Peer[] = []
   #atMs = Number.NEGATIVE_INFINITY
   #from: PastRank | null = null
@@ -38,10 +38,7 @@ export class Exclusions {
     return this.#atMs >= sinceMs ? this.#from : null
   }
 
-  /**
-   * Until then this member does not rejoin. A broken link that excludes it each time would stop the group as often
-   * (C12).
-   */
+  /** The earliest time to rejoin. Without a back-off, a broken link would disrupt the group again and again (C12). */
   get restUntilMs(): number {
     return this.#atMs + this.#restMs
   }

@@ -1,8 +1,7 @@
 import type { Endpoint } from '../../types.js'
 import { MEMBERS_MAX } from '../../wire/limits.js'
-import type { Profile } from '../../wire/profile.js'
 import { Shares } from '../../wire/shares.js'
-import type { Peer } from '../../wire/view-codec.js'
+import type { Joiner } from '../agreement/negotiation.js'
 
 /** How long an answer counts. The joiner may have given up since then; otherwise it repeats its request. */
 const FRESH_MS = 1_000
@@ -10,20 +9,6 @@ const FRESH_MS = 1_000
 const JOINER_ANSWER_MS = 100
 /** Open invitations of one endpoint: more than a joiner requests in FRESH_MS. */
 const ENDPOINT_INVITATIONS_MAX = 16
-
-export interface Joiner {
-  readonly peer: Peer
-  readonly profile: Profile
-  /** The number of members for which its application still waits. */
-  readonly expect: number
-  readonly checkBodies: boolean
-  /** The lineage that the joiner was in before, or null. */
-  readonly lineage: string | null
-  /** The highest fencing token that the joiner has seen. */
-  readonly token: number
-  /** The coordinator's endpoint as the joiner sees it; undefined: it has not said. */
-  readonly invitedFrom?: Endpoint | undefined
-}
 
 interface Invited extends Joiner {
   readonly sinceMs: number

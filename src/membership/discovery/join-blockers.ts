@@ -1,4 +1,4 @@
-import { type Outage, outageRemedy } from '../quorum/outage.js'
+import { type Outage, outageRemedy } from '../quorum/quorum-loss.js'
 
 /**
  * Why a request to join is not fulfilled yet:
@@ -58,7 +58,7 @@ export interface Signs {
 
 /** The reason in the Wait with which a coordinator accompanies each invitation. */
 export const INVITED = 'invited'
-/** The reasons with which a member answers a joiner that has not reached it, and a coordinator until it has. */
+/** Reasons in a Wait. REACHED confirms a formerly broken link; UNREACHED says that such confirmations are missing. */
 export const REACHED = 'reached'
 export const UNREACHED = 'unreached'
 /** How long an answer counts. A joiner repeats its request about every 400 ms. */

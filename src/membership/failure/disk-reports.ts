@@ -1,15 +1,15 @@
+import type { Electorate } from '../../paxos/quorum.js'
 import { tutti } from '../../wire/generated/control.js'
 import type { AgreedView } from '../../wire/view-codec.js'
-import { electorateOf } from '../quorum/voters.js'
 import { VALID_MS } from './suspicions.js'
 
 const { SOUND, DOUBTFUL, FAILED } = tutti.Suspect.Disk
 
 /** The disk of this member's log, as the runtime judges it. */
 export interface DiskHealth {
-  /** It is full, or late with a call. */
+  /** The disk is full, or a call to it is overdue. */
   readonly isDoubtful: boolean
-  /** It has been so for longer than `log.timeoutMs`. */
+  /** It has been degraded for longer than `log.timeoutMs`. */
   readonly hasFailed: boolean
   /** Not even a vote can be stored. */
   readonly isHung: boolean
@@ -18,20 +18,22 @@ export interface DiskHealth {
 export const SOUND_DISK: DiskHealth = { isDoubtful: false, hasFailed: false, isHung: false }
 
 /**
- * The disks of one view's members. A member whose disk has failed steps out, if the others can go on without it. They
- * report a doubt long before a failure, because disks often fail together: 1. The storage of all three members stalls.
- * 2. a's limit passes first, and the view closes to exclude a. 3. No vote reaches a disk, so not even plain messages
- * pass.
+ * Tracks the disk health of a view's members. A member whose disk has failed asks to be excluded, if the others can
+ * continue without it. Members report a degraded disk long before it counts as failed, because disks often fail
+ * together: 1. The storage of all three members stalls. 2. a times out first, and the view closes to exclude it. 3. No
+ * vote reaches a disk, so not even plain messages pass.
  */
 export class DiskReports {
   readonly #view: AgreedView
+  readonly #electorate: Electorate
   readonly #self: number
   readonly #disk: DiskHealth
-  /** By rank: the last report, unless the disk was sound. */
+  /** By rank: the last report of a disk that is not healthy. */
   readonly #reports = new Map<number, { readonly state: tutti.Suspect.Disk; readonly atMs: number }>()
 
-  constructor(view: AgreedView, self: number, disk: DiskHealth) {
+  constructor(view: AgreedView, electorate: Electorate, self: number, disk: DiskHealth) {
     this.#view = view
+    this.#electorate = electorate
     this.#self = self
     this.#disk = disk
   }
@@ -63,14 +65,14 @@ export class DiskReports {
   }
 
   /**
-   * Whether the members with sound disks can decide on a view, and confirm writes. Joiners count, because they may wait
-   * for this one's log.
+   * Whether the members with healthy disks can decide on a view and confirm writes. Joiners count, because they may be
+   * waiting for this member's log.
    */
   #areOthersEnough(suspects: ReadonlySet<number>, nowMs: number): boolean {
     const { members, quorumMin } = this.#view
     const isSound = (rank: number): boolean => !suspects.has(rank) && this.#stateOf(rank, nowMs) === SOUND
     const logs = members.filter(({ hasLog }, rank) => hasLog && isSound(rank))
-    return electorateOf(this.#view).isQuorum(isSound) && logs.length >= quorumMin
+    return this.#electorate.isQuorum(isSound) && logs.length >= quorumMin
   }
 
   #stateOf(rank: number, nowMs: number): tutti.Suspect.Disk {

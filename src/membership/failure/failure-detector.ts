@@ -10,11 +10,11 @@ const PROBE_BY_ALL_MS = 300
  * reports that.
  */
 const NEIGHBOUR_MS = 100
-/** A deadline this near is computed again if the neighbour has sent something, so that no timer fires in vain. */
+/** A deadline this close is recomputed if the neighbour has sent something, which saves a timer wake-up. */
 const NEAR_MS = 20
 /** Interval of probes, except that the second probe of a neighbour follows after NEIGHBOUR_MS. */
 const PROBE_MS = 50
-/** Interval of probes while the member is doubted but not yet suspected. */
+/** Interval of probes to a member that `verify` has singled out, until it is suspected. */
 const DOUBTED_PROBE_MS = 20
 /** Longest silence after which a member is suspected, unless the group has set a longer one. */
 const SILENCE_MS_MAX = 10_000
@@ -33,7 +33,7 @@ const STALE_MS = 50
 const GAP_MS_MIN = 50
 /** How many of the next ranks a member watches, besides the core. */
 const SUCCESSORS = 2
-/** How long the core watches another follower after a reason to do so. */
+/** How long the core keeps watching a follower after a hint that it may have failed. */
 const WATCH_MS = 1_000
 /** Followers are many, so they probe the core only once a heartbeat is certainly missing, and at longer intervals. */
 const PROBE_CORE_MS = 400
@@ -58,7 +58,7 @@ export interface SignsOfLife {
   }
 }
 
-/** By how much a silence of a member that began at `fromMs` may exceed the timeout. */
+/** The extra time allowed for a member's silence that began at `fromMs`. */
 type Patience = (rank: number, fromMs: number) => number
 
 /** The time in which this member watches a follower. */
@@ -147,7 +147,7 @@ export class FailureDetector {
     return this.#suspects
   }
 
-  /** Other members answer probes of this one, but it receives no multicast. */
+  /** Whether this member receives no multicast, although others answer its probes. */
   isDeaf(nowMs: number): boolean {
     const { receivedAtMs, multicastAtMs } = this.#signs
     const others = [...Array(this.#topology.coreSize).keys()].filter(rank => rank !== this.#self)
@@ -156,9 +156,7 @@ export class FailureDetector {
     return others.every(isSilent) && others.some(isAlive)
   }
 
-  /**
-   * The member has given a sign of life that cannot have waited in the sockets during the last pause of this process.
-   */
+  /** Whether the member has been heard since this process last paused, not counting packets buffered meanwhile. */
   isProven(rank: number): boolean {
     const signAtMs = Math.max(this.#signs.receivedAtMs[rank], this.#answeredAtMs[rank])
     return rank === this.#self || signAtMs > this.#freshFromMs
@@ -183,8 +181,8 @@ export class FailureDetector {
   }
 
   /**
-   * Another member suspects this rank. It has been silent for a while already, so half the timeout confirms the silence
-   * of a follower.
+   * Called when another member suspects `rank`. A follower has then been silent for a while, so half the timeout is
+   * enough to confirm the suspicion.
    */
   accused(rank: number, nowMs: number): void {
     this.watch(rank, nowMs, nowMs - this.#silenceMsMin / 2)
@@ -224,7 +222,7 @@ export class FailureDetector {
     this.deadlineMs = nowMs
   }
 
-  /** This process has paused. Timeouts restart, except for members that were suspected before. */
+  /** Restarts the timeouts after a pause of this process. Existing suspicions remain. */
   slept(nowMs: number): void {
     this.#sinceMs = nowMs
     this.#freshFromMs = nowMs + STALE_MS
@@ -277,7 +275,7 @@ export class FailureDetector {
   }
 
   /**
-   * When multicast last worked between the two. A follower sends none, so only the packets that it misses show a fault.
+   * When multicast last worked between `rank` and this member. A follower sends none, so its NACKs are used instead.
    */
   #pathOpenAtMs(rank: number, nowMs: number): number {
     if (!this.#topology.isFollower(rank)) return this.#signs.multicastAtMs[rank]
@@ -336,7 +334,7 @@ export class FailureDetector {
     probe(rank)
     if (isOneOfMany) this.#probeAtMs[rank] = nowMs + (isSuspected ? PROBE_SUSPECTED_CORE_MS : PROBE_CORE_INTERVAL_MS)
     else if (isDoubted && !isSuspected) this.#probeAtMs[rank] = nowMs + DOUBTED_PROBE_MS
-    // The first probe of a neighbour is routine. It will be answered, so an earlier timer would fire in vain.
+    // The first probe of a neighbour is routine and almost always answered, so the next timer can be late.
     else this.#probeAtMs[rank] = nowMs + (!isSuspected && silenceMs < 2 * NEIGHBOUR_MS ? NEIGHBOUR_MS : PROBE_MS)
     this.deadlineMs = Math.min(this.deadlineMs, this.#probeAtMs[rank])
   }

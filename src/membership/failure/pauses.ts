@@ -1,10 +1,10 @@
 import { FAILURE_TIMEOUT_MS_MAX } from '../../wire/limits.js'
 
-/** In a view of several members, turns are never further apart unless this process has paused. */
+/** A gap this long between two turns is a pause. In a view of several members, timers fire more often. */
 const PAUSE_MS = 300
 
 /** The length of a pause, and when it ended. */
-interface Pause {
+export interface Pause {
   readonly ms: number
   readonly atMs: number
 }
@@ -30,7 +30,7 @@ export class Pauses {
     return this.#recent.reduce((sum, { ms, atMs }) => sum + Math.max(0, Math.min(ms, atMs - fromMs)), 0)
   }
 
-  /** A turn begins. Returns the length of the pause before it, or 0. */
+  /** Called at the start of a turn. Returns the length of the pause before it, or 0. */
   turn(nowMs: number): number {
     const ms = nowMs - this.#turnAtMs
     this.#turnAtMs = nowMs

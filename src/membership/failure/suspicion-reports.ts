@@ -9,11 +9,11 @@ import { Suspicions, VALID_MS } from './suspicions.js'
 
 const REPORT_MS_MIN = 40
 export const REPORT_MS_MAX = 250
-/** How often a member reports that it suspects nobody any longer. */
+/** How many times a member reports that its last suspicion has ended. */
 const CLEARED_REPORTS = 3
 /**
- * How long a follower keeps suspicions of the core to itself. If that member has failed, all followers have them, and
- * the core acts sooner.
+ * How long a follower delays reporting a suspected core member. All followers would report a real failure at once, and
+ * the core detects it sooner anyway.
  */
 const WITHHOLD_MS = 1_000
 
@@ -44,7 +44,7 @@ export class SuspicionReports {
   #disk = tutti.Suspect.Disk.SOUND
   /** Ranks of the members that an operator wants excluded. */
   readonly #removed = new Set<number>()
-  /** By rank: when the core last told this follower that the other one suspects it. */
+  /** By rank of an accuser: when the core last told this follower about its suspicion. */
   readonly #accusedAtMs = new Map<number, number>()
 
   /** @param send  to all members of the core */
@@ -99,7 +99,7 @@ export class SuspicionReports {
     return this.#suspicions.lasting(reporter, nowMs).filter(rank => rank > reporter)
   }
 
-  /** Member `sender` says that `accuser` suspects this one. Returns false unless the core names a senior follower. */
+  /** Records that `accuser` suspects this member. Returns false unless `sender` is core and names a senior follower. */
   accusedBy(accuser: number, sender: number, nowMs: number): boolean {
     const { topology } = this.#streams
     const isSound = !topology.isFollower(sender) && topology.isFollower(accuser) && accuser < this.#self
@@ -128,7 +128,7 @@ export class SuspicionReports {
     this.#report(stepsOut ? [...others, this.#self] : others)
   }
 
-  /** Returns whether this member steps out. It then reports itself as slow, which release 0.2 acts on too. */
+  /** Returns whether this member asks to be excluded for its disk. It reports itself as slow, which 0.2 acts on too. */
   #watchDisk(nowMs: number): boolean {
     const disk = this.#disks.own
     if (disk !== this.#disk) {
@@ -143,14 +143,14 @@ export class SuspicionReports {
   }
 
   /**
-   * An operator wants the member excluded. It is reported as slow while the view lasts, because one such report is
-   * enough for every release.
+   * Excludes a member at an operator's request, by reporting it as slow until the view ends. Every release acts on a
+   * single such report.
    */
   remove(rank: number): void {
     this.#removed.add(rank)
   }
 
-  /** Member `reporter` suspects these members, and no others. */
+  /** Handles a report, which replaces all earlier suspicions of `reporter`. */
   received(reporter: number, { accused, slow, disk }: tutti.Suspect.$Properties, nowMs: number): void {
     const suspects = accused ?? []
     this.#suspicions.slow(slow ?? [], nowMs)

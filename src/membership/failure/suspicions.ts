@@ -2,11 +2,11 @@ import type { Electorate } from '../../paxos/quorum.js'
 
 /** How long two members can fail to reach each other before one of them is excluded. */
 const PAIR_MS = 1_500
-/** After this time a suspicion is unlikely to pass. Several reports follow before PAIR_MS. */
+/** A suspicion this old is unlikely to be transient. Several more reports follow before PAIR_MS. */
 const LASTING_MS = PAIR_MS / 3
 /** How long a member can report that it hears from no quorum before it is excluded. */
 const DEAF_MS = 300
-/** How long a suspicion counts after its last report. Its reporter has withdrawn it since, or has failed. */
+/** How long a suspicion counts after its last report. After that, its reporter has withdrawn it or has failed. */
 export const VALID_MS = 1_500
 
 const NOBODY: ReadonlySet<number> = new Set()
@@ -37,7 +37,7 @@ export class Suspicions {
     this.#isComplete = electorate.isQuorum(() => true)
   }
 
-  /** Member `reporter` suspects these members, and no others. */
+  /** Replaces all suspicions of `reporter`. */
   reported(reporter: number, suspects: Iterable<number>, nowMs: number): void {
     const before = this.#since.get(reporter)
     const now = new Map<number, number>()
@@ -50,10 +50,7 @@ export class Suspicions {
     else this.#since = new Map([...this.#since.set(reporter, now)].sort(([a], [b]) => a - b))
   }
 
-  /**
-   * The applications of these members do not read. One report is enough, because the members themselves have sent the
-   * numbers that show it.
-   */
+  /** Marks members whose applications do not read. One report is enough, because it is based on their own numbers. */
   slow(ranks: readonly number[], nowMs: number): void {
     for (const rank of ranks) if (rank < this.#size) this.#slowUntilMs.set(rank, nowMs + VALID_MS)
   }
@@ -138,9 +135,9 @@ export class Suspicions {
   }
 
   /**
-   * Members to exclude because two of them have not heard from each other for long, though this member receives both:
-   * the junior one of each pair. Pairs with senior members come first, because a pair is settled once one of its
-   * members goes. If no quorum would remain, the senior ones go instead.
+   * The members to exclude because of a lasting broken link between two that this member hears: the junior of each
+   * pair. Pairs are taken in order of seniority, and skipped if their senior is excluded already. If no quorum would
+   * remain, the seniors are excluded instead.
    */
   #disconnected(nowMs: number): Set<number> {
     const self = this.#self

@@ -3,10 +3,7 @@ import { LEASE_MS } from '../../wire/timing.js'
 
 /** How long before its end a follower renews its lease. */
 const RENEW_BEFORE_MS = 250
-/**
- * How long it waits before it asks again; and the same once the lease has ended, as it does at all followers without a
- * quorum.
- */
+/** The retry intervals before and after the lease has expired. Without a quorum, all followers retry at once. */
 const RETRY_MS = 50
 const RETRY_ENDED_MS = 200
 

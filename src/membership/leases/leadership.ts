@@ -17,7 +17,7 @@ const BRIDGE_MS = 500
  */
 const PROBATION_MS = (LEASE_MS + BRIDGE_MS) * (1 + CLOCK_MARGIN)
 
-/** The knowledge of member `self` of a view. */
+/** What member `self` knows about the voters that support its lease. */
 export interface Following {
   readonly self: number
   /** Ranks, in order of seniority. */
@@ -56,8 +56,8 @@ const leaderOf = ({ members }: AgreedView): number =>
   members.findIndex(({ voter, role }) => voter && role !== 'witness')
 
 /**
- * A joiner does not know which members have left. It trusts the others on their leader, unless it follows witnesses and
- * may lead at once.
+ * The leases that a joiner must assume, since it does not know who has left. It waits for a former leader only if
+ * witnesses rank before the leader, because it may then be the leader itself.
  */
 export const unknownLeases = (view: AgreedView, nowMs: number): FormerLeases => ({
   leadersMs: leaderOf(view) === 0 ? nowMs : nowMs + HANDOVER_MS,
@@ -118,8 +118,8 @@ export class Leadership {
   }
 
   /**
-   * For how long a follower may borrow this member's lease. This member counts itself in its quorum, and may promise a
-   * ballot next.
+   * The longest lease that a follower may borrow. It is capped because this member, which counts itself in its quorum,
+   * may promise a ballot at any moment.
    */
   lendableMs(nowMs: number): number {
     return Math.min(this.leaseEndMs(nowMs) - nowMs, LEASE_MS)

@@ -66,8 +66,8 @@ export class Pledges {
   }
 
   /**
-   * Until when complete pledges cover this member's locks, if it has not voted on the next view. It may do so next, and
-   * the members of later views wait only for a lease.
+   * Until when the pledges protect this member's locks, provided that it has not voted on the next view. It may vote at
+   * any moment, and later views wait only for one lease, so the result is at most that far ahead.
    */
   keptUntilMs(leaseEndMs: number, nowMs: number): number {
     return Math.min(leaseEndMs + this.#creditMs, nowMs + LEASE_MS)

@@ -6,7 +6,7 @@ import { PRESENT_MS } from '../../wire/timing.js'
 
 /** A process that has reached a member without a quorum. */
 interface Presence {
-  /** How many processes it stands for. A coordinator stands for its whole lineage. */
+  /** How many processes it represents. A coordinator represents its whole lineage. */
   readonly size: number
   /** The process is not a member of the view. */
   readonly isOutsider: boolean

@@ -6,11 +6,10 @@ import { decodeSeatId, holdsSeat } from '../../wire/seats.js'
 import { PRESENT_MS, SURVIVOR_LISTEN_MS } from '../../wire/timing.js'
 import { isEnrolled } from '../../wire/topology.js'
 import { type AgreedView, headcount, type Peer } from '../../wire/view-codec.js'
-import { PROVISIONAL_FORKS } from '../discovery/precedence.js'
 import type { ClosableStreams } from '../effects.js'
 import type { FailureDetector } from '../failure/failure-detector.js'
 import { Census } from './census.js'
-import type { Outage } from './outage.js'
+import { PROVISIONAL_FORKS } from './precedence.js'
 import { isSurvivor, type Outlook } from './survivor.js'
 
 /** How long a member waits for a quorum before it continues although others may have continued too. */
@@ -22,9 +21,9 @@ const FORK_MS = 2_000
 const FORK_STAGGER_MS = 20
 /** How long a joiner without a vote waits for a quorum before it looks for a group again. */
 const START_OVER_MS = 2_500
-/** How long a message from a seat without a view counts. The seat repeats it several times in this period. */
+/** How long a restart announcement counts. Its sender repeats it several times in this period. */
 const CALLED_MS = 400
-/** How often it counts the processes. */
+/** Interval at which a survivor counts the reachable processes. */
 const COUNT_MS = 50
 
 /** What a member knows of its view. */
@@ -45,11 +44,11 @@ export interface Situation extends Outlook {
  * *presumption*. docs/internals/membership.md has the rules.
  */
 export class QuorumLoss {
-  /** Members that have restarted from their logs look for this one. */
+  /** Whether other members have restarted from their logs, and need this one. */
   hasRestartedPeers = false
   /** Until when a restart could use this member's seat. */
   #calledUntilMs = 0
-  /** Without seats, a log that hears its group asks for no restart, so its request to join counts until this time. */
+  /** Like `#seatNeededUntilMs` for groups without seats, where a restarted server sends only requests to join. */
   #unseatedUntilMs = 0
   /** When the view last had a quorum. */
   quorumAtMs: number
@@ -70,9 +69,9 @@ export class QuorumLoss {
   }
 
   /**
-   * Whether this member runs a ballot among the survivors: the missing voters are dead, cannot return with messages in
-   * their logs, and have decided nothing. They could not exclude this member, so a decision of theirs would have needed
-   * its promise.
+   * Whether this member may run a ballot among the survivors without any loss: the missing voters are dead, have no
+   * logs to return with, and have decided nothing. They cannot have excluded this member, so any decision of theirs
+   * would have needed its promise.
    */
   isCertain(nowMs: number): boolean {
     const { view, detector, hasQuorum, proposers } = this.#situation
@@ -103,7 +102,7 @@ export class QuorumLoss {
     return nowMs - this.quorumAtMs >= FORK_MS + FORK_STAGGER_MS * (self - coreSize)
   }
 
-  /** A member of a logged group has no view, and tells what its log has. */
+  /** Handles a frame from a server that is trying to restart the group from its log. */
   returned({ view: last, profile }: tutti.Revive.$Properties, nowMs: number): void {
     const { view, self, detector } = this.#situation
     this.hasRestartedPeers = true
@@ -116,14 +115,14 @@ export class QuorumLoss {
     if (counts && view.members[self].hasLog) this.#calledUntilMs = nowMs + CALLED_MS
   }
 
-  /** Whether a log of this group has just returned, and could take part in a restart. */
+  /** Whether a server of this group has just come back with its log, and could take part in a restart. */
   hasLogReturned(nowMs: number): boolean {
     return nowMs < Math.max(this.#calledUntilMs, this.#unseatedUntilMs)
   }
 
   /**
-   * Whether the quorum has been gone for a long time, and this member is still joining, or members of a logged group
-   * have restarted.
+   * Whether to give up the view: a restart needs this member's seat, or the quorum is long gone while this member is
+   * still joining or others have restarted from their logs.
    */
   shouldStartOver(nowMs: number): boolean {
     const { view, self } = this.#situation
@@ -155,7 +154,7 @@ export class QuorumLoss {
   joinerReceived({ name, hasLog }: Peer, join: tutti.Join.$Properties, from: Endpoint, nowMs: number): void {
     const { view, streams, hasQuorum } = this.#situation
     const { seats, origin } = view
-    // A first start has lost its quorum, perhaps with the disks. This view would keep the next one from beginning.
+    // The group has lost its quorum during its first start, perhaps with the disks. This view would block a new start.
     if (view.logged && view.expect > 0 && streams.index === 0 && !hasQuorum()) this.hasRestartedPeers = true
     if (seats === undefined && join.origin && toHex(join.origin) === origin) this.#unseatedUntilMs = nowMs + PRESENT_MS
     if (!this.#isStranded || hasLog || decodeProfile(join.profile).role === 'non-voter') return
@@ -194,7 +193,7 @@ export class QuorumLoss {
     return !this.#situation.view.logged && !this.#situation.hasQuorum()
   }
 
-  /** Whether this member has the group's state, and could be its only voter. */
+  /** Whether this member could continue the group: it has the state, and may be the only voter. */
   get #stands(): boolean {
     const { view, self, role, isLeaving } = this.#situation
     return this.#isStranded && role !== 'non-voter' && isEnrolled(view, self) && !isLeaving()
@@ -206,8 +205,8 @@ export class QuorumLoss {
   }
 
   /**
-   * No application calls `reform` at a witness, and without one the first server to restart would found a group. So
-   * witnesses ask for less.
+   * Witnesses continue under weaker conditions. They have no application that could call `reform`, and without them the
+   * first server to restart would found a group anyway.
    */
   get #areOnlyWitnessesLeft(): boolean {
     const { view, voters, detector } = this.#situation
@@ -223,7 +222,7 @@ export class QuorumLoss {
     return silent.filter(name => !returned.some(joiner => joiner.name === name))
   }
 
-  /** With fewer processes, the rest of the deployment could be a group of its own behind a partition. */
+  /** How many processes it takes to continue. With fewer, the others could form a second group behind a partition. */
   get #needed(): number {
     const { view } = this.#situation
     return view.quorumMin > 1 ? view.quorumMin : (view.servers ?? headcount(view))
@@ -232,10 +231,9 @@ export class QuorumLoss {
   #areEnough(nowMs: number): boolean {
     const { view, self, streams, detector } = this.#situation
     if (this.#areOnlyWitnessesLeft && this.#counted.outsiders(nowMs).length > 0) return true
-    // Waiting prevents no second group then, and each write that the lighter one confirms meanwhile is lost in the
-    // merge.
+    // A second group is running already, and each write that it confirms while this one waits is lost in the merge.
     if (view.quorumMin === 1 && nowMs < this.#lighterRunsUntilMs) return true
-    // Nobody watches all followers. They count by their beacons.
+    // No member watches all followers, so the census counts them by their beacons.
     const isThere = (rank: number) =>
       rank === self ||
       (!streams.topology.isFollower(rank) && !detector.suspects.has(rank) && view.members[rank].role !== 'non-voter')
@@ -253,3 +251,21 @@ interface Place {
 
 /** Positive if `a` is newer. Between equals, seniority decides. */
 const compare = (a: Place, b: Place): number => a.id - b.id || a.index - b.index || b.rank - a.rank
+
+/** What a group without logs waits for after it has lost its quorum. */
+export interface Outage {
+  /** Names of the missing voters that are not known to be dead. */
+  readonly silent: readonly string[]
+  /** The number of processes with which the group continues once all missing voters are dead. */
+  readonly needed: number
+}
+
+/** @param missing  names of all missing voters */
+export function outageRemedy(missing: readonly string[], { silent, needed }: Outage): string {
+  const problem = `the group has lost its quorum without ${missing.join(', ') || 'the missing members'}`
+  const reform = 'call reform() at a member that is still running'
+  if (silent.length === 0)
+    return `${problem}, whose processes have ended: start them again, since the newest survivor continues once ${needed} members are running, or ${reform}`
+  const hosts = silent.length === 1 ? 'that host' : 'those hosts'
+  return `${problem}, and ${silent.join(', ')} may still be running behind a partition: reconnect or restart ${hosts}, or, if that is impossible, ${reform}`
+}

@@ -4,7 +4,7 @@ import { absentSeats, holdsSeat, isSeatMajority, type Seat, type Seating } from 
 import type { AgreedView, Peer } from '../../wire/view-codec.js'
 import { isAbleToVote } from './voters.js'
 
-/** The ballots of restarts have lower ranks than this, and the eras that a decided view begins have the others. */
+/** Ballots of restarts use the ranks below this value. Eras that begin with a decided view use the ranks from it on. */
 export const RESTART_RANKS = 2 ** 15
 /** One view raises the era by at most this many rounds, so that a forged request cannot use them up. */
 const ROUNDS_MAX = 500
@@ -77,7 +77,7 @@ export const isChangeOpen = (view: AgreedView): boolean => view.formerSeats !== 
  */
 const isChangeStored = (view: AgreedView): boolean => view.members.every(peer => peer.voter || !holdsSeat(view, peer))
 
-/** Whether the next view would have other seats, although it had the same members. */
+/** Whether a view change with the same members would change the seats. */
 export function wouldReseat(view: AgreedView, givenUp: ReadonlySet<string>): boolean {
   const { seats, formerSeats } = nextSeating(view, view.members, view.servers, givenUp)
   return !isSameSeats(seats, view.seats) || !isSameSeats(formerSeats, view.formerSeats)
@@ -138,8 +138,8 @@ function filled(before: readonly Seat[], members: readonly Peer[], servers: numb
 }
 
 /**
- * The members with their votes: first those with a seat and the log, then those with a seat, so that all of them are in
- * the core. Until one with a seat has the log, a founder without a seat keeps its vote. Null if nobody has the log.
+ * Assigns the votes, and orders the members so that all seat holders are in the core, voters first. A founder without a
+ * seat keeps its vote until a seat holder has the log. Returns null if no member has the log.
  */
 export function votesBySeats(seating: Seating, members: readonly Peer[]): Peer[] | null {
   const able = members.filter(peer => isAbleToVote({ logged: true }, peer))

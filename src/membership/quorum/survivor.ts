@@ -5,7 +5,7 @@ import { VALID_MS } from '../failure/suspicions.js'
 /** How long a survivor waits for a sign of life after a host has refused a member's port. */
 const CONFIRM_MS = 600
 
-/** The knowledge of member `self` of a view when the quorum is gone. */
+/** What member `self` knows about the other voters after the quorum is lost. */
 export interface Outlook {
   readonly self: number
   /** Ranks, in order of seniority. */
@@ -38,7 +38,7 @@ export function isSurvivor({ self, voters, detector, silenceMs, reachedAtMs }: O
     // 1. b suspects a by mistake and reports it. 2. b clears a, but that report is lost. 3. a may exclude b for its
     // lack of a quorum.
     if (reachedAtMs(rank) < clearedAtMs + VALID_MS) return false
-    // The clock does not show how much time has passed since then.
+    // The clock stood still while the host was suspended, so earlier times prove nothing.
     if (reachedAtMs(rank) < resumedAtMs) return false
     return refusedAtMs[rank] - reachedAtMs(rank) < (1 - CLOCK_MARGIN) * silenceMs
   })

@@ -25,8 +25,9 @@ export const isAbleToVote = ({ logged }: Pick<AgreedView, 'logged'>, { state, ha
   state !== 'awaited' && (hasLog || !logged) && role !== 'non-voter'
 
 /**
- * Moves the members that should vote to the front. Seniors tend to share a host, whose failure would end the quorum. So
- * a free vote goes to the host with the fewest. If none is free, one vote per view moves from the host with the most.
+ * Moves the members that should vote to the front. Senior members tend to share a host, whose failure would end the
+ * quorum. So a free vote goes to the host with the fewest votes. If none is free, one vote per view moves away from the
+ * host with the most.
  *
  * @param candidates  by seniority, and so with the present voters first
  */

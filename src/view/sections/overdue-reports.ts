@@ -11,7 +11,7 @@ const DIRECT_MS = 100
 const DIRECT_IDLE_MS = 1_000
 /** The most members that one tail probe asks directly. Under overload, all of them would be late for all senders. */
 const DIRECT_MEMBERS_MAX = 64
-/** A member is unreachable if it has answered none of so many direct requests in this time. */
+/** A member is unreachable if it has answered none of this many direct requests in this time. */
 const UNREACHABLE_REQUESTS = 8
 const UNREACHABLE_MS = 1_500
 
@@ -25,7 +25,7 @@ interface Requests {
  * one. That bypasses a broken link to a head, and finds the slow member behind a section's minimum.
  */
 export class OverdueReports {
-  /** Since when the sender has waited without progress; infinite: it does not wait. */
+  /** Since when the sender has waited without progress, or Infinity if it is not waiting. */
   sinceMs = Number.POSITIVE_INFINITY
   readonly #options: FeedbackOptions
   #received: number

@@ -4,10 +4,10 @@ import { distance, FIRST_SEQ, plus } from '../../wire/seqno.js'
 import { UNREAD_BYTES_MAX } from '../read-marks.js'
 
 const BEFORE = plus(FIRST_SEQ, -1)
-/** So many of a member's losses may hide behind those that were reported for others. */
+/** A member can be credited with up to this many future losses for those already reported for others. */
 const CREDIT_PACKETS = 4
 
-/** What a member or a whole section has of one stream: see `Report` in proto/control.proto. */
+/** The position of a member or a whole section in one stream: see `Report` in proto/control.proto. */
 export interface ReportedPosition {
   readonly received: number
   readonly consumed: number
@@ -25,7 +25,7 @@ export interface MemberPosition extends ReportedPosition {
   readonly promptAtMs: number
 }
 
-/** The lowest numbers of a section, with the waits of the member that has seen least if it has answered a request. */
+/** The minimum position of a section, with the host delays of its slowest member if that has answered a request. */
 export interface SectionPosition extends ReportedPosition {
   readonly waited?: number
   readonly held?: number
@@ -33,7 +33,7 @@ export interface SectionPosition extends ReportedPosition {
 
 type Forward = (origin: number, lowest: SectionPosition, nowMs: number) => void
 
-/** What the members of a section have of one stream, and what its origin has been told. */
+/** The positions of a section's members in one stream, and the last minimum reported to its origin. */
 interface Minimum {
   readonly received: LowWater
   readonly consumed: LowWater
@@ -67,7 +67,7 @@ export class SectionHead {
     this.#forward = forward
   }
 
-  /** A report of `member` on the stream of another member. @param isUrgent  the origin waits for it */
+  /** Records the position of `member` in another member's stream. @param isUrgent  the origin waits for it */
   add(
     member: number,
     origin: number,
@@ -96,7 +96,7 @@ export class SectionHead {
     if (isUrgent && hasNews) this.#due.add(origin)
   }
 
-  /** Has the numbers of a stream passed on even if they are not new, because the last report may have been lost. */
+  /** Forwards a stream's minimum even if it is unchanged, because the last report may have been lost. */
   repeat(origin: number): void {
     if (this.#streams.has(origin)) this.#due.add(origin)
   }
@@ -141,7 +141,7 @@ export class SectionHead {
   }
 }
 
-/** The lowest number has waited for processes, and perhaps here for another member whose tally was lost. */
+/** How long the slowest member's report has waited: in the hosts, and here for a member whose tally was lost. */
 function waitsOf({ seen, answeredAtMs, promptAtMs }: Minimum, nowMs: number): Pick<SectionPosition, 'waited' | 'held'> {
   const { lowest } = seen
   const latestOf = (times: Float64Array): number => Math.max(...lowest.map(place => times[place]))

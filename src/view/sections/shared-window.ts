@@ -2,10 +2,7 @@ import type { FlowControl, WindowShape } from '../../multicast/flow-control.js'
 import type { SendWindow } from '../../multicast/send-window.js'
 import { distance, later, plus } from '../../wire/seqno.js'
 
-/**
- * The least first window. Many senders may begin at once, and none of them knows of the others
- * yet.
- */
+/** The minimum initial window. It is small, because many senders may start at once, unaware of each other. */
 const INITIAL_PACKETS = 8
 /** A quarter of the window must have room for a packet. */
 const PACKETS_MIN = 4
@@ -71,7 +68,7 @@ export class SharedWindow {
     this.#consumedBytes = bytes
   }
 
-  /** A period ends. A sender that has requested nothing for two of them begins again. */
+  /** Ends a heartbeat period. After two idle ones, the window returns to its initial size. */
   endPeriod(): void {
     if (!this.#isActive) this.#resize(this.#initialBytes)
     this.#wereActive = this.#active

@@ -2,7 +2,7 @@ import type { tutti } from '../../wire/generated/control.js'
 import { distance, serial } from '../../wire/seqno.js'
 import type { FeedbackOptions } from '../feedback.js'
 
-/** After so many periods in which the core has not mentioned a stream, a follower mentions it to the core. */
+/** A follower tells the core about an unstable stream that the core's heartbeats have omitted for this many periods. */
 const UNMENTIONED_PERIODS = 2
 
 /**
@@ -40,8 +40,8 @@ export class UnstableStreams {
   }
 
   /**
-   * The list in a status of member `source`. Returns whether its sender lacks the stable number of this member's own
-   * stream.
+   * Merges the streams listed in a heartbeat of `source`. Returns whether it has an outdated stable number for this
+   * member's own stream.
    */
   merge(source: number, origins: readonly number[], received: readonly number[], stable: readonly number[]): boolean {
     const { rank, topology, stability, exists } = this.#options

@@ -16,7 +16,7 @@ export const congestionMutants = [
   },
   {
     name: 'congestion: forgets the window with each view',
-    file: 'src/view/throttles.ts',
+    file: 'src/view/environment.ts',
     find: 'last?.estimate.roundTripMs ?',
     replace: 'last?.estimate.roundTripMs < 0 ?',
     tests: ['test/congestion/groups.test.ts'],
@@ -86,7 +86,7 @@ export const congestionMutants = [
   },
   {
     name: 'congestion: waits for a silent receiver',
-    file: 'src/view/throttles.ts',
+    file: 'src/view/environment.ts',
     find: 'isTrusting: true',
     replace: 'isTrusting: false',
     tests: ['test/congestion/everyday.test.ts'],

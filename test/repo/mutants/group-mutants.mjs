@@ -128,7 +128,7 @@ export const groupMutants = [
   },
   {
     name: 'prefers the lower lineage to the one that had the quorum',
-    file: 'src/membership/discovery/precedence.ts',
+    file: 'src/membership/quorum/precedence.ts',
     find: 'b.forks - a.forks ||\n    compareSubstance(a.substance, b.substance)',
     replace: '0',
     tests: ['test/protocol/scenarios/continue.test.ts'],

@@ -122,14 +122,14 @@ export const logMutants = [
   ),
   mutant(
     'continues a group from any log (R11)',
-    'membership/quorum/restart-rules.ts',
+    'membership/restart/restart-rules.ts',
     'a.index === b.index ? a.incarnation < b.incarnation : a.index > b.index',
     'a.incarnation < b.incarnation',
     'membership/group-restart',
   ),
   mutant(
     'continues a group without a quorum of its last view',
-    'membership/quorum/restart-rules.ts',
+    'membership/restart/restart-rules.ts',
     'isQuorum(votersOf(view), rank =>',
     'votersOf(view).some(rank =>',
     'services/log',
@@ -220,7 +220,7 @@ export const logMutants = [
   ),
   mutant(
     'restarts with the quorum of a view that is in no log (R2)',
-    'membership/quorum/restart-rules.ts',
+    'membership/restart/restart-rules.ts',
     'return [view, ...later.filter(',
     'return [later[0] ?? view, ...later.filter(',
     'membership/group-restart',
@@ -234,7 +234,7 @@ export const logMutants = [
   ),
   mutant(
     'promises one ballot to two incarnations (R5)',
-    'membership/quorum/group-restart.ts',
+    'membership/restart/group-restart.ts',
     'ballot <= highestBallot(self) && !isRepeated',
     'ballot < this.#promised',
     'membership/group-restart',
@@ -248,7 +248,7 @@ export const logMutants = [
   ),
   mutant(
     'ignores views that may have been decided (R7)',
-    'membership/quorum/restart-rules.ts',
+    'membership/restart/restart-rules.ts',
     'votes.length === 0 ? []',
     'votes.length >= 0 ? []',
     'membership/group-restart',
@@ -262,7 +262,7 @@ export const logMutants = [
   ),
   mutant(
     'continues the era before the restart (R9)',
-    'membership/quorum/restart-rules.ts',
+    'membership/restart/restart-rules.ts',
     'view), era, replaced }',
     'view), replaced }',
     'membership/group-restart',
@@ -353,7 +353,7 @@ export const logMutants = [
   ),
   mutant(
     'believes any ballot',
-    'membership/quorum/group-restart.ts',
+    'membership/restart/group-restart.ts',
     '.every(isPlausible)',
     '.some(isPlausible)',
     'membership/group-restart',

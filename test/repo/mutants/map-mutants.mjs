@@ -108,7 +108,7 @@ export const mapMutants = [
   {
     name: 'maps: admits an older member to a log with new changes',
     file: 'src/membership/discovery/admission.ts',
-    find: ' && this.#logNeedsAny(lacked)',
+    find: ' && this.#options.logNeedsAny(lacked)',
     replace: ' && false',
     tests: ['test/compat/map-entries.test.ts'],
   },

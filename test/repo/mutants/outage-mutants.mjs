@@ -1,6 +1,6 @@
 const tests = ['test/protocol/scenarios/outages.test.ts']
 const QUORUM_LOSS = 'src/membership/quorum/quorum-loss.ts'
-const PRECEDENCE = 'src/membership/discovery/precedence.ts'
+const PRECEDENCE = 'src/membership/quorum/precedence.ts'
 const BEACONS = 'src/membership/discovery/beacons.ts'
 const ADMISSION = 'src/membership/discovery/admission.ts'
 

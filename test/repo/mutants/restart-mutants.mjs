@@ -10,7 +10,7 @@ const mutant = (name, file, find, replace, test) => ({
 export const restartMutants = [
   mutant(
     'a merge ignores re-forms',
-    'membership/discovery/precedence.ts',
+    'membership/quorum/precedence.ts',
     '? 0 : a - b',
     '? 0 : 0',
     'protocol/recovery/reforms',
@@ -31,14 +31,14 @@ export const restartMutants = [
   ),
   mutant(
     'a deaf log keeps its turn',
-    'membership/quorum/founder-choice.ts',
+    'membership/restart/founder-choice.ts',
     'nowMs >= this.#turn.untilMs',
     'nowMs < 0',
     'protocol/recovery/slow-restarts',
   ),
   mutant(
     'a ballot never gets more time',
-    'membership/quorum/group-restart.ts',
+    'membership/restart/group-restart.ts',
     '2 * this.#ballotMs',
     'this.#ballotMs',
     'protocol/recovery/slow-restarts',
@@ -52,14 +52,14 @@ export const restartMutants = [
   ),
   mutant(
     'a log that has voted for an established view is blank',
-    'membership/quorum/restart-rules.ts',
+    'membership/restart/restart-rules.ts',
     ' && vote?.value.expect !== 0',
     '',
     'protocol/recovery/first-starts',
   ),
   {
     name: 'restarts: goes on although a re-formed group has sent an invitation',
-    file: 'src/membership/quorum/group-restart.ts',
+    file: 'src/membership/restart/group-restart.ts',
     find: 'if (lineage === this.#self.view.lineage) return',
     replace: 'if (true) return',
     tests: ['test/protocol/recovery/reforms.test.ts'],

@@ -14,7 +14,7 @@ const MOVES = 'protocol/recovery/seat-moves'
 export const scalingMutants = [
   mutant(
     're-forms count against a beacon that states none',
-    'membership/discovery/precedence',
+    'membership/quorum/precedence',
     'a == null || b == null ? 0 : a - b',
     '(a ?? 0) - (b ?? 0)',
     'protocol/recovery/reforms',
@@ -57,14 +57,14 @@ export const scalingMutants = [
   ),
   mutant(
     'a server promises a restart despite its pledge',
-    'membership/quorum/group-restart',
+    'membership/restart/group-restart',
     'if (this.awaited(nowMs).length > 0) return',
     '',
     'membership/seat-rules',
   ),
   mutant(
     'a server begins a restart despite its pledge',
-    'membership/quorum/group-restart',
+    'membership/restart/group-restart',
     ' || this.awaited(nowMs).length > 0',
     '',
     'membership/seat-rules',

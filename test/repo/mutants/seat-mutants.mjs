@@ -43,7 +43,7 @@ export const seatMutants = [
   ),
   mutant(
     'a promised log enters an older era (S3)',
-    'membership/quorum/group-restart.ts',
+    'membership/restart/group-restart.ts',
     'era < highestBallot(this.#self)',
     'era < 0',
     RULES,
@@ -71,7 +71,7 @@ export const seatMutants = [
   ),
   mutant(
     'a vote with seats hides one without (S4)',
-    'membership/quorum/restart-rules.ts',
+    'membership/restart/restart-rules.ts',
     ', ...newestOf(votes.filter(({ value }) => !hasSeats(value)))',
     '',
     RULES,
@@ -99,7 +99,7 @@ export const seatMutants = [
   ),
   mutant(
     'a restart continues the tokens of its log',
-    'membership/quorum/restart-rules.ts',
+    'membership/restart/restart-rules.ts',
     'token - founder.index',
     'token * 0',
     MOVES,

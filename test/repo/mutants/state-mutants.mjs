@@ -30,7 +30,7 @@ export const stateMutants = [
   },
   {
     name: 'states: chooses the sender of the state again at each view',
-    file: 'src/membership/state-holders.ts',
+    file: 'src/membership/agreement/state-holders.ts',
     find: "state !== 'awaited' || holders.includes(provider ?? '')",
     replace: "state !== 'awaited' || holders.includes(provider + holders[0])",
     tests: ['test/membership/state-holders.test.ts'],

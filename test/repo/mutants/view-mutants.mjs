@@ -187,8 +187,8 @@ export const viewMutants = [
   {
     name: 'forgets its decisions when it is excluded',
     file: 'src/engine/engine.ts',
-    find: 'this.#decisions = before?.decisions ?? new DecisionLog()',
-    replace: 'this.#decisions = new DecisionLog()',
+    find: 'history: this.#history,',
+    replace: 'history: { ...this.#history, decisions: new DecisionLog() },',
     tests: [
       'test/protocol/scenarios/decision.test.ts',
       'test/protocol/scenarios/members.test.ts',
@@ -417,14 +417,14 @@ export const viewMutants = [
   },
   {
     name: 'ignores history in a merge',
-    file: 'src/membership/discovery/precedence.ts',
+    file: 'src/membership/quorum/precedence.ts',
     find: '(a.history ?? 0) - (b.history ?? 0) || ',
     replace: '',
     tests: ['test/membership/precedence.test.ts'],
   },
   {
     name: 'ignores the number of voters in a merge',
-    file: 'src/membership/discovery/precedence.ts',
+    file: 'src/membership/quorum/precedence.ts',
     find: ' || (a.voters ?? 0) - (b.voters ?? 0)',
     replace: '',
     tests: ['test/membership/precedence.test.ts'],

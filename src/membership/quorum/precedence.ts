@@ -12,13 +12,13 @@ export interface LineageClaim {
   readonly lineage: string
   readonly origin: string
   readonly forks: number
-  /** Absent if the lineage has members of 0.1. */
+  /** The history, voters and weight by which lineages are ranked. Absent if the lineage has members of 0.1. */
   readonly substance?: tutti.Substance.$Properties | null | undefined
 }
 
 /**
- * The most members that a primary view with changed state has had, up to this one. Unlike the size, it outlasts an
- * outage, and so tells a group from the servers that have restarted without it. Logs tell that by themselves.
+ * The largest size of any primary view so far in which the state had changes. Unlike the current size, it survives an
+ * outage, and so distinguishes the group from servers that have restarted empty. Groups with logs do not need it.
  */
 export function weightOf(view: AgreedView, hasChanges: boolean): number {
   const counts = hasChanges && view.primary && view.expect === 0 && !view.logged
@@ -37,11 +37,11 @@ export function precedes(a: LineageClaim, b: LineageClaim): boolean {
   return lead === 0 ? a.lineage < b.lineage : lead > 0
 }
 
-/** A lineage without logs, or with members of an older release, states no count. */
+/** Compares the numbers of re-forms. A lineage without logs, or with members of an older release, reports none. */
 const compareReforms = (a: number | null | undefined, b: number | null | undefined): number =>
   a == null || b == null ? 0 : a - b
 
-/** Both sides must apply the same rule, and a lineage with members of an older release states no weight. */
+/** Whether both beacons carry a weight. Older releases send none, and both sides must apply the same rule. */
 const areWeighed = (a: LineageClaim, b: LineageClaim): boolean =>
   a.substance?.weight != null && b.substance?.weight != null
 
@@ -53,12 +53,12 @@ const compareConfirmed = (a: LineageClaim, b: LineageClaim): number =>
   areWeighed(a, b) ? Number(a.substance!.confirms ?? false) - Number(b.substance!.confirms ?? false) : 0
 
 /**
- * One lineage has forked from the other. It can only be heavier by a first change that it applied alone, before it
- * noticed the partition.
+ * Whether one lineage has forked from the other. Weight is then ignored: the fork can be heavier only through a first
+ * change that it applied alone, before it noticed the partition.
  */
 const areSides = (a: LineageClaim, b: LineageClaim): boolean => a.origin === b.origin && a.forks !== b.forks
 
-/** Substance counts only if both state it, and are of the same kind. */
+/** Compares history and voters only if both beacons carry them, and both or neither group has logs. */
 function compareSubstance(a: LineageClaim['substance'], b: LineageClaim['substance']): number {
   if (!a || !b || Boolean(a.logged) !== Boolean(b.logged)) return 0
   return (a.history ?? 0) - (b.history ?? 0) || (a.voters ?? 0) - (b.voters ?? 0)

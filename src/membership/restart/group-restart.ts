@@ -10,26 +10,26 @@ import { SEATS_REST_MS } from '../../wire/timing.js'
 import { type AgreedView, compareViews, decodeView, encodeView, identityOf, type Peer } from '../../wire/view-codec.js'
 import type { RestartDelay } from '../leases/restart-delay.js'
 import type { Tokens } from '../leases/tokens.js'
+import { RESTART_RANKS } from '../quorum/seating.js'
 import { FounderChoice } from './founder-choice.js'
 import { best, foundingView, highestBallot, isEnough, missing, newest, type Returned } from './restart-rules.js'
 import { FRESH_MS, ReturnedLogs, returnedOf } from './returned-logs.js'
-import { RESTART_RANKS } from './seating.js'
 
 const ANNOUNCE_MS = 100
-/** How long a quorum waits for the other members, which would otherwise need the messages that they miss from it. */
+/** How long a quorum waits for the remaining servers, which would otherwise have to catch up afterwards. */
 const GATHER_MS = 1_000
-/** The same with seats, where a majority has every confirmed message, and the group may be waiting for this restart. */
+/** Replaces GATHER_MS with seats: a majority has every confirmed message, and the group may be waiting. */
 const SEATS_GATHER_MS = 30
 /** How soon this member answers a seat that has just returned. */
 const ANSWER_MS = 5
 /** How long a ballot may take. It waits for four syncs in a row, so the time doubles whenever it was too short. */
 const BALLOT_MS_MIN = 1_500
 const BALLOT_MS_MAX = 24_000
-/** How long the best log may take to begin a ballot. It may first rest, and then wait for the others. */
+/** How long the server with the best log may take to propose. It may first defer to a group, then wait for others. */
 const TURN_MS = FRESH_MS + GATHER_MS + 500
 /**
- * Rounds of others may be ahead of this member's log by this number, and by one more each ROUND_MS. So forged ballots
- * cannot use them up.
+ * A ballot's round may exceed the one in this member's log by ROUNDS_AHEAD, plus one for each ROUND_MS that has passed.
+ * Forged ballots therefore cannot exhaust the rounds.
  */
 const ROUNDS_AHEAD = 1_000
 const ROUND_MS = 10
@@ -43,7 +43,7 @@ export interface LoggedKnowledge {
   readonly lives: ReadonlySet<string>
   /** The highest ballot of a restart that the member has promised. */
   readonly promised: Ballot
-  /** The random number of the log; undefined until it has a view or a vote of this release. */
+  /** The log's random id; undefined until it has a view or a vote of this release. */
   readonly seat?: string | undefined
   /** Its vote for the newest view. */
   readonly vote: Vote<AgreedView> | null
@@ -100,7 +100,7 @@ export class GroupRestart {
   readonly #votes = new Set<string>()
   /** The view that this member proposes. */
   #next: AgreedView | null = null
-  /** Until then another group is alive, as far as this member knows. */
+  /** No ballot begins before this time, because a running group has been heard. */
   #restUntilMs = 0
   #promised: Ballot
   /**
@@ -134,15 +134,15 @@ export class GroupRestart {
     return this.#options.restartDelay.awaited(this.#present(nowMs), nowMs).map(({ name }) => name)
   }
 
-  /** A group is alive, so this member can join it. @param canDecide  its beacon says that it has a quorum */
+  /** Defers the restart, because a group is running. @param canDecide  its beacon says that it has a quorum */
   groupReceived(nowMs: number, canDecide = true): void {
     if (this.#self.view.seats === undefined) this.#restUntilMs = nowMs + FRESH_MS
     else if (canDecide) this.#restUntilMs = nowMs + SEATS_REST_MS
   }
 
   /**
-   * A lineage that continues this member's history has invited it. After a re-form, that one needs none of the old
-   * seats, so promises do not stop it, and a restart would be over before its next beacon.
+   * Aborts the restart when a re-formed lineage invites this member. That lineage needs none of the old seats, so
+   * promises do not stop it, and the restart would finish before its next beacon.
    */
   invited(lineage: string, nowMs: number): void {
     if (lineage === this.#self.view.lineage) return
@@ -151,8 +151,8 @@ export class GroupRestart {
   }
 
   /**
-   * Whether that view has seats, and this member has promised a later ballot than its era. The log must not count in
-   * both.
+   * Whether this member must not enter a view with seats, because it has promised a later restart. Its log must not
+   * count in both.
    */
   forbids({ seats, era }: AgreedView): boolean {
     return seats !== undefined && era < highestBallot(this.#self)

@@ -1,14 +1,14 @@
 import { best, isEnough, type Returned } from './restart-rules.js'
 
 /**
- * Chooses the log that begins the ballot of a restart: the best one, unless it lets its turn pass. It may be able to
- * send but not to receive, and the others then restart as if it were down.
+ * Chooses the server that proposes a restart: the one with the best log, unless it fails to propose in time. It may be
+ * able to send but not to receive, and the others then restart as if it were down.
  *
  * Safety does not depend on this choice, because a founder must have the best log among a quorum of promises.
  */
 export class FounderChoice {
   readonly #turnMs: number
-  /** Incarnations that have let their turn pass. */
+  /** Incarnations that have failed to propose in time. */
   readonly #passedOver = new Set<string>()
   #turn: { readonly incarnation: string; readonly untilMs: number } | undefined
 
@@ -16,13 +16,13 @@ export class FounderChoice {
     this.#turnMs = turnMs
   }
 
-  /** No restart is possible for now, so nobody is late. */
+  /** Forgets all timeouts. Called while no restart is possible. */
   reset(): void {
     this.#passedOver.clear()
     this.#turn = undefined
   }
 
-  /** That member has sent a step of a ballot, so it receives the others. */
+  /** Called when a member takes part in a ballot, which shows that it can receive. */
   acted(incarnation: string): void {
     this.#passedOver.delete(incarnation)
     if (this.#turn?.incarnation === incarnation) this.#turn = undefined

@@ -1,8 +1,8 @@
-import type { MemberReport, ReportedSeat, Standing } from '../../types.js'
-import { allSeats } from '../../wire/seats.js'
-import type { AgreedView } from '../../wire/view-codec.js'
-import type { MembershipOptions } from '../effects.js'
-import type { ViewWatch } from '../view-watch.js'
+import type { MemberReport, ReportedSeat, Standing } from '../types.js'
+import { allSeats } from '../wire/seats.js'
+import type { AgreedView } from '../wire/view-codec.js'
+import type { MembershipOptions } from './effects.js'
+import type { ViewWatch } from './view-watch.js'
 
 /**
  * What an operator must know of a member to choose the one that re-forms the group.
@@ -10,7 +10,7 @@ import type { ViewWatch } from '../view-watch.js'
  */
 export function standingOf(options: MembershipOptions, watch: ViewWatch | null, lineage: string | null): Standing {
   const isProvisional = watch !== null && isUnused(watch.view, watch.streams.index)
-  // An excluded member may have brought its state there.
+  // A provisional lineage can still have state, which an excluded member has brought along.
   const isBlank = isProvisional && !options.hasChanges()
   return {
     hasQuorum: watch?.hasQuorum === true && !isProvisional,

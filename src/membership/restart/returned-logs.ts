@@ -6,10 +6,10 @@ import { decodeProfile } from '../../wire/profile.js'
 import { decodeView, peerOf } from '../../wire/view-codec.js'
 import type { Returned } from './restart-rules.js'
 
-/** How long the knowledge of another member counts after its last message. */
+/** How long a server's announcement of its log stays valid. */
 export const FRESH_MS = 1_500
 
-/** The members that have lately said that they have a log and no view. */
+/** The servers that have recently announced a log from which the group could restart. */
 export class ReturnedLogs {
   /** By incarnation. */
   readonly #heard = new Map<string, { readonly returned: Returned; readonly atMs: number }>()

@@ -8,9 +8,9 @@ import type { Profile } from '../../wire/profile.js'
 import { absentSeats, allSeats, holdsSeat, isSeatMajority } from '../../wire/seats.js'
 import { type AgreedView, compareViews, compareVotes, type Peer } from '../../wire/view-codec.js'
 import { soleTerms, withConfirm } from '../agreement/negotiation.js'
-import { votersOf } from './voters.js'
+import { votersOf } from '../quorum/voters.js'
 
-/** What a member that has a log and no view tells the others. */
+/** What a server that takes part in a restart announces about its log. */
 export interface Returned {
   readonly incarnation: string
   readonly lives: readonly string[]
@@ -64,16 +64,16 @@ export function best(present: readonly Returned[]): Returned {
   return candidates.reduce((a, b) => (isBetter(b, a) ? b : a), candidates[0] ?? present[0])
 }
 
-/** The views of which a quorum has to agree, as far as these members know. */
+/** The views in each of which a restart needs a quorum, according to these logs. */
 function concerned(known: readonly Returned[]): AgreedView[] {
   const view = newest(known)
   const isLater = (each: AgreedView) => compareViews(each, view) > 0
   const votes = known.flatMap(({ vote }) => (vote !== null && isLater(vote.value) ? [vote] : []))
-  // A seat votes before it has the log. Its vote must not hide one for a view that has confirmed messages without
-  // seats.
+  // A seat holder votes before it has received the log. Its vote must not hide a vote for a view without seats, which
+  // may have confirmed messages.
   const voted = new Set([...newestOf(votes), ...newestOf(votes.filter(({ value }) => !hasSeats(value)))])
   const later = [...voted].flatMap(value => [value, ...value.replaced.filter(isLater)])
-  // Other seats count alone only after a majority of these has stored the change, which one of `known` would then have.
+  // New seats form a quorum by themselves only once a majority of the old ones, and so one of `known`, has the change.
   return [view, ...later.filter(each => !hasSeats(view) || !hasSeats(each))]
 }
 
@@ -86,13 +86,13 @@ const hasQuorum = (view: AgreedView, present: readonly Returned[]): boolean =>
     : isQuorum(votersOf(view), rank => has(present, view.members[rank].incarnation))
 
 /**
- * Whether these members have all quorums that are needed.
- * @param known  the members whose knowledge counts. Default: `present`
+ * Whether these members include every quorum that a restart needs.
+ * @param known  the members whose logs determine those quorums. Default: `present`
  */
 export const isEnough = (present: readonly Returned[], known = present): boolean =>
   known.length > 0 && concerned(known).every(view => hasQuorum(view, present))
 
-/** Names of the voters or seats that are not among them, in the last view and in those that lack a quorum. */
+/** Names of the voters or seats that are absent, from the last view and from any required view without a quorum. */
 export function missing(present: readonly Returned[]): string[] {
   const absentFrom = (view: AgreedView): readonly { readonly name: string }[] =>
     hasSeats(view)
@@ -103,9 +103,9 @@ export function missing(present: readonly Returned[]): string[] {
 }
 
 /**
- * The view with which `founder` continues the group. Without seats it is alone there.
+ * The view with which `founder` continues the group. Without seats, it is the only member.
  * @param tag  random, not 0
- * @param token  with which a lineage would begin now
+ * @param token  the fencing token with which a new lineage would begin now
  */
 export function foundingView(
   founder: Returned,

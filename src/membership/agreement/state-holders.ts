@@ -1,15 +1,12 @@
-import type { AgreedView, Peer } from '../wire/view-codec.js'
-import { isAbleToVote } from './quorum/voters.js'
+import type { AgreedView, Peer } from '../../wire/view-codec.js'
+import { isAbleToVote } from '../quorum/voters.js'
 
 /** Whether members wait for the application's state, and only member `rank` has it. */
 export const isSoleProvider = ({ members }: AgreedView, rank: number): boolean =>
   members.some(({ state }) => state === 'awaited') &&
   members.every(({ state }, each) => (state === 'held') === (each === rank))
 
-/**
- * Whether joiners wait for their votes in a group without logs, and only member `rank` can tell them its replicated
- * states.
- */
+/** Whether joiners of a group without logs can get the replicated states only from member `rank`. */
 export const isSoleKeeper = (view: AgreedView, rank: number): boolean =>
   !view.logged &&
   view.members.some(peer => !peer.voter && isAbleToVote(view, peer)) &&
